@@ -187,7 +187,7 @@ std::string Describe(const StoreConfig&) {
 std::optional<Engine> LevelDbEngine() {
   return Engine{"leveldb",
                 fmt::format("{}.{} ({})", leveldb::kMajorVersion, leveldb::kMinorVersion,
-                            BEACHDB_BENCH_SYSTEM),
+                            BEACHDB_BENCH_LEVELDB_BUILD),
                 "survive the death of the process; the end of the log may go in a power cut",
                 Describe, Open};
 }

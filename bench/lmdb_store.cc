@@ -264,9 +264,12 @@ std::string Describe(const StoreConfig&) {
 }  // namespace
 
 std::optional<Engine> LmdbEngine() {
+  int major = 0;
+  int minor = 0;
+  int patch = 0;
+  mdb_version(&major, &minor, &patch);
   return Engine{"lmdb",
-                fmt::format("{}.{}.{} ({})", MDB_VERSION_MAJOR, MDB_VERSION_MINOR,
-                            MDB_VERSION_PATCH, BEACHDB_BENCH_SYSTEM),
+                fmt::format("{}.{}.{} ({})", major, minor, patch, BEACHDB_BENCH_LMDB_BUILD),
                 "weaker: survive the death of the process, but a power cut may take the whole file",
                 Describe,
                 Open,

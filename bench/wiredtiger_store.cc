@@ -267,9 +267,10 @@ std::optional<Engine> WiredTigerEngine() {
   int minor = 0;
   int patch = 0;
   static_cast<void>(wiredtiger_version(&major, &minor, &patch));
-  return Engine{
-      "wiredtiger", fmt::format("{}.{}.{} ({})", major, minor, patch, BEACHDB_BENCH_SYSTEM),
-      "weaker: those still in its log buffer are lost when the process dies", Describe, Open};
+  return Engine{"wiredtiger",
+                fmt::format("{}.{}.{} ({})", major, minor, patch, BEACHDB_BENCH_WIREDTIGER_BUILD),
+                "weaker: those still in its log buffer are lost when the process dies", Describe,
+                Open};
 }
 
 }  // namespace beachdb::bench

@@ -60,39 +60,41 @@ set(BEACHDB_PACKAGES_service crypto)
 set(BEACHDB_PACKAGES_server gnutls microhttpd toml)
 set(BEACHDB_PACKAGES_tools cli11 edit isal json lz4 zstd)
 
+# An engine to compare with: Debian's, or the build that BEACHDB_<NAME>_ROOT names (bench/README.md).
+function(beachdb_peer name header)
+  string(TOUPPER "BEACHDB_${name}_ROOT" root)
+  set(${root} "" CACHE PATH "Instead of Debian's ${name}: a folder with include/ and the library")
+  # Searched anew each time: the folder may be another one than last time.
+  unset(BEACHDB_${name}_INCLUDE CACHE)
+  unset(BEACHDB_${name}_LIBRARY CACHE)
+  if(${root})
+    find_path(BEACHDB_${name}_INCLUDE ${header} NO_DEFAULT_PATH PATHS "${${root}}/include")
+    find_library(BEACHDB_${name}_LIBRARY ${name} NO_DEFAULT_PATH
+                 PATHS "${${root}}" PATH_SUFFIXES lib lib64 build .)
+    if(NOT BEACHDB_${name}_INCLUDE OR NOT BEACHDB_${name}_LIBRARY)
+      message(FATAL_ERROR "${root} is ${${root}}: expected include/${header} there, and lib${name} "
+                          "in it or in its lib, lib64 or build; name another folder, or none for "
+                          "Debian's")
+    endif()
+  endif()
+  beachdb_package(${name} OPTIONAL LIBRARY ${name} HEADER ${header} DEBIAN lib${name}-dev)
+  if(${root})
+    # It may need a newer C++ library than the linker sees, and finds that beside itself when run.
+    target_link_options(beachdb_pkg_${name} INTERFACE LINKER:--allow-shlib-undefined)
+  endif()
+endfunction()
+
 # The independent engine that tests/metamorphic compares with, and a peer of bench/. Not under the
 # thread sanitizer, which cannot see into it.
 if((BEACHDB_TESTS OR BEACHDB_BENCH) AND NOT BEACHDB_SANITIZE STREQUAL "thread")
-  beachdb_package(leveldb OPTIONAL LIBRARY leveldb HEADER leveldb/db.h DEBIAN libleveldb-dev)
+  beachdb_peer(leveldb leveldb/db.h)
 endif()
-
-# Debian's RocksDB, or the build that BEACHDB_ROCKSDB_ROOT names (bench/README.md).
-set(BEACHDB_ROCKSDB_ROOT "" CACHE PATH
-    "A RocksDB to compare with instead of Debian's: a folder with include/ and the library")
-function(beachdb_rocksdb)
-  # Searched anew each time: the folder may be another one than last time.
-  unset(BEACHDB_rocksdb_INCLUDE CACHE)
-  unset(BEACHDB_rocksdb_LIBRARY CACHE)
-  if(BEACHDB_ROCKSDB_ROOT)
-    find_path(BEACHDB_rocksdb_INCLUDE rocksdb/db.h NO_DEFAULT_PATH
-              PATHS "${BEACHDB_ROCKSDB_ROOT}/include")
-    find_library(BEACHDB_rocksdb_LIBRARY rocksdb NO_DEFAULT_PATH
-                 PATHS "${BEACHDB_ROCKSDB_ROOT}" PATH_SUFFIXES lib lib64 build .)
-    if(NOT BEACHDB_rocksdb_INCLUDE OR NOT BEACHDB_rocksdb_LIBRARY)
-      message(FATAL_ERROR "BEACHDB_ROCKSDB_ROOT is ${BEACHDB_ROCKSDB_ROOT}: expected "
-                          "include/rocksdb/db.h there, and librocksdb in it or in its lib, lib64 "
-                          "or build; name another folder, or none for Debian's")
-    endif()
-  endif()
-  beachdb_package(rocksdb OPTIONAL LIBRARY rocksdb HEADER rocksdb/db.h DEBIAN librocksdb-dev)
-endfunction()
 
 # The other peers and the timing library of bench/: used when present, never required.
 if(BEACHDB_BENCH)
-  beachdb_rocksdb()
-  beachdb_package(wiredtiger OPTIONAL LIBRARY wiredtiger HEADER wiredtiger.h
-                  DEBIAN libwiredtiger-dev)
-  beachdb_package(lmdb OPTIONAL LIBRARY lmdb HEADER lmdb.h DEBIAN liblmdb-dev)
+  beachdb_peer(rocksdb rocksdb/db.h)
+  beachdb_peer(wiredtiger wiredtiger.h)
+  beachdb_peer(lmdb lmdb.h)
   beachdb_package(benchmark OPTIONAL LIBRARY benchmark HEADER benchmark/benchmark.h
                   DEBIAN libbenchmark-dev)
   # Only its header: the marks between which callgrind counts.
