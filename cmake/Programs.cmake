@@ -36,7 +36,9 @@ if(BEACHDB_BENCH)
   if(bench_sources)
     add_library(beachdb_bench STATIC ${bench_sources})
     beachdb_lint(beachdb_bench)
-    beachdb_compile_fast(beachdb_bench)
+    if(BEACHDB_TESTS OR BEACHDB_TIDY)  # any other build is made to measure
+      beachdb_compile_fast(beachdb_bench)
+    endif()
     beachdb_compile_together(beachdb_bench)
     beachdb_parse_alone(beachdb_bench)
     # The peers' adapters have the same local names.
