@@ -19,6 +19,7 @@ enum class Lie {
   kNone,
   kLosesAKey,
   kKeepsOldValues,
+  kKeepsDeleted,
   kKeepsRanges,
   kMixesUpValues,
   kSkipsInScans,
@@ -46,6 +47,7 @@ class MapSession final : public Session {
     return {};
   }
   Status Delete(std::string_view key) override {
+    if (kLie == Lie::kKeepsDeleted) return {};
     map_.erase(std::string(key));
     return {};
   }

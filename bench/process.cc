@@ -79,6 +79,30 @@ Result<std::string> RunInChild(const std::function<std::string()>& work) {
   return text;
 }
 
+Status TryInChild(const std::function<Status()>& work) {
+  const Result<std::string> said = RunInChild([&] {
+    const Status status = work();
+    return status.ok() ? std::string() : status.error().ToString();
+  });
+  if (!said.ok()) return said.error();
+  return said->empty() ? OkStatus() : Error(Code::kIoError, *said);
+}
+
+Status BusyNeighbour::Start() {
+  const pid_t parent = ::getpid();
+  pid_ = ::fork();
+  if (pid_ < 0) return Error(Code::kIoError, fmt::format("fork: {}", std::strerror(errno)));
+  if (pid_ > 0) return {};
+  while (::getppid() == parent) continue;
+  ::_exit(0);
+}
+
+BusyNeighbour::~BusyNeighbour() {
+  if (pid_ <= 0) return;
+  ::kill(pid_, SIGKILL);
+  while (::waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) continue;
+}
+
 void CatchInterrupts() {
   struct sigaction action {};
   action.sa_handler = [](int) { interrupted = 1; };

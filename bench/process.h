@@ -1,6 +1,8 @@
 // A process of its own for everything that is measured, and the quiet between two of them.
 #pragma once
 
+#include <sys/types.h>
+
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -13,6 +15,23 @@ namespace beachdb::bench {
 // Runs `work` in a child process and waits for it; gives what it returned. The child has SIGINT and
 // SIGTERM as they are by default. An error: no child could be made, or it did not end by itself.
 Result<std::string> RunInChild(const std::function<std::string()>& work);
+// The same for work that only succeeds or fails.
+Status TryInChild(const std::function<Status()>& work);
+
+// Another process, which keeps one processor busy from Start until this object or process ends.
+class BusyNeighbour {
+ public:
+  BusyNeighbour() = default;
+  ~BusyNeighbour();
+  BusyNeighbour(const BusyNeighbour&) = delete;
+  BusyNeighbour& operator=(const BusyNeighbour&) = delete;
+
+  // REQUIRES: the first call, and no store is open: its memory would become copy-on-write.
+  Status Start();
+
+ private:
+  pid_t pid_ = -1;
+};
 
 // From here on SIGINT and SIGTERM end the children and let the parent clean up.
 void CatchInterrupts();

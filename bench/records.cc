@@ -42,6 +42,10 @@ ValueMaker::ValueMaker(std::size_t value_bytes, std::uint64_t seed) : value_(val
   }
 }
 
+bool RecordChecker::AskJudge(std::string_view key, std::string_view value) const {
+  return judge_(key, value);
+}
+
 void RecordChecker::Wrong(std::string_view what, std::string_view key) {
   if (wrong_ == 0) first_wrong_ = fmt::format("{} at key {}", what, EscapeBytes(key));
   ++wrong_;

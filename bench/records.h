@@ -13,8 +13,10 @@
 #include <compare>
 #include <cstdint>
 #include <cstring>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/coding.h"
@@ -147,8 +149,13 @@ class RecordChecker {
     ++records_;
   }
   std::uint64_t walked() const { return walked_; }
-  // Whether the current walk began at `key`.
+  // Whether the current walk began, or ended, at `key`.
   bool BeganAt(std::string_view key) const { return walked_ != 0 && first_ == NumberOf(key); }
+  bool EndedAt(std::string_view key) const { return walked_ != 0 && previous_ == NumberOf(key); }
+
+  // For values that no ValueMaker made: from here on `judge` says whether a record is right.
+  using RecordJudge = std::function<bool(std::string_view key, std::string_view value)>;
+  void JudgeBy(RecordJudge judge) { judge_ = std::move(judge); }
 
   // From here on every Answer also appends its value's stamp there.
   void KeepStamps(std::vector<std::uint64_t>* stamps) { stamps_ = stamps; }
@@ -172,10 +179,13 @@ class RecordChecker {
   }
 
   bool Fits(std::string_view key, std::string_view value) const {
+    if (judge_) return AskJudge(key, value);
     return key.size() == kKeyBytes && value.size() == value_bytes_ &&
            LoadFixed64(value.data()) == LoadFixed64(key.data() + 8) &&
            value.back() == key[kKeyBytes - 1];
   }
+  // Out of line, so that Visit stays small enough to be part of the loop of a scan.
+  [[gnu::cold]] bool AskJudge(std::string_view key, std::string_view value) const;
 
   const std::size_t value_bytes_;
   std::uint64_t records_ = 0;
@@ -186,6 +196,7 @@ class RecordChecker {
   KeyNumber previous_;
   KeyNumber first_;
   std::vector<std::uint64_t>* stamps_ = nullptr;
+  RecordJudge judge_;
 };
 
 // All indexes in [0, count), shuffled.

@@ -120,6 +120,12 @@ TEST(ReportTest, AReaderSeesAtOnceWhichTargetsAreMissed) {
   EXPECT_THAT(report, HasSubstr("| scan | p99 | rocksdb | 1.00 | at most 1 | yes |"));
 }
 
+TEST(ReportTest, ATargetWithoutAPeerIsOfTheFigureItself) {
+  EXPECT_THAT(MarkdownReport(MakeRun({"mine"}), {MakeOutcome("mine", 1, 250)},
+                             Targets("scan | write-amp | none | 2")),
+              HasSubstr("| scan | write-amp | none | 2.50 | at most 2 | **no** |"));
+}
+
 TEST(ReportTest, AmplificationIsPerByteWrittenAndPerByteThatLives) {
   const std::vector<Outcome> outcomes = {MakeOutcome("mine", 1, 250)};
   const auto lines = CollectLines(outcomes);

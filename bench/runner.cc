@@ -42,7 +42,7 @@ Status WarmUp(const Bench& bench, const Workload& workload) {
 // left is of no further use, and nobody counted it.
 std::uint64_t LiveBytes(const Settings& settings, const Workload& workload,
                         const Outcome& outcome) {
-  if (workload.needs == State::kEmpty) return outcome.UserBytes();
+  if (workload.needs == State::kEmpty && !workload.cold) return outcome.UserBytes();
   if (workload.leaves == State::kEmpty) return 0;
   return (workload.leaves == State::kThinned ? ThinnedCount(settings.keys) : settings.keys) *
          (kKeyBytes + settings.value_bytes);
@@ -51,6 +51,7 @@ std::uint64_t LiveBytes(const Settings& settings, const Workload& workload,
 Status RunHere(const Plan& plan, const Engine& engine, const Workload& workload,
                const std::string& directory, Outcome& outcome) {
   Settings settings = plan.settings;
+  if (workload.resize != nullptr) workload.resize(settings);
   if (workload.ack == Ack::kSynced) settings.seconds *= kSyncedLasts;
   StoreConfig config = settings.store;
   config.ack = workload.ack;
@@ -68,6 +69,8 @@ Status RunHere(const Plan& plan, const Engine& engine, const Workload& workload,
                         .WithContext("preparing: "));
   }
   const std::uint64_t sent_before = BytesSentToDevice(plan.directory);
+  BusyNeighbour neighbour;
+  if (workload.busy_neighbour) RETURN_IF_ERROR(neighbour.Start());
   const Usage before_open = ReadUsage();
   const std::uint64_t open_began = Ticks();
   ASSIGN_OR_RETURN(const auto store, engine.open(directory, config));
@@ -76,7 +79,9 @@ Status RunHere(const Plan& plan, const Engine& engine, const Workload& workload,
   if (workload.needs >= State::kNatural) RETURN_IF_ERROR(WarmUp(bench, workload));
   const Usage before = workload.prepare != nullptr ? before_open : ReadUsage();
   ASSIGN_OR_RETURN(outcome.rows, workload.run(bench));
-  if (workload.Writes()) outcome.settle_seconds = Settle(*store, settings.quiet_ms);
+  if (workload.Writes() && !workload.cold) {
+    outcome.settle_seconds = Settle(*store, settings.quiet_ms);
+  }
   const Usage after = ReadUsage();
   outcome.cpu_micros = (after.cpu_seconds - before.cpu_seconds) * 1e6;
   outcome.peak_rss_bytes = after.peak_rss_bytes;

@@ -135,6 +135,23 @@ TEST_F(RunnerTest, EveryLieFailsTheRun) {
       << skipped;
 }
 
+TEST_F(RunnerTest, EveryLieFailsARowWithoutARehearsal) {
+  const struct {
+    Engine engine;
+    const char* workload;
+    const char* want;
+  } kCases[] = {
+      {MapEngine<Lie::kSkipsInScans>("skipper"), "seek+10 cold", "a walk"},
+      {MapEngine<Lie::kKeepsDeleted>("hoarder"), "seek+10 deleted", "a walk"},
+      {MapEngine<Lie::kSkipsInScans>("skipper"), "queue", "a walk that began elsewhere"},
+      {MapEngine<Lie::kKeepsOldValues>("keeper"), "mixed sizes", "a value of another key"},
+  };
+  for (const auto& c : kCases) {
+    const std::string error = ErrorOf(c.engine, c.workload);
+    EXPECT_NE(error.find(c.want), std::string::npos) << c.workload << ": " << error;
+  }
+}
+
 TEST_F(RunnerTest, ADyingEngineIsReportedAndTheOthersGoOn) {
   const auto outcomes = RunPlan(MakePlan(
       {MapEngine<Lie::kDies>("mortal"), MapEngine<Lie::kNone>("honest")}, {"fillseq", "scan"}));

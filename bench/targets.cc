@@ -58,6 +58,14 @@ Result<Target> ParseTarget(const std::string& line) {
   return target;
 }
 
+std::optional<Ratio> RatioFor(const Target& target, const Line& line, const std::string& engine) {
+  if (target.peer == kBestPeer) return RatioToBest(line, engine, target.figure);
+  if (target.peer != kNoPeer) return RatioTo(line, engine, target.peer, target.figure);
+  const auto own = SpreadOf(line, engine, target.figure);
+  if (!own) return std::nullopt;
+  return Ratio{*own, target.peer};
+}
+
 }  // namespace
 
 Result<std::vector<Target>> ParseTargets(const std::string& text) {
@@ -98,8 +106,7 @@ std::optional<Verdict> Judge(const Target& target, const std::vector<Line>& line
   const auto line = std::find_if(lines.begin(), lines.end(),
                                  [&](const Line& l) { return l.Name() == target.row; });
   if (line == lines.end()) return std::nullopt;
-  const auto ratio = target.peer == kBestPeer ? RatioToBest(*line, engine, target.figure)
-                                              : RatioTo(*line, engine, target.peer, target.figure);
+  const auto ratio = RatioFor(target, *line, engine);
   if (!ratio) return std::nullopt;
   const double median = ratio->spread.median;
   const bool met = MoreIsBetter(target.figure) ? median >= target.ratio : median <= target.ratio;

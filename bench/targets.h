@@ -4,7 +4,7 @@
 //
 //   row       as the report names it: a workload, or "workload/row"
 //   figure    rate, p99, p99.9, max, cpu, write-amp, space-amp, peak-rss
-//   peer      an engine, or "best": whichever was best in each round
+//   peer      an engine, or "best": whichever was best in each round; "none": the figure itself
 //   target    BeachDB's figure over the peer's: at least this for a rate, at most this for the rest
 //   moonshot  the same, what would be really good; may be left out
 //
@@ -32,6 +32,7 @@ struct Target {
 };
 
 inline constexpr std::string_view kBestPeer = "best";
+inline constexpr std::string_view kNoPeer = "none";
 
 // An error names the line.
 Result<std::vector<Target>> ParseTargets(const std::string& text);

@@ -15,6 +15,8 @@ using Rows = Result<std::vector<Row>>;
 // workloads_write.cc
 Rows FillSeq(const Bench& bench);
 Rows FillBatch(const Bench& bench);
+Rows FillSeqBatch(const Bench& bench);
+Rows FillThrice(const Bench& bench);  // every key, in random order, in batches
 Rows FillRandom(const Bench& bench);  // the threads share the keys
 Rows FillSync(const Bench& bench);    // the same, until time is up
 Rows SyncMany(const Bench& bench);
@@ -53,6 +55,20 @@ Status LeaveALog(const Site& site);
 Rows Recovery(const Bench& bench);
 Rows Reopen(const Bench& bench);
 Status HoldsTheLog(const Bench& bench, const std::vector<Row>& rows);
+
+// workloads_cold.cc
+void TakeAThird(Settings& settings);
+Status LeaveABurst(const Site& site);
+Status LeaveARandomLoad(const Site& site);
+Status LeaveASortedLoad(const Site& site);
+Rows FirstSeeks(const Bench& bench);
+Rows LaterSeeks(const Bench& bench);  // from two seconds after the first; sooner in a smoke test
+Rows SeeksAmongDeleted(const Bench& bench);
+void SizeTheMixed(Settings& settings);
+Rows MixedSizes(const Bench& bench);
+void SizeTheQueue(Settings& settings);
+Status LeaveAQueue(const Site& site);
+Rows TurnTheQueue(const Bench& bench);
 
 // workloads_check.cc
 Status HoldsAllKeys(const Bench& bench, const std::vector<Row>& rows);

@@ -82,6 +82,25 @@ std::vector<Workload> OnACompactedDatabase() {
   };
 }
 
+std::vector<Workload> WithoutARehearsal() {
+  return {
+      {.name = "seek+10 cold", .what = "the first seeks (--keys / 75) after a burst of writes and a reopening",
+       .run = FirstSeeks, .prepare = LeaveABurst, .resize = TakeAThird, .cold = true},
+      {.name = "seek+10 busy", .what = "the same beside a busy process, from two seconds after the first",
+       .run = LaterSeeks, .prepare = LeaveABurst, .resize = TakeAThird, .busy_neighbour = true, .cold = true},
+      {.name = "seek+10 deleted", .what = "the first seeks (--keys / 300) after nine keys of ten were deleted",
+       .run = SeeksAmongDeleted, .prepare = LeaveASortedLoad, .cold = true},
+      {.name = "ycsb-e cold", .what = "ycsb-e after fillbatch of --keys / 3 and a reopening",
+       .threads = 2, .run = YcsbE, .verify = HoldsTheAdded, .prepare = LeaveARandomLoad, .resize = TakeAThird, .cold = true},
+      {.name = "readrandom cold 10%", .what = "the same for readrandom, with a cache of a tenth of the data",
+       .run = ReadRandom, .prepare = LeaveARandomLoad, .resize = TakeAThird, .cache_percent = 10, .cold = true},
+      {.name = "mixed sizes", .what = "--keys / 30 values of 10 B to 100 KB: 45% gets, 45% puts, 5% deletes, 5% seek+10",
+       .run = MixedSizes, .resize = SizeTheMixed, .cold = true},
+      {.name = "queue", .what = "push, read the first with a new iterator, delete it; --keys / 30 are waiting",
+       .run = TurnTheQueue, .verify = HoldsAllKeys, .prepare = LeaveAQueue, .resize = SizeTheQueue, .cold = true},
+  };
+}
+
 // clang-format on
 
 auto Named(std::vector<Workload>& workloads, std::string_view name) {
@@ -93,7 +112,7 @@ auto Named(std::vector<Workload>& workloads, std::string_view name) {
 
 std::vector<Workload> AllWorkloads(int threads) {
   std::vector<Workload> all = OnAnEmptyDatabase();
-  for (auto* part : {OnANaturalDatabase, OnACompactedDatabase}) {
+  for (auto* part : {OnANaturalDatabase, OnACompactedDatabase, WithoutARehearsal}) {
     for (Workload& workload : part()) all.push_back(std::move(workload));
   }
   for (const char* like : {"fillrandom-4", "fillsync-1", "readrandom", "multiget16", "seek+10"}) {

@@ -83,8 +83,8 @@ struct Site {
 struct Workload {
   std::string name;
   std::string what;  // one line for --list
-  State needs;
-  State leaves;  // kEmpty: the database is of no further use
+  State needs = State::kEmpty;
+  State leaves = State::kEmpty;  // kEmpty: the database is of no further use
   Ack ack = Ack::kUnsynced;
   int threads = 1;
   Result<std::vector<Row>> (*run)(const Bench& bench);
@@ -94,9 +94,13 @@ struct Workload {
   Status (*restore)(const Bench& bench, const std::vector<Row>& rows) = nullptr;
   // Comes before the store is opened. What is measured begins with opening it.
   Status (*prepare)(const Site& site) = nullptr;
-  int cache_percent = 0;      // of keys and values, instead of what the settings say
-  bool needs_a_log = false;   // engines without one have no such row
-  bool direct_reads = false;  // engines that cannot have no such row
+  // Derives its own sizes from those of the run.
+  void (*resize)(Settings& settings) = nullptr;
+  int cache_percent = 0;        // of keys and values, instead of what the settings say
+  bool needs_a_log = false;     // engines without one have no such row
+  bool direct_reads = false;    // engines that cannot have no such row
+  bool busy_neighbour = false;  // another process keeps one processor busy
+  bool cold = false;            // nobody waits for background work, before or after
 
   // Whether the engine has such a row.
   bool IsFor(const Engine& engine) const {

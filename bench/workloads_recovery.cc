@@ -81,12 +81,7 @@ Rows OpenAndGet(const Bench& bench, const Key& first, const char* unit, std::uin
 }  // namespace
 
 Status LeaveALog(const Site& site) {
-  const Result<std::string> said = RunInChild([&] {
-    const Status status = FillAndAbandon(site);
-    return status.ok() ? std::string() : status.error().ToString();
-  });
-  if (!said.ok()) return said.error();
-  return said->empty() ? OkStatus() : Error(Code::kIoError, *said);
+  return TryInChild([&] { return FillAndAbandon(site); });
 }
 
 Rows Reopen(const Bench& bench) { return OpenAndGet(bench, bench.keys.At(0), "opens", 1); }

@@ -2,6 +2,7 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <numeric>
 #include <string>
 #include <utility>
 #include <vector>
@@ -56,6 +57,17 @@ Rows FillInShares(const Bench& bench, Until until, const char* unit) {
   return RunTasks(bench, until, tasks);
 }
 
+// Whole batches only; the key count is a multiple (main.cc rounds it up).
+Rows FillInBatches(const Bench& bench, const std::vector<std::uint32_t>& order) {
+  return RunOne(bench, Until::kDone,
+                {"", "puts", kBatchRecords, kBatchRecords * RecordBytes(bench),
+                 [&](Lane& lane, std::uint64_t deadline) {
+                   std::uint64_t i = 0;
+                   return PutBatches(lane, order.size() / kBatchRecords, deadline,
+                                     [&] { return order[i++]; });
+                 }});
+}
+
 }  // namespace
 
 Rows FillSeq(const Bench& bench) {
@@ -70,15 +82,19 @@ Rows FillSeq(const Bench& bench) {
 }
 
 Rows FillBatch(const Bench& bench) {
-  // Whole batches only; the key count is a multiple (runner.cc rounds it up).
-  const auto order = ShuffledIndexes(bench.keys.count(), bench.seed);
-  return RunOne(bench, Until::kDone,
-                {"", "puts", kBatchRecords, kBatchRecords * RecordBytes(bench),
-                 [&](Lane& lane, std::uint64_t deadline) {
-                   std::uint64_t i = 0;
-                   return PutBatches(lane, order.size() / kBatchRecords, deadline,
-                                     [&] { return order[i++]; });
-                 }});
+  return FillInBatches(bench, ShuffledIndexes(bench.keys.count(), bench.seed));
+}
+
+Rows FillSeqBatch(const Bench& bench) {
+  std::vector<std::uint32_t> order(bench.keys.count());
+  std::iota(order.begin(), order.end(), 0u);
+  return FillInBatches(bench, order);
+}
+
+Rows FillThrice(const Bench& bench) {
+  auto order = ShuffledIndexes(3 * bench.keys.count(), bench.seed);
+  for (std::uint32_t& index : order) index /= 3;
+  return FillInBatches(bench, order);
 }
 
 Rows FillRandom(const Bench& bench) { return FillInShares(bench, Until::kDone, "puts"); }
