@@ -53,6 +53,30 @@ class RunnerTest : public ::testing::Test {
     return outcomes.ok() && outcomes->size() == 1 ? outcomes->front().error : "(no outcome)";
   }
 
+  // The program as people run it.
+  void ExpectAQuickRun(const std::vector<Engine>& engines,
+                       const std::vector<Workload>& workloads) const {
+    std::string command =
+        fmt::format("{0}/bench --quick --dir {1} --json {1}/json > {1}/report 2> {1}/progress",
+                    BEACHDB_BIN_DIR, directory_);
+    for (const Engine& e : engines) command += " --engines " + e.name;
+    for (const Workload& w : workloads) command += " --workloads '" + w.name + "'";
+    const int exit_code = std::system(command.c_str());
+    std::stringstream report;
+    report << std::ifstream(directory_ + "/report").rdbuf();
+    EXPECT_EQ(exit_code, 0) << report.str();
+    EXPECT_NE(report.str().find("were checked and right"), std::string::npos) << report.str();
+    for (const Workload& w : workloads) {
+      EXPECT_NE(report.str().find("\n| " + w.name + " |"), std::string::npos) << w.name;
+    }
+    EXPECT_EQ(report.str().find("failed"), std::string::npos) << report.str();
+
+    std::ifstream lines(directory_ + "/json");
+    std::size_t count = 0;
+    for (std::string line; std::getline(lines, line);) ++count;
+    EXPECT_EQ(count, 1 + engines.size() * workloads.size());
+  }
+
   std::string directory_;
 };
 
@@ -196,30 +220,19 @@ TEST_F(RunnerTest, ThePipeCarriesAnOutcomeWhole) {
   EXPECT_FALSE(OutcomeFromJson("{").ok());
 }
 
-// The program as people run it, on every engine of this build.
 TEST_F(RunnerTest, TheQuickRunOfTheProgramHasEveryRowAndNoFailure) {
-  const std::string out = directory_ + "/report.md";
-  const std::string json = directory_ + "/results.jsonl";
-  const std::string command = fmt::format("{}/bench --quick --dir {} --json {} > {} 2> {}/progress",
-                                          BEACHDB_BIN_DIR, directory_, json, out, directory_);
-  const int exit_code = std::system(command.c_str());
-  std::stringstream report;
-  report << std::ifstream(out).rdbuf();
-  EXPECT_EQ(exit_code, 0) << report.str();
-  EXPECT_NE(report.str().find("were checked and right"), std::string::npos) << report.str();
-  for (const Workload& w : AllWorkloads(2)) {
-    EXPECT_NE(report.str().find("\n| " + w.name + " |"), std::string::npos) << w.name;
-  }
-  EXPECT_EQ(report.str().find("failed"), std::string::npos) << report.str();
+  ExpectAQuickRun({*BeachDbEngine()}, AllWorkloads(2));
+}
 
-  std::ifstream lines(json);
-  std::size_t count = 0;
-  for (std::string line; std::getline(lines, line);) ++count;
-  std::size_t want = 1;
-  for (const Workload& w : AllWorkloads(2)) {
-    for (const Engine& e : AllEngines()) want += w.IsFor(e) ? 1 : 0;
-  }
-  EXPECT_EQ(count, want);
+// The loops are the same for every engine. These rows and the steps towards them make every call of
+// an adapter.
+TEST_F(RunnerTest, TheQuickRunOfEveryPeerHasNoFailure) {
+  std::vector<Engine> peers = AllEngines();
+  std::erase_if(peers, [](const Engine& e) { return e.name == "beachdb"; });
+  if (peers.empty()) GTEST_SKIP() << "this build has no peers";
+  const Plan plan = MakePlan(
+      peers, {"fillsync-2", "syncbatch", "multiget16", "seek-10", "deleterange", "mixed sizes"});
+  ExpectAQuickRun(plan.engines, plan.workloads);
 }
 
 }  // namespace
