@@ -46,3 +46,11 @@ cp "$root/bench/results.md" "$work/tree/bench"
 diff "$root/README.md" "$work/tree/README.md"
 diff -r "$root/docs" "$work/tree/docs"
 echo "ok: the docs show what bench/results.md says"
+
+rm -r "$work/out"
+bench threads-64
+printf '<!-- figures: threads-64 -->\n<!-- end -->\n' > "$work/tree/docs/new.md"
+"$work/tree/scripts/bench-figures" "$work/out/summary.md"
+grep -qF '[Commit 1234567]' "$work/tree/docs/new.md" || { cat "$work/tree/docs/new.md"; exit 1; }
+diff -r -x new.md "$root/docs" "$work/tree/docs"
+echo "ok: one pass is taken alone, with its own commit"
