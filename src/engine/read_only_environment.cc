@@ -91,6 +91,8 @@ class ReadOnlyFileSystem::HeldTable final : public ReadOnlyFile {
   void Prefetch(std::uint64_t offset, std::uint64_t size) override {
     file().Prefetch(offset, size);
   }
+  void Fetch(std::uint64_t offset, std::uint64_t size) override { file().Fetch(offset, size); }
+  bool IsMostlyCached() override { return file().IsMostlyCached(); }
   std::size_t alignment() const override { return file().alignment(); }
 
  private:

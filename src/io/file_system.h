@@ -91,6 +91,10 @@ class File {
   }
   // Hints that [offset, offset + size) will be read soon.
   virtual void Prefetch(std::uint64_t offset, std::uint64_t size) = 0;
+  // Brings that much into the page cache, if it can, and may wait for it. `offset`: of a page.
+  virtual void Fetch(std::uint64_t offset, std::uint64_t size) { Prefetch(offset, size); }
+  // Whether the page cache is known to hold three quarters of it. REQUIRES: as ReadCached.
+  virtual bool IsMostlyCached() { return false; }
 
   // Offsets, sizes and buffers of ReadAt and WriteAt must be multiples of this: 1 when buffered,
   // 4096 when direct.

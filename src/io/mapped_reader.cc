@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 #include <vector>
 
@@ -14,12 +15,13 @@
 namespace beachdb {
 namespace {
 
-// A look costs 60 to 400 microseconds for a table of 32 MiB, which has about as many blocks.
-constexpr std::uint32_t kLookEvery = 8192;
-// A missing page costs as much as the calls of about a hundred reads.
-constexpr std::size_t kMissingMax = 128;  // one in so many pages
+// A look costs up to 50 ns a page, so there is one for as many copies as the file has pages.
+constexpr std::size_t kLookEveryMin = 1024;
+// A copy that is refused costs a system call, and brings its pages in: it counts as so many.
+constexpr std::int64_t kRefusal = 16;
+constexpr std::size_t kPagesInWord = 64;
 
-const std::size_t kPageOfMemory = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
+const int kPageBits = std::countr_zero(static_cast<std::size_t>(::sysconf(_SC_PAGESIZE)));
 
 // To others mincore says that every page is there.
 bool IsToldWhatIsCached(int fd) {
@@ -37,22 +39,45 @@ std::unique_ptr<MappedReader> MappedReader::Open(int fd) {
   return std::unique_ptr<MappedReader>(new MappedReader(std::move(file)));
 }
 
-bool MappedReader::IsCached() const {
+MappedReader::MappedReader(std::unique_ptr<FileMapping> file)
+    : file_(std::move(file)),
+      pages_(((file_->bytes().size() - 1) >> kPageBits) + 1),
+      cached_((pages_ + kPagesInWord - 1) / kPagesInWord) {}
+
+double MappedReader::Look() {
+  until_look_.store(static_cast<std::int64_t>(std::max(pages_, kLookEveryMin)),
+                    std::memory_order_relaxed);
   const std::span<const char> file = file_->bytes();
-  std::vector<unsigned char> pages((file.size() + kPageOfMemory - 1) / kPageOfMemory);
-  if (::mincore(const_cast<char*>(file.data()), file.size(), pages.data()) != 0) return false;
-  const auto missing =
-      std::count_if(pages.begin(), pages.end(), [](unsigned char page) { return (page & 1) == 0; });
-  return static_cast<std::size_t>(missing) <= pages.size() / kMissingMax;
+  std::vector<unsigned char> pages(cached_.size() * kPagesInWord);  // none, where it is refused
+  ::mincore(const_cast<char*>(file.data()), file.size(), pages.data());
+  double count = 0;
+  for (std::size_t word = 0; word < cached_.size(); ++word) {
+    std::uint64_t bits = 0;
+    for (std::size_t bit = 0; bit < kPagesInWord; ++bit) {
+      bits |= std::uint64_t{pages[word * kPagesInWord + bit] & 1u} << bit;
+    }
+    cached_[word].store(bits, std::memory_order_relaxed);
+    count += std::popcount(bits);
+  }
+  return count / static_cast<double>(pages_);
+}
+
+bool MappedReader::WasCached(std::uint64_t offset, std::size_t size) const {
+  for (std::uint64_t page = offset >> kPageBits; page << kPageBits < offset + size; ++page) {
+    const std::uint64_t bits = cached_[page / kPagesInWord].load(std::memory_order_relaxed);
+    if ((bits >> page % kPagesInWord & 1) == 0) return false;
+  }
+  return true;
 }
 
 bool MappedReader::Copy(std::uint64_t offset, std::span<char> out) {
-  const std::uint32_t left = until_look_.load(std::memory_order_relaxed);
-  until_look_.store(left == 0 ? kLookEvery : left - 1, std::memory_order_relaxed);
-  if (left == 0) cached_.store(IsCached(), std::memory_order_relaxed);
-  if (!cached_.load(std::memory_order_relaxed)) return false;
   const std::span<const char> file = file_->bytes();
   if (offset > file.size() || out.size() > file.size() - offset) return false;
+  if (until_look_.load(std::memory_order_relaxed) <= 0) Look();
+  const bool cached = WasCached(offset, out.size());
+  until_look_.store(until_look_.load(std::memory_order_relaxed) - (cached ? 1 : kRefusal),
+                    std::memory_order_relaxed);
+  if (!cached) return false;
   const char* from = file.data() + offset;
   __builtin_prefetch(from + out.size() - 1);  // mostly in the next page, whose entry is not at hand
   return GuardedCopy(out.data(), from, out.size());

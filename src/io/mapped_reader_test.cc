@@ -72,9 +72,21 @@ TEST_F(MappedReaderTest, LeavesToReadWhatWouldBeWaitedFor) {
   Write();
   int refused = 1;
   while (!reader->Copy(0, out) && refused < 100'000) ++refused;
-  EXPECT_GT(refused, 1000) << "to look is dear";
-  EXPECT_LT(refused, 10'000);
+  EXPECT_GT(refused, 10) << "to look is dear";
+  EXPECT_LT(refused, 1000);
   EXPECT_EQ(out, bytes_.substr(0, 100));
+}
+
+TEST_F(MappedReaderTest, JudgesEachPageByItself) {
+  Write();
+  ASSERT_EQ(::ftruncate(fd_, 16 * kSize), 0);
+  const auto reader = MappedReader::Open(fd_);
+  std::string out(100, '\0');
+  EXPECT_TRUE(reader->Copy(kSize - 100, out));
+  EXPECT_FALSE(reader->Copy(8 * kSize, out));
+  out.resize(4 * kSize);
+  EXPECT_FALSE(reader->Copy(0, out)) << "it begins in what is cached";
+  EXPECT_NEAR(reader->Look(), 0.1, 0.05);
 }
 
 TEST_F(MappedReaderTest, APageThatCannotBeDeliveredIsLeftToReadAndTheOthersAreNot) {

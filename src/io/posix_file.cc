@@ -292,11 +292,16 @@ std::uint64_t PosixFile::SkipUnwritten(std::uint64_t offset) {
   return size.ok() ? *size : offset;
 }
 
-bool PosixFile::ReadCached(std::uint64_t offset, std::span<char> out) {
-  if (alignment_ != 1) return false;  // it goes past the page cache
-  std::call_once(reader_made_, [this] { reader_ = MappedReader::Open(fd_); });
-  return reader_ != nullptr && reader_->Copy(offset, out);
+MappedReader* PosixFile::Reader() {
+  if (alignment_ == 1) std::call_once(reader_made_, [this] { reader_ = MappedReader::Open(fd_); });
+  return reader_.get();
 }
+
+bool PosixFile::ReadCached(std::uint64_t offset, std::span<char> out) {
+  return Reader() != nullptr && reader_->Copy(offset, out);
+}
+
+bool PosixFile::IsMostlyCached() { return Reader() != nullptr && reader_->Look() >= 0.75; }
 
 bool PosixFile::ReadWithoutWaiting(std::uint64_t offset, std::span<char> out) {
   if (alignment_ != 1) return false;
@@ -310,6 +315,18 @@ bool PosixFile::ReadWithoutWaiting(std::uint64_t offset, std::span<char> out) {
 void PosixFile::Prefetch(std::uint64_t offset, std::uint64_t size) {
   if (alignment_ != 1) return;  // it would fill the cache that this file goes past
   ::posix_fadvise(fd_, static_cast<off_t>(offset), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
+}
+
+// Advice brings single pages. Through a mapping the kernel takes huge ones where the file system
+// has them, for a tenth of the processor's time, and every later use is cheaper, too.
+void PosixFile::Fetch(std::uint64_t offset, std::uint64_t size) {
+  if (alignment_ != 1) return;
+  constexpr int kPopulateRead = 22;  // MADV_POPULATE_READ of Linux 5.14: an error is no signal
+  void* p = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, fd_, static_cast<off_t>(offset));
+  if (p == MAP_FAILED) return Prefetch(offset, size);
+  ::madvise(p, size, MADV_HUGEPAGE);
+  if (::madvise(p, size, kPopulateRead) != 0) Prefetch(offset, size);
+  ::munmap(p, size);
 }
 
 }  // namespace beachdb

@@ -36,12 +36,16 @@ class PosixFile final : public File {
   bool ReadWithoutWaiting(std::uint64_t offset, std::span<char> out) override;
   bool ReadCached(std::uint64_t offset, std::span<char> out) override;
   void Prefetch(std::uint64_t offset, std::uint64_t size) override;
+  void Fetch(std::uint64_t offset, std::uint64_t size) override;
+  bool IsMostlyCached() override;
   std::size_t alignment() const override { return alignment_; }
 
  private:
   PosixFile(std::string path, int fd, std::size_t alignment)
       : File(std::move(path)), fd_(fd), alignment_(alignment) {}
 
+  // nullptr: it cannot be mapped, or goes past the page cache.
+  MappedReader* Reader();
   // The caller's duty under O_DIRECT: see File::alignment.
   bool Aligned(std::uint64_t offset, const void* data, std::size_t size) const;
   // ReadAt of which `done` bytes have been read already.
@@ -54,7 +58,7 @@ class PosixFile final : public File {
   const std::size_t alignment_;
   std::span<char> mapping_;
   std::once_flag reader_made_;
-  std::unique_ptr<MappedReader> reader_;  // nullptr: it cannot be mapped
+  std::unique_ptr<MappedReader> reader_;
 };
 
 }  // namespace beachdb
