@@ -59,6 +59,7 @@ Status HoldsTheLog(const Bench& bench, const std::vector<Row>& rows);
 // workloads_cold.cc
 void TakeAThird(Settings& settings);
 Status LeaveABurst(const Site& site);
+Status LeaveABurstAtRest(const Site& site);
 Status LeaveARandomLoad(const Site& site);
 Status LeaveASortedLoad(const Site& site);
 Rows FirstSeeks(const Bench& bench);

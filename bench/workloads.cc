@@ -86,7 +86,9 @@ std::vector<Workload> WithoutARehearsal() {
   return {
       {.name = "seek+10 cold", .what = "the first seeks (--keys / 75) after a burst of writes and a reopening",
        .run = FirstSeeks, .prepare = LeaveABurst, .resize = TakeAThird, .cold = true},
-      {.name = "seek+10 busy", .what = "the same beside a busy process, from two seconds after the first",
+      {.name = "seek+10 rested", .what = "the same, but the writer has come to rest before it closed",
+       .run = FirstSeeks, .prepare = LeaveABurstAtRest, .resize = TakeAThird, .cold = true},
+      {.name = "seek+10 busy", .what = "seek+10 cold beside a busy process, from two seconds after the first",
        .run = LaterSeeks, .prepare = LeaveABurst, .resize = TakeAThird, .busy_neighbour = true, .cold = true},
       {.name = "seek+10 deleted", .what = "the first seeks (--keys / 300) after nine keys of ten were deleted",
        .run = SeeksAmongDeleted, .prepare = LeaveASortedLoad, .cold = true},

@@ -161,6 +161,13 @@ void TakeAThird(Settings& settings) {
 }
 
 Status LeaveABurst(const Site& site) { return WriteAndClose(site, FillThrice); }
+Status LeaveABurstAtRest(const Site& site) {
+  return WriteAndClose(site, [](const Bench& bench) {
+    Rows rows = FillThrice(bench);
+    Settle(bench.store, bench.settings.quiet_ms);
+    return rows;
+  });
+}
 Status LeaveARandomLoad(const Site& site) { return WriteAndClose(site, FillBatch); }
 Status LeaveASortedLoad(const Site& site) { return WriteAndClose(site, FillSeqBatch); }
 
