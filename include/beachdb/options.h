@@ -63,7 +63,8 @@ struct Options {
   // The same for the deepest level, which holds nine tenths of the data.
   Compression bottom_compression = Compression::kLz4;
   // Write tables past the page cache (O_DIRECT) where the file system can: a twelfth of the CPU
-  // cost, and reads keep their cached pages. Falls back by itself where it cannot.
+  // cost, and reads keep their cached pages. Falls back by itself where it cannot. Tables that are
+  // made while the database is being read, or is idle, go through it, unless `direct_reads` is on.
   bool direct_writes = true;
   // Read tables past the page cache (O_DIRECT) where the file system can: for data far larger than
   // memory, of which the page cache would hold the hot blocks a second time. All memory that reads

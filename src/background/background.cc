@@ -103,27 +103,6 @@ void Background::Announce(Event event, std::uint64_t started_nanos) {
   context_.events.TellSoon();
 }
 
-// Opens the tables that have warm blocks and fills their slots, before anyone can look for them.
-// The references keep them open until they are installed.
-std::vector<TableRef> Background::WarmUp(JobResult& job) {
-  std::vector<TableRef> opened;
-  for (std::size_t i = 0; i < job.outputs.size(); ++i) {
-    if (job.warm[i].empty()) continue;
-    TableRef slot = tables_.SlotOf(std::make_shared<const FileMetadata>(job.outputs[i]));
-    const auto table = slot->Open();
-    // Should it not open, the first read will say why.
-    if (table.ok()) job.warm[i].Publish(**table);
-    opened.push_back(std::move(slot));
-  }
-  return opened;
-}
-
-// How many gets there were since the last flush: are its blocks worth their place in the cache?
-std::uint64_t Background::ReadsSinceFlush() {
-  const std::uint64_t gets = context_.counters.gets.Sum();
-  return gets - std::exchange(gets_at_flush_, gets);
-}
-
 // ---- flush --------------------------------------------------------------------------------------
 
 void Background::FlushTask() {
@@ -195,6 +174,8 @@ Status Background::FlushOldest(const MemTableRun& run) {
     OutputContext output = OutputOf(
         context_, tree_, stop_,
         ReadsSinceFlush() >= bytes / context_.options.block_size ? &context_.blocks : nullptr);
+    lookups_before_flush_ = std::exchange(lookups_at_flush_, BlockLookups());
+    if (IsReadSoon()) output.io = IoMode::kBuffered;
     output.progress = &flush_;
     flush_.Begin(run.table->entries());
     job = next_job_.fetch_add(1);
@@ -452,7 +433,7 @@ void Background::Stop() {
   {
     MutexLock lock(mu_);
     progress_.NotifyAll();
-    while (compactions_running_ > 0 || flush_scheduled_ || log_preparations_ > 0) {
+    while (compactions_running_ > 0 || flush_scheduled_ || log_preparations_ > 0 || fetching_) {
       executor_.Wait(mu_, progress_);
     }
   }

@@ -61,6 +61,8 @@ class Background {
 
   // Looks for work and schedules what it finds: after a switch, an install, at open.
   void Kick();
+  // Nobody writes: makes ready for the next readers. Waits for nothing.
+  void UseIdleTime();
   // Prepares the next log and the rest of the current one, soon.
   void PrepareLog(std::shared_ptr<LogWriter> current);
 
@@ -205,6 +207,11 @@ class Background {
   // A rate in bytes a second, smoothed.
   static void Smooth(std::atomic<std::uint64_t>& rate, std::uint64_t bytes, std::uint64_t nanos);
   std::uint64_t ReadsSinceFlush();
+  std::uint64_t BlockLookups() const;
+  // Whether the tables of a job that begins now are to be written through the page cache.
+  bool IsReadSoon() const;
+  void ScheduleFetchLocked() REQUIRES(mu_);
+  void FetchTask(const std::vector<FileRef>& files);
 
   EngineContext& context_;
   Executor& executor_;
@@ -218,7 +225,9 @@ class Background {
   SharedAtomic<bool> poisoned_{false};
   SharedAtomic<bool> retry_now_{false};  // somebody waits for a new attempt
   std::atomic<std::uint64_t> next_job_{1};
-  std::uint64_t gets_at_flush_ = 0;  // of the flush lane
+  std::uint64_t gets_at_flush_ = 0;                     // of the flush lane
+  std::uint64_t lookups_at_flush_ = 0;                  // the same
+  std::atomic<std::uint64_t> lookups_before_flush_{0};  // at the flush before the last
 
   // What Delay looks at, without a lock.
   std::atomic<int> level0_runs_{0};
@@ -242,6 +251,11 @@ class Background {
   // A flush found no room, and merges may have held what there is: the next attempt is alone. They
   // have their turn when that fails, too.
   bool merges_wait_ GUARDED_BY(mu_) = false;
+
+  // Merges of idle time are not worth a retry: after a failure they wait for the next pause.
+  bool idle_merges_ GUARDED_BY(mu_) = false;
+  bool fetching_ GUARDED_BY(mu_) = false;
+  std::weak_ptr<const Version> fetched_ GUARDED_BY(mu_);  // by the last FetchTask
 
   bool sweep_due_ GUARDED_BY(mu_) = false;  // the tree has changed, and has range tombstones
   bool sweeping_ GUARDED_BY(mu_) = false;

@@ -30,14 +30,11 @@ void Background::ScheduleCompactionsLocked() {
     if (!plan && compactions_running_ == 0 && refused_.empty()) {
       // What once failed has been done by somebody else, or is not wanted any more.
       Conclude("compaction", OkStatus(), compaction_error_);
+      if (context_.idle.is_idle()) ScheduleFetchLocked();
     }
     if (!plan || IsAwaitedLocked(*plan)) return;
     OccupyLocked(*plan);
-    // Runs are merged with each other only when reads have paid for it.
-    const bool awaited =
-        plan->input_level == 0 && (plan->output_level == 0 || context_.read_debt.Presses());
-    executor_.Schedule(awaited ? Lane::kHasten : Lane::kCompact,
-                       [this, plan = *std::move(plan)] { CompactTask(plan); });
+    executor_.Schedule(Lane::kCompact, [this, plan = *std::move(plan)] { CompactTask(plan); });
     ++compactions_running_;
   }
 }
@@ -50,7 +47,8 @@ std::optional<CompactionPlan> Background::PickLocked() {
       *version, busy, context_.snapshots.OldestReadable(), context_.read_debt.Asks(), now_.load());
   if (plan && plan->input_level == 0) return plan;
   if (std::optional<CompactionPlan> worn = PickWornLocked(*version, busy)) return worn;
-  return plan;
+  if (plan || !idle_merges_ || !context_.idle.is_idle() || !context_.reserve.held()) return plan;
+  return picker_.PickIdle(*version, busy);
 }
 
 void Background::OccupyLocked(const CompactionPlan& plan) {
@@ -99,6 +97,7 @@ void Background::CompactTask(const CompactionPlan& plan) {
   {
     MutexLock lock(mu_);
     VacateLocked(plan);
+    if (!outcome.ok()) idle_merges_ = false;
     SurviveLocked([&]() REQUIRES(mu_) { Conclude("compaction", outcome, compaction_error_); });
   }
   Say();
@@ -205,6 +204,7 @@ Status Background::RunMerge(const CompactionPlan& plan) {
                            .filter_bits_per_key = options.filter_bits_per_key,
                            .compression = CompressionAt(plan.output_level, *version, options)};
   OutputContext output = OutputOf(context_, tree_, stop_, &context_.blocks);
+  if (IsReadSoon()) output.io = IoMode::kBuffered;
   if (plan.EmptiesLevel0()) output.progress = &level0_merge_;
   const std::uint64_t started = context_.clock.MonotonicNanos();
   const std::uint64_t job = next_job_.fetch_add(1);

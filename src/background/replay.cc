@@ -85,7 +85,7 @@ Status Replay::FinishSegment() {
     ++tasks_running_;
   }
   // None of them has anything else to do yet.
-  constexpr std::array<Lane, kTasksMax> kLaneOf = {Lane::kFlush, Lane::kHasten, Lane::kCompact};
+  constexpr std::array<Lane, kTasksMax> kLaneOf = {Lane::kFlush, Lane::kFetch, Lane::kCompact};
   executor_.Schedule(
       kLaneOf[tasks_begun_++ % kTasksMax], [this, segment = std::move(segment)]() mutable {
         const Status written = CatchOutOfMemory("a recovery", [&] { return WriteTable(*segment); });

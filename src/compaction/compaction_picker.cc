@@ -15,6 +15,7 @@ constexpr unsigned kTurnEvery = 8;
 constexpr std::uint64_t kPlanTables = 12;      // bytes of a plan, in tables
 constexpr std::uint64_t kLevel0BaseSizes = 4;  // bytes taken out of level 0, in base sizes
 constexpr std::uint64_t kSmallInMerge = 8;     // small runs are this part of a merge, or less
+constexpr std::size_t kIdleRunsMin = 4;
 
 bool IsBusy(const Busy& busy, const std::vector<FileRef>& files) {
   return std::any_of(files.begin(), files.end(),
@@ -63,6 +64,20 @@ std::vector<FileRef> OldestRuns(const std::vector<FileRef>& runs, std::uint64_t 
   std::uint64_t bytes = runs[first]->size;
   while (first > 0 && bytes + runs[first - 1]->size <= bytes_max) bytes += runs[--first]->size;
   return {runs.begin() + static_cast<std::ptrdiff_t>(first), runs.end()};
+}
+
+// The newest runs, of which none is more than half: who writes a little between pauses would have
+// the same large run rewritten in each.
+std::vector<FileRef> NewestRunsAlike(const std::vector<FileRef>& runs, std::uint64_t bytes_max) {
+  auto end = runs.begin();
+  std::uint64_t bytes = 0;
+  std::uint64_t largest = 0;
+  for (auto run = runs.begin(); run != runs.end(); ++run) {
+    bytes += (*run)->size;
+    largest = std::max(largest, (*run)->size);
+    if (bytes <= bytes_max && largest <= bytes / 2) end = run + 1;
+  }
+  return {runs.begin(), end};
 }
 
 // What lies below each file of a level, found in one walk over both levels.
@@ -133,13 +148,15 @@ class CompactionPicker::Choice {
 
   std::optional<CompactionPlan> MostUrgent(ReadsAsk reads_ask);
   RangeStep Manual(const RangeToCompact& range) const;
+  std::optional<CompactionPlan> WhenIdle();
 
  private:
   using Plan = std::optional<CompactionPlan>;
 
   Plan OutOfLevel0(const char* reason);
-  Plan WithinLevel0(const char* reason);
+  Plan WithinLevel0(std::vector<FileRef> runs, const char* reason) const;
   Plan OutOfLevel(int level);
+  Plan OfDeadRuns();
   Plan OfDeadEntries(int spared_level);
   Plan OfNothing(int level) const;
   Plan OfUnknownEnds() const;
@@ -241,8 +258,20 @@ std::optional<CompactionPlan> CompactionPicker::Choice::MostUrgent(ReadsAsk read
   }
   if (Plan plan = OfDeadEntries(spared)) return plan;
   if (reads_ask == ReadsAsk::kNoRuns) return OutOfLevel0("reads");
-  if (reads_ask == ReadsAsk::kFewerRuns) return WithinLevel0("reads");
+  if (reads_ask == ReadsAsk::kFewerRuns) return WithinLevel0(SmallRuns(version_, limits_), "reads");
   return now_ != 0 ? OfUnknownEnds() : std::nullopt;
+}
+
+std::optional<CompactionPlan> CompactionPicker::Choice::WhenIdle() {
+  // What is less is merged in milliseconds, once somebody reads it.
+  const auto are_many = [this](const std::vector<FileRef>& runs) {
+    return runs.size() >= kIdleRunsMin && SizeOf(runs) >= limits_.table_size;
+  };
+  if (!are_many(version_.levels[0])) return std::nullopt;
+  Plan down = OutOfLevel0("idle");
+  if (down && SizeOf(down->overlapping) <= SizeOf(down->inputs)) return down;
+  std::vector<FileRef> runs = NewestRunsAlike(version_.levels[0], limits_.base_size);
+  return are_many(runs) ? WithinLevel0(std::move(runs), "idle") : std::nullopt;
 }
 
 // Only where the clock is in use can values have ended.
@@ -270,8 +299,8 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel0(const char* 
 }
 
 // What it writes takes the place of its inputs in the order of age.
-std::optional<CompactionPlan> CompactionPicker::Choice::WithinLevel0(const char* reason) {
-  std::vector<FileRef> runs = SmallRuns(version_, limits_);
+std::optional<CompactionPlan> CompactionPicker::Choice::WithinLevel0(std::vector<FileRef> runs,
+                                                                     const char* reason) const {
   if (runs.empty() || IsBusy(busy_, version_.levels[0])) return std::nullopt;
   CompactionPlan plan;
   plan.inputs = std::move(runs);
@@ -326,10 +355,21 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel(int level) {
   return Make(level, output_level, std::move(inputs), "level size");
 }
 
-std::optional<CompactionPlan> CompactionPicker::Choice::OfDeadEntries(int spared_level) {
-  if (IsMergeMostlyDead(version_, shape_.base_level)) {
-    if (Plan plan = OutOfLevel0("tombstones")) return plan;
+// A part of the keys may be full of tombstones while all of them together are not.
+std::optional<CompactionPlan> CompactionPicker::Choice::OfDeadRuns() {
+  const std::vector<FileRef>& runs = version_.levels[0];
+  if (IsMergeMostlyDead(runs, version_.levels[shape_.base_level])) return OutOfLevel0("tombstones");
+  if (IsBusy(busy_, runs)) return std::nullopt;
+  for (const FileRef& run : runs) {
+    if (!IsMostlyTombstones(*run)) continue;
+    Plan plan = Make(0, shape_.base_level, OverlappingRuns(runs, KeyHull(*run)), "tombstones");
+    if (plan && IsMergeMostlyDead(plan->inputs, plan->overlapping)) return plan;
   }
+  return std::nullopt;
+}
+
+std::optional<CompactionPlan> CompactionPicker::Choice::OfDeadEntries(int spared_level) {
+  if (Plan plan = OfDeadRuns()) return plan;
   for (int level = 1; level < kLevels; ++level) {
     if (level == spared_level) continue;
     for (const FileRef& file : version_.levels[level]) {
@@ -468,6 +508,11 @@ std::optional<CompactionPlan> CompactionPicker::Pick(const Version& version,
                                                      Seqno oldest_snapshot, ReadsAsk reads_ask,
                                                      std::uint64_t now) {
   return Choice(*this, version, busy, oldest_snapshot, now).MostUrgent(reads_ask);
+}
+
+std::optional<CompactionPlan> CompactionPicker::PickIdle(const Version& version,
+                                                         const std::set<std::uint64_t>& busy) {
+  return Choice(*this, version, busy, 0, 0).WhenIdle();
 }
 
 RangeStep CompactionPicker::PickRange(const Version& version, const RangeToCompact& range,

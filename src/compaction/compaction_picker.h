@@ -61,7 +61,7 @@ struct CompactionPlan {
   bool EmptiesLevel0() const { return input_level == 0 && output_level > 0; }
   const char* reason = "";  // "level 0 runs", "level size", "tombstones", "old versions", "reads",
                             // "ended values", "unknown ends", "deleted ranges", "nothing left",
-                            // "manual"
+                            // "idle", "manual"
 };
 
 // What reads have paid enough for (tree/read_debt.h).
@@ -107,6 +107,12 @@ class CompactionPicker {
                                      Seqno oldest_snapshot = 0,
                                      ReadsAsk reads_ask = ReadsAsk::kNothing,
                                      std::uint64_t now = 0);
+
+  // What an idle database does for its next readers. The runs of level 0 go into the level below if
+  // that has no more bytes than they; else they become one, which costs the same however large it
+  // is.
+  std::optional<CompactionPlan> PickIdle(const Version& version,
+                                         const std::set<std::uint64_t>& busy);
 
   // The first step of a manual compaction out of a level into the next one that holds data; out of
   // the deepest, a rewrite of files whose dead entries can be dropped.

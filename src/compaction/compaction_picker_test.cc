@@ -286,6 +286,17 @@ TEST(CompactionPickerTest, Level0GoesOnceItDeletesAsMuchAsItLeaves) {
   EXPECT_FALSE(picked(0, 2000, 0).has_value()) << "too few to hurt";
 }
 
+TEST(CompactionPickerTest, RunsThatDeleteMostOfTheirOwnRangeGoWhateverLiesBesideIt) {
+  CompactionPicker picker(test::SmallLimits());
+  const auto plan =
+      picker.Pick(MakeVersion({{0, {{4, "a", "c", 10, 3000, 3000}, {3, "x", "y"}}},
+                               {6, {{1, "a", "d", 10, 4000}, {2, "e", "z", 30, 100'000}}}}),
+                  {});
+  ASSERT_TRUE(plan.has_value());
+  EXPECT_EQ(Numbers(plan->inputs), (List{4}));
+  EXPECT_EQ(Numbers(plan->overlapping), (List{1}));
+}
+
 TEST(CompactionPickerTest, FilesOfMostlyOldVersionsAreRewrittenOnceNoSnapshotNeedsThem) {
   CompactionPicker picker(test::SmallLimits());
   const FileSpec file = {1, "a", "c", 10, 10'000, 0, 500, 6'000};

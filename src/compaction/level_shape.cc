@@ -100,13 +100,13 @@ std::uint64_t NextEnding(const FileMetadata& file, std::uint64_t now) {
   return 0;
 }
 
-bool IsMergeMostlyDead(const Version& version, int base_level) {
+bool IsMergeMostlyDead(const std::vector<FileRef>& runs, const std::vector<FileRef>& below) {
   std::uint64_t tombstones = 0;
-  for (const FileRef& file : version.levels[0]) tombstones += file->tombstones;
+  for (const FileRef& file : runs) tombstones += file->tombstones;
   if (tombstones < kDeadMin) return false;
   std::uint64_t entries = 0;
-  for (const int level : {0, base_level}) {
-    for (const FileRef& file : version.levels[level]) entries += file->entries;
+  for (const auto* files : {&runs, &below}) {
+    for (const FileRef& file : *files) entries += file->entries;
   }
   return 4 * tombstones >= entries;
 }

@@ -14,6 +14,7 @@
 
 #include <array>
 #include <cstdint>
+#include <vector>
 
 #include "manifest/version.h"
 
@@ -54,9 +55,9 @@ bool IsMostlyDead(const FileMetadata& file);
 bool IsMostlyEnded(const FileMetadata& file, std::uint64_t now);
 // When IsMostlyEnded will be true, or be so of more entries; 0: never.
 std::uint64_t NextEnding(const FileMetadata& file, std::uint64_t now);
-// Whether a merge of level 0 into the base level drops half of what it reads or more, if every
+// Whether a merge of runs with the files below drops half of what it reads or more, if every
 // tombstone meets an entry there and both go. So no deletion has to pay for more than the reading
 // of four entries, and what is deleted does not stay in the way of scans, nor on the disk.
-bool IsMergeMostlyDead(const Version& version, int base_level);
+bool IsMergeMostlyDead(const std::vector<FileRef>& runs, const std::vector<FileRef>& below);
 
 }  // namespace beachdb

@@ -154,6 +154,10 @@ Status Engine::Start() {
   context_.events.OpenFile(*executor_);
   context_.events.Note(
       {.kind = EventKind::kOpen, .micros = (context_.clock.MonotonicNanos() - started) / 1000});
+  context_.idle.Start(*executor_, [this] {
+    write_path_->FlushTombstones();
+    background_->UseIdleTime();
+  });
   background_->Kick();
   context_.events.Tell();
   return OkStatus();
@@ -172,6 +176,7 @@ Status Engine::Close() {
                  "before closing the database");
   }
   if (read_only_ != nullptr) return OkStatus();
+  context_.idle.Stop();
   // What a poisoned engine holds unflushed is in its log, for recovery to judge.
   Status flushed = background_->poisoned() ? OkStatus() : Flush();
   background_->Stop();
@@ -194,6 +199,7 @@ Status Engine::Close() {
 }
 
 Engine::~Engine() {
+  context_.idle.Stop();
   if (background_ != nullptr) background_->Stop();
   write_path_.reset();
   background_.reset();
@@ -331,10 +337,13 @@ Status Engine::CheckKey(std::string_view key) {
 }
 
 ReadState* Engine::StateFor(const ReadOptions& options, Seqno* snapshot) const {
-  ReadState* state = tree_->Current();
-  *snapshot =
-      options.snapshot != nullptr ? options.snapshot->seqno() : context_.snapshots.visible();
-  return state;
+  for (;;) {
+    ReadState* state = tree_->Current();
+    *snapshot =
+        options.snapshot != nullptr ? options.snapshot->seqno() : context_.snapshots.visible();
+    if (state == tree_->Current()) [[likely]]
+      return state;
+  }
 }
 
 Result<bool> Engine::Get(std::string_view key, std::string* value, const ReadOptions& options) {
@@ -393,9 +402,12 @@ Result<Seqno> Engine::VersionOf(std::string_view key, Seqno snapshot) {
 }
 
 Iterator Engine::NewIterator(const IteratorOptions& options) {
-  ReadStateRef state = tree_->TakeCurrent();
-  const Seqno snapshot =
-      options.snapshot != nullptr ? options.snapshot->seqno() : context_.snapshots.visible();
+  Seqno snapshot = 0;
+  ReadStateRef state;
+  {
+    const EpochGuard guard;
+    state = StateFor({.snapshot = options.snapshot}, &snapshot)->Take();
+  }
   return Iterator(std::make_unique<DbIterator>(context_, std::move(state), snapshot, options));
 }
 

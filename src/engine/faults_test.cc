@@ -216,7 +216,7 @@ class WithoutMerges final : public Environment {
     Holding(std::unique_ptr<Executor> executor, WithoutMerges& world)
         : executor_(std::move(executor)), world_(world) {}
     void Schedule(Lane lane, std::function<void()> task) override {
-      const bool merges = lane == Lane::kCompact || lane == Lane::kHasten;
+      const bool merges = lane == Lane::kCompact;
       executor_->Schedule(lane, [this, merges, task = std::move(task)] {
         if (merges) world_.AwaitTurn();
         task();

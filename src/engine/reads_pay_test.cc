@@ -49,9 +49,9 @@ TEST_F(ReadsPayTest, ScansThatHavePaidEnoughGetLevel0Merged) {
     world_.AwaitIdle();
     return db.GetStats().levels[0].files;
   };
-  // A scan costs 100 microseconds more, the merge 10 milliseconds and a little.
-  EXPECT_EQ(runs_after_scans(90), 2u);
-  EXPECT_EQ(runs_after_scans(40), 0u);
+  // A scan costs 160 microseconds more, the merge 10 milliseconds and a little.
+  EXPECT_EQ(runs_after_scans(55), 2u);
+  EXPECT_EQ(runs_after_scans(25), 0u);
 }
 
 TEST_F(ReadsPayTest, ScansOverDeletedKeysPayForTheMergeThatDropsThem) {
@@ -73,9 +73,9 @@ TEST_F(ReadsPayTest, ScansOverDeletedKeysPayForTheMergeThatDropsThem) {
     world_.AwaitIdle();
     return db.GetStats().tables.size();
   };
-  // A scan steps over 2000 entries, which costs 50.7 microseconds, the merge 10 milliseconds.
-  EXPECT_EQ(tables_after_scans(150), 2u);
-  EXPECT_EQ(tables_after_scans(100), 0u);
+  // A scan steps over 2000 entries, which costs 120 microseconds, the merge 10 milliseconds.
+  EXPECT_EQ(tables_after_scans(60), 2u);
+  EXPECT_EQ(tables_after_scans(45), 0u);
 }
 
 TEST_F(ReadsPayTest, GetsThatHavePaidEnoughGetLevel0Merged) {
@@ -185,8 +185,8 @@ TEST_F(ReadsPayTest, SmallRunsBecomeOneLongBeforeTheLevelBelowIsRewritten) {
 TEST_F(ReadsPayTest, WhatWasJustDeletedGoesToATableOnceScansHavePaidForIt) {
   constexpr int kDeleted = 20'000;
   const auto key = [](int i) { return std::to_string(100'000 + i); };
-  // A scan passes 40,000 dead entries, a millisecond; a table of a full memtable costs 28.
-  for (const auto& [scans, flushes] : {std::pair(15, 1u), std::pair(45, 2u)}) {
+  // A scan passes 40,000 dead entries, 2.4 milliseconds; a table of a full memtable costs 28.
+  for (const auto& [scans, flushes] : {std::pair(6, 1u), std::pair(18, 2u)}) {
     SCOPED_TRACE(scans);
     std::filesystem::remove_all(directory_);
     Db db = Open();

@@ -20,8 +20,8 @@ enum class Lane : std::uint8_t {
   kFlush,    // one thread: flushes
   kRemove,   // one thread: closes and removes tables, milliseconds each; nobody waits for it
   kCompact,  // as many threads as asked for
-  kHasten,   // one thread: a compaction that makes the reads of this moment cheaper
   kLoad,     // kLoadThreads: the tables of bulk loads
+  kFetch,    // one thread: has tables brought into the page cache, and mostly waits for that
 };
 inline constexpr std::size_t kLanes = 6;
 // One that computes, one that waits for the device. Beside them the loading thread itself builds
@@ -41,6 +41,10 @@ class Executor {
 
   // Runs `task` once, soon, on a thread of the lane. Tasks of one lane start in order.
   virtual void Schedule(Lane lane, std::function<void()> task) = 0;
+
+  // Runs `ring` on the lane kLog in `nanos`, unless another alarm is set before, or the executor
+  // goes. The default is for worlds in which no time passes.
+  virtual void SetAlarm(std::uint64_t /*nanos*/, const std::function<void()>& /*ring*/) {}
 
   // Releases `mu`, waits for a NotifyAll on `cv` (or a spurious wake-up), locks again.
   virtual void Wait(Mutex& mu, CondVar& cv) REQUIRES(mu) = 0;

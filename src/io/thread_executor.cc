@@ -28,20 +28,21 @@ namespace beachdb {
 namespace {
 
 // How much less of a busy processor a lane is given than the threads that users wait for: nice
-// values to add. Nobody waits for a compaction, unless many read beside it; a flush that comes late
-// costs memory; the log's work is waited for. Who fills the database faster than they drain it is
-// slowed down by the write delay, and so leaves them the processor.
+// values to add. The log's work and fetches are waited for. Readers may come to wait for any
+// compaction, and a thread cannot take back what it has given up: beside a busy program nice 10
+// leaves it a tenth of a processor. Who writes faster than flushes drain is slowed down by the
+// write delay, and so leaves them the processor.
 int NiceOf(Lane lane) {
   switch (lane) {
     case Lane::kLog:
+    case Lane::kFetch:
       return 0;
-    case Lane::kHasten:
+    case Lane::kCompact:
       return 2;
     case Lane::kFlush:
     case Lane::kLoad:
       return 5;
     case Lane::kRemove:
-    case Lane::kCompact:
       return 10;
   }
   __builtin_unreachable();
@@ -76,10 +77,10 @@ const char* NameOf(Lane lane) {
       return "beach-remove";
     case Lane::kCompact:
       return "beach-comp-";
-    case Lane::kHasten:
-      return "beach-hasten";
     case Lane::kLoad:
       return "beach-load-";
+    case Lane::kFetch:
+      return "beach-fetch";
   }
   __builtin_unreachable();
 }
@@ -144,6 +145,13 @@ class ThreadExecutor final : public Executor {
     // Refused, the task is left to whoever works already.
     if (queue.tasks.size() > queue.idle && !stopping_) StartThread(lane);
     (queue.threads > 0 ? queue : QueueOf(Lane::kLog)).changed.NotifyAll();
+  }
+
+  void SetAlarm(std::uint64_t nanos, const std::function<void()>& ring) override {
+    MutexLock lock(mu_);
+    alarm_ = ring;
+    alarm_at_ = std::chrono::steady_clock::now() + std::chrono::nanoseconds(nanos);
+    QueueOf(Lane::kLog).changed.NotifyAll();
   }
 
   void Wait(Mutex& mu, CondVar& cv) override REQUIRES(mu) { cv.Wait(mu); }
@@ -213,6 +221,19 @@ class ThreadExecutor final : public Executor {
     return left == lanes_.end() ? nullptr : &*left;
   }
 
+  void AwaitAlarm() REQUIRES(mu_) {
+    if (std::chrono::steady_clock::now() < alarm_at_) {
+      return QueueOf(Lane::kLog).changed.WaitUntil(mu_, alarm_at_);
+    }
+    const std::function<void()> ring = std::exchange(alarm_, nullptr);
+    ++unfinished_;
+    {
+      MutexUnlock unlock(mu_);
+      ring();
+    }
+    if (--unfinished_ == 0 && stopping_) WakeThreads();
+  }
+
   // A thread of a stopping executor stays until no task of any lane can schedule another one.
   void Work(Lane lane) {
     GiveWay(lane);
@@ -223,7 +244,11 @@ class ThreadExecutor final : public Executor {
       if (queue == nullptr) {
         if (stopping_ && unfinished_ == 0) return;
         ++own.idle;
-        own.changed.Wait(mu_);
+        if (lane == Lane::kLog && alarm_ && !stopping_) {
+          AwaitAlarm();
+        } else {
+          own.changed.Wait(mu_);
+        }
         --own.idle;
         continue;
       }
@@ -253,6 +278,8 @@ class ThreadExecutor final : public Executor {
   std::array<LaneQueue, kLanes> lanes_ GUARDED_BY(mu_);
   std::size_t unfinished_ GUARDED_BY(mu_) = 0;  // tasks queued or running, of all lanes
   bool stopping_ GUARDED_BY(mu_) = false;
+  std::function<void()> alarm_ GUARDED_BY(mu_);  // empty: none is set
+  std::chrono::steady_clock::time_point alarm_at_ GUARDED_BY(mu_);
   std::vector<std::thread> threads_ GUARDED_BY(mu_);
 };
 

@@ -110,19 +110,31 @@ TEST(ThreadExecutorTest, BackgroundWorkGivesWayToTheForeground) {
   int log = -100;
   int flush = -100;
   int compact = -100;
-  int hasten = -100;
+  int remove = -100;
   {
     const auto executor = MakeThreadExecutor(1).value();
     executor->Schedule(Lane::kLog, [&] { log = nice(); });
     executor->Schedule(Lane::kFlush, [&] { flush = nice(); });
     executor->Schedule(Lane::kCompact, [&] { compact = nice(); });
-    executor->Schedule(Lane::kHasten, [&] { hasten = nice(); });
+    executor->Schedule(Lane::kRemove, [&] { remove = nice(); });
   }
   const int mine = nice();
   EXPECT_EQ(log, mine);
   EXPECT_EQ(flush, std::min(mine + 5, 19));
-  EXPECT_EQ(compact, std::min(mine + 10, 19));
-  EXPECT_EQ(hasten, std::min(mine + 2, 19));
+  EXPECT_EQ(compact, std::min(mine + 2, 19));
+  EXPECT_EQ(remove, std::min(mine + 10, 19));
+}
+
+TEST(ThreadExecutorTest, TheLatestAlarmRingsWhenItsTimeHasComeAndNobodyWaitsForOne) {
+  constexpr std::uint64_t kHour = 3'600'000'000'000;
+  std::promise<void> rung;
+  const auto executor = MakeThreadExecutor(1).value();
+  executor->SetAlarm(kHour, [] { FAIL() << "it was replaced"; });
+  const auto set = std::chrono::steady_clock::now();
+  executor->SetAlarm(5'000'000, [&] { rung.set_value(); });
+  rung.get_future().wait();
+  EXPECT_GE(std::chrono::steady_clock::now() - set, std::chrono::milliseconds(5));
+  executor->SetAlarm(kHour, [] { FAIL() << "the executor has gone"; });
 }
 
 TEST(ThreadExecutorTest, WhatATaskHoldsDiesWithIt) {

@@ -15,6 +15,11 @@ namespace {
 
 constexpr std::uint64_t kWallStartMicros = 1'700'000'000'000'000;  // in November 2023
 
+struct SimAlarm {
+  std::uint64_t at = 0;
+  std::function<void()> ring;  // empty: none is set
+};
+
 // Every lane with threads of the scheduler, which start when they are first needed: most databases
 // of a simulation live too short to compact.
 class InterleavedExecutor final : public Executor {
@@ -25,10 +30,12 @@ class InterleavedExecutor final : public Executor {
     lanes_[static_cast<std::size_t>(Lane::kRemove)] = {"remove", 1, {}, {}};
     lanes_[static_cast<std::size_t>(Lane::kCompact)] = {
         "compact", static_cast<std::size_t>(compaction_threads), {}, {}};
-    lanes_[static_cast<std::size_t>(Lane::kHasten)] = {"hasten", 1, {}, {}};
     lanes_[static_cast<std::size_t>(Lane::kLoad)] = {"load", kLoadThreads, {}, {}};
+    lanes_[static_cast<std::size_t>(Lane::kFetch)] = {"fetch", 1, {}, {}};
   }
   ~InterleavedExecutor() override {
+    no_alarms_ = true;
+    if (alarm_thread_) scheduler_.Join(*alarm_thread_);
     scheduler_.WaitUntil("the tasks of an executor", [this] { return unfinished_ == 0; });
     stopping_ = true;
     for (const LaneState& lane : lanes_) {
@@ -46,6 +53,12 @@ class InterleavedExecutor final : public Executor {
     if (lane.threads.size() < lane.threads_max && lane.threads.size() < unfinished_) {
       lane.threads.push_back(scheduler_.Spawn(lane.name, [this, &lane] { Work(lane); }));
     }
+  }
+
+  void SetAlarm(std::uint64_t nanos, const std::function<void()>& ring) override {
+    alarm_ = {scheduler_.Now() + nanos, ring};
+    if (!alarm_thread_ && !no_alarms_)
+      alarm_thread_ = scheduler_.Spawn("alarm", [this] { Ring(); });
   }
 
   void Wait(Mutex& mu, CondVar& cv) override REQUIRES(mu) { scheduler_.Wait(mu, cv); }
@@ -82,7 +95,20 @@ class InterleavedExecutor final : public Executor {
     }
   }
 
+  void Ring() {
+    for (;;) {
+      scheduler_.WaitUntil("an alarm", [this] { return no_alarms_ || alarm_.ring; });
+      const std::uint64_t at = alarm_.at;
+      scheduler_.SleepUntil(at, [this, at] { return no_alarms_ || alarm_.at != at; });
+      if (no_alarms_) return;
+      if (alarm_.at == at) Schedule(Lane::kLog, std::exchange(alarm_.ring, nullptr));
+    }
+  }
+
   SimScheduler& scheduler_;
+  SimAlarm alarm_;
+  std::optional<SimScheduler::ThreadId> alarm_thread_;
+  bool no_alarms_ = false;
   WordSleepers sleepers_;
   std::array<LaneState, kLanes> lanes_;
   std::size_t unfinished_ = 0;
@@ -131,6 +157,16 @@ class SimWorld::InlineExecutor final : public Executor {
   void Schedule(Lane lane, std::function<void()> task) override {
     lanes_[static_cast<std::size_t>(lane)].tasks.push_back(std::move(task));
   }
+  void SetAlarm(std::uint64_t nanos, const std::function<void()>& ring) override {
+    alarm_ = {nanos, ring};
+  }
+  // Sleeps until the alarm rings. False: none is set.
+  bool AwaitAlarm() {
+    if (!alarm_.ring) return false;
+    world_.clock().SleepNanos(alarm_.at);
+    Schedule(Lane::kLog, std::exchange(alarm_.ring, nullptr));
+    return true;
+  }
   void Wait(Mutex& mu, CondVar&) override REQUIRES(mu) {
     MutexUnlock unlock(mu);
     MustRunOne();
@@ -169,6 +205,7 @@ class SimWorld::InlineExecutor final : public Executor {
   void MustRunOne() { CHECK(RunOne() && "a wait that nothing can end"); }
 
   SimWorld& world_;
+  SimAlarm alarm_;  // counted from when it is waited for
   std::array<LaneState, kLanes> lanes_;
 };
 
@@ -186,6 +223,15 @@ void SimWorld::Run(const std::function<void()>& body) {
 
 void SimWorld::RunTasks() {
   for (InlineExecutor* executor : std::vector(inline_executors_)) executor->RunAll();
+}
+
+void SimWorld::Pause() {
+  if (scheduler_.has_value()) return clock_->SleepNanos(1'000'000'000);
+  for (InlineExecutor* executor : std::vector(inline_executors_)) {
+    do {
+      executor->RunAll();
+    } while (executor->AwaitAlarm());
+  }
 }
 
 Result<std::unique_ptr<Executor>> SimWorld::MakeExecutor(int compaction_threads) {

@@ -41,6 +41,9 @@ class SimWorld final : public Environment {
   SimScheduler& scheduler() { return *scheduler_; }
   // kInline: runs what is scheduled, until nothing is. Otherwise nothing.
   void RunTasks();
+  // Lets time pass until the databases have been idle, and done all that follows from it. With
+  // kInline alarms ring here alone.
+  void Pause();
 
   FileSystem& file_system() override { return fs_; }
   Clock& clock() override { return *clock_; }

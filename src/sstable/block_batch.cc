@@ -48,6 +48,7 @@ void BlockBatch::Read() {
     }
     const CoveringRange range = RangeOf(item);
     if (item.table->file().alignment() == 1) {
+      item.table->CountSingleRead();
       Start(item, range, nullptr, round);
       continue;
     }

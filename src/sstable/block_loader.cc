@@ -26,6 +26,22 @@ void BlockLoader::SetIndex(TableIndex index) {
   slots_ = std::make_unique<BlockCache::Slot[]>(size());
 }
 
+void BlockLoader::OnManyReads(std::function<void()> tell) {
+  // A device gives a MiB in the time of some eight single reads; but nobody waits for that.
+  constexpr std::uint64_t kBytesForARead = 1u << 20;
+  constexpr std::uint64_t kReadsMin = 16;
+  if (size() == 0) return;
+  on_many_reads_ = std::move(tell);
+  reads_until_many_ =
+      static_cast<std::int64_t>(std::max(handle(size() - 1).end() / kBytesForARead, kReadsMin));
+}
+
+void BlockLoader::CountSingleRead() const {
+  if (reads_until_many_.load(std::memory_order_relaxed) > 0 && --reads_until_many_ == 0) {
+    on_many_reads_();
+  }
+}
+
 // One that cost a read of the device is always worth a place.
 BlockRef BlockLoader::Offer(std::uint32_t i, BlockRef block, CachePriority priority) {
   if (file_->alignment() == 1 && !cache_.Admits(handle(i).size)) return block;
@@ -52,6 +68,7 @@ void BlockLoader::LoadAround(std::uint32_t i) {
   if (first == last) return;
   const std::uint64_t offset = handle(first).offset;
   const CoveringRange all(*file_, offset, handle(last).end() - offset);
+  CountSingleRead();
   const ReadBuffer buffer;
   const auto got = file_->ReadAt(all.begin, {buffer.data(), all.size});
   if (!got.ok()) return;
@@ -82,15 +99,15 @@ Result<BlockRef> BlockLoader::Read(std::uint32_t i) const {
     return Copy(i, range, buffer.data(), file_->ReadAt(range.begin, {buffer.data(), range.size}));
   }
   if (BlockRef block = ReadCached(i)) return block;
+  CountSingleRead();
   BlockRef stored = AllocateStored(i);
   const std::span<char> memory(stored.block()->mutable_data(), handle(i).size);
   const auto got = ReadUnaligned(*file_, handle(i).offset, memory);
   return Adopt(i, std::move(stored), got);
 }
 
-// While the cache has room the rest of the page cache's blocks come into it, eight by one call.
 BlockRef BlockLoader::ReadCached(std::uint32_t i) const {
-  if (file_->alignment() != 1 || cache_.HasRoomFor(kRoom)) return {};
+  if (file_->alignment() != 1) return {};
   return ReadBy(&File::ReadCached, i);
 }
 

@@ -18,6 +18,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -50,6 +51,8 @@ class BlockLoader {
 
   // Before anything below.
   void SetIndex(TableIndex index);
+  // Who is told, once, when single reads are so many that all of the file is worth fetching.
+  void OnManyReads(std::function<void()> tell);
 
   File& file() const { return *file_; }
   const std::string& path() const { return file_->path(); }
@@ -109,6 +112,8 @@ class BlockLoader {
   // validated.
   Status Validate(std::uint32_t i, std::string_view contents) const;
 
+  // Before a system call that is made for one block.
+  void CountSingleRead() const;
   void CountRead(std::uint64_t bytes) const;
   Error BlockError(std::uint32_t i, const Error& error) const;
 
@@ -125,6 +130,8 @@ class BlockLoader {
   TableCounters* const counters_;
   TableIndex index_;
   std::unique_ptr<BlockCache::Slot[]> slots_;
+  mutable std::atomic<std::int64_t> reads_until_many_{0};
+  std::function<void()> on_many_reads_;
 };
 
 }  // namespace beachdb

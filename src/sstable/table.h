@@ -95,6 +95,7 @@ class Table : public std::enable_shared_from_this<Table> {
   // Bytes of index, filter, properties and slots, as charged to the cache.
   std::size_t memory_usage() const { return memory_usage_; }
   const std::string& path() const { return blocks_.path(); }
+  std::uint64_t file_size() const { return file_size_; }
   BlockLoader& blocks() { return blocks_; }
   // What a trailer has more than the file says: the base seqno, where a trailer has its seqno.
   std::uint64_t base_trailer() const { return base_trailer_; }

@@ -23,6 +23,7 @@
 #include "manifest/version.h"
 #include "tree/event_log.h"
 #include "tree/expiry_clock.h"
+#include "tree/idle_timer.h"
 #include "tree/ingested_tables.h"
 #include "tree/pinned_values.h"
 #include "tree/read_debt.h"
@@ -113,6 +114,7 @@ struct EngineContext {
   EngineCounters counters;
   ReadDebt read_debt;      // for level 0 as it is
   ReadDebt deletion_debt;  // for the tombstones of the active memtable
+  IdleTimer idle;
 };
 
 // An empty memtable that counts in the budget until it dies; who fills it charges what it grows by.

@@ -16,9 +16,10 @@
 // has been paid for. That has a price of its own, and forgives what those runs have cost that are
 // gone then.
 //
-// Tombstones in the active memtable cost scans as much, and no merge can drop them there: whoever
-// takes from a queue steps over all that was taken before. They have a debt of their own; once it
-// is due, the next write seals the memtable, however little is in it (write_path.cc).
+// Tombstones in the active memtable cost scans as much, and no merge can drop them there: long rows
+// of them are jumped over (empty_ranges.h), but not short ones, nor any on the way back. They have
+// a debt of their own; once it is due, the next write seals the memtable, however little is in it
+// (write_path.cc).
 //
 // All is in nanoseconds of processor time, by estimates that were measured once (the figures are in
 // docs/decisions/0012): no clock is read.
@@ -69,7 +70,7 @@ class ReadDebt {
   void OnDue(std::function<void()> tell) { tell_ = std::move(tell); }
 
   void Charge(const ReadsMet& met) {
-    constexpr std::uint64_t kGet = 40, kSeek = 250, kForeign = 100, kDead = 25;
+    constexpr std::uint64_t kGet = 40, kSeek = 250, kForeign = 100, kDead = 60;
     const std::uint64_t runs = met.runs * (met.gets * kGet + met.seeks * kSeek);
     const std::uint64_t nanos =
         runs * weight_.load(std::memory_order_relaxed) / kFullWeight +
@@ -87,8 +88,7 @@ class ReadDebt {
 
   // What has been paid for.
   ReadsAsk Asks() const;
-  // Whether reads pay, or did up to the last merge, enough to want the next one done soon, although
-  // it takes processors away from them.
+  // Whether reads pay, or did up to the last merge, enough to want the next one done soon.
   bool Presses() const;
 
  private:

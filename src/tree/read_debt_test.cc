@@ -8,7 +8,7 @@ namespace {
 constexpr std::uint64_t kMilli = 1'000'000;
 
 // By entries that the merge would drop, which cost the same wherever they lie;
-void Pay(ReadDebt& debt, std::uint64_t nanos) { debt.Charge({.dead = nanos / 25}); }
+void Pay(ReadDebt& debt, std::uint64_t nanos) { debt.Charge({.dead = (nanos + 59) / 60}); }
 // by gets, which a small run costs less.
 void PayForRuns(ReadDebt& debt, std::uint64_t nanos) {
   debt.Charge({.runs = 1, .gets = nanos / 40});
@@ -144,7 +144,7 @@ TEST(ReadDebtTest, ManySmallChargesAreLookedAtNowAndThen) {
   debt.OnDue([&] { ++told; });
   debt.SetPrices({.all = 10 * kMilli, .runs = 1});
   int charges = 0;
-  for (; told == 0 && charges < 100'000; ++charges) Pay(debt, 250);
+  for (; told == 0 && charges < 100'000; ++charges) debt.Charge({.runs = 1, .seeks = 1});
   EXPECT_GE(charges, 39'000);
   EXPECT_LT(charges, 45'000);
 }

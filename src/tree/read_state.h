@@ -3,9 +3,9 @@
 // Immutable. LsmTree publishes the newest one in an atomic pointer; point reads use it under an
 // EpochGuard, iterators and pinned values count themselves (Ref), and whoever goes last frees it.
 //
-// Why a reader loads the read state first and the visible seqno second: the state then holds every
-// write that was acknowledged before the read began, and what became visible in between either is
-// in it or lies wholly behind it; both ways the read sees a prefix of the commit order.
+// A reader loads the read state, then the visible seqno, and begins again if the state has been
+// replaced meanwhile. So its state holds every write up to its seqno, and nothing that this seqno
+// sees has been dropped from it.
 #pragma once
 
 #include <array>

@@ -31,6 +31,11 @@ Result<std::shared_ptr<Table>> TableSlot::Open() {
     used_.store(true, std::memory_order_relaxed);
     if (table_ != nullptr) return table_->Take();
     ASSIGN_OR_RETURN(opened, cache_.OpenTable(*file_));
+    if (cache_.IsWorthFetching(*file_)) {
+      opened->blocks().OnManyReads([slot = weak_from_this()] {
+        if (const TableRef alive = slot.lock()) alive->Fetch();
+      });
+    }
     table_ = std::make_shared<SharedTable>(opened);
     shared_.store(table_.get(), std::memory_order_release);
     pinned_.store(opened.get(), std::memory_order_release);
@@ -43,6 +48,12 @@ Result<std::shared_ptr<Table>> TableSlot::Open() {
     cache_.CloseIdleWhile([&](std::size_t) { return cache_.memory_usage() > goal; });
   }
   return opened;
+}
+
+void TableSlot::Fetch() {
+  if (!cache_.IsWorthFetching(*file_) || fetched_.exchange(true)) return;
+  // Should it not open, the first read will say why.
+  if (const auto table = Open(); table.ok()) cache_.fetcher_.Schedule(*table);
 }
 
 bool TableSlot::CloseIfIdle() {

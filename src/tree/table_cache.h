@@ -26,12 +26,13 @@
 #include "io/file_system.h"
 #include "manifest/file_metadata.h"
 #include "sstable/table.h"
+#include "tree/table_fetcher.h"
 
 namespace beachdb {
 
 class TableCache;
 
-class TableSlot {
+class TableSlot : public std::enable_shared_from_this<TableSlot> {
  public:
   TableSlot(TableCache& cache, FileRef file) : cache_(cache), file_(std::move(file)) {}
   ~TableSlot();
@@ -54,6 +55,9 @@ class TableSlot {
 
   // The open table, opened if need be. One that is open costs no lock.
   Result<std::shared_ptr<Table>> Open();
+
+  // Opens it, and has it brought into the page cache, once (tree/table_fetcher.h).
+  void Fetch();
 
   // What deletions of ranges have left of it (background/worn_tables.h).
   struct Wear {
@@ -80,6 +84,7 @@ class TableSlot {
   const FileRef file_;
   std::atomic<bool> obsolete_{false};
   std::atomic<bool> used_{false};
+  std::atomic<bool> fetched_{false};
   Wear wear_;
   // The table, if it is open, and the references to it: for readers under an EpochGuard.
   std::atomic<Table*> pinned_{nullptr};
@@ -113,6 +118,12 @@ class TableCache {
   std::size_t CloseIdle(std::size_t count);
   TableCounters& counters() { return counters_; }
 
+  bool IsWorthFetching(const FileMetadata& file) const {
+    return io_ != IoMode::kDirect && file.size >= TableFetcher::kBytesMin;
+  }
+  // False: reads go past it, or it has been found too small.
+  bool PageCacheHelps() const { return io_ != IoMode::kDirect && fetcher_.has_room(); }
+
  private:
   friend class TableSlot;
   Result<std::shared_ptr<Table>> OpenTable(const FileMetadata& file);
@@ -131,6 +142,7 @@ class TableCache {
   const IoMode io_;
   const Logger& log_;
   Executor& executor_;
+  TableFetcher fetcher_{executor_};
   std::atomic<bool> fell_back_{false};
   TableCounters counters_;
   std::atomic<std::size_t> memory_{0};

@@ -109,6 +109,17 @@ void WritePath::FlushDeletedRanges() {
   static_cast<void>(Write(flush));
 }
 
+void WritePath::FlushTombstones() {
+  if (!queue_.TryTurn()) return;
+  const MemTable& table = *tree_.active().table;
+  const bool mostly = table.tombstones() >= std::max(kTombstonesMin, table.entries() / 2 + 1);
+  if (mostly && tree_.waiting() < kWaitingMax) {
+    // Fails only if the database is read-only, which the next write is told.
+    static_cast<void>(background_.Survive([&] { return SwitchMemTable(); }));
+  }
+  queue_.PassTurn();
+}
+
 Status WritePath::Flush() {
   Writer writer;
   writer.kind = WriterKind::kFlush;
@@ -216,6 +227,7 @@ Status WritePath::InstallTables(std::vector<FileMetadata>& tables) {
     table.origin->base_seqno = ++seqno;
     table.smallest_seqno = table.largest_seqno = seqno;
   }
+  context_.idle.NoteWrite();
   RETURN_IF_ERROR(background_.InstallTables(tables, seqno));
   last_seqno_ = sealed_seqno_ = seqno;
   durable_seqno_.store(seqno, std::memory_order_relaxed);
@@ -568,6 +580,7 @@ void WritePath::Publish(const Group& group, Status outcome) {
     if (group.sync) durable_seqno_.store(group.last_seqno, std::memory_order_relaxed);
     applied_index_.store(group.applied_index, std::memory_order_release);
     context_.snapshots.Publish(group.last_seqno);
+    context_.idle.NoteWrite();
     EngineCounters& counters = context_.counters;
     counters.operations.fetch_add(group.operations - group.guards, std::memory_order_relaxed);
     counters.batches.fetch_add(group.batches, std::memory_order_relaxed);

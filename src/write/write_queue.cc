@@ -41,11 +41,7 @@ bool WriteQueue::IsOpen(const Writer& writer, std::uint32_t group) const {
 }
 
 bool WriteQueue::TakeTurn(const Writer& writer, std::uint32_t group) {
-  std::uint32_t free = kFree;
-  if (turn_.load(std::memory_order_relaxed) != kFree ||
-      !turn_.compare_exchange_strong(free, kTaken, std::memory_order_acquire)) {
-    return false;
-  }
+  if (!TryTurn()) return false;
   if (IsOpen(writer, group)) return true;  // and stays so: only who has the turn closes groups
   PassTurn();
   return false;

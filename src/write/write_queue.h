@@ -93,6 +93,14 @@ class WriteQueue {
   // afterwards, but for the leader's own.
   void Finish(Writer* writers);
 
+  // The turn without a group. False: it is not free.
+  bool TryTurn() {
+    std::uint32_t free = kFree;
+    return turn_.load(std::memory_order_relaxed) == kFree &&
+           turn_.compare_exchange_strong(free, kTaken, std::memory_order_acquire);
+  }
+  void PassTurn();
+
  private:
   // A futex word that knows whether anybody sleeps on it, so that nobody to wake costs no call.
   struct alignas(64) Gate {
@@ -103,7 +111,6 @@ class WriteQueue {
   bool IsOpen(const Writer& writer, std::uint32_t group) const;
   // Takes the turn if it is free and the writer's group is open.
   bool TakeTurn(const Writer& writer, std::uint32_t group);
-  void PassTurn();
   // Returns when the turn was passed on, or earlier.
   void AwaitTurn(WaitFor wait);
   void AwaitFinished(Gate& gate, const Writer& writer, WaitFor wait);

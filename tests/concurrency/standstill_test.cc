@@ -157,6 +157,27 @@ TEST_F(StandstillTest, AnIteratorShowsOneStateForAsLongAsItLives) {
                               });
 }
 
+// A load changes the state, and leaves an empty memtable as it is: that gets the next write.
+TEST_F(StandstillTest, WhoSeesAWriteSeesTheLoadBeforeIt) {
+  for (std::uint64_t step = 1; step <= 4; ++step) {
+    Begin(step);
+    world_->Run([&] {
+      Db db = Open("/db", *world_);
+      bool ended = false;
+      const auto caller = threads().Spawn("caller", [&] {
+        const auto values = *db.MultiGet(std::vector<std::string_view>{"conch", "later"});
+        EXPECT_TRUE(values[0] || !values[1]) << "stands still at step " << step;
+        ended = true;
+      });
+      threads().StandStillAt("caller", step);
+      threads().WaitUntil("the caller", [&] { return ended || threads().standstills() == 1; });
+      Load(db);
+      Succeed(db.Put("later", "than the load"));
+      threads().Join(caller);
+    });
+  }
+}
+
 TEST_F(StandstillTest, ASnapshotIsOneStateForAsLongAsItLives) {
   std::optional<Snapshot> snapshot;
   SeesOneStateWhereverItStops([&](Db& db) { snapshot.emplace(db.GetSnapshot()); },

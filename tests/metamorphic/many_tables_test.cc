@@ -57,6 +57,7 @@ class ManyTables {
         SCOPED_TRACE(fmt::format("step {}", step));
         Step();
         if (random_.OneIn(4)) world_.RunTasks();
+        if (step % 16 == 15) Rest();
       }
       if (!testing::Test::HasFailure()) Finish();
       snapshots_.clear();
@@ -258,10 +259,7 @@ class ManyTables {
     }
   }
   // Until the background has nothing to do.
-  void Rest() {
-    world_.RunTasks();
-    if (interleaved_) world_.clock().SleepNanos(1'000'000'000);
-  }
+  void Rest() { world_.Pause(); }
 
   bool IsThere(const Record& record) const { return record.ends == 0 || record.ends > now_; }
 

@@ -48,6 +48,7 @@ class Place {
   // Between two steps: the background gets its turn where nobody waits for it.
   void Pause() {
     if (sim_ && random_.OneIn(tasks_)) sim_->RunTasks();
+    if (sim_ && ++steps_ % 64 == 0) sim_->Pause();
   }
   // Lets the process die: nothing that happens from here on reaches the disk, which `end`, which
   // destroys the databases, may find out. kPower: nor is all there that was not synced.
@@ -81,6 +82,7 @@ class Place {
   std::optional<SimDisk> disk_;
   std::optional<FaultFileSystem> disk_faults_;
   std::optional<SimWorld> sim_;
+  unsigned steps_ = 0;
 };
 
 }  // namespace beachdb::metamorphic

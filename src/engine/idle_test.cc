@@ -1,0 +1,124 @@
+// What a database does while nobody writes (tree/idle_timer.h), in simulated time.
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <gtest/gtest.h>
+
+#include "beachdb/db.h"
+#include "sim/fault_file_system.h"
+#include "sim/sim_disk.h"
+#include "sim/sim_world.h"
+
+namespace beachdb::idle_test {
+namespace {
+
+class IdleTest : public testing::Test {
+ protected:
+  void Run(const std::function<void()>& body) {
+    world_.Run([&] {
+      Reopen();
+      body();
+      db_.reset();
+    });
+  }
+  void Reopen() {
+    db_.reset();
+    db_.emplace(*Db::Open("/db", {.write_buffer = 1u << 20,
+                                  .table_size = 64u << 10,
+                                  .bottom_compression = Compression::kNone,
+                                  .log = [](LogLevel, std::string_view) {},
+                                  .environment = &world_}));
+  }
+  // Each of 32 KB, from the first key to the last.
+  void WriteRuns(int count) {
+    for (; count > 0; --count) {
+      for (const char* key : {"a", "z"}) {
+        ASSERT_TRUE(db_->Put(key + std::to_string(++keys_), std::string(16'000, 'v')).ok());
+      }
+      ASSERT_TRUE(db_->Flush().ok());
+    }
+  }
+  void WriteLargeLevelBelow() {
+    ASSERT_TRUE(db_->Put("middle", std::string(600'000, 'v')).ok());
+    ASSERT_TRUE(db_->CompactRange().ok());
+  }
+  std::uint64_t RunsAfter(std::uint64_t milliseconds) {
+    world_.clock().SleepNanos(milliseconds * 1'000'000);
+    return db_->GetStats().levels[0].files;
+  }
+
+  SimDisk disk_;
+  FaultFileSystem fs_{disk_};
+  SimWorld world_{fs_, 1, SimWorld::Threads::kInterleaved};
+  std::optional<Db> db_;
+  std::uint64_t keys_ = 0;
+};
+
+TEST_F(IdleTest, Level0BecomesOneRunATenthOfASecondAfterTheLastWrite) {
+  Run([&] {
+    WriteLargeLevelBelow();
+    for (std::uint64_t runs = 1; runs <= 12; ++runs) {
+      WriteRuns(1);
+      EXPECT_EQ(RunsAfter(95), runs);
+    }
+    EXPECT_EQ(RunsAfter(60), 1u);
+    EXPECT_EQ(db_->ExplainScan()->records, keys_ + 1);
+  });
+}
+
+TEST_F(IdleTest, CloseLeavesTheRunsToThePauseBehindTheNextOpening) {
+  Run([&] {
+    WriteRuns(12);
+    Reopen();
+    EXPECT_EQ(RunsAfter(95), 12u);
+    EXPECT_EQ(RunsAfter(10), 0u) << "nothing lay below them";
+  });
+}
+
+TEST_F(IdleTest, APauseBehindEveryRunDoesNotRewriteAllOfThemEachTime) {
+  Run([&] {
+    WriteLargeLevelBelow();
+    for (int run = 0; run < 16; ++run) {
+      WriteRuns(1);
+      EXPECT_LE(RunsAfter(200), 6u);
+    }
+    EXPECT_LE(db_->GetStats().levels[0].bytes_written, 600'000 + 3u * 16 * 33'000);
+  });
+}
+
+TEST_F(IdleTest, AMergeThatFindsNoRoomWaitsForTheNextPause) {
+  Run([&] {
+    WriteRuns(12);
+    fs_.LimitSpace(100'000);
+    EXPECT_EQ(RunsAfter(1000), 12u);
+    EXPECT_EQ(db_->GetStats().background_error, "");
+    fs_.Heal();
+    EXPECT_EQ(RunsAfter(1000), 12u);
+    WriteRuns(1);
+    EXPECT_EQ(RunsAfter(1000), 0u);
+  });
+}
+
+TEST_F(IdleTest, AMemTableIsFlushedIfMostOfItIsTombstones) {
+  Run([&] {
+    WriteBatch puts;
+    WriteBatch deletes;
+    for (int i = 0; i < 3000; ++i) {
+      ASSERT_TRUE(puts.Put(std::to_string(i), "shell").ok());
+      ASSERT_TRUE(deletes.Delete(std::to_string(i)).ok());
+    }
+    ASSERT_TRUE(db_->Write(puts).ok());
+    EXPECT_EQ(RunsAfter(200), 0u);
+    ASSERT_TRUE(db_->Flush().ok());
+    ASSERT_TRUE(db_->Write(deletes).ok());
+    world_.Pause();
+    EXPECT_TRUE(db_->GetStats().tables.empty());
+    EXPECT_EQ(db_->ExplainScan()->tombstones, 0u);
+  });
+}
+
+}  // namespace
+}  // namespace beachdb::idle_test
