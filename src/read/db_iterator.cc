@@ -14,6 +14,12 @@ namespace {
 // Versions passed one by one before a seek jumps over the rest of them.
 constexpr int kStepsBeforeSeek = 8;
 
+// Tombstones in a row that are worth a note (tree/empty_ranges.h), and behind a range that is known
+// already; how many a walk passes until it asks whether it is in one.
+constexpr std::uint64_t kNoteNew = 128;
+constexpr std::uint64_t kNoteMore = 4;
+constexpr std::uint64_t kAskEvery = 32;
+
 // Trailers before and behind all versions of a key.
 constexpr std::uint64_t kFirstTrailer = ~std::uint64_t{0};
 constexpr std::uint64_t kLastTrailer = 0;
@@ -242,37 +248,52 @@ void DbIterator::FindForward(bool skip_key) {
     done_key_.Assign(key);
     skip_key = true;
     steps = 0;
-    merge_.Next();
+    if (dead_.tombstones % kAskEvery != 0 || !LeftEmptyRange()) merge_.Next();
   }
   EndOfMerge();
 }
 
-void DbIterator::SeekToFirst() {
-  if (!BeginSeek()) return;
-  PayDebts(1);
-  if (lower_.empty()) {
-    merge_.SeekToFirst();
-  } else {
-    merge_.Seek(lower_, kFirstTrailer);
-  }
-  FindForward(false);
+bool DbIterator::LeftEmptyRange() {
+  const EmptyRanges& empty = context_.empty_ranges;
+  std::string end;
+  if (!empty.any() || !empty.EndOf(done_key_.view(), snapshot_, end)) return false;
+  ++dead_.jumps;
+  merge_.Seek(end, kFirstTrailer);
+  return true;
 }
 
+void DbIterator::SeekForward(std::string_view target) {
+  if (!BeginSeek()) return;
+  PayDebts(1);
+  EmptyRanges& empty = context_.empty_ranges;
+  const bool jumps = empty.any() && empty.EndOf(target, snapshot_, target_);
+  if (jumps) {
+    ++dead_.jumps;
+    target = target_;
+  }
+  if (target.empty()) {
+    merge_.SeekToFirst();
+  } else {
+    merge_.Seek(target, SeekTrailer(snapshot_));
+  }
+  const std::uint64_t noteworthy = dead_.tombstones + (jumps ? kNoteMore : kNoteNew);
+  const std::uint64_t expired = dead_.expired;
+  FindForward(false);
+  if (dead_.tombstones < noteworthy || dead_.expired != expired || !status_.ok()) return;
+  // No further than the last tombstone: behind it is where a queue that has run empty grows.
+  const std::string end = KeySuccessor(done_key_.view());
+  empty.Note(target, valid_ ? std::min<std::string_view>(end, key_) : end, snapshot_);
+}
+
+void DbIterator::SeekToFirst() { SeekForward(lower_); }
+
 std::string_view DbIterator::Held(std::string_view target) {
-  // On the way back the key is held already.
-  const bool in_key = direction_ == Direction::kForward && BeginsWithin(target, key_);
-  if (!valid_ || (!in_key && !BeginsWithin(target, value_))) return target;
-  done_key_.Assign(target);
-  return done_key_.view();
+  if (!valid_ || (!BeginsWithin(target, key_) && !BeginsWithin(target, value_))) return target;
+  return target_.assign(target);
 }
 
 void DbIterator::Seek(std::string_view target) {
-  target = Held(target);
-  if (!BeginSeek()) return;
-  PayDebts(1);
-  if (BelowLower(target)) target = lower_;
-  merge_.Seek(target, SeekTrailer(snapshot_));
-  FindForward(false);
+  SeekForward(BelowLower(target) ? lower_ : Held(target));
 }
 
 void DbIterator::Next() {

@@ -14,6 +14,9 @@
 // none, which is nearly always, nothing of it is left but a test. Tables that lie below one, as a
 // whole older than it, are left as soon as a few entries in a row were found dead.
 //
+// Long rows of tombstones are noted by the seek that passes them, and jumped over on the way
+// forward from then on (tree/empty_ranges.h).
+//
 // Turning round is a seek: the sources of the merge may meanwhile have passed entries that were
 // inserted behind them, and a seek cannot be misled by those.
 //
@@ -103,7 +106,11 @@ class DbIterator {
   void PassRangeDeleted(int in_a_row);
   // Counts what level 0 and deletions have cost since the last time, and a seek that begins.
   void PayDebts(std::uint64_t seeks);
+  // REQUIRES: `target` is not below the lower bound, and stays as it is.
+  void SeekForward(std::string_view target);
   void FindForward(bool skip_key);
+  // Whether done_key_ lies in a range that is known to be empty; the merge is behind that then.
+  bool LeftEmptyRange();
   // How far the run that the merge stands on is ahead of the others.
   void FindLead();
   // A target that stays as it is while the merge moves: the caller may have it from key()
@@ -145,6 +152,7 @@ class DbIterator {
   TableIterator* leader_ = nullptr;  // takes them
   std::string_view key_;
   KeyBuffer done_key_;  // a key whose further versions are stepped over; on the way back: key_
+  std::string target_;  // of a seek, where the caller's would not do
   std::string_view value_;
   std::string value_copy_;  // reverse: where the merge moves on and takes the value away
   Moment ends_;             // reverse: of the value, by the expiry clock; 0: never

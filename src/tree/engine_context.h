@@ -21,6 +21,7 @@
 #include "format/file_names.h"
 #include "io/environment.h"
 #include "manifest/version.h"
+#include "tree/empty_ranges.h"
 #include "tree/event_log.h"
 #include "tree/expiry_clock.h"
 #include "tree/idle_timer.h"
@@ -114,6 +115,7 @@ struct EngineContext {
   EngineCounters counters;
   ReadDebt read_debt;      // for level 0 as it is
   ReadDebt deletion_debt;  // for the tombstones of the active memtable
+  EmptyRanges empty_ranges;
   IdleTimer idle;
 };
 

@@ -164,10 +164,19 @@ Status WritePath::Store(Group& group) {
   // A log function may have forked meanwhile, and returned in the child.
   if (!context_.home.IsHere()) [[unlikely]]
     return context_.home.Refusal(context_.directory);
+  if (context_.empty_ranges.any()) [[unlikely]]
+    UpdateEmptyRanges(group);
   if (group.batches > 0) RETURN_IF_ERROR(AppendToLog(group));
   if (group.batches == 0 && group.sync) EmptyStage();
   if (group.operations > 0) ApplyToMemTable(group);
   return OkStatus();
+}
+
+void WritePath::UpdateEmptyRanges(const Group& group) {
+  context_.empty_ranges.Adopt(*tree_.active().table, sealed_seqno_, last_seqno_);
+  for (const Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
+    if (writer->count > 0) context_.empty_ranges.Fill(writer->batch);
+  }
 }
 
 void WritePath::EmptyStage() {
@@ -227,6 +236,7 @@ Status WritePath::InstallTables(std::vector<FileMetadata>& tables) {
     table.origin->base_seqno = ++seqno;
     table.smallest_seqno = table.largest_seqno = seqno;
   }
+  context_.empty_ranges.ForgetUpTo(kMaxSeqno);
   context_.idle.NoteWrite();
   RETURN_IF_ERROR(background_.InstallTables(tables, seqno));
   last_seqno_ = sealed_seqno_ = seqno;
@@ -466,6 +476,7 @@ Status WritePath::SwitchMemTable(Background::Patience patience) {
   deletions_press_.store(false, std::memory_order_relaxed);
   deleted_bytes_ = 0;
   context_.deletion_debt.Forgive();
+  context_.empty_ranges.ForgetUpTo(sealed_seqno_);
   tree_.Switch(last_seqno_, last_index_, NewMemTable(context_, memtable_bytes_),
                context_.expiry.AtMemTable());
   sealed_seqno_ = last_seqno_;

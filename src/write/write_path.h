@@ -102,6 +102,7 @@ class WritePath {
   Status Admit(const Writer& writer, const Group& group, std::optional<GuardCheck>& guards);
   // What the turn is for: room, log, memtable.
   Status Store(Group& group);
+  void UpdateEmptyRanges(const Group& group);
   // Puts the staged records in their place in the log, before a sync that comes without a batch.
   void EmptyStage();
   // Refuses every batch with `full`, but those that only delete. False: there are none.

@@ -1,0 +1,106 @@
+// What the head of a queue costs: tree/empty_ranges.h through Db's calls. Its races are in
+// tests/concurrency/queue_test.cc.
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include "beachdb/db.h"
+#include "sim/sim_disk.h"
+#include "sim/sim_world.h"
+
+namespace beachdb::empty_ranges_test {
+namespace {
+
+class EmptyRangesTest : public testing::Test {
+ protected:
+  static std::string Job(int number, int queue = 0) {
+    return fmt::format("{:03}/{:05}", queue, number);
+  }
+  void Put(const std::string& key) { ASSERT_TRUE(db_.Put(key, "", {Durability::kBuffered}).ok()); }
+  void Delete(int from, int to, int queue = 0) {
+    WriteBatch batch;
+    for (int i = from; i < to; ++i) ASSERT_TRUE(batch.Delete(Job(i, queue)).ok());
+    ASSERT_TRUE(db_.Write(batch, {Durability::kBuffered}).ok());
+  }
+  static std::string First(Iterator it) {
+    it.SeekToFirst();
+    return it.Valid() ? std::string(it.key()) : "none";
+  }
+  std::string First() { return First(db_.NewIterator()); }
+  // Tombstones before the first record.
+  std::uint64_t Passed(int queue = 0) {
+    return db_.ExplainScan({.lower = Job(0, queue)}, ScanOrder::kForward, 1)->tombstones;
+  }
+
+  std::uint64_t now_ = 100;
+  SimDisk disk_;
+  SimWorld world_{disk_, 1, SimWorld::Threads::kInline};
+  Db db_ = *Db::Open("/db", {.environment = &world_});
+};
+
+TEST_F(EmptyRangesTest, TheHeadsOfQueuesCostTheSameHoweverMuchWasTaken) {
+  for (int head = 0; head < 500; ++head) {
+    for (int queue = 0; queue < 3; ++queue) {
+      Put(Job(head, queue));
+      ASSERT_LE(Passed(queue), head <= 128 ? 128u : 4u) << head;
+      Delete(head, head + 1, queue);
+    }
+  }
+  EXPECT_EQ(db_.GetStats().flushes, 0u);
+}
+
+TEST_F(EmptyRangesTest, ANoteHoldsUpToWhatWasPutSinceItsIteratorBegan) {
+  Delete(0, 1000);
+  Iterator early = db_.NewIterator();
+  Put(Job(900));
+  EXPECT_EQ(First(std::move(early)), "none");
+  Put("other");
+  EXPECT_EQ(Passed(), 0u);
+  EXPECT_EQ(First(), Job(900));
+}
+
+TEST_F(EmptyRangesTest, AJobThatIsPutBackIsFoundAndLeavesTheRestKnown) {
+  Delete(0, 1000);
+  EXPECT_EQ(First(), "none");
+  Put(Job(500));
+  EXPECT_EQ(First(), Job(500));
+  Delete(500, 501);
+  EXPECT_LE(Passed(), 32u);
+}
+
+TEST_F(EmptyRangesTest, AnOlderSnapshotSeesWhatWasTakenSince) {
+  Put(Job(500));
+  const Snapshot before = db_.GetSnapshot();
+  Delete(0, 1000);
+  EXPECT_EQ(First(), "none");
+  Put("other");
+  EXPECT_EQ(First(db_.NewIterator({.snapshot = &before})), Job(500));
+}
+
+TEST_F(EmptyRangesTest, WhatHasExpiredComesBackWithTheClock) {
+  ASSERT_TRUE(db_.SetClock([this] { return now_; }).ok());
+  Delete(0, 1000);
+  WriteBatch batch;
+  ASSERT_TRUE(batch.PutExpiring(Job(500), "", 50).ok());
+  ASSERT_TRUE(db_.Write(batch).ok());
+  EXPECT_EQ(First(), "none");
+  Put("other");
+  now_ = 10;
+  EXPECT_EQ(First(), Job(500));
+}
+
+TEST_F(EmptyRangesTest, OfManyQueuesTheLatestAreKnown) {
+  for (int queue = 0; queue < 140; ++queue) {
+    Delete(0, 128, queue);
+    EXPECT_EQ(Passed(queue), 128u);
+    Put(Job(128, queue));
+  }
+  EXPECT_EQ(Passed(0), 128u);
+  EXPECT_EQ(Passed(139), 0u);
+}
+
+}  // namespace
+}  // namespace beachdb::empty_ranges_test

@@ -1,0 +1,144 @@
+#include "tree/empty_ranges.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/epoch.h"
+#include "kv/batch_format.h"
+#include "kv/range_tombstones.h"
+
+namespace beachdb {
+namespace {
+
+constexpr std::size_t kEmptyRangesMax = 128;
+constexpr std::size_t kBoundMax = 1024;  // bytes
+// A job that is put back splits the range of a queue. Where that goes on, the range is being filled
+// again, and is given up.
+constexpr int kSplitsMax = 8;
+
+}  // namespace
+
+EmptyRanges::Ranges::const_iterator EmptyRanges::FirstEndingBehind(const Ranges& ranges,
+                                                                   std::string_view key) {
+  return std::partition_point(ranges.begin(), ranges.end(),
+                              [&](const auto& range) { return range->end <= key; });
+}
+
+void EmptyRanges::Note(std::string_view begin, std::string_view end, Seqno snapshot) {
+  if (std::max(begin.size(), end.size()) > kBoundMax) return;
+  MutexLock lock(mu_);
+  note_ = Range{std::string(begin), std::string(end), snapshot};
+  any_.store(true, std::memory_order_relaxed);
+}
+
+bool EmptyRanges::EndOf(std::string_view key, Seqno snapshot, std::string& end) const {
+  const EpochGuard guard;
+  const Ranges& ranges = *ranges_.load(std::memory_order_acquire);
+  const auto first = FirstEndingBehind(ranges, key);
+  auto next = first;
+  for (; next != ranges.end() && (*next)->begin <= key && (*next)->since <= snapshot; ++next) {
+    key = (*next)->end;
+  }
+  if (next != first) end = key;
+  return next != first;
+}
+
+void EmptyRanges::Adopt(const MemTable& active, Seqno sealed, Seqno visible) {
+  std::optional<Range> note;
+  {
+    MutexLock lock(mu_);
+    note.swap(note_);
+    if (!note && ranges_.load()->empty()) any_.store(false, std::memory_order_relaxed);
+  }
+  if (!note || note->since < sealed) return;
+  if (note->since < visible) EndAtFirstPut(*note, active);
+  // Not for iterators that exist already: they may show an expired put that a merge has dropped.
+  note->since = visible + 1;
+  if (note->begin < note->end) Insert(*std::move(note));
+}
+
+// Steps over no more entries than the iterator has that left the note, and those written since.
+void EmptyRanges::EndAtFirstPut(Range& note, const MemTable& active) const {
+  MemTable::Iterator entry = active.NewIterator();
+  std::string known_end;
+  entry.Seek(note.begin, SeekTrailer(kMaxSeqno));
+  while (entry.Valid() && entry.user_key() < note.end) {
+    if (EndOf(entry.user_key(), kMaxSeqno, known_end)) {
+      entry.Seek(known_end, SeekTrailer(kMaxSeqno));
+    } else if (TrailerSeqno(entry.trailer()) > note.since &&
+               TrailerKind(entry.trailer()) != Kind::kDelete) {
+      note.end = entry.user_key().substr(0, kBoundMax);
+    } else {
+      entry.Next();
+    }
+  }
+}
+
+// The range of a queue grows at its end. The newest piece stays apart from the rest, which so holds
+// for an iterator whose snapshot is a moment old, too.
+void EmptyRanges::Insert(Range range) {
+  Ranges ranges = *ranges_.load();
+  auto first = FirstEndingBehind(ranges, range.begin);
+  for (; first != ranges.end() && (*first)->begin <= range.begin; ++first) {
+    range.begin = (*first)->end;
+  }
+  if (range.begin >= range.end) return;
+  auto last = first;
+  for (; last != ranges.end() && (*last)->begin < range.end; ++last) {
+    range.end = std::max(range.end, (*last)->end);
+  }
+  const auto at =
+      ranges.insert(ranges.erase(first, last), std::make_shared<Range>(std::move(range)));
+  if (at - ranges.begin() >= 2 && at[-2]->end == at[-1]->begin && at[-1]->end == at[0]->begin) {
+    at[-2] = std::make_shared<Range>(
+        Range{at[-2]->begin, at[-1]->end, std::max(at[-2]->since, at[-1]->since)});
+    ranges.erase(at - 1);
+  }
+  Publish(std::move(ranges));
+}
+
+void EmptyRanges::Fill(std::string_view batch) {
+  BatchReader reader(batch);
+  for (BatchOp op; reader.Next(op);) {
+    if (op.kind == Kind::kPut || IsExpiring(op.kind)) TakeOut(op.key);
+  }
+}
+
+void EmptyRanges::TakeOut(std::string_view key) {
+  const Ranges& before = *ranges_.load();
+  const auto found = FirstEndingBehind(before, key);
+  if (found == before.end() || key < (*found)->begin) return;
+  const Range& split = **found;
+  Ranges ranges(before.begin(), found);
+  const auto keep = [&](const std::string& begin, const std::string& end) {
+    if (begin >= end) return;
+    ranges.push_back(std::make_shared<Range>(Range{begin, end, split.since, split.splits + 1}));
+  };
+  if (split.splits < kSplitsMax && key.size() < kBoundMax) {
+    keep(split.begin, std::string(key));
+    keep(KeySuccessor(key), split.end);
+  }
+  ranges.insert(ranges.end(), found + 1, before.end());
+  Publish(std::move(ranges));
+}
+
+void EmptyRanges::ForgetUpTo(Seqno seqno) {
+  if (!any()) return;
+  Ranges ranges = *ranges_.load();
+  std::erase_if(ranges, [&](const auto& range) { return range->since <= seqno; });
+  Publish(std::move(ranges));
+}
+
+void EmptyRanges::Publish(Ranges ranges) {
+  if (ranges.size() > kEmptyRangesMax) {
+    ranges.erase(std::min_element(ranges.begin(), ranges.end(), [](const auto& a, const auto& b) {
+      return a->since < b->since;
+    }));
+  }
+  const Ranges* before = ranges_.exchange(new Ranges(std::move(ranges)));
+  Retire(
+      const_cast<Ranges*>(before), [](void* dead) { delete static_cast<Ranges*>(dead); },
+      sizeof(Range));
+}
+
+}  // namespace beachdb

@@ -1,0 +1,139 @@
+// Queues, whose readers jump over what was taken from them (tree/empty_ranges.h): no record may be
+// jumped over, whoever puts it there, how, and when.
+//
+// One simulated thread writes and keeps the model. Others look for the first record of a queue, by
+// the newest state or by a snapshot of any age, and so leave notes at every moment of a commit.
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <iterator>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include "base/random.h"
+#include "beachdb/bulk_load.h"
+#include "beachdb/db.h"
+#include "sim/sim_disk.h"
+#include "sim/sim_world.h"
+#include "tests/support/campaign_seeds.h"
+
+namespace beachdb::concurrency::queue_test {
+namespace {
+
+constexpr std::uint64_t kQueues = 2;
+
+class Queues {
+ public:
+  explicit Queues(std::uint64_t seed)
+      : random_(seed), world_(disk_, seed, SimWorld::Threads::kInterleaved) {}
+
+  void Run() {
+    world_.Run([&] {
+      db_.emplace(*Db::Open("/db", {.write_buffer = 256u << 10,
+                                    .log = [](LogLevel, std::string_view) {},
+                                    .environment = &world_}));
+      const auto one = world_.scheduler().Spawn("reader", [&] { Read(); });
+      const auto other = world_.scheduler().Spawn("reader", [&] { Read(); });
+      for (int step = 0; step < 100 && !testing::Test::HasFailure(); ++step) Write();
+      ended_ = true;
+      world_.scheduler().Join(one);
+      world_.scheduler().Join(other);
+      db_.reset();
+    });
+  }
+
+ private:
+  using Keys = std::set<std::string>;
+
+  static void Succeed(const Status& status) { ASSERT_TRUE(status.ok()) << status.ToString(); }
+  static std::string Key(std::uint64_t queue, std::uint64_t job) {
+    return fmt::format("{}/{:06}", queue, job);
+  }
+
+  void Write() {
+    const std::uint64_t queue = random_.Uniform(kQueues);
+    std::uint64_t& tail = tails_[queue];
+    const std::string earlier = Key(queue, tail - random_.Uniform(std::min(tail, 200ul) + 1));
+    Keys& keys = states_.emplace_back(states_.back());
+    WriteBatch batch;
+    const std::uint64_t dice = random_.Uniform(100);
+    if (dice < 40) {  // jobs come and go, one stays
+      for (int i = random_.OneIn(5) ? 130 : 5; i > 0; --i)
+        Succeed(batch.Delete(Key(queue, ++tail)));
+      if (random_.OneIn(3)) Succeed(batch.Put(*keys.insert(Key(queue, ++tail)).first, "new"));
+    } else if (dice < 70) {
+      for (const std::string& key : keys) Succeed(batch.Delete(key));
+      keys.clear();
+    } else if (dice < 90) {
+      keys.insert(earlier);
+      Succeed(random_.OneIn(2) ? batch.Put(earlier, "back")
+                               : batch.PutExpiring(earlier, "back", 4'000'000'000));
+    } else if (dice < 94) {
+      keys.insert(earlier);
+      auto load = db_->NewBulkLoad();
+      Succeed(load->Add(earlier, "loaded"));
+      Succeed(load->Commit());
+    } else if (dice < 98) {
+      Succeed(db_->Flush());
+    } else {
+      world_.Pause();
+    }
+    Succeed(db_->Write(batch, {random_.OneIn(2) ? Durability::kSync : Durability::kBuffered}));
+    acknowledged_ = states_.size() - 1;
+  }
+
+  void Read() {
+    std::optional<Snapshot> snapshot;
+    std::size_t oldest = 0;  // of the states that it may see
+    std::size_t newest = 0;
+    while (!ended_) {
+      if (!snapshot || random_.OneIn(3)) {
+        snapshot.reset();
+        oldest = acknowledged_;
+        if (random_.OneIn(3)) snapshot.emplace(db_->GetSnapshot());
+        newest = states_.size() - 1;
+      }
+      Iterator it = db_->NewIterator({.snapshot = snapshot ? &*snapshot : nullptr});
+      if (!snapshot) newest = states_.size() - 1;
+      const std::string from = Key(random_.Uniform(kQueues), 0);
+      std::vector<std::string> seen;
+      for (it.Seek(from); it.Valid(); it.Next()) seen.emplace_back(it.key());
+      const auto is_seen = [&](const Keys& keys) {
+        return std::equal(keys.lower_bound(from), keys.end(), seen.begin(), seen.end());
+      };
+      ASSERT_TRUE(std::any_of(&states_[oldest], &states_[newest] + 1, is_seen))
+          << "from " << from << ": " << testing::PrintToString(seen) << " of "
+          << testing::PrintToString(states_[oldest]);
+      const std::size_t known = states_.size();
+      world_.scheduler().WaitUntil("a write", [&] { return ended_ || states_.size() > known; });
+    }
+  }
+
+  Random random_;
+  SimDisk disk_;
+  SimWorld world_;
+  std::optional<Db> db_;
+  std::uint64_t tails_[kQueues] = {};
+  std::vector<Keys> states_ = {{}};  // after each write that has begun
+  std::size_t acknowledged_ = 0;
+  bool ended_ = false;
+};
+
+TEST(QueueTest, NoRecordIsJumpedOver) {
+  CampaignSeeds seeds(20);
+  while (const auto seed = seeds.Next()) {
+    SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
+    Queues(*seed).Run();
+    if (HasFailure()) break;
+  }
+  std::printf("PROOF queues histories=%lu\n", seeds.given());
+}
+
+}  // namespace
+}  // namespace beachdb::concurrency::queue_test
