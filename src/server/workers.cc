@@ -43,7 +43,7 @@ void Workers::Add(std::span<service::ParcelRef> parcels) {
       purge_at_ = 2 * waiting_.size() + 64;
     }
   }
-  WakeSome(parcels.size());
+  WakeSome(1);  // who leaves some wakes the next
 }
 
 void Workers::Wake() {
@@ -88,22 +88,49 @@ void Workers::RunSequencer(CondVar& own) {
   }
 }
 
-void Workers::RunInPool(CondVar& own) {
-  std::vector<service::ParcelRef> answered;
-  for (std::deque<service::ParcelRef> taken; Take(taken, 1, IfNone::kWait, own); taken.clear()) {
-    service::Parcel& parcel = *taken.front();
-    if (!parcel.Take()) continue;
-    parcel.timing.taken = parcel.timing.run = service_.clock.MonotonicNanos();
-    if (parcel.route == service::Route::kPassword) {
-      const service::Command& login = parcel.commands().front();
-      const service::Credentials given = *service::CredentialsIn(*login.verb, parcel.ArgsOf(login));
-      parcel.verified = service_.users.Verify(given.name, given.password);
-    } else {
-      service::Evaluator(service_, {}, service_.log.NowMs()).RunSome(parcel, parcel.replies);
-      parcel.Account();
+void Workers::TakeCompanions(std::deque<service::ParcelRef>& taken) {
+  {
+    MutexLock lock(mu_);
+    for (std::size_t keys = taken.front()->lookups(); !waiting_.empty(); waiting_.pop_front()) {
+      keys += waiting_.front()->lookups();
+      if (taken.front()->route != service::Route::kRead || keys > service::Evaluator::kAhead) break;
+      taken.push_back(std::move(waiting_.front()));
     }
-    answered.push_back(std::move(taken.front()));
-    hand_back_(answered);
+    if (waiting_.empty()) return;
+  }
+  WakeSome(1);
+}
+
+void Workers::RunTogether(std::span<const service::ParcelRef> parcels) {
+  service::Evaluator evaluator(service_, {}, service_.log.NowMs());
+  for (const service::ParcelRef& parcel : parcels) evaluator.Plan(*parcel);
+  const std::uint64_t now = service_.clock.MonotonicNanos();
+  std::size_t planned = 0;
+  for (const service::ParcelRef& parcel : parcels) {
+    parcel->timing.taken = parcel->timing.run = now;
+    if (parcel->route == service::Route::kPassword) {
+      const service::Command& login = parcel->commands().front();
+      const service::Credentials given =
+          *service::CredentialsIn(*login.verb, parcel->ArgsOf(login));
+      parcel->verified = service_.users.Verify(given.name, given.password);
+    } else {
+      evaluator.RunSome(*parcel, planned, parcel->replies);
+      parcel->Account();
+    }
+    planned += parcel->lookups();
+  }
+}
+
+void Workers::RunInPool(CondVar& own) {
+  std::vector<service::ParcelRef> wanted;
+  for (std::deque<service::ParcelRef> taken; Take(taken, 1, IfNone::kWait, own); taken.clear()) {
+    TakeCompanions(taken);
+    for (service::ParcelRef& parcel : taken) {
+      if (parcel->Take()) wanted.push_back(std::move(parcel));
+    }
+    if (wanted.empty()) continue;
+    RunTogether(wanted);
+    hand_back_(wanted);
   }
 }
 

@@ -39,9 +39,12 @@ class Workers {
   // Moves up to so many parcels to `taken`. False: it is time to end.
   bool Take(std::deque<service::ParcelRef>& taken, std::size_t most, IfNone if_none, CondVar& own)
       EXCLUDES(mu_);
+  // Adds to one parcel of reads those that can wait for the device together with it.
+  void TakeCompanions(std::deque<service::ParcelRef>& taken) EXCLUDES(mu_);
   void WakeSome(std::size_t count) EXCLUDES(mu_);
   void RunSequencer(CondVar& own);
   void RunInPool(CondVar& own);
+  void RunTogether(std::span<const service::ParcelRef> parcels);
   Status Start(const char* name, void (Workers::*run)(CondVar&));
 
   service::Service& service_;

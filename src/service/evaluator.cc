@@ -91,8 +91,7 @@ void Evaluator::NoteTime(Parcel& parcel) {
   }
 }
 
-bool Evaluator::RunSome(Parcel& parcel, std::string& out) {
-  const std::size_t planned = Plan(parcel);
+bool Evaluator::RunSome(Parcel& parcel, std::size_t planned, std::string& out) {
   const auto has_several_keys = [](const Command& command) {
     return command.looks_up && command.arg_count > 2;
   };

@@ -32,6 +32,8 @@ using Found = std::optional<Value>;
 
 class Evaluator {
  public:
+  static constexpr std::size_t kAhead = 16;  // as many as the engine has in flight
+
   // What a command may use depends on the thread that runs it. A pool has neither.
   struct Place {
     Session* session = nullptr;  // its reactor, which must not wait for the device
@@ -46,13 +48,14 @@ class Evaluator {
   // Runs the parcel's next command, and appends its reply. False, on a reactor alone: it needs the
   // device, and nothing has happened.
   bool Run(Parcel& parcel, std::size_t planned, std::string& out);
-  // Plan and Run, until the parcel is done or its replies are enough for one trip. False: as Run.
-  bool RunSome(Parcel& parcel, std::string& out);
+  // Run, until the parcel is done or its replies are enough for one trip. False: as Run.
+  // REQUIRES: it is planned alone, or all that is planned has kAhead keys at most.
+  bool RunSome(Parcel& parcel, std::size_t planned, std::string& out);
+  bool RunSome(Parcel& parcel, std::string& out) { return RunSome(parcel, Plan(parcel), out); }
   std::size_t bytes_read() const { return bytes_read_; }  // of values
 
  private:
   friend class Call;
-  static constexpr std::size_t kAhead = 16;  // as many as the engine has in flight
   static constexpr std::size_t kUnplanned = SIZE_MAX;
 
   Result<Found> Read(std::string_view key, std::size_t planned);

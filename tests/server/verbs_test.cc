@@ -2,6 +2,8 @@
 #include <iterator>
 #include <set>
 
+#include <fmt/format.h>
+
 #include "protocol/words.h"
 #include "tests/server/sim_server.h"
 
@@ -131,6 +133,16 @@ SIM_TEST(VerbsTest, AColdReadGoesToThePoolAndTheSlowLogExplainsIt) {
   const std::string told = Ask("LATENCY DOCTOR");
   EXPECT_THAT(told, testing::AllOf(HasSubstr("GET conch"), HasSubstr(".sst"),
                                    testing::Not(HasSubstr("secret"))));
+}
+
+SIM_TEST(VerbsTest, ReadsThatWaitForTheDeviceTogetherGetEachItsOwn) {
+  std::vector<RespClient> clients;
+  for (int i = 0; i < 24; ++i)
+    clients.emplace_back(Connect()).Ask(fmt::format("SETRANGE k{} {} x", i, 4999 + i));
+  Ask("BEACH.FLUSH");
+  for (int i = 0; i < 24; ++i) clients[i].Send(fmt::format("STRLEN k{0}\nEXISTS no k{0}", i));
+  for (int i = 0; i < 24; ++i) EXPECT_EQ(clients[i].Read(2), fmt::format("{}, 1", 5000 + i));
+  EXPECT_GT(service().metrics.reads_from_device, 1u);
 }
 
 }  // namespace
