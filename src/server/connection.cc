@@ -172,6 +172,7 @@ bool Connection::Dispatch() {
     if (service::Evaluator(service_, {.session = &session_}, service_.log.NowMs())
             .RunSome(parcel, out_)) {
       session_.NoteAnswered(parcel, parcel.timing.run);
+      ++turn_.answered;
       return true;
     }
     service_.metrics.reads_from_device.Add();

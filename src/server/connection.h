@@ -33,6 +33,7 @@ struct ReactorTurn {
   std::uint64_t now = 0;
   std::optional<std::uint64_t> stopping_since;
   std::optional<std::uint64_t> barrier;  // for all reads of the turn
+  std::size_t answered = 0;              // parcels, by the reactor itself
   std::vector<service::ParcelRef> outgoing;
   protocol::Request request;
   std::vector<char> bytes = std::vector<char>(256u << 10);

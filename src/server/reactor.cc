@@ -69,6 +69,7 @@ void Reactor::Run() {
     const std::span<const net::Poller::Ready> ready = Wait();
     turn_.now = service_.clock.MonotonicNanos();
     turn_.barrier.reset();
+    turn_.answered = 0;
     for (const std::uint64_t id : for_next_turn_) List(id);
     Receive(ready);
     OpenMail();
@@ -78,12 +79,14 @@ void Reactor::Run() {
 }
 
 std::span<const net::Poller::Ready> Reactor::Wait() {
-  bool sleeps = !has_work_;
+  const std::uint64_t nanos =
+      std::min(gathering_.patience(), sweep_at_ - std::min(sweep_at_, turn_.now));
+  bool sleeps = !has_work_ && nanos > 0;
   {
     MutexLock lock(mu_);
     asleep_ = sleeps = sleeps && mail_.parcels.empty() && mail_.errands.empty();
   }
-  const auto ready = poller_->Wait(sleeps ? sweep_at_ - std::min(sweep_at_, turn_.now) : 0);
+  const auto ready = poller_->Wait(sleeps ? nanos : 0);
   MutexLock lock(mu_);
   asleep_ = false;
   return ready;
@@ -140,6 +143,7 @@ void Reactor::ServeAndFlush() {
     if (wants != Connection::Wants::kNothing) for_next_turn_.push_back(connection->id());
     has_work_ = has_work_ || wants == Connection::Wants::kAnotherTurn;
   }
+  gathering_.Sift(turn_, listed_.size());
   if (!turn_.outgoing.empty()) send_away_(turn_.outgoing);
   for (Connection* connection : listed_) {
     connection->listed = false;

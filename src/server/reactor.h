@@ -2,7 +2,7 @@
 //
 //   wait      for sockets, for mail from other threads, or for the next deadline
 //   receive   one read of each socket that is ready
-//   serve     reads that memory can answer are answered; the rest is sent away, all at once
+//   serve     reads that memory can answer are answered; the rest is sent away (gathering.h)
 //   flush     one write of each connection that has replies
 //
 // Thread safety: Run is its thread; the rest may be called from any.
@@ -18,6 +18,7 @@
 #include "base/mutex.h"
 #include "net/network.h"
 #include "server/connection.h"
+#include "server/gathering.h"
 
 namespace beachdb::server {
 
@@ -68,6 +69,7 @@ class Reactor {
   bool accepts_rest_ = false;  // after an error, until the next sweep
 
   ReactorTurn turn_;
+  Gathering gathering_{service_.settings};
   std::unordered_map<std::uint64_t, Connection> connections_;
   std::vector<Connection*> listed_;
   std::vector<std::uint64_t> for_next_turn_;

@@ -89,6 +89,8 @@ constexpr Setting kSettings[] = {
          "the largest value"),
     Size("max-request-size", &Settings::max_request_size, 16 * kKiB, kGiB, kAnyTime,
          "the largest request, transaction or reply"),
+    Duration("gather-time", &Settings::gather_time, 0,
+ "how long a busy server may keep a write, for others to share its sync"),
     Duration("deadline", &Settings::deadline, kMillisecond,
              "how long a request may take, unless its client says otherwise"),
     Duration("stall-timeout", &Settings::stall_timeout, kMillisecond,

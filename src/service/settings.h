@@ -66,6 +66,7 @@ struct Settings {
   Relaxed connection_window = 32u << 20;
   Relaxed max_value_size = 64u << 20;
   Relaxed max_request_size = 128u << 20;
+  Relaxed gather_time = 2 * kMillisecond;
   Relaxed deadline = 30 * kSecond;
   Relaxed stall_timeout = 60 * kSecond;
   Relaxed idle_timeout;
