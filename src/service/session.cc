@@ -126,7 +126,8 @@ Status Session::Check(const Verb* verb, Arguments args) {
   for (std::size_t i = verb->keys.first, end = verb->KeysEnd(args); i < end; i += verb->keys.step) {
     RETURN_IF_ERROR(
         CheckKey(transaction_ != nullptr ? transaction_->database : database_, args[i]));
-    RETURN_IF_ERROR(user->Check(verb->writes() ? Right::kWrite : Right::kRead, args[i]));
+    const bool writes = verb->writes() && (i > 1 || !verb->has(kKeepsSource));
+    RETURN_IF_ERROR(user->Check(writes ? Right::kWrite : Right::kRead, args[i]));
   }
   if (transaction_ != nullptr) return CheckInTransaction(*verb, args);
   if (verb->name == "exec") return Wrong("EXEC without MULTI");

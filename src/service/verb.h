@@ -33,9 +33,10 @@ enum VerbFlag : std::uint16_t {
   kSeesAll = 4,    // for who may read every key
   kOnlyReads = 8,  // although it goes to the sequencer
   kBeforeLogin = 16,
-  kInMulti = 32,     // may be part of a transaction, whatever its route
-  kSubscribed = 64,  // may be sent by a subscriber in RESP2
-  kNotQueued = 128,  // acts at once between MULTI and EXEC
+  kInMulti = 32,       // may be part of a transaction, whatever its route
+  kSubscribed = 64,    // may be sent by a subscriber in RESP2
+  kNotQueued = 128,    // acts at once between MULTI and EXEC
+  kKeepsSource = 256,  // writes, but not to its first key
 };
 
 // Arguments first, first + step, ... up to last.

@@ -42,10 +42,13 @@ SIM_TEST(AccessTest, AUserReachesItsPrefixesAndNothingElse) {
             R"(OK, 2, "2", ["price:a" "shop:a"])");
   EXPECT_EQ(shop.Ask("SCAN 0 MATCH secret COUNT 1\nBEACH.COUNT '' '' PREFIX shop:"),
             R"(["0" []], 1)");
+  EXPECT_EQ(shop.Ask("COPY price:a shop:b"), "1");
   for (const char* line : {"GET secret",
                            "DEL price:a",
                            "MSETEX 2 shop:a 1 secret 2",
                            "COPY secret shop:b",
+                           "COPY shop:a price:b",
+                           "COPY price:a price:a DB 1",
                            "RENAME shop:a b",
                            "FLUSHDB",
                            "BEACH.RANGE price: shop;",

@@ -156,7 +156,7 @@ std::span<const Verb> KeyVerbs() {
       {"type", 2, kRead, kOneKey, TypeOf, "key"},
       {"rename", 3, kWrite, kTwoKeys, Rename, "key newkey"},
       {"renamenx", 3, kWrite, kTwoKeys, Rename, "key newkey"},
-      {"copy", -3, kWrite, kTwoKeys, Copy, "source destination [DB db] [REPLACE]"},
+      {"copy", -3, kWrite, kTwoKeys, Copy, "source destination [DB db] [REPLACE]", kKeepsSource},
       {"move", 3, kWrite, kOneKey, Move, "key db"},
       {"dump", 2, kRead, kOneKey, Dump, "key"},
       {"restore", -4, kWrite, kOneKey, Restore, "key ms payload [REPLACE] [ABSTTL]"},
