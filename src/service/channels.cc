@@ -32,4 +32,16 @@ Channels::Listeners Channels::ListenersOf(std::string_view channel) const {
   return listeners;
 }
 
+std::size_t Channels::CountOf(const Subscription& subscription) const {
+  MutexLock lock(mu_);
+  const auto found = connections_.find(subscription);
+  return found == connections_.end() ? 0 : found->second.size();
+}
+
+std::optional<Subscription> Channels::From(const Subscription& first) const {
+  MutexLock lock(mu_);
+  const auto found = connections_.lower_bound(first);
+  return found == connections_.end() ? std::nullopt : std::optional(found->first);
+}
+
 }  // namespace beachdb::service

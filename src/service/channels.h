@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -35,6 +36,9 @@ class Channels {
   void Add(const Subscription& subscription, std::uint64_t connection) EXCLUDES(mu_);
   void Remove(const Subscription& subscription, std::uint64_t connection) EXCLUDES(mu_);
   Listeners ListenersOf(std::string_view channel) const EXCLUDES(mu_);
+  std::size_t CountOf(const Subscription& subscription) const EXCLUDES(mu_);  // connections
+  // The first that anybody has, from this one on: a walk holds up no publisher.
+  std::optional<Subscription> From(const Subscription& first) const EXCLUDES(mu_);
 
  private:
   mutable Mutex mu_;

@@ -123,5 +123,16 @@ SIM_TEST(AccessTest, HttpKnowsTheSameUsersAndNoOtherSite) {
   EXPECT_EQ(status({"GET", "/v1/range", {}, "", "", shop}), 403u);
 }
 
+SIM_TEST(AccessTest, PubsubTellsOfTheChannelsThatAUserMayHear) {
+  AddUsers(*this);
+  RespClient listener = Connect(), other = Connect(), shop = Connect();
+  listener.Ask("AUTH root\nSUBSCRIBE secret\nSUBSCRIBE price:a\nSUBSCRIBE shop:a\nPSUBSCRIBE s*");
+  other.Ask("AUTH root\nSUBSCRIBE shop:a\nPSUBSCRIBE s*");
+  EXPECT_EQ(Ask("AUTH root\nPUBSUB CHANNELS s*\nPUBSUB NUMPAT"), R"(OK, ["secret" "shop:a"], 1)");
+  EXPECT_EQ(shop.Ask("AUTH shop till\nPUBSUB CHANNELS\nPUBSUB NUMSUB shop:a shop:b"),
+            R"(OK, ["price:a" "shop:a"], ["shop:a" 2 "shop:b" 0])");
+  EXPECT_THAT(shop.Ask("PUBSUB NUMSUB shop:a secret"), StartsWith("-NOPERM"));
+}
+
 }  // namespace
 }  // namespace beachdb::server_test

@@ -70,6 +70,40 @@ Status Publish(Call& call) {
   return call.Write({Change::What::kPublish, call.args[1], call.args[2]});
 }
 
+Status ReplyChannels(Call& call, std::string_view pattern) {
+  RETURN_IF_ERROR(CheckChannel(pattern));
+  const Channels& channels = call.service.channels;
+  const std::size_t mark = call.reply.mark();
+  std::size_t count = 0;
+  for (auto at = channels.From({}); at && !at->is_pattern && !call.in_vain();
+       at = channels.From({false, at->name + '\0'})) {
+    if (!call.user().May(Right::kRead, at->name) || !protocol::GlobMatches(pattern, at->name))
+      continue;
+    call.reply.Bytes(at->name);
+    ++count;
+  }
+  call.reply.EncloseSince(mark, count);
+  return OkStatus();
+}
+
+Status Pubsub(Call& call) {
+  const Channels& channels = call.service.channels;
+  if (call.IsSubcommand("channels", 0, 1))
+    return ReplyChannels(call, call.args.size() > 2 ? call.args[2] : "*");
+  if (call.IsSubcommand("numpat", 0, 0)) {
+    std::int64_t count = 0;
+    for (auto at = channels.From({true}); at; at = channels.From({true, at->name + '\0'})) ++count;
+    return call.ReplyInteger(count);
+  }
+  if (!call.Is(1, "numsub")) return call.NoSubcommand();
+  call.reply.Array(2 * (call.args.size() - 2));
+  for (const std::string_view name : call.args.subspan(2)) {
+    RETURN_IF_ERROR(call.user().Check(Right::kRead, name));
+    call.reply.Bytes(name).Integer(channels.CountOf({false, std::string(name)}));
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 std::span<const Verb> ChannelVerbs() {
@@ -80,6 +114,7 @@ std::span<const Verb> ChannelVerbs() {
       {"unsubscribe", -1, kSession, kNoKey, Unsubscribe, "[channel ...]", kSubscribed},
       {"punsubscribe", -1, kSession, kNoKey, Unsubscribe, "[pattern ...]", kSubscribed},
       {"publish", 3, kWrite, kNoKey, Publish, "channel message"},
+      {"pubsub", -2, kWalk, kNoKey, Pubsub, "CHANNELS [pattern]|NUMSUB [channel ...]|NUMPAT"},
   };
   return kVerbs;
 }
