@@ -61,6 +61,7 @@ class Call {
 
   const std::shared_ptr<Db>& db() const { return evaluator_.db_; }
   std::int64_t now_ms() const { return static_cast<std::int64_t>(evaluator_.now_ms_); }
+  std::size_t bytes_read() const { return evaluator_.bytes_read(); }  // by those before it, too
   const User& user() const { return *parcel.user; }
   Session& session() const { return *evaluator_.place_.session; }  // REQUIRES: Route::kSession
   Turn& turn() const { return *evaluator_.place_.turn; }           // REQUIRES: Route::kWrite

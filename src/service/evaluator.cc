@@ -20,6 +20,7 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
   if (const Change* change = place_.turn != nullptr ? place_.turn->Find(key) : nullptr) {
     const bool lives =
         change->what == Change::What::kPut && (change->ends_ms == 0 || change->ends_ms > now_ms_);
+    if (lives) bytes_read_ += change->value.size();
     return lives ? Found({change->value, change->ends_ms}) : Found();
   }
   if (planned == kUnplanned || planned < held_from_ || planned - held_from_ >= held_[0].size()) {

@@ -187,5 +187,25 @@ SIM_TEST(TurnTest, TheDatabaseIsReplacedUnderAScan) {
   EXPECT_EQ(Ask("GET a"), "\"new\"");
 }
 
+SIM_TEST(TurnTest, ATurnEndsWhenItHasReadEnough) {
+  Ask("SETRANGE large 600000 x");
+  const auto syncs_beside = [&](const std::string& read) {
+    const std::uint64_t before = db().GetStats().wal_syncs;
+    InOneTurn(*this, {"INCR n", read, read, "INCR n"});
+    return db().GetStats().wal_syncs - before;
+  };
+  EXPECT_EQ(syncs_beside("SETNX n 1"), 1u);
+  EXPECT_EQ(syncs_beside("SETNX large 1"), 2u);
+}
+
+SIM_TEST(TurnTest, ATransactionThatReadsTooMuchFailsAsAWhole) {
+  settings.max_request_size = 100'000;
+  Ask("SETRANGE old 39999 x");
+  EXPECT_THAT(Ask("MULTI\nSTRLEN old\nSTRLEN old\nINCR n\nEXEC"), HasSubstr("[40000 40000 1]"));
+  EXPECT_THAT(Ask("MULTI\nCOPY old new\nSTRLEN old\nBITCOUNT new\nINCR n\nEXEC"),
+              HasSubstr("QUEUED, -ERR a transaction may read"));
+  EXPECT_EQ(Ask("EXISTS new\nGET n"), "0, \"1\"");
+}
+
 }  // namespace
 }  // namespace beachdb::server_test

@@ -38,8 +38,14 @@ Status Exec(Call& call) {
                            std::cmp_less_equal(watch->first_end_ms, call.now_ms()))) {
     return Call::Replied(call.reply.NullArray());
   }
+  const std::uint64_t read_max = call.service.settings.max_request_size;
+  const std::size_t read_before = call.bytes_read();
   call.reply.Array(call.command.members);
   for (std::size_t i = 0; i < call.command.members && !call.reply.overflowed(); ++i) {
+    if (call.bytes_read() - read_before > read_max) {  // all other writers wait meanwhile
+      call.service.metrics.too_large.Add();
+      return Wrong("a transaction may read " + FormatBytes(read_max) + " (max-request-size)");
+    }
     Call member = call.Member(i);
     const Status done = member.Run();
     if (!done.ok() && done.error().code() == Code::kNotSupported) return done;
