@@ -85,5 +85,15 @@ SIM_TEST(ClientTest, AnUnorderedRequestIsOvertakenAndHasItsOwnDeadline) {
   EXPECT_EQ((*protocol::DecodeFrame(received.substr(first.size()), 1000))->head.id, 7u);
 }
 
+SIM_TEST(ClientTest, WithoutADeadlineItStillGivesUpOnWhoNeverGreets) {
+  const auto silent = network.Listen({"sim", 7});
+  const std::uint64_t before = world.clock().MonotonicNanos();
+  const Result<Client> client =
+      Client::Connect("sim:7", {.deadline_ms = 0, .retries = 0, .network = &network});
+  ASSERT_FALSE(client.ok());
+  EXPECT_THAT(client.error().ToString(), StartsWith("busy: no answer from sim:7"));
+  EXPECT_EQ((world.clock().MonotonicNanos() - before) / service::kSecond, 11u);
+}
+
 }  // namespace
 }  // namespace beachdb::server_test
