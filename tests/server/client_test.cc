@@ -95,5 +95,24 @@ SIM_TEST(ClientTest, WithoutADeadlineItStillGivesUpOnWhoNeverGreets) {
   EXPECT_EQ((world.clock().MonotonicNanos() - before) / service::kSecond, 11u);
 }
 
+SIM_TEST(ClientTest, AMalformedPayloadGetsAnErrorWithId0AndNothingBehindItRuns) {
+  for (const char* payload : {"", "\x05PING"}) {
+    std::string malformed = std::string(protocol::kFrameHeaderSize, '\0') + payload;
+    protocol::SealFrame(malformed, 0, {.id = 2});
+    std::string bytes, received;
+    protocol::AppendRequestFrame(bytes, {.args = {"INCR", "before"}, .id = 1});
+    protocol::AppendRequestFrame(bytes += malformed, {.args = {"INCR", "behind"}, .id = 3});
+    auto stream = net::BlockingStream::Connect(network, {"sim", 6379}, nullptr, service::kSecond);
+    Status open;
+    for (std::string_view unsent = bytes; open.ok();)
+      open = stream->Exchange(unsent, received, service::kSecond);
+    EXPECT_EQ(open.error().code(), Code::kShutDown);
+    received.erase(0, (*protocol::DecodeFrame(received, 1000))->size());
+    EXPECT_EQ((*protocol::DecodeFrame(received, 1000))->head.id, 0u);
+    EXPECT_THAT(received, testing::EndsWith("an argument is cut short"));
+  }
+  EXPECT_EQ(Ask("MGET before behind"), "[\"2\" nil]");
+}
+
 }  // namespace
 }  // namespace beachdb::server_test
