@@ -51,8 +51,8 @@ std::optional<LoadPosition> DecodeLoadPosition(std::string_view line) {
   return line == EncodeLoadPosition(position) ? std::optional(position) : std::nullopt;
 }
 
-LoadPositionFile::LoadPositionFile(const std::string& directory)
-    : path_(JoinPath(directory, kLoadPositionName)) {}
+LoadPositionFile::LoadPositionFile(const std::string& directory, std::string_view suffix)
+    : path_(JoinPath(directory, kLoadPositionName).append(suffix)) {}
 
 LoadPositionFile::~LoadPositionFile() {
   if (fd_ >= 0) ::close(fd_);

@@ -39,7 +39,7 @@ std::optional<LoadPosition> DecodeLoadPosition(std::string_view line);
 
 class LoadPositionFile {
  public:
-  explicit LoadPositionFile(const std::string& directory);
+  explicit LoadPositionFile(const std::string& directory, std::string_view suffix = {});
   ~LoadPositionFile();
   LoadPositionFile(const LoadPositionFile&) = delete;
   LoadPositionFile& operator=(const LoadPositionFile&) = delete;

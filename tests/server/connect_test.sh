@@ -42,6 +42,19 @@ beach backup restore backups restored > /dev/null
 for copy in exported checkpoint restored; do
   check "$copy is the same" "" diff <(beach --db local scan --json) <(beach --db "$copy" scan --json)
 done
+LC_ALL=C sort records.tsv > sorted.tsv
+check "--sorted wants order" "*nothing was loaded; records.tsv:10: *<exit 2>" remote --select 2 load records.tsv --sorted
+redis-cli -p "$port" CONFIG SET max-request-size 32kb > /dev/null
+check "and one request" "*nothing was loaded; *leave out --sorted*<exit 2>" remote --select 2 load sorted.tsv --sorted
+redis-cli -p "$port" CONFIG SET max-request-size 128mb > /dev/null
+check "or stores nothing" "0 records*" remote --select 2 count
+check "--sorted" "loaded 3,000 records*" remote --select 2 load sorted.tsv --sorted
+check "stores all" "" diff sorted.tsv <(remote --select 2 export --format tsv)
+sed '2001s/\t/ /' records.tsv > flawed.tsv
+check "--resume stops" "*2,000 records before it committed*<exit 2>" remote --select 3 load flawed.tsv --resume
+check "skips nothing elsewhere" "loaded 3,000 records*" remote --select 4 load records.tsv --resume
+check "goes on" "loaded 1,000 records*behind 2,000*" remote --select 3 load records.tsv --resume
+check "and leaves no file" "" find . -name 'LOAD.position*'
 check "--read-only holds" "*<exit 2>" remote --read-only put a b
 check "one of the two" "*--connect excludes --db*<exit 2>" remote --db local get conch
 stop_beachd

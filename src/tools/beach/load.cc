@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "base/crc32c.h"
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
@@ -186,6 +187,13 @@ Status CheckBefore(LoadInput& input, const LoadArguments& arguments, const Conso
   return whole ? input.Rewind() : OkStatus();
 }
 
+// The directory of a server is out of reach. What one has stored, no other may skip.
+LoadPositionFile PositionFileOf(const Common& common) {
+  if (common.remote == nullptr) return LoadPositionFile(common.directory);
+  return LoadPositionFile(
+      ".", fmt::format("-{:08x}-{}", crc32c::Value(common.server), common.client.database));
+}
+
 // What --resume has to do before and behind the load itself.
 Status LoadOn(Loader& loader, LoadPositionFile& position, LoadPosition& resumed_at,
               Progress& progress) {
@@ -201,16 +209,11 @@ Status LoadOn(Loader& loader, LoadPositionFile& position, LoadPosition& resumed_
 }  // namespace
 
 Outcome Load(const Common& common, const LoadArguments& arguments, Console& console) {
-  if (common.remote != nullptr && (arguments.sorted || arguments.resume)) {
-    return Error(Code::kInvalidArgument,
-                 "--sorted and --resume need the directory itself: leave them out, or stop the "
-                 "server and use --db");
-  }
   if (arguments.sorted) return LoadSorted(common, arguments, console);
   ASSIGN_OR_RETURN(LoadInput input, LoadInput::Open(arguments.source));
   RETURN_IF_ERROR(CheckBefore(input, arguments, console));
   ASSIGN_OR_RETURN(DatabaseUse db, OpenDatabase(common, IfMissing::kCreate));
-  LoadPositionFile position(common.directory);
+  LoadPositionFile position = PositionFileOf(common);
   LoadPosition resumed_at;
   Loader loader(db, input, arguments.resume ? &position : nullptr);
   if (!arguments.ack_log.empty()) RETURN_IF_ERROR(loader.OpenAckLog(arguments.ack_log));

@@ -44,7 +44,37 @@ Status CheckFirst(LoadInput& input) {
   return OkStatus();
 }
 
-Status AddAll(LoadInput& input, BulkLoad& load, Progress& progress) {
+// A BulkLoad for a server, which takes writes through its log alone: one batch.
+class LoadInOneBatch {
+ public:
+  explicit LoadInOneBatch(DatabaseUse& db) : db_(db) {}
+
+  Status Add(std::string_view key, std::string_view value) {
+    if (key <= last_key_) {
+      return Error(Code::kInvalidArgument,
+                   fmt::format("key '{}' is not above '{}', the one before it", EscapeBytes(key),
+                               EscapeBytes(last_key_)));
+    }
+    last_key_ = key;
+    return batch_.Put(key, value);
+  }
+  Status Commit() {
+    Status written = db_.Write(batch_);
+    if (written.ok() || Client::IsUnknown(written)) return written;
+    return Error(written.error().code(),
+                 "nothing was loaded; " + written.error().message() +
+                     "; if it is too much for one request, leave out --sorted");
+  }
+  std::uint64_t entries() const { return batch_.count(); }
+
+ private:
+  DatabaseUse& db_;
+  WriteBatch batch_;
+  std::string last_key_;
+};
+
+template <typename Bulk>
+Status AddAll(LoadInput& input, Bulk& load, Progress& progress) {
   WriteBatch batch;
   const auto add = [&load](std::string_view key, std::string_view value) {
     return load.Add(key, value);
@@ -63,6 +93,15 @@ Status AddAll(LoadInput& input, BulkLoad& load, Progress& progress) {
   }
 }
 
+// Returns how many records it has stored.
+template <typename Bulk>
+Result<std::uint64_t> AddAndCommit(LoadInput& input, Bulk load, const Console& console) {
+  Progress progress(console, "loading  ", "records");
+  RETURN_IF_ERROR(AddAll(input, load, progress));
+  RETURN_IF_ERROR(load.Commit());
+  return load.entries();
+}
+
 }  // namespace
 
 Outcome LoadSorted(const Common& common, const LoadArguments& arguments, Console& console) {
@@ -74,12 +113,11 @@ Outcome LoadSorted(const Common& common, const LoadArguments& arguments, Console
   RETURN_IF_ERROR(CheckFirst(input));
   ASSIGN_OR_RETURN(DatabaseUse db, OpenDatabase(common, IfMissing::kCreate));
   std::uint64_t loaded = 0;
-  {
+  if (common.remote != nullptr) {
+    ASSIGN_OR_RETURN(loaded, AddAndCommit(input, LoadInOneBatch(db), console));
+  } else {
     ASSIGN_OR_RETURN(BulkLoad load, db.local().NewBulkLoad());
-    Progress progress(console, "loading  ", "records");
-    RETURN_IF_ERROR(AddAll(input, load, progress));
-    RETURN_IF_ERROR(load.Commit());
-    loaded = load.entries();
+    ASSIGN_OR_RETURN(loaded, AddAndCommit(input, std::move(load), console));
   }
   RETURN_IF_ERROR(db.Close());
   if (common.json) {
