@@ -88,7 +88,7 @@ bench-full: ## all sizes, key shapes and sustained runs, hours, into build/bench
 	@scripts/bench --full $(if $(OUT),--out $(OUT)) $(PASS)
 
 .PHONY: bench-server
-bench-server: ## beachd beside Redis and Valkey, 8 minutes: PEERS="redis-server valkey-server"
+bench-server: ## beachd beside Redis and Valkey, 10 minutes: PEERS="redis-server valkey-server"
 	@scripts/install-packages run
 	@scripts/build release beachd bench_load
 	@scripts/bench-server $(or $(PEERS),redis-server valkey-server)
