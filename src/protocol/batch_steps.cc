@@ -41,7 +41,6 @@ Status VisitBatch(std::string_view bytes, const std::function<Status(const Batch
   }
   BatchReader reader(bytes);
   for (BatchOp op; reader.Next(op);) {
-    if (op.key == kEmptyKeyInBatch && op.kind != Kind::kDeleteRange) op.key = "";
     ASSIGN_OR_RETURN(const BatchStep step, StepOf(op));
     RETURN_IF_ERROR(visit(step));
   }

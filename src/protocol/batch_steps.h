@@ -9,10 +9,6 @@
 
 namespace beachdb::protocol {
 
-// Clients have an empty key, batches have none. This stands for it: as database 0 stores it, so
-// that a batch means the same to a server and to its directory.
-inline constexpr std::string_view kEmptyKeyInBatch("\xff\xff\x64\x00", 4);
-
 struct BatchStep {
   enum class What : std::uint8_t { kRequireAbsent, kRequireEqual, kPut, kDelete, kDeleteRange };
   What what = What::kPut;

@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "protocol/batch_steps.h"
 
 namespace beachdb::service {
 namespace {
@@ -58,8 +57,6 @@ Status CheckKey(int database, std::string_view key) {
     return Error(Code::kInvalidArgument,
                  R"(in database 0 keys that begin with \xff\xff are the server's own)");
   }
-  if (key == protocol::kEmptyKeyInBatch)
-    return Error(Code::kInvalidArgument, R"(\xff\xffd\x00 stands for the empty key in batches)");
   return OkStatus();
 }
 

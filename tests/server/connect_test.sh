@@ -55,11 +55,6 @@ check "--resume stops" "*2,000 records before it committed*<exit 2>" remote --se
 check "skips nothing elsewhere" "loaded 3,000 records*" remote --select 4 load records.tsv --resume
 check "goes on" "loaded 1,000 records*behind 2,000*" remote --select 3 load records.tsv --resume
 check "and leaves no file" "" find . -name 'LOAD.position*'
-redis-cli -p "$port" -n 5 MSET '' nameless conch spiral > /dev/null
-check "the empty key goes out" "exported 2 records*" remote --select 5 export empty.batches
-check "and in" "loaded 2 records*" remote load empty.batches
-check "as it was" nameless redis-cli -p "$port" GET ''
-check "no other key passes for it" "ERR *empty key*" redis-cli -p "$port" -n 5 --quoted-input SET '"\xff\xffd\x00"' 1
 check "--read-only holds" "*<exit 2>" remote --read-only put a b
 check "one of the two" "*--connect excludes --db*<exit 2>" remote --db local get conch
 stop_beachd

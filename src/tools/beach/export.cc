@@ -12,7 +12,6 @@
 #include "format/file_names.h"
 #include "format/identity.h"
 #include "io/file_system.h"
-#include "protocol/batch_steps.h"
 #include "stream/export_stream.h"
 #include "text/csv_text.h"
 #include "text/record_text.h"
@@ -134,9 +133,8 @@ Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId
             "\n"));
         break;
       case ExportFormat::kBatches:
-        RETURN_IF_ERROR(stream.Put(it.key().empty() ? protocol::kEmptyKeyInBatch : it.key(),
-                                   it.value(), it.expires_at(),
-                                   MillisecondEnd(it.expires_at_ms())));
+        RETURN_IF_ERROR(
+            stream.Put(it.key(), it.value(), it.expires_at(), MillisecondEnd(it.expires_at_ms())));
         break;
     }
     constexpr std::uint64_t kOften = 256;
