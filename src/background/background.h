@@ -63,6 +63,8 @@ class Background {
   void Kick();
   // Nobody writes: makes ready for the next readers. Waits for nothing.
   void UseIdleTime();
+  // Whether that would merge level 0.
+  bool HasIdleMerge();
   // Prepares the next log and the rest of the current one, soon.
   void PrepareLog(std::shared_ptr<LogWriter> current);
 

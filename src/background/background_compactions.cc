@@ -48,7 +48,7 @@ std::optional<CompactionPlan> Background::PickLocked() {
   if (plan && plan->input_level == 0) return plan;
   if (std::optional<CompactionPlan> worn = PickWornLocked(*version, busy)) return worn;
   if (plan || !idle_merges_ || !context_.idle.is_idle() || !context_.reserve.held()) return plan;
-  return picker_.PickIdle(*version, busy);
+  return tree_.waiting() == 0 ? picker_.PickIdle(*version, busy) : std::nullopt;
 }
 
 void Background::OccupyLocked(const CompactionPlan& plan) {

@@ -46,6 +46,11 @@ void Background::UseIdleTime() {
   SurviveLocked([&]() REQUIRES(mu_) { ScheduleCompactionsLocked(); });
 }
 
+bool Background::HasIdleMerge() {
+  MutexLock lock(mu_);
+  return context_.reserve.held() && picker_.PickIdle(*tree_.version(), {}).has_value();
+}
+
 // After the merges: their inputs are of no use, and they need the device.
 void Background::ScheduleFetchLocked() {
   const VersionRef version = tree_.version();

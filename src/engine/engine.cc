@@ -155,7 +155,7 @@ Status Engine::Start() {
   context_.events.Note(
       {.kind = EventKind::kOpen, .micros = (context_.clock.MonotonicNanos() - started) / 1000});
   context_.idle.Start(*executor_, [this] {
-    write_path_->FlushTombstones();
+    write_path_->FlushWhenIdle();
     background_->UseIdleTime();
   });
   background_->Kick();

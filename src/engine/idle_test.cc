@@ -69,6 +69,30 @@ TEST_F(IdleTest, Level0BecomesOneRunATenthOfASecondAfterTheLastWrite) {
   });
 }
 
+TEST_F(IdleTest, ReadersGetALargeRunMergedAsSoonAsTheRunsThatItWas) {
+  Run([&] {
+    for (int version = 0; version < 2; ++version) {
+      ASSERT_TRUE(db_->CompactRange().ok());
+      ASSERT_TRUE(db_->Put("below", std::string(3u << 20, 'v')).ok());
+    }
+    ASSERT_TRUE(db_->Flush().ok());
+    EXPECT_EQ(RunsAfter(200), 1u);
+    Iterator it = db_->NewIterator();
+    for (int i = 0; i < 10'000; ++i) it.Seek("below");  // a sixth of the price
+    EXPECT_EQ(RunsAfter(200), 0u);
+  });
+}
+
+TEST_F(IdleTest, TheMemTableGoesWithTheRuns) {
+  Run([&] {
+    WriteRuns(4);
+    ASSERT_TRUE(db_->Put("conch", "spiral").ok());
+    world_.Pause();
+    Reopen();
+    EXPECT_EQ(RunsAfter(1), 0u);
+  });
+}
+
 TEST_F(IdleTest, CloseLeavesTheRunsToThePauseBehindTheNextOpening) {
   Run([&] {
     WriteRuns(12);

@@ -29,6 +29,9 @@ MergePrices PricesOfMerges(const Version& version, int base_level, const Compact
   // that over to the new tables. The small runs count as the one that they can become.
   prices.all = MergePrices::Of(2 * entries, 2 * bytes, compressed);
   prices.runs = runs.size() - (small.empty() ? 0 : small.size() - 1);
+  // A large run that a pause has made counts as those that it was made of.
+  prices.runs = std::max<std::size_t>(
+      prices.runs, above * static_cast<std::uint64_t>(limits.level0_files) / limits.base_size);
   prices.share = static_cast<double>(above) / static_cast<double>(bytes);
   return prices;
 }

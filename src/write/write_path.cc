@@ -109,14 +109,15 @@ void WritePath::FlushDeletedRanges() {
   static_cast<void>(Write(flush));
 }
 
-void WritePath::FlushTombstones() {
+void WritePath::FlushWhenIdle() {
   if (!queue_.TryTurn()) return;
   const MemTable& table = *tree_.active().table;
   const bool mostly = table.tombstones() >= std::max(kTombstonesMin, table.entries() / 2 + 1);
-  if (mostly && tree_.waiting() < kWaitingMax) {
-    // Fails only if the database is read-only, which the next write is told.
-    static_cast<void>(background_.Survive([&] { return SwitchMemTable(); }));
-  }
+  // Fails only if the database is read-only, which the next write is told.
+  static_cast<void>(background_.Survive([&] {
+    const bool wanted = mostly || (!table.empty() && background_.HasIdleMerge());
+    return wanted && tree_.waiting() < kWaitingMax ? SwitchMemTable() : OkStatus();
+  }));
   queue_.PassTurn();
 }
 

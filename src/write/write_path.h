@@ -66,9 +66,9 @@ class WritePath {
 
   // Seals the active memtable unless it is empty, and waits until no memtable waits.
   Status Flush();
-  // Seals the active memtable if most of it is tombstones, so that merges can get at them. Waits
-  // for nothing: beside a write it does nothing.
-  void FlushTombstones();
+  // Seals the active memtable if most of it is tombstones, or if it would be left above the merge
+  // of the pause. Waits for nothing: beside a write it does nothing.
+  void FlushWhenIdle();
 
   // Makes tables part of the database, as one write. Their seqnos are counted from 0: the base is
   // set here. Whatever was written before is in tables by then, so that they can be placed by what
