@@ -109,9 +109,12 @@ Result<GetExplanation> Engine::Explain(std::string_view key, const ReadOptions& 
 Result<ScanExplanation> Engine::ExplainScan(const IteratorOptions& options, ScanOrder order,
                                             std::uint64_t limit) {
   const std::uint64_t started = context_.clock.MonotonicNanos();
-  ReadStateRef state = tree_->TakeCurrent();
-  const Seqno snapshot =
-      options.snapshot != nullptr ? options.snapshot->seqno() : context_.snapshots.visible();
+  Seqno snapshot = 0;
+  ReadStateRef state;
+  {
+    const EpochGuard guard;
+    state = StateFor({.snapshot = options.snapshot}, &snapshot)->Take();
+  }
   DbIterator it(context_, std::move(state), snapshot, options);
   std::uint64_t records = 0;
   const bool forward = order == ScanOrder::kForward;
