@@ -50,7 +50,7 @@ inline constexpr FailpointInfo kFailpoints[] = {
      "a log's header and blocks are durable before its first record"},
     {"wal_directory_sync", FailpointKind::kSync, "wal/log_files.cc",
      "a log's name is durable before its first record is acknowledged"},
-    {"wal_after_rotate", FailpointKind::kCrash, "write/write_path.cc",
+    {"wal_after_rotate", FailpointKind::kCrash, "write/write_path_room.cc",
      "the next log is there, no memtable uses it"},
     {"wal_append", FailpointKind::kStep, "wal/log_writer.cc",
      "a group's records are written"},
@@ -70,7 +70,7 @@ inline constexpr FailpointInfo kFailpoints[] = {
      "a log that nobody needs is removed"},
 
     // Flush.
-    {"memtable_after_switch", FailpointKind::kCrash, "write/write_path.cc",
+    {"memtable_after_switch", FailpointKind::kCrash, "write/write_path_room.cc",
      "the full memtable waits for its flush, an empty one takes its place"},
     {"flush_after_file_sync", FailpointKind::kCrash, "background/background.cc",
      "a flush's table is durable, the manifest does not name it"},

@@ -19,7 +19,7 @@
 // Tombstones in the active memtable cost scans as much, and no merge can drop them there: long rows
 // of them are jumped over (empty_ranges.h), but not short ones, nor any on the way back. They have
 // a debt of their own; once it is due, the next write seals the memtable, however little is in it
-// (write_path.cc).
+// (write_path_room.cc).
 //
 // All is in nanoseconds of processor time, by estimates that were measured once (the figures are in
 // docs/decisions/0012): no clock is read.

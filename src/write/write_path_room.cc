@@ -1,0 +1,259 @@
+// Room for a commit group: a memtable that is not full, a log that is long enough, and the write
+// stalls of a database whose flushes or compactions are behind.
+#include <algorithm>
+#include <utility>
+
+#include "base/failpoint.h"
+#include "base/rare_branch.h"
+#include "base/try.h"
+#include "tree/sizes.h"
+#include "write/write_path.h"
+
+namespace beachdb {
+namespace {
+
+// Full memtables that may wait for their flush; the next writer to need room waits for one.
+constexpr std::size_t kWaitingMax = 2;
+
+// On a full disk a merge may begin beside the first attempt of a flush; the second is alone.
+constexpr int kFlushAttempts = 2;
+
+// Tombstones that are worth a table before the memtable is full. With fewer, the scans that paid
+// may have been of an old state, and would gain nothing.
+constexpr std::uint64_t kTombstonesMin = 1000;
+
+constexpr std::uint64_t kStallToldMin = 10'000'000;  // nanoseconds
+
+constexpr double kPaceMin = 1e6;  // nanoseconds: shorter delays are added up
+constexpr double kPaceMax = 2e7;  // nanoseconds a group is held up at most
+
+}  // namespace
+
+Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
+  const auto patience = whom == RoomFor::kAll ? Background::Patience::kLastAttempt
+                                              : Background::Patience::kNewAttempt;
+  RETURN_IF_ERROR(background_.health());
+  if (group.flush && NeedsFlush()) RETURN_IF_ERROR(SwitchMemTable(patience));
+  if (!settled_) [[unlikely]]
+    RETURN_IF_ERROR(SettleManifest());
+  if (group.batches == 0 && !group.sync) return OkStatus();
+  RETURN_IF_ERROR(AwaitRecovered(patience));
+  if (group.batches == 0) return OkStatus();
+  if (!context_.reserve.held() && whom == RoomFor::kAll) [[unlikely]]
+    RETURN_IF_ERROR(RegainReserve());
+  if (broken_log_ != nullptr) RETURN_IF_ERROR(ReplaceBrokenLog(patience));
+  for (;;) {
+    const MemTableRun& active = tree_.active();
+    if (active.log == nullptr && logs_ != nullptr) RETURN_IF_ERROR(GiveLog(group, whom));
+    const std::size_t used = active.table->BytesUsed();
+    // Deletions are small: they may go beyond the mark before they have to wait for a flush.
+    const std::size_t full_at = whom == RoomFor::kAll ? memtable_bytes_ : 2 * memtable_bytes_;
+    bool full = used >= full_at ||
+                active.table->range_tombstones() >= MemTable::kRangeTombstonesMax ||
+                DeletionsPress();
+    if (!full && active.log != nullptr && !active.log->IsReserved(group.bytes, group.writer_count))
+        [[unlikely]] {
+      ASSIGN_OR_RETURN(const bool grown, GrowLog(group, whom));
+      full = !grown;
+    }
+    if (full) {
+      RETURN_IF_ERROR(SwitchMemTable(patience));
+      continue;
+    }
+    if (whom == RoomFor::kDeletions) return OkStatus();
+    const double fill = static_cast<double>(used) / static_cast<double>(memtable_bytes_);
+    const WriteDelay delay = background_.Delay(static_cast<double>(tree_.waiting()) + fill);
+    if (!delay.stop) {
+      if (delay.nanos > 0 || delay.nanos_per_byte > 0) Pace(group.bytes, delay);
+      return OkStatus();
+    }
+    const std::uint64_t started = context_.clock.MonotonicNanos();
+    RETURN_IF_ERROR(background_.AwaitProgress());
+    NoteStall(context_.clock.MonotonicNanos() - started, delay.reason);
+  }
+}
+
+Result<std::unique_ptr<LogWriter>> WritePath::ReservedLog(std::uint64_t least) {
+  // The first log of a process that writes little has nothing to reserve.
+  const std::uint64_t size = logs_->SizeOfNext(least);
+  const bool first = size == LogFiles::kBytesMin && tree_.sealed() == 0;
+  RETURN_IF_ERROR(HoldReserve(first ? 0 : size));
+  ASSIGN_OR_RETURN(std::unique_ptr<LogWriter> log, logs_->Next(least));
+  // One that was prepared or recycled may be longer.
+  if (const Status held = HoldReserve(first ? 0 : log->allocated()); !held.ok()) {
+    logs_->TakeBack(*log);
+    return held.error();
+  }
+  return log;
+}
+
+// Flushes go first: the reserve is as large as they need, and each gives a log back. Behind one
+// that lacks room no deletion would ever reach a table.
+Result<std::unique_ptr<LogWriter>> WritePath::LogForDeletions(std::uint64_t least) {
+  for (int attempt = 0; attempt < kFlushAttempts && tree_.waiting() > 0; ++attempt) {
+    background_.WithLastRoom([] {});  // a merge that held the room has ended
+    const Status flushed =
+        background_.AwaitFlushed(tree_.sealed(), Background::Patience::kNewAttempt);
+    if (!flushed.ok() && flushed.error().code() != Code::kNoSpace) return flushed.error();
+  }
+  logs_->Expect(0);
+  return background_.WithLastRoom([&] { return logs_->Next(least); });
+}
+
+Status WritePath::GiveLog(const Group& group, RoomFor whom) {
+  const std::uint64_t least = LogWriter::CapacityFor(group.bytes, group.writer_count);
+  Result<std::unique_ptr<LogWriter>> log =
+      whom == RoomFor::kAll ? ReservedLog(least) : LogForDeletions(least);
+  if (!log.ok() && log.error().code() == Code::kNoSpace && whom == RoomFor::kAll) {
+    // Then the smallest, with the room that other logs were kept for.
+    logs_->Expect(0);
+    logs_->RemoveSpares();
+    if (!context_.reserve.held()) RETURN_IF_ERROR(RegainReserve());
+    log = ReservedLog(least);
+  }
+  if (!log.ok()) return log.error();
+  CrashPoint("wal_after_rotate");  // FAILPOINT: wal_after_rotate
+  context_.events.Note({.kind = EventKind::kLog, .outputs = {(*log)->number()}});
+  events_noted_ = true;
+  tree_.GiveLog(*std::move(log));
+  // Who filled one memtable will fill another; a program that writes little needs one log only.
+  if (tree_.sealed() > 0 && context_.reserve.held()) background_.PrepareLog(nullptr);
+  return OkStatus();
+}
+
+Result<bool> WritePath::GrowLog(const Group& group, RoomFor whom) {
+  LogWriter& log = *tree_.active().log;
+  if (!log.HasRoom(group.bytes, group.writer_count)) return false;
+  const bool empty = tree_.active().table->empty();
+  // The room of the reserve is first for the table of what the log holds already.
+  if (whom == RoomFor::kDeletions && !empty) return false;
+  const auto hold = [this](std::uint64_t bytes) { return HoldReserve(bytes); };
+  const Status grown =
+      whom == RoomFor::kAll
+          ? log.Reserve(group.bytes, group.writer_count, hold)
+          : background_.WithLastRoom([&] { return log.Reserve(group.bytes, group.writer_count); });
+  if (grown.ok()) return true;
+  // A flush gives all of the log back.
+  if (grown.error().code() == Code::kNoSpace && !empty) return false;
+  return grown.error();
+}
+
+// A giant has no reserve of its own: it would be kept for ever after.
+Status WritePath::HoldReserve(std::uint64_t log_bytes) {
+  return context_.reserve.Hold(std::min(log_bytes, LogCapacity(context_.options)));
+}
+
+Status WritePath::RegainReserve() {
+  RETURN_IF_ERROR(FlushDeletions());
+  const LogWriter* const log = tree_.active().log.get();
+  const std::uint64_t bytes = log != nullptr ? log->allocated() : 0;
+  Status regained = background_.AwaitFlushed(tree_.sealed(), Background::Patience::kLastAttempt);
+  if (regained.ok())
+    regained = context_.reserve.Regain(std::min(bytes, LogCapacity(context_.options)));
+  return std::move(regained).WithContext("what is left is for deletions: ");
+}
+
+Status WritePath::FlushDeletions() {
+  const MemTable& table = *tree_.active().table;
+  const bool any = table.tombstones() > 0 || table.range_tombstones() > 0;
+  return any && tree_.waiting() == 0 ? SwitchMemTable() : OkStatus();
+}
+
+bool WritePath::NeedsFlush() const {
+  return last_seqno_ != sealed_seqno_ || last_index_ != sealed_index_ ||
+         (broken_log_ != nullptr && broken_log_ == tree_.active().log.get());
+}
+
+bool WritePath::DeletionsPress() const {
+  return deletions_press_.load(std::memory_order_relaxed) && tree_.waiting() == 0 &&
+         tree_.active().table->tombstones() >= kTombstonesMin;
+}
+
+// A full disk may have kept the opening from it. Until then the last edit may be in the page cache
+// alone, written by a process that had its sync fail, and nothing can be promised on top of it.
+Status WritePath::SettleManifest() {
+  RETURN_IF_ERROR(tree_.SettleManifest(context_.logger));
+  settled_ = true;
+  return OkStatus();
+}
+
+// What recovery could not put into tables is in its old logs alone, written by a process that may
+// have had a sync fail: nothing can be promised on top of it until it is flushed.
+Status WritePath::AwaitRecovered(Background::Patience patience) {
+  if (tree_.flushed() >= recovered_runs_) return OkStatus();
+  RARE_BRANCH("write_waits_for_recovered");
+  return background_.AwaitFlushed(recovered_runs_, patience);
+}
+
+Status WritePath::ReplaceBrokenLog(Background::Patience patience) {
+  RARE_BRANCH("log_given_up");
+  if (tree_.active().log.get() == broken_log_) RETURN_IF_ERROR(SwitchMemTable(patience));
+  RETURN_IF_ERROR(background_.AwaitFlushed(tree_.sealed(), patience));
+  broken_log_ = nullptr;
+  return OkStatus();
+}
+
+Status WritePath::SwitchMemTable(Background::Patience patience) {
+  if (tree_.waiting() >= kWaitingMax) {
+    RARE_BRANCH("write_waits_for_flush");
+    const std::uint64_t started = context_.clock.MonotonicNanos();
+    RETURN_IF_ERROR(background_.AwaitWaitingBelow(kWaitingMax, patience));
+    NoteStall(context_.clock.MonotonicNanos() - started, "memtables");
+  }
+  RETURN_IF_ERROR(background_.health());
+  if (tree_.active().log != nullptr) logs_->Expect(tree_.active().log->end_offset());
+  const std::uint64_t oldest_needed = tree_.manifest_state().log_number;
+  std::erase_if(unsynced_, [&](const auto& log) { return log->number() < oldest_needed; });
+  if (!log_clean_) unsynced_.push_back(tree_.active().log);
+  log_clean_ = true;
+  deletions_press_.store(false, std::memory_order_relaxed);
+  deleted_bytes_ = 0;
+  context_.deletion_debt.Forgive();
+  context_.empty_ranges.ForgetUpTo(sealed_seqno_);
+  tree_.Switch(last_seqno_, last_index_, NewMemTable(context_, memtable_bytes_),
+               context_.expiry.AtMemTable());
+  sealed_seqno_ = last_seqno_;
+  sealed_index_ = last_index_;
+  CrashPoint("memtable_after_switch");  // FAILPOINT: memtable_after_switch
+  background_.Kick();
+  return OkStatus();
+}
+
+void WritePath::FlushWhenIdle() {
+  if (!queue_.TryTurn()) return;
+  const MemTable& table = *tree_.active().table;
+  const bool mostly = table.tombstones() >= std::max(kTombstonesMin, table.entries() / 2 + 1);
+  // Fails only if the database is read-only, which the next write is told.
+  static_cast<void>(background_.Survive([&] {
+    const bool wanted = mostly || (!table.empty() && background_.HasIdleMerge());
+    return wanted && tree_.waiting() < kWaitingMax ? SwitchMemTable() : OkStatus();
+  }));
+  queue_.PassTurn();
+}
+
+void WritePath::Pace(std::size_t bytes, const WriteDelay& delay) {
+  pace_debt_nanos_ += delay.nanos_per_byte * static_cast<double>(bytes);
+  const double due = std::max(pace_debt_nanos_, delay.nanos);
+  if (due < kPaceMin) return;
+  const auto nanos = static_cast<std::uint64_t>(std::min(due, kPaceMax));
+  pace_debt_nanos_ = 0;
+  const std::uint64_t started = context_.clock.MonotonicNanos();
+  context_.clock.SleepNanos(nanos);
+  NoteStall(context_.clock.MonotonicNanos() - started, delay.reason);
+}
+
+void WritePath::NoteStall(std::uint64_t nanos, const char* reason) {
+  EngineCounters& counters = context_.counters;
+  counters.stalls.fetch_add(1, std::memory_order_relaxed);
+  counters.stall_nanos.fetch_add(nanos, std::memory_order_relaxed);
+  if (nanos > counters.stall_nanos_max.load(std::memory_order_relaxed)) {
+    counters.stall_nanos_max.store(nanos, std::memory_order_relaxed);
+  }
+  counters.stall_reason.store(reason, std::memory_order_relaxed);
+  if (nanos >= kStallToldMin) {
+    context_.events.Note({.kind = EventKind::kStall, .micros = nanos / 1000, .detail = reason});
+    events_noted_ = true;
+  }
+}
+
+}  // namespace beachdb
