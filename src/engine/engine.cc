@@ -401,14 +401,18 @@ Result<Seqno> Engine::VersionOf(std::string_view key, Seqno snapshot) {
   return hit.found ? TrailerSeqno(hit.table.trailer) : Seqno{0};
 }
 
-Iterator Engine::NewIterator(const IteratorOptions& options) {
+std::unique_ptr<DbIterator> Engine::OpenIterator(const IteratorOptions& options) {
   Seqno snapshot = 0;
   ReadStateRef state;
   {
     const EpochGuard guard;
     state = StateFor({.snapshot = options.snapshot}, &snapshot)->Take();
   }
-  return Iterator(std::make_unique<DbIterator>(context_, std::move(state), snapshot, options));
+  return std::make_unique<DbIterator>(context_, std::move(state), snapshot, options);
+}
+
+Iterator Engine::NewIterator(const IteratorOptions& options) {
+  return Iterator(OpenIterator(options));
 }
 
 Snapshot Engine::TakeSnapshot() { return {this, context_.snapshots.Take()}; }

@@ -114,6 +114,7 @@ class Engine {
   static Status CheckKey(std::string_view key);
   // What a read sees: REQUIRES an EpochGuard. The state is loaded before the seqno (read_state.h).
   ReadState* StateFor(const ReadOptions& options, Seqno* snapshot) const;
+  std::unique_ptr<DbIterator> OpenIterator(const IteratorOptions& options);
 
   // What a read-only opening has found, for those who ask for it later.
   struct Found {

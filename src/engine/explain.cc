@@ -109,13 +109,8 @@ Result<GetExplanation> Engine::Explain(std::string_view key, const ReadOptions& 
 Result<ScanExplanation> Engine::ExplainScan(const IteratorOptions& options, ScanOrder order,
                                             std::uint64_t limit) {
   const std::uint64_t started = context_.clock.MonotonicNanos();
-  Seqno snapshot = 0;
-  ReadStateRef state;
-  {
-    const EpochGuard guard;
-    state = StateFor({.snapshot = options.snapshot}, &snapshot)->Take();
-  }
-  DbIterator it(context_, std::move(state), snapshot, options);
+  const std::unique_ptr<DbIterator> opened = OpenIterator(options);
+  DbIterator& it = *opened;
   std::uint64_t records = 0;
   const bool forward = order == ScanOrder::kForward;
   for (forward ? it.SeekToFirst() : it.SeekToLast(); it.Valid(); forward ? it.Next() : it.Prev()) {
