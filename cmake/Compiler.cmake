@@ -9,6 +9,11 @@ set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+# In position-independent code GCC expects any function to be replaced by another library's, and
+# inlines none of them, not even into its neighbour.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT BEACHDB_SANITIZE)
+  add_compile_options(-fno-semantic-interposition)
+endif()
 
 if(NOT CMAKE_BUILD_TYPE)
   if(PROJECT_IS_TOP_LEVEL)
