@@ -62,6 +62,11 @@ class File {
   // takes the longer, the larger the pieces are in which the page cache keeps the zeros. The
   // default leaves that to WriteAt.
   [[nodiscard]] virtual Status WriteZeros(std::uint64_t offset, std::uint64_t size);
+  // Has the device begin with what was written to [offset, offset + size), so that the Sync to come
+  // finds less to do. Makes nothing durable; an error is one of that write.
+  [[nodiscard]] virtual Status StartWriteback(std::uint64_t /*offset*/, std::uint64_t /*size*/) {
+    return OkStatus();
+  }
   [[nodiscard]] virtual Status Sync() = 0;
   // The same for what was written to [offset, offset + size) alone, whole pages inside the file;
   // what lies elsewhere may stay where it is. The default syncs everything.

@@ -223,6 +223,17 @@ Status PosixFile::WriteZeroPieces(std::uint64_t offset, std::uint64_t size) {
   return OkStatus();
 }
 
+// Without the flags that wait: those would take the errors of the device away from Sync.
+Status PosixFile::StartWriteback(std::uint64_t offset, std::uint64_t size) {
+  if (alignment_ != 1) return OkStatus();
+  const int failed = ::sync_file_range(fd_, static_cast<off_t>(offset), static_cast<off_t>(size),
+                                       SYNC_FILE_RANGE_WRITE);
+  const int error = failed != 0 ? errno : 0;
+  // Any other says that the call is not to be had here.
+  if (error != EIO && error != ENOSPC && error != EDQUOT) return OkStatus();
+  return PosixError(Where("sync_file_range", path(), offset, size), error);
+}
+
 Status PosixFile::Sync() {
   // Not retried, not even after EINTR: what a failed sync has lost, the next one does not report.
   if (::fdatasync(fd_) != 0) return PosixError("fdatasync " + path(), errno);

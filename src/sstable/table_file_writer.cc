@@ -36,7 +36,8 @@ Status TableFileWriter::Commit(std::size_t size) {
   checksum_ = crc32c::Extend(checksum_, {buffer_.data() + used_, size});
   used_ += size;
   if (used_ < kPiece) return OkStatus();
-  return WriteFront(used_ / AlignedBuffer::kAlignment * AlignedBuffer::kAlignment);
+  // Whole pieces: the page cache keeps each as one (a large folio).
+  return WriteFront(used_ / kPiece * kPiece);
 }
 
 Status TableFileWriter::Append(std::string_view bytes) {
@@ -50,9 +51,10 @@ Status TableFileWriter::WritePiece(std::size_t size) {
   return file_->WriteAt(written_, {buffer_.data(), size});
 }
 
-// Writes the first `size` bytes of the buffer and moves the rest, less than 4 KiB, to the front.
+// Writes the first `size` bytes of the buffer and moves the rest, less than a piece, to the front.
 Status TableFileWriter::WriteFront(std::size_t size) {
   RETURN_IF_ERROR(WritePiece(size));
+  RETURN_IF_ERROR(file_->StartWriteback(written_, size));
   written_ += size;
   used_ -= size;
   std::memmove(buffer_.data(), buffer_.data() + size, used_);

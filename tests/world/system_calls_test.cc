@@ -50,10 +50,11 @@ TEST(SystemCallsTest, WhatADatabaseCanDoWithoutItDoesWithout) {
       auto db = Db::Open(directory, SmallTables());
       if (!db.ok()) return db.error().ToString();
       const bool forbidden = ForbidCalls(
-          {SYS_membarrier, SYS_io_uring_setup, SYS_io_uring_enter, SYS_io_uring_register,
-           SYS_getpriority, SYS_setpriority, SYS_sched_yield, SYS_mincore, SYS_madvise,
-           SYS_fadvise64, SYS_fallocate, SYS_prctl, SYS_process_vm_readv, SYS_rt_sigaction,
-           SYS_faccessat2, SYS_statfs, SYS_fstatfs, SYS_getrusage, SYS_sysinfo},
+          {SYS_membarrier,  SYS_io_uring_setup,   SYS_io_uring_enter,  SYS_io_uring_register,
+           SYS_getpriority, SYS_setpriority,      SYS_sched_yield,     SYS_mincore,
+           SYS_madvise,     SYS_fadvise64,        SYS_sync_file_range, SYS_fallocate,
+           SYS_prctl,       SYS_process_vm_readv, SYS_rt_sigaction,    SYS_faccessat2,
+           SYS_statfs,      SYS_fstatfs,          SYS_getrusage,       SYS_sysinfo},
           error);
       if (!forbidden) return kNoFilter;
       std::string wrong = UseAll(*db);
