@@ -62,9 +62,9 @@ struct Options {
   Compression compression = Compression::kLz4;
   // The same for the deepest level, which holds nine tenths of the data.
   Compression bottom_compression = Compression::kLz4;
-  // Write tables past the page cache (O_DIRECT) where the file system can: a twelfth of the CPU
-  // cost, and reads keep their cached pages. Falls back by itself where it cannot. Tables that are
-  // made while the database is being read, or is idle, go through it, unless `direct_reads` is on.
+  // Write tables that nobody is about to read past the page cache (O_DIRECT), where the file system
+  // can: reads keep their cached pages. Unless `direct_reads` is on, these go through it: the upper
+  // levels, as far as they fit into 32 write buffers, and what is made beside readers or when idle.
   bool direct_writes = true;
   // Read tables past the page cache (O_DIRECT) where the file system can: for data far larger than
   // memory, of which the page cache would hold the hot blocks a second time. All memory that reads

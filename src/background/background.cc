@@ -175,7 +175,7 @@ Status Background::FlushOldest(const MemTableRun& run) {
         context_, tree_, stop_,
         ReadsSinceFlush() >= bytes / context_.options.block_size ? &context_.blocks : nullptr);
     lookups_before_flush_ = std::exchange(lookups_at_flush_, BlockLookups());
-    if (IsReadSoon()) output.io = IoMode::kBuffered;
+    if (IsReadSoon(0, bytes)) output.io = IoMode::kBuffered;
     output.progress = &flush_;
     flush_.Begin(run.table->entries());
     job = next_job_.fetch_add(1);

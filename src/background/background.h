@@ -210,8 +210,8 @@ class Background {
   static void Smooth(std::atomic<std::uint64_t>& rate, std::uint64_t bytes, std::uint64_t nanos);
   std::uint64_t ReadsSinceFlush();
   std::uint64_t BlockLookups() const;
-  // Whether the tables of a job that begins now are to be written through the page cache.
-  bool IsReadSoon() const;
+  // Whether a job that begins now, with so many bytes for `level`, writes through the page cache.
+  bool IsReadSoon(int level, std::uint64_t bytes) const;
   void ScheduleFetchLocked() REQUIRES(mu_);
   void FetchTask(const std::vector<FileRef>& files);
 

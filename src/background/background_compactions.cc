@@ -204,7 +204,7 @@ Status Background::RunMerge(const CompactionPlan& plan) {
                            .filter_bits_per_key = options.filter_bits_per_key,
                            .compression = CompressionAt(plan.output_level, *version, options)};
   OutputContext output = OutputOf(context_, tree_, stop_, &context_.blocks);
-  if (IsReadSoon()) output.io = IoMode::kBuffered;
+  if (IsReadSoon(plan.output_level, SizeOf(plan.inputs))) output.io = IoMode::kBuffered;
   if (plan.EmptiesLevel0()) output.progress = &level0_merge_;
   const std::uint64_t started = context_.clock.MonotonicNanos();
   const std::uint64_t job = next_job_.fetch_add(1);

@@ -1,5 +1,6 @@
 // What the background does for the readers to come: tables that they find in a cache, and fewer
 // runs after a pause.
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -7,6 +8,12 @@
 #include "base/out_of_memory.h"
 
 namespace beachdb {
+namespace {
+
+// The top of the tree, which most reads ask: four times a full level 0.
+std::uint64_t TopBytes(const CompactionLimits& limits) { return 4 * limits.base_size; }
+
+}  // namespace
 
 // Opens the tables that have warm blocks and fills their slots, before anyone can look for them.
 // The references keep them open until they are installed.
@@ -33,11 +40,16 @@ std::uint64_t Background::BlockLookups() const {
   return context_.blocks.hits() + context_.blocks.misses();
 }
 
-bool Background::IsReadSoon() const {
+bool Background::IsReadSoon(int level, std::uint64_t bytes) const {
   // So many reads from the device cost what the page cache adds to the time of two flushes.
   constexpr std::uint64_t kLookupsMin = 256;
   if (!tables_.PageCacheHelps()) return false;
-  return context_.idle.is_idle() || BlockLookups() >= lookups_before_flush_ + kLookupsMin;
+  if (context_.idle.is_idle() || BlockLookups() >= lookups_before_flush_ + kLookupsMin) return true;
+  // The top of the tree is read by the next merge, or fetched by the next pause.
+  const VersionRef version = tree_.version();
+  std::uint64_t top = 0;
+  for (int upper = 0; upper <= level; ++upper) top += version->LevelBytes(upper);
+  return bytes >= TableFetcher::kBytesMin && std::max(top, bytes) <= TopBytes(limits_);
 }
 
 void Background::UseIdleTime() {
@@ -56,13 +68,12 @@ void Background::ScheduleFetchLocked() {
   const VersionRef version = tree_.version();
   if (fetching_ || version == fetched_.lock()) return;
   fetched_ = version;
-  // From the top of the tree, which most reads ask: four times a full level 0.
   std::vector<FileRef> files;
   std::uint64_t bytes = 0;
   for (const auto& level : version->levels) {
     for (const FileRef& file : level) {
       bytes += file->size;
-      if (bytes <= 4 * limits_.base_size && tables_.IsWorthFetching(*file)) files.push_back(file);
+      if (bytes <= TopBytes(limits_) && tables_.IsWorthFetching(*file)) files.push_back(file);
     }
   }
   if (files.empty()) return;

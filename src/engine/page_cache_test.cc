@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -21,8 +22,8 @@ class PageCacheTest : public test::DbTest {
   void SetUp() override {
     DbTest::SetUp();
     Reopen(Quiet());
-    first_ = WriteTable('a');
-    if (IsCached(first_)) GTEST_SKIP() << "this file system writes through the page cache";
+    first_ = Drop(WriteTable('a'));
+    if (IsCached(first_)) GTEST_SKIP() << "this file system lives in the page cache";
   }
   void TearDown() override {
     db_.reset();
@@ -35,13 +36,23 @@ class PageCacheTest : public test::DbTest {
   }
 
   static std::string Key(char table, int i) { return table + std::to_string(1000 + i); }
-  // Of 4 MB; returns its path.
+  // Of 5 MB, whatever the write buffer; returns its path.
   std::string WriteTable(char name) {
-    for (int i = 0; i < 1000; ++i) {
-      EXPECT_TRUE(db_->Put(Key(name, i), std::string(4000, 'v'), {Durability::kBuffered}).ok());
+    WriteBatch batch;
+    for (int i = 0; i < 1250; ++i) {
+      EXPECT_TRUE(batch.Put(Key(name, i), std::string(4000, 'v')).ok());
     }
+    EXPECT_TRUE(db_->Write(batch).ok());
     EXPECT_TRUE(db_->Flush().ok());
-    return JoinPath(directory_, TableName(db_->GetStats().tables.front().number));
+    std::uint64_t newest = 0;
+    for (const auto& table : db_->GetStats().tables) newest = std::max(newest, table.number);
+    return JoinPath(directory_, TableName(newest));
+  }
+  static std::string Drop(const std::string& path) {
+    const int fd = ::open(path.c_str(), O_RDONLY);
+    ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    ::close(fd);
+    return path;
   }
   // From the back, so that the kernel does not read ahead.
   void Read(char table, int times) {
@@ -64,7 +75,13 @@ TEST_F(PageCacheTest, ATableIsFetchedAfterManySingleReads) {
   EXPECT_TRUE(IsCached(first_));
 }
 
-TEST_F(PageCacheTest, TablesGoThroughItWhileSomebodyReads) {
+TEST_F(PageCacheTest, TheTopOfTheTreeGoesThroughIt) { EXPECT_TRUE(IsCached(WriteTable('b'))); }
+
+TEST_F(PageCacheTest, TablesBeyondTheTopGoThroughItOnlyWhileSomebodyReads) {
+  Options options = Quiet();
+  options.write_buffer = options.table_size = 128u << 10;  // a top of 4 MiB
+  options.compression = options.bottom_compression = Compression::kNone;
+  Reopen(options);
   Read('a', 300);
   EXPECT_TRUE(IsCached(WriteTable('b')));
   EXPECT_FALSE(IsCached(WriteTable('c')));
@@ -73,13 +90,12 @@ TEST_F(PageCacheTest, TablesGoThroughItWhileSomebodyReads) {
 TEST_F(PageCacheTest, APauseFetchesUntilTheKernelDropsWhatWasFetched) {
   world_.Pause();
   EXPECT_TRUE(IsCached(first_));
-  const int fd = ::open(first_.c_str(), O_RDONLY);
-  ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-  ::close(fd);
-  const std::string second = WriteTable('b');
+  Drop(first_);
+  const std::string second = Drop(WriteTable('b'));
   world_.Pause();
   EXPECT_FALSE(IsCached(first_));
   EXPECT_FALSE(IsCached(second));
+  EXPECT_FALSE(IsCached(WriteTable('c')));
 }
 
 TEST_F(PageCacheTest, WithDirectReadsNothingComesIntoIt) {
