@@ -29,16 +29,14 @@ namespace {
 
 // How much less of a busy processor a lane is given than the threads that users wait for: nice
 // values to add. The log's work and fetches are waited for. Readers may come to wait for any
-// compaction, and a thread cannot take back what it has given up: beside a busy program nice 10
-// leaves it a tenth of a processor. Who writes faster than flushes drain is slowed down by the
-// write delay, and so leaves them the processor.
+// compaction, and a thread cannot take back what it has given up. Who writes faster than flushes
+// drain is slowed down by the write delay, and so leaves them the processor.
 int NiceOf(Lane lane) {
   switch (lane) {
     case Lane::kLog:
     case Lane::kFetch:
-      return 0;
     case Lane::kCompact:
-      return 2;
+      return 0;
     case Lane::kFlush:
     case Lane::kLoad:
       return 5;

@@ -105,7 +105,7 @@ TEST(ThreadExecutorTest, ThreadsHaveNames) {
   EXPECT_TRUE(load == "beach-load-0" || load == "beach-load-1") << load;
 }
 
-TEST(ThreadExecutorTest, BackgroundWorkGivesWayToTheForeground) {
+TEST(ThreadExecutorTest, OnlyWorkThatNoReaderWaitsForGivesWay) {
   const auto nice = [] { return ::getpriority(PRIO_PROCESS, 0); };  // of this thread
   int log = -100;
   int flush = -100;
@@ -121,7 +121,7 @@ TEST(ThreadExecutorTest, BackgroundWorkGivesWayToTheForeground) {
   const int mine = nice();
   EXPECT_EQ(log, mine);
   EXPECT_EQ(flush, std::min(mine + 5, 19));
-  EXPECT_EQ(compact, std::min(mine + 2, 19));
+  EXPECT_EQ(compact, mine);
   EXPECT_EQ(remove, std::min(mine + 10, 19));
 }
 
