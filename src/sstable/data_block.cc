@@ -132,12 +132,12 @@ int DataBlock::Compare(std::uint32_t i, std::string_view rest, std::uint64_t tra
 }
 
 // The first entry whose head is not less than this one. Without branches: the answer of a
-// comparison becomes an addend.
+// comparison becomes a mask, as compilers make a branch of a conditional addend.
 std::uint32_t DataBlock::FirstByHead(std::uint32_t head) const {
   std::uint32_t first = 0;
   for (std::uint32_t length = size_; length > 1;) {
     const std::uint32_t half = length / 2;
-    first += Head(first + half - 1) < head ? half : 0;
+    first += half & (0u - std::uint32_t{Head(first + half - 1) < head});
     length -= half;
   }
   return first + (Head(first) < head ? 1 : 0);
