@@ -22,39 +22,7 @@ constexpr std::size_t kLargestGap = 64u << 10;
 
 }  // namespace
 
-BlockScanner::~BlockScanner() { Release(); }
-
-BlockScanner::BlockScanner(BlockScanner&& other) noexcept
-    : blocks_(other.blocks_),
-      kind_(other.kind_),
-      run_(other.run_),
-      cost_(other.cost_),
-      block_(std::move(other.block_)),
-      behind_(std::move(other.behind_)),
-      piece_(std::move(other.piece_)),
-      piece_begin_(other.piece_begin_),
-      piece_end_(std::exchange(other.piece_end_, 0)),
-      piece_size_(other.piece_size_),
-      raw_(std::move(other.raw_)) {}
-
-BlockScanner& BlockScanner::operator=(BlockScanner&& other) noexcept {
-  if (this == &other) return *this;
-  Release();
-  blocks_ = other.blocks_;
-  kind_ = other.kind_;
-  run_ = other.run_;
-  cost_ = other.cost_;
-  block_ = std::move(other.block_);
-  behind_ = std::move(other.behind_);
-  piece_ = std::move(other.piece_);
-  piece_begin_ = other.piece_begin_;
-  piece_end_ = std::exchange(other.piece_end_, 0);
-  piece_size_ = other.piece_size_;
-  raw_ = std::move(other.raw_);
-  return *this;
-}
-
-void BlockScanner::Release() {
+BlockScanner::~BlockScanner() {
   const std::size_t held = piece_.size() + raw_.size();
   if (held > 0) blocks_->cache().Charge(-static_cast<std::int64_t>(held));
 }

@@ -55,10 +55,7 @@ class BlockScanner {
  public:
   BlockScanner(BlockLoader& blocks, ScanKind kind) : blocks_(&blocks), kind_(kind) {}
   ~BlockScanner();
-  BlockScanner(BlockScanner&& other) noexcept;
-  BlockScanner& operator=(BlockScanner&& other) noexcept;
-  BlockScanner(const BlockScanner&) = delete;
-  BlockScanner& operator=(const BlockScanner&) = delete;
+  BlockScanner(BlockScanner&&) noexcept = default;  // the buffers take their charge along
 
   std::uint32_t blocks() const { return blocks_->size(); }
   std::uint32_t Find(std::string_view key, std::uint64_t trailer) const {
@@ -85,7 +82,6 @@ class BlockScanner {
   DataBlock Hold(std::uint32_t i, BlockRef block);
   // A buffer of at least `size` bytes and the slack, charged.
   static void Resize(BlockCache& cache, AlignedBuffer& buffer, std::size_t size);
-  void Release();
 
   BlockLoader* blocks_;
   ScanKind kind_;
