@@ -13,6 +13,18 @@
 #include "compaction/compaction_job.h"
 
 namespace beachdb {
+namespace {
+
+// Tells in `event` what the plan takes, and where to.
+void Describe(const CompactionPlan& plan, Event& event) {
+  event.input_level = plan.input_level;
+  event.output_level = plan.output_level;
+  for (const auto* files : {&plan.inputs, &plan.overlapping}) {
+    for (const FileRef& file : *files) event.inputs.push_back(file->number);
+  }
+}
+
+}  // namespace
 
 // ---- scheduling ---------------------------------------------------------------------------------
 
@@ -150,9 +162,8 @@ Status Background::MoveFiles(const CompactionPlan& plan) {
   auto& level = context_.counters.levels[static_cast<std::size_t>(plan.output_level)];
   level.trivial_moves.fetch_add(1);
   level.bytes_in.fetch_add(SizeOf(plan.inputs));
-  Event event{
-      .kind = EventKind::kMove, .input_level = plan.input_level, .output_level = plan.output_level};
-  for (const FileRef& file : plan.inputs) event.inputs.push_back(file->number);
+  Event event{.kind = EventKind::kMove};
+  Describe(plan, event);
   event.outputs = event.inputs;
   Announce(std::move(event), started);
   return OkStatus();
@@ -161,14 +172,11 @@ Status Background::MoveFiles(const CompactionPlan& plan) {
 // Told as a compaction that leaves nothing, of a table that is not read.
 Status Background::DropFiles(const CompactionPlan& plan) {
   const std::uint64_t started = context_.clock.MonotonicNanos();
-  Event event{.kind = EventKind::kCompaction,
-              .input_level = plan.input_level,
-              .output_level = plan.output_level};
-  event.job = next_job_.fetch_add(1);
+  Event event{.kind = EventKind::kCompaction, .job = next_job_.fetch_add(1)};
+  Describe(plan, event);
   VersionEdit edit;
   for (const FileRef& file : plan.inputs) {
     edit.removed.push_back({plan.input_level, file->number});
-    event.inputs.push_back(file->number);
     event.entries += file->entries;
     event.tombstones_dropped += file->tombstones;
   }
@@ -224,11 +232,7 @@ Status Background::RunMerge(const CompactionPlan& plan) {
   const std::vector<TableRef> worn = NoteTakenOut(plan, merged.job.outputs);
   Event event = EventOf(EventKind::kCompaction, merged.job, made);
   event.job = job;
-  event.input_level = plan.input_level;
-  event.output_level = plan.output_level;
-  for (const auto* files : {&plan.inputs, &plan.overlapping}) {
-    for (const FileRef& file : *files) event.inputs.push_back(file->number);
-  }
+  Describe(plan, event);
   CrashPoint("compaction_after_file_sync");  // FAILPOINT: compaction_after_file_sync
   // FAILPOINT: compaction_publish_error
   Status installed = ErrorPoint("compaction_publish_error");
