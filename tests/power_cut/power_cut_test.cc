@@ -5,6 +5,7 @@
 // the longest) and more nested cuts; the quick test runs one seed and samples the cuts. BEACHDB_CUT
 // replays one cut.
 #include <cstdio>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -113,6 +114,25 @@ TEST(PowerCutTest, CutsOfALongWorkloadKeepTheContract) {
   config.cuts_max = LongMode() ? 400 : 8;
   if (LongMode()) config.nested = 1;
   ExpectNoCutBreaksTheContract("power_cut_long", config);
+}
+
+// An idle database seals its memtable and merges level 0, into the level below or into one run.
+TEST(PowerCutTest, CutsInThePausesOfWritersKeepTheContract) {
+  CutConfig config;
+  config.places = CutPlaces::kInPauses;
+  config.shape.writers = 16;  // each has keys of its own: the level below outgrows level 0
+  config.shape.phases = 1;
+  config.shape.batches = 60;
+  config.shape.sync_one_in = 10;
+  config.shape.keeper_calls = 0;
+  config.shape.pause_one_in = 15;
+  config.shape.batch.keys = 100;
+  config.shape.batch.value_max = 3000;
+  const std::set<int> levels = RunWorkload(config.shape).idle_merges_into;
+  EXPECT_TRUE(levels.contains(0) && levels.size() > 1) << "both kinds of merges are to be cut";
+  config.cuts_max = LongMode() ? 200 : 8;
+  if (LongMode()) config.nested = 1;
+  ExpectNoCutBreaksTheContract("power_cut_pauses", config);
 }
 
 // Memtables fill up one after the other, and their flushes lag, before somebody asks for a sync:

@@ -195,10 +195,7 @@ class Enumeration {
       return report_;
     }
     DiskHistory history(recording.journal);
-    const bool promises = config_.places == CutPlaces::kBehindPromises && !config_.only.has_value();
-    for (const std::uint64_t event : promises
-                                         ? Sampled(BehindPromises(recording.oracle))
-                                         : Points(report_.events, config_.cuts_max, config_.only)) {
+    for (const std::uint64_t event : PlacesOf(recording)) {
       if (report_.failures.size() >= config_.failures_max) break;
       history.AdvanceTo(event);
       ++report_.cuts;
@@ -217,6 +214,14 @@ class Enumeration {
         event.op = DiskOp::kMark;
       }
     }
+  }
+
+  std::vector<std::uint64_t> PlacesOf(const Recording& recording) const {
+    if (config_.places == CutPlaces::kAnywhere || config_.only.has_value()) {
+      return Points(report_.events, config_.cuts_max, config_.only);
+    }
+    return Sampled(config_.places == CutPlaces::kInPauses ? recording.in_pauses
+                                                          : BehindPromises(recording.oracle));
   }
 
   // Ascending; a cut behind the last event too.

@@ -49,6 +49,7 @@ enum class CutPlaces : std::uint8_t {
   // Right behind a call that has promised something, and all that is not durable is lost: few cuts
   // that ask what a long workload was promised.
   kBehindPromises,
+  kInPauses,  // where the database flushes and merges by itself, and no caller waits
 };
 
 struct CutConfig {

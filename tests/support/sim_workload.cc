@@ -128,8 +128,28 @@ class Run {
         calls.emplace_back(
             [this](Db& db) { Durable(db, "sync", [](Db& open) { return open.SyncWal(); }); });
       }
+      if (shape_.pause_one_in != 0 && random_.OneIn(shape_.pause_one_in)) {
+        calls.emplace_back([this](Db& db) { Pause(db); });
+      }
     }
     return calls;
+  }
+
+  void Pause(Db& db) {
+    world_.RunTasks();    // what the writes have asked for
+    bool paused = false;  // a new listener first hears what has been
+    const auto note = [&](const Event& event) {
+      if (paused && event.kind == EventKind::kCompaction && event.input_level == 0) {
+        recording_.idle_merges_into.insert(event.output_level);
+      }
+    };
+    Expect(db.SetEventListener(note), "listen");
+    paused = true;
+    const std::uint64_t began = disk_.Mark();
+    world_.Pause();
+    Expect(db.SetEventListener({}), "listen no more");
+    const std::uint64_t ended = disk_.Mark();
+    for (auto event = began + 1; event < ended; ++event) recording_.in_pauses.push_back(event);
   }
 
   std::vector<Call> KeeperCalls() {

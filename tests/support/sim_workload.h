@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,8 @@ struct WorkloadShape {
   // it. With hundreds two full memtables wait nearly always.
   std::uint64_t tasks_one_in = 3;
   std::uint64_t keeper_calls = 4;  // per phase: flushes, compactions, snapshots
+  // Behind one batch in so many its writer pauses until the database is at rest; 0: never.
+  std::uint64_t pause_one_in = 0;
   BatchShape batch;
   // kCaller: one writer, whose batches are numbered by their applied index; none is synced.
   LogOwner log_owner = LogOwner::kDatabase;
@@ -41,7 +44,10 @@ struct Recording {
   DiskJournal journal;
   CutOracle oracle;
   std::uint64_t opened_at = 0;  // the first time that Open had returned
-  std::string failure;          // empty: every call did what it should
+  // The events of the journal that happened in pauses, and the output levels of their merges.
+  std::vector<std::uint64_t> in_pauses;
+  std::set<int> idle_merges_into;
+  std::string failure;  // empty: every call did what it should
 };
 
 // Small databases with every part at work; `variant` chooses among block sizes, compressions,
