@@ -1,4 +1,6 @@
 // The verbs that take records out and in.
+#include <cctype>
+#include <string>
 #include <string_view>
 
 #include <CLI/CLI.hpp>
@@ -10,13 +12,15 @@ namespace beachdb::tools {
 namespace {
 
 // What a file of that name holds, whether it is compressed or not; empty: the name does not say.
-std::string_view FormatByName(std::string_view path) {
+std::string_view FormatByName(std::string_view name) {
+  std::string lower(name);
+  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  std::string_view path = lower;
   for (const std::string_view end : {".gz", ".zst", ".lz4", ".xz", ".bz2"}) {
     if (path.ends_with(end)) path.remove_suffix(end.size());
   }
   for (const std::string_view format : {"tsv", "jsonl", "csv", "batches"}) {
-    const std::string_view name = path.substr(path.rfind('.') + 1);
-    if (path.rfind('.') != std::string_view::npos && name == format) return format;
+    if (path.ends_with("." + std::string(format))) return format;
   }
   return {};
 }
@@ -101,7 +105,9 @@ void AddLoad(CLI::App& app, CommandLine& line) {
       "error says how many. With --resume the same command, given again after a crash or an "
       "error,\n"
       "goes on behind them: LOAD.position in the directory of the database says where. The input\n"
-      "must be the same from its beginning; it is read, and not stored, up to that place.");
+      "must be the same from its beginning; it is read, and not stored, up to that place.\n\n"
+      "With --connect the position is kept in the working directory, and --sorted is one\n"
+      "transaction, within the server's max-request-size.");
   LoadSource& source = line.load.source;
   verb->add_option("FILE", source.path, "'-': standard input")->required();
   const Choices<InputFormat> formats = LoadFormats();
