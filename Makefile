@@ -10,6 +10,7 @@ FIXED_ADDRESSES := $(shell setarch -R true 2> /dev/null && echo setarch -R)
 
 PROGRAMS := $(patsubst src/tools/%_main.cc,%,$(wildcard src/tools/*_main.cc)) beachd \
             $(if $(wildcard bench/*.cc),bench bench_load)
+NEWEST_PEERS := redis-server valkey-server
 
 .PHONY: help
 help: ## list the targets
@@ -48,6 +49,7 @@ deb: ## make the Debian packages, judged by lintian, in build/deb
 test: ## all tests under the address and undefined-behaviour sanitizers
 	@scripts/install-packages test
 	@scripts/install-npm-packages
+	@scripts/install-conda-packages clients redis-py redis-server
 	@scripts/build asan-ubsan
 	@scripts/run-tests asan-ubsan -j $(TEST_JOBS)
 
@@ -88,10 +90,11 @@ bench-full: ## all sizes, key shapes and sustained runs, hours, into build/bench
 	@scripts/bench --full $(if $(OUT),--out $(OUT)) $(PASS)
 
 .PHONY: bench-server
-bench-server: ## beachd beside Redis and Valkey, 10 minutes: PEERS="redis-server valkey-server"
+bench-server: ## beachd beside the newest Redis and Valkey, or PEERS=programs: 10 minutes
 	@scripts/install-packages run
+	@$(if $(PEERS),,for peer in $(NEWEST_PEERS); do scripts/install-conda-packages $$peer $$peer; done)
 	@scripts/build release beachd bench_load
-	@scripts/bench-server $(or $(PEERS),redis-server valkey-server)
+	@scripts/bench-server $(or $(PEERS),$(foreach peer,$(NEWEST_PEERS),build/conda/$(peer)/bin/$(peer)))
 
 .PHONY: bench-micro
 bench-micro: ## the speed of each structure on its hot path: FILTER=regex for some of them

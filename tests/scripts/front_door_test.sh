@@ -26,7 +26,7 @@ check "every target is in the help" \
 check "make run installs, builds, runs the main job" \
   "scripts/install-packages scripts/build scripts/main-job" "$(plan run)"
 check "make test installs, builds, tests" \
-  "scripts/install-packages scripts/install-npm-packages scripts/build scripts/run-tests" \
+  "scripts/install-packages scripts/install-npm-packages scripts/install-conda-packages scripts/build scripts/run-tests" \
   "$(plan test)"
 check "make install installs packages, builds, installs" \
   "scripts/install-packages scripts/build" "$(plan install)"

@@ -6,10 +6,23 @@
 clients=$root/tests/server/clients
 start_beachd log --dir db
 
-check "redis-cli" "OK QUEUED QUEUED OK 100" redis-cli -3 -p "$port" <<< $'MULTI\nSET t 1 EX 100\nTTL t\nEXEC'
-check "redis-cli --pipe" "*errors: 0, replies: 5000" redis-cli -p "$port" --pipe < <(seq 5000 | sed 's/.*/SET k& v/')
-check "redis-cli --scan" 1111 wc -l < <(redis-cli -p "$port" --scan --pattern 'k1*')
-check "redis-benchmark" '"test",*"MSET (10 keys)"*' redis-benchmark -p "$port" --csv -n 200 -t ping,set,get,incr,mset
+# Debian's, and the newest.
+tools=("$(dirname "$(command -v redis-cli)")")
+pythons=(/usr/bin/python3)
+if newest=$root/build/conda/clients/bin && [ -d "$newest" ]; then
+  tools+=("$newest") pythons+=("$newest/python")
+else
+  echo "left out: the clients of conda-forge are missing: make test installs them with micromamba"
+fi
+
+for bin in "${tools[@]}"; do
+  cli=("$bin/redis-cli" -p "$port") name=$("$bin/redis-cli" --version)
+  check "$name" "OK QUEUED QUEUED OK 100" "${cli[@]}" -3 <<< $'MULTI\nSET t 1 EX 100\nTTL t\nEXEC'
+  check "$name --pipe" "*errors: 0, replies: 5000" "${cli[@]}" --pipe < <(seq 5000 | sed 's/.*/SET k& v/')
+  check "$name --scan" 1111 wc -l < <("${cli[@]}" --scan --pattern 'k1*')
+  check "its redis-benchmark" '"test",*"MSET (10 keys)"*' \
+    "$bin/redis-benchmark" -p "$port" --csv -n 200 -t ping,set,get,incr,mset
+done
 check "the example" "spiral*" "$BEACHDB_BUILD_DIR/client_example" "127.0.0.1:$port"
 if [ -x "$BEACHDB_BIN_DIR/bench_load" ]; then
   check "an open loop sends what is due" '{"requests":200,*"set":*' \
@@ -33,8 +46,11 @@ through_a_restart() {
 }
 cc -o hiredis "$clients/hiredis.c" -lhiredis
 through_a_restart hiredis ./hiredis
-# PYTHONPATH may name a newer one than Debian's.
-through_a_restart redis-py /usr/bin/python3 -W error "$clients/redis_py.py"
+# PYTHONPATH may name yet another one.
+for python in "${pythons[@]}"; do
+  name="redis-py $("$python" -c 'import redis; print(redis.__version__)')"
+  through_a_restart "$name" "$python" -W error "$clients/redis_py.py"
+done
 export NODE_PATH=$root/build/clients/node_modules
 for library in ioredis redis; do
   [ -d "$NODE_PATH/$library" ] || { echo "left out: $library is missing: run scripts/install-npm-packages"; continue; }
