@@ -2,11 +2,12 @@
 //
 //   Write             any thread     joins a commit group; one of its threads leads it
 //   CommitGroup       the leader     the steps below, for the whole group; it has the turn
-//     InstallTables                  tables that are ingested; before all batches of the group
-//     Collect                        who takes part: not whose preconditions do not hold
+//     Collect                        who takes part: not whose preconditions do not hold. Tables
+//                                    that are ingested go in first (InstallTables)
 //     MakeRoom                       waits or slows down when memory or the disk is behind; seals a
-//                                    full memtable and gives the next one a log of its own. On a
+//       (write_path_room.cc)         full memtable and gives the next one a log of its own. On a
 //                                    full disk only deletions go on (RefuseAllButDeletions)
+//     UpdateEmptyRanges              no range that scans jump over may hold a put of the group
 //     AppendToLog                    seqnos are assigned, one log write for the group
 //     ApplyToMemTable                entries are there, but above the visible seqno
 //     SyncLogs                       only if a member asked
