@@ -11,18 +11,24 @@
 namespace beachdb::tools {
 namespace {
 
-// What a file of that name holds, whether it is compressed or not; empty: the name does not say.
-std::string_view FormatByName(std::string_view name) {
+// What the name of a file says of its content, in small letters or in capitals.
+struct NamedContent {
+  std::string_view format;  // empty: nothing
+  bool compressed = false;
+};
+
+NamedContent ContentByName(std::string_view name) {
   std::string lower(name);
   for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
   std::string_view path = lower;
   for (const std::string_view end : {".gz", ".zst", ".lz4", ".xz", ".bz2"}) {
     if (path.ends_with(end)) path.remove_suffix(end.size());
   }
+  NamedContent content{.compressed = path.size() < name.size()};
   for (const std::string_view format : {"tsv", "jsonl", "csv", "batches"}) {
-    if (path.ends_with("." + std::string(format))) return format;
+    if (path.ends_with("." + std::string(format))) content.format = format;
   }
-  return {};
+  return content;
 }
 
 // The words of --format and what they mean: to take out, and to take in.
@@ -48,7 +54,7 @@ Choices<InputFormat> LoadFormats() {
 // That of the file's name. Throws if that says nothing.
 template <typename Format>
 Format ByName(const Choices<Format>& formats, std::string_view path) {
-  const std::string_view named = FormatByName(path);
+  const std::string_view named = ContentByName(path).format;
   for (const auto& [word, format] : formats) {
     if (word == named) return format;
   }
@@ -74,6 +80,10 @@ void AddExport(CLI::App& app, CommandLine& line) {
                                         line.export_.format);
   AddBounds(*verb, line.export_.from, line.export_.to, line.export_.prefix);
   verb->callback([&line, format] {
+    if (format->count() == 0 && ContentByName(line.export_.file).compressed) {
+      throw CLI::ValidationError("export does not compress: give --format in place of " +
+                                 line.export_.file + ", and pipe it into the program that does");
+    }
     if (format->count() == 0) line.export_.format = ByName(ExportFormats(), line.export_.file);
     line.run = [&line](Console& c) { return Export(line.common, line.export_, c); };
   });
