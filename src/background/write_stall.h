@@ -1,4 +1,4 @@
-// How much to slow writers down, so that they never have to be stopped.
+// How much to slow writers down, so that they seldom have to be stopped.
 //
 // Pure: what waits for the disk goes in, a delay comes out.
 //

@@ -20,6 +20,7 @@
 
 namespace beachdb {
 
+// A database takes its own from its options (tree/sizes.h).
 struct CompactionLimits {
   std::uint64_t table_size = 32u << 20;  // target bytes of one output file
   std::uint64_t base_size = 128u << 20;  // target bytes of the base level, at least

@@ -1,6 +1,6 @@
 // Has the kernel bring whole tables into the page cache, in the background.
 //
-// Tables are written past that cache, so their first readers would wait for the device block by
+// Of a table that was written past that cache, or long ago, readers would wait for block after
 // block, while the machine has memory to spare. Whether it has, only the kernel knows, and a
 // container changes the answer. So the tables that were fetched are asked in turn, one before each
 // new one; while the kernel has dropped that one, nothing is fetched.
