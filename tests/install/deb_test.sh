@@ -50,6 +50,8 @@ check "beachdb-server: files" \
   "$(files beachdb-server)"
 check "the server takes its options" 'dir = "/var/lib/beachdb/data"' \
   "$("$BEACHDB_BIN_DIR/beachd" --config "$root/packaging/beachd.toml" --check-config | sed -n 1p)"
+check "the service runs only programs that every system with the package has" "/bin/sh /usr/bin/beachd" \
+  "$(sed -n 's/^Exec[A-Za-z]*=\([^ ]*\).*/\1/p' "$root/packaging/beachd.service" | sort -u | xargs)"
 
 field() { dpkg-deb --field "$(package "$1")" "$2"; }
 check "the development package needs exactly its library" \
