@@ -78,7 +78,7 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
     if(layer MATCHES "^(backup|c|text|stream|protocol|client|cluster|service|server|tools)$")  # bench-instructions compiles the others
       beachdb_parse_alone(beachdb_${layer})
     endif()
-    if(layer MATCHES "^(net|protocol|client|cluster|service|server)$" AND BEACHDB_SANITIZE)
+    if(layer MATCHES "^(net|protocol|client|cluster|service|server)$")
       beachdb_compile_fast(beachdb_${layer})
     endif()
     if(layer STREQUAL "tools")
