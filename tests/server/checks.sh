@@ -3,6 +3,10 @@
 # of $BEACHDB_BIN_DIR, scripts/beachd.sh, and
 #
 #   check WHAT PATTERN COMMAND...   all that the command prints, and "<exit N>" if it fails, matches
+#   check_same WHAT FIRST... == SECOND...
+#                                   both commands succeed and print the same bytes, at least one.
+#                                   Use it in place of `diff <(a) <(b)`, which ignores exit codes.
+#                                   Write a pipeline as a function, and a file as `cat FILE`.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 # shellcheck source=scripts/beachd.sh
@@ -24,4 +28,22 @@ check() {
     printf 'FAILED: %s\n  expected: %s\n  found:    %s\n' "$1" "$2" "$found"
     failures=$((failures + 1))
   fi
+}
+
+check_same() { check "$1" "" same_output "${@:2}"; }
+
+same_output() {  # FIRST... == SECOND...
+  local first=()
+  while [ "${1?expected == between the two commands}" != == ]; do
+    first+=("$1")
+    shift
+  done
+  shift
+  output_into "$work/same.first" "${first[@]}" && output_into "$work/same.second" "$@" &&
+    diff "$work/same.first" "$work/same.second"
+}
+
+output_into() {  # FILE COMMAND...; fails with the reason if the command fails or prints nothing
+  "${@:2}" > "$1" 2> "$1.err" || { echo "'${*:2}' exited with $?: $(cat "$1.err")"; return 1; }
+  [ -s "$1" ] || { echo "'${*:2}' printed nothing"; return 1; }
 }
