@@ -36,6 +36,8 @@ class Stream {
 
   virtual int descriptor() const = 0;
   virtual std::string peer() const = 0;
+  // Returns the address of this end, or an empty string if it has none.
+  virtual std::string local() const { return {}; }
   // Read works on a handshake, which is dear, and nothing may be written yet.
   virtual bool shaking_hands() const { return false; }
   // The common name of the peer's certificate, if that was checked.

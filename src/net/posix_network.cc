@@ -143,6 +143,7 @@ class PosixStream final : public Stream {
   void EndWriting() override { ::shutdown(fd_.get(), SHUT_WR); }
   int descriptor() const override { return fd_.get(); }
   std::string peer() const override { return AddressOf(fd_.get(), ::getpeername).ToString(); }
+  std::string local() const override { return AddressOf(fd_.get(), ::getsockname).ToString(); }
 
  private:
   static Result<std::size_t> Moved(const char* what, ssize_t bytes) {

@@ -83,6 +83,7 @@ class TlsStream final : public Stream {
   }
   int descriptor() const override { return plain_->descriptor(); }
   std::string peer() const override { return plain_->peer(); }
+  std::string local() const override { return plain_->local(); }
   bool shaking_hands() const override { return SSL_is_init_finished(ssl()) == 0; }
 
   std::string certified_name() const override {

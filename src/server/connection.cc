@@ -49,7 +49,12 @@ Connection::Connection(service::Service& service, ReactorTurn& turn, std::uint64
       shaking_hands_(stream_->shaking_hands()),
       born_(turn.now),
       received_at_(turn.now),
-      sent_at_(turn.now) {}
+      sent_at_(turn.now) {
+  service_.clients.Update(id, [&, local = stream_->local()](service::ClientCard& card) {
+    card.local_address = local;
+    card.descriptor = stream_->descriptor();
+  });
+}
 
 Connection::~Connection() {
   for (const Trip& trip : trips_) trip.parcel->Abandon();
@@ -79,7 +84,7 @@ void Connection::Receive() {
     session_.dialect = Dialect::kNative;
   in_.append(turn_.bytes.data(), *got);
   hungry_ = false;
-  received_at_ = turn_.now;
+  session_.activity().received_at = received_at_ = turn_.now;
   service_.metrics.bytes_received.Add(*got);
 }
 
@@ -260,6 +265,7 @@ bool Connection::Flush(net::Poller& poller) {
 
 void Connection::Account() {
   charge_.Set(sizeof *this + in_.capacity() + out_.capacity() + parser_.memory_usage());
+  session_.activity().NoteBuffers(unparsed(), in_.capacity(), unsent(), charge_.bytes());
 }
 
 // ---- time ---------------------------------------------------------------------------------------

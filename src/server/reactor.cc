@@ -128,6 +128,7 @@ void Reactor::Sweep() {
       std::min<std::uint64_t>(service_.settings.stall_timeout, service_.settings.scan_timeout);
   sweep_at_ = turn_.now +
               std::clamp(turn_.stopping_since ? 0 : timeout / 4, kSweepEveryMin, service::kSecond);
+  service_.metrics.rates.Add(service_.metrics.SampleAt(turn_.now));
   for (auto& [id, connection] : connections_) {
     if (connection.Sweep()) List(id);
     sweep_at_ = std::min(sweep_at_, connection.due());

@@ -63,9 +63,13 @@ Status Call::CheckAdmin() const {
 }
 
 Result<Found> Call::Get(std::size_t i) {
-  if (!command.looks_up) return Find(args[i]);
   const KeySpec& keys = command.verb->keys;
-  return evaluator_.Read(args[i], planned_ + command.first_lookup + (i - keys.first) / keys.step);
+  Result<Found> value =
+      command.looks_up
+          ? evaluator_.Read(args[i], planned_ + command.first_lookup + (i - keys.first) / keys.step)
+          : Find(args[i]);
+  if (value.ok() && command.verb->route == Route::kRead) CountRead(*value);
+  return value;
 }
 
 Status Call::CheckValueSize(std::uint64_t bytes) const {

@@ -42,6 +42,11 @@ class Call {
   // Keys. Get: the one that is argument i.
   Result<Found> Get(std::size_t i);
   Result<Found> Find(std::string_view key) { return evaluator_.Read(key, Evaluator::kUnplanned); }
+  // Counts a keyspace hit or miss. Get does this for Route::kRead; a command that writes calls it
+  // if it also returns the old value.
+  void CountRead(const Found& value) {
+    ++(value ? evaluator_.key_reads_.hits : evaluator_.key_reads_.misses);
+  }
   // REQUIRES, for these: Route::kWrite. A value that has ended deletes.
   Status Put(std::string_view key, Value value);
   Status Delete(std::string_view key) { return Write({Change::What::kDelete, key}); }

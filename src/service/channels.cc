@@ -6,6 +6,7 @@ namespace beachdb::service {
 
 void Channels::Add(const Subscription& subscription, std::uint64_t connection) {
   MutexLock lock(mu_);
+  if (subscription.is_pattern && !connections_.contains(subscription)) ++patterns_;
   connections_[subscription].insert(connection);
 }
 
@@ -13,7 +14,14 @@ void Channels::Remove(const Subscription& subscription, std::uint64_t connection
   MutexLock lock(mu_);
   std::set<std::uint64_t>& connections = connections_[subscription];
   connections.erase(connection);
-  if (connections.empty()) connections_.erase(subscription);
+  if (!connections.empty()) return;
+  if (subscription.is_pattern) --patterns_;
+  connections_.erase(subscription);
+}
+
+std::size_t Channels::CountDistinct(bool patterns) const {
+  MutexLock lock(mu_);
+  return patterns ? patterns_ : connections_.size() - patterns_;
 }
 
 Channels::Listeners Channels::ListenersOf(std::string_view channel) const {

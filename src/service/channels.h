@@ -39,10 +39,13 @@ class Channels {
   std::size_t CountOf(const Subscription& subscription) const EXCLUDES(mu_);  // connections
   // The first that anybody has, from this one on: a walk holds up no publisher.
   std::optional<Subscription> From(const Subscription& first) const EXCLUDES(mu_);
+  // Returns the number of distinct channels, or patterns, that have a subscriber.
+  std::size_t CountDistinct(bool patterns) const EXCLUDES(mu_);
 
  private:
   mutable Mutex mu_;
   std::map<Subscription, std::set<std::uint64_t>> connections_ GUARDED_BY(mu_);
+  std::size_t patterns_ GUARDED_BY(mu_) = 0;  // among the keys of connections_
 };
 
 }  // namespace beachdb::service

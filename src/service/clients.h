@@ -1,55 +1,104 @@
-// What other threads may know of each connection: for CLIENT LIST and the slow log.
-// Thread safety: all of it.
+// The registry of connections, which CLIENT LIST, INFO and the slow log read from other threads.
+// Thread safety: Clients is thread-safe. Only a connection's own thread writes its ClientActivity.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/mutex.h"
+#include "service/settings.h"
+#include "service/verb.h"
 
 namespace beachdb::service {
+
+// The state of a connection that changes with its requests. It is updated without a lock.
+struct ClientActivity {
+  // Records the latest command; `verb` is nullptr for an unknown one.
+  void NoteCommand(const Verb* verb, Arguments args);
+  // Returns the name of the latest command, or "NULL" if it was unknown or there was none.
+  std::string LatestCommand() const;
+
+  // Records the number of queued commands, or nullopt outside a transaction.
+  void NoteTransaction(std::optional<std::size_t> commands) {
+    Update(queued, commands ? *commands : kNoTransaction);
+  }
+  void NoteBuffers(std::size_t unparsed, std::size_t input_capacity, std::size_t unsent,
+                   std::size_t total) {
+    Update(unparsed_bytes, unparsed);
+    Update(input_capacity_bytes, input_capacity);
+    Update(unsent_bytes, unsent);
+    Update(memory_bytes, total);
+  }
+  Relaxed& Subscriptions(bool of_patterns) { return of_patterns ? patterns : channels; }
+  bool subscribes() const { return channels + patterns > 0; }
+
+  static constexpr std::uint64_t kNoTransaction = UINT64_MAX;
+  Relaxed received_at;  // monotonic nanoseconds; 0 before the first request
+  Relaxed channels, patterns;
+  Relaxed queued = kNoTransaction;
+  Relaxed unparsed_bytes, input_capacity_bytes, unsent_bytes, memory_bytes;
+
+ private:
+  // Most requests change nothing, and a skipped store keeps the cache line clean.
+  static void Update(Relaxed& field, std::uint64_t value) {
+    if (field != value) field = value;
+  }
+
+  Relaxed command_;  // 1 + the command's number; 0 if there is none
+};
 
 struct ClientCard {
   std::uint64_t id = 0;
   std::string address = {};
   std::uint64_t since = 0;  // nanoseconds, monotonic
+  std::string local_address = {};
+  int descriptor = -1;
   std::string name = {};
   std::string user = {};
   std::string library = {};
   std::string library_version = {};
   int database = 0;
   int resp = 2;
+  bool no_evict = false;
+  bool no_touch = false;
+  std::shared_ptr<ClientActivity> activity = std::make_shared<ClientActivity>();
+
+  // Restores the settings of a new connection.
+  void Reset();
 };
 
 class Clients {
  public:
   void Add(const ClientCard& card) EXCLUDES(mu_) {
     MutexLock lock(mu_);
-    cards_[card.id] = card;
+    cards_.insert_or_assign(card.id, card);
   }
-  // A transaction may outlive its connection: that one's card is empty, and stays so.
+  // Does nothing if the connection is closed, because a transaction may outlive its connection.
   template <typename Edit>
   void Update(std::uint64_t id, Edit edit) EXCLUDES(mu_) {
     MutexLock lock(mu_);
-    if (cards_.contains(id)) edit(cards_[id]);
+    if (const auto found = cards_.find(id); found != cards_.end()) edit(found->second);
   }
   void Remove(std::uint64_t id) EXCLUDES(mu_) {
     MutexLock lock(mu_);
     cards_.erase(id);
   }
+  // Returns an empty card if the connection is closed.
   ClientCard CardOf(std::uint64_t id) const EXCLUDES(mu_) {
     MutexLock lock(mu_);
     return cards_.contains(id) ? cards_.at(id) : ClientCard{id};
   }
-  std::vector<ClientCard> All() const EXCLUDES(mu_) {
-    MutexLock lock(mu_);
-    std::vector<ClientCard> all;
-    all.reserve(cards_.size());
-    for (const auto& [id, card] : cards_) all.push_back(card);
-    return all;
-  }
+  std::vector<ClientCard> All() const EXCLUDES(mu_);
+  // Visits the cards with IDs from `first` to `last` in order, until `visit` returns false. The
+  // lock is held for a few visits at a time, so `visit` must not use the registry.
+  void Visit(std::uint64_t first, std::uint64_t last,
+             const std::function<bool(const ClientCard&)>& visit) const EXCLUDES(mu_);
 
  private:
   mutable Mutex mu_;

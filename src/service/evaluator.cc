@@ -50,8 +50,10 @@ bool Evaluator::Run(Parcel& parcel, std::size_t planned, std::string& out) {
   protocol::Reply reply(out, parcel.dialect, std::min(size_max, room));
   reply.Begin();
   Call call(*this, parcel, parcel.next, planned, reply);
+  const KeyReads reads_before = key_reads_;
   Status done = call.Run();
   if (needs_device_) {
+    key_reads_ = reads_before;  // The command runs again, and counts its reads then.
     out.resize(begin);
     return false;
   }

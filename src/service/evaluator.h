@@ -42,6 +42,7 @@ class Evaluator {
 
   Evaluator(Service& service, Place place, std::uint64_t now_ms)
       : service_(service), db_(service.db.Current()), place_(place), now_ms_(now_ms) {}
+  ~Evaluator() { service_.metrics.Add(key_reads_); }
 
   // Notes the keys of a parcel that is going to be run. Returns what Run wants to know of it.
   std::size_t Plan(const Parcel& parcel);
@@ -71,6 +72,7 @@ class Evaluator {
   std::array<std::vector<KeyLookup>, 2> held_;
   std::size_t held_from_ = kUnplanned;
   std::size_t bytes_read_ = 0;
+  KeyReads key_reads_;  // published at the end, to spare each command an atomic addition
   bool needs_device_ = false;
 };
 

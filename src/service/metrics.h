@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "service/rates.h"
 #include "service/settings.h"
 #include "service/verb.h"
 
@@ -33,8 +34,24 @@ struct VerbMetrics {
   Relaxed nanos;
 };
 
+// The keys that commands have read for their clients. A lookup that only serves a write is not
+// counted.
+struct KeyReads {
+  std::uint64_t hits = 0;
+  std::uint64_t misses = 0;
+};
+
 struct Metrics {
   VerbMetrics& Of(const Verb& verb) { return verbs[NumberOf(verb)]; }
+  void Add(KeyReads reads) {
+    if (reads.hits > 0) keyspace_hits.Add(reads.hits);
+    if (reads.misses > 0) keyspace_misses.Add(reads.misses);
+  }
+  Rates::Sample SampleAt(std::uint64_t now) const {
+    Rates::Sample sample{.at = now, .bytes_received = bytes_received, .bytes_sent = bytes_sent};
+    for (const VerbMetrics& verb : verbs) sample.commands += verb.calls;
+    return sample;
+  }
 
   std::vector<VerbMetrics> verbs = std::vector<VerbMetrics>(AllVerbs().size());
   std::array<Latencies, kRoutes> latencies;
@@ -42,6 +59,8 @@ struct Metrics {
   Relaxed bytes_received, bytes_sent;
   Relaxed paused, dropped_stalled, dropped_idle, protocol_errors, logins_failed;
   Relaxed deadlines_passed, too_large, scans_timed_out, reads_from_device;
+  Relaxed keyspace_hits, keyspace_misses;
+  Rates rates;
   alignas(64) Relaxed turns;
   Relaxed writes_refused, writes_unknown;
 };

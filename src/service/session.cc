@@ -48,7 +48,10 @@ std::optional<Credentials> CredentialsIn(const Verb& verb, Arguments args) {
 
 Session::Session(Service& service, std::uint64_t id, std::string address)
     : service_(service), id_(id), subscriptions_charge_(service.memory) {
-  service_.clients.Add({id, std::move(address), service_.clock.MonotonicNanos()});
+  service_.clients.Add({.id = id,
+                        .address = std::move(address),
+                        .since = service_.clock.MonotonicNanos(),
+                        .activity = activity_});
 }
 
 Session::~Session() {
@@ -64,9 +67,7 @@ void Session::Reset() {
   if (dialect == protocol::Dialect::kResp3) dialect = protocol::Dialect::kResp2;
   buffered = by_password_ = false;
   deadline = users_generation_ = database_ = 0;
-  service_.clients.Update(id_, [](ClientCard& card) {
-    card = {card.id, card.address, card.since};
-  });
+  service_.clients.Update(id_, [](ClientCard& card) { card.Reset(); });
 }
 
 // ---- users --------------------------------------------------------------------------------------
@@ -190,6 +191,7 @@ bool Session::Admit(const protocol::Request& request, Parcel& parcel) {
   if (route == Route::kPassword && !CredentialsIn(*verb, args)) route = Route::kSession;
   if (!Fit(parcel, route, request)) return false;
 
+  activity_->NoteCommand(verb, args);
   if (verb != nullptr)
     (allowed.ok() ? service_.metrics.Of(*verb).calls : service_.metrics.Of(*verb).rejected).Add();
   if (answered_here) {
@@ -260,6 +262,9 @@ void Session::NoteAnswered(Parcel& parcel, std::uint64_t now) {
     database_ = *std::exchange(parcel.selected, std::nullopt);
     service_.clients.Update(id_, [this](ClientCard& card) { card.database = database_; });
   }
+  activity_->NoteTransaction(transaction_ != nullptr
+                                 ? std::optional(transaction_->members.commands().size())
+                                 : std::nullopt);
   const std::uint64_t nanos = now - parcel.timing.sent;
   service_.metrics.latencies[static_cast<std::size_t>(parcel.route)].Add(nanos);
   if (nanos <= service_.settings.slow_request) return;
@@ -282,12 +287,14 @@ Status Session::Subscribe(const Subscription& subscription) {
   RETURN_IF_ERROR(subscriptions_charge_.Grow(BytesOf(subscription)));
   searching_bytes_ += SearchingBytesOf(subscription);
   subscriptions_.insert(subscription);
+  activity_->Subscriptions(subscription.is_pattern).Add();
   service_.channels.Add(subscription, id_);
   return OkStatus();
 }
 
 void Session::Unsubscribe(const Subscription& subscription) {
   if (subscriptions_.erase(subscription) == 0) return;
+  activity_->Subscriptions(subscription.is_pattern).Subtract();
   searching_bytes_ -= SearchingBytesOf(subscription);
   subscriptions_charge_.Set(subscriptions_charge_.bytes() - BytesOf(subscription));
   service_.channels.Remove(subscription, id_);

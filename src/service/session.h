@@ -49,6 +49,7 @@ class Session {
   void Unsubscribe(const Subscription& subscription);
   const std::set<Subscription>& subscriptions() const { return subscriptions_; }
   std::uint64_t id() const { return id_; }
+  ClientActivity& activity() { return *activity_; }
 
   protocol::Dialect dialect = protocol::Dialect::kResp2;
   bool buffered = false;
@@ -81,6 +82,7 @@ class Session {
 
   Service& service_;
   const std::uint64_t id_;
+  const std::shared_ptr<ClientActivity> activity_ = std::make_shared<ClientActivity>();
   const Verb* latest_verb_ = nullptr;
   std::uint8_t database_ = 0;
 

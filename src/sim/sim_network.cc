@@ -71,6 +71,7 @@ class SimNetwork::SimStream final : public net::Stream {
   void EndWriting() override { out_->ended = true; }
   int descriptor() const override { return descriptor_; }
   std::string peer() const override { return "sim:" + std::to_string(descriptor_); }
+  std::string local() const override { return "sim:0"; }
 
  private:
   SimNetwork& network_;
