@@ -102,7 +102,8 @@ class Client {
  public:
   using Words = std::vector<std::string_view>;
 
-  // `address`: HOST:PORT, or the path of a Unix socket.
+  // `address`: HOST:PORT, or the path of a Unix socket. Returns kBusy if no server answers, and
+  // kNotSupported if the peer is a Redis or an HTTP server.
   static Result<Client> Connect(const std::string& address, const ClientOptions& options = {});
   Client(Client&&) noexcept;
   Client& operator=(Client&&) noexcept;

@@ -24,6 +24,17 @@ Status WriteBuilt(Client& client, const BatchBuilder& built, Durability durabili
   return built.status().ok() ? client.Write(built.batch(), durability) : built.status();
 }
 
+// Returns the outcome of the batch in MULTI, BEACH.WRITE, EXEC. An error of an earlier request is
+// only the better explanation: it does not prove that the batch was not applied.
+Status OutcomeOfTransaction(const Answer& multi, const Answer& write, const Answer& exec) {
+  if (!exec.items.empty()) return exec.items.back().status;
+  if (write.bytes == "OK") return OkStatus();  // MULTI was refused, so the batch ran by itself
+  if (Client::IsUnknown(write.status)) return write.status;
+  if (write.status.ok() && Client::IsUnknown(exec.status)) return exec.status;
+  for (const Answer* answer : {&multi, &write, &exec}) RETURN_IF_ERROR(answer->status);
+  return Error(Code::kConflict, "a watched key has changed");
+}
+
 }  // namespace
 
 Client::Client(std::unique_ptr<ClientLink> link) : link_(std::move(link)) {}
@@ -89,13 +100,15 @@ Status Client::Commit(const WriteBatch& batch, Durability durability) {
   RETURN_IF_ERROR(link_->Connect());
   if (std::exchange(watching_on_, std::nullopt).value_or(link_->connection()) !=
       link_->connection()) {
+    // Keys that were watched on the new connection must not affect the next transaction. If UNWATCH
+    // gets no answer, the connection is closed, which also ends the watch.
+    const Words unwatch = {"UNWATCH"};
+    link_->Exchange({&unwatch, 1});
     return Error(Code::kConflict, "the connection on which keys were watched is lost");
   }
   const Words requests[] = {{"MULTI"}, {"BEACH.WRITE", batch.bytes()}, {"EXEC"}};
   const std::vector<Answer> answers = link_->Exchange(requests, durability);
-  for (const Answer& answer : answers) RETURN_IF_ERROR(answer.status);
-  if (answers.back().items.empty()) return Error(Code::kConflict, "a watched key has changed");
-  return answers.back().items.front().status;
+  return OutcomeOfTransaction(answers[0], answers[1], answers[2]);
 }
 
 ClientScan Client::Scan(const ClientScanOptions& options) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include <fmt/format.h>
+
 #include "base/strings.h"
 #include "base/try.h"
 #include "protocol/answer.h"
@@ -13,7 +15,42 @@ namespace {
 
 constexpr std::uint64_t kMs = 1'000'000;  // nanoseconds
 constexpr std::uint64_t kConnectMsMax = 10'000;
-constexpr std::uint64_t kGraceMs = 1000;  // behind a deadline, for the server's own word of it
+constexpr std::uint64_t kGraceMs = 1000;   // behind a deadline, for the server's own word of it
+constexpr std::size_t kTextLineMax = 100;  // bytes of a foreign reply that are awaited and shown
+
+// beachd sends this line of RESP before it has read a byte. It sends no other to a native client.
+constexpr std::string_view kTooManyClients = "-ERR max number of clients reached";
+
+// Returns the first frames of a connection.
+//
+// Redis takes them for an inline command, and looks for its line end only up to the first zero
+// byte. The first header therefore starts with BE AC 01 01 0A: the flag "buffered", which means
+// nothing to ECHO, and a payload of 10 bytes, which reads as a line end. Redis answers that line
+// with an error at once, and never parses the rest, which includes the password.
+std::string Greeting(const ClientOptions& options) {
+  std::string bytes;
+  std::uint32_t id = 0;
+  const auto add = [&](const Client::Words& words) {
+    ++id;
+    protocol::AppendRequestFrame(bytes, {words, id, options.deadline_ms, /*buffered=*/id == 1});
+  };
+  add({"ECHO", "ping"});
+  if (!options.password.empty()) add({"AUTH", options.user, options.password});
+  add({"SELECT", std::to_string(options.database)});
+  return bytes;
+}
+
+// Returns the error for a peer that sent `text` where a frame should start.
+Error NotAFrame(std::string_view text) {
+  const std::string line = EscapeBytes(text.substr(0, text.find('\r')), kTextLineMax);
+  if (text.starts_with(kTooManyClients)) return {Code::kBusy, "it says " + line.substr(1)};
+  const char* const peer = text.starts_with('-') ? "a Redis or Valkey server" : "an HTTP server";
+  return {Code::kNotSupported,
+          fmt::format(
+              "the peer is {}, which does not speak the native protocol of beachd; connect to the "
+              "port of a beachd (it said: {})",
+              peer, line)};
+}
 
 }  // namespace
 
@@ -37,21 +74,29 @@ Status ClientLink::Connect() {
   stream_ = *std::move(stream);
   ++connections_;
 
-  // The line end makes a server that reads lines answer, if only that it does not understand.
-  const std::string database = std::to_string(options_.database);
-  std::vector<Client::Words> greeting = {{"SELECT", database}, {"ECHO", "\n"}};
-  if (!options_.password.empty())
-    greeting.insert(greeting.begin(), {"AUTH", options_.user, options_.password});
   greeted_ = false;
-  for (const Answer& answer : Exchange(greeting)) {
-    if (answer.status.ok()) continue;
-    stream_.reset();
-    if (!Client::IsUnknown(answer.status)) return answer.status;
-    return Error(Code::kBusy,
-                 answer.status.error().message() + (options_.tls ? "" : " (does it want TLS?)"));
+  Status greeted = Greet();
+  greeted_ = greeted.ok();
+  if (!greeted_) stream_.reset();
+  return greeted;
+}
+
+Status ClientLink::Greet() {
+  std::vector<Answer> answers;
+  const Status done = Transfer(Greeting(options_), options_.password.empty() ? 2 : 3, answers);
+  // The server refuses the ECHO if it wants a login first, so that answer does not count.
+  for (std::size_t i = 1; i < answers.size(); ++i) {
+    const Status& status = answers[i].status;
+    if (Client::IsUnknown(status)) return Error(Code::kBusy, status.error().message());
+    RETURN_IF_ERROR(status);
   }
-  greeted_ = true;
-  return OkStatus();
+  if (done.ok()) return done;
+  const Error& error = done.error();
+  if (error.code() == Code::kNotSupported) return error.WithContext(address_.ToString() + ": ");
+  const bool may_want_tls = !options_.tls && error.code() != Code::kBusy;
+  return Error(Code::kBusy,
+               "no answer from " + address_.ToString() + ": " + error.message() +
+                   (may_want_tls ? " (does it want TLS, or is it the HTTP port?)" : ""));
 }
 
 Status ClientLink::Transfer(std::string_view unsent, std::size_t count,
@@ -62,11 +107,11 @@ Status ClientLink::Transfer(std::string_view unsent, std::size_t count,
   std::string received;
   for (std::size_t at = 0; answers.size() < count;) {
     const std::string_view rest = std::string_view(received).substr(at);
-    if (rest.starts_with('-')) {
-      return Error(Code::kIoError,
-                   "it says " + EscapeBytes(rest.substr(1, rest.find('\r') - 1), 100));
-    }
-    ASSIGN_OR_RETURN(const auto frame, protocol::DecodeFrame(rest, UINT32_MAX));
+    const bool is_text = !greeted_ && (rest.starts_with('-') || rest.starts_with('H'));
+    if (is_text && (rest.find('\n') != std::string_view::npos || rest.size() > kTextLineMax))
+      return NotAFrame(rest);
+    // A line of text may arrive in pieces, as a frame may.
+    ASSIGN_OR_RETURN(const auto frame, protocol::DecodeFrame(is_text ? "" : rest, UINT32_MAX));
     if (!frame) {
       received.erase(0, std::exchange(at, 0));
       RETURN_IF_ERROR(stream_->Exchange(unsent, received, patience_ms * kMs));

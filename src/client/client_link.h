@@ -33,6 +33,9 @@ class ClientLink {
   Answer Ask(const Client::Words& words, Effect effect, Durability durability = Durability::kSync);
 
  private:
+  // Checks that the peer is a beachd, logs in and selects the database. Returns kNotSupported for
+  // another kind of server, and kBusy if the peer did not answer.
+  Status Greet();
   Status Transfer(std::string_view unsent, std::size_t count, std::vector<Answer>& answers);
 
   const net::Address address_;

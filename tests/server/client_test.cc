@@ -1,9 +1,106 @@
 // The native protocol, and beachdb/client.h.
 #include "protocol/frame.h"
+#include "protocol/reply.h"
 #include "tests/server/sim_server.h"
 
 namespace beachdb::server_test {
 namespace {
+
+// Runs `body` beside a mock server on sim:7 that accepts one connection. Whenever bytes arrive, the
+// mock passes all that it has not consumed yet to `answer`, and sends what that returns.
+void WithMockPeer(SimServer& sim, const std::function<std::string(std::string&)>& answer,
+                  const std::function<void()>& body) {
+  const auto listener = sim.network.Listen({"sim", 7});
+  bool done = false;
+  const auto peer = sim.world.scheduler().Spawn("mock", [&] {
+    std::unique_ptr<net::Stream> stream;
+    for (std::string received, unsent; !done; sim.Pass()) {
+      if (stream == nullptr) stream = *(*listener)->Accept();
+      if (stream == nullptr) continue;
+      char piece[256];
+      const Result<std::size_t> got = stream->Read(piece);
+      if (!got.ok()) return;
+      if (*got > 0) unsent += answer(received.append(piece, *got));
+      const Result<std::size_t> sent = stream->Write(unsent);
+      if (!sent.ok()) return;
+      unsent.erase(0, *sent);
+    }
+  });
+  body();
+  done = true;
+  sim.world.scheduler().Join(peer);
+}
+
+SIM_TEST(ClientTest, NamesARedisOrAnHttpServerAtOnce) {
+  const std::pair<std::string, const char*> peers[] = {
+      {"-ERR unknown command\r\n", "Redis"},
+      {"-NOAUTH Authentication required.\r\n", "Redis"},
+      {"-DENIED Redis is running in protected mode" + std::string(900, '.'), "Redis"},
+      {"HTTP/1.1 400 Bad Request\r\n", "HTTP server"}};
+  for (const auto& peer : peers) {
+    // Redis looks for a line end only up to the first zero byte.
+    const auto answer = [&peer](std::string& received) {
+      const std::size_t end = received.find('\n');
+      if (end >= received.find('\0')) return std::string();
+      received.erase(0, end + 1);
+      return peer.first;
+    };
+    for (const char* password : {"", "secret"}) {
+      WithMockPeer(*this, answer, [&] {
+        const std::uint64_t before = world.clock().MonotonicNanos();
+        const auto client = Client::Connect("sim:7", {.password = password, .network = &network});
+        ASSERT_FALSE(client.ok());
+        EXPECT_EQ(client.error().code(), Code::kNotSupported);
+        EXPECT_THAT(client.error().message(), HasSubstr(peer.second));
+        EXPECT_LT(world.clock().MonotonicNanos() - before, service::kSecond);
+      });
+    }
+  }
+}
+
+SIM_TEST(ClientTest, AFullServerIsBusyAndIsNotTakenForARedis) {
+  const Client first = Native();
+  settings.max_connections = 1;
+  for (int i = 0; i < 20; ++i) {
+    const auto second = Client::Connect("sim", {.network = &network});
+    ASSERT_FALSE(second.ok());
+    EXPECT_EQ(second.error().code(), Code::kBusy) << second.error().ToString();
+  }
+}
+
+SIM_TEST(ClientTest, CommitReportsWhatBecameOfTheBatchWhenMultiIsRefused) {
+  const auto answer = [](std::string& received) {
+    std::string out;
+    protocol::Request request;
+    while (const std::size_t size = *protocol::ParseRequestFrame(received, 1000, request)) {
+      protocol::Reply reply(out, protocol::Dialect::kNative);
+      reply.Begin();
+      const bool refused = request.args[0] == "MULTI" || request.args[0] == "EXEC";
+      refused ? reply.Failure(Error(Code::kBusy, "refused")) : reply.Ok();
+      reply.End(request.id);
+      received.erase(0, size);
+    }
+    return out;
+  };
+  WithMockPeer(*this, answer, [&] {
+    auto client = Client::Connect("sim:7", {.network = &network});
+    ASSERT_TRUE(client.ok());
+    EXPECT_TRUE(client->Commit(BatchBuilder().Put("a", "1").batch()).ok());
+  });
+}
+
+SIM_TEST(ClientTest, ACommitAfterALostConnectionEndsTheWatchOnTheNewOne) {
+  Client client = Native();
+  const WriteBatch batch = BatchBuilder().Put("c", "mine").batch();
+  ASSERT_TRUE(client.Watch({"a"}).ok());
+  Ask("CLIENT KILL USER default");
+  Pass();
+  ASSERT_TRUE(client.Watch({"b"}).ok());
+  EXPECT_EQ(client.Commit(batch).error().code(), Code::kConflict);
+  Ask("SET b theirs");
+  ASSERT_TRUE(client.Watch({"c"}).ok());
+  EXPECT_TRUE(client.Commit(batch).ok());
+}
 
 SIM_TEST(ClientTest, DoesWhatTheLibraryDoes) {
   Client client = Native({.database = 3});

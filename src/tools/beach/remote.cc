@@ -98,7 +98,8 @@ Result<std::unique_ptr<Remote>> Remote::Connect(const Common& common) {
   const Error& error = client.error();
   if (error.message().starts_with("NOAUTH"))
     return Error(error.code(), "the server wants a password: set BEACH_PASSWORD");
-  return error.code() == Code::kBusy ? Error(Code::kIoError, error.message()) : error;
+  const bool no_beachd = error.code() == Code::kBusy || error.code() == Code::kNotSupported;
+  return no_beachd ? Error(Code::kIoError, error.message()) : error;
 }
 
 Result<Answer> Remote::Ask(const Client::Words& words) {
