@@ -15,14 +15,23 @@ else
   echo "left out: the clients of conda-forge are missing: make test installs them with micromamba"
 fi
 
+count_lines() { "$@" | wc -l; }
 for bin in "${tools[@]}"; do
   cli=("$bin/redis-cli" -p "$port") name=$("$bin/redis-cli" --version)
   check "$name" "OK QUEUED QUEUED OK 100" "${cli[@]}" -3 <<< $'MULTI\nSET t 1 EX 100\nTTL t\nEXEC'
   check "$name --pipe" "*errors: 0, replies: 5000" "${cli[@]}" --pipe < <(seq 5000 | sed 's/.*/SET k& v/')
-  check "$name --scan" 1111 wc -l < <("${cli[@]}" --scan --pattern 'k1*')
+  check "$name --scan" 1111 count_lines "${cli[@]}" --scan --pattern 'k1*'
   check "its redis-benchmark" '"test",*"MSET (10 keys)"*' \
     "$bin/redis-benchmark" -p "$port" --csv -n 200 -t ping,set,get,incr,mset
 done
+if [ -x "$newest/redis-server" ]; then
+  "$newest/redis-server" --port 0 --unixsocket "$work/redis.sock" --save "" > redis.log &
+  redis=$!
+  server=$redis await_line redis.log "eady to accept"
+  check "beach names a Redis" "*a Redis or Valkey server*<exit 4>" beach --connect ./redis.sock get conch
+  kill "$redis"
+  wait "$redis"
+fi
 check "the example" "spiral*" "$BEACHDB_BUILD_DIR/client_example" "127.0.0.1:$port"
 if [ -x "$BEACHDB_BIN_DIR/bench_load" ]; then
   check "an open loop sends what is due" '{"requests":200,*"set":*' \
