@@ -50,14 +50,17 @@ test: ## all tests under the address and undefined-behaviour sanitizers
 	@scripts/install-packages test
 	@scripts/install-npm-packages
 	@scripts/install-conda-packages clients redis-py redis-server
+	@scripts/install-promtool
 	@scripts/build asan-ubsan
 	@scripts/run-tests asan-ubsan -j $(TEST_JOBS)
 
 .PHONY: check
-check: ## format, scripts, instruction counts, lint, the tests under the thread sanitizer
+check: ## format, shell and Python scripts, instruction counts, lint, the tests under the thread sanitizer
 	@scripts/install-packages check
+	@scripts/install-ruff
 	@scripts/check-format
 	@scripts/check-scripts
+	@scripts/check-python
 	@scripts/check-the-checks
 	@scripts/check-mutants --apply-only
 	@scripts/bench-instructions --self-test

@@ -60,7 +60,7 @@ while IFS= read -r page; do
     count=$((count + 1))
     command=$(sed -E "s/localhost:6379/127.0.0.1:$port/; s/localhost:8379/127.0.0.1:$http_port/; s/^redis-[a-z]+/& -p $port/" <<< "$command")
     case $command in
-      *bin/bench*) [ -x "$programs/bench" ] || { echo "not built, not run: $command"; continue; } ;;
+      *bin/bench*) [ -x "$programs/bench" ] || { echo "left out: bench is not built: $command"; continue; } ;;
     esac
     if ! (cd "$work/tree" && timeout 120 bash -euo pipefail -c "$command") > "$work/said" 2>&1; then
       echo "FAILED: ${page#"$root/"}:$line: $command"

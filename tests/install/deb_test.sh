@@ -2,10 +2,6 @@
 # The Debian packages hold what they promise and nothing else. Nothing is installed.
 # shellcheck source=tests/install/installed_tree.sh
 . "$(dirname "$0")/installed_tree.sh"
-if ! command -v lintian > /dev/null; then
-  echo "skipped: lintian is missing: run scripts/install-packages package"
-  exit 0
-fi
 export DPKG_DEB_COMPRESSOR_LEVEL=0  # sanitized programs are large
 "$root/scripts/build-deb" "$build" "$work/out" > "$work/said" 2>&1 || { cat "$work/said"; exit 1; }
 version=$(cached CMAKE_PROJECT_VERSION)

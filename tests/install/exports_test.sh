@@ -31,13 +31,13 @@ for function in $free; do
   check "beachdb::$function is exported" yes \
     "$(grep -qE "^beachdb::$function(\[abi:cxx11\])?\(" <<< "$exported" && echo yes)"
 done
+nm --quiet --defined-only "$build/libbeachdb.a" > "$work/static_symbols"
 check "every method that the static library has is exported" "" \
-  "$(nm --defined-only "$build/libbeachdb.a" 2> /dev/null | awk '$2 == "T" { print $3 }' | sort -u |
+  "$(awk '$2 == "T" { print $3 }' "$work/static_symbols" | sort -u |
     grep -vxFf <(cut -d ' ' -f 3 "$work/symbols") | c++filt |
     grep -E "^beachdb::($(xargs <<< "$classes" | tr ' ' '|'))::" || true)"
 check "whatever compiled programs may call is still there" "" \
-  "$(comm -23 <(LC_ALL=C sort "$root/tests/install/released_symbols.txt") \
-    <(cut -d ' ' -f 3 "$work/symbols" | LC_ALL=C sort) | c++filt)"
+  "$(grep -vxFf <(cut -d ' ' -f 3 "$work/symbols") "$root/tests/install/released_symbols.txt" 2>&1 | c++filt)"
 
 version=$(cached CMAKE_PROJECT_VERSION)
 check "the soname is major.minor" "libbeachdb.so.${version%.*}" \

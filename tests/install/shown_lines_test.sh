@@ -55,8 +55,8 @@ END
 
 compiles() {  # what, command...
   local said
-  said=$("${@:2}" 2>&1 | grep -E 'error|warning' | head -n 5 || true)
-  check "$1" "" "$said"
+  said=$("${@:2}" 2>&1 || echo "error: the compiler exited with $?")
+  check "$1" "" "$(grep -m 5 -E 'error|warning' <<< "$said")"
 }
 warnings=(-I include -Wall -Wextra -Werror -fsyntax-only)
 check "there is something shown" yes \

@@ -14,7 +14,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 work=$(mktemp -d)
 trap 'stop_beachd KILL || true; rm -rf "$work"' EXIT
 cd "$work"
-export PATH=$BEACHDB_BIN_DIR:$PATH no_proxy='*'
+export PATH=$BEACHDB_BIN_DIR:$root/build/promtool:$PATH no_proxy='*'
 
 failures=0
 check() {

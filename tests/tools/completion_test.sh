@@ -1,5 +1,5 @@
 #!/bin/bash
-# The completions that `beach completion` prints do complete, in each shell that is there.
+# The completions that `beach completion` prints do complete, in bash, zsh and fish.
 set -euo pipefail
 bin=$BEACHDB_BIN_DIR
 work=$(mktemp -d)
@@ -37,40 +37,37 @@ check "bash: files" "records.tsv" "$(typed beach load rec)"
 check "bash: directories" "folder" "$(typed beach --db '')"
 check "bash: shells" "zsh" "$(typed beach completion z)"
 verbs=$("$bin/beach" --help | sed -n '/^Subcommands:/,/^$/s/^  \([a-z-]\+\) .*/\1/p' | sort | xargs)
+[ -n "$verbs" ] || { echo "FAILED: beach --help lists no subcommands"; exit 1; }
 check "bash: every verb" "$verbs" "$(typed beach '' | tr ' ' '\n' | grep -v -- '^--' | xargs)"
 check "bash: loaded as a completion" "complete -o filenames -F _beach beach" "$(complete -p beach)"
-command -v shellcheck > /dev/null && shellcheck -s bash "$work/bash"
+shellcheck -s bash "$work/bash"
 
 # ---- zsh ----------------------------------------------------------------------------------------
-if command -v zsh > /dev/null; then
-  zsh_typed() {
-    # shellcheck disable=SC2016
-    zsh -f -c 'compdef() { :; }
-      compadd() { shift; printf "%s\n" "$@"; }
-      _files() { echo "files $*"; }
-      source "$1"; shift
-      words=("$@"); CURRENT=$#
-      _beach' zsh "$work/zsh" "$@" | sort | xargs
-  }
-  check "zsh: choices" "csv hex jsonl text tsv" "$(zsh_typed beach scan --format '')"
-  check "zsh: every verb" "$verbs" "$(zsh_typed beach '' | tr ' ' '\n' | grep -v -- '^--' | xargs)"
-  check "zsh: files" "files" "$(zsh_typed beach load '')"
-  check "zsh: directories" "files -/" "$(zsh_typed beach --db '')"
-  check "zsh: an option of a verb of a verb" "--reverse" \
-    "$(zsh_typed beach --db get explain scan --rev | tr ' ' '\n' | grep -- '--rev')"
-fi
+zsh_typed() {
+  # shellcheck disable=SC2016
+  zsh -f -c 'compdef() { :; }
+    compadd() { shift; printf "%s\n" "$@"; }
+    _files() { echo "files $*"; }
+    source "$1"; shift
+    words=("$@"); CURRENT=$#
+    _beach' zsh "$work/zsh" "$@" | sort | xargs
+}
+check "zsh: choices" "csv hex jsonl text tsv" "$(zsh_typed beach scan --format '')"
+check "zsh: every verb" "$verbs" "$(zsh_typed beach '' | tr ' ' '\n' | grep -v -- '^--' | xargs)"
+check "zsh: files" "files" "$(zsh_typed beach load '')"
+check "zsh: directories" "files -/" "$(zsh_typed beach --db '')"
+check "zsh: an option of a verb of a verb" "--reverse" \
+  "$(zsh_typed beach --db get explain scan --rev | tr ' ' '\n' | grep -- '--rev')"
 
 # ---- fish ---------------------------------------------------------------------------------------
-if command -v fish > /dev/null; then
-  fish_typed() {
-    HOME=$work XDG_CONFIG_HOME=$work fish --no-config -c "source $work/fish; complete -C '$1'" |
-      cut -f 1 | sort | xargs
-  }
-  check "fish: choices" "csv hex jsonl text tsv" "$(fish_typed 'beach scan --format ')"
-  check "fish: every verb" "$verbs" "$(fish_typed 'beach ')"
-  check "fish: an option of a verb" "--prefix" "$(fish_typed 'beach scan --pre')"
-  check "fish: a verb of a verb" "get scan" "$(fish_typed 'beach explain ')"
-  check "fish: files" "records.tsv" "$(fish_typed 'beach load rec')"
-fi
+fish_typed() {
+  HOME=$work XDG_CONFIG_HOME=$work fish --no-config -c "source $work/fish; complete -C '$1'" |
+    cut -f 1 | sort | xargs
+}
+check "fish: choices" "csv hex jsonl text tsv" "$(fish_typed 'beach scan --format ')"
+check "fish: every verb" "$verbs" "$(fish_typed 'beach ')"
+check "fish: an option of a verb" "--prefix" "$(fish_typed 'beach scan --pre')"
+check "fish: a verb of a verb" "get scan" "$(fish_typed 'beach explain ')"
+check "fish: files" "records.tsv" "$(fish_typed 'beach load rec')"
 
 [ "$failures" -eq 0 ] || exit 1
