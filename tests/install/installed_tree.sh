@@ -41,9 +41,12 @@ CC=$(cached CMAKE_C_COMPILER)
 CXX=$(cached CMAKE_CXX_COMPILER)
 wrap cc "$CC" ${sanitizers:+-fsanitize=$sanitizers}
 wrap c++ "$CXX" ${sanitizers:+-fsanitize=$sanitizers}
-python=$(command -v python3 || true)
-[ -z "$python" ] || wrap python3 env ${sanitizers:+LD_PRELOAD=$("$CXX" -print-file-name=libasan.so)} \
-  ${sanitizers:+ASAN_OPTIONS=detect_leaks=0} "$python"
+for name in python3 node; do
+  interpreter=$(command -v "$name") || continue
+  wrap "$name" env ${sanitizers:+LD_PRELOAD=$("$CXX" -print-file-name=libasan.so)} \
+    ${sanitizers:+ASAN_OPTIONS=detect_leaks=0} "$interpreter"
+done
+export NODE_PATH=$root/build/node/node_modules
 export CC=$work/bin/cc CXX=$work/bin/c++ PATH=$work/bin:$PATH
 export CMAKE_GENERATOR=Ninja
 
