@@ -22,14 +22,16 @@ flush
 export --format jsonl
 END
 beach --db local repl < commands > local.out 2> /dev/null || true
-check "the same answers" "" diff local.out <(remote repl < commands 2> /dev/null)
+remote_repl() { remote repl < commands || [ $? -eq 1 ]; }  # one key is absent, one condition fails
+check_same "the same answers" cat local.out == remote_repl
 check "with every millisecond" "$(cat ends.jsonl)" tail -n 1 local.out
 check "a condition that does not hold" "*conch*<exit 1>" remote put conch x --if-equals round
 check "another database" "0 records*" remote --select 1 count
 table=$(cd served && ls -- *.sst)
+labels() { "$@" | cut -d : -f 1; }
 for verb in "tree" "events" "why $table" "history conch" "verify --deep"; do
   # shellcheck disable=SC2086  # a verb with its arguments
-  check "$verb" "" diff <(beach --db served $verb | cut -d : -f 1) <(remote $verb | cut -d : -f 1)
+  check_same "$verb" labels beach --db served $verb == labels remote $verb
 done
 check "explain get" "*$table*" remote explain get conch
 check "explain scan" '*"records":2,*' remote explain scan --limit 2 --json
@@ -40,7 +42,7 @@ remote checkpoint "$work/checkpoint" > /dev/null
 check "backup" "backup 1 in *" remote backup create "$work/backups"
 beach backup restore backups restored > /dev/null
 for copy in exported checkpoint restored; do
-  check "$copy is the same" "" diff <(beach --db local scan --json) <(beach --db "$copy" scan --json)
+  check_same "$copy is the same" beach --db local scan --json == beach --db "$copy" scan --json
 done
 LC_ALL=C sort records.tsv > sorted.tsv
 check "--sorted wants order" "*nothing was loaded; records.tsv:10: *<exit 2>" remote --select 2 load records.tsv --sorted
@@ -49,7 +51,7 @@ check "and one request" "*nothing was loaded; *leave out --sorted*<exit 2>" remo
 redis-cli -p "$port" CONFIG SET max-request-size 128mb > /dev/null
 check "or stores nothing" "0 records*" remote --select 2 count
 check "--sorted" "loaded 3,000 records*" remote --select 2 load sorted.tsv --sorted
-check "stores all" "" diff sorted.tsv <(remote --select 2 export --format tsv)
+check_same "stores all" cat sorted.tsv == remote --select 2 export --format tsv
 sed '2001s/\t/ /' records.tsv > flawed.tsv
 check "--resume stops" "*2,000 records before it committed*<exit 2>" remote --select 3 load flawed.tsv --resume
 check "skips nothing elsewhere" "loaded 3,000 records*" remote --select 4 load records.tsv --resume

@@ -7,7 +7,7 @@ printf '\xef\xbb\xbfport = 1\r\nhttp_port = 2\r\nmemory = "1 GiB"\r\n' > a.toml
 check "a flag, else the environment, else the file" '* port = "5" http-port = "4" *memory = "1gb"*' \
   env BEACHD_PORT=3 BEACHD_HTTP_PORT=4 beachd --config a.toml --port=5 --check-config
 beachd --check-config > all.toml
-check "it reads what it prints" "" diff all.toml <(beachd --config all.toml --check-config)
+check_same "it reads what it prints" cat all.toml == beachd --config all.toml --check-config
 echo 'deadline = 5' >> a.toml
 check "a mistake has its line" "*a.toml:4: deadline: expected*ms*<exit 2>" beachd --config a.toml --check-config
 check "one port for two doors" "*port and http-port are the same*<exit 2>" beachd --port 7 --http-port 7 --check-config
@@ -26,7 +26,8 @@ check "and for a port" "*--port <exit 5>" beachd --dir other --port "$port" --ht
 check "ready" "ready 200" get /ready
 check "status" '{"ready":true,"messages":?"all is well"?*200' get /status
 check "metrics" '*beachd_commands_total{verb="mset"} 1 *200' get /metrics
-if command -v promtool > /dev/null; then check "promtool" "" promtool check metrics < <(get /metrics -w ''); fi
+lint_metrics() { get /metrics --fail --write-out '' | promtool check metrics; }
+check "promtool accepts the metrics" "" lint_metrics
 check "a key of any bytes" '{"key*,"value_base64":"/w==","expires_at_ms":4000000000123} 200' get /v1/keys/c/%00+
 check "none" "*404" get /v1/keys/c
 check "a range" '{"records":?{"key":"a","value":"1"}?,"more":true,"next_from":"b"} 200' get '/v1/range?limit=1'
@@ -66,7 +67,7 @@ check "nor plain text" "*TLS*<exit 4>" beach --connect "127.0.0.1:$port" get a
 check "the socket wants the password" "*BEACH_PASSWORD <exit 2>" beach --connect ./socket get a
 head -c 3000000 /dev/urandom > large
 BEACH_PASSWORD=root native shop put a-large --from-file large
-check "a large value through TLS" "" cmp large <(native shop get --raw a-large)
+check_same "a large value through TLS" cat large == native shop get --raw a-large
 
 echo nonsense > server.pem
 kill -HUP "$server"
