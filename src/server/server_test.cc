@@ -43,7 +43,7 @@ TEST(ServerTest, ClientsOfEveryKindAtOnceSeeOneOrder) {
     threads.emplace_back([&, lines] {
       for (int i = 0; i < 30; ++i) {
         RespClient client(network, settings.port);
-        EXPECT_EQ(client.Ask(lines).find(", -"), std::string::npos) << lines;
+        EXPECT_EQ((", " + client.Ask(lines)).find(", -"), std::string::npos) << lines;
         client.Send(lines);  // and goes without the replies
         server.Change({});
         EXPECT_EQ(Respond(server.service(), {"GET", i % 2 == 0 ? "/metrics" : "/v1/range"}).status,

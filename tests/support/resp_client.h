@@ -1,5 +1,6 @@
 // A client of RESP that tells replies as short texts: OK, 7, "bytes", nil, [a b], {k v}, -ERR ...
-// A connection that has ended says (closed).
+// In place of a reply it says (closed) if the connection has ended, and (silent) if the connection
+// is still open and nothing has arrived within the timeout.
 #pragma once
 
 #include <cstdint>
@@ -46,6 +47,7 @@ inline std::string RespRequest(const std::vector<std::string>& words) {
 class RespClient {
  public:
   static constexpr const char* kClosed = "(closed)";
+  static constexpr const char* kSilent = "(silent)";
 
   RespClient(net::Network& network, std::uint64_t port)
       : stream_(net::BlockingStream::Connect(
@@ -68,7 +70,7 @@ class RespClient {
       received_.erase(0, received_.size() - rest.size());
       return count > 1 ? *reply + ", " + Read(count - 1) : *reply;
     } while (Exchange(nothing));
-    return kClosed;
+    return stream_.ok() && stream_->Poll(received_).ok() ? kSilent : kClosed;
   }
   std::string Ask(const std::string& lines) {
     return Send(lines).Read(1 + std::count(lines.begin(), lines.end(), '\n'));
