@@ -1,0 +1,50 @@
+// The model's table: the forms of each command, and where the expected reply comes from.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/random.h"
+#include "tests/model/wire.h"
+
+namespace beachdb::model_test {
+
+struct Row {
+  enum class Oracle : std::uint8_t {
+    kSame,      // Redis runs the same command.
+    kRenamed,   // Redis runs the command named by `detail`.
+    kScript,    // Redis runs the Lua script `detail`; see kScriptPrelude in generator.cc.
+    kPattern,   // The reply matches the regular expression `detail`, and no key changes.
+    kScenario,  // A scenario of model_test.cc sends and checks the command.
+  };
+
+  // Words separated by spaces. <name> is a random argument, a|b is one of the alternatives, a,b is
+  // two words, and a trailing ? makes a word optional. Only Redis gets a word that starts with +.
+  std::string form;
+  Oracle oracle = Oracle::kSame;
+  std::string detail = {};
+
+  std::string command() const;  // in lower case
+};
+
+const std::vector<Row>& AllRows();
+
+// One command, as it is sent to each server.
+struct Drawn {
+  Words ours;
+  Words peers;               // empty if there is a pattern
+  std::string pattern = {};  // see Row::Oracle::kPattern
+};
+
+struct Generator {
+  Drawn Draw(const Row& row);
+  // Returns the arguments of one placeholder, such as "<key>".
+  Drawn Fill(const std::string& placeholder);
+
+  Random& random;
+  const std::uint64_t& now_ms;  // of BeachDB, which is decades ahead of Redis
+  Words dumps = {};             // payloads that Redis has made
+};
+
+}  // namespace beachdb::model_test
