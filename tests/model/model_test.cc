@@ -1,413 +1,369 @@
-// Sends random commands to BeachDB, in a simulated world, and to a real Redis, and compares the
-// replies, the published messages and all keys with their expiry times.
-#include <algorithm>
-#include <cstdio>
-#include <deque>
-#include <map>
-#include <set>
+// One random history against the reference model: every operation of the public API, snapshots,
+// iterators both ways, flushes, compactions and reopening at random points, under random options.
+#include "tests/model/model.h"
 
-#include "base/strings.h"
-#include "protocol/words.h"
-#include "tests/model/peer.h"
-#include "tests/model/rows.h"
-#include "tests/server/sim_server.h"
-#include "tests/support/campaign_seeds.h"
+#include <algorithm>
+#include <filesystem>
+#include <iterator>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "base/random.h"
+#include "beachdb/db.h"
+#include "tests/support/test_world.h"
 
 namespace beachdb::model_test {
 namespace {
 
-// A commit log whose time moves only when the test moves it, and which can hold back turns.
-struct ModelLog final : LocalCommitLog {
-  using LocalCommitLog::LocalCommitLog;
-  void OnProgress(std::function<void()> callback) override { wake = std::move(callback); }
-  std::size_t depth() const override { return turns_max; }
-  std::uint64_t BeginTurn() override { return now_ms; }
-  std::uint64_t NowMs() override { return now_ms; }
-  std::optional<TurnVerdict> TakeVerdict() override {
-    if (held) return std::nullopt;
-    if (!std::exchange(replaces, false)) return TurnVerdict();
-    return TurnVerdict{.end = TurnEnd::kReplaced, .why = Error(Code::kBusy, "another leader")};
+class History {
+ public:
+  History(std::uint64_t seed, std::string directory)
+      : random_(seed), directory_(std::move(directory)) {
+    std::filesystem::remove_all(directory_);
+    Reopen();
+  }
+  ~History() {
+    snapshots_.clear();
+    db_.reset();
+    std::filesystem::remove_all(directory_);
   }
 
-  std::uint64_t now_ms = 4'000'000'000'000;  // In 2096, so Redis expires no key by itself.
-  std::size_t turns_max = 1;
-  bool held = false;
-  bool replaces = false;  // The next turn is lost, and its commands run again.
-  std::function<void()> wake;
-};
-
-// Deletes the keys that have expired at ARGV[1], and returns the others for each database.
-constexpr const char* kStateScript = R"(local all = {}
-  for db = 0, 15 do
-    redis.call('SELECT', db)
-    local keys, records = redis.call('KEYS', '*'), {}
-    table.sort(keys)
-    for _, key in ipairs(keys) do
-      local at = redis.call('PEXPIRETIME', key)
-      if at > 0 and at <= tonumber(ARGV[1]) then redis.call('DEL', key)
-      elseif at ~= -2 then records[#records + 1] = {key, redis.call('GET', key), math.max(at, 0)} end
-    end
-    all[db + 1] = records
-  end return all)";
-
-Drawn Plain(const Words& words) { return {words, words}; }
-
-class ModelRun {
- public:
-  ModelRun(std::uint64_t seed, const Peer& peer, std::set<std::string>& succeeded)
-      : sim_(seed), random_(seed), peer_(peer), succeeded_(succeeded) {}
-
   void Run(int steps) {
-    sim_.settings.reactors = 1 + random_.Uniform(2);
-    referee_.Ask({"FLUSHALL"});
-    for (const std::string& value : Words{"", "-7", "300", "70000", std::string(500, 'z')}) {
-      referee_.Ask({"SET", "a", value});
-      generator_.dumps.push_back(referee_.Ask({"DUMP", "a"}).bytes);
+    for (int step = 0; step < steps && !testing::Test::HasFailure(); ++step) {
+      SCOPED_TRACE("step " + std::to_string(step));
+      Step();
     }
-    generator_.dumps.push_back("no payload at all");
-    referee_.Ask({"FLUSHALL"});
-    sim_.world.Run([&] {
-      Start();
-      for (int i = 0; i < steps && !testing::Test::HasFailure(); ++i) Step();
-      if (!testing::Test::HasFailure()) UseLargeValues();
-      sim_.server.reset();
-    });
+    if (testing::Test::HasFailure()) return;
+    Reopen();
+    CompareScan(nullptr, model_.seqno());
   }
 
  private:
-  // One connection to each server.
-  struct Pair {
-    Wire ours;
-    Wire peers;
+  struct Held {
+    Snapshot snapshot;
+    std::uint64_t seqno;
   };
 
   void Step() {
-    Pair& client = clients_[random_.Uniform(clients_.size())];
-    const std::uint64_t kind = random_.Uniform(100);
-    if (kind < 25)
-      Exchange(client, {AnyCommand(false)});
-    else if (kind < 50)
-      Pipeline(client);
-    else if (kind < 68)
-      Exchange(client, Transaction());
-    else if (kind < 76)
-      MeetInTurns();
-    else if (kind < 84)
-      Subscribe();
-    else if (kind < 90)
-      PassTime();
-    else if (kind < 93)
-      Reset(client);
-    else if (kind < 97)
-      ExchangeDump(client);
-    else if (kind < 99)
-      Note({"BEACH.FLUSH"}, client.ours.Ask({"BEACH.FLUSH"}));
-    else
-      Restart();
-    CompareMessages();
-    if (random_.OneIn(4)) CompareState();
-  }
-
-  // ---- comparing
-
-  void Note(const Words& words, const Response& reply) {
-    if (!reply.failed() && reply.text != "+QUEUED") succeeded_.insert(protocol::Lower(words[0]));
-    std::string line;
-    for (const std::string& word : words) line += "'" + EscapeBytes(word, 24) + "' ";
-    trace_.push_back(line + "=> " + EscapeBytes(reply.text, 100));
-    if (trace_.size() > 25) trace_.pop_front();
-  }
-
-  void Expect(const std::string& ours, const std::string& expected) {
-    if (ours == expected || testing::Test::HasFailure()) return;
-    std::string trace;
-    for (const std::string& line : trace_) trace += line + "\n";
-    ADD_FAILURE() << trace << "BeachDB:  " << EscapeBytes(ours, 600)
-                  << "\nexpected: " << EscapeBytes(expected, 600);
-  }
-
-  Response Ask(Wire& wire, const Words& words) {
-    Response reply = wire.Ask(words);
-    Note(words, reply);
-    return reply;
-  }
-
-  static void Send(Wire& wire, const std::vector<Drawn>& commands, Words Drawn::*side) {
-    std::vector<Words> all;
-    for (const Drawn& command : commands) {
-      if (!(command.*side).empty()) all.push_back(command.*side);
+    const std::uint64_t dice = random_.Uniform(40);
+    if (dice < 20) return Write();
+    if (dice < 26) return Get();
+    if (dice < 30) return Walk();
+    switch (dice) {
+      case 30:
+        return MultiGet();
+      case 31:
+        return TakeSnapshot();
+      case 32:
+        return DropSnapshot();
+      case 33:
+        if (random_.OneIn(4)) {
+          EXPECT_TRUE(db_->Flush().ok());
+        }
+        return;
+      case 34:
+        if (random_.OneIn(10)) Compact();
+        return;
+      case 35:
+        if (random_.OneIn(10)) Reopen();
+        return;
+      case 36:
+        if (random_.OneIn(10)) CompareScan(nullptr, model_.seqno());
+        return;
+      case 37:
+        EXPECT_TRUE(db_->SyncWal().ok());
+        return;
+      case 38:
+        return WriteOverPrefix();
+      default:
+        if (random_.OneIn(20)) Verify();
+        return;
     }
-    wire.Send(all);
   }
 
-  void CompareReplies(Pair& client, const std::vector<Drawn>& commands) {
-    Send(client.peers, commands, &Drawn::peers);
-    for (const Drawn& command : commands) {
-      const Response reply = client.ours.Read();
-      Note(command.ours, reply);
-      if (command.pattern.empty()) {
-        Expect(reply.text, client.peers.Read().text);
-      } else if (!testing::Value(reply.text, testing::MatchesRegex(command.pattern))) {
-        Expect(reply.text, command.pattern);
+  std::string RandomKey() {
+    // A small space of short keys (prefixes of each other included), and a few long ones.
+    static constexpr char kAlphabet[] = {'\0', 'a', 'b', 'c', '\x7f', '\xff'};
+    std::string key;
+    const std::uint64_t length = 1 + random_.Uniform(random_.OneIn(50) ? 300 : 4);
+    for (std::uint64_t i = 0; i < length; ++i) key += kAlphabet[random_.Uniform(6)];
+    return key;
+  }
+  std::string RandomValue() {
+    const std::uint64_t length = random_.OneIn(100) ? random_.Uniform(20'000) : random_.Uniform(60);
+    return std::string(length, static_cast<char>(random_.Uniform(256)));
+  }
+  WriteOptions RandomWriteOptions() {
+    return {.durability = random_.OneIn(8) ? Durability::kSync : Durability::kBuffered};
+  }
+
+  // Some of the batches depend on those before them, and some are refused.
+  void WriteMany() {
+    std::vector<WriteBatch> batches(random_.Uniform(8));
+    std::vector<BatchWrite> writes;
+    std::vector<bool> holds;
+    for (WriteBatch& batch : batches) {
+      const std::string key = RandomKey().substr(0, 1);
+      const bool guarded = random_.OneIn(2);
+      holds.push_back(!guarded || !model_.Get(key, model_.seqno()).has_value());
+      if (guarded) {
+        EXPECT_TRUE(batch.RequireAbsent(key).ok());
+        if (holds.back()) model_.Skip(1);
       }
+      if (holds.back()) AddRandom(batch);
+      writes.push_back({&batch, RandomWriteOptions()});
+    }
+    db_->WriteMany(writes);
+    for (std::size_t i = 0; i < writes.size(); ++i) EXPECT_EQ(writes[i].result.ok(), holds[i]);
+  }
+
+  void Write() {
+    if (random_.OneIn(10)) return WriteMany();
+    if (random_.OneIn(3)) {
+      WriteBatch batch;
+      for (std::uint64_t i = random_.Uniform(20) + 1; i > 0; --i) AddRandom(batch);
+      EXPECT_TRUE(db_->Write(batch, RandomWriteOptions()).ok());
+      return;
+    }
+    const std::string key = RandomKey();
+    if (random_.OneIn(4)) {
+      model_.Set(key, std::nullopt);
+      EXPECT_TRUE(db_->Delete(key, RandomWriteOptions()).ok());
+    } else {
+      const std::string value = RandomValue();
+      model_.Set(key, value);
+      EXPECT_TRUE(db_->Put(key, value, RandomWriteOptions()).ok());
     }
   }
 
-  void Exchange(Pair& client, const std::vector<Drawn>& commands) {
-    Send(client.ours, commands, &Drawn::ours);
-    CompareReplies(client, commands);
+  void AddRandom(WriteBatch& batch) {
+    const std::string key = RandomKey();
+    if (random_.OneIn(4)) {
+      model_.Set(key, std::nullopt);
+      EXPECT_TRUE(batch.Delete(key).ok());
+    } else {
+      const std::string value = RandomValue();
+      model_.Set(key, value);
+      EXPECT_TRUE(batch.Put(key, value).ok());
+    }
   }
 
-  // Reads every database in pages of a random size, and in a random direction.
-  void CompareState() {
-    const Response state = PeerState();
-    ASSERT_EQ(state.items.size(), 16u) << state.bytes;
-    Wire reader = Connect(Wire::Framing::kResp);
-    for (std::size_t db = 0; db < 16; ++db) {
-      std::vector<Response> records = state.items[db].items;
-      if (records.empty() && db > 1 && !random_.OneIn(8)) continue;
-      reader.Send({{"SELECT", std::to_string(db)}});
-      reader.Read();
-      const std::string page_size = std::to_string(1 + random_.Uniform(records.size() + 2));
-      if (random_.OneIn(3)) CompareKeys(reader, records, page_size);
-      Words open = {"BEACH.OPEN", "", ""};
-      if (random_.OneIn(2)) {
-        open.emplace_back("REV");
-        std::reverse(records.begin(), records.end());
+  // Many versions of one key in a row.
+  void WriteOverPrefix() {
+    const std::string key = RandomKey();
+    for (int i = 0; i < 30; ++i) {
+      const std::string value = std::to_string(i);
+      model_.Set(key, value);
+      ASSERT_TRUE(db_->Put(key, value, {.durability = Durability::kBuffered}).ok());
+    }
+  }
+
+  // A state to read: the newest, or one of the snapshots held.
+  const Held* RandomState() {
+    if (snapshots_.empty() || random_.OneIn(2)) return nullptr;
+    return snapshots_[random_.Uniform(snapshots_.size())].get();
+  }
+  std::uint64_t SeqnoOf(const Held* held) const {
+    return held == nullptr ? model_.seqno() : held->seqno;
+  }
+  ReadOptions ReadOf(const Held* held) {
+    return {.snapshot = held == nullptr ? nullptr : &held->snapshot,
+            .fill_cache = !random_.OneIn(4)};
+  }
+
+  void Get() {
+    const std::string key = RandomKey();
+    const Held* held = RandomState();
+    const Model::Value want = model_.Get(key, SeqnoOf(held));
+    if (random_.OneIn(3)) {
+      const auto pinned = db_->GetPinned(key, ReadOf(held));
+      ASSERT_TRUE(pinned.ok()) << pinned.error().ToString();
+      ASSERT_EQ(pinned->has_value(), want.has_value());
+      if (want) {
+        EXPECT_EQ((*pinned)->view(), *want);
       }
-      const std::string scan = Ask(reader, open).bytes;
-      std::string ours, expected;
-      for (std::size_t pages = 0; pages <= records.size(); ++pages) {
-        const Response page = Ask(reader, {"BEACH.NEXT", scan, page_size});
-        if (page.items.size() > std::stoul(page_size)) Expect(page.text, "a shorter page");
-        for (const Response& record : page.items) ours += record.text;
-        if (page.items.empty()) break;
+      return;
+    }
+    const auto got = db_->Get(key, ReadOf(held));
+    ASSERT_TRUE(got.ok()) << got.error().ToString();
+    EXPECT_EQ(*got, want);
+  }
+
+  void MultiGet() {
+    std::vector<std::string> keys;
+    for (std::uint64_t i = random_.Uniform(40); i > 0; --i) keys.push_back(RandomKey());
+    const std::vector<std::string_view> views(keys.begin(), keys.end());
+    const Held* held = RandomState();
+    const auto got = db_->MultiGet(views, ReadOf(held));
+    ASSERT_TRUE(got.ok()) << got.error().ToString();
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      EXPECT_EQ((*got)[i], model_.Get(keys[i], SeqnoOf(held)));
+    }
+  }
+
+  // A random walk of an iterator beside the list that the model says it shows.
+  void Walk() {
+    const Held* held = RandomState();
+    const std::string lower = random_.OneIn(3) ? RandomKey() : "";
+    const std::string upper = random_.OneIn(3) ? RandomKey() : "";
+    const std::string prefix = random_.OneIn(4) ? RandomKey().substr(0, 1) : "";
+    IteratorOptions options;
+    static_cast<ReadOptions&>(options) = ReadOf(held);
+    options.lower = lower;
+    options.upper = upper;
+    options.prefix = prefix;
+    Iterator it = db_->NewIterator(options);
+    const Model::Entries want = model_.Scan(SeqnoOf(held), lower, upper, prefix);
+    // Later writes and flushes must not change what it shows.
+    if (random_.OneIn(2)) Write();
+    std::int64_t at = -1;  // index into want; outside: invalid
+    const auto size = static_cast<std::int64_t>(want.size());
+    for (int move = 0; move < 20; ++move) {
+      const std::string target = RandomKey();
+      const auto at_or_after = [&] {
+        return std::lower_bound(want.begin(), want.end(), target,
+                                [](const auto& e, const auto& t) { return e.first < t; }) -
+               want.begin();
+      };
+      const bool valid = at >= 0 && at < size;
+      switch (random_.Uniform(valid ? 10 : 4)) {
+        case 0:
+          it.SeekToFirst();
+          at = 0;
+          break;
+        case 1:
+          it.SeekToLast();
+          at = size - 1;
+          break;
+        case 2:
+          it.Seek(target);
+          at = at_or_after();
+          break;
+        case 3: {
+          it.SeekForPrev(target);
+          at = at_or_after();
+          if (at == size || want[static_cast<std::size_t>(at)].first != target) --at;
+          break;
+        }
+        case 4:
+        case 5:
+        case 6:
+          it.Next();
+          ++at;
+          break;
+        default:
+          it.Prev();
+          --at;
+          break;
       }
-      for (const Response& record : records) expected += record.text;
-      Expect(ours, expected);
-      if (records.empty()) Expect(Ask(reader, {"BEACH.CLOSE", scan}).text, ":0");
+      ASSERT_TRUE(it.status().ok()) << it.status().ToString();
+      ASSERT_EQ(it.Valid(), at >= 0 && at < size) << "at " << at << " of " << size;
+      if (!it.Valid()) continue;
+      ASSERT_EQ(it.key(), want[static_cast<std::size_t>(at)].first);
+      ASSERT_EQ(it.value(), want[static_cast<std::size_t>(at)].second);
     }
   }
 
-  void CompareKeys(Wire& reader, const std::vector<Response>& records, const std::string& count) {
-    std::string ours, expected, cursor = "0";
-    for (const Response& record : records) expected += record.items[0].text;
-    for (int pages = 0; pages == 0 || (cursor != "0" && pages < 1000); ++pages) {
-      const Response page = Ask(reader, {"SCAN", cursor, "COUNT", count});
-      ASSERT_EQ(page.items.size(), 2u) << page.bytes;
-      cursor = page.items[0].bytes;
-      for (const Response& key : page.items[1].items) ours += key.text;
+  void TakeSnapshot() {
+    if (snapshots_.size() >= 5) return;
+    Snapshot snapshot = db_->GetSnapshot();
+    EXPECT_EQ(snapshot.seqno(), model_.seqno());
+    snapshots_.push_back(std::make_unique<Held>(Held{std::move(snapshot), model_.seqno()}));
+  }
+  void DropSnapshot() {
+    if (snapshots_.empty()) return;
+    const auto victim =
+        snapshots_.begin() + static_cast<std::ptrdiff_t>(random_.Uniform(snapshots_.size()));
+    if (random_.OneIn(2)) CompareScan(&(*victim)->snapshot, (*victim)->seqno);
+    snapshots_.erase(victim);
+  }
+
+  void Compact() {
+    const std::string a = random_.OneIn(2) ? RandomKey() : "";
+    const std::string b = random_.OneIn(2) ? RandomKey() : "";
+    const bool swap = !b.empty() && b < a;
+    const Status compacted = db_->CompactRange(swap ? b : a, swap ? a : b);
+    EXPECT_TRUE(compacted.ok()) << compacted.ToString();
+  }
+
+  void Reopen() {
+    snapshots_.clear();
+    if (db_) {
+      const Status closed = db_->Close();
+      ASSERT_TRUE(closed.ok()) << closed.ToString();
+      db_.reset();
     }
-    Expect(ours, expected);
-    const std::string any = Ask(reader, {"RANDOMKEY"}).text;
-    if (expected.find(any) == std::string::npos) Expect(any, records.empty() ? "$nil" : "a key");
+    constexpr Compression kCompressions[] = {Compression::kNone, Compression::kLz4,
+                                             Compression::kZstd};
+    Options options;
+    options.memory_budget = (4u << 20) << random_.Uniform(3);
+    options.write_buffer = (64u << 10) << random_.Uniform(3);
+    options.compaction_threads = 1 + static_cast<int>(random_.Uniform(2));
+    options.block_size = std::size_t{256} << random_.Uniform(5);
+    options.table_size = (64u << 10) << random_.Uniform(3);
+    options.filter_bits_per_key = random_.OneIn(3) ? 0 : 10;
+    options.compression = kCompressions[random_.Uniform(3)];
+    options.bottom_compression = kCompressions[random_.Uniform(3)];
+    options.direct_writes = random_.OneIn(2);
+    options.direct_reads = random_.OneIn(2);
+    options.memtable = random_.OneIn(3) ? MemTableKind::kSkipList : MemTableKind::kRadixTree;
+    options.log = [](LogLevel, std::string_view) {};
+    auto opened = Db::Open(directory_, options);
+    ASSERT_TRUE(opened.ok()) << opened.error().ToString();
+    db_.emplace(std::move(opened).value());
+    ASSERT_EQ(db_->GetStats().last_seqno, model_.seqno());
   }
 
-  Response PeerState() {
-    return referee_.Ask({"EVAL", kStateScript, "0", std::to_string(log_.now_ms)});
-  }
-
-  // The order of messages is defined only within one subscription.
-  static std::string MessagesOf(Wire& subscriber) {
-    std::map<std::string, std::string> by_subscription;
-    subscriber.Send({{"PING"}});
-    for (Response reply; (reply = subscriber.Read()).items.size() > 2;)
-      by_subscription[reply.items[0].text + reply.items[1].text] += reply.text;
-    std::string all;
-    for (const auto& [subscription, messages] : by_subscription) all += messages;
-    return all;
-  }
-
-  void CompareMessages() {
-    for (Pair& pair : subscribers_) Expect(MessagesOf(pair.ours), MessagesOf(pair.peers));
-  }
-
-  // ---- scenarios
-
-  Drawn AnyCommand(bool in_transaction) {
-    for (;;) {
-      const Row& row = AllRows()[random_.Uniform(AllRows().size())];
-      const service::Verb& verb = *service::FindVerb(row.command());
-      const bool rare = row.oracle == Row::Oracle::kPattern || verb.name.starts_with("flush");
-      if (row.oracle == Row::Oracle::kScenario || (rare && !random_.OneIn(6))) continue;
-      const bool may_be_queued = verb.route <= service::Route::kWrite || verb.name == "select";
-      if (in_transaction && (!may_be_queued || row.oracle == Row::Oracle::kPattern)) continue;
-      return generator_.Draw(row);
+  void CompareScan(const Snapshot* snapshot, std::uint64_t seqno) {
+    const Model::Entries want = model_.Scan(seqno, {}, {}, {});
+    IteratorOptions options;
+    options.snapshot = snapshot;
+    Iterator it = db_->NewIterator(options);
+    std::size_t i = 0;
+    for (it.SeekToFirst(); it.Valid(); it.Next(), ++i) {
+      ASSERT_LT(i, want.size());
+      ASSERT_EQ(it.key(), want[i].first);
+      ASSERT_EQ(it.value(), want[i].second);
     }
-  }
-
-  std::vector<Drawn> Transaction() {
-    std::vector<Drawn> commands = {Plain({"MULTI"})};
-    for (std::uint64_t left = random_.Uniform(8); left > 0; --left)
-      commands.push_back(AnyCommand(true));
-    commands.push_back(Plain({random_.OneIn(10) ? "DISCARD" : "EXEC"}));
-    return commands;
-  }
-
-  void Pipeline(Pair& client) {
-    std::vector<Drawn> commands;
-    for (std::uint64_t left = 2 + random_.Uniform(20); left > 0; --left) {
-      if (random_.OneIn(12)) {  // The watched key is changed by SET or not at all.
-        const std::string key = generator_.Fill("<key>").ours[0];
-        commands.push_back(Plain({"WATCH", key}));
-        commands.push_back(generator_.Draw({"SET <key> <value> NX|XX?"}));
-        for (const Drawn& command : Transaction()) commands.push_back(command);
-      }
-      commands.push_back(AnyCommand(false));
+    ASSERT_TRUE(it.status().ok()) << it.status().ToString();
+    ASSERT_EQ(i, want.size());
+    for (it.SeekToLast(); it.Valid(); it.Prev()) {
+      ASSERT_GT(i, 0u);
+      --i;
+      ASSERT_EQ(it.key(), want[i].first);
+      ASSERT_EQ(it.value(), want[i].second);
     }
-    Exchange(client, commands);
+    ASSERT_EQ(i, 0u);
   }
 
-  // The clients send in a known order while no turn ends, so that their writes share a turn or
-  // build on turns that are not yet committed.
-  void MeetInTurns() {
-    log_.held = true;
-    log_.turns_max = 1 + random_.Uniform(3);
-    std::vector<std::vector<Drawn>> sent;
-    for (Pair& client : clients_) {
-      const Drawn one = AnyCommand(true);
-      const service::Verb* verb = service::FindVerb(one.ours[0]);
-      sent.push_back(verb != nullptr && verb->writes() ? std::vector{one} : Transaction());
-      Send(client.ours, sent.back(), &Drawn::ours);
-      sim_.Pass(5);
-    }
-    log_.held = false;
-    log_.replaces = random_.OneIn(3);
-    log_.wake();
-    for (std::size_t i = 0; i < sent.size(); ++i) CompareReplies(clients_[i], sent[i]);
-    log_.replaces = false;
-    log_.turns_max = 1;
+  void Verify() {
+    const auto report = db_->Verify({.depth = VerifyDepth::kTree});
+    ASSERT_TRUE(report.ok()) << report.error().ToString();
+    EXPECT_EQ(report->problems, std::vector<std::string>());
   }
 
-  void Subscribe() {
-    const Row row{random_.OneIn(2) ? "SUBSCRIBE|SUBSCRIBE|UNSUBSCRIBE <channel>"
-                                   : "PSUBSCRIBE|PSUBSCRIBE|PUNSUBSCRIBE a*|*b|[ab]",
-                  Row::Oracle::kPattern};
-    Exchange(subscribers_[random_.Uniform(2)], {Plain(generator_.Draw(row).ours)});
-  }
-
-  void PassTime() {
-    const std::uint64_t steps[] = {1, 498, 499, 500, 999, 1000};
-    log_.now_ms += steps[random_.Uniform(std::size(steps))];
-    CompareState();
-  }
-
-  // Whatever state a connection had, it must behave like a new one afterwards.
-  void Reset(Pair& client) {
-    Exchange(client, {Plain({"SELECT", "3"}), Plain({"WATCH", "a"}), Plain({"SET", "a", "1"})});
-    if (random_.OneIn(2)) Exchange(client, {Plain({"MULTI"}), Plain({"DEL", "a"})});
-    Exchange(client, {Plain({"RESET"})});
-    Expect(Ask(client.ours, {"BEACH.DURABILITY"}).text, "+SYNC");
-    ChooseProtocol(client, random_.OneIn(2));
-    Exchange(client, {Plain({"CLIENT", "GETNAME"}), Plain({"MULTI"}), Plain({"INCR", "a"}),
-                      Plain({"EXEC"})});
-  }
-
-  void ExchangeDump(Pair& client) {
-    const std::string key = generator_.Fill("<key>").ours[0];
-    const Response dump = Ask(client.ours, {"DUMP", key});
-    if (!dump.text.starts_with('"')) return Expect(dump.text, client.peers.Ask({"DUMP", key}).text);
-    Exchange(client, {Plain({"GET", key}), Plain({"RESTORE", "copy", "0", dump.bytes, "REPLACE"})});
-    Expect(client.peers.Ask({"GET", "copy"}).text, client.peers.Ask({"GET", key}).text);
-  }
-
-  void UseLargeValues() {
-    Words set = {"MSET"}, get = {"MGET"};
-    for (int i = 0; i < 1500; ++i) {
-      get.push_back("many" + std::to_string(i));
-      set.insert(set.end(), {get.back(), std::to_string(random_.Next())});
-    }
-    Exchange(clients_[random_.Uniform(clients_.size())],
-             {Plain({"SETRANGE", "large", "2500000", "x"}),
-              Plain({"APPEND", "large", "y"}),
-              Plain({"INCR", "once"}),
-              Plain(set),
-              {{"BEACH.FLUSH"}, {}, ".OK"},
-              Plain(get),
-              Plain({"MULTI"}),
-              Plain({"INCR", "once"}),
-              Plain({"COPY", "large", "other"}),
-              Plain({"STRLEN", "other"}),
-              Plain(get),
-              Plain({"EXEC"}),
-              Plain({"GETRANGE", "other", "-5", "-1"}),
-              Plain({"DEL", "large", "other"}),
-              Plain({"GET", "once"})});
-  }
-
-  // ---- connections and restarts
-
-  Wire Connect(Wire::Framing framing) {
-    return {sim_.network, {"sim", static_cast<std::uint16_t>(sim_.settings.port)}, framing};
-  }
-
-  void ChooseProtocol(Pair& pair, bool resp3) {
-    if (resp3 || pair.ours.native()) pair.peers.Ask({"HELLO", "3"});
-    if (resp3 && !pair.ours.native()) Expect(Ask(pair.ours, {"HELLO", "3"}).text.substr(0, 1), "{");
-  }
-
-  void Start() {
-    sim_.server.emplace(
-        sim_.settings,
-        server::Surroundings{sim_.world, sim_.network, log_, [](LogLevel, std::string_view) {},
-                             [] {}, [] { return service::ProcessUsage(); }});
-    ASSERT_TRUE(sim_.server->Start({}).ok());
-    for (int i = 0; i < 6; ++i) {
-      std::vector<Pair>& pairs = i < 4 ? clients_ : subscribers_;
-      pairs.push_back(
-          {Connect(i < 1 ? Wire::Framing::kNative : Wire::Framing::kResp), peer_.Connect()});
-      ChooseProtocol(pairs.back(), i % 2 == 1);
-    }
-  }
-
-  // Either a clean stop or a power cut after a sync keeps every write.
-  void Restart() {
-    const bool cuts_power = random_.OneIn(2);
-    if (cuts_power) Expect(Ask(clients_[0].ours, {"SAVE"}).text, "+OK");
-    for (Pair& pair : subscribers_) Exchange(pair, {Plain({"RESET"}), Plain({"QUIT"})});
-    if (!cuts_power) Expect(Ask(clients_[0].ours, {"SHUTDOWN"}).text, "+OK");
-    clients_.clear();
-    subscribers_.clear();
-    if (!cuts_power) Expect(sim_.server->Stop().ToString(), "ok");
-    sim_.fs.Freeze();
-    sim_.server.reset();
-    sim_.fs.Heal();
-    sim_.disk.CutPower({}, 1);
-    Start();
-    CompareState();
-  }
-
-  server_test::SimServer sim_;
-  ModelLog log_{sim_.world.clock()};
   Random random_;
-  Generator generator_{random_, log_.now_ms};
-  const Peer& peer_;
-  Wire referee_ = peer_.Connect();
-  std::vector<Pair> clients_;
-  std::vector<Pair> subscribers_;
-  std::set<std::string>& succeeded_;
-  std::deque<std::string> trace_;
+  const std::string directory_;
+  std::optional<Db> db_;
+  Model model_;
+  std::vector<std::unique_ptr<Held>> snapshots_;
 };
 
-TEST(ModelTest, EveryCommandHasARow) {
-  std::set<std::string> rows, commands;
-  for (const Row& row : AllRows()) rows.insert(row.command());
-  for (const service::Verb& verb : service::AllVerbs()) commands.emplace(verb.name);
-  EXPECT_THAT(rows, testing::ContainerEq(commands));
+class ModelTest : public testing::TestWithParam<int> {};
+
+TEST_P(ModelTest, EveryAnswerIsTheModels) {
+  const std::uint64_t seed = SeedFromEnvironment(static_cast<std::uint64_t>(GetParam()));
+  SCOPED_TRACE("replay: BEACHDB_SEED=" + std::to_string(seed) +
+               " tests_model --gtest_filter='*EveryAnswerIsTheModels/0'");
+  History history(seed, testing::TempDir() + "beachdb_model_" + std::to_string(GetParam()));
+  history.Run(4000);
 }
 
-TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
-  const Peer peer;
-  std::set<std::string> succeeded;
-  CampaignSeeds seeds(5);
-  while (const auto seed = HasFailure() ? std::nullopt : seeds.Next()) {
-    SCOPED_TRACE("replay: BEACHDB_SEED=" + std::to_string(*seed));
-    ModelRun(*seed, peer, succeeded).Run(400);
-  }
-  if (HasFailure() || seeds.given() == 1) return;
-  for (const Row& row : AllRows())
-    EXPECT_TRUE(succeeded.contains(row.command())) << row.form << " has never succeeded";
-}
+INSTANTIATE_TEST_SUITE_P(Seeds, ModelTest, testing::Range(0, 8));
 
 }  // namespace
 }  // namespace beachdb::model_test

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-namespace beachdb::model_test {
+namespace beachdb::server_model {
 
 enum class Need : std::uint8_t { kNothing, kLogin, kReadAll, kWriteAll, kAdmin };
 
@@ -178,4 +178,4 @@ inline constexpr RightsRow kHttpRows[] = {
     {"/v1/range", Need::kReadAll},
 };
 
-}  // namespace beachdb::model_test
+}  // namespace beachdb::server_model

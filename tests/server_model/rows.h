@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/random.h"
-#include "tests/model/wire.h"
+#include "tests/server_model/wire.h"
 
-namespace beachdb::model_test {
+namespace beachdb::server_model {
 
 struct Row {
   enum class Oracle : std::uint8_t {
@@ -47,4 +47,4 @@ struct Generator {
   Words dumps = {};             // payloads that Redis has made
 };
 
-}  // namespace beachdb::model_test
+}  // namespace beachdb::server_model

@@ -16,7 +16,7 @@
 #include "protocol/reply.h"
 #include "tests/support/resp_client.h"
 
-namespace beachdb::model_test {
+namespace beachdb::server_model {
 
 using Words = std::vector<std::string>;
 
@@ -147,4 +147,4 @@ class Wire {
   std::uint32_t answered_ = 0;
 };
 
-}  // namespace beachdb::model_test
+}  // namespace beachdb::server_model

@@ -4,7 +4,7 @@
 #include "tests/server/sim_server.h"
 #include "tests/support/campaign_seeds.h"
 
-namespace beachdb::model_test::watch {
+namespace beachdb::server_model::watch {
 namespace {
 
 using server_test::SimServer;
@@ -129,4 +129,4 @@ TEST(WatchTest, OptimisticIncrementsLoseNone) {
 }
 
 }  // namespace
-}  // namespace beachdb::model_test::watch
+}  // namespace beachdb::server_model::watch

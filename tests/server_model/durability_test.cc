@@ -8,7 +8,7 @@
 #include "tests/server/sim_server.h"
 #include "tests/support/campaign_seeds.h"
 
-namespace beachdb::model_test::durability {
+namespace beachdb::server_model::durability {
 namespace {
 
 using server_test::SimServer;
@@ -125,4 +125,4 @@ SIM_TEST(DurabilityTest, EveryKindOfDurableWriteSyncsTheBufferedWritesThatItHasS
 }
 
 }  // namespace
-}  // namespace beachdb::model_test::durability
+}  // namespace beachdb::server_model::durability

@@ -6,11 +6,11 @@
 #include "base/base64.h"
 #include "protocol/words.h"
 #include "server/http_routes.h"
-#include "tests/model/rights_rows.h"
-#include "tests/model/wire.h"
 #include "tests/server/sim_server.h"
+#include "tests/server_model/rights_rows.h"
+#include "tests/server_model/wire.h"
 
-namespace beachdb::model_test::rights {
+namespace beachdb::server_model::rights {
 namespace {
 
 using server_test::SimServer;
@@ -250,4 +250,4 @@ SIM_TEST(RightsTest, AReloadReachesThePipelineOfAClientThatReadsLate) {
 }
 
 }  // namespace
-}  // namespace beachdb::model_test::rights
+}  // namespace beachdb::server_model::rights

@@ -4,9 +4,9 @@
 #include <stdexcept>
 
 #include "beachdb/write_batch.h"
-#include "tests/model/rows.h"
+#include "tests/server_model/rows.h"
 
-namespace beachdb::model_test {
+namespace beachdb::server_model {
 namespace {
 
 // A is the command with its arguments. range() returns the keys of a BEACH.RANGE with them.
@@ -158,4 +158,4 @@ Drawn Generator::Draw(const Row& row) {
   return drawn;
 }
 
-}  // namespace beachdb::model_test
+}  // namespace beachdb::server_model

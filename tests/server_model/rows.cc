@@ -1,8 +1,8 @@
-#include "tests/model/rows.h"
+#include "tests/server_model/rows.h"
 
 #include "protocol/words.h"
 
-namespace beachdb::model_test {
+namespace beachdb::server_model {
 namespace {
 
 using enum Row::Oracle;
@@ -171,4 +171,4 @@ const std::vector<Row>& AllRows() {
   return kRows;
 }
 
-}  // namespace beachdb::model_test
+}  // namespace beachdb::server_model

@@ -11,9 +11,9 @@
 #include <stdexcept>
 #include <string>
 
-#include "tests/model/wire.h"
+#include "tests/server_model/wire.h"
 
-namespace beachdb::model_test {
+namespace beachdb::server_model {
 
 class Peer {
  public:
@@ -62,4 +62,4 @@ class Peer {
   pid_t pid_ = 0;
 };
 
-}  // namespace beachdb::model_test
+}  // namespace beachdb::server_model
