@@ -7,6 +7,7 @@ find it by itself.
 import ctypes
 import os
 import sys
+import weakref
 from ctypes import POINTER, byref, c_bool, c_char_p, c_int, c_size_t, c_void_p
 
 SONAME = "libbeachdb.so.0.1"
@@ -56,6 +57,12 @@ def load():
     return lib
 
 
+def require_bytes(*arguments):
+    for argument in arguments:
+        if not isinstance(argument, bytes):
+            raise TypeError(f"keys and values must be bytes, not {type(argument).__name__}")
+
+
 class Database:
     """An open database; a context manager that closes it."""
 
@@ -63,17 +70,28 @@ class Database:
         self._lib = load()
         handle = c_void_p()
         self._check(self._lib.beachdb_open(os.fsencode(directory), None, byref(handle)))
-        self._db = handle
+        self._handle = handle
+        self._scans = weakref.WeakSet()
+
+    @property
+    def _db(self):
+        if self._handle is None:
+            raise ValueError("the database is closed")
+        return self._handle
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
+        if self._handle is None:
+            return
+        for scan in list(self._scans):  # an unfinished iterator would keep the database open
+            scan.close()
         try:
             self._check(self._lib.beachdb_close(self._db))
         finally:
             self._lib.beachdb_free(self._db)
-            self._db = None
+            self._handle = None
 
     def _check(self, error):
         """An error handle becomes an exception, and is freed."""
@@ -85,10 +103,12 @@ class Database:
         raise BeachError(code, text)
 
     def put(self, key, value):
+        require_bytes(key, value)
         self._check(self._lib.beachdb_put(self._db, None, key, len(key), value, len(value)))
 
     def get(self, key):
         """The value, or None."""
+        require_bytes(key)
         value, size = c_void_p(), c_size_t()
         self._check(
             self._lib.beachdb_get(self._db, None, key, len(key), byref(value), byref(size)))
@@ -100,6 +120,18 @@ class Database:
 
     def backwards(self, prefix):
         """The records whose keys begin with the prefix, the last one first."""
+        require_bytes(prefix)
+        scan = self._backwards(prefix)
+        self._scans.add(scan)
+        return self._while_open(scan)
+
+    def _while_open(self, scan):
+        """Raises if closing the database ended the scan, which would otherwise look complete."""
+        yield from scan
+        if self._handle is None:
+            raise ValueError("the database is closed")
+
+    def _backwards(self, prefix):
         lib, it, size = self._lib, c_void_p(), c_size_t()
         options = lib.beachdb_iterator_options_create()
         if not options:
@@ -137,6 +169,14 @@ def main():
             print("refused:", error)
         else:
             sys.exit("an empty key was taken")
+        unfinished = db.backwards(b"co")
+        next(unfinished)
+    for late_call in (lambda: db.get(b"conch"), lambda: next(unfinished)):
+        try:
+            late_call()
+        except ValueError:
+            continue
+        sys.exit("a closed database was used")
 
 
 if __name__ == "__main__":

@@ -39,6 +39,8 @@ const c = Object.fromEntries(
   ].map((signature) => [signature.match(/beachdb_(\w+)\(/)[1], lib.func(signature)]),
 );
 
+const memcpy = lib.func("void* memcpy(_Out_ uint8_t* to, const void* from, size_t size)");
+
 // An error handle becomes an exception, and is freed.
 function check(error) {
   if (error === null) return;
@@ -49,22 +51,36 @@ function check(error) {
 }
 
 // A copy of bytes that the library owns.
-const copyOf = (bytes, size) => Buffer.from(koffi.decode(bytes, koffi.array("uint8_t", size)));
+function copyOf(bytes, size) {
+  const copy = Buffer.alloc(size);
+  if (size > 0) memcpy(copy, bytes, size);
+  return copy;
+}
 
 class Database {
-  #db;
+  #handle = null;
+  #scans = 0;
+
+  get #db() {
+    if (this.#handle === null) throw new Error("the database is closed");
+    return this.#handle;
+  }
 
   constructor(directory) {
     const out = [null];
     check(c.open(directory, null, out));
-    this.#db = out[0];
+    this.#handle = out[0];
   }
 
+  // Throws, and leaves the database open, while a scan is unfinished.
   close() {
+    if (this.#handle === null) return;
+    if (this.#scans > 0) throw new Error("a scan is unfinished: call return() on it first");
     try {
       check(c.close(this.#db));
     } finally {
       c.free(this.#db);
+      this.#handle = null;
     }
   }
 
@@ -95,6 +111,7 @@ class Database {
       c.iterator_options_free(options);
     }
     const it = out[0];
+    this.#scans++;
     try {
       const size = [0];
       for (c.iterator_seek_to_last(it); c.iterator_valid(it); c.iterator_prev(it)) {
@@ -106,6 +123,7 @@ class Database {
       check(c.iterator_status(it));
     } finally {
       c.iterator_free(it);
+      this.#scans--;
     }
   }
 }
@@ -117,6 +135,8 @@ try {
   console.log(`conch: ${db.get("conch")}`);
   console.log(`whelk: ${db.get("whelk")}`);
   for (const [key, value] of db.backwards("co")) console.log(`${key} = ${value}`);
+  db.put("empty", "");
+  if (db.get("empty").length !== 0) throw new Error("an empty value has changed");
   try {
     db.put("", "a key has at least one byte");
     throw new Error("an empty key was taken");
