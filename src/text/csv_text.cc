@@ -1,6 +1,7 @@
 #include "text/csv_text.h"
 
 #include <algorithm>
+#include <charconv>
 #include <optional>
 
 #include <fmt/format.h>
@@ -95,6 +96,7 @@ bool CsvRecord::AddLine(std::string_view line) {
     fields_.emplace_back();
   }
   bool at_begin = !quoted_;  // of a field
+  bool closed = false;       // the field has had its closing quote
   for (std::size_t i = 0; i < line.size(); ++i) {
     const char c = line[i];
     if (quoted_) {
@@ -104,11 +106,15 @@ bool CsvRecord::AddLine(std::string_view line) {
         fields_.back() += line[++i];
       } else {
         quoted_ = false;
+        closed = true;
       }
     } else if (c == separator_) {
       fields_.emplace_back();
       at_begin = true;
+      closed = false;
       continue;
+    } else if (closed) {
+      stray_quote_ = stray_quote_ || (c != ' ' && c != '\r');
     } else if (c == '"' && at_begin) {
       fields_.back().clear();  // blanks that some programs put behind the separator
       quoted_ = true;
@@ -122,6 +128,7 @@ bool CsvRecord::AddLine(std::string_view line) {
 
 void CsvRecord::Clear() {
   fields_.clear();
+  stray_quote_ = false;
   quoted_ = false;
 }
 
@@ -132,15 +139,20 @@ bool CsvRecord::blank() const {
 }
 
 Result<CsvColumns> ColumnsByName(std::string_view header, std::string_view key,
-                                 std::string_view value) {
+                                 std::string_view value, std::string_view separators) {
+  const bool may_be_row = value.empty();
+  if (may_be_row) value = "value";
   std::vector<std::string> most;
-  for (const char separator : kCsvSeparators) {
+  for (const char separator : separators) {
     const std::vector<std::string> names = FieldsOf(header, separator);
     if (names.size() > most.size()) most = names;
     const auto key_column = ColumnOf(names, key);
     const auto value_column = ColumnOf(names, value);
     if (key_column && value_column && key_column != value_column) {
       return CsvColumns{separator, *key_column, *value_column, names.size()};
+    }
+    if (key_column && may_be_row && names.size() > 1) {
+      return CsvColumns{separator, *key_column, *key_column, names.size(), true};
     }
   }
   std::string shown;
@@ -152,26 +164,53 @@ Result<CsvColumns> ColumnsByName(std::string_view header, std::string_view key,
                            EscapeBytes(key), EscapeBytes(value), shown.substr(0, 400)));
 }
 
-Result<CsvColumns> FirstTwoColumns(std::string_view line) {
+Result<CsvColumns> FirstTwoColumns(std::string_view line, std::string_view separators) {
   std::optional<CsvColumns> found;
   std::size_t most = 0;
-  for (const char separator : kCsvSeparators) {
+  for (const char separator : separators) {
     const std::vector<std::string> fields = FieldsOf(line, separator);
     most = std::max(most, fields.size());
     // One within quotes would leave half of them on each side.
     if (fields.size() != 2 || fields[0].ends_with('"') != fields[1].ends_with('"')) continue;
     if (found) {
       return Error(Code::kInvalidArgument,
-                   "what stands between the two columns is not clear: name them in a first line, "
-                   "and leave out --no-header");
+                   "the separator of the two columns is not clear: name it with --separator");
     }
     found = CsvColumns{separator, 0, 1, 2};
   }
   if (found) return *found;
   return Error(Code::kInvalidArgument,
-               fmt::format("expected a key and a value, found {}: name the columns in a first "
-                           "line, and leave out --no-header",
+               fmt::format("expected a key and a value, found {}: choose the columns by number, as "
+                           "in --key 1 --value 2",
                            most == 1 ? "one column" : fmt::format("{} columns", most)));
+}
+
+Result<CsvColumns> ColumnsByNumber(std::string_view line, std::string_view key,
+                                   std::string_view value, std::string_view separators) {
+  CsvColumns columns{.count = 0, .whole_row = value.empty()};
+  for (const char separator : separators) {
+    const std::size_t count = FieldsOf(line, separator).size();
+    if (count > 1 && columns.count > 1) {
+      return Error(Code::kInvalidArgument,
+                   "the separator of the columns is not clear: name it with --separator");
+    }
+    if (count <= columns.count) continue;
+    columns.count = count;
+    columns.separator = separator;
+  }
+  const auto index_of = [&columns](std::string_view text) -> Result<std::size_t> {
+    std::size_t number = 0;
+    const auto parsed = std::from_chars(text.begin(), text.end(), number);
+    if (parsed.ptr == text.end() && number >= 1 && number <= columns.count) return number - 1;
+    return Error(
+        Code::kInvalidArgument,
+        fmt::format(
+            "with --no-header, --key and --value are column numbers from 1 to {}, found '{}'",
+            columns.count, EscapeBytes(text)));
+  };
+  ASSIGN_OR_RETURN(columns.key, index_of(key));
+  ASSIGN_OR_RETURN(columns.value, index_of(value.empty() ? key : value));
+  return columns;
 }
 
 }  // namespace beachdb

@@ -12,6 +12,10 @@ namespace beachdb {
 // With or without "0x" in front. nullopt: an odd number of digits, or something that is none.
 std::optional<std::string> HexDecode(std::string_view text);
 
+// Converts Windows-1252 to UTF-8. Each of its five unassigned bytes becomes the code point of the
+// same number.
+std::string FromWindows1252(std::string_view bytes);
+
 // Lines that may hold anything, fit for a terminal: what it would obey, and what is no text, as
 // \xNN; line feeds, tabs and all other text stay.
 std::string ForTerminal(std::string_view lines);

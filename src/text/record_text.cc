@@ -38,9 +38,38 @@ std::size_t LengthInJson(std::string_view bytes) {
   return length;
 }
 
+// Returns the value of the field `name` exactly as it is written, so that no number is rounded.
+// REQUIRES: `line` is a valid JSON object that has the field.
+std::string JsonTextOf(std::string_view line, const std::string& name) {
+  int depth = 0;
+  std::size_t begin = line.find('{') + 1;  // of the current name or value
+  bool wanted = false;
+  std::size_t i = begin;
+  for (; i < line.size(); ++i) {
+    const char c = line[i];
+    if (c == '"') {
+      for (++i; line[i] != '"'; ++i) i += line[i] == '\\' ? 1 : 0;
+    } else if (c == '{' || c == '[') {
+      ++depth;
+    } else if (depth > 0) {
+      if (c == '}' || c == ']') --depth;
+    } else if (c == ':') {
+      wanted =
+          nlohmann::json::parse(line.begin() + begin, line.begin() + i, nullptr, false) == name;
+      begin = i + 1;
+    } else if (c == ',' || c == '}') {
+      if (wanted) break;
+      begin = i + 1;
+    }
+  }
+  begin = line.find_first_not_of(" \t\r\n", begin);
+  return std::string(line.substr(begin, line.find_last_not_of(" \t\r\n", i - 1) + 1 - begin));
+}
+
 // The bytes under `name`, or under `name`_base64; one of the two must be there. Counts the fields
 // that it used.
-Result<std::string> TakeField(const nlohmann::json& object, const std::string& name) {
+Result<std::string> TakeField(std::string_view line, const nlohmann::json& object,
+                              const std::string& name) {
   const auto plain = object.find(name);
   const auto encoded = object.find(name + "_base64");
   if ((plain == object.end()) == (encoded == object.end())) {
@@ -48,6 +77,7 @@ Result<std::string> TakeField(const nlohmann::json& object, const std::string& n
                     plain == object.end() ? "neither" : "both");
   }
   const nlohmann::json& field = plain != object.end() ? *plain : *encoded;
+  if (plain != object.end() && name == "value" && !field.is_string()) return JsonTextOf(line, name);
   if (!field.is_string()) {
     return Expected(fmt::format("a string for \"{}\"", name),
                     fmt::format("a JSON {}", field.type_name()));
@@ -79,8 +109,9 @@ ParsedObject ParseOnce(std::string_view line) {
   return parsed;
 }
 
-// JSON that is deeply nested or huge is refused before it is built: a record is one flat object.
+// JSON that is deeply nested is refused before it is built.
 bool NestsTooDeep(std::string_view line) {
+  constexpr int kDepthMax = 512;
   int depth = 0;
   bool in_string = false;
   for (std::size_t i = 0; i < line.size(); ++i) {
@@ -91,7 +122,9 @@ bool NestsTooDeep(std::string_view line) {
     } else if (c == '"') {
       in_string = true;
     } else if (c == '{' || c == '[') {
-      if (++depth > 1) return true;
+      if (++depth > kDepthMax) return true;
+    } else if (c == '}' || c == ']') {
+      --depth;
     }
   }
   return false;
@@ -180,13 +213,13 @@ std::string ToJsonLine(std::string_view key, std::string_view value, std::uint64
 
 Result<TextRecord> ParseJsonLine(std::string_view line) {
   constexpr std::string_view kWanted = R"({"key":"...","value":"..."} in UTF-8)";
-  if (NestsTooDeep(line)) return Expected(kWanted, "nested JSON");
+  if (NestsTooDeep(line)) return Expected(kWanted, "nested JSON of more than 512 levels");
   const auto [object, twice] = ParseOnce(line);
   if (object.is_discarded()) return Expected(kWanted, EscapeBytes(line, 40));
   if (!twice.empty()) return ExpectedOnce(twice);
   if (!object.is_object()) return Expected(kWanted, fmt::format("a JSON {}", object.type_name()));
-  ASSIGN_OR_RETURN(std::string key, TakeField(object, "key"));
-  ASSIGN_OR_RETURN(std::string value, TakeField(object, "value"));
+  ASSIGN_OR_RETURN(std::string key, TakeField(line, object, "key"));
+  ASSIGN_OR_RETURN(std::string value, TakeField(line, object, "value"));
   const auto end = object.find("expires_at");
   const auto end_ms = object.find("expires_at_ms");
   if (object.size() != 2 + object.count("expires_at") + object.count("expires_at_ms")) {
@@ -216,17 +249,19 @@ Result<TextRecord> ParseJsonObject(std::string_view line, const JsonFields& fiel
   if (!object.is_object()) {
     return Expected("a JSON object", fmt::format("a JSON {}", object.type_name()));
   }
-  const auto take = [&object = object](const std::string& name) -> Result<std::string> {
+  const auto take = [&object = object, line](const std::string& name,
+                                             bool is_value) -> Result<std::string> {
     const auto field = object.find(name);
     if (field == object.end()) return Expected(fmt::format("a field \"{}\"", name), "none");
     if (field->is_string()) return field->get_ref<const std::string&>();
     if (field->is_number_integer()) return field->dump();
+    if (is_value) return JsonTextOf(line, name);
     return Expected(fmt::format("a string or a whole number in \"{}\"", name),
                     fmt::format("a JSON {}", field->type_name()));
   };
-  ASSIGN_OR_RETURN(std::string key, take(fields.key));
+  ASSIGN_OR_RETURN(std::string key, take(fields.key, false));
   if (fields.value.empty()) return TextRecord{std::move(key), std::string(line), std::nullopt};
-  ASSIGN_OR_RETURN(std::string value, take(fields.value));
+  ASSIGN_OR_RETURN(std::string value, take(fields.value, true));
   return TextRecord{std::move(key), std::move(value), std::nullopt};
 }
 

@@ -125,7 +125,6 @@ TEST(RecordTextTest, WhatIsNoJsonRecordIsRefusedWithTheReason) {
       {R"({"key":"a","value":"b","key":"c"})", "expected each field once, found two of \"key\""},
       {"{\"key\":\"\xff\",\"value\":\"b\"}", "in UTF-8"},
       {R"({"key":"\ud800","value":"b"})", "in UTF-8"},
-      {R"({"key":"a","value":{}})", "nested JSON"},
       {std::string(100'000, '['), "nested JSON"},
   };
   for (const auto& c : kCases) {

@@ -7,21 +7,34 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "beachdb/result.h"
 #include "beachdb/write_batch.h"
 #include "stream/export_stream.h"
 #include "text/csv_text.h"
+#include "text/record_text.h"
 #include "tools/expanded_file.h"
 #include "tools/line_reader.h"
 
 namespace beachdb::tools {
 
 enum class LoadFormat : std::uint8_t { kTsv, kJsonl, kCsv, kBatches };
+
+// A batch cannot hold the empty key, which a server allows. This key represents it, as it does in
+// the files of a server.
+inline constexpr std::string_view kStoredEmptyKey(
+    "\xff\xff"
+    "d\0",
+    4);
+
+// Guesses the format of a regular file from its first line. kInvalidArgument: it cannot be told.
+Result<LoadFormat> GuessFormat(const std::string& path);
 
 struct LoadSource {
   std::string path;  // "-": standard input
@@ -31,6 +44,9 @@ struct LoadSource {
   std::string key;
   std::string value;
   bool no_header = false;  // of CSV: the first line is a record, too
+  std::string separator;   // of CSV; empty: it is found in the first line
+  bool skip_empty_keys = false;
+  bool into_server = false;
 };
 
 class LoadInput {
@@ -43,7 +59,9 @@ class LoadInput {
   // The next call of Next stays at this unit. REQUIRES: it has returned true.
   void Stay() { stays_ = true; }
   // Appends what the unit says; a blank line says nothing. On an error the batch is as it was.
-  Status AddTo(WriteBatch& batch) const;
+  Status AddTo(WriteBatch& batch);
+  // Returns a message for each way in which records may not be stored as the user expects.
+  std::vector<std::string> Notes() const;
   // Goes back to where the input began. REQUIRES: is_file().
   Status Rewind();
 
@@ -68,8 +86,21 @@ class LoadInput {
   Result<bool> NextLine();
   Result<bool> NextRow();
   Status FindColumns();
-  Status AddLineTo(WriteBatch& batch) const;
-  Status AddRowTo(WriteBatch& batch) const;
+  Status AddLineTo(WriteBatch& batch);
+  Status AddRowTo(WriteBatch& batch);
+  Status AddRecordTo(WriteBatch& batch, const TextRecord& record);
+  std::string CellText(std::string_view cell);
+  void NoteTsvLine(std::string_view line);
+  // Records that the text, a string literal, applies to the current unit.
+  void Note(std::string_view text);
+
+  struct Occurrences {
+    std::uint64_t count = 0;
+    std::uint64_t first_line = 0;
+    std::uint64_t last_line = 0;
+  };
+  std::map<std::string_view, Occurrences> notes_;
+  std::uint64_t first_record_line_ = 0;
 
   LoadSource source_;
   std::optional<LineReader> lines_;      // either this,
@@ -85,6 +116,7 @@ class LoadInput {
 
   // Of CSV.
   std::optional<CsvColumns> columns_;  // once the first line has been read
+  bool has_export_header_ = false;
   CsvRecord row_{','};
   std::string row_text_;  // all of its lines
 };

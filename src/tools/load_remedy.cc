@@ -84,9 +84,6 @@ std::string_view OfJson(std::string_view line) {
     return "--key and --value name the fields; of one object with all records try `jq -c "
            "'to_entries[]' FILE | beach load - --format jsonl`";
   }
-  if (!object["value"].is_string()) {
-    return "try `jq -c '.value |= tojson' FILE | beach load - --format jsonl`";
-  }
   return object.size() > 2 ? "--key key --value value takes these two alone" : "";
 }
 

@@ -69,6 +69,25 @@ CLI::Option* AddNumber(CLI::App& app, const std::string& name, std::uint64_t lea
   return AddNumber(app, name, least, about, [&number](std::uint64_t given) { number = given; });
 }
 
+CLI::Option* AddSeconds(CLI::App& app, const std::string& name, const std::string& about,
+                        std::function<void(std::uint64_t)> take) {
+  const auto read = [name, take = std::move(take)](const CLI::results_t& given) {
+    constexpr std::uint64_t kSeconds[] = {1, 60, 3600, 86400};
+    const std::string_view text = given.back();
+    auto number = ParseNumber(text);
+    const std::size_t unit =
+        text.empty() ? std::string_view::npos : std::string_view("smhd").find(text.back());
+    if (!number && unit != std::string_view::npos) {
+      const auto count = ParseNumber(text.substr(0, text.size() - 1));
+      if (count && *count <= UINT64_MAX / kSeconds[unit]) number = *count * kSeconds[unit];
+    }
+    if (!number) Refuse(name, "a whole number", given.back());
+    take(*number);
+    return true;
+  };
+  return app.add_option(name, CLI::callback_t(read), about)->type_name("TIME");
+}
+
 CLI::Option* AddWord(CLI::App& app, const std::string& name, std::vector<std::string> words,
                      const std::string& about, std::function<void(std::size_t)> take) {
   std::string text = fmt::format("{}", fmt::join(words, "|"));

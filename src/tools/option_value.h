@@ -22,6 +22,10 @@ CLI::Option* AddNumber(CLI::App& app, const std::string& name, std::uint64_t lea
 CLI::Option* AddNumber(CLI::App& app, const std::string& name, std::uint64_t least,
                        const std::string& about, std::uint64_t& number);
 
+// Adds an option that takes a number of seconds, or a number with the unit s, m, h or d.
+CLI::Option* AddSeconds(CLI::App& app, const std::string& name, const std::string& about,
+                        std::function<void(std::uint64_t)> take);
+
 // `take` hears the place of the word among `words`.
 CLI::Option* AddWord(CLI::App& app, const std::string& name, std::vector<std::string> words,
                      const std::string& about, std::function<void(std::size_t)> take);

@@ -137,7 +137,6 @@ TEST_F(LoadKindsTest, OtherKindsAreRefusedWithWhatToType) {
       {"an array", "[{\"key\":\"a\",\"value\":\"1\"}]\n", kJsonl, "jq -c '.[]' FILE"},
       {"an object over several lines", "{\n  \"conch\": \"spiral\"\n}\n", kJsonl, "jq -c . FILE"},
       {"one object of all", "{\"conch\":\"spiral\"}\n", kJsonl, "jq -c 'to_entries[]'"},
-      {"a number as value", "{\"key\":\"a\",\"value\":1}\n", kJsonl, "jq -c '.value |= tojson'"},
       {"half a character", "{\"key\":\"a\",\"value\":\"\\ud83d\"}\n", kJsonl, "in UTF-8"},
       {"TSV", kShells, kJsonl, "--format tsv"},
       {"xz", "\xfd\x37zXZ\0\0\4\t\n"s, kTsv, "`xz -dc FILE`"},
@@ -163,10 +162,7 @@ TEST_F(LoadKindsTest, TheFormatIsThatOfTheNameOfTheFile) {
     EXPECT_EQ(RunProgram("beach", {"--db", db_, "export", copy}).exit_code, 0);
     EXPECT_EQ(ReadWholeFile(copy), file.bytes);
   }
-  const auto unknown =
-      RunProgram("beach", {"--db", db_, "load", folder_.Write("shells", "a\t1\n")});
-  EXPECT_EQ(unknown.exit_code, 2);
-  EXPECT_THAT(unknown.err, HasSubstr("--format is required; see beach load --help"));
+  ExpectLoaded("a name that says nothing", kShells, {}, kShells);
 }
 
 TEST_F(LoadKindsTest, AMistakeLateInAFileIsToldBeforeAnythingIsStored) {

@@ -46,7 +46,7 @@ void PrintProblems(const std::vector<std::string>& problems, Console& console) {
 
 Outcome CreateBackup(const Common& common, const BackupArguments& arguments, Console& console) {
   auto opened = OpenDatabase(common, IfMissing::kRefuse);
-  if (!opened.ok() && opened.error().code() == Code::kBusy) {
+  if (!opened.ok() && opened.error().code() == Code::kBusy && !IsHeldByServer(opened.error())) {
     return Error(Code::kBusy, opened.error().message() +
                                   "; that program can make the backup while it goes on: "
                                   "CreateBackup, or beachdb_create_backup");

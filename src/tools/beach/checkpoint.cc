@@ -12,7 +12,7 @@ namespace beachdb::tools {
 
 Outcome Checkpoint(const Common& common, const CheckpointArguments& arguments, Console& console) {
   auto opened = OpenDatabase(common, IfMissing::kRefuse);
-  if (!opened.ok() && opened.error().code() == Code::kBusy) {
+  if (!opened.ok() && opened.error().code() == Code::kBusy && !IsHeldByServer(opened.error())) {
     return Error(Code::kBusy, opened.error().message() +
                                   "; that program can make the checkpoint while it goes on: "
                                   "Db::Checkpoint, or beachdb_checkpoint");

@@ -152,6 +152,15 @@ bool TakesNextWord(const CLI::App* at, const std::string& word) {
   return false;
 }
 
+// Returns the verb that the user probably meant by a Redis command or a misspelling.
+std::string_view NearestVerb(std::string_view word, const std::vector<std::string>& verbs) {
+  if (word == "set") return "put";
+  if (word == "del") return "delete";
+  if (word == "keys") return "scan";
+  if (word == "import") return "load";
+  return NearestWord(word, verbs);
+}
+
 // Puts the verb that the words name into `path`, "backup create", as far as they do. Throws if one
 // of them should be a verb and is none: the parser would only say that one is missing.
 void FindVerb(const CLI::App& app, const std::vector<std::string>& words, std::string& path) {
@@ -169,7 +178,8 @@ void FindVerb(const CLI::App& app, const std::vector<std::string>& words, std::s
     }
     if (known.empty()) break;  // arguments follow
     if (found == nullptr) {
-      const std::string_view nearest = NearestWord(words[i], known);
+      const std::string_view nearest =
+          at == &app ? NearestVerb(words[i], known) : NearestWord(words[i], known);
       throw CLI::ValidationError(
           "no such verb", EscapeBytes(words[i]) +
                               (nearest.empty() ? "" : fmt::format(" (did you mean {}?)", nearest)));

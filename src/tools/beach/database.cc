@@ -1,5 +1,8 @@
 #include "tools/beach/database.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <optional>
 #include <thread>
@@ -29,9 +32,20 @@ Options OptionsOf(IfMissing if_missing) {
   return options;
 }
 
+void NoteOtherOwner(const std::string& directory) {
+  struct stat info {};
+  if (::geteuid() != 0 || ::stat(directory.c_str(), &info) != 0 || info.st_uid == 0) return;
+  Say("beach",
+      fmt::format(
+          "note: {0} belongs to user {1}, who may be unable to open the files that root creates in "
+          "it: run beach as that user, and repair the files with `chown -R {1} {0}`",
+          directory, info.st_uid));
+}
+
 Result<Db> OpenToChange(const Common& common, IfMissing if_missing) {
   RETURN_IF_ERROR(if_missing == IfMissing::kRefuse ? FindDatabase(common.directory)
                                                    : CheckMayBeDirectory(common.directory));
+  NoteOtherOwner(common.directory);
   const Clock::time_point end =
       Clock::now() + std::chrono::seconds(std::min<std::uint64_t>(common.wait, 1u << 30));
   std::chrono::milliseconds pause(5);
@@ -39,6 +53,12 @@ Result<Db> OpenToChange(const Common& common, IfMissing if_missing) {
     auto db = Db::Open(common.directory, OptionsOf(if_missing));
     if (db.ok() || db.error().code() != Code::kBusy) return db;
     if (Clock::now() >= end) {
+      if (IsHeldByServer(db.error())) {
+        const std::string& message = db.error().message();
+        return Error(Code::kBusy,
+                     message.substr(0, message.rfind(": close it")) +
+                         ": use --connect HOST:PORT instead of --db while the server runs");
+      }
       return Error(
           Code::kBusy,
           db.error().message() + (common.wait == 0 ? "; --wait 10 waits up to ten seconds" : ""));
@@ -54,6 +74,10 @@ Result<Db> OpenView(const Common& common) {
 }
 
 }  // namespace
+
+bool IsHeldByServer(const Error& error) {
+  return error.code() == Code::kBusy && error.message().find(" (beachd) on ") != std::string::npos;
+}
 
 Result<DatabaseUse> OpenDatabase(const Common& common, IfMissing if_missing) {
   if (common.read_only) {

@@ -28,6 +28,8 @@ struct KeptDatabase {
 // To change it. kInvalidArgument: --read-only was given. kBusy: another process has it, after
 // Common::wait, too.
 Result<DatabaseUse> OpenDatabase(const Common& common, IfMissing if_missing);
+// Returns whether the error says that a beachd has the database open.
+bool IsHeldByServer(const Error& error);
 // To look into it: takes no lock and changes no file, whether somebody writes or not.
 Result<DatabaseUse> OpenToRead(const Common& common);
 

@@ -3,6 +3,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -113,6 +114,12 @@ Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId
   Exported exported;
   if (format == ExportFormat::kCsv) RETURN_IF_ERROR(out.Write(std::string(kCsvHeader) + "\n"));
   for (; it.Valid() && !out.closed(); it.Next()) {
+    const bool is_table = format == ExportFormat::kTsv || format == ExportFormat::kCsv;
+    if (is_table && it.key().empty() && it.value().empty()) {
+      return Error(Code::kInvalidArgument,
+                   "the empty key has an empty value, which TSV and CSV cannot tell from a blank "
+                   "row: use --format jsonl or batches");
+    }
     switch (format) {
       case ExportFormat::kTsv: {
         const std::string line = ToTsvLine(it.key(), it.value());
@@ -133,8 +140,8 @@ Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId
             "\n"));
         break;
       case ExportFormat::kBatches:
-        RETURN_IF_ERROR(
-            stream.Put(it.key(), it.value(), it.expires_at(), MillisecondEnd(it.expires_at_ms())));
+        RETURN_IF_ERROR(stream.Put(it.key().empty() ? kStoredEmptyKey : it.key(), it.value(),
+                                   it.expires_at(), MillisecondEnd(it.expires_at_ms())));
         break;
     }
     constexpr std::uint64_t kOften = 256;
@@ -143,6 +150,32 @@ Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId
   RETURN_IF_ERROR(it.status());
   if (format == ExportFormat::kBatches) RETURN_IF_ERROR(stream.Finish());
   return exported;
+}
+
+// Names the other databases of the server that hold keys, because an export covers only one.
+Status NoteOtherDatabases(const Common& common) {
+  constexpr int kServerDatabases = 16;
+  const std::string own = std::to_string(common.client.database);
+  std::vector<int> others;
+  for (int database = 0; database < kServerDatabases; ++database) {
+    if (database == common.client.database) continue;
+    const std::string number = std::to_string(database);
+    const Client::Words requests[] = {{"SELECT", number}, {"DBSIZE"}, {"SELECT", own}};
+    const std::vector<Answer> answers = common.remote->client().Pipeline(requests);
+    if (answers[0].status.ok()) RETURN_IF_ERROR(answers[2].status);
+    if (!answers[0].status.ok() || !answers[1].status.ok()) {
+      Say("beach", fmt::format("note: only database {} was exported, and the server did not say "
+                               "whether others hold keys; --select N exports another",
+                               own));
+      return OkStatus();
+    }
+    if (answers[1].integer.value_or(0) > 0) others.push_back(database);
+  }
+  if (others.empty()) return OkStatus();
+  Say("beach", fmt::format("note: only database {} was exported; export each other database that "
+                           "holds keys with --select: {}",
+                           own, fmt::join(others, ", ")));
+  return OkStatus();
 }
 
 }  // namespace
@@ -178,6 +211,7 @@ Outcome Export(const Common& common, const ExportArguments& arguments, Console& 
   }
   RETURN_IF_ERROR(out.Finish());
   RETURN_IF_ERROR(db.Close());
+  if (common.remote != nullptr) RETURN_IF_ERROR(NoteOtherDatabases(common));
   if (exported.ends_lost > 0) {
     Say("beach",
         fmt::format("note: {} would end by itself, which {} cannot say: loaded again it stays for "

@@ -3,7 +3,9 @@
 
 #include <cerrno>
 #include <cstring>
+#include <ctime>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -12,12 +14,14 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "kv/batch_format.h"
+#include "kv/expiry.h"
 #include "tools/beach/database.h"
 #include "tools/descriptor.h"
 #include "tools/load_input.h"
 #include "tools/load_position.h"
 #include "tools/numbers.h"
 #include "tools/progress.h"
+#include "tools/repeated_keys.h"
 
 namespace beachdb::tools {
 namespace {
@@ -58,11 +62,43 @@ class AckLog {
   std::string path_;
 };
 
+// Writes the batch to a server. The empty key, which a batch cannot hold, is sent with SET.
+Status WriteToServer(Remote& server, const WriteBatch& batch) {
+  if (batch.bytes().find(kStoredEmptyKey) == std::string_view::npos)
+    return server.client().Write(batch);
+  WriteBatch others;
+  std::vector<BatchOp> of_empty_key;
+  BatchReader reader(batch.bytes());
+  for (BatchOp op; reader.Next(op);) {
+    if (op.kind != Kind::kPut && !IsExpiring(op.kind)) return server.client().Write(batch);
+    if (op.key == kStoredEmptyKey) {
+      of_empty_key.push_back(op);
+    } else if (op.kind == Kind::kPut) {
+      RETURN_IF_ERROR(others.Put(op.key, op.value));
+    } else {
+      const std::string_view value = ValueBehindExpiry(op.value);
+      RETURN_IF_ERROR(op.kind == Kind::kPutExpiring
+                          ? others.PutExpiring(op.key, value, ExpiresAt(op.value))
+                          : others.PutExpiringMs(op.key, value, ExpiresAt(op.value)));
+    }
+  }
+  if (!others.empty()) RETURN_IF_ERROR(server.client().Write(others));
+  for (const BatchOp& op : of_empty_key) {
+    if (op.kind == Kind::kPut) {
+      RETURN_IF_ERROR(server.Ask({"SET", "", op.value}));
+      continue;
+    }
+    const std::string expires_at_ms = std::to_string(EndOf(op.kind, op.value).Ms());
+    RETURN_IF_ERROR(server.Ask({"SET", "", ValueBehindExpiry(op.value), "PXAT", expires_at_ms}));
+  }
+  return OkStatus();
+}
+
 class Loader {
  public:
   // `position`: where to store how far the load is; nullptr: nowhere.
-  Loader(DatabaseUse& db, LoadInput& input, LoadPositionFile* position)
-      : db_(db), input_(input), position_(position) {}
+  Loader(DatabaseUse& db, Remote* server, LoadInput& input, LoadPositionFile* position)
+      : db_(db), server_(server), input_(input), position_(position) {}
 
   Status OpenAckLog(const std::string& path) { return ack_log_.Open(path); }
 
@@ -105,6 +141,24 @@ class Loader {
 
   std::uint64_t committed() const { return committed_; }
 
+  // Tells the user why the database may hold fewer or other records than the input.
+  void SayNotes() {
+    for (const std::string& note : input_.Notes()) Say("beach", note);
+    const std::uint64_t repeats = keys_.Count();
+    if (repeats > 0) {
+      Say("beach", fmt::format("note: {}{} repeated a key and replaced its earlier value",
+                               keys_.exact() ? "" : "about ", Counted(repeats, "record")));
+    } else if (!keys_.exact()) {
+      Say("beach",
+          "note: only a sample of the keys was checked for repeats; `beach count` shows how many "
+          "records there are");
+    }
+    if (expired_ > 0) {
+      Say("beach", fmt::format("note: {} had already expired by this machine's clock",
+                               Counted(expired_, "record")));
+    }
+  }
+
  private:
   Status Take() {
     // A batch of the stream may be as large as a batch can be.
@@ -123,7 +177,13 @@ class Loader {
 
   Status Commit() {
     if (batch_.empty()) return {};
-    RETURN_IF_ERROR(db_.Write(batch_));
+    RETURN_IF_ERROR(server_ != nullptr ? WriteToServer(*server_, batch_) : db_.Write(batch_));
+    const Moment now{static_cast<std::uint64_t>(std::time(nullptr))};
+    BatchReader reader(batch_.bytes());
+    for (BatchOp op; reader.Next(op);) {
+      keys_.Add(op.key);
+      if (IsExpiring(op.kind) && !EndOf(op.kind, op.value).IsAfter(now)) ++expired_;
+    }
     committed_ += batch_.count();
     batch_.Clear();
     done_ = read_;
@@ -132,6 +192,7 @@ class Loader {
   }
 
   DatabaseUse& db_;
+  Remote* server_;  // nullptr: the database is local
   LoadInput& input_;
   LoadPositionFile* position_;
   AckLog ack_log_;
@@ -139,6 +200,8 @@ class Loader {
   LoadPosition read_;  // the batch included
   LoadPosition done_;  // durable
   std::uint64_t committed_ = 0;
+  RepeatedKeys keys_;
+  std::uint64_t expired_ = 0;
 };
 
 // Where a spreadsheet has written the quotes, they are not meant.
@@ -179,7 +242,7 @@ Status CheckBefore(LoadInput& input, const LoadArguments& arguments, const Conso
       input.Stay();
       return OkStatus();
     }
-    records += input.records();
+    records += batch.count();
     batch.Clear();
     constexpr std::uint64_t kOften = 1024;
     if (records % kOften == 0) progress.Show(records, input.bytes_read(), input.total_bytes());
@@ -215,7 +278,7 @@ Outcome Load(const Common& common, const LoadArguments& arguments, Console& cons
   ASSIGN_OR_RETURN(DatabaseUse db, OpenDatabase(common, IfMissing::kCreate));
   LoadPositionFile position = PositionFileOf(common);
   LoadPosition resumed_at;
-  Loader loader(db, input, arguments.resume ? &position : nullptr);
+  Loader loader(db, common.remote, input, arguments.resume ? &position : nullptr);
   if (!arguments.ack_log.empty()) RETURN_IF_ERROR(loader.OpenAckLog(arguments.ack_log));
   Status loaded;
   {
@@ -223,6 +286,7 @@ Outcome Load(const Common& common, const LoadArguments& arguments, Console& cons
     loaded =
         arguments.resume ? LoadOn(loader, position, resumed_at, progress) : loader.Run(progress);
   }
+  if (loader.committed() > 0 || loaded.ok()) loader.SayNotes();
   if (!loaded.ok()) {
     return Error(loaded.error().code(),
                  fmt::format("{}; {} before it committed", loaded.error().message(),

@@ -19,7 +19,7 @@ constexpr std::uint64_t kShowEvery = 65'536;  // records
 
 // Calls `add` with each key and value of the unit.
 template <typename Add>
-Status VisitUnit(const LoadInput& input, WriteBatch& batch, Add add) {
+Status VisitUnit(LoadInput& input, WriteBatch& batch, Add add) {
   batch.Clear();
   RETURN_IF_ERROR(input.AddTo(batch));
   BatchReader reader(batch.bytes());
@@ -120,6 +120,7 @@ Outcome LoadSorted(const Common& common, const LoadArguments& arguments, Console
     ASSIGN_OR_RETURN(loaded, AddAndCommit(input, std::move(load), console));
   }
   RETURN_IF_ERROR(db.Close());
+  for (const std::string& note : input.Notes()) Say("beach", note);
   if (common.json) {
     console.WriteLine(
         JsonObject().Add("loaded", loaded).Add("bytes_read", input.bytes_read()).Text());

@@ -27,8 +27,9 @@ void AddPut(CLI::App& app, CommandLine& line) {
   verb->add_option("--if-equals", line.put.if_equals,
                    "only if the key has this value now; else exit code 1")
       ->excludes(absent);
-  AddNumber(*verb, "--expires-in", 0, "seconds; from then on it is gone",
-            [&line](std::uint64_t seconds) { line.put.expires_in = seconds; });
+  AddSeconds(*verb, "--expires-in",
+             "seconds, or a time such as 5m, 1h or 7d; from then on it is gone",
+             [&line](std::uint64_t seconds) { line.put.expires_in = seconds; });
   verb->callback([&line, value, file] {
     if (value->count() + file->count() == 0) throw CLI::RequiredError("VALUE");
     line.run = [&line](Console& c) { return Put(line.common, line.put, c); };

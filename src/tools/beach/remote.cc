@@ -89,7 +89,20 @@ Result<std::unique_ptr<Remote>> Remote::Connect(const Common& common) {
   options.deadline_ms = 0;
   options.tls = options.tls || !options.tls_ca.empty() || !options.tls_cert.empty();
   if (const char* password = std::getenv("BEACH_PASSWORD")) options.password = password;
-  Result<Client> client = Client::Connect(common.server, options);
+  std::string address = common.server;
+  for (const std::string_view scheme : {"redis://", "rediss://"}) {
+    if (!address.starts_with(scheme)) continue;
+    address.erase(0, scheme.size());
+    if (address.ends_with('/')) address.pop_back();
+    if (address.find_first_of("@/?") != std::string::npos) {
+      return Error(Code::kInvalidArgument,
+                   "a URL may hold only the host and the port: use --user, BEACH_PASSWORD and "
+                   "--select for the rest");
+    }
+    options.tls = options.tls || scheme == "rediss://";
+    break;
+  }
+  Result<Client> client = Client::Connect(address, options);
   if (client.ok()) {
     std::unique_ptr<Remote> remote(new Remote(*std::move(client)));
     remote->files_ = std::make_unique<RemoteFileSystem>(*remote);

@@ -5,6 +5,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "base/try.h"
 #include "tools/beach/declarations.h"
 #include "tools/option_value.h"
 
@@ -28,6 +29,7 @@ NamedContent ContentByName(std::string_view name) {
   for (const std::string_view format : {"tsv", "jsonl", "csv", "batches"}) {
     if (path.ends_with("." + std::string(format))) content.format = format;
   }
+  if (path.ends_with(".ndjson") || path.ends_with(".json")) content.format = "jsonl";
   return content;
 }
 
@@ -58,7 +60,7 @@ Format ByName(const Choices<Format>& formats, std::string_view path) {
   for (const auto& [word, format] : formats) {
     if (word == named) return format;
   }
-  throw CLI::RequiredError("--format");
+  throw CLI::ValidationError("--format is required: tsv, jsonl, csv or batches");
 }
 
 void AddExport(CLI::App& app, CommandLine& line) {
@@ -93,11 +95,18 @@ void AddColumns(CLI::App& verb, LoadSource& source) {
   verb.add_option("--key", source.key,
                   "the column of csv, or the field of jsonl, that is the key; default: key")
       ->option_text("NAME");
-  verb.add_option("--value", source.value,
-                  "the same for the value; default: value, and beside --key the whole JSON object")
+  verb.add_option(
+          "--value", source.value,
+          "the same for the value; default: value, and beside --key the whole row or JSON object")
       ->option_text("NAME");
   verb.add_flag("--no-header", source.no_header,
-                "the first line of csv is a record: of a key and a value, without names above");
+                "the first line of csv is a record: of a key and a value, without names above; "
+                "--key and --value are then column numbers");
+  verb.add_option(
+          "--separator", source.separator,
+          "the character between the columns of csv; default: a comma, semicolon, tab or bar")
+      ->option_text("CHAR");
+  verb.add_flag("--skip-empty-keys", source.skip_empty_keys, "leave out rows whose key is empty");
 }
 
 void AddLoad(CLI::App& app, CommandLine& line) {
@@ -131,7 +140,7 @@ void AddLoad(CLI::App& app, CommandLine& line) {
       *verb, "--format", std::move(words),
       "tsv: KEY<tab>VALUE; jsonl: {\"key\":..,\"value\":..}, \"expires_at\":second if it ends; "
       "csv: a table with names above its columns; hex: as scan --format hex; batches: what export "
-      "writes; default: as FILE ends",
+      "writes; default: by the name of FILE, or by its first line",
       [take, formats](std::size_t i) { take(formats[i].second); });
   AddColumns(*verb, source);
   verb->add_flag("--resume", line.load.resume, "go on where an interrupted load --resume stopped");
@@ -141,9 +150,17 @@ void AddLoad(CLI::App& app, CommandLine& line) {
                    "append to this file, for every batch that is durable, its last line's number")
       ->option_text("FILE");
   verb->callback([&line, format, take] {
-    if (format->count() == 0) take(ByName(LoadFormats(), line.load.source.path));
+    const bool guess = format->count() == 0 && ContentByName(line.load.source.path).format.empty();
+    if (format->count() == 0 && !guess) take(ByName(LoadFormats(), line.load.source.path));
     line.load.source.hex = line.load.source.hex || line.common.hex;
-    line.run = [&line](Console& c) { return Load(line.common, line.load, c); };
+    line.run = [&line, guess](Console& c) -> Outcome {
+      LoadSource& input = line.load.source;
+      input.into_server = line.common.remote != nullptr;
+      if (guess && !input.hex) {
+        ASSIGN_OR_RETURN(input.format, GuessFormat(input.path));
+      }
+      return Load(line.common, line.load, c);
+    };
   });
 }
 

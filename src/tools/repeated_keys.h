@@ -1,0 +1,60 @@
+// Counts the records of a load whose key an earlier record had, in bounded memory.
+//
+// It keeps a 64-bit hash of each key. When the hashes fill their memory, it continues with a sample
+// of the keys, and the count becomes an estimate.
+//
+// Thread safety: none. Memory: 8 bytes times `capacity`, and one key.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace beachdb::tools {
+
+class RepeatedKeys {
+ public:
+  // The count is exact for at least `capacity` / 2 distinct keys.
+  explicit RepeatedKeys(std::size_t capacity = 8u << 20) : capacity_(capacity) {}
+
+  void Add(std::string_view key) {
+    ascending_ = ascending_ && key > last_key_;
+    if (ascending_) last_key_ = key;
+    const std::uint64_t hash = std::hash<std::string_view>()(key);
+    if (hash % stride_ != 0) return;
+    hashes_.push_back(hash);
+    if (hashes_.size() < capacity_) return;
+    RemoveRepeats();
+    if (hashes_.size() <= capacity_ / 2) return;
+    stride_ *= 2;
+    std::erase_if(hashes_, [this](std::uint64_t kept) { return kept % stride_ != 0; });
+  }
+
+  std::uint64_t Count() {
+    if (ascending_) return 0;
+    RemoveRepeats();
+    return repeats_;
+  }
+  bool exact() const { return ascending_ || stride_ == 1; }
+
+ private:
+  void RemoveRepeats() {
+    std::sort(hashes_.begin(), hashes_.end());
+    const auto end = std::unique(hashes_.begin(), hashes_.end());
+    repeats_ += static_cast<std::uint64_t>(hashes_.end() - end) * stride_;
+    hashes_.erase(end, hashes_.end());
+  }
+
+  std::size_t capacity_;
+  std::vector<std::uint64_t> hashes_;
+  std::uint64_t stride_ = 1;  // one key in this many is in the sample
+  std::uint64_t repeats_ = 0;
+  bool ascending_ = true;  // ascending keys cannot repeat
+  std::string last_key_;
+};
+
+}  // namespace beachdb::tools
