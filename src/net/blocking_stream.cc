@@ -19,7 +19,8 @@ Result<BlockingStream> BlockingStream::Connect(Network& network, const Address& 
     RETURN_IF_ERROR(made.Poll(early));
     if (!early.empty()) return Error(Code::kIoError, "the server says " + early);
     if (!made.stream_->shaking_hands()) return made;
-    RETURN_IF_ERROR(made.Await({.read = true}, until));
+    RETURN_IF_ERROR(
+        made.Await({.read = true, .write = made.stream_->handshake_wants_to_write()}, until));
   }
 }
 

@@ -40,6 +40,11 @@ class Stream {
   virtual std::string local() const { return {}; }
   // Read works on a handshake, which is dear, and nothing may be written yet.
   virtual bool shaking_hands() const { return false; }
+  // Returns true if the handshake is waiting to send. Call Read when the descriptor is writable.
+  virtual bool handshake_wants_to_write() const { return false; }
+  // Returns an error with the reason if the server's current CAs do not vouch for this client.
+  // The check is cheap, except for the first call after the CAs have been replaced.
+  virtual Status CheckPeer() { return OkStatus(); }
   // The common name of the peer's certificate, if that was checked.
   virtual std::string certified_name() const { return {}; }
 };

@@ -167,8 +167,12 @@ class PosixListener final : public Listener {
   Result<std::unique_ptr<Stream>> Accept() override {
     OwnedDescriptor fd(::accept4(fd_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (fd.get() >= 0) return std::unique_ptr<Stream>(new PosixStream(std::move(fd)));
-    if (errno == EAGAIN || errno == EINTR || errno == ECONNABORTED)
-      return std::unique_ptr<Stream>();
+    // Linux reports the pending error of the new connection here. The listener is still usable.
+    for (const int transient :
+         {EAGAIN, EINTR, ECONNABORTED, ENETDOWN, EPROTO, ENOPROTOOPT, EHOSTDOWN, ENONET,
+          EHOSTUNREACH, EOPNOTSUPP, ENETUNREACH, ETIMEDOUT}) {
+      if (errno == transient) return std::unique_ptr<Stream>();
+    }
     return PosixError("accepting a connection", errno);
   }
   int descriptor() const override { return fd_.get(); }

@@ -1,13 +1,41 @@
 #include "net/tls.h"
 
+#include <arpa/inet.h>
+
+#include <atomic>
 #include <system_error>
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+#include "base/mutex.h"
 #include "base/try.h"
 
 namespace beachdb::net {
+
+// Holds the OpenSSL context that is in force. Thread-safe.
+class TlsCredentials {
+ public:
+  explicit TlsCredentials(std::shared_ptr<SSL_CTX> context) : context_(std::move(context)) {}
+
+  // Changes with each Set. Read it before Get, so that a concurrent Set is noticed later.
+  std::uint64_t generation() const { return generation_.load(); }
+  std::shared_ptr<SSL_CTX> Get() const EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    return context_;
+  }
+  void Set(std::shared_ptr<SSL_CTX> context) EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    context_.swap(context);
+    ++generation_;
+  }
+
+ private:
+  mutable Mutex mu_;
+  std::shared_ptr<SSL_CTX> context_ GUARDED_BY(mu_);
+  std::atomic<std::uint64_t> generation_{0};
+};
+
 namespace {
 
 // What OpenSSL has noted on this thread.
@@ -28,6 +56,8 @@ Result<std::shared_ptr<SSL_CTX>> MakeContext(const SSL_METHOD* method, const Tls
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                                 SSL_MODE_RELEASE_BUFFERS);
+  // Every listed CA is a trust anchor, including an intermediate one.
+  X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
   // No resumption: a certificate is checked at every connection.
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
@@ -48,12 +78,44 @@ Result<std::shared_ptr<SSL_CTX>> MakeContext(const SSL_METHOD* method, const Tls
   return owned;
 }
 
+bool IsIpAddress(const std::string& host) {
+  in_addr number{};
+  return host.find(':') != std::string::npos || ::inet_pton(AF_INET, host.c_str(), &number) == 1;
+}
+
+// Verifies the client of a finished handshake against the CAs of `context`.
+Status VerifyClient(const SSL* ssl, const SSL_CTX* context) {
+  X509* const certificate = SSL_get0_peer_certificate(ssl);
+  if (certificate == nullptr) {
+    return SSL_CTX_get_verify_mode(context) == SSL_VERIFY_NONE
+               ? OkStatus()
+               : Error(Code::kIoError, "the client has sent no certificate");
+  }
+  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
+                                                                              X509_STORE_CTX_free);
+  if (check == nullptr ||
+      X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context), certificate,
+                          SSL_get_peer_cert_chain(ssl)) != 1 ||
+      X509_STORE_CTX_set_default(check.get(), "ssl_client") != 1) {
+    return TlsError(Code::kIoError, "verifying a certificate");
+  }
+  X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check.get()),
+                                   SSL_CTX_get_security_level(context));
+  if (X509_verify_cert(check.get()) == 1) return OkStatus();
+  ERR_clear_error();
+  return Error(Code::kIoError,
+               X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get())));
+}
+
 class TlsStream final : public Stream {
  public:
-  static Result<std::unique_ptr<TlsStream>> Over(std::unique_ptr<Stream> plain, SSL_CTX* context) {
+  static Result<std::unique_ptr<TlsStream>> Over(
+      std::unique_ptr<Stream> plain, const std::shared_ptr<TlsCredentials>& credentials) {
     auto stream = std::make_unique<TlsStream>();
     stream->plain_ = std::move(plain);
-    stream->ssl_.reset(SSL_new(context));
+    stream->credentials_ = credentials;
+    stream->checked_generation_ = credentials->generation();
+    stream->ssl_.reset(SSL_new(credentials->Get().get()));
     BIO* const bio = stream->ssl_ != nullptr ? BIO_new(PlainMethod()) : nullptr;
     if (bio == nullptr) return TlsError(Code::kIoError, "beginning TLS");
     BIO_set_data(bio, stream.get());
@@ -61,7 +123,16 @@ class TlsStream final : public Stream {
     SSL_set_bio(stream->ssl(), bio, bio);
     return stream;
   }
+  // Sends close_notify if the socket has room, so that the peer can tell a close from a truncation.
+  ~TlsStream() override { SendCloseNotify(); }
+
   SSL* ssl() const { return ssl_.get(); }
+  // Lets the handshake succeed with any certificate or none, and leaves the verdict to CheckPeer.
+  void AdmitUntrustedClient() {
+    if (SSL_get_verify_mode(ssl()) == SSL_VERIFY_NONE) return;
+    SSL_set_verify(ssl(), SSL_VERIFY_PEER, [](int, X509_STORE_CTX*) { return 1; });
+    checked_generation_ = kUnchecked;
+  }
 
   Result<std::size_t> Read(std::span<char> out) override {
     std::size_t got = 0;
@@ -78,7 +149,7 @@ class TlsStream final : public Stream {
     return all;
   }
   void EndWriting() override {
-    if (SSL_shutdown(ssl()) < 0) ERR_clear_error();  // the peer learns of the end all the same
+    SendCloseNotify();
     plain_->EndWriting();
   }
   int descriptor() const override { return plain_->descriptor(); }
@@ -86,16 +157,48 @@ class TlsStream final : public Stream {
   std::string local() const override { return plain_->local(); }
   bool shaking_hands() const override { return SSL_is_init_finished(ssl()) == 0; }
 
+  bool handshake_wants_to_write() const override {
+    return shaking_hands() && SSL_want(ssl()) == SSL_WRITING;
+  }
+
+  Status CheckPeer() override {
+    const std::uint64_t generation = credentials_->generation();
+    if (generation != checked_generation_ && !shaking_hands()) {
+      checked_generation_ = generation;
+      peer_verdict_ = VerifyClient(ssl(), credentials_->Get().get());
+    }
+    return peer_verdict_;
+  }
+
   std::string certified_name() const override {
     const X509* certificate = SSL_get0_peer_certificate(ssl());
-    if (certificate == nullptr) return {};
-    char name[256];
-    const int size = X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName,
-                                               name, sizeof name);
-    return size > 0 ? std::string(name, static_cast<std::size_t>(size)) : std::string();
+    if (certificate == nullptr || checked_generation_ == kUnchecked || !peer_verdict_.ok())
+      return {};
+    const X509_NAME* subject = X509_get_subject_name(certificate);
+    const int index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    if (index < 0) return {};
+    unsigned char* utf8 = nullptr;
+    const int size =
+        ASN1_STRING_to_UTF8(&utf8, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)));
+    if (size < 0) {
+      ERR_clear_error();  // A name that is not text matches no user.
+      return {};
+    }
+    std::string name(utf8, utf8 + size);
+    OPENSSL_free(utf8);
+    return name;
   }
 
  private:
+  static constexpr std::uint64_t kUnchecked = UINT64_MAX;
+
+  void SendCloseNotify() {
+    if (ssl_ == nullptr || broken_ || SSL_is_init_finished(ssl()) == 0 ||
+        (SSL_get_shutdown(ssl()) & SSL_SENT_SHUTDOWN) != 0)
+      return;
+    if (SSL_shutdown(ssl()) < 0) ERR_clear_error();  // The peer still sees the socket close.
+  }
+
   // How OpenSSL reads and writes the plain stream.
   static const BIO_METHOD* PlainMethod() {
     static const BIO_METHOD* const kMethod = [] {
@@ -136,6 +239,7 @@ class TlsStream final : public Stream {
     if (why == SSL_ERROR_WANT_READ || why == SSL_ERROR_WANT_WRITE) return std::size_t{0};
     const Error error = TlsError(Code::kIoError, "TLS");
     if (why == SSL_ERROR_ZERO_RETURN) return Error(Code::kShutDown, "the peer has ended TLS");
+    broken_ = true;
     if (const long verdict = SSL_get_verify_result(ssl()); verdict != X509_V_OK) {
       return Error(Code::kIoError, error.message() + ": " + X509_verify_cert_error_string(verdict));
     }
@@ -144,6 +248,10 @@ class TlsStream final : public Stream {
 
   std::unique_ptr<Stream> plain_;
   std::unique_ptr<SSL, decltype(&SSL_free)> ssl_{nullptr, SSL_free};
+  std::shared_ptr<TlsCredentials> credentials_;
+  std::uint64_t checked_generation_ = kUnchecked;  // the credentials that gave peer_verdict_
+  Status peer_verdict_;
+  bool broken_ = false;  // OpenSSL forbids SSL_shutdown after a fatal error.
   bool has_read_ = false;
   Status failure_;  // of the plain stream
 };
@@ -155,27 +263,37 @@ Result<TlsContext> TlsContext::ForServer(const TlsFiles& files) {
   if (!files.authority.empty()) {
     SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   }
-  return TlsContext(std::move(context));
+  return TlsContext(std::make_shared<TlsCredentials>(std::move(context)));
 }
 
 Result<TlsContext> TlsContext::ForClient(const TlsFiles& files) {
   ASSIGN_OR_RETURN(auto context, MakeContext(TLS_client_method(), files));
   if (files.authority.empty()) SSL_CTX_set_default_verify_paths(context.get());
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
-  return TlsContext(std::move(context));
+  return TlsContext(std::make_shared<TlsCredentials>(std::move(context)));
 }
 
-Result<std::unique_ptr<Stream>> TlsContext::Accept(std::unique_ptr<Stream> plain) const {
-  ASSIGN_OR_RETURN(auto stream, TlsStream::Over(std::move(plain), context_.get()));
+void TlsContext::Replace(const TlsContext& next) { credentials_->Set(next.credentials_->Get()); }
+
+Result<std::unique_ptr<Stream>> TlsContext::Accept(std::unique_ptr<Stream> plain,
+                                                   UntrustedClient untrusted) const {
+  ASSIGN_OR_RETURN(auto stream, TlsStream::Over(std::move(plain), credentials_));
+  if (untrusted == UntrustedClient::kAdmit) stream->AdmitUntrustedClient();
   SSL_set_accept_state(stream->ssl());
   return std::unique_ptr<Stream>(std::move(stream));
 }
 
 Result<std::unique_ptr<Stream>> TlsContext::Connect(std::unique_ptr<Stream> plain,
                                                     const std::string& host) const {
-  ASSIGN_OR_RETURN(auto stream, TlsStream::Over(std::move(plain), context_.get()));
+  ASSIGN_OR_RETURN(auto stream, TlsStream::Over(std::move(plain), credentials_));
   if (host.empty() || SSL_set1_host(stream->ssl(), host.c_str()) != 1) {
     return Error(Code::kInvalidArgument, "TLS needs the name or the number of a host");
+  }
+  // RFC 6066 allows only DNS names as the server name. The macro for this call has a C cast.
+  std::string name = host;
+  if (!IsIpAddress(host) && SSL_ctrl(stream->ssl(), SSL_CTRL_SET_TLSEXT_HOSTNAME,
+                                     TLSEXT_NAMETYPE_host_name, name.data()) != 1) {
+    return TlsError(Code::kInvalidArgument, host + " (as the server name of TLS)");
   }
   SSL_set_connect_state(stream->ssl());
   return std::unique_ptr<Stream>(std::move(stream));

@@ -1,17 +1,16 @@
 // TLS 1.2 and 1.3 over any stream, by OpenSSL.
 //
-// Thread safety: all of it. Lifetime: streams keep what they need of their context, so a server
-// takes new certificates by making a new one. Errors: kInvalidArgument names the file.
+// A TlsContext is thread-safe. Its copies share their certificates, and a stream may outlive them
+// all. An error about a file is kInvalidArgument and names the file.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "beachdb/result.h"
 #include "net/network.h"
-
-struct ssl_ctx_st;  // NOLINT(readability-identifier-naming): OpenSSL's
 
 namespace beachdb::net {
 
@@ -24,19 +23,33 @@ struct TlsFiles {
   std::string authority;
 };
 
+// Says how a server with CAs treats a client without a trusted certificate.
+enum class UntrustedClient : std::uint8_t {
+  kRefuse,  // The handshake fails.
+  kAdmit,   // The handshake succeeds, and Stream::CheckPeer returns the reason.
+};
+
+class TlsCredentials;
+
 class TlsContext {
  public:
   static Result<TlsContext> ForServer(const TlsFiles& files);
   static Result<TlsContext> ForClient(const TlsFiles& files);
 
-  Result<std::unique_ptr<Stream>> Accept(std::unique_ptr<Stream> plain) const;
+  // Takes the certificate and the CAs of `next`, in this context and in all its copies. On streams
+  // that are already open, Stream::CheckPeer verifies the client against the new CAs.
+  void Replace(const TlsContext& next);
+
+  Result<std::unique_ptr<Stream>> Accept(
+      std::unique_ptr<Stream> plain, UntrustedClient untrusted = UntrustedClient::kRefuse) const;
   // The server's certificate must name `host`.
   Result<std::unique_ptr<Stream>> Connect(std::unique_ptr<Stream> plain,
                                           const std::string& host) const;
 
  private:
-  explicit TlsContext(std::shared_ptr<ssl_ctx_st> context) : context_(std::move(context)) {}
-  std::shared_ptr<ssl_ctx_st> context_;
+  explicit TlsContext(std::shared_ptr<TlsCredentials> credentials)
+      : credentials_(std::move(credentials)) {}
+  std::shared_ptr<TlsCredentials> credentials_;
 };
 
 }  // namespace beachdb::net

@@ -139,6 +139,11 @@ std::size_t Connection::Window() {
 }
 
 Connection::Wants Connection::Serve() {
+  if (const Status trusted = stream_->CheckPeer(); !trusted.ok() && !gone()) {
+    service_.logger.Info("dropping " + stream_->peer() +
+                         ", which tls-client-ca no longer admits: " + trusted.error().message());
+    Drop();
+  }
   for (int parcels = 0; phase_ == Phase::kOpen && !is_away(); ++parcels) {
     const bool full = unsent() > Budget::kSmall && unsent() >= Window();
     if (full && !paused_) service_.metrics.paused.Add();
@@ -256,7 +261,8 @@ bool Connection::Flush(net::Poller& poller) {
   // Many clients send all of a pipeline before they read: who has replies waiting may go on longer.
   const bool has_room =
       hungry_ || unparsed() < (unsent() > 0 ? Window() : std::min(Window(), Parcel::kBytesMax));
-  const net::Interest interest{.read = !finished_ && has_room, .write = unsent() > 0};
+  const net::Interest interest{.read = !finished_ && has_room,
+                               .write = unsent() > 0 || stream_->handshake_wants_to_write()};
   if (interest != std::exchange(interest_, interest) &&
       !poller.Watch(stream_->descriptor(), id(), interest).ok())
     Drop();

@@ -104,7 +104,8 @@ void Reactor::Receive(std::span<const net::Poller::Ready> ready) {
   for (const auto [tag, readable] : ready) {
     if (tag >= kFirstListenerTag) {
       if (!listeners_.empty()) Accept(*listeners_[tag - kFirstListenerTag]);
-    } else if (Connection* connection = List(tag); connection != nullptr && readable) {
+    } else if (Connection* connection = List(tag);
+               connection != nullptr && (readable || connection->shaking_hands())) {
       if (!connection->shaking_hands() || ++handshakes <= kHandshakesInATurn) connection->Receive();
     }
   }

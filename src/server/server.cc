@@ -31,8 +31,8 @@ Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& netwo
     const Code code = listener.ok() ? Code{} : listener.error().code();
     if (code == Code::kNotSupported && host == "::1" && !listeners.empty())
       continue;  // no IPv6 here
-    if (code == Code::kNotSupported)
-      return Error(Code::kInvalidArgument, listener.error().message());
+    // The address may appear later, so this error must not stop a supervisor from restarting.
+    if (code == Code::kNotSupported) return Error(Code::kIoError, listener.error().message());
     if (code == Code::kBusy) {
       const char* option = &port == &settings.http_port ? "--http-port" : "--port";
       return Error(code, listener.error().message() + "; name another with " + option);
@@ -93,9 +93,13 @@ Status Server::StartWorkers() {
 }
 
 void Server::Change(const Access& access) {
+  // The CAs change first, so that a revoked certificate never gains the rights of a new user.
+  if (MutexLock lock(mu_); tls_ && access.tls) {
+    tls_->Replace(*access.tls);
+  } else {
+    tls_ = access.tls;
+  }
   service_.users.Replace(access.users);
-  MutexLock lock(mu_);
-  tls_ = access.tls;
 }
 
 void Server::EndThreads() {

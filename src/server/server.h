@@ -53,7 +53,8 @@ class Server final : private service::Host {
   ~Server() override;
 
   Status Start(const Access& access);
-  // Connections that are open keep their TLS, and get the new rights of their users.
+  // Open connections get the new rights of their users. A connection whose certificate is no longer
+  // trusted is closed before its next command.
   void Change(const Access& access) EXCLUDES(mu_);
   // Not ready from now on; after drain-time it refuses new requests, answers those under way, syncs
   // and closes the database. `before_closing`: ends whoever else reads that.
