@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -115,10 +116,10 @@ struct Unit {
   std::uint64_t factor;
 };
 // A number is shown in the first that divides it.
-constexpr Unit kSizeUnits[] = {{"tb", kTiB},  {"gb", kGiB},  {"mb", kMiB},  {"kb", kKiB},
-                               {"", 1},       {"b", 1},      {"tib", kTiB}, {"gib", kGiB},
-                               {"mib", kMiB}, {"kib", kKiB}, {"g", kGiB},   {"m", kMiB},
-                               {"k", kKiB}};
+constexpr Unit kSizeUnits[] = {
+    {"tb", kTiB},  {"gb", kGiB},  {"mb", kMiB},  {"kb", kKiB},  {"", 1},     {"b", 1},
+    {"tib", kTiB}, {"gib", kGiB}, {"mib", kMiB}, {"kib", kKiB}, {"g", kGiB}, {"m", kMiB},
+    {"k", kKiB},   {"ti", kTiB},  {"gi", kGiB},  {"mi", kMiB},  {"ki", kKiB}};
 constexpr Unit kTimeUnits[] = {
     {"h", kHour}, {"m", 60 * kSecond}, {"s", kSecond}, {"ms", kMillisecond}, {"us", 1000}};
 constexpr Unit kNoUnit[] = {{"", 1}};
@@ -178,6 +179,34 @@ std::string Wanted(const Setting& setting) {
                      Shown(setting, setting.max));
 }
 
+// Options of Redis, and other likely guesses, with the advice for each.
+constexpr std::pair<std::string_view, std::string_view> kOptionHints[] = {
+    {"requirepass", "use password-hash, with the output of beachd --hash-password"},
+    {"password", "use password-hash, with the output of beachd --hash-password"},
+    {"aclfile", "use users-file"},
+    {"maxmemory", "use memory, which limits the cache; the data may be larger"},
+    {"maxmemory-policy", "beachd keeps all keys on disk and evicts none"},
+    {"maxclients", "use max-connections"},
+    {"unixsocket", "use unix-socket"},
+    {"loglevel", "use log-level"},
+    {"logfile", "beachd logs to standard error"},
+    {"timeout", "use idle-timeout"},
+    {"io-threads", "use reactors"},
+    {"protected-mode", "use insecure"},
+    {"proto-max-bulk-len", "use max-value-size"},
+    {"client-query-buffer-limit", "use max-request-size"},
+    {"client-output-buffer-limit", "use connection-window"},
+    {"slowlog-log-slower-than", "use slow-request"},
+    {"tls-port", "use port, which speaks TLS when tls-cert is set"},
+    {"tls-cert-file", "use tls-cert"},
+    {"tls-key-file", "use tls-key"},
+    {"tls-ca-cert-file", "use tls-client-ca"},
+    {"appendonly", "beachd syncs every write before it replies"},
+    {"appendfsync", "beachd syncs every write before it replies"},
+    {"save", "beachd syncs every write before it replies"},
+    {"daemonize", "beachd always runs in the foreground"},
+};
+
 }  // namespace
 
 Status Setting::Set(Settings& settings, std::string_view value) const {
@@ -206,8 +235,12 @@ Result<const Setting*> FindSetting(std::string_view name) {
   for (const Setting& setting : kSettings) {
     if (plain == setting.name) return &setting;
   }
+  std::string_view hint = "beachd --help lists them";
+  for (const auto& [other, advice] : kOptionHints) {
+    if (plain == other) hint = advice;
+  }
   return Error(Code::kInvalidArgument,
-               "no such option: " + EscapeBytes(name) + " (beachd --help lists them)");
+               fmt::format("no such option: {} ({})", EscapeBytes(name), hint));
 }
 
 }  // namespace beachdb::service

@@ -82,6 +82,8 @@ Status User::Check(Right right, const KeyRange& range) const {
 }
 
 Result<std::string> HashPassword(std::string_view password, int cost) {
+  if (password.find('\0') != std::string_view::npos)
+    return Error(Code::kInvalidArgument, "a password must not contain a zero byte");
   Recipe recipe{cost};
   if (RAND_bytes(reinterpret_cast<unsigned char*>(recipe.salt.data()), kSaltSize) != 1) {
     return Error(Code::kIoError, "the system gives no random bytes");
@@ -119,6 +121,8 @@ UserRef Users::WithoutPassword(std::string_view certified_name) const {
 
 UserRef Users::Verify(std::string_view name, std::string_view password) {
   if (UserRef everybody = WithoutPassword("")) return name == everybody->name ? everybody : nullptr;
+  // HMAC pads its key with zero bytes, so scrypt would accept the password with any appended.
+  if (password.ends_with('\0')) return nullptr;
   // A name that nobody has takes as long as a wrong password.
   UserRef user = Find(name);
   const std::string hash = user != nullptr ? user->password_hash : "";
