@@ -1,5 +1,7 @@
 #include "server/config.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cctype>
 #include <cstdlib>
@@ -58,9 +60,46 @@ Status SetFromToml(Settings& settings, std::string_view name, const toml::node& 
   return setting->Set(settings, fmt::format("{}", fmt::join(strings, ",")));
 }
 
-Status SetFromEnvironment(Settings& settings, const Setting& setting) {
+std::string VariableOf(const Setting& setting) {
   std::string name = std::string("BEACHD_") + setting.name;
   for (char& c : name) c = c == '-' ? '_' : static_cast<char>(std::toupper(c));
+  return name;
+}
+
+void WarnOfUnknownVariables(std::vector<std::string>& warnings) {
+  constexpr std::string_view kPrefix = "BEACHD_";
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view name =
+        std::string_view(*entry).substr(0, std::string_view(*entry).find('='));
+    if (!name.starts_with(kPrefix) || name == "BEACHD_CONFIG") continue;
+    // Kubernetes sets these for a service whose name begins with beachd.
+    if (name.find("_SERVICE_") != std::string_view::npos ||
+        name.find("_PORT_") != std::string_view::npos ||
+        std::string_view(*entry).find("=tcp://") != std::string_view::npos)
+      continue;
+    const Result<const Setting*> setting = service::FindSetting(name.substr(kPrefix.size()));
+    if (setting.ok() && VariableOf(**setting) == name) continue;
+    warnings.push_back(fmt::format(
+        "the variable {} is ignored: {}", name,
+        setting.ok() ? "write it as " + VariableOf(**setting) : setting.error().message()));
+  }
+}
+
+void WarnOfRedisFiles(const std::string& dir, std::vector<std::string>& warnings) {
+  // A directory that cannot be listed is either created or reported when the database opens.
+  const Result<std::vector<std::string>> names = SystemEnvironment().file_system().List(dir);
+  if (!names.ok()) return;
+  for (const std::string& name : *names) {
+    if (!name.ends_with(".rdb") && !name.ends_with(".aof") && name != "appendonlydir") continue;
+    warnings.push_back(
+        fmt::format("{}/{} holds Redis data, which beachd neither reads nor updates: copy the keys "
+                    "from a running Redis with MIGRATE, and make backups with beach backup create",
+                    dir, name));
+  }
+}
+
+Status SetFromEnvironment(Settings& settings, const Setting& setting) {
+  const std::string name = VariableOf(setting);
   const char* value = std::getenv(name.c_str());
   // Kubernetes sets BEACHD_PORT=tcp://... wherever a service has that name.
   if (value == nullptr || *value == 0 || std::string_view(value).starts_with("tcp://"))
@@ -165,8 +204,23 @@ Result<Settings> LoadSettings(const Invocation& invocation) {
   return settings;
 }
 
-net::TlsFiles TlsFilesOf(const Settings& settings) {
-  return {settings.tls_cert, settings.tls_key, settings.tls_client_ca};
+std::vector<std::string> ConfigWarnings(const Settings& settings) {
+  std::vector<std::string> warnings;
+  if (settings.max_value_size > settings.max_request_size) {
+    warnings.push_back(
+        fmt::format("max-value-size is {}, but max-request-size limits a value to {}: raise "
+                    "max-request-size or lower max-value-size",
+                    FormatBytes(settings.max_value_size), FormatBytes(settings.max_request_size)));
+  }
+  if (settings.connection_window > settings.client_memory / 4) {
+    warnings.push_back(fmt::format(
+        "connection-window is {}, but a connection gets at most a quarter of client-memory, {}: "
+        "raise client-memory or lower connection-window",
+        FormatBytes(settings.connection_window), FormatBytes(settings.client_memory / 4)));
+  }
+  WarnOfUnknownVariables(warnings);
+  WarnOfRedisFiles(settings.dir, warnings);
+  return warnings;
 }
 
 Result<Access> LoadAccess(const Settings& settings) {
@@ -187,7 +241,8 @@ Result<Access> LoadAccess(const Settings& settings) {
   if (!(settings.tls_cert + settings.tls_key + settings.tls_client_ca).empty()) {
     if (settings.tls_cert.empty() || settings.tls_key.empty())
       return Wrong("TLS needs both tls-cert and tls-key");
-    ASSIGN_OR_RETURN(access.tls, net::TlsContext::ForServer(TlsFilesOf(settings)));
+    ASSIGN_OR_RETURN(access.tls, net::TlsContext::ForServer({settings.tls_cert, settings.tls_key,
+                                                             settings.tls_client_ca}));
   }
   if (!access.users.empty() || !settings.tls_client_ca.empty() || settings.insecure != 0)
     return access;

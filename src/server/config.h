@@ -29,6 +29,8 @@ Result<Invocation> ParseInvocation(std::span<const std::string_view> words);
 Result<service::Settings> LoadSettings(const Invocation& invocation);
 // Reads the files that the settings name. Refuses a server that strangers could use unasked.
 Result<Access> LoadAccess(const service::Settings& settings);
-net::TlsFiles TlsFilesOf(const service::Settings& settings);
+// Returns a warning for each setting that will not have its intended effect, for each unknown
+// BEACHD_ variable, and for each Redis data file in the data directory.
+std::vector<std::string> ConfigWarnings(const service::Settings& settings);
 
 }  // namespace beachdb::server

@@ -1,7 +1,10 @@
 #include "server/daemon.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdio>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,7 +14,8 @@
 #include "base/try.h"
 #include "cluster/local_commit_log.h"
 #include "server/config.h"
-#include "server/http_door.h"
+#include "server/http_server.h"
+#include "server/log_writer.h"
 #include "server/process.h"
 #include "server/usage.h"
 #include "text/encodings.h"
@@ -27,10 +31,14 @@ class Daemon {
   }
 
   Status Run(const Access& access) {
-    ASSIGN_OR_RETURN(http_listeners_,
+    for (const std::string& warning : ConfigWarnings(settings_)) logger().Warning(warning);
+    // HTTP starts first, so that health probes are answered during a long recovery.
+    server_.Change(access);
+    ASSIGN_OR_RETURN(auto http_listeners,
                      ListenOn(net::PosixNetwork(), settings_, settings_.http_port));
+    RETURN_IF_ERROR(http_.Start(std::move(http_listeners), access.tls));
     RETURN_IF_ERROR(server_.Start(access));
-    RETURN_IF_ERROR(http_.Open(http_listeners_, TlsFilesOf(settings_)));
+    http_.NoteDatabaseOpen();
     if (settings_.insecure != 0 && access.users.empty())
       logger().Warning("insecure: whoever reaches it may do everything");
     std::string where;
@@ -41,14 +49,16 @@ class Daemon {
     logger().Info(fmt::format("beachd {} is ready{}:{}", service::Version(),
                               access.tls ? ", with TLS" : "", where));
     Tell("READY=1");
-    while (AwaitSignal() == Signal::kReload) {
+    for (Signal signal{}; (signal = AwaitSignal(kReleaseInterval)) != Signal::kStop;) {
+      ReleaseFreeMemory(AccountedMemory());
+      if (signal != Signal::kReload) continue;
       const Status reloaded = Reload();
       reloaded.ok() ? logger().Info("reloaded")
                     : logger().Log(LogLevel::kError, "not reloaded: " + reloaded.error().message());
     }
     logger().Info("stopping");
     Tell("STOPPING=1");
-    RETURN_IF_ERROR(server_.Stop([this] { http_.Close(); }));
+    RETURN_IF_ERROR(server_.Stop([this] { http_.Stop(); }));
     logger().Info("stopped; everything is on stable storage");
     return OkStatus();
   }
@@ -56,6 +66,14 @@ class Daemon {
   const Logger& logger() { return server_.service().logger; }
 
  private:
+  static constexpr std::uint64_t kReleaseInterval = 2 * service::kSecond;
+
+  std::uint64_t AccountedMemory() {
+    const Stats stats = server_.service().db.Current()->GetStats();
+    return stats.memtable_bytes + stats.table_memory_bytes + stats.block_cache_bytes +
+           server_.service().memory.used();
+  }
+
   void Tell(std::string_view state) {
     if (const Status told = TellSupervisor(state); !told.ok())
       logger().Warning(told.error().message());
@@ -81,23 +99,24 @@ class Daemon {
     if (access.users.empty() && server_.service().users.WithoutPassword("") == nullptr) {
       return service::Wrong("to do without passwords and users needs a restart");
     }
-    if (access.tls) RETURN_IF_ERROR(http_.Open(http_listeners_, TlsFilesOf(next)));
+    // Nothing below can fail. HTTP shares the server's TLS context, so it changes too.
     server_.Change(access);
     for (const service::Setting* setting : changed)
       settings_.*setting->number = next.*setting->number;
     loaded_ = next;
+    for (const std::string& warning : ConfigWarnings(settings_)) logger().Warning(warning);
     return OkStatus();
   }
 
   const Invocation& invocation_;
   service::Settings loaded_;    // as flags, environment and file had them
   service::Settings settings_;  // in force
+  LogWriter log_writer_{settings_, STDERR_FILENO};
   LocalCommitLog log_{SystemClock()};
   Server server_{settings_,
-                 {SystemEnvironment(), net::PosixNetwork(), log_, LogToStandardError(settings_),
-                  SignalStop, UsageOfProcess}};
-  std::vector<std::unique_ptr<net::Listener>> http_listeners_;
-  HttpDoor http_{server_.service()};
+                 {SystemEnvironment(), net::PosixNetwork(), log_,
+                  std::bind_front(&LogWriter::Log, &log_writer_), SignalStop, UsageOfProcess}};
+  HttpServer http_{server_.service(), net::PosixNetwork()};
 };
 
 // As those of beach.
@@ -136,7 +155,11 @@ Result<int> Fulfil(const std::vector<std::string_view>& words) {
   }
   ASSIGN_OR_RETURN(const service::Settings settings, LoadSettings(invocation));
   ASSIGN_OR_RETURN(const Access access, LoadAccess(settings));
-  if (invocation.wish == kCheckConfig) return Print(SettingsAsToml(settings));
+  if (invocation.wish == kCheckConfig) {
+    for (const std::string& warning : ConfigWarnings(settings))
+      std::fprintf(stderr, "beachd: warning: %s\n", Readable(warning).c_str());
+    return Print(SettingsAsToml(settings));
+  }
 
   PrepareProcess();
   Daemon daemon(invocation, settings);

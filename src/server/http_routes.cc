@@ -1,6 +1,8 @@
 #include "server/http_routes.h"
 
 #include <algorithm>
+#include <span>
+#include <utility>
 #include <vector>
 
 #include "base/base64.h"
@@ -10,6 +12,7 @@
 #include "protocol/answer.h"
 #include "protocol/frame.h"
 #include "protocol/words.h"
+#include "server/http_json.h"
 #include "service/evaluator.h"
 #include "service/figures.h"
 #include "service/session.h"
@@ -18,6 +21,7 @@ namespace beachdb::server {
 namespace {
 
 constexpr const char* kPlainText = "text/plain; charset=utf-8";
+constexpr const char* kLoginNeeded = "this needs the name and the password of a user";
 constexpr std::string_view kKeyPath = "/v1/keys/";
 constexpr const char* kIndex =
     "/health\n/ready\n/metrics\n/status\n/v1/keys/KEY?db=\n/v1/"
@@ -29,7 +33,10 @@ class HttpReader {
   HttpReader(service::Service& service, const HttpRequest& request)
       : service_(service),
         request_(request),
-        session_(service, service.last_connection.Add(), "http") {
+        deadline_(request.deadline != 0
+                      ? request.deadline
+                      : service.clock.MonotonicNanos() + service.settings.deadline),
+        session_(service, service.last_connection.Add(), request.peer) {
     session_.dialect = protocol::Dialect::kNative;
     session_.Certify(request.certified_name);
   }
@@ -48,10 +55,21 @@ class HttpReader {
 
   Result<HttpResponse> Key(const std::string& key) {
     RETURN_IF_ERROR(Begin({"db"}));
-    RETURN_IF_ERROR(Ask({"BEACH.OPEN", key, key + '\0'}));
-    ASSIGN_OR_RETURN(const Answer page, Ask({"BEACH.NEXT", "1", "1"}));
-    return page.items.empty() ? HttpError(404, "no such key")
-                              : HttpResponse{200, RecordJson(page.items[0]) + "\n"};
+    // The session checks the key and the rights, and maps the key into its database. No command
+    // returns a value together with its expiry, so the lookup itself goes to the engine.
+    service::Parcel parcel(session_.id(), service_.memory);
+    session_.Admit({{"GET", key}}, parcel);
+    if (parcel.lookups() == 0) return Run(parcel).error();  // The session has refused the command.
+    const std::shared_ptr<Db> db = service_.db.Current();
+    KeyLookup lookup;
+    lookup.key = parcel.Lookup(0);
+    db->LookupMany(std::span(&lookup, 1));
+    RETURN_IF_ERROR(lookup.status);
+    if (!lookup.value) return HttpError(404, "no such key");
+    JsonBody json;
+    json.Record(key, lookup.value->view(), lookup.expires_at_ms);
+    json.Raw("\n");
+    return json.Finish(service_, deadline_);
   }
 
   Result<HttpResponse> Range() {
@@ -67,24 +85,21 @@ class HttpReader {
     ASSIGN_OR_RETURN(const Answer page, Ask({"BEACH.NEXT", "1", Parameter("limit", "100")}));
     ASSIGN_OR_RETURN(const Answer more,
                      page.items.empty() ? Answer() : Ask({"BEACH.NEXT", "1", "1"}));
-    std::vector<std::string> records(page.items.size());
-    std::transform(page.items.begin(), page.items.end(), records.begin(), RecordJson);
-    JsonObject json;
-    json.Raw("records", JsonArray(records)).Add("more", !more.items.empty());
+    JsonBody json;
+    json.Raw(R"({"records":[)");
+    for (const Answer& record : page.items) {
+      if (&record != page.items.data()) json.Raw(",");
+      json.Record(*record.items[0].bytes, *record.items[1].bytes, *record.items[2].integer);
+    }
+    json.Raw(more.items.empty() ? R"(],"more":false)" : R"(],"more":true,)");
     if (!more.items.empty())
       json.Bytes(reverse ? "next_to" : "next_from",
                  *(reverse ? page : more).items.back().items[0].bytes);
-    return HttpResponse{200, json.Text() + "\n"};
+    json.Raw("}\n");
+    return json.Finish(service_, deadline_);
   }
 
  private:
-  static std::string RecordJson(const Answer& record) {
-    JsonObject json;
-    json.Bytes("key", *record.items[0].bytes).Bytes("value", *record.items[1].bytes);
-    if (*record.items[2].integer != 0) json.Add("expires_at_ms", *record.items[2].integer);
-    return json.Text();
-  }
-
   std::string_view Parameter(const std::string& name, std::string_view otherwise = "") const {
     const auto given = request_.query.find(name);
     return given == request_.query.end() || given->second.empty() ? otherwise : given->second;
@@ -95,11 +110,9 @@ class HttpReader {
       if (std::count(parameters.begin(), parameters.end(), name) == 0)
         return service::Wrong("no such parameter: " + name);
     }
-    const std::uint64_t deadline = service_.clock.MonotonicNanos() + service_.settings.deadline;
     for (const std::uint64_t barrier = service_.log.AskBarrier();
          !service_.log.HasPassed(barrier);) {
-      if (service_.clock.MonotonicNanos() > deadline)
-        return service::Refused("the deadline has passed");
+      RETURN_IF_ERROR(CheckDeadline(service_, deadline_));
       service_.clock.SleepNanos(service::kMillisecond);
     }
     RETURN_IF_ERROR(Ask({"SELECT", Parameter("db", "0")}).WithContext("db: "));
@@ -109,9 +122,18 @@ class HttpReader {
   Result<Answer> Ask(std::vector<std::string_view> words) {
     service::Parcel parcel(session_.id(), service_.memory);
     session_.Admit({std::move(words)}, parcel);
+    return Run(parcel);
+  }
+
+  Result<Answer> Run(service::Parcel& parcel) {
     parcel.timing.sent = parcel.timing.taken = parcel.timing.run = service_.clock.MonotonicNanos();
-    service::Evaluator(service_, {}, service_.log.NowMs()).RunSome(parcel, parcel.replies);
+    while (!parcel.done()) {
+      RETURN_IF_ERROR(CheckDeadline(service_, deadline_));
+      service::Evaluator(service_, {}, service_.log.NowMs()).RunSome(parcel, parcel.replies);
+    }
+    parcel.Account();
     session_.NoteAnswered(parcel, parcel.timing.run);
+    RETURN_IF_ERROR(answers_charge_.Grow(parcel.replies.size()));
     ASSIGN_OR_RETURN(Answer answer,
                      protocol::DecodeAnswer(
                          std::string_view(parcel.replies).substr(protocol::kFrameHeaderSize)));
@@ -121,7 +143,9 @@ class HttpReader {
 
   service::Service& service_;
   const HttpRequest& request_;
+  const std::uint64_t deadline_;
   service::Session session_;
+  service::Charge answers_charge_{service_.memory};  // for the decoded replies
 };
 
 // A web page can make a browser ask here, and read the answer once the page's own name leads here
@@ -141,17 +165,41 @@ HttpResponse HttpError(unsigned status, std::string_view message) {
   return {status, JsonObject().Add("error", message).Text() + "\n"};
 }
 
-HttpResponse Respond(service::Service& service, const HttpRequest& request) {
-  if (request.method != "GET" && request.method != "HEAD") return HttpError(405, "HTTP only reads");
-  if (IsFromAStranger(service, request)) return HttpError(403, "Host or Origin names another site");
-  const std::string& path = request.path;
-  if (path == "/") return {200, kIndex, kPlainText};
-  if (path == "/health") return {200, "alive\n", kPlainText};
-  if (path == "/ready" && service.health.ready()) return {200, "ready\n", kPlainText};
-  if (path == "/ready") return {503, "not ready: /status says why\n", kPlainText};
+bool IsPublicPath(std::string_view path) {
+  return path == "/" || path == "/health" || path == "/ready";
+}
 
+Status CheckDeadline(const service::Service& service, std::uint64_t deadline) {
+  return service.clock.MonotonicNanos() > deadline ? service::Refused("the deadline has passed")
+                                                   : OkStatus();
+}
+
+std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
+                                                const HttpRequest& request) {
+  const std::string& path = request.path;
+  // HAProxy's health check uses OPTIONS by default.
+  if (request.method != "GET" && request.method != "HEAD" &&
+      (request.method != "OPTIONS" || !IsPublicPath(path)))
+    return HttpError(405, "HTTP only reads");
+  if (IsFromAStranger(service, request)) return HttpError(403, "Host or Origin names another site");
+  if (!IsPublicPath(path)) return std::nullopt;
+  if (path == "/") return HttpResponse{200, kIndex, kPlainText};
+  if (path == "/health") return HttpResponse{200, "alive\n", kPlainText};
+  if (service.health.ready()) return HttpResponse{200, "ready\n", kPlainText};
+  return HttpResponse{503, "not ready: /status says why\n", kPlainText};
+}
+
+std::optional<HttpResponse> RefuseLogin(service::Service& service, const HttpRequest& request) {
+  if (HttpReader(service, request).LogIn()) return std::nullopt;
+  return HttpError(401, kLoginNeeded);
+}
+
+HttpResponse Respond(service::Service& service, const HttpRequest& request) {
+  if (std::optional<HttpResponse> response = RespondWithoutLogin(service, request))
+    return *std::move(response);
+  const std::string& path = request.path;
   HttpReader reader(service, request);
-  if (!reader.LogIn()) return HttpError(401, "this needs the name and the password of a user");
+  if (!reader.LogIn()) return HttpError(401, kLoginNeeded);
   if (path == "/metrics")
     return {200, MetricsText(service), "text/plain; version=0.0.4; charset=utf-8"};
   if (path == "/status") return {200, StatusJson(service) + "\n"};

@@ -1,11 +1,13 @@
-// What the HTTP door answers (docs/server.md). It only reads, by the verbs of every other door.
-// Thread safety: any thread that may wait.
+// The HTTP paths and their responses (docs/http.md). HTTP only reads, with the same users and
+// rights as the main port. All functions are thread-safe.
 #pragma once
 
+#include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
-#include <utility>
+#include <string_view>
 
 #include "service/service.h"
 
@@ -19,15 +21,29 @@ struct HttpRequest {
   std::string origin = {};
   std::string authorization = {};
   std::string certified_name = {};
+  std::string peer = "http";   // the client's address
+  std::uint64_t deadline = 0;  // on the monotonic clock; 0: the option deadline, counted from now
 };
 
 struct HttpResponse {
   unsigned status = 200;
   std::string body;
   const char* type = "application/json";
+  std::shared_ptr<service::Charge> charge = {};  // set if the body is already charged
 };
 
+// Returns the response to any request. It may wait for a password hash and for the disk.
 HttpResponse Respond(service::Service& service, const HttpRequest& request);
+// Returns the response if it needs neither a login nor the database. It never waits.
+std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
+                                                const HttpRequest& request);
+// Returns the 401 response if the login fails. It may wait for a password hash.
+std::optional<HttpResponse> RefuseLogin(service::Service& service, const HttpRequest& request);
+
+// Returns true if the path needs no login.
+bool IsPublicPath(std::string_view path);
+// Returns a TRYAGAIN error if the monotonic clock has passed `deadline`.
+Status CheckDeadline(const service::Service& service, std::uint64_t deadline);
 HttpResponse HttpError(unsigned status, std::string_view message);
 
 }  // namespace beachdb::server

@@ -1,6 +1,7 @@
 #include "server/process.h"
 
 #include <fcntl.h>
+#include <malloc.h>
 #include <sched.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -10,17 +11,11 @@
 #include <cerrno>
 #include <csignal>
 #include <cstddef>
-#include <cstdio>
 #include <cstdlib>
 #include <fstream>
 #include <iostream>
 
-#include <fmt/chrono.h>
-#include <fmt/format.h>
-
-#include "base/json_object.h"
 #include "io/posix_error.h"
-#include "text/encodings.h"
 
 namespace beachdb::server {
 namespace {
@@ -44,15 +39,22 @@ void PrepareProcess() {
     files.rlim_cur = files.rlim_max;
     ::setrlimit(RLIMIT_NOFILE, &files);
   }
+  // By default glibc raises both thresholds after the first large free, up to 32 and 64 MiB, and
+  // malloc_trim never shrinks the top of a thread's arena. With fixed thresholds, large values go
+  // back to the system at once, while the 256 KiB buffers of pipelines stay in the arenas.
+  ::mallopt(M_MMAP_THRESHOLD, 1 << 20);
+  ::mallopt(M_TRIM_THRESHOLD, 2 << 20);
   for (const int signal : {SIGPIPE, SIGXFSZ}) std::signal(signal, SIG_IGN);
   const sigset_t signals = AwaitedSignals();
   ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 }
 
-Signal AwaitSignal() {
+Signal AwaitSignal(std::uint64_t nanos) {
   const sigset_t signals = AwaitedSignals();
-  int signal = 0;
-  ::sigwait(&signals, &signal);
+  const timespec timeout{.tv_sec = static_cast<time_t>(nanos / service::kSecond),
+                         .tv_nsec = static_cast<long>(nanos % service::kSecond)};
+  const int signal = ::sigtimedwait(&signals, nullptr, &timeout);
+  if (signal < 0) return Signal::kNone;
   return signal == SIGHUP ? Signal::kReload : Signal::kStop;
 }
 
@@ -90,20 +92,9 @@ Status TellSupervisor(std::string_view state) {
   return told ? OkStatus() : PosixError("writing to NOTIFY_SOCKET", error);
 }
 
-Logger::Sink LogToStandardError(const service::Settings& settings) {
-  return [&settings](LogLevel level, std::string_view message) {
-    constexpr const char* kLevels[] = {"debug", "info", "warning", "error"};
-    if (static_cast<std::uint64_t>(level) < settings.log_level) return;
-    const char* name = kLevels[static_cast<int>(level)];
-    const std::uint64_t ms = SystemClock().WallMicros() / 1000;
-    const std::string time =
-        fmt::format("{:%FT%T}.{:03}Z", fmt::gmtime(static_cast<std::time_t>(ms / 1000)), ms % 1000);
-    const std::string line =
-        settings.log_format == 0
-            ? fmt::format("{} {} {}", time, name, Readable(message))
-            : JsonObject().Add("time", time).Add("level", name).Add("message", message).Text();
-    std::fputs((line + "\n").c_str(), stderr);
-  };
+void ReleaseFreeMemory(std::uint64_t accounted) {
+  constexpr std::uint64_t kSlack = 16u << 20;  // stacks and other fixed costs
+  if (UsageOfProcess().resident_bytes > accounted + kSlack) ::malloc_trim(0);
 }
 
 std::string ReadSecret(const char* prompt) {

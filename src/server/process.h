@@ -1,19 +1,20 @@
-// What a daemon needs of its process: signals, descriptors, a log, a word to its supervisor.
+// What a daemon needs of its process: signals, descriptors, memory, a word to its supervisor.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <string_view>
 
-#include "base/logger.h"
 #include "service/service.h"
 
 namespace beachdb::server {
 
-// Takes as many descriptors as it may, and keeps signals for AwaitSignal. REQUIRES: no thread yet.
+// Raises the limit of open files, configures the allocator, and blocks the signals that AwaitSignal
+// receives. REQUIRES: no other thread has been started.
 void PrepareProcess();
-enum class Signal : std::uint8_t { kStop, kReload };
-Signal AwaitSignal();
+enum class Signal : std::uint8_t { kNone, kStop, kReload };
+// Returns kNone if no signal arrives within `nanos`.
+Signal AwaitSignal(std::uint64_t nanos);
 void SignalStop();
 
 std::uint64_t Processors();
@@ -21,8 +22,10 @@ service::ProcessUsage UsageOfProcess();
 // "READY=1", to systemd, if that has asked for it (sd_notify(3)).
 Status TellSupervisor(std::string_view state);
 
-// Lines on standard error, as the settings want them at that moment.
-Logger::Sink LogToStandardError(const service::Settings& settings);
+// Returns the allocator's free pages to the system if the process holds clearly more memory than
+// the `accounted` bytes.
+void ReleaseFreeMemory(std::uint64_t accounted);
+
 // One line of standard input; a terminal does not show it.
 std::string ReadSecret(const char* prompt);
 

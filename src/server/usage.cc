@@ -23,7 +23,7 @@ file (http-port = 8379). Sizes have kb, mb or gb; times us, ms, s, m or h. CONFI
 those marked (live). SIGHUP reads all that are marked again, with users and certificates.
 SIGTERM answers what is under way, syncs, and ends.
 
-Exit codes: 0 stopped; 2 a wrong option or file; 3 corruption; 4 I/O error or disk full;
+Exit codes: 0 stopped; 2 a wrong option or file; 3 corruption; 4 I/O error, disk full or no such address;
 5 the database or a port is in use; 6 the files are of a newer version.
 )";
 

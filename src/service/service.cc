@@ -44,8 +44,14 @@ Service::Service(Settings& its_settings, Environment& its_world, CommitLog& its_
 
 std::uint64_t Service::ConnectionsMax() const {
   constexpr std::uint64_t kSpareMin = 32;
-  const std::uint64_t files = std::max(world.file_system().OpenFilesMax(), kSpareMin + 1);
-  return std::min<std::uint64_t>(settings.max_connections, files - std::max(files / 4, kSpareMin));
+  const std::uint64_t files = world.file_system().OpenFilesMax();
+  const std::uint64_t reserved = std::max(files / 4, kSpareMin) + HttpConnectionsMax();
+  return std::min<std::uint64_t>(settings.max_connections, files > reserved ? files - reserved : 1);
+}
+
+std::uint64_t Service::HttpConnectionsMax() const {
+  if (settings.http_port == kPortOff) return 0;
+  return std::clamp<std::uint64_t>(world.file_system().OpenFilesMax() / 8, 4, 1024);
 }
 
 void Service::Publish(std::string_view channel, std::string_view text) {

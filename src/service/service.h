@@ -48,8 +48,10 @@ struct Service {
   Service(Settings& its_settings, Environment& its_world, CommitLog& its_log, Host& its_host,
           const Logger::Sink& sink);
 
-  // The engine needs descriptors, too.
+  // Return the connection limits of the main port and of HTTP. Together they leave a quarter of
+  // the file descriptors to the engine.
   std::uint64_t ConnectionsMax() const;
+  std::uint64_t HttpConnectionsMax() const;
   void Publish(std::string_view channel, std::string_view text);
 
   Settings& settings;

@@ -16,11 +16,21 @@ check "not beyond loopback unasked" "*--insecure <exit 2>" beachd --bind 0.0.0.0
 : > users.toml
 check "an empty file of users opens no door" "*names no user <exit 2>" beachd --users-file users.toml --check-config
 check "a password is no hash" "*--hash-password*<exit 2>" beachd --password-hash secret --check-config
+check "an option of Redis names ours" "*requirepass (use password-hash*<exit 2>" beachd --requirepass x --check-config
+check "sizes as Kubernetes writes them" '*memory = "2gb"*' beachd --memory 2Gi --check-config
+check "an unknown variable" "*warning: the variable BEACHD_PASSWORD is ignored*password-hash*" env BEACHD_PASSWORD=x beachd --check-config
+check "a value limit without effect" "*warning: max-value-size*max-request-size*" beachd --max-value-size 512mb --check-config
+check "a window without effect" "*warning: connection-window*client-memory*" beachd --connection-window 512mb --check-config
+check "the defaults give no warning" 'dir = *' beachd --check-config
 
+mkdir db
+echo REDIS0009 > db/dump.rdb
 start_beachd log --dir db --unix-socket "$work/socket" --log-format json
 get() { curl --silent --write-out '%{http_code}' "http://127.0.0.1:$http_port$1" "${@:2}"; }
 check "the socket" "OK OK" redis-cli -s socket <<< 'MSET a 1 b "<b>"
 SET "c/\x00+" "\xff" PXAT 4000000000123'
+check "the socket is for owner and group" 660 stat -c %a socket
+check "a dump of Redis is named" "*warning*db/dump.rdb*" cat log
 check "one server for a database" "*<exit 5>" beachd --dir db --port 0 --http-port off --bind 127.0.0.1
 check "and for a port" "*--port <exit 5>" beachd --dir other --port "$port" --http-port off --bind 127.0.0.1
 check "ready" "ready 200" get /ready
@@ -36,7 +46,7 @@ check "empty parameters are absent" '{"records":?{"key":"a",*"more":false} 200' 
 check "a wrong parameter" "*form*400" get '/v1/range?form=a'
 check "another site" "*403" get /status -H 'Host: example.org'
 check "no writes" "*405" get /v1/keys/a -d 2
-check "the log is JSON" "" python3 -c 'import json; [json.loads(line)["message"] for line in open("log")]'
+check "the log is JSON" "*is ready*" python3 -c 'import json; print([json.loads(line)["message"] for line in open("log")])'
 stop_beachd KILL || true
 
 certify() {  # file, common name, who signs
@@ -63,6 +73,7 @@ check "by HTTP" '{"key":"a","value":"1"}' https shop /v1/keys/a
 check "a stranger's does not" "*<exit 4>" native stranger get a
 check "nor by HTTP" "*needs a certificate*" https stranger /v1/keys/a
 check "nor does none" "*needs a certificate*" https "" /v1/keys/a
+check "a probe needs none" "alive" https "" /health
 check "nor plain text" "*TLS*<exit 4>" beach --connect "127.0.0.1:$port" get a
 check "the socket wants the password" "*BEACH_PASSWORD <exit 2>" beach --connect ./socket get a
 head -c 3000000 /dev/urandom > large
@@ -73,7 +84,20 @@ echo nonsense > server.pem
 kill -HUP "$server"
 await_line log "not reloaded.*server.pem"
 check "a reload that fails changes nothing" 1 resp shop GET a
+check "nor for HTTP" '{"key":"a","value":"1"}' https shop /v1/keys/a
 certify server server new-ca
+refuse_reload() {  # reason in the log, file, its new contents
+  cp "$2" saved
+  echo "$3" > "$2"
+  kill -HUP "$server"
+  await_line log "not reloaded.*$1"
+  mv saved "$2"
+  check "a reload is refused: $1" "1 NOPERM*" resp shop <<< $'GET a\nGET b'
+}
+refuse_reload "names no user" users.toml ""
+refuse_reload "no such option" b.toml "prot = 1"
+refuse_reload "ca.pem" ca.pem nonsense
+refuse_reload "server.key" server.key "$(cat shop.key)"
 printf '[shop]\nread = "b"\n' > users.toml
 echo 'deadline = "7m"' >> b.toml
 kill -HUP "$server"

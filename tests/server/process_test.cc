@@ -5,13 +5,16 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <cstring>
 #include <filesystem>
 #include <thread>
 
 #include <gtest/gtest.h>
 
+#include "server/log_writer.h"
 #include "tests/support/campaign_seeds.h"
 #include "tests/support/counter_history.h"
 
@@ -159,6 +162,43 @@ TEST_F(ProcessTest, ClientsCannotTakeTheDescriptorsOfTheEngine) {
   for (int i = 0; i < 100; ++i) clients.push_back(Connect());
   EXPECT_EQ(clients.back().Read(), "-ERR max number of clients reached");
   EXPECT_EQ(clients.front().Ask("SET a 1\nBEACH.COMPACT\nGET a"), "OK, OK, \"1\"");
+}
+
+TEST_F(ProcessTest, MemoryReturnsToTheSystemAfterLargeValues) {
+#if defined(__SANITIZE_ADDRESS__)
+  GTEST_SKIP() << "the sanitizer replaces the allocator";
+#endif
+  Start();
+  RespClient client = Connect();
+  for (int i = 0; i < 24; ++i) {
+    const std::string key = "large" + std::to_string(i);
+    ASSERT_EQ(client.Ask("SETRANGE " + key + " 8000000 x\nBEACH.FLUSH\nSTRLEN " + key),
+              "8000001, OK, 8000001");
+  }
+  ASSERT_EQ(client.Ask("FLUSHALL\nBEACH.COMPACT"), "OK, OK");
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+  while (Figure("used_memory_rss") > Figure("used_memory") + (24u << 20))
+    ASSERT_LT(std::chrono::steady_clock::now(), deadline) << Figure("used_memory_rss");
+}
+
+TEST(LogWriterTest, AFullPipeBlocksNoCallerAndEveryLineIsWrittenOrCounted) {
+  int ends[2];
+  ASSERT_EQ(::pipe2(ends, O_CLOEXEC), 0);
+  const service::Settings settings;
+  constexpr int kLines = 3000;
+  server::LogWriter writer(settings, ends[1]);
+  for (int i = 0; i < kLines; ++i) writer.Log(LogLevel::kInfo, std::string(1000, 'x'));
+  FILE* const log = ::fdopen(ends[0], "r");
+  int written = 0, dropped = 0;
+  for (char line[2000];
+       written + dropped < kLines && std::fgets(line, sizeof line, log) != nullptr;) {
+    const char* warning = std::strstr(line, " warning ");
+    warning != nullptr ? dropped += std::stoi(warning + 9) : ++written;
+  }
+  EXPECT_GT(dropped, 0);
+  EXPECT_EQ(written + dropped, kLines);
+  std::fclose(log);
+  ::close(ends[1]);
 }
 
 }  // namespace
