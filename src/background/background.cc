@@ -167,7 +167,9 @@ Status Background::FlushOldest(const MemTableRun& run) {
     auto entries = run.table->NewIterator();
     std::vector<RangeTombstone> ranges;
     run.table->AppendRanges(ranges);
-    if (run.table->has_expiring()) context_.expiry.Use();
+    // A recovered memtable is no use of the clock: the caller may not have set its own yet.
+    const bool recovered = logs_ != nullptr && run.log == nullptr;
+    if (run.table->has_expiring() && !recovered) context_.expiry.Use();
     const TableOptions table{.block_size = context_.options.block_size,
                              .filter_bits_per_key = context_.options.filter_bits_per_key,
                              .compression = Compression::kNone};
@@ -249,26 +251,36 @@ void Background::NoteShape() {
 }
 
 void Background::NoteDeadTables(const Version& version) {
-  const std::uint64_t now = context_.expiry.Horizon();
-  now_.store(now);
+  NoteExpiries(version, context_.expiry.Horizon());
+  NoteSpaceChanged();
   bool has_ranges = false;
   const Seqno oldest = context_.snapshots.OldestReadable();
   Seqno rewritable = kMaxSeqno;
-  std::uint64_t ends = ExpiryClock::kNever;
   for (const auto& files : version.levels) {
     for (const FileRef& file : files) {
       has_ranges = has_ranges || file->range_tombstones > 0;
       if (file->largest_seqno > oldest && IsMostlyDead(*file)) {
         rewritable = std::min(rewritable, file->largest_seqno);
       }
-      if (const std::uint64_t next = NextEnding(*file, now); next > 0) ends = std::min(ends, next);
     }
   }
   rewritable_at_.store(rewritable, std::memory_order_relaxed);
-  context_.expiry.WakeAt(ends);
   MutexLock lock(mu_);
   sweep_due_ = sweep_due_ || has_ranges;
   refused_.clear();
+}
+
+std::uint64_t Background::NoteExpiries(const Version& version, std::uint64_t horizon) {
+  now_.store(horizon);
+  std::uint64_t due = ExpiryClock::kNever;
+  for (const auto& files : version.levels) {
+    for (const FileRef& file : files) {
+      if (const std::uint64_t next = NextEnding(*file, horizon); next > 0)
+        due = std::min(due, next);
+    }
+  }
+  context_.expiry.WakeAt(due);
+  return due;
 }
 
 WriteDelay Background::Delay(double memtables) const {
@@ -433,7 +445,8 @@ void Background::Stop() {
   {
     MutexLock lock(mu_);
     progress_.NotifyAll();
-    while (compactions_running_ > 0 || flush_scheduled_ || log_preparations_ > 0 || fetching_) {
+    while (compactions_running_ > 0 || flush_scheduled_ || log_preparations_ > 0 || fetching_ ||
+           checking_space_) {
       executor_.Wait(mu_, progress_);
     }
   }

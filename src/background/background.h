@@ -38,6 +38,7 @@
 #include <vector>
 
 #include "background/room_gate.h"
+#include "background/space_survey.h"
 #include "background/worn_tables.h"
 #include "background/write_stall.h"
 #include "base/mutex.h"
@@ -65,6 +66,12 @@ class Background {
   void UseIdleTime();
   // Whether that would merge level 0.
   bool HasIdleMerge();
+  // Starts a search for dead space in the background. The idle timer calls this as its reminder.
+  void CheckSpace();
+  // Requests a new search for dead space in a second.
+  void NoteSpaceChanged();
+  // Returns whether that search needs the active memtable to be flushed.
+  bool WantsFlush() const { return flush_wanted_at_.load() == tree_.sealed(); }
   // Prepares the next log and the rest of the current one, soon.
   void PrepareLog(std::shared_ptr<LogWriter> current);
 
@@ -200,6 +207,19 @@ class Background {
   void NoteShape();
   // What of the tree will be dead once a snapshot goes, or time has passed: then Kick comes.
   void NoteDeadTables(const Version& version);
+  // Publishes `horizon` to the picker. Returns the next second at which a table is mostly expired.
+  std::uint64_t NoteExpiries(const Version& version, std::uint64_t horizon);
+
+  // These functions reclaim dead space (background_space.cc).
+  void SpaceTask();
+  void WatchSpace();
+  bool IsSurveyDue(std::uint64_t now);
+  void RunSurvey(std::uint64_t horizon, std::uint64_t now);
+  Activity CurrentActivity() const;
+  std::optional<CompactionPlan> PickSparseLocked(const Version& version,
+                                                 const std::set<std::uint64_t>& busy) REQUIRES(mu_);
+  void NoteFailedLocked(const CompactionPlan& plan, const Error& error) REQUIRES(mu_);
+
   // Records in `latest` what came of a job; says a failure in the log, and waits before the retry.
   void Conclude(std::string_view what, const Status& outcome, Status& latest) REQUIRES(mu_);
   void PauseBeforeRetry();
@@ -264,6 +284,28 @@ class Background {
   std::vector<WornTable> worn_ GUARDED_BY(mu_);  // what the last sweep left to be rewritten
   // The newest snapshot of those that held tables back; 0: none did.
   std::atomic<Seqno> sweep_awaits_{0};
+
+  // Only SpaceTask uses the surveyor and the record of the latest survey.
+  SpaceSurvey surveyor_{context_, tree_, tables_};
+  struct LatestSurvey {
+    Activity activity = Activity::kWriting;
+    Seqno seqno = 0;
+    std::uint64_t due = ExpiryClock::kNever;
+    std::uint64_t ended_at = 0;  // monotonic nanoseconds
+    std::uint64_t nanos = 0;     // its duration
+    Status status;
+    std::uint64_t polled_at = 0;  // by the expiry clock
+    std::uint64_t poll_seconds = 1;
+  } survey_;
+  static constexpr std::uint64_t kNoFlushWanted = ~std::uint64_t{0};
+  std::atomic<std::uint64_t> flush_wanted_at_{kNoFlushWanted};  // LsmTree::sealed of the request
+  std::atomic<Seqno> survey_awaits_{0};
+  // These flags say what has happened since the latest survey began.
+  std::atomic<bool> space_changed_{true};
+  std::atomic<bool> rewrite_failed_{false};
+  std::atomic<bool> paused_{false};
+  bool checking_space_ GUARDED_BY(mu_) = false;
+  std::vector<SparseTable> sparse_ GUARDED_BY(mu_);  // These tables wait to be rewritten.
 
   // Once no snapshot is older than this, a file can be rewritten that is mostly dead already;
   // kMaxSeqno: there is none.

@@ -7,6 +7,7 @@
 
 #include "background/background.h"
 #include "background/job_output.h"
+#include "background/version_finder.h"
 #include "base/check.h"
 #include "base/failpoint.h"
 #include "base/try.h"
@@ -57,6 +58,11 @@ std::optional<CompactionPlan> Background::PickLocked() {
   busy.insert(refused_.begin(), refused_.end());
   std::optional<CompactionPlan> plan = picker_.Pick(
       *version, busy, context_.snapshots.OldestReadable(), context_.read_debt.Asks(), now_.load());
+  // On a full disk, a plan that needs more space would fail again and again before these.
+  const bool lacks_space = !compaction_error_.ok() || !context_.reserve.held();
+  if (!plan || (lacks_space && plan->work == PlanWork::kMerge)) {
+    if (std::optional<CompactionPlan> sparse = PickSparseLocked(*version, busy)) return sparse;
+  }
   if (plan && plan->input_level == 0) return plan;
   if (std::optional<CompactionPlan> worn = PickWornLocked(*version, busy)) return worn;
   if (plan || !idle_merges_ || !context_.idle.is_idle() || !context_.reserve.held()) return plan;
@@ -109,8 +115,10 @@ void Background::CompactTask(const CompactionPlan& plan) {
   {
     MutexLock lock(mu_);
     VacateLocked(plan);
-    if (!outcome.ok()) idle_merges_ = false;
-    SurviveLocked([&]() REQUIRES(mu_) { Conclude("compaction", outcome, compaction_error_); });
+    SurviveLocked([&]() REQUIRES(mu_) {
+      if (!outcome.ok()) NoteFailedLocked(plan, outcome.error());
+      Conclude("compaction", outcome, compaction_error_);
+    });
   }
   Say();
   MutexLock lock(mu_);
@@ -123,9 +131,16 @@ Status Background::RunPlan(const CompactionPlan& plan) {
   const RoomGate::Inside inside(room_gate_);
   const std::uint64_t started = context_.clock.MonotonicNanos();
   switch (plan.work) {
-    case PlanWork::kMerge:
-      RETURN_IF_ERROR(RunMerge(plan));
+    case PlanWork::kMerge: {
+      Status merged = RunMerge(plan);
+      // A rewrite that frees space may use the reserve.
+      if (plan.drop_obsolete && !merged.ok() && merged.error().code() == Code::kNoSpace &&
+          FreeSpares()) {
+        merged = RunMerge(plan);
+      }
+      RETURN_IF_ERROR(merged);
       break;
+    }
     case PlanWork::kMove:
       RETURN_IF_ERROR(MoveFiles(plan));
       break;
@@ -216,11 +231,23 @@ Status Background::RunMerge(const CompactionPlan& plan) {
   if (plan.EmptiesLevel0()) output.progress = &level0_merge_;
   const std::uint64_t started = context_.clock.MonotonicNanos();
   const std::uint64_t job = next_job_.fetch_add(1);
-  ASSIGN_OR_RETURN(CompactionResult merged,
-                   RunCompaction(
-                       output, table, plan, *version,
-                       [this](const FileRef& file) { return tables_.SlotOf(file)->Open(); },
-                       context_.snapshots.Readable(), limits_, job, context_.expiry.Horizon()));
+  std::optional<VersionFinder> finder;
+  ObsoleteTest is_obsolete;
+  if (plan.drop_obsolete) {
+    ReadStateRef state = tree_.TakeCurrent();
+    finder.emplace(std::move(state), context_.snapshots.Readable(), plan.input_level,
+                   plan.inputs.front());
+    is_obsolete = [&](std::string_view key, std::uint64_t trailer) -> Result<bool> {
+      if (stop_.load()) return Error(Code::kShutDown, "the database is closing");
+      return finder->IsObsolete(key, trailer);
+    };
+  }
+  ASSIGN_OR_RETURN(
+      CompactionResult merged,
+      RunCompaction(
+          output, table, plan, *version,
+          [this](const FileRef& file) { return tables_.SlotOf(file)->Open(); },
+          context_.snapshots.Readable(), limits_, job, context_.expiry.Horizon(), is_obsolete));
   auto& level = context_.counters.levels[static_cast<std::size_t>(plan.output_level)];
   level.compactions.fetch_add(1);
   if (plan.output_level != plan.input_level) level.bytes_in.fetch_add(SizeOf(plan.inputs));

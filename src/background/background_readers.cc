@@ -55,6 +55,7 @@ bool Background::IsReadSoon(int level, std::uint64_t bytes) const {
 void Background::UseIdleTime() {
   MutexLock lock(mu_);
   idle_merges_ = true;
+  paused_.store(true);
   SurviveLocked([&]() REQUIRES(mu_) { ScheduleCompactionsLocked(); });
 }
 

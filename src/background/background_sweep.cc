@@ -84,6 +84,7 @@ std::optional<CompactionPlan> Background::PickWornLocked(const Version& version,
 }
 
 void Background::NoteReleased(Seqno snapshot) {
+  if (snapshot < survey_awaits_.load(std::memory_order_relaxed)) NoteSpaceChanged();
   const Seqno awaited = sweep_awaits_.load(std::memory_order_relaxed);
   const Seqno rewritable = rewritable_at_.load(std::memory_order_relaxed);
   const bool sweep = awaited != 0 && snapshot <= awaited;

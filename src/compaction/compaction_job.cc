@@ -72,7 +72,7 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
                                        const CompactionPlan& plan, const Version& version,
                                        const TableOpener& open, std::vector<Seqno> snapshots,
                                        const CompactionLimits& limits, std::uint64_t job_id,
-                                       std::uint64_t now) {
+                                       std::uint64_t now, const ObsoleteTest& is_obsolete) {
   CHECK(!plan.inputs.empty() && plan.work == PlanWork::kMerge);
   CompactionResult result;
   TableJob job{.origin = TableOrigin::kCompaction,
@@ -124,6 +124,11 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
   CompactionIterator<MergingIterator<FileRunIterator>> survivors(merged, std::move(snapshots),
                                                                  &below, &ranges, now);
   for (survivors.SeekToFirst(); survivors.Valid(); survivors.Next()) {
+    if (is_obsolete) [[unlikely]] {
+      ASSIGN_OR_RETURN(const bool obsolete, is_obsolete(survivors.user_key(), survivors.trailer()));
+      result.job.entries_dropped += obsolete ? 1 : 0;
+      if (obsolete) continue;
+    }
     RETURN_IF_ERROR(writer.Add(survivors.user_key(), survivors.trailer(), survivors.value(),
                                merged.current().from_cache()));
     if (output.progress != nullptr) output.progress->Take(survivors.counts().entries_in);

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <string_view>
 #include <vector>
 
 #include "beachdb/result.h"
@@ -16,6 +18,9 @@ struct CompactionResult {
   VersionEdit edit;  // inputs and overlapping out, outputs in
   JobResult job;
 };
+
+// Returns whether tables outside the plan make an entry unnecessary, so that it can be dropped.
+using ObsoleteTest = std::function<Result<bool>(std::string_view key, std::uint64_t trailer)>;
 
 // Reads every file of the plan through `open`, drops what no reader can see any more
 // (compaction_iterator.h), writes the rest into tables of `limits.table_size`, and says what to
@@ -34,6 +39,6 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
                                        const CompactionPlan& plan, const Version& version,
                                        const TableOpener& open, std::vector<Seqno> snapshots,
                                        const CompactionLimits& limits, std::uint64_t job_id,
-                                       std::uint64_t now = 0);
+                                       std::uint64_t now = 0, const ObsoleteTest& is_obsolete = {});
 
 }  // namespace beachdb

@@ -57,11 +57,14 @@ struct CompactionPlan {
   // What files above the inputs delete of them (background/worn_tables.h): the plan drops it, and
   // leaves the deletion where it is.
   std::vector<DeletedRange> deleted;
+  // The one input is rewritten in place, without the entries that other tables make obsolete
+  // (background/version_finder.h).
+  bool drop_obsolete = false;
   double score = 0;
   bool EmptiesLevel0() const { return input_level == 0 && output_level > 0; }
   const char* reason = "";  // "level 0 runs", "level size", "tombstones", "old versions", "reads",
                             // "ended values", "unknown ends", "deleted ranges", "nothing left",
-                            // "idle", "manual"
+                            // "idle", "manual", "dead bytes"
 };
 
 // What reads have paid enough for (tree/read_debt.h).

@@ -154,10 +154,16 @@ Status Engine::Start() {
   context_.events.OpenFile(*executor_);
   context_.events.Note(
       {.kind = EventKind::kOpen, .micros = (context_.clock.MonotonicNanos() - started) / 1000});
-  context_.idle.Start(*executor_, [this] {
-    write_path_->FlushWhenIdle();
-    background_->UseIdleTime();
-  });
+  context_.idle.Start(
+      *executor_,
+      [this] {
+        write_path_->FlushWhenIdle();
+        background_->UseIdleTime();
+      },
+      [this] {
+        if (background_->WantsFlush()) write_path_->FlushWhenIdle();
+        background_->CheckSpace();
+      });
   background_->Kick();
   context_.events.Tell();
   return OkStatus();

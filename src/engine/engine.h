@@ -86,7 +86,10 @@ class Engine {
     if (background_ != nullptr) background_->NoteReleased(seqno);
   }
 
-  void SetClock(std::function<Moment()> read) { context_.expiry.Set(std::move(read)); }
+  void SetClock(std::function<Moment()> read) {
+    context_.expiry.Set(std::move(read));
+    context_.idle.RemindIn(IdleTimer::kReminderNanos);
+  }
 
   std::uint64_t applied_index() const {
     return write_path_ == nullptr ? found_.applied_index : write_path_->applied_index();

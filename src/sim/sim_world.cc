@@ -158,12 +158,12 @@ class SimWorld::InlineExecutor final : public Executor {
     lanes_[static_cast<std::size_t>(lane)].tasks.push_back(std::move(task));
   }
   void SetAlarm(std::uint64_t nanos, const std::function<void()>& ring) override {
-    alarm_ = {nanos, ring};
+    alarm_ = {world_.clock().MonotonicNanos() + nanos, ring};
   }
-  // Sleeps until the alarm rings. False: none is set.
-  bool AwaitAlarm() {
-    if (!alarm_.ring) return false;
-    world_.clock().SleepNanos(alarm_.at);
+  // Sleeps until the alarm rings. Returns false if none is set to ring by `deadline`.
+  bool AwaitAlarm(std::uint64_t deadline) {
+    if (!alarm_.ring || alarm_.at > deadline) return false;
+    world_.clock().SleepNanos(alarm_.at - std::min(alarm_.at, world_.clock().MonotonicNanos()));
     Schedule(Lane::kLog, std::exchange(alarm_.ring, nullptr));
     return true;
   }
@@ -205,7 +205,7 @@ class SimWorld::InlineExecutor final : public Executor {
   void MustRunOne() { CHECK(RunOne() && "a wait that nothing can end"); }
 
   SimWorld& world_;
-  SimAlarm alarm_;  // counted from when it is waited for
+  SimAlarm alarm_;
   std::array<LaneState, kLanes> lanes_;
 };
 
@@ -226,11 +226,13 @@ void SimWorld::RunTasks() {
 }
 
 void SimWorld::Pause() {
-  if (scheduler_.has_value()) return clock_->SleepNanos(1'000'000'000);
+  constexpr std::uint64_t kPauseNanos = 1'000'000'000;
+  if (scheduler_.has_value()) return clock_->SleepNanos(kPauseNanos);
   for (InlineExecutor* executor : std::vector(inline_executors_)) {
+    const std::uint64_t deadline = clock_->MonotonicNanos() + kPauseNanos;
     do {
       executor->RunAll();
-    } while (executor->AwaitAlarm());
+    } while (executor->AwaitAlarm(deadline));
   }
 }
 

@@ -116,7 +116,7 @@ struct EngineContext {
   ReadDebt read_debt;      // for level 0 as it is
   ReadDebt deletion_debt;  // for the tombstones of the active memtable
   EmptyRanges empty_ranges;
-  IdleTimer idle;
+  IdleTimer idle{clock};
 };
 
 // An empty memtable that counts in the budget until it dies; who fills it charges what it grows by.

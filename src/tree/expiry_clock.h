@@ -5,8 +5,8 @@
 // the wall clock (a replica that goes by its log) and who sets it right after opening loses nothing
 // before that.
 //
-// Whoever asks it also tells the background when the time has come that many values end: there is
-// no other that wakes it.
+// The background polls the clock while tables hold values that will expire (background_space.cc).
+// A reader that finds that many values have expired wakes the background at once.
 //
 // Where the caller owns the log, he applies again after a crash what is not in tables yet, and his
 // clock stands then where it stood. So a compaction goes by the clock of the oldest such write
@@ -36,10 +36,10 @@ class ExpiryClock {
 
   // Empty: the wall clock. It is called from any thread and must not call back into the database.
   void Set(std::function<Moment()> read) {
-    Use();
     MutexLock lock(mu_);
     callers_ = read ? std::make_shared<const Reader>(std::move(read)) : nullptr;
     is_callers_.store(callers_ != nullptr, std::memory_order_relaxed);
+    Use();  // This comes last, or a compaction could go by the wall clock in between.
   }
   // Whether Now runs code that is not ours.
   bool is_callers() const { return is_callers_.load(std::memory_order_relaxed); }
@@ -63,6 +63,8 @@ class ExpiryClock {
   bool in_use() const { return in_use_.load(std::memory_order_relaxed); }
   // Somebody has written one.
   void Use() { in_use_.store(true, std::memory_order_relaxed); }
+  // Returns the current second, or 0 if the clock has not been used.
+  std::uint64_t InUseNow() { return in_use() ? Read().second : 0; }
   // Puts that end by then may be removed; 0: none may.
   std::uint64_t Horizon() { return HeldBack(InUseNow()); }
 
@@ -79,7 +81,6 @@ class ExpiryClock {
   std::uint64_t HeldBack(std::uint64_t now) const {
     return oldest_replayed_ ? oldest_replayed_(now) : now;
   }
-  std::uint64_t InUseNow() { return in_use() ? Read().second : 0; }
   Moment Read() {
     std::shared_ptr<const Reader> read;
     {

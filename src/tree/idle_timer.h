@@ -3,15 +3,21 @@
 //
 // A write reads no clock: it resets a count of ticks. An idle database does not tick.
 //
-// Thread safety: all of it, after Start. Lifetime: outlives the executor.
+// The timer also delivers reminders, because the executor has only one alarm. A reminder comes a
+// second after every write, and when RemindIn requests one. Only the earliest request is kept, so
+// the receiver must repeat later ones.
+//
+// Thread safety: all of it. Lifetime: outlives the executor.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
 #include <utility>
 
 #include "base/mutex.h"
+#include "io/clock.h"
 #include "io/executor.h"
 
 namespace beachdb {
@@ -20,41 +26,92 @@ class IdleTimer {
  public:
   static constexpr std::uint64_t kTickNanos = 50'000'000;
   static constexpr int kTicks = 3;  // the first may come right behind a write
+  static constexpr std::uint64_t kReminderNanos = 1'000'000'000;
 
-  // The opening counts as a write. `tell` must wait for nothing, and throw nothing.
-  void Start(Executor& executor, std::function<void()> tell) {
-    executor_ = &executor;
+  explicit IdleTimer(Clock& clock) : clock_(clock) {}
+
+  // The opening counts as a write. `tell` and `remind` must wait for nothing, and throw nothing.
+  void Start(Executor& executor, std::function<void()> tell, std::function<void()> remind) {
     MutexLock lock(mu_);
     tell_ = std::move(tell);
+    remind_ = std::move(remind);
     ticks_.store(1);
+    {
+      MutexLock alarm(alarm_mu_);
+      executor_ = &executor;
+    }
     Wind();
   }
   // Returns when nobody is being told, and nobody will be.
   void Stop() {
     MutexLock lock(mu_);
     tell_ = nullptr;
+    MutexLock alarm(alarm_mu_);
+    executor_ = nullptr;
   }
 
   void NoteWrite() {
     if (ticks_.load(std::memory_order_relaxed) != 0 && ticks_.exchange(0) == kTicks) Wind();
   }
   bool is_idle() const { return ticks_.load() == kTicks; }
+  // Returns how long the database has been idle, or 0 if it is not idle.
+  std::uint64_t IdleNanos() const {
+    if (!is_idle()) return 0;
+    const std::uint64_t since = ticked_at_.load();
+    return clock_.MonotonicNanos() - since;
+  }
+
+  // Requests a reminder in `nanos` at the latest. The caller may hold any lock.
+  void RemindIn(std::uint64_t nanos) {
+    MutexLock lock(alarm_mu_);
+    if (executor_ == nullptr) return;
+    const std::uint64_t now = clock_.MonotonicNanos();
+    remind_at_ = std::min(remind_at_, now + nanos);
+    // While the timer ticks, the ticks deliver the reminder.
+    if (is_idle()) executor_->SetAlarm(remind_at_ - std::min(remind_at_, now), [this] { Ring(); });
+  }
 
  private:
+  static constexpr std::uint64_t kNoReminder = ~std::uint64_t{0};
+
   [[gnu::cold, gnu::noinline]] void Wind() {
-    executor_->SetAlarm(kTickNanos, [this] { Tick(); });
+    MutexLock lock(alarm_mu_);
+    if (executor_ != nullptr) executor_->SetAlarm(kTickNanos, [this] { Tick(); });
   }
   void Tick() {
     MutexLock lock(mu_);
     if (!tell_) return;
-    if (ticks_.fetch_add(1) + 1 < kTicks) return Wind();
-    tell_();
+    const std::uint64_t now = clock_.MonotonicNanos();
+    ticked_at_.store(now);
+    if (ticks_.fetch_add(1) + 1 < kTicks) {
+      Wind();
+    } else {
+      tell_();
+    }
+    if (TakeReminder(now)) remind_();
+    RemindIn(kReminderNanos);
+  }
+  void Ring() {
+    MutexLock lock(mu_);
+    if (tell_ && TakeReminder(kNoReminder)) remind_();
+  }
+  // Clears the reminder and returns true if it is due at `now`.
+  bool TakeReminder(std::uint64_t now) {
+    MutexLock lock(alarm_mu_);
+    if (remind_at_ == kNoReminder || remind_at_ > now) return false;
+    remind_at_ = kNoReminder;
+    return true;
   }
 
-  Executor* executor_ = nullptr;
+  Clock& clock_;
   std::atomic<int> ticks_{0};  // since the last write; below kTicks the alarm is set
+  std::atomic<std::uint64_t> ticked_at_{0};
   Mutex mu_;
   std::function<void()> tell_ GUARDED_BY(mu_);
+  std::function<void()> remind_ GUARDED_BY(mu_);
+  Mutex alarm_mu_;  // Only the executor's lock is taken after this one.
+  Executor* executor_ GUARDED_BY(alarm_mu_) = nullptr;
+  std::uint64_t remind_at_ GUARDED_BY(alarm_mu_) = kNoReminder;
 };
 
 }  // namespace beachdb

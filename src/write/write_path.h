@@ -67,8 +67,9 @@ class WritePath {
 
   // Seals the active memtable unless it is empty, and waits until no memtable waits.
   Status Flush();
-  // Seals the active memtable if most of it is tombstones, or if it would be left above the merge
-  // of the pause. Waits for nothing: beside a write it does nothing.
+  // Seals the active memtable if that frees much space in tables. In an idle database it also seals
+  // one that is full, is mostly tombstones, or would be left above the idle compaction. It waits
+  // for nothing, and does nothing while a write commits.
   void FlushWhenIdle();
 
   // Makes tables part of the database, as one write. Their seqnos are counted from 0: the base is

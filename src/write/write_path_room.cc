@@ -225,7 +225,10 @@ void WritePath::FlushWhenIdle() {
   const bool mostly = table.tombstones() >= std::max(kTombstonesMin, table.entries() / 2 + 1);
   // Fails only if the database is read-only, which the next write is told.
   static_cast<void>(background_.Survive([&] {
-    const bool wanted = mostly || (!table.empty() && background_.HasIdleMerge());
+    if (table.empty()) return OkStatus();
+    const bool full = table.BytesUsed() >= memtable_bytes_;
+    const bool wanted = background_.WantsFlush() ||
+                        (context_.idle.is_idle() && (mostly || full || background_.HasIdleMerge()));
     return wanted && tree_.waiting() < kWaitingMax ? SwitchMemTable() : OkStatus();
   }));
   queue_.PassTurn();

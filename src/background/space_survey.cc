@@ -1,0 +1,248 @@
+#include "background/space_survey.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/epoch.h"
+#include "base/random.h"
+#include "base/try.h"
+
+namespace beachdb {
+namespace {
+
+// The documented bound is a tenth of the live bytes. The difference covers the sampling error.
+constexpr std::uint64_t kDeadShare = 16;
+constexpr std::uint64_t kReclaimMin = 256u << 10;  // bytes in all tables
+constexpr std::uint64_t kLargeValue = 512;         // bytes
+constexpr std::uint64_t kExpiringShare = 100;      // This share must expire to cause a new survey.
+
+constexpr double kSamplesInAll = 2048;
+constexpr double kSamplesMin = 64;  // for each table
+constexpr double kSamplesMax = 512;
+constexpr std::size_t kCachedSampleBytes = 4u << 20;
+
+std::uint64_t StoredSize(const DataBlock::Entry& entry) {
+  constexpr std::uint64_t kOverhead = 15;  // head, offset, key size and trailer
+  return kOverhead + entry.tail_size() + entry.value.size();
+}
+
+// Returns the entry that is stored at `position`, a fraction of the block's size.
+std::uint32_t EntryAtPosition(const DataBlock& block, double position) {
+  std::uint64_t total = 0;
+  for (std::uint32_t i = 0; i < block.size(); ++i) total += StoredSize(block.At(i));
+  const auto target = static_cast<std::uint64_t>(position * static_cast<double>(total));
+  std::uint64_t end = 0;
+  for (std::uint32_t i = 0; i + 1 < block.size(); ++i) {
+    end += StoredSize(block.At(i));
+    if (target < end) return i;
+  }
+  return block.size() - 1;
+}
+
+// Returns false if metadata alone shows that every entry of the table is live and has no TTL.
+bool MayHoldDead(const ReadState& state, int level, const FileMetadata& file) {
+  if (!file.endings.has_value() || file.endings->count > 0) return true;
+  if (file.tombstones + file.old_versions() + file.range_deleted > 0) return true;
+  const std::string_view smallest = file.smallest;
+  const std::string_view largest = file.largest;
+  for (int upper = 0; upper < std::max(level, 1); ++upper) {
+    for (const FileRef& other : state.version->Overlapping(upper, &smallest, &largest)) {
+      if (level > 0 || other->largest_seqno > file.largest_seqno) return true;
+    }
+  }
+  const auto overlaps = [&](const MemTableRef& table) {
+    const EpochGuard guard;
+    MemTable::Iterator entry = table->NewIterator();
+    entry.Seek(smallest, SeekTrailer(kMaxSeqno));
+    return table->range_tombstones() > 0 || (entry.Valid() && entry.user_key() <= largest);
+  };
+  return overlaps(state.active) ||
+         std::any_of(state.waiting.begin(), state.waiting.end(), overlaps);
+}
+
+}  // namespace
+
+void SpaceSurvey::Sample::HideBy(const ValueShape& newer) {
+  hidden = true;
+  replaced_until = 2 * newer.value_bytes >= entry.value_bytes ? newer.expires_at : 0;
+}
+
+void SpaceSurvey::DeadBytes::Add(const Sample& sample, std::uint64_t now) {
+  const bool expired = sample.entry.IsExpired(now);
+  if (!expired && !sample.hidden) return;
+  all += sample.weight;
+  if (sample.entry.value_bytes >= kLargeValue && (expired || sample.replaced_until <= now)) {
+    large += sample.weight;
+  }
+}
+
+std::uint64_t SpaceSurvey::LeastWorthwhile() const {
+  return std::min<std::uint64_t>(kReclaimMin, context_.options.table_size / 2);
+}
+
+SurveyResult SpaceSurvey::Run(Activity activity, std::uint64_t horizon, std::uint64_t now,
+                              const std::function<bool()>& stopped) {
+  const VersionRef version = tree_.version();
+  Round round{.activity = activity, .horizon = horizon, .now = now, .expiring = {}};
+  for (const auto& files : version->levels) round.table_bytes += SizeOf(files);
+  SurveyResult result;
+  auto earlier = std::exchange(cached_, {});
+  if (round.table_bytes < LeastWorthwhile()) return result;
+  std::vector<Tally> tallies;
+  std::size_t cached_bytes = 0;
+  // Deep tables live longest, so their samples are the first to be cached.
+  for (int level = kLevels - 1; level >= 0; --level) {
+    for (const FileRef& file : version->levels[level]) {
+      if (stopped()) return {};
+      std::vector<Sample> samples = std::move(earlier[file->number]);
+      Tally tally{.level = level, .file = file, .durable = {}, .flushed = {}};
+      const Status examined = Examine(round, samples, tally);
+      if (examined.ok()) tallies.push_back(std::move(tally));
+      if (result.status.ok()) result.status = examined;
+      for (const Sample& sample : samples) cached_bytes += sizeof(Sample) + sample.key.size();
+      if (cached_bytes <= kCachedSampleBytes) cached_[file->number] = std::move(samples);
+    }
+  }
+  result.sparse = Select(round, tallies, &Tally::durable);
+  const auto freed = [](const std::vector<SparseTable>& sparse) {
+    double bytes = 0;
+    for (const SparseTable& table : sparse) {
+      bytes += table.dead_share * static_cast<double>(table.file->size);
+    }
+    return bytes;
+  };
+  // Between writes, an early flush must free more bytes than it writes.
+  const std::uint64_t cost =
+      activity == Activity::kResting ? 0 : tree_.TakeCurrent()->active->BytesUsed();
+  const double gain = freed(Select(round, tallies, &Tally::flushed)) - freed(result.sparse);
+  result.flush = gain >= static_cast<double>(std::max(cost, round.table_bytes / kExpiringShare));
+  std::uint64_t expired = 0;
+  for (const auto& [second, bytes] : round.expiring) {
+    expired += bytes;
+    if (expired < round.table_bytes / kExpiringShare) continue;
+    result.due = second;
+    break;
+  }
+  return result;
+}
+
+Result<std::vector<SpaceSurvey::Sample>> SpaceSurvey::TakeSamples(const FileRef& file,
+                                                                  std::uint64_t table_bytes) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<Table> table, tables_.SlotOf(file)->Open());
+  const BlockLoader& blocks = table->blocks();
+  std::vector<Sample> samples;
+  if (blocks.size() == 0) return samples;
+  const std::uint64_t begin = blocks.handle(0).offset;
+  const std::uint64_t bytes = blocks.handle(blocks.size() - 1).end() - begin;
+  const double share = static_cast<double>(file->size) / static_cast<double>(table_bytes);
+  const std::uint64_t count = std::min(
+      bytes,
+      static_cast<std::uint64_t>(std::clamp(kSamplesInAll * share, kSamplesMin, kSamplesMax)));
+  // A random offset in each stride keeps periodic data from biasing the estimate.
+  Random random(file->number);
+  BlockRef block;
+  std::uint32_t number = 0;
+  std::string key;
+  for (std::uint64_t i = 0; i < count; ++i) {
+    const std::uint64_t stride = bytes * (i + 1) / count - bytes * i / count;
+    const std::uint64_t offset = begin + bytes * i / count + random.Uniform(stride);
+    for (; blocks.handle(number).end() <= offset; ++number) block = BlockRef();
+    if (!block) {
+      ASSIGN_OR_RETURN(block, ReadBlockUncounted(blocks, number));
+    }
+    const BlockHandle handle = blocks.handle(number);
+    const DataBlock data(block.block()->data());
+    const std::uint32_t index =
+        EntryAtPosition(data, static_cast<double>(offset - handle.offset) / handle.size);
+    const DataBlock::Entry entry = data.At(index);
+    data.CopyKey(index, &key);
+    const ValueShape shape = ValueShape::Of(entry.trailer + table->base_trailer(), entry.value);
+    if (samples.empty() || samples.back().key != key || samples.back().entry.seqno != shape.seqno) {
+      samples.push_back({.key = key,
+                         .entry = shape,
+                         .tombstone = TrailerKind(entry.trailer) == Kind::kDelete,
+                         .checked = shape.seqno});
+    }
+    samples.back().weight += stride;
+  }
+  return samples;
+}
+
+Status SpaceSurvey::Examine(Round& round, std::vector<Sample>& samples, Tally& tally) {
+  const FileMetadata& file = *tally.file;
+  // A table of range deletes always has one entry, which no rewrite could remove.
+  if (file.range_tombstones > 0 && file.entries == 1 && file.tombstones == 1) return OkStatus();
+  // Each table takes its own state, so that a long survey does not keep obsolete files alive.
+  const ReadStateRef state = tree_.TakeCurrent();
+  if (!state->version->Holds(tally.level, file) || !MayHoldDead(*state, tally.level, file)) {
+    return OkStatus();
+  }
+  if (samples.empty()) {
+    ASSIGN_OR_RETURN(samples, TakeSamples(tally.file, round.table_bytes));
+  }
+  Seqno in_tables = file.largest_seqno;
+  for (int level = 0; level <= tally.level; ++level) {
+    for (const FileRef& other : state->version->levels[level]) {
+      in_tables = std::max(in_tables, other->largest_seqno);
+    }
+  }
+  VersionFinder finder(state, context_.snapshots.Readable(), tally.level, tally.file);
+  for (Sample& sample : samples) {
+    if (round.activity != Activity::kResting && sample.entry.value_bytes < kLargeValue) continue;
+    const Seqno up_to = sample.hidden ? finder.visible() : finder.OldestReader(sample.entry.seqno);
+    ASSIGN_OR_RETURN(const auto durable, finder.NewerInTables(sample.key, sample.checked, up_to));
+    if (durable.has_value()) sample.HideBy(*durable);
+    sample.checked = std::max(sample.checked, std::min(up_to, in_tables));
+
+    Sample seen = sample;
+    if (sample.tombstone && !sample.hidden) {
+      ASSIGN_OR_RETURN(const bool hides, finder.HasOlder(sample.key, sample.entry.seqno));
+      seen.hidden = !hides;
+    }
+    tally.durable.Add(seen, round.horizon);
+    ASSIGN_OR_RETURN(const auto recent, finder.NewerInMemTables(sample.key, sample.checked, up_to));
+    if (recent.has_value()) seen.HideBy(*recent);
+    tally.flushed.Add(seen, round.now);
+
+    std::uint64_t changes_at = seen.entry.expires_at;
+    if (seen.replaced_until > round.now) changes_at = std::min(changes_at, seen.replaced_until);
+    if (changes_at > round.now && changes_at != ValueShape::kNoExpiry) {
+      round.expiring[changes_at] += sample.weight;
+    }
+  }
+  return OkStatus();
+}
+
+std::vector<SparseTable> SpaceSurvey::Select(const Round& round, const std::vector<Tally>& tallies,
+                                             DeadBytes Tally::*which) const {
+  DeadBytes total;
+  for (const Tally& tally : tallies) {
+    total.large += (tally.*which).large;
+    total.all += (tally.*which).all;
+  }
+  const std::uint64_t least = std::max(LeastWorthwhile(), round.table_bytes / kDeadShare);
+  const bool large_count = total.large >= least;
+  const bool all_count = total.all >= least && round.activity == Activity::kResting;
+  std::vector<SparseTable> sparse;
+  for (const Tally& tally : tallies) {
+    const DeadBytes& dead = tally.*which;
+    const std::uint64_t size = tally.file->size;
+    Activity needs = Activity::kResting;
+    if (large_count && dead.large * kDeadShare >= size) {
+      needs = dead.large * 2 >= size ? Activity::kWriting : Activity::kPaused;
+    } else if (!all_count || dead.all * kDeadShare < size) {
+      continue;
+    }
+    if (needs > round.activity) continue;
+    sparse.push_back({.level = tally.level,
+                      .file = tally.file,
+                      .dead_share = static_cast<double>(dead.all) / static_cast<double>(size),
+                      .needs = needs});
+  }
+  std::stable_sort(sparse.begin(), sparse.end(), [](const SparseTable& a, const SparseTable& b) {
+    return a.dead_share > b.dead_share;
+  });
+  return sparse;
+}
+
+}  // namespace beachdb

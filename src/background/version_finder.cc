@@ -1,0 +1,143 @@
+#include "background/version_finder.h"
+
+#include <algorithm>
+#include <span>
+
+#include "base/epoch.h"
+#include "base/hash.h"
+#include "base/try.h"
+#include "io/aligned_read.h"
+#include "kv/expiry.h"
+
+namespace beachdb {
+namespace {
+
+// A cursor releases a larger block at once, so that many cursors cannot hold much memory.
+constexpr std::uint32_t kCursorBlockMax = 256u << 10;
+
+}  // namespace
+
+Result<BlockRef> ReadBlockUncounted(const BlockLoader& blocks, std::uint32_t number) {
+  RETURN_IF_ERROR(blocks.CheckSize(number));
+  const BlockHandle handle = blocks.handle(number);
+  BlockRef stored = blocks.AllocateStored(number);
+  const std::span<char> memory(stored.block()->mutable_data(), handle.size);
+  const auto got = ReadUnaligned(blocks.file(), handle.offset, memory);
+  return blocks.Adopt(number, std::move(stored), got);
+}
+
+ValueShape ValueShape::Of(std::uint64_t trailer, std::string_view value) {
+  return {.seqno = TrailerSeqno(trailer),
+          .value_bytes = value.size(),
+          .expires_at = IsExpiring(TrailerKind(trailer)) ? EndSecond(trailer, value) : kNoExpiry};
+}
+
+VersionFinder::VersionFinder(ReadStateRef state, std::vector<Seqno> readable, int level,
+                             FileRef file)
+    : state_(std::move(state)),
+      readable_(std::move(readable)),
+      level_(level),
+      file_(std::move(file)) {}
+
+Seqno VersionFinder::OldestReader(Seqno seqno) const {
+  const auto reader = std::lower_bound(readable_.begin(), readable_.end(), seqno);
+  return reader == readable_.end() ? 0 : *reader;
+}
+
+VersionFinder::Found VersionFinder::NewerInTables(std::string_view key, Seqno after, Seqno up_to) {
+  ASSIGN_OR_RETURN(const auto point, InLevels(0, level_, key, after, up_to));
+  return WithRanges(point, DeletedRanges::Of::kTables, key, after, up_to);
+}
+
+VersionFinder::Found VersionFinder::NewerInMemTables(std::string_view key, Seqno after,
+                                                     Seqno up_to) {
+  std::optional<ValueShape> point;
+  const auto search = [&](const MemTable& table) {
+    const EpochGuard guard;
+    MemHit hit;
+    if (!point && table.Get(key, up_to, &hit) && TrailerSeqno(hit.trailer) > after) {
+      point = ValueShape::Of(hit.trailer, hit.value);
+    }
+  };
+  search(*state_->active);
+  for (const MemTableRef& table : state_->waiting) search(*table);
+  return WithRanges(point, DeletedRanges::Of::kEverything, key, after, up_to);
+}
+
+Result<bool> VersionFinder::HasOlder(std::string_view key, Seqno seqno) {
+  if (seqno == 0) return false;
+  ASSIGN_OR_RETURN(const auto older, InLevels(level_, kLevels - 1, key, 0, seqno - 1));
+  return older.has_value();
+}
+
+Result<bool> VersionFinder::IsObsolete(std::string_view key, std::uint64_t trailer) {
+  const Seqno seqno = TrailerSeqno(trailer);
+  ASSIGN_OR_RETURN(const auto newer, NewerInTables(key, seqno, OldestReader(seqno)));
+  if (newer.has_value()) return true;
+  if (TrailerKind(trailer) != Kind::kDelete) return false;
+  ASSIGN_OR_RETURN(const bool hides, HasOlder(key, seqno));
+  return !hides;
+}
+
+VersionFinder::Found VersionFinder::InLevels(int first, int last, std::string_view key, Seqno after,
+                                             Seqno up_to) {
+  std::vector<TableSlot*> holders;
+  for (int level = first; level <= last && after < up_to; ++level) {
+    const LevelView& view = state_->levels[static_cast<std::size_t>(level)];
+    if (view.empty()) continue;
+    holders.clear();
+    if (level == 0) {
+      view.VisitHolders(key, [&](TableSlot& run) { holders.push_back(&run); });
+    } else if (TableSlot* slot = view.Find(key)) {
+      holders.push_back(slot);
+    }
+    for (TableSlot* slot : holders) {
+      const FileMetadata& file = slot->file();
+      if (file.largest_seqno <= after || file.smallest_seqno > up_to) continue;
+      if (file.number == file_->number && file.old_versions() == 0) continue;
+      Cursor& cursor = cursors_[{level, level == 0 ? file.number : 0}];
+      ASSIGN_OR_RETURN(const auto found, InTable(cursor, *slot, key, up_to));
+      if (found.has_value()) return found->seqno > after ? found : std::nullopt;
+    }
+  }
+  return std::optional<ValueShape>();
+}
+
+VersionFinder::Found VersionFinder::InTable(Cursor& cursor, TableSlot& slot, std::string_view key,
+                                            Seqno up_to) {
+  if (cursor.file != slot.file().number) {
+    cursor.block = BlockRef();
+    ASSIGN_OR_RETURN(cursor.table, slot.Open());
+    cursor.file = slot.file().number;
+  }
+  Table& table = *cursor.table;
+  std::optional<ValueShape> found;
+  if (!table.MayContain(Hash64(key))) return found;
+  // The caller has checked the file's smallest seqno, so the subtraction cannot wrap.
+  const std::uint64_t trailer = SeekTrailer(up_to) - table.base_trailer();
+  const std::uint32_t number = table.blocks().Find(key, trailer);
+  if (!cursor.block || cursor.number != number) {
+    ASSIGN_OR_RETURN(cursor.block, ReadBlockUncounted(table.blocks(), number));
+    cursor.number = number;
+  }
+  const DataBlock data(cursor.block.block()->data());
+  if (DataBlock::Entry entry{}; data.Find(data.Aim(key), key, trailer, &entry)) {
+    found = ValueShape::Of(entry.trailer + table.base_trailer(), entry.value);
+  }
+  if (table.blocks().handle(number).size > kCursorBlockMax) cursor.block = BlockRef();
+  return found;
+}
+
+VersionFinder::Found VersionFinder::WithRanges(std::optional<ValueShape> point,
+                                               DeletedRanges::Of where, std::string_view key,
+                                               Seqno after, Seqno up_to) {
+  const auto [ranges, is_new] = ranges_.try_emplace({where, up_to});
+  if (is_new) ranges->second = DeletedRanges::Open(*state_, up_to, where);
+  if (ranges->second == nullptr) return point;
+  const Seqno deleted = ranges->second->At(key);
+  RETURN_IF_ERROR(ranges->second->status());
+  if (deleted > (point.has_value() ? point->seqno : after)) point = ValueShape{.seqno = deleted};
+  return point;
+}
+
+}  // namespace beachdb

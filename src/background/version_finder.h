@@ -1,0 +1,83 @@
+// Finds the other versions of a table entry's key, to decide whether any reader needs the entry.
+//
+// An entry is hidden if a newer version or a range delete exists that the oldest reader of the
+// entry also sees. A hidden entry stays hidden, because new snapshots are newer than both. A
+// tombstone is unused if no table holds an older version of its key. A compaction may drop both
+// kinds without merging the table with another one.
+//
+// Lookups bypass the block cache. They are cheapest for keys in ascending order.
+//
+// Thread safety: none. Errors: those of opening and reading tables.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "beachdb/result.h"
+#include "read/deleted_ranges.h"
+#include "tree/read_state.h"
+
+namespace beachdb {
+
+// Reads a data block without caching it, and without counting it as a user's read.
+Result<BlockRef> ReadBlockUncounted(const BlockLoader& blocks, std::uint32_t number);
+
+// Describes one version of a key. A deletion has no value bytes.
+struct ValueShape {
+  static constexpr std::uint64_t kNoExpiry = UINT64_MAX;
+  static ValueShape Of(std::uint64_t trailer, std::string_view value);
+  bool IsExpired(std::uint64_t now) const { return expires_at != kNoExpiry && expires_at <= now; }
+
+  Seqno seqno = 0;
+  std::uint64_t value_bytes = 0;
+  std::uint64_t expires_at = kNoExpiry;  // in seconds
+};
+
+class VersionFinder {
+ public:
+  // `readable` is SnapshotList::Readable, taken after `state`. The entries belong to `file`, which
+  // is a table of `level` in that state.
+  VersionFinder(ReadStateRef state, std::vector<Seqno> readable, int level, FileRef file);
+
+  // Returns the oldest readable state that includes `seqno`, or 0 if it is not visible yet.
+  Seqno OldestReader(Seqno seqno) const;
+  Seqno visible() const { return readable_.back(); }
+
+  // These return the newest version or range delete of `key` with a seqno in (after, up_to].
+  Result<std::optional<ValueShape>> NewerInTables(std::string_view key, Seqno after, Seqno up_to);
+  Result<std::optional<ValueShape>> NewerInMemTables(std::string_view key, Seqno after,
+                                                     Seqno up_to);
+  // Returns whether a table holds a version of `key` that is older than `seqno`.
+  Result<bool> HasOlder(std::string_view key, Seqno seqno);
+  // Returns whether the entry is hidden by durable data, or is an unused tombstone.
+  Result<bool> IsObsolete(std::string_view key, std::uint64_t trailer);
+
+ private:
+  // Holds the block that was last read from one run of level 0, or from one deeper level.
+  struct Cursor {
+    std::uint64_t file = 0;
+    std::shared_ptr<Table> table;
+    std::uint32_t number = 0;
+    BlockRef block;
+  };
+  using Found = Result<std::optional<ValueShape>>;
+
+  Found InLevels(int first, int last, std::string_view key, Seqno after, Seqno up_to);
+  Found InTable(Cursor& cursor, TableSlot& slot, std::string_view key, Seqno up_to);
+  Found WithRanges(std::optional<ValueShape> point, DeletedRanges::Of where, std::string_view key,
+                   Seqno after, Seqno up_to);
+
+  const ReadStateRef state_;
+  const std::vector<Seqno> readable_;
+  const int level_;
+  const FileRef file_;
+  std::map<std::pair<int, std::uint64_t>, Cursor> cursors_;
+  std::map<std::pair<DeletedRanges::Of, Seqno>, std::unique_ptr<DeletedRanges>> ranges_;
+};
+
+}  // namespace beachdb
