@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/epoch.h"
+#include "base/rare_branch.h"
 #include "kv/batch_format.h"
 #include "kv/range_tombstones.h"
 
@@ -25,7 +26,10 @@ EmptyRanges::Ranges::const_iterator EmptyRanges::FirstEndingBehind(const Ranges&
 }
 
 void EmptyRanges::Note(std::string_view begin, std::string_view end, Seqno snapshot) {
-  if (std::max(begin.size(), end.size()) > kBoundMax) return;
+  if (std::max(begin.size(), end.size()) > kBoundMax) {
+    RARE_BRANCH("empty_range_bound_too_long");
+    return;
+  }
   MutexLock lock(mu_);
   note_ = Range{std::string(begin), std::string(end), snapshot};
   any_.store(true, std::memory_order_relaxed);
@@ -67,6 +71,7 @@ void EmptyRanges::EndAtFirstPut(Range& note, const MemTable& active) const {
       entry.Seek(known_end, SeekTrailer(kMaxSeqno));
     } else if (TrailerSeqno(entry.trailer()) > note.since &&
                TrailerKind(entry.trailer()) != Kind::kDelete) {
+      if (entry.user_key().size() > kBoundMax) RARE_BRANCH("empty_range_ends_at_long_key");
       note.end = entry.user_key().substr(0, kBoundMax);
     } else {
       entry.Next();
@@ -114,7 +119,11 @@ void EmptyRanges::TakeOut(std::string_view key) {
     if (begin >= end) return;
     ranges.push_back(std::make_shared<Range>(Range{begin, end, split.since, split.splits + 1}));
   };
-  if (split.splits < kSplitsMax && key.size() < kBoundMax) {
+  if (split.splits >= kSplitsMax) {
+    RARE_BRANCH("empty_range_split_too_often");
+  } else if (key.size() >= kBoundMax) {
+    RARE_BRANCH("empty_range_split_by_long_key");
+  } else {
     keep(split.begin, std::string(key));
     keep(KeySuccessor(key), split.end);
   }
@@ -131,6 +140,7 @@ void EmptyRanges::ForgetUpTo(Seqno seqno) {
 
 void EmptyRanges::Publish(Ranges ranges) {
   if (ranges.size() > kEmptyRangesMax) {
+    RARE_BRANCH("empty_ranges_too_many");
     ranges.erase(std::min_element(ranges.begin(), ranges.end(), [](const auto& a, const auto& b) {
       return a->since < b->since;
     }));

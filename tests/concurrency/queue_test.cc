@@ -48,6 +48,15 @@ class Queues {
     });
   }
 
+  void RunBeyondLimits() {
+    world_.Run([&] {
+      db_.emplace(
+          *Db::Open("/db", {.log = [](LogLevel, std::string_view) {}, .environment = &world_}));
+      ExceedLimits();
+      db_.reset();
+    });
+  }
+
  private:
   using Keys = std::set<std::string>;
 
@@ -56,24 +65,76 @@ class Queues {
     return fmt::format("{}/{:06}", queue, job);
   }
 
+  // Returns a suffix that sometimes takes a key to about the longest bound of a range, 1 KiB.
+  std::string Padding() {
+    return std::string(random_.OneIn(6) ? 1014 + random_.Uniform(5) : 0, 'x');
+  }
+
+  void PutOfAnyKind(WriteBatch& batch, const std::string& key) {
+    const std::uint64_t kind = random_.Uniform(3);
+    if (kind == 0) Succeed(batch.Put(key, "job"));
+    if (kind == 1) Succeed(batch.PutExpiring(key, "job", 4'000'000'000));
+    if (kind == 2) Succeed(batch.PutExpiringMs(key, "job", 4'000'000'000'000));
+  }
+
+  void ExpectFirst(std::uint64_t queue, const Keys& keys) {
+    Iterator it = db_->NewIterator();
+    it.Seek(Key(queue, 0));
+    const auto first = keys.lower_bound(Key(queue, 0));
+    ASSERT_EQ(it.Valid() ? std::string(it.key()) : "", first != keys.end() ? *first : "");
+  }
+
+  // Exceeds each limit of the empty ranges: their number, their splits and the size of a bound.
+  void ExceedLimits() {
+    constexpr std::uint64_t kFirst = 100;
+    constexpr std::uint64_t kEnd = kFirst + 135;
+    const std::string padding(1100, 'x');
+    Keys keys;
+    const auto put = [&](const std::string& key) {
+      WriteBatch batch;
+      PutOfAnyKind(batch, *keys.insert(key).first);
+      Succeed(db_->Write(batch, {Durability::kBuffered}));
+    };
+    for (std::uint64_t queue = kFirst; queue < kEnd; ++queue) {
+      WriteBatch batch;
+      for (std::uint64_t job = 1; job <= 130; ++job) Succeed(batch.Delete(Key(queue, job)));
+      if (queue == kFirst) Succeed(batch.Delete(Key(queue, 131) + padding));
+      Succeed(db_->Write(batch, {Durability::kBuffered}));
+      Iterator early = db_->NewIterator();
+      if (queue == kFirst + 1) put(Key(queue, 60) + padding);
+      early.Seek(Key(queue, 0));
+      put(Key(queue, 200));
+    }
+    put(Key(kEnd - 2, 60) + padding);
+    for (std::uint64_t job = 120; job > 0; job -= 10) {
+      put(Key(kEnd - 1, job));
+      ExpectFirst(kEnd - 1, keys);
+    }
+    for (std::uint64_t queue = kFirst; queue < kEnd; ++queue) ExpectFirst(queue, keys);
+    for (std::uint64_t queue = kFirst; queue < kEnd; ++queue) {
+      put(Key(queue, random_.Uniform(60)));
+      ExpectFirst(queue, keys);
+    }
+  }
+
   void Write() {
     const std::uint64_t queue = random_.Uniform(kQueues);
     std::uint64_t& tail = tails_[queue];
-    const std::string earlier = Key(queue, tail - random_.Uniform(std::min(tail, 200ul) + 1));
+    const std::string earlier =
+        Key(queue, tail - random_.Uniform(std::min(tail, 200ul) + 1)) + Padding();
     Keys& keys = states_.emplace_back(states_.back());
     WriteBatch batch;
     const std::uint64_t dice = random_.Uniform(100);
     if (dice < 40) {  // jobs come and go, one stays
       for (int i = random_.OneIn(5) ? 130 : 5; i > 0; --i)
         Succeed(batch.Delete(Key(queue, ++tail)));
-      if (random_.OneIn(3)) Succeed(batch.Put(*keys.insert(Key(queue, ++tail)).first, "new"));
+      if (random_.OneIn(3)) PutOfAnyKind(batch, *keys.insert(Key(queue, ++tail)).first);
     } else if (dice < 70) {
       for (const std::string& key : keys) Succeed(batch.Delete(key));
       keys.clear();
     } else if (dice < 90) {
       keys.insert(earlier);
-      Succeed(random_.OneIn(2) ? batch.Put(earlier, "back")
-                               : batch.PutExpiring(earlier, "back", 4'000'000'000));
+      PutOfAnyKind(batch, earlier);
     } else if (dice < 94) {
       keys.insert(earlier);
       auto load = db_->NewBulkLoad();
@@ -133,6 +194,12 @@ TEST(QueueTest, NoRecordIsJumpedOver) {
     if (HasFailure()) break;
   }
   std::printf("PROOF queues histories=%lu\n", seeds.given());
+}
+
+TEST(QueueTest, NoRecordIsJumpedOverBeyondTheLimitsOfTheEmptyRanges) {
+  const std::uint64_t seed = CampaignSeeds(1).first();
+  SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", seed));
+  Queues(seed).RunBeyondLimits();
 }
 
 }  // namespace
