@@ -61,7 +61,9 @@ std::optional<long double> ParseFloat(std::string_view text) {
   char* end = nullptr;
   errno = 0;
   const long double number = std::strtold(ended.c_str(), &end);
-  if (errno != 0 || end != ended.data() + ended.size() || std::isnan(number)) return std::nullopt;
+  // strtold also reports a subnormal result as out of range, but that result is usable.
+  const bool out_of_range = errno != 0 && std::fpclassify(number) != FP_SUBNORMAL;
+  if (out_of_range || end != ended.data() + ended.size() || std::isnan(number)) return std::nullopt;
   return number;
 }
 

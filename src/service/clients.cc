@@ -2,15 +2,28 @@
 
 #include <utility>
 
+#include <fmt/format.h>
+
+#include "service/command_docs.h"
+
 namespace beachdb::service {
 
-void ClientActivity::NoteCommand(const Verb* verb, Arguments /*args*/) {
-  Update(command_, verb != nullptr ? NumberOf(*verb) + 1 : 0);
+void ClientActivity::NoteCommand(const Verb* verb, Arguments args) {
+  if (verb == nullptr) return Update(command_, 0);
+  // A command whose first argument is a key has no subcommands, so GET and SET skip the search.
+  const SubcommandDoc* const subcommand =
+      verb->keys.first != 1 && args.size() > 1 ? FindSubcommand(*verb, args[1]) : nullptr;
+  Update(command_,
+         1 + (subcommand == nullptr ? NumberOf(*verb)
+                                    : AllVerbs().size() + (subcommand - AllSubcommands().data())));
 }
 
 std::string ClientActivity::LatestCommand() const {
   const std::uint64_t command = command_;
-  return std::string(command != 0 ? AllVerbs()[command - 1].name : "NULL");
+  if (command == 0) return "NULL";
+  if (command <= AllVerbs().size()) return std::string(AllVerbs()[command - 1].name);
+  const SubcommandDoc& subcommand = AllSubcommands()[command - 1 - AllVerbs().size()];
+  return fmt::format("{}|{}", subcommand.command, subcommand.name);
 }
 
 void ClientCard::Reset() {

@@ -50,7 +50,7 @@ struct ClientActivity {
     if (field != value) field = value;
   }
 
-  Relaxed command_;  // 1 + the command's number; 0 if there is none
+  Relaxed command_;  // 1 + an index into AllVerbs followed by AllSubcommands; 0 for none
 };
 
 struct ClientCard {

@@ -2,6 +2,7 @@
 
 #include <iterator>
 #include <string_view>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -49,6 +50,17 @@ void AddLatencies(const Metrics& metrics, Exposition& out) {
   }
 }
 
+// Passes each counter of a command, with its name in the baseline, through `adjust`.
+template <typename Adjust>
+CommandCounts AdjustedCommandCounts(const Metrics& metrics, const Verb& verb, Adjust adjust) {
+  const VerbMetrics& m = metrics.verbs[NumberOf(verb)];
+  const auto count = [&](const char* counter, std::uint64_t value) {
+    return adjust(fmt::format("{}:{}", verb.name, counter), value);
+  };
+  return {count("calls", m.calls), count("rejected", m.rejected), count("failed", m.failed),
+          count("nanos", m.nanos)};
+}
+
 }  // namespace
 
 std::vector<Figure> FiguresOf(Service& service, const Stats& stats) {
@@ -60,6 +72,7 @@ std::vector<Figure> FiguresOf(Service& service, const Stats& stats) {
   for (const LevelStats& level : stats.levels) table_bytes += level.bytes;
   const std::uint64_t engine_memory =
       stats.memtable_bytes + stats.table_memory_bytes + stats.block_cache_bytes;
+  const std::uint64_t used_memory = engine_memory + service.memory.used();
   const auto seconds = [](std::uint64_t micros) { return static_cast<double>(micros) / 1e6; };
 
   std::vector<Figure> all;
@@ -74,7 +87,8 @@ std::vector<Figure> FiguresOf(Service& service, const Stats& stats) {
   add("connected_clients", "connections", m.connections, "that are open");
   add("maxclients", "connections_max", service.ConnectionsMax(), "by max-connections and the limit of open files");
   section = "Memory";
-  add("used_memory", "memory_bytes", engine_memory + service.memory.used(), "of the engine and of clients");
+  add("used_memory", "memory_bytes", used_memory, "of the engine and of clients");
+  add("used_memory_peak", "memory_peak_bytes", service.metrics.baseline.NoteMemory(used_memory), "The largest value of memory_bytes that was reported.");
   add("used_memory_rss", "resident_bytes", process.resident_bytes, "of the process, without pages of mapped files");
   add("engine_memory", "engine_memory_bytes", engine_memory, "memtables, cache, indexes and filters");
   add("engine_memory_max", "engine_memory_max_bytes", stats.memory_budget, "the option memory");
@@ -86,8 +100,11 @@ std::vector<Figure> FiguresOf(Service& service, const Stats& stats) {
   add("total_commands_processed", "requests_total", commands, "commands of all doors");
   add("total_net_input_bytes", "received_bytes_total", m.bytes_received, "of requests");
   add("total_net_output_bytes", "sent_bytes_total", m.bytes_sent, "of replies");
-  add("keyspace_hits", "keys_found_total", stats.gets_found, "lookups that found a value");
-  add("keyspace_misses", "keys_missed_total", stats.gets - stats.gets_found, "lookups that found none");
+  add("keyspace_hits", "keys_found_total", m.keyspace_hits, "Keys that commands read and found.");
+  add("keyspace_misses", "keys_missed_total", m.keyspace_misses, "Keys that commands read and did not find.");
+  add("expired_keys", "keys_expired_by_commands_total", m.keys_expired_by_commands, "Keys that EXPIRE or GETEX deleted with a time in the past.");
+  add("pubsub_channels", "pubsub_channels", service.channels.CountDistinct(/*patterns=*/false), "Channels that have a subscriber.");
+  add("pubsub_patterns", "pubsub_patterns", service.channels.CountDistinct(/*patterns=*/true), "Patterns that have a subscriber.");
   add("reads_from_device", "reads_from_device_total", m.reads_from_device, "that a reactor handed to the pool");
   add("turns", "turns_total", m.turns, "of the sequencer");
   add("writes_refused", "writes_refused_total", m.writes_refused, "for a full or failed disk");
@@ -131,6 +148,27 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
     messages.emplace_back("new connections are refused: raise max-connections, or ulimit -n");
   }
   return messages;
+}
+
+CommandCounts CommandCountsSinceReset(const Metrics& metrics, const Verb& verb) {
+  return AdjustedCommandCounts(metrics, verb, [&](const std::string& name, std::uint64_t value) {
+    return value == 0 ? 0 : metrics.baseline.Since(name, value);
+  });
+}
+
+void ResetInfoCounters(Service& service) {
+  StatsBaseline::Counters counters;
+  // No counter that is reset comes from Stats, which would take too long to collect on a reactor.
+  for (const Figure& figure : FiguresOf(service, Stats())) {
+    if (figure.is_reset_by_resetstat())
+      counters[figure.name] = static_cast<std::uint64_t>(figure.value);
+  }
+  for (const Verb& verb : AllVerbs()) {
+    AdjustedCommandCounts(service.metrics, verb, [&](const std::string& name, std::uint64_t value) {
+      return counters[name] = value;
+    });
+  }
+  service.metrics.baseline.Reset(std::move(counters));
 }
 
 std::string MetricsText(Service& service) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "beachdb/stats.h"
@@ -16,11 +17,22 @@ struct Figure {
   const char* metric;   // behind "beachd_"; a counter's ends in _total
   double value;
   const char* help;
+
+  bool is_reset_by_resetstat() const {
+    return std::string_view(section) == "Stats" && std::string_view(metric).ends_with("_total");
+  }
 };
 
 std::vector<Figure> FiguresOf(Service& service, const Stats& stats);
 // What an operator should know, of the server and of its engine; none: all is well.
 std::vector<std::string> MessagesOf(const Service& service, const Stats& stats);
+
+struct CommandCounts {
+  std::uint64_t calls, rejected, failed, nanos;
+};
+CommandCounts CommandCountsSinceReset(const Metrics& metrics, const Verb& verb);
+// Makes the counters of INFO restart at zero. Prometheus and the status keep their totals.
+void ResetInfoCounters(Service& service);
 
 // In the text format of Prometheus, 0.0.4.
 std::string MetricsText(Service& service);

@@ -25,6 +25,11 @@ class Health {
 
   // Whether a balancer should send clients here. With a full disk: yes, reads and deletions work.
   bool ready() const { return !stopping_.load() && halted().ok(); }
+  // Returns false if the database is read-only or the latest write failed.
+  bool writes_work() const EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    return halted_.ok() && latest_write_.ok();
+  }
   // What an operator should know, in plain words; none: all is well.
   std::vector<std::string> Messages() const EXCLUDES(mu_);
 

@@ -9,6 +9,7 @@
 
 #include "service/rates.h"
 #include "service/settings.h"
+#include "service/stats_baseline.h"
 #include "service/verb.h"
 
 namespace beachdb::service {
@@ -43,6 +44,10 @@ struct KeyReads {
 
 struct Metrics {
   VerbMetrics& Of(const Verb& verb) { return verbs[NumberOf(verb)]; }
+  // Records a committed turn. Only the sequencer calls it.
+  void NoteCommitted(std::uint64_t changes, bool synced) {
+    changes_since_sync = synced ? 0 : changes_since_sync + changes;
+  }
   void Add(KeyReads reads) {
     if (reads.hits > 0) keyspace_hits.Add(reads.hits);
     if (reads.misses > 0) keyspace_misses.Add(reads.misses);
@@ -61,7 +66,9 @@ struct Metrics {
   Relaxed deadlines_passed, too_large, scans_timed_out, reads_from_device;
   Relaxed keyspace_hits, keyspace_misses;
   Rates rates;
+  StatsBaseline baseline;
   alignas(64) Relaxed turns;
+  Relaxed changes_since_sync, keys_expired_by_commands;
   Relaxed writes_refused, writes_unknown;
 };
 

@@ -118,6 +118,7 @@ void Sequencer::Finish(TurnVerdict verdict, std::vector<ParcelRef>& answered) {
       if (change.what == Change::What::kPublish) service_.Publish(change.key, change.value);
       if (change.what == Change::What::kSync) service_.last_save = service_.log.NowMs() / 1000;
     }
+    service_.metrics.NoteCommitted(flights_.front().batch.count(), flights_.front().sync);
     service_.metrics.turns.Add();
     HandBack(flights_.front(), answered);
     flights_.pop_front();

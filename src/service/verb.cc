@@ -16,7 +16,8 @@ std::span<const Verb> AllVerbs() {
     std::vector<Verb> all;
     for (const auto part :
          {StringVerbs, SubstringVerbs, KeyVerbs, ExpiryVerbs, WalkVerbs, RangeVerbs,
-          TransactionVerbs, ChannelVerbs, ConnectionVerbs, ServerVerbs, InfoVerbs, EngineVerbs}) {
+          TransactionVerbs, ChannelVerbs, ConnectionVerbs, ClientVerbs, ServerVerbs, InfoVerbs,
+          CommandVerbs, SlowLogVerbs, EngineVerbs}) {
       for (const Verb& verb : part()) all.push_back(verb);
     }
     return all;
@@ -39,10 +40,13 @@ Error WrongArity(std::string_view verb) {
   return Wrong(fmt::format("wrong number of arguments for '{}' command", verb));
 }
 
+bool FitsArity(int arity, Arguments args) {
+  return arity > 0 ? std::cmp_equal(args.size(), arity)
+                   : std::cmp_greater_equal(args.size(), -arity);
+}
+
 Status Verb::CheckArity(Arguments args) const {
-  const bool fits =
-      arity > 0 ? std::cmp_equal(args.size(), arity) : std::cmp_greater_equal(args.size(), -arity);
-  return fits ? OkStatus() : WrongArity(name);
+  return FitsArity(arity, args) ? OkStatus() : WrongArity(name);
 }
 
 std::size_t Verb::KeysEnd(Arguments args) const {

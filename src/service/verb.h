@@ -68,6 +68,9 @@ struct Verb {
   bool LooksUp(Arguments args) const;
 };
 
+// Returns whether the number of arguments fits an arity as Verb defines it.
+bool FitsArity(int arity, Arguments args);
+
 std::span<const Verb> AllVerbs();
 inline std::size_t NumberOf(const Verb& verb) {
   return static_cast<std::size_t>(&verb - AllVerbs().data());
@@ -85,7 +88,10 @@ std::span<const Verb> RangeVerbs();
 std::span<const Verb> TransactionVerbs();
 std::span<const Verb> ChannelVerbs();
 std::span<const Verb> ConnectionVerbs();
+std::span<const Verb> ClientVerbs();
 std::span<const Verb> ServerVerbs();
+std::span<const Verb> CommandVerbs();
+std::span<const Verb> SlowLogVerbs();
 std::span<const Verb> InfoVerbs();
 std::span<const Verb> EngineVerbs();
 

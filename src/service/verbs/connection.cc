@@ -1,13 +1,12 @@
 // What a client says of itself, and asks at its beginning.
-#include <algorithm>
+#include <optional>
 #include <string>
-
-#include <fmt/format.h>
 
 #include "base/strings.h"
 #include "base/try.h"
 #include "service/call.h"
 #include "service/session.h"
+#include "service/verbs/client.h"
 
 namespace beachdb::service {
 namespace {
@@ -19,19 +18,6 @@ Status Echo(Call& call) { return call.ReplyValue(Value{call.args[1]}); }
 Status Ping(Call& call) {
   if (call.args.size() > 2) return WrongArity("ping");
   return call.args.size() == 2 ? Echo(call) : Call::Replied(call.reply.Word("PONG"));
-}
-
-// It is one word of a line of CLIENT LIST.
-Status SetLabel(Call& call, std::string ClientCard::*label, std::string_view text) {
-  if (text.size() > 256 ||
-      std::any_of(text.begin(), text.end(), [](char c) { return c < '!' || c > '~'; })) {
-    return Wrong(
-        "Client names cannot contain spaces, newlines or special characters, nor have over 256 "
-        "bytes.");
-  }
-  call.service.clients.Update(call.parcel.connection,
-                              [&](ClientCard& card) { card.*label = text; });
-  return OkStatus();
 }
 
 Status Auth(Call& call) {
@@ -46,6 +32,8 @@ Status Auth(Call& call) {
 Status Hello(Call& call) {
   Session& session = call.session();
   if (session.dialect == Dialect::kNative) return Wrong("HELLO is of RESP");
+  if (call.args.size() > 1 && !protocol::ParseInteger(call.args[1]))
+    return Wrong("Protocol version is not an integer or out of range");
   if (call.args.size() > 1 && !call.Is(1, "2") && !call.Is(1, "3"))
     return Wrong("NOPROTO unsupported protocol version");
   std::optional<std::string_view> name;
@@ -54,6 +42,7 @@ Status Hello(Call& call) {
       i += 2;
     } else if (call.Is(i, "setname") && i + 1 < call.args.size()) {
       name = call.args[++i];
+      RETURN_IF_ERROR(CheckClientLabel(*name));  // A HELLO that fails must not have logged in.
     } else {
       return Wrong("Syntax error in HELLO option '" + EscapeBytes(call.args[i]) + "'");
     }
@@ -62,10 +51,12 @@ Status Hello(Call& call) {
     RETURN_IF_ERROR(session.LogIn(call.parcel.verified));
   if (!session.logged_in())
     return Wrong("NOAUTH HELLO needs a login: HELLO <proto> AUTH <user> <pass>");
-  if (name) RETURN_IF_ERROR(SetLabel(call, &ClientCard::name, *name));
   if (call.args.size() > 1) session.dialect = call.Is(1, "3") ? Dialect::kResp3 : Dialect::kResp2;
   const int resp = session.dialect == Dialect::kResp3 ? 3 : 2;
-  call.service.clients.Update(session.id(), [resp](ClientCard& card) { card.resp = resp; });
+  call.service.clients.Update(session.id(), [&](ClientCard& card) {
+    card.resp = resp;
+    if (name) card.name = *name;
+  });
 
   std::string greeting;  // in the new dialect
   protocol::Reply reply(greeting, session.dialect);
@@ -88,70 +79,6 @@ Status Quit(Call& call) {
 Status ResetSession(Call& call) {
   call.session().Reset();
   return Call::Replied(call.reply.Word("RESET"));
-}
-
-std::string LineOf(const ClientCard& card, std::uint64_t now) {
-  return fmt::format(
-      "id={} addr={} name={} age={} flags=N db={} user={} resp={} lib-name={} lib-ver={}\n",
-      card.id, card.address, card.name, (now - std::min(now, card.since)) / kSecond, card.database,
-      card.user, card.resp, card.library, card.library_version);
-}
-
-// The clients that match the pairs of filter and value from argument 2 on.
-Result<std::vector<ClientCard>> ClientsNamed(const Call& call) {
-  RETURN_IF_ERROR(call.CheckAdmin());
-  std::vector<ClientCard> cards = call.service.clients.All();
-  for (std::size_t i = 2; i < call.args.size(); i += 2) {
-    const bool bare = call.args.size() == 3;  // an address alone
-    if (!bare && i + 1 == call.args.size()) return SyntaxError();
-    const std::string_view value = call.args[bare ? i : i + 1];
-    if (bare || call.Is(i, "addr")) {
-      std::erase_if(cards, [&](const ClientCard& card) { return card.address != value; });
-    } else if (call.Is(i, "id")) {
-      std::erase_if(cards,
-                    [&](const ClientCard& card) { return std::to_string(card.id) != value; });
-    } else if (call.Is(i, "user")) {
-      std::erase_if(cards, [&](const ClientCard& card) { return card.user != value; });
-    } else if (!call.Is(i, "type") || !call.Is(i + 1, "normal")) {
-      return call.NoSubcommand();
-    }
-  }
-  return cards;
-}
-
-Status KillClients(Call& call) {
-  ASSIGN_OR_RETURN(std::vector<ClientCard> cards, ClientsNamed(call));
-  std::erase_if(cards, [&](const ClientCard& card) { return card.id == call.parcel.connection; });
-  for (const ClientCard& card : cards) call.service.host.Disconnect(card.id);
-  if (call.args.size() > 3) return call.ReplyInteger(std::ssize(cards));
-  return cards.empty() ? Wrong("No such client") : call.ReplyOk();
-}
-
-Status ClientVerb(Call& call) {
-  const ClientCard own = call.service.clients.CardOf(call.parcel.connection);
-  const std::uint64_t now = call.service.clock.MonotonicNanos();
-  if (call.IsSubcommand("id", 0, 0)) return call.ReplyInteger(own.id);
-  if (call.IsSubcommand("getname", 0, 0))
-    return call.ReplyValue(own.name.empty() ? Found() : Value{own.name});
-  if (call.IsSubcommand("info", 0, 0)) return Call::Replied(call.reply.Text(LineOf(own, now)));
-  if (call.IsSubcommand("kill", 1, 8)) return KillClients(call);
-  if (call.IsSubcommand("list", 0, 8)) {
-    ASSIGN_OR_RETURN(const std::vector<ClientCard> cards, ClientsNamed(call));
-    std::string lines;
-    for (const ClientCard& card : cards) lines += LineOf(card, now);
-    return Call::Replied(call.reply.Text(lines));
-  }
-  call.reply.Ok();
-  if (call.IsSubcommand("setname", 1, 1)) return SetLabel(call, &ClientCard::name, call.args[2]);
-  if (call.IsSubcommand("setinfo", 2, 2) && (call.Is(2, "lib-name") || call.Is(2, "lib-ver"))) {
-    return SetLabel(call,
-                    call.Is(2, "lib-name") ? &ClientCard::library : &ClientCard::library_version,
-                    call.args[3]);
-  }
-  // Nothing is evicted, redirected or moved for maintenance, whether a client asks for that or not.
-  const bool holds = call.Is(1, "no-evict") || call.Is(1, "no-touch") || call.Is(1, "capa") ||
-                     call.Is(1, "maint_notifications");
-  return holds ? OkStatus() : call.NoSubcommand();
 }
 
 Status SetDurability(Call& call) {
@@ -184,10 +111,6 @@ std::span<const Verb> ConnectionVerbs() {
       {"select", 2, kSession, kNoKey, Select, "index", kInMulti},
       {"quit", -1, kSession, kNoKey, Quit, "", kAlways},
       {"reset", 1, kSession, kNoKey, ResetSession, "", kAlways},
-      {"client", -2, kSession, kNoKey, ClientVerb,
-       "ID|INFO|GETNAME|SETNAME name|SETINFO what value|LIST|KILL ID id|KILL ADDR address|KILL "
-       "USER user",
-       kInMulti},
       {"beach.durability", -1, kSession, kNoKey, SetDurability, "[SYNC|BUFFERED]"},
       {"beach.deadline", 2, kSession, kNoKey, SetDeadline, "ms"},
   };

@@ -2,6 +2,7 @@
 #include "service/verbs/expiry.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -48,7 +49,7 @@ Status Expire(Call& call) {
     return call.ReplyInteger(0);
   }
   call.reply.Integer(1);
-  return call.Put(call.args[1], {value->bytes, end});
+  return ChangeExpiry(call, *value, end);
 }
 
 template <const TimeForm& kForm>
@@ -81,6 +82,13 @@ std::optional<TimeForm> TimeFormAt(const Call& call, std::size_t i) {
 Result<std::uint64_t> EndAt(const Call& call, std::size_t i, TimeForm form) {
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(i));
   return number > 0 ? AnyEndAt(call, i, form) : InvalidTime(call);
+}
+
+Status ChangeExpiry(Call& call, const Value& value, std::uint64_t expires_at_ms) {
+  RETURN_IF_ERROR(call.Put(call.args[1], {value.bytes, expires_at_ms}));
+  if (expires_at_ms != 0 && std::cmp_less_equal(expires_at_ms, call.now_ms()))
+    call.service.metrics.keys_expired_by_commands.Add();
+  return OkStatus();
 }
 
 std::span<const Verb> ExpiryVerbs() {

@@ -1,10 +1,12 @@
 // Keys, whatever their values are: delete, rename, copy, move between servers.
 #include <string>
 
+#include "base/strings.h"
 #include "base/try.h"
 #include "protocol/dump_payload.h"
 #include "service/call.h"
 #include "service/verbs/expiry.h"
+#include "service/verbs/subcommands.h"
 
 namespace beachdb::service {
 namespace {
@@ -53,6 +55,7 @@ Result<bool> CopyTo(Call& call, int database, std::string_view key, bool replace
   if (target == call.args[1]) return Wrong("source and destination objects are the same");
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   ASSIGN_OR_RETURN(const Found in_the_way, replaces ? Found() : call.Find(target));
+  if (call.command.verb->name == "copy") call.CountRead(value);
   if (!value || in_the_way) return false;
   RETURN_IF_ERROR(call.Put(target, *value));
   return true;
@@ -86,7 +89,21 @@ Status Dump(Call& call) {
                              : call.reply.Null());
 }
 
+// Checks the IDLETIME or FREQ option at argument i, which must not differ from an earlier one. The
+// server evicts nothing, so the value is not used.
+Status CheckEvictionHint(const Call& call, std::size_t i, std::size_t earlier) {
+  const bool is_frequency = call.Is(i, "freq");
+  if ((!is_frequency && !call.Is(i, "idletime")) ||
+      (earlier != 0 && call.Is(earlier, "freq") != is_frequency))
+    return SyntaxError();
+  ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(i + 1));
+  if (is_frequency && (number < 0 || number > 255))
+    return Wrong("Invalid FREQ value, must be >= 0 and <= 255");
+  return number < 0 ? Wrong("Invalid IDLETIME value, must be >= 0") : OkStatus();
+}
+
 Status Restore(Call& call) {
+  std::size_t first_hint = 0;
   bool replaces = false;
   TimeForm form = kPx;
   for (std::size_t i = 4; i < call.args.size(); ++i) {
@@ -94,9 +111,10 @@ Status Restore(Call& call) {
       replaces = true;
     } else if (call.Is(i, "absttl")) {
       form = kPxAt;
-    } else {  // hints for eviction, of which there is none
-      RETURN_IF_ERROR(call.Is(i, "idletime") || call.Is(i, "freq") ? call.Integer(++i)
-                                                                   : SyntaxError());
+    } else {
+      RETURN_IF_ERROR(CheckEvictionHint(call, i, first_hint));
+      if (first_hint == 0) first_hint = i;
+      ++i;
     }
   }
   ASSIGN_OR_RETURN(const Found in_the_way, replaces ? Found() : call.Get(1));
@@ -119,17 +137,35 @@ Status FlushKeys(Call& call) {
   return call.ReplyOk();
 }
 
-// Every value is stored as its bytes, once, and nobody notes when it was read.
+// Every value is stored as its bytes. This returns the class that Redis gives a value at SET.
+std::string_view EncodingOf(std::string_view value) {
+  constexpr std::size_t kEmbeddedBytesMax = 44;
+  if (value.size() > kEmbeddedBytesMax) return "raw";
+  return protocol::ParseInteger(value) ? "int" : "embstr";
+}
+
 Status Object(Call& call) {
-  const bool encoding = call.IsSubcommand("encoding", 1, 1);
-  if (!encoding && !call.IsSubcommand("refcount", 1, 1)) return call.NoSubcommand();
+  if (call.Is(1, "idletime") || call.Is(1, "freq"))
+    return Wrong("access times and frequencies are not tracked, because no key is ever evicted");
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (subcommand == "help") return ReplyHelp(call);
   ASSIGN_OR_RETURN(const Found value, call.Get(2));
   if (!value) return call.ReplyValue({});
-  return encoding ? call.ReplyValue(Value{"raw"}) : call.ReplyInteger(1);
+  return subcommand == "encoding" ? call.ReplyValue(Value{EncodingOf(value->bytes)})
+                                  : call.ReplyInteger(1);
 }
 
 Status Memory(Call& call) {
-  if (call.IsSubcommand("stats", 0, 0)) {
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (subcommand == "help") return ReplyHelp(call);
+  if (subcommand == "doctor") {
+    return Call::Replied(call.reply.Text(
+        "Clients hold " + FormatBytes(call.service.memory.used()) + " of " +
+        FormatBytes(call.service.settings.client_memory) + " (client-memory). The limit refused " +
+        std::to_string(call.service.memory.refusals()) +
+        " requests. MEMORY STATS shows the memory of the engine.\n"));
+  }
+  if (subcommand == "stats") {
     const Stats stats = call.db()->GetStats();
     call.reply.Map(4);
     call.reply.Bytes("memtables").Integer(stats.memtable_bytes);
@@ -137,7 +173,11 @@ Status Memory(Call& call) {
     call.reply.Bytes("indexes").Integer(stats.table_memory_bytes);
     return Call::Replied(call.reply.Bytes("clients.normal").Integer(call.service.memory.used()));
   }
-  if (!call.IsSubcommand("usage", 1, 3)) return call.NoSubcommand();
+  for (std::size_t i = 3; i < call.args.size(); i += 2) {
+    if (!call.Is(i, "samples")) return SyntaxError();
+    ASSIGN_OR_RETURN(const std::int64_t samples, call.Integer(i + 1));
+    if (samples < 0) return SyntaxError();
+  }
   ASSIGN_OR_RETURN(const Found value, call.Get(2));
   return value ? call.ReplyInteger(std::ssize(call.args[2]) + std::ssize(value->bytes))
                : call.ReplyValue({});
@@ -162,8 +202,8 @@ std::span<const Verb> KeyVerbs() {
       {"restore", -4, kWrite, kOneKey, Restore, "key ms payload [REPLACE] [ABSTTL]"},
       {"flushdb", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"},
       {"flushall", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"},
-      {"object", -2, kRead, kBehindSubcommand, Object, "ENCODING key|REFCOUNT key"},
-      {"memory", -2, kRead, kBehindSubcommand, Memory, "USAGE key|STATS"},
+      {"object", -2, kRead, kBehindSubcommand, Object, "subcommand [key]"},
+      {"memory", -2, kRead, kBehindSubcommand, Memory, "subcommand [argument ...]"},
   };
   return kVerbs;
 }

@@ -79,6 +79,7 @@ Status MGet(Call& call) {
 
 Status SetWith(Call& call, std::string_view value, const SetOptions& options) {
   ASSIGN_OR_RETURN(const Found old, options.looks() ? call.Get(1) : Found());
+  if (options.get) call.CountRead(old);
   const bool holds = options.HoldsFor(old);
   if (holds) RETURN_IF_ERROR(call.Put(call.args[1], {value, options.EndAfter(old)}));
   if (options.get) return call.ReplyValue(old);
@@ -100,17 +101,26 @@ Status GetSet(Call& call) { return SetWith(call, call.args[2], {.get = true}); }
 
 Status GetDel(Call& call) {
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  call.CountRead(value);
   if (value) RETURN_IF_ERROR(call.Delete(call.args[1]));
   return call.ReplyValue(value);
 }
 
+// An option may be repeated, and its last time counts. Different options exclude each other.
 Status GetEx(Call& call) {
-  const bool persist = call.args.size() == 3 && call.Is(2, "persist");
-  const std::optional<TimeForm> form = call.args.size() == 4 ? TimeFormAt(call, 2) : std::nullopt;
-  if (!persist && !form) return call.args.size() == 2 ? Get(call) : SyntaxError();
+  const std::optional<TimeForm> form = TimeFormAt(call, 2);
+  const bool has_option = call.args.size() > 2;
+  if (has_option && (form ? call.args.size() % 2 != 0 : !call.Is(2, "persist")))
+    return SyntaxError();
+  const std::string option = has_option ? protocol::Lower(call.args[2]) : "";
+  for (std::size_t i = 2; i < call.args.size(); i += form ? 2 : 1) {
+    if (!call.Is(i, option)) return SyntaxError();
+  }
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
-  ASSIGN_OR_RETURN(const std::uint64_t end, form&& value ? EndAt(call, 3, *form) : 0);
-  if (value && value->ends_ms != end) RETURN_IF_ERROR(call.Put(call.args[1], {value->bytes, end}));
+  call.CountRead(value);
+  if (!value || !has_option) return call.ReplyValue(value);
+  ASSIGN_OR_RETURN(const std::uint64_t end, form ? EndAt(call, call.args.size() - 1, *form) : 0);
+  if (value->ends_ms != end) RETURN_IF_ERROR(ChangeExpiry(call, *value, end));
   return call.ReplyValue(value);
 }
 
@@ -140,6 +150,12 @@ Status MSetNx(Call& call) {
   return call.ReplyInteger(set ? 1 : 0);
 }
 
+Status SetNx(Call& call) {
+  ASSIGN_OR_RETURN(const Found old, call.Get(1));
+  if (!old) RETURN_IF_ERROR(call.Put(call.args[1], {call.args[2]}));
+  return call.ReplyInteger(old ? 0 : 1);
+}
+
 Status MSetEx(Call& call) {
   if (protocol::ParseInteger(call.args[1]).value_or(0) <= 0) return Wrong("invalid numkeys value");
   const std::size_t end = call.command.verb->KeysEnd(call.args);
@@ -161,8 +177,9 @@ Status DelEx(Call& call) {
   if (call.args.size() == 2) return DeleteIf(call, {});
   if (call.args.size() != 4) return WrongArity("delex");
   const SetOptions options{ConditionAt(call, 2), call.args[3]};
-  return options.compares() ? DeleteIf(call, options)
-                            : Wrong("Invalid condition. Use IFEQ or IFNE");
+  if (options.compares()) return DeleteIf(call, options);
+  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  return value ? Wrong("Invalid condition. Use IFEQ or IFNE") : call.ReplyInteger(0);
 }
 
 Status DelIfEq(Call& call) { return DeleteIf(call, {SetOptions::If::kEqual, call.args[2]}); }
@@ -204,7 +221,7 @@ std::span<const Verb> StringVerbs() {
       {"mget", -2, kRead, kAllKeys, MGet, "key [key ...]"},
       {"set", -3, kWrite, kOneKey, Set,
        "key value [NX|XX|IFEQ old|IFNE old] [GET] [EX|PX|EXAT|PXAT time|KEEPTTL]"},
-      {"setnx", 3, kWrite, kPairs, MSetNx, "key value"},
+      {"setnx", 3, kWrite, kOneKey, SetNx, "key value"},
       {"setex", 4, kWrite, kOneKey, SetEx<kEx>, "key seconds value", kBlind},
       {"psetex", 4, kWrite, kOneKey, SetEx<kPx>, "key ms value", kBlind},
       {"getset", 3, kWrite, kOneKey, GetSet, "key value"},

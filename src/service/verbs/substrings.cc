@@ -1,6 +1,7 @@
 // Bytes and bits within a value. To change one writes the whole value anew.
 #include <algorithm>
 #include <bit>
+#include <cstring>
 #include <string>
 #include <utility>
 
@@ -93,13 +94,29 @@ Status SetBit(Call& call) {
   const auto byte = static_cast<char>((ByteAt(value.bytes, offset / 8) & ~mask) |
                                       (call.args[3] == "1" ? mask : 0));
   call.reply.Integer(BitAt(value.bytes, offset));
+  // Writing the same bytes again would fail the transactions that watch the key.
+  if (offset / 8 < value.bytes.size() && value.bytes[offset / 8] == byte) return OkStatus();
   return Overwrite(call, value, offset / 8, {&byte, 1});
+}
+
+std::int64_t CountSetBits(std::string_view bytes) {
+  std::int64_t count = 0;
+  std::size_t at = 0;
+  for (std::uint64_t word = 0; at + sizeof word <= bytes.size(); at += sizeof word) {
+    std::memcpy(&word, bytes.data() + at, sizeof word);
+    count += std::popcount(word);
+  }
+  for (; at < bytes.size(); ++at) count += std::popcount(ByteAt(bytes, at));
+  return count;
 }
 
 Status BitCount(Call& call) {
   const std::size_t args = call.args.size();
-  if (args == 3 || args > 5 || (args == 5 && !call.Is(4, "bit") && !call.Is(4, "byte")))
+  if (args == 3 || args > 5) return SyntaxError();
+  if (args == 5 && !call.Is(4, "bit") && !call.Is(4, "byte")) {
+    RETURN_IF_ERROR(PlacesIn(call, 0));  // Redis reports a bad number first.
     return SyntaxError();
+  }
   ASSIGN_OR_RETURN(const Value value, ValueOrEmpty(call));
   const std::size_t unit = call.Is(4, "bit") ? 1 : 8;
   std::pair<std::size_t, std::size_t> places(0, value.bytes.size() * 8 / unit);
@@ -111,9 +128,7 @@ Status BitCount(Call& call) {
   std::int64_t count = 0;
   while (bit < end && bit % 8 != 0) count += BitAt(value.bytes, bit++);
   while (bit < end && end % 8 != 0) count += BitAt(value.bytes, --end);
-  for (const char byte : value.bytes.substr(bit / 8, (end - bit) / 8))
-    count += std::popcount(static_cast<unsigned char>(byte));
-  return call.ReplyInteger(count);
+  return call.ReplyInteger(count + CountSetBits(value.bytes.substr(bit / 8, (end - bit) / 8)));
 }
 
 }  // namespace

@@ -1,0 +1,213 @@
+#include "service/command_docs.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "protocol/words.h"
+
+namespace beachdb::service {
+namespace {
+
+constexpr unsigned kFastRead = kDocReads | kDocFast, kFastWrite = kDocWrites | kDocFast;
+constexpr std::string_view kReadsValue = "RO access", kInspectsKey = "RO",
+                           kReplacesValue = "OW update", kCreatesKey = "OW insert",
+                           kEditsValue = "RW update", kExchangesValue = "RW access update",
+                           kTakesValue = "RW access delete", kRemovesKey = "RM delete";
+
+// clang-format off
+constexpr CommandDoc kCommandDocs[] = {
+    {"get", "string", kFastRead, "Returns the value of a key.", kReadsValue},
+    {"mget", "string", kFastRead, "Returns the values of several keys at one moment.", kReadsValue},
+    {"set", "string", kDocWrites, "Stores a value, optionally with a condition or a TTL.", kExchangesValue},
+    {"setnx", "string", kFastWrite, "Stores a value if the key is absent.", kCreatesKey},
+    {"setex", "string", kDocWrites, "Stores a value with a TTL in seconds.", kReplacesValue},
+    {"psetex", "string", kDocWrites, "Stores a value with a TTL in milliseconds.", kReplacesValue},
+    {"getset", "string", kFastWrite, "Stores a value and returns the old one.", kExchangesValue},
+    {"getdel", "string", kFastWrite, "Deletes a key and returns its value.", kTakesValue},
+    {"getex", "string", kFastWrite, "Returns a value and changes its TTL.", kExchangesValue},
+    {"mset", "string", kDocWrites, "Stores several values atomically.", kReplacesValue},
+    {"msetnx", "string", kDocWrites, "Stores several values if all of their keys are absent.", kCreatesKey},
+    {"msetex", "string", kDocWrites, "Stores several values with one condition and one TTL.", kReplacesValue},
+    {"delex", "string", kFastWrite, "Deletes a key, optionally depending on its value.", "RW delete"},
+    {"delifeq", "string", kFastWrite, "Deletes a key if it has the given value.", kTakesValue},
+    {"incr", "string", kFastWrite, "Adds 1 to an integer.", kExchangesValue},
+    {"decr", "string", kFastWrite, "Subtracts 1 from an integer.", kExchangesValue},
+    {"incrby", "string", kFastWrite, "Adds a number to an integer.", kExchangesValue},
+    {"decrby", "string", kFastWrite, "Subtracts a number from an integer.", kExchangesValue},
+    {"incrbyfloat", "string", kFastWrite, "Adds a number to a floating-point value.", kExchangesValue},
+    {"strlen", "string", kFastRead, "Returns the size of a value in bytes.", kInspectsKey},
+    {"append", "string", kFastWrite, "Adds bytes to the end of a value.", "RW insert"},
+    {"getrange", "string", kDocReads, "Returns a range of the bytes of a value.", kReadsValue},
+    {"substr", "string", kDocReads, "Is another name for GETRANGE.", kReadsValue},
+    {"setrange", "string", kDocWrites, "Overwrites the bytes of a value from an offset on.", kEditsValue},
+    {"getbit", "bitmap", kFastRead, "Returns one bit of a value.", kReadsValue},
+    {"setbit", "bitmap", kDocWrites, "Changes one bit of a value and returns the old bit.", kExchangesValue},
+    {"bitcount", "bitmap", kDocReads, "Returns how many bits of a value are 1.", kReadsValue},
+
+    {"del", "generic", kDocWrites, "Deletes keys and returns how many existed.", kRemovesKey},
+    {"unlink", "generic", kFastWrite, "Is another name for DEL.", kRemovesKey},
+    {"exists", "generic", kFastRead, "Returns how many of the keys exist.", kInspectsKey},
+    {"touch", "generic", kFastRead, "Is another name for EXISTS.", kInspectsKey},
+    {"type", "generic", kFastRead, "Returns string, or none for an absent key.", kInspectsKey},
+    {"rename", "generic", kDocWrites, "Moves a value and its TTL to another key.", kTakesValue, kReplacesValue},
+    {"renamenx", "generic", kFastWrite, "Moves a value and its TTL to a key that is absent.", kTakesValue, kCreatesKey},
+    {"copy", "generic", kDocWrites, "Copies a value and its TTL to another key or database.", kReadsValue, kReplacesValue},
+    {"move", "generic", kFastWrite, "Moves a key to a database in which it is absent.", kExchangesValue},
+    {"dump", "generic", kDocReads, "Returns a value in the format that RESTORE reads.", kReadsValue},
+    {"restore", "generic", kDocWrites | kDocDangerous, "Stores a value from the output of DUMP.", kReplacesValue},
+    {"object", "generic", 0, "Describes the value of a key."},
+    {"expire", "generic", kFastWrite, "Sets a TTL in seconds.", kEditsValue},
+    {"pexpire", "generic", kFastWrite, "Sets a TTL in milliseconds.", kEditsValue},
+    {"expireat", "generic", kFastWrite, "Makes a key expire at a Unix time in seconds.", kEditsValue},
+    {"pexpireat", "generic", kFastWrite, "Makes a key expire at a Unix time in milliseconds.", kEditsValue},
+    {"ttl", "generic", kFastRead, "Returns the seconds until a key expires.", kReadsValue},
+    {"pttl", "generic", kFastRead, "Returns the milliseconds until a key expires.", kReadsValue},
+    {"expiretime", "generic", kFastRead, "Returns when a key expires, in Unix seconds.", kReadsValue},
+    {"pexpiretime", "generic", kFastRead, "Returns when a key expires, in Unix milliseconds.", kReadsValue},
+    {"persist", "generic", kFastWrite, "Removes the TTL of a key.", kEditsValue},
+    {"keys", "generic", kDocReads | kDocDangerous, "Lists the keys that match a pattern, in order."},
+    {"scan", "generic", kDocReads, "Lists keys in order, one page at a time."},
+    {"randomkey", "generic", kDocReads, "Picks one of the keys at random."},
+    {"dbsize", "generic", kFastRead, "Counts the keys of the database, or estimates their number."},
+    {"flushdb", "generic", kDocWrites | kDocDangerous, "Deletes every key of the selected database."},
+    {"flushall", "generic", kDocWrites | kDocDangerous, "Deletes every key of every database."},
+
+    {"multi", "transactions", kDocFast, "Begins to queue commands for a transaction."},
+    {"exec", "transactions", 0, "Runs the queued commands atomically."},
+    {"discard", "transactions", kDocFast, "Drops the queued commands."},
+    {"watch", "transactions", kDocFast, "Makes the next EXEC fail if one of the keys changes.", kInspectsKey},
+    {"unwatch", "transactions", kDocFast, "Stops watching all keys."},
+
+    {"subscribe", "pubsub", kDocPubsub, "Receives the messages of channels."},
+    {"psubscribe", "pubsub", kDocPubsub, "Receives the messages of the channels that match patterns."},
+    {"unsubscribe", "pubsub", kDocPubsub, "Ends subscriptions to channels."},
+    {"punsubscribe", "pubsub", kDocPubsub, "Ends subscriptions to patterns."},
+    {"publish", "pubsub", kDocPubsub | kDocFast, "Sends a message once the writes before it are durable."},
+    {"pubsub", "pubsub", 0, "Describes the current subscriptions."},
+
+    {"ping", "connection", kDocFast, "Returns PONG, or its argument."},
+    {"echo", "connection", kDocFast, "Returns its argument."},
+    {"auth", "connection", kDocFast, "Logs in with a password."},
+    {"hello", "connection", kDocFast, "Chooses RESP2 or RESP3, and optionally logs in."},
+    {"select", "connection", kDocFast, "Chooses one of the 16 databases."},
+    {"quit", "connection", kDocFast, "Closes the connection after its replies are sent."},
+    {"reset", "connection", kDocFast, "Restores the state of a new connection."},
+    {"client", "connection", 0, "Describes, names and closes connections."},
+    {"readonly", "connection", kDocFast, "Has no effect, because the server is not a replica."},
+    {"readwrite", "connection", kDocFast, "Has no effect, because the server is not a replica."},
+    {"wait", "connection", 0, "Returns 0, because the server has no replicas."},
+    {"waitaof", "connection", 0, "Makes all buffered writes durable."},
+    {"command", "connection", 0, "Describes the commands of the server."},
+
+    {"info", "server", kDocDangerous, "Returns the state and the statistics of the server."},
+    {"config", "server", 0, "Reads and changes options."},
+    {"memory", "server", 0, "Reports the use of memory."},
+    {"slowlog", "server", 0, "Reports the requests that took longer than slow-request."},
+    {"latency", "server", 0, "Explains the requests that took longer than slow-request."},
+    {"time", "server", kDocFast, "Returns the server's Unix time in seconds and microseconds."},
+    {"save", "server", 0, "Makes all buffered writes durable."},
+    {"bgsave", "server", 0, "Makes all buffered writes durable, as SAVE does."},
+    {"lastsave", "server", kDocFast, "Returns the Unix time of the latest SAVE, or of the start."},
+    {"role", "server", kDocFast, "Reports that the server is a master without replicas."},
+    {"function", "server", 0, "Reports that the server has no functions."},
+    {"shutdown", "server", 0, "Makes all writes durable and stops the server."},
+
+    {"beach.range", "beach", kDocReads, "Returns the keys and values of a range from one snapshot."},
+    {"beach.count", "beach", kDocReads, "Counts the keys of a range exactly."},
+    {"beach.delrange", "beach", kDocWrites | kDocDangerous, "Deletes a range of keys with one write."},
+    {"beach.open", "beach", kDocReads, "Opens a scan of a range on a snapshot."},
+    {"beach.next", "beach", kDocReads, "Returns the next page of an open scan."},
+    {"beach.close", "beach", kDocFast, "Closes an open scan."},
+    {"beach.write", "beach", kDocWrites, "Applies a batch if its preconditions hold."},
+    {"beach.durability", "beach", kDocFast, "Reads or sets whether this connection's writes wait for a sync."},
+    {"beach.deadline", "beach", kDocFast, "Sets the timeout of this connection's requests."},
+    {"beach.explain", "beach", kDocReads, "Traces a read through the engine."},
+    {"beach.history", "beach", kDocReads, "Lists the stored versions of a key.", kReadsValue},
+    {"beach.stats", "beach", 0, "Returns the statistics of the engine."},
+    {"beach.files", "beach", 0, "Lists or reads the files of the database."},
+    {"beach.flush", "beach", 0, "Writes the memtable to a table."},
+    {"beach.compact", "beach", 0, "Compacts a range of keys, or all of them."},
+    {"beach.checkpoint", "beach", 0, "Makes a consistent copy of the database in a directory."},
+    {"beach.backup", "beach", 0, "Adds a backup to a repository."},
+    {"beach.verify", "beach", 0, "Checks the files of the database for damage."},
+};
+
+// The rows of one command must be adjacent.
+constexpr const char* kHelpSummary = "Lists the subcommands.";
+constexpr SubcommandDoc kSubcommandDocs[] = {
+    {"client", "id", 2, 0, "", "Returns the ID of this connection."},
+    {"client", "info", 2, 0, "", "Describes this connection."},
+    {"client", "getname", 2, 0, "", "Returns the name of this connection."},
+    {"client", "setname", 3, 0, "name", "Names this connection."},
+    {"client", "setinfo", 4, 0, "LIB-NAME|LIB-VER value", "Records the client's library or its version."},
+    {"client", "list", -2, kDocAdmin, "[TYPE type] [ID id [id ...]] [ADDR address] [LADDR address] [USER user] [MAXAGE seconds] [SKIPME YES|NO]", "Describes the connections that match all filters."},
+    {"client", "kill", -3, kDocAdmin, "address|[TYPE type] [ID id [id ...]] [ADDR address] [LADDR address] [USER user] [MAXAGE seconds] [SKIPME YES|NO]", "Closes the connections that match all filters."},
+    {"client", "no-evict", 3, 0, "ON|OFF", "Only sets a flag, because the server evicts no clients."},
+    {"client", "no-touch", 3, 0, "ON|OFF", "Only sets a flag, because the server keeps no access times."},
+    {"client", "capa", -3, 0, "capability [capability ...]", "Has no effect, because the server redirects no clients."},
+    {"client", "maint_notifications", -3, 0, "ON|OFF [option value ...]", "Has no effect, because the server sends no such notifications."},
+    {"client", "unpause", 2, kDocAdmin, "", "Has no effect, because clients cannot be paused."},
+    {"client", "getredir", 2, 0, "", "Returns -1, because there is no client-side caching."},
+    {"client", "trackinginfo", 2, 0, "", "Reports that client-side caching is off."},
+    {"client", "help", 2, 0, "", kHelpSummary},
+    {"command", "count", 2, 0, "", "Returns the number of commands."},
+    {"command", "list", -2, 0, "[FILTERBY MODULE name|ACLCAT category|PATTERN pattern]", "Lists the names of commands and subcommands."},
+    {"command", "info", -2, 0, "[name ...]", "Returns the arity, flags and key positions of commands."},
+    {"command", "docs", -2, 0, "[name ...]", "Returns the summary and syntax of commands."},
+    {"command", "getkeys", -3, 0, "command [argument ...]", "Returns the arguments that are keys."},
+    {"command", "getkeysandflags", -3, 0, "command [argument ...]", "Returns the arguments that are keys, and how each is used."},
+    {"command", "help", 2, 0, "", kHelpSummary},
+    {"config", "get", -3, 0, "pattern [pattern ...]", "Returns the options that match a pattern."},
+    {"config", "set", -4, kDocAdmin, "option value [option value ...]", "Changes all of the options, or none."},
+    {"config", "resetstat", 2, kDocAdmin, "", "Restarts the counters of INFO at zero."},
+    {"config", "help", 2, 0, "", kHelpSummary},
+    {"function", "list", -2, 0, "[LIBRARYNAME pattern] [WITHCODE]", "Returns an empty list."},
+    {"function", "flush", -2, 0, "[ASYNC|SYNC]", "Has no effect."},
+    {"function", "stats", 2, 0, "", "Reports that there is no script engine."},
+    {"function", "help", 2, 0, "", kHelpSummary},
+    {"latency", "doctor", 2, kDocAdmin, "", "Explains where the latest slow requests spent their time."},
+    {"latency", "latest", 2, kDocAdmin, "", "Returns the latest and the longest time in the slow log."},
+    {"latency", "history", 3, kDocAdmin, "event", "Returns the times in the slow log, for the event 'command'."},
+    {"latency", "reset", -2, kDocAdmin, "[event ...]", "Empties the slow log."},
+    {"latency", "help", 2, kDocAdmin, "", kHelpSummary},
+    {"memory", "usage", -3, kDocReads, "key [SAMPLES count]", "Returns the bytes of a key and its value.", kInspectsKey},
+    {"memory", "stats", 2, 0, "", "Returns the memory of the engine and of clients."},
+    {"memory", "doctor", 2, 0, "", "Compares the memory of clients with its limit."},
+    {"memory", "help", 2, 0, "", kHelpSummary},
+    {"object", "encoding", 3, kDocReads, "key", "Classifies a value as int, embstr or raw.", kInspectsKey},
+    {"object", "refcount", 3, kDocReads, "key", "Returns 1, because keys do not share values.", kInspectsKey},
+    {"object", "help", 2, 0, "", kHelpSummary},
+    {"pubsub", "channels", -2, kDocPubsub, "[pattern]", "Lists the channels that have subscribers."},
+    {"pubsub", "numsub", -2, kDocPubsub, "[channel ...]", "Counts the subscribers of each channel."},
+    {"pubsub", "numpat", 2, kDocPubsub, "", "Counts the patterns that have subscribers."},
+    {"slowlog", "get", -2, kDocAdmin, "[count]", "Returns the latest entries: 10 by default, all for -1."},
+    {"slowlog", "len", 2, kDocAdmin, "", "Returns the number of entries."},
+    {"slowlog", "reset", 2, kDocAdmin, "", "Empties the slow log."},
+    {"slowlog", "help", 2, kDocAdmin, "", kHelpSummary},
+};
+// clang-format on
+
+}  // namespace
+
+const CommandDoc* FindCommandDoc(std::string_view name) {
+  const auto* found = std::find_if(std::begin(kCommandDocs), std::end(kCommandDocs),
+                                   [name](const CommandDoc& doc) { return doc.name == name; });
+  return found == std::end(kCommandDocs) ? nullptr : found;
+}
+
+std::span<const SubcommandDoc> AllSubcommands() { return kSubcommandDocs; }
+
+std::span<const SubcommandDoc> SubcommandsOf(const Verb& verb) {
+  const auto belongs = [&verb](const SubcommandDoc& doc) { return doc.command == verb.name; };
+  const auto* first = std::find_if(std::begin(kSubcommandDocs), std::end(kSubcommandDocs), belongs);
+  return {first, std::find_if_not(first, std::end(kSubcommandDocs), belongs)};
+}
+
+const SubcommandDoc* FindSubcommand(const Verb& verb, std::string_view name) {
+  for (const SubcommandDoc& doc : SubcommandsOf(verb)) {
+    if (protocol::Is(name, doc.name)) return &doc;
+  }
+  return nullptr;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,16 @@
+// The checks and the HELP reply that all commands with subcommands share.
+#pragma once
+
+#include <string_view>
+
+#include "service/call.h"
+
+namespace beachdb::service {
+
+// Checks that argument 1 is a subcommand in command_docs.cc, that it has the right number of
+// arguments, and that the user may run it. Returns its name in lower case.
+Result<std::string_view> CheckSubcommand(const Call& call);
+// Replies with the syntax and the summary of each subcommand.
+Status ReplyHelp(Call& call);
+
+}  // namespace beachdb::service
