@@ -52,6 +52,7 @@ Session::Session(Service& service, std::uint64_t id, std::string address)
                         .address = std::move(address),
                         .since = service_.clock.MonotonicNanos(),
                         .activity = activity_});
+  CurrentUser();  // This puts the user on the card, where CLIENT KILL USER looks for it.
 }
 
 Session::~Session() {
@@ -68,6 +69,7 @@ void Session::Reset() {
   buffered = by_password_ = false;
   deadline = users_generation_ = database_ = 0;
   service_.clients.Update(id_, [](ClientCard& card) { card.Reset(); });
+  CurrentUser();
 }
 
 // ---- users --------------------------------------------------------------------------------------
@@ -90,6 +92,7 @@ const UserRef& Session::CurrentUser() {
 void Session::Certify(std::string name) {
   certified_name_ = std::move(name);
   users_generation_ = 0;
+  CurrentUser();
 }
 
 Status Session::LogIn(UserRef user) {
@@ -103,6 +106,7 @@ Status Session::LogIn(UserRef user) {
   user_ = std::move(user);
   by_password_ = true;
   users_generation_ = 0;
+  CurrentUser();
   return OkStatus();
 }
 

@@ -29,7 +29,7 @@ std::map<std::string, std::string> ReportedFields(const std::string& reply, char
 std::string ListedNames(const std::string& reply) {
   std::string names;
   std::istringstream lines(reply);
-  for (std::string line; std::getline(lines, line) && line != "\"";)
+  for (std::string line; std::getline(lines, line) && !line.ends_with('"');)
     names += ReportedFields(line, '=')["name"] + " ";
   return names;
 }
@@ -102,7 +102,9 @@ SIM_TEST(IntrospectionTest, ClientListShowsTheStateOfEachConnection) {
   EXPECT_EQ(writer.Read(), RespClient::kClosed);
   EXPECT_EQ(listener.Ask("PING\nRESET"), R"(["pong" ""], RESET)");
   EXPECT_THAT(line(2), testing::AllOf(HasSubstr("laddr=sim:0"), HasSubstr("N db=0 sub=0 psub=0")));
-  EXPECT_EQ(admin.Ask("CLIENT KILL USER default SKIPME no"), "2");
+  const RespClient silent = Connect();
+  Pass();
+  EXPECT_EQ(admin.Ask("CLIENT KILL USER default SKIPME no"), "3");
   EXPECT_EQ(admin.Read(), RespClient::kClosed);
 }
 
