@@ -176,10 +176,15 @@ class Db {
   // preconditions does not hold; nothing was written.
   Status Write(const WriteBatch& batch, const WriteOptions& options = {});
   // Commits the batches in this order, as if each had a thread of its own that called Write: atomic
-  // for itself, with preconditions that see the ones before it; a refused one stops no other. One
-  // log write, and one sync if any asks for it, for which all of them wait. After kConflict,
-  // kInvalidArgument and kNoSpace a batch is not applied; after any other error it may be there
-  // when the database is opened again.
+  // for itself, with preconditions that see the ones before it. One log write, and one sync if any
+  // asks for it, for which all of them wait.
+  //
+  // After kIoError or kShutDown a batch may be there when the database is opened again. After any
+  // other error it is not applied. An I/O error before the batch reached the log, such as a lack of
+  // file descriptors, is reported as kBusy, and the batch may be retried.
+  //
+  // A refused batch stops no other, with one exception: if it has an applied index and its error is
+  // neither kConflict nor kInvalidArgument, every later batch with an index fails, too.
   void WriteMany(std::span<BatchWrite> writes);
 
   // Reads. Absent: an empty optional (false for the copying form).

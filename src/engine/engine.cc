@@ -267,10 +267,14 @@ void Engine::WriteMany(std::span<BatchWrite> writes) {
     if (!takes_part(write)) continue;
     Writer& writer = writers[count++];
     write.result = std::move(writer.result);
-    // kNoSpace promises that it is nowhere, and what has a seqno may be in the log.
-    if (!write.result.ok() && write.result.error().code() == Code::kNoSpace &&
-        writer.first_seqno != 0) {
-      write.result = Error(Code::kIoError, write.result.error().message());
+    if (write.result.ok()) continue;
+    // kNoSpace and kBusy promise that the batch is not applied. Only a batch with a sequence number
+    // can have reached the log. A database that has become read-only is not worth a retry.
+    const Error& error = write.result.error();
+    if (writer.first_seqno != 0) {
+      if (error.code() == Code::kNoSpace) write.result = Error(Code::kIoError, error.message());
+    } else if (error.code() == Code::kIoError && !write_path_->poisoned()) {
+      write.result = Error(Code::kBusy, error.message());
     }
   }
 }

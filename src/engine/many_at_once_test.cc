@@ -1,4 +1,6 @@
 // Db::WriteMany and Db::LookupMany.
+#include <algorithm>
+#include <cstdint>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -90,6 +92,94 @@ TEST_F(ManyAtOnceTest, WhatMayHaveReachedTheLogIsNotCalledRefusedForSpace) {
   BatchWrite writes[] = {{&put}, {&put}};
   db.WriteMany(writes);
   EXPECT_EQ(CodeOf(writes[0].result), Code::kIoError);
+  world_.faults().Heal();
+}
+
+TEST_F(ManyAtOnceTest, AFailureBeforeTheLogAppendIsReportedAsBusy) {
+  Db db = OpenWithFaults();
+  const WriteBatch put = BatchBuilder().Put("conch", std::string(1u << 20, 'x')).batch();
+  for (const char* name : {"RESERVE", ".wal"}) {
+    SCOPED_TRACE(name);
+    world_.faults().Inject({.ops = {FileOp::kOpen}, .name = name});
+    BatchWrite writes[] = {{&put}};
+    db.WriteMany(writes);
+    EXPECT_EQ(CodeOf(writes[0].result), Code::kBusy);
+    EXPECT_EQ(CodeOf(db.Write(put)), Code::kIoError);
+    world_.faults().Heal();
+    EXPECT_EQ(*db.Get("conch"), std::nullopt);
+  }
+  EXPECT_TRUE(db.Write(put).ok());
+}
+
+// Tries every sequence of three kinds of batch on a full disk, with rising and repeated indexes.
+TEST_F(ManyAtOnceTest, TheAppliedIndexNeverPassesABatchThatLackedSpace) {
+  Db db = OpenWithFaults();
+  ASSERT_TRUE(db.Put("old", "x").ok());
+  world_.faults().Inject({.ops = {FileOp::kAllocate}, .name = "RESERVE", .code = Code::kNoSpace});
+  const WriteBatch put = BatchBuilder().Put("new", std::string(1u << 20, 'x')).batch();
+  const WriteBatch conflict = BatchBuilder().RequireAbsent("old").Delete("old").batch();
+  const WriteBatch deletion = BatchBuilder().Delete("absent").batch();
+  const WriteBatch empty;
+  const WriteBatch* const batches[] = {&put, &conflict, &deletion, &empty};
+  for (unsigned choice = 0; choice < 4 * 4 * 4 * 4; ++choice) {
+    SCOPED_TRACE(choice);
+    const std::uint64_t before = db.AppliedIndex();
+    const std::uint64_t first = choice / 64 == 1 ? 0 : before + 1;
+    const std::uint64_t third = before + (choice / 64 == 2 ? 2 : 3);
+    BatchWrite writes[] = {{batches[choice % 4], {Durability::kBuffered, first}},
+                           {batches[choice / 4 % 4], {Durability::kBuffered, before + 2}},
+                           {batches[choice / 16 % 4], {Durability::kBuffered, third}}};
+    if (choice / 64 == 3) writes[1].options.applied_index = 0;
+    db.WriteMany(writes);
+    std::uint64_t applied = before;
+    bool stopped = false;
+    for (const BatchWrite& write : writes) {
+      const std::uint64_t index = write.options.applied_index;
+      if (index != 0 && stopped) {
+        EXPECT_EQ(CodeOf(write.result), Code::kNoSpace);
+      } else if (index != 0 && index <= applied) {
+        EXPECT_EQ(CodeOf(write.result), Code::kInvalidArgument);
+      } else {
+        EXPECT_EQ(write.result.ok(), write.batch == &deletion || write.batch == &empty);
+      }
+      if (write.result.ok()) applied = std::max(applied, index);
+      stopped |= index != 0 && !write.result.ok() && write.result.error().code() == Code::kNoSpace;
+    }
+    ASSERT_EQ(db.AppliedIndex(), applied);
+  }
+  world_.faults().Heal();
+}
+
+TEST_F(ManyAtOnceTest, TheAppliedIndexNeverPassesABatchWhosePreconditionCannotBeRead) {
+  LeaveATable();
+  Db db = OpenWithFaults();
+  world_.faults().Inject({.ops = {FileOp::kOpen, FileOp::kRead}, .name = ".sst"});
+  const WriteBatch guarded = BatchBuilder().RequireAbsent("m").Put("m", "").batch();
+  const WriteBatch put = BatchBuilder().Put("conch", "spiral").batch();
+  BatchWrite writes[] = {{&put, {.applied_index = 1}},
+                         {&guarded, {.applied_index = 2}},
+                         {&put, {.applied_index = 3}},
+                         {&put}};
+  db.WriteMany(writes);
+  world_.faults().Heal();
+  EXPECT_TRUE(writes[0].result.ok() && writes[3].result.ok());
+  EXPECT_EQ(CodeOf(writes[1].result), Code::kBusy);
+  EXPECT_EQ(CodeOf(writes[2].result), Code::kBusy);
+  EXPECT_EQ(db.AppliedIndex(), 1u);
+}
+
+TEST_F(ManyAtOnceTest, AnIndexWithoutOperationsIsAppliedOnAFullDisk) {
+  Options options = Quiet();
+  options.environment = &world_;
+  options.log_owner = LogOwner::kCaller;
+  options.write_buffer = 128u << 10;
+  Db db = Open(options);
+  world_.faults().Inject({.ops = {FileOp::kWrite}, .name = ".sst", .code = Code::kNoSpace});
+  std::uint64_t index = 1;
+  while (db.Put("conch", std::string(200'000, 'x'), {.applied_index = index}).ok()) ++index;
+  const Status applied = db.Write(WriteBatch(), {.applied_index = index});
+  EXPECT_TRUE(applied.ok()) << applied.ToString();
+  EXPECT_EQ(db.AppliedIndex(), index);
   world_.faults().Heal();
 }
 

@@ -19,15 +19,40 @@ namespace {
 constexpr std::uint64_t kDeletedMin = 256u << 10;
 constexpr std::size_t kFewRuns = 4;
 
-// Preconditions were judged by the batches before them in their group. Behind a batch that has
-// failed since, a conflict may tell of a write that never happened: it gets that batch's error.
-void RetractConflicts(Writer* writers) {
+// Returns true if the batch failed for a reason that is local to this database. A conflict and an
+// invalid argument are not such failures, because every replica gives the same answer.
+bool FailedLocally(const Writer& writer) {
+  if (writer.kind != WriterKind::kBatch || writer.result.ok()) return false;
+  const Code code = writer.result.error().code();
+  return code != Code::kConflict && code != Code::kInvalidArgument;
+}
+
+// Preconditions and applied indexes were checked against the earlier batches of the group. If one
+// of those has failed since, a rejection may depend on a write that never happened, so it is
+// replaced by that batch's error. `applied` is the highest index that earlier groups applied.
+void RetractRejections(Writer* writers, std::uint64_t applied) {
   const Status* failure = nullptr;
   for (Writer* writer = writers; writer != nullptr; writer = writer->next) {
-    if (writer->kind != WriterKind::kBatch || writer->result.ok()) continue;
-    const Code code = writer->result.error().code();
-    if (code == Code::kConflict && failure != nullptr) writer->result = *failure;
-    if (code != Code::kConflict && code != Code::kInvalidArgument) failure = &writer->result;
+    if (writer->kind != WriterKind::kBatch) continue;
+    if (writer->result.ok()) {
+      applied = std::max(applied, writer->applied_index);
+    } else if (FailedLocally(*writer)) {
+      failure = &writer->result;
+    } else if (failure != nullptr && (writer->result.error().code() == Code::kConflict ||
+                                      writer->applied_index > applied)) {
+      writer->result = *failure;
+    }
+  }
+}
+
+// If `writer` has an applied index and failed locally, fails every later batch of the group that
+// has an index. Otherwise the applied index would pass an entry that was never applied.
+void RefuseLaterIndexes(const Writer& writer) {
+  if (writer.applied_index == 0 || !FailedLocally(writer)) return;
+  for (Writer* later = writer.next; later != nullptr; later = later->next) {
+    if (later->applied_index == 0 || !later->result.ok()) continue;
+    later->result = writer.result;
+    later->count = 0;
   }
 }
 
@@ -171,9 +196,11 @@ WritePath::Group WritePath::Collect(WaitFor wait) {
     if (writer->kind == WriterKind::kSync) group.sync = true;
     if (writer->kind != WriterKind::kBatch) continue;
     if (writer->applied_index != 0 || HasGuards(writer->batch) || guards.has_value()) [[unlikely]] {
+      if (!writer->result.ok()) continue;  // by RefuseLaterIndexes
       writer->result = background_.Survive([&] { return Admit(*writer, group, guards); });
       if (!writer->result.ok()) {
         writer->count = 0;
+        RefuseLaterIndexes(*writer);
         continue;
       }
       if (writer->applied_index != 0) group.applied_index = writer->applied_index;
@@ -248,22 +275,29 @@ bool WritePath::RefuseAllButDeletions(Group& group, const Status& full) const {
     }
     return true;
   };
+  for (Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
+    if (writer->count == 0 || only_deletes(writer->batch)) continue;
+    writer->result = full;
+    writer->count = 0;
+  }
+  RetractRejections(group.writers, last_index_);
+  for (const Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
+    if (writer->applied_index == 0 || !FailedLocally(*writer)) continue;
+    RefuseLaterIndexes(*writer);
+    break;
+  }
+  // A repeated index may have been rejected because of a deletion that is now refused.
+  RetractRejections(group.writers, last_index_);
   group.batches = group.operations = group.guards = 0;
   group.bytes = 0;
   group.applied_index = last_index_;
   for (Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
     if (writer->kind != WriterKind::kBatch || !writer->result.ok()) continue;
-    if (writer->count == 0 || !only_deletes(writer->batch)) {
-      writer->result = full;
-      writer->count = 0;
-      continue;
-    }
     if (writer->applied_index != 0) group.applied_index = writer->applied_index;
     ++group.batches;
     group.operations += writer->count;
     group.bytes += writer->batch.size();
   }
-  RetractConflicts(group.writers);
   return group.batches > 0;
 }
 
@@ -362,7 +396,7 @@ void WritePath::Publish(const Group& group, Status outcome) {
       if (writer->kind == WriterKind::kIngest) continue;
       if (writer->result.ok()) writer->result = outcome;
     }
-    RetractConflicts(group.writers);
+    RetractRejections(group.writers, applied_index_.load(std::memory_order_relaxed));
   }
   queue_.Finish(group.writers);
 }

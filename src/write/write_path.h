@@ -30,6 +30,8 @@
 //   7. While a log takes more than deletions, the reserve (space_reserve.h) is as long as that log,
 //      but for one that is made for a giant: so there is room for the table that it becomes, and
 //      then the log is gone.
+//   8. If a batch with an applied index fails for any reason but a conflict or an invalid argument,
+//      no later batch of its group with an index is applied.
 //
 // Thread safety: Write and the waits from any thread. Fields without a lock belong to whoever has
 // the turn, or as they say.
@@ -107,7 +109,8 @@ class WritePath {
   void UpdateEmptyRanges(const Group& group);
   // Puts the staged records in their place in the log, before a sync that comes without a batch.
   void EmptyStage();
-  // Refuses every batch with `full`, but those that only delete. False: there are none.
+  // Fails every batch with `full`, except batches that only delete or only carry an applied index.
+  // Returns false if no batch is left.
   bool RefuseAllButDeletions(Group& group, const Status& full) const;
   // kDeletions: the reserve has been given up for them, so what failed for want of space is tried
   // again; and they need not wait for compactions.

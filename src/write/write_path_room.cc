@@ -57,6 +57,8 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
       full = !grown;
     }
     if (full) {
+      // An applied index alone needs no space if the caller owns the log.
+      if (whom == RoomFor::kDeletions && group.operations == 0 && logs_ == nullptr) break;
       RETURN_IF_ERROR(SwitchMemTable(patience));
       continue;
     }
@@ -71,6 +73,7 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
     RETURN_IF_ERROR(background_.AwaitProgress());
     NoteStall(context_.clock.MonotonicNanos() - started, delay.reason);
   }
+  return OkStatus();
 }
 
 Result<std::unique_ptr<LogWriter>> WritePath::ReservedLog(std::uint64_t least) {
