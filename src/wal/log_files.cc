@@ -88,6 +88,7 @@ Result<std::unique_ptr<LogWriter>> LogFiles::CreateOrRecycle(const FileIdentity&
 
 void LogFiles::TakeBack(LogWriter& log) {
   const ReusableLog reusable = log.Finish();
+  log.Close();
   if (!KeepForReuse({log.number(), reusable})) Remove(log.number());
 }
 

@@ -52,9 +52,10 @@ class LogFiles {
   Status Prepare();
   bool prepared() const;
 
-  // Takes back a log: kept to be recycled, or removed if there are enough. The writer may live on
-  // (a late Sync or PrewriteAhead does no harm), but must not append.
-  // REQUIRES: everything in it is durable in tables, and the MANIFEST's log number is above it.
+  // Takes back a log and closes its file, which is kept to be recycled, or removed if there are
+  // enough. The writer may live on (a late Sync or PrewriteAhead does no harm), but must not
+  // append. REQUIRES: everything in it is durable in tables, and the MANIFEST's log number is above
+  // it.
   void TakeBack(LogWriter& log);
 
   // Removes every file that is not handed out. For Close.

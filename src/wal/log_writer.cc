@@ -89,6 +89,7 @@ Result<std::unique_ptr<LogWriter>> LogWriter::Recycle(FileSystem& fs, const std:
 }
 
 Status LogWriter::OpenLanes(FileSystem& fs, OpenMode mode, const std::string& path) {
+  path_ = path;
   ASSIGN_OR_RETURN(appends_.file, fs.Open(path, mode));
   ASSIGN_OR_RETURN(zeros_.file, fs.Open(path, OpenMode::kReadWrite));
   return OkStatus();
@@ -249,6 +250,7 @@ Status LogWriter::Sync() {
 
 Status LogWriter::SyncLane(Lane& lane) {
   MutexLock lane_lock(lane.mu);
+  if (lane.file == nullptr) return OkStatus();  // closed: its records are durable in tables
   // FAILPOINT: wal_sync
   Status synced = SyncStep("wal_sync", [&] { return lane.file->Sync(); });
   if (synced.ok()) synced = ErrorPoint("wal_sync_error");  // FAILPOINT: wal_sync_error
@@ -299,6 +301,13 @@ ReusableLog LogWriter::Finish() {
   return {.written_through = synced ? std::min(claimed, allocated()) : written_at_first_,
           .synced = synced,
           .allocated = allocated()};
+}
+
+void LogWriter::Close() {
+  for (Lane* lane : {&appends_, &zeros_}) {
+    MutexLock lock(lane->mu);
+    lane->file.reset();
+  }
 }
 
 }  // namespace beachdb

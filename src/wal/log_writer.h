@@ -12,7 +12,7 @@
 //
 // Thread safety: Reserve, Append and WriteStaged by one thread at a time. Sync, PrewriteAhead and
 // the readers of numbers from any thread, beside it and beside each other.
-// Lifetime: the file is closed with the writer.
+// Lifetime: the file is closed by Close, or with the writer.
 // Limits: capacity() bytes, header included; ask HasRoom, then Reserve.
 // Errors: after a failed write nobody knows what stands behind the last append, so that error is
 // the answer of every later Append; what was appended before may still be synced. After a failed
@@ -148,9 +148,12 @@ class LogWriter {
   // No zeros are written any more, also not by a PrewriteAhead that is still to come: the file may
   // become another log. Returns what Recycle asks for.
   ReusableLog Finish();
+  // Closes the file of an obsolete log, so that its removal frees its space at once. Waits for a
+  // running sync. Later syncs do nothing. REQUIRES: Finish, and no further append.
+  void Close();
 
   std::uint64_t number() const { return identity_.number; }
-  const std::string& path() const { return appends_.file->path(); }
+  const std::string& path() const { return path_; }
   std::uint64_t capacity() const { return capacity_; }
   // Bytes of the file.
   std::uint64_t allocated() const { return allocated_.load(std::memory_order_acquire); }
@@ -200,7 +203,8 @@ class LogWriter {
   const FileIdentity identity_;
   const RecordWriter records_;
   const std::uint64_t capacity_;
-  Lane appends_;  // its file is the appending thread's, but for syncs
+  std::string path_;  // set by OpenLanes
+  Lane appends_;      // its file is the appending thread's, but for syncs
   Lane zeros_;
 
   // Owned by the appending thread.

@@ -6,7 +6,9 @@
 
 #include <atomic>
 #include <filesystem>
+#include <fstream>
 #include <string>
+#include <system_error>
 #include <thread>
 #include <vector>
 
@@ -65,6 +67,37 @@ TEST_F(DescriptorsTest, WhatIsPrintedToAClosedStreamNeverReachesAFile) {
   const auto db = Db::Open("shells", options);
   ASSERT_TRUE(db.ok()) << db.error().ToString();
   EXPECT_EQ(db->Get("key599")->value(), std::string(500, 'v'));
+}
+
+// Returns the removed files below `folder` that this process still has open or mapped.
+std::string RemovedFilesInUse(const std::filesystem::path& folder) {
+  std::string found;
+  const auto note = [&](const std::string& text) {
+    if (text.find(folder.filename().string()) != std::string::npos && text.ends_with("(deleted)")) {
+      found += text + "\n";
+    }
+  };
+  for (const auto& entry : std::filesystem::directory_iterator("/proc/self/fd")) {
+    std::error_code closed_meanwhile;
+    note(std::filesystem::read_symlink(entry.path(), closed_meanwhile).string());
+  }
+  std::ifstream maps("/proc/self/maps");
+  for (std::string line; std::getline(maps, line);) note(line);
+  return found;
+}
+
+TEST_F(DescriptorsTest, NoRemovedFileStaysOpen) {
+  auto db = Db::Open("db", SmallOptions());
+  ASSERT_TRUE(db.ok()) << db.error().ToString();
+  for (const Durability durability : {Durability::kSync, Durability::kBuffered}) {
+    // The log of such a value is too large to be recycled, so the flush removes it.
+    ASSERT_TRUE(db->Put("large", std::string(1u << 20, 'x'), {durability}).ok());
+    ASSERT_TRUE(db->Flush().ok());
+    EXPECT_EQ(RemovedFilesInUse(folder()), "");
+    ASSERT_TRUE(db->Get("large").ok());
+  }
+  ASSERT_TRUE(db->CompactRange().ok());
+  EXPECT_EQ(RemovedFilesInUse(folder()), "");
 }
 
 TEST_F(DescriptorsTest, StreamsThatAreClosedStayFreeForTheProgram) {
