@@ -18,7 +18,9 @@ seq:
     valid: 1
   - id: incompatible_features
     type: u4
-    valid: 0
+    valid:
+      any-of: [0, 1]
+    doc: Bit 0 means that the file, or the database of a manifest, may hold TTLs in milliseconds.
   - id: compatible_features
     type: u4
   - id: zero

@@ -73,10 +73,17 @@ class WriteBatch {
   std::string_view bytes() const { return rep_; }
 
  private:
+  friend class Engine;
   Status Require(std::string_view key, std::string_view guard);
+  bool has_millisecond_ttl() const { return (notes_ & kMillisecondTtl) != 0; }
+  std::size_t guards_end() const { return notes_ & ~kMillisecondTtl; }
+
+  static constexpr std::size_t kMillisecondTtl = ~(~std::size_t{0} >> 1);
 
   std::string rep_;
-  std::size_t guards_end_;  // preconditions stand first
+  // The offset at which the preconditions end, which come first. The top bit is kMillisecondTtl if
+  // the batch has such a put. They share a word because the size of this class is part of the ABI.
+  std::size_t notes_;
 };
 
 // Makes a batch in one go. The operations are those of WriteBatch, by the same names; behind the

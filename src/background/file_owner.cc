@@ -30,11 +30,15 @@ Result<std::optional<std::string>> ReadBeginning(FileSystem& fs, const std::stri
 // written: zeros follow, or whatever the damage is.
 bool BeginsAsFileOf(const DatabaseId& database, std::string_view front, std::string_view magic) {
   constexpr std::size_t kThroughDatabase = 40;  // bytes of a header
-  const std::string want =
-      EncodeFileHeader({.magic = std::string(magic), .identity = {database, 0}});
   const std::string_view found = front.substr(0, kThroughDatabase);
   const std::string_view written = found.substr(0, found.find_last_not_of('\0') + 1);
-  return written == std::string_view(want).substr(0, written.size());
+  const auto matches = [&](std::uint32_t features) {
+    return EncodeFileHeader({.magic = std::string(magic),
+                             .incompatible_features = features,
+                             .identity = {database, 0}})
+        .starts_with(written);
+  };
+  return matches(0) || matches(kFeatureMillisecondTtl);
 }
 
 std::string_view MagicOf(FileType type) {

@@ -135,7 +135,7 @@ Status Db::SetClock(std::function<std::uint64_t()> seconds) {
 
 Status Db::Write(const WriteBatch& batch, const WriteOptions& options) {
   if (!IsOpen(engine_)) return WhyClosed(engine_);
-  return engine_->Write(batch.bytes(), batch.count(), options);
+  return engine_->Write(batch, options);
 }
 
 void Db::WriteMany(std::span<BatchWrite> writes) {

@@ -258,6 +258,7 @@ void Engine::WriteMany(std::span<BatchWrite> writes) {
                        ? CheckWritable()
                        : Error(Code::kInvalidArgument, "BatchWrite has no batch");
     if (!takes_part(write)) continue;
+    if (write.batch->has_millisecond_ttl()) write_path_->ExpectMillisecondTtl();
     Fill(writers[count++], write.batch->bytes(), write.batch->count(), write.options);
   }
   if (count == 0) return;

@@ -57,7 +57,12 @@ class Engine {
   static bool IsOpen(const Engine* engine) { return engine != nullptr && engine->IsHere(); }
   static Error WhyClosed(const Engine* engine);
 
+  // REQUIRES: the batch has no TTL in milliseconds.
   Status Write(std::string_view batch, std::uint32_t count, const WriteOptions& options);
+  Status Write(const WriteBatch& batch, const WriteOptions& options) {
+    if (batch.has_millisecond_ttl() && write_path_ != nullptr) write_path_->ExpectMillisecondTtl();
+    return Write(batch.bytes(), batch.count(), options);
+  }
   void WriteMany(std::span<BatchWrite> writes);
   Status SyncWal();
   Status Flush();

@@ -25,7 +25,7 @@ constexpr std::size_t kSecondZeroAt = 56;
 constexpr std::size_t kChecksumAt = 60;
 
 // Bits that this build understands.
-constexpr std::uint32_t kKnownIncompatible = 0;
+constexpr std::uint32_t kKnownIncompatible = kFeatureMillisecondTtl;
 
 // The dashes of 8-4-4-4-12 stand before these bytes of the identity.
 constexpr bool DashBefore(std::size_t byte) {

@@ -51,6 +51,8 @@ std::uint32_t BoundChecksum(std::uint32_t seed, std::uint64_t offset, std::strin
 
 inline constexpr std::size_t kFileHeaderSize = 64;
 inline constexpr std::uint32_t kFormatVersion = 1;
+// An incompatible feature: the file, or the database of a MANIFEST, may hold entries of kind 6.
+inline constexpr std::uint32_t kFeatureMillisecondTtl = 1;
 inline constexpr std::string_view kWalMagic = "BEACHWAL";
 inline constexpr std::string_view kManifestMagic = "BEACHMAN";
 inline constexpr std::string_view kTableMagic = "BEACHSST";

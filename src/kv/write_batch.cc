@@ -27,13 +27,17 @@ Status AppendExpiring(std::string& batch, const BatchOp& op, std::uint64_t end) 
 
 }  // namespace
 
-WriteBatch::WriteBatch() : rep_(kBatchHeaderSize, '\0'), guards_end_(kBatchHeaderSize) {}
+WriteBatch::WriteBatch() : rep_(kBatchHeaderSize, '\0'), notes_(kBatchHeaderSize) {}
 
 Result<WriteBatch> WriteBatch::FromBytes(std::string bytes) {
   RETURN_IF_ERROR(ValidateBatch(bytes));
   WriteBatch batch;
   batch.rep_ = std::move(bytes);
-  batch.guards_end_ = GuardsEnd(batch.rep_);
+  batch.notes_ = GuardsEnd(batch.rep_);
+  BatchReader reader(batch.rep_);
+  for (BatchOp op; reader.Next(op);) {
+    if (op.kind == Kind::kPutExpiringMs) batch.notes_ |= kMillisecondTtl;
+  }
   return batch;
 }
 
@@ -56,7 +60,9 @@ Status WriteBatch::PutExpiring(std::string_view key, std::string_view value,
 
 Status WriteBatch::PutExpiringMs(std::string_view key, std::string_view value,
                                  std::uint64_t expires_at_ms) {
-  return AppendExpiring(rep_, {Kind::kPutExpiringMs, key, value}, expires_at_ms);
+  RETURN_IF_ERROR(AppendExpiring(rep_, {Kind::kPutExpiringMs, key, value}, expires_at_ms));
+  if (expires_at_ms != 0) notes_ |= kMillisecondTtl;
+  return OkStatus();
 }
 
 Status WriteBatch::RequireAbsent(std::string_view key) {
@@ -74,8 +80,8 @@ Status WriteBatch::RequireEqual(std::string_view key, std::string_view value) {
 
 Status WriteBatch::Require(std::string_view key, std::string_view guard) {
   const std::size_t size = rep_.size();
-  RETURN_IF_ERROR(InsertBatchOp(rep_, guards_end_, {Kind::kGuard, key, guard}));
-  guards_end_ += rep_.size() - size;
+  RETURN_IF_ERROR(InsertBatchOp(rep_, guards_end(), {Kind::kGuard, key, guard}));
+  notes_ += rep_.size() - size;
   return OkStatus();
 }
 
@@ -88,19 +94,20 @@ Status WriteBatch::Append(const WriteBatch& other) {
                              kMaxBatchSize, size, operations));
   }
   rep_.reserve(size);  // so that a batch may be appended to itself
-  const std::size_t guards = other.guards_end_ - kBatchHeaderSize;
-  rep_.append(other.rep_.data() + other.guards_end_, other.rep_.size() - other.guards_end_);
+  const std::size_t guards = other.guards_end() - kBatchHeaderSize;
+  rep_.append(other.rep_.data() + other.guards_end(), other.rep_.size() - other.guards_end());
   if (guards > 0) {
-    rep_.insert(guards_end_, std::string(other.rep_, kBatchHeaderSize, guards));
-    guards_end_ += guards;
+    rep_.insert(guards_end(), std::string(other.rep_, kBatchHeaderSize, guards));
+    notes_ += guards;
   }
+  notes_ |= other.notes_ & kMillisecondTtl;
   StoreFixed32(rep_.data(), static_cast<std::uint32_t>(operations));
   return OkStatus();
 }
 
 void WriteBatch::Clear() {
   rep_.assign(kBatchHeaderSize, '\0');
-  guards_end_ = kBatchHeaderSize;
+  notes_ = kBatchHeaderSize;
 }
 
 std::uint32_t WriteBatch::count() const { return BatchCount(rep_); }

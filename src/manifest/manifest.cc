@@ -225,6 +225,15 @@ Status Manifest::Apply(VersionEdit edit) {
   return OkStatus();
 }
 
+Status Manifest::AddFeature(std::uint32_t feature) {
+  RETURN_IF_ERROR(broken_);
+  if ((state_.features & feature) != 0) return OkStatus();
+  state_.features |= feature;
+  const Status rotated = Rotate();
+  if (!rotated.ok()) state_.features &= ~feature;
+  return broken_.ok() ? rotated : broken_;
+}
+
 // Each Apply is durable before the next begins, so at most the last record of a MANIFEST can be
 // torn.
 Status Manifest::Append(std::string_view payload) {
@@ -324,6 +333,7 @@ Status Manifest::MakeReady(File& file, std::string_view bytes, std::uint64_t num
 std::string Manifest::Encode(Clock& clock, const FileIdentity& identity, const ManifestState& state,
                              std::uint64_t next_file_number) {
   std::string bytes = EncodeFileHeader({.magic = std::string(kManifestMagic),
+                                        .incompatible_features = state.features,
                                         .identity = identity,
                                         .created_micros = clock.WallMicros()});
   const RecordWriter writer(identity);

@@ -84,6 +84,10 @@ class Manifest {
   // Makes the edit durable, then current. Fills in next_file_number.
   Status Apply(VersionEdit edit);
 
+  // Moves to a new MANIFEST whose header has this incompatible feature, unless it is set already.
+  // kShutDown: the manifest accepts no more changes. After any other error nothing has changed.
+  Status AddFeature(std::uint32_t feature);
+
   const ManifestState& state() const { return state_; }
   std::uint64_t file_number() const { return number_; }  // of the live MANIFEST
 

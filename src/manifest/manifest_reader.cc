@@ -14,12 +14,13 @@ namespace beachdb {
 
 namespace {
 
-Status CheckHeader(File& file, const FileIdentity& want) {
+// Returns the incompatible features of the header.
+Result<std::uint32_t> CheckHeader(File& file, const FileIdentity& want) {
   std::array<char, kFileHeaderSize> bytes{};
   ASSIGN_OR_RETURN(const std::size_t size, file.ReadAt(0, bytes));
   const auto header = CheckFileHeader(std::string_view(bytes.data(), size), kManifestMagic, want);
   if (!header.ok()) return header.error().WithContext(file.path() + ": ");
-  return OkStatus();
+  return header->incompatible_features;
 }
 
 Status ApplyRecord(const Record& record, std::uint64_t index, StateBuilder& builder,
@@ -79,7 +80,7 @@ Result<LoadedManifest> LoadManifest(FileSystem& fs, const std::string& directory
 Result<LoadedManifest> LoadManifestFile(FileSystem& fs, const std::string& path,
                                         const FileIdentity& identity) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs.Open(path, OpenMode::kRead));
-  RETURN_IF_ERROR(CheckHeader(*file, identity));
+  ASSIGN_OR_RETURN(const std::uint32_t features, CheckHeader(*file, identity));
   ASSIGN_OR_RETURN(RecordReader reader, RecordReader::Open(*file, identity, kFileHeaderSize));
 
   StateBuilder builder;
@@ -104,6 +105,7 @@ Result<LoadedManifest> LoadManifestFile(FileSystem& fs, const std::string& path,
   RETURN_IF_ERROR(CheckVersion(builder.version()).WithContext(path + ": "));
   loaded.next_file_number = builder.next_file_number();
   loaded.state = std::move(builder).Finish();
+  loaded.state.features = features;
   return loaded;
 }
 

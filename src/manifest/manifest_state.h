@@ -16,6 +16,7 @@ struct ManifestState {
   std::uint64_t log_number = 0;
   Seqno last_seqno = 0;
   std::uint64_t durable_index = 0;
+  std::uint32_t features = 0;  // the incompatible features of the file header; never cleared
 };
 
 // Adds edits up. The same code serves an edit that is about to be written and one that is read

@@ -147,8 +147,10 @@ void TableBuilder::Count(const EntryView& entry, bool is_new_key) {
   }
   properties_.entries += 1;
   properties_.tombstones += TrailerKind(entry.trailer) == Kind::kDelete ? 1 : 0;
-  if (IsExpiring(TrailerKind(entry.trailer))) [[unlikely]]
+  if (IsExpiring(TrailerKind(entry.trailer))) [[unlikely]] {
     ends_.push_back(EndSecond(entry.trailer, entry.value));
+    if (TrailerKind(entry.trailer) == Kind::kPutExpiringMs) has_millisecond_ttl_ = true;
+  }
   properties_.raw_key_bytes += entry.user_key.size();
   properties_.raw_value_bytes += entry.value.size();
   properties_.smallest_seqno = std::min(properties_.smallest_seqno, seqno);
@@ -239,6 +241,7 @@ Result<TableSummary> TableBuilder::Finish(std::span<const RangeTombstone> ranges
   properties_.endings = EndingsOf(ends_);
   CountRanges(ranges, reach);
   RETURN_IF_ERROR(WriteTail(ranges));
+  if (has_millisecond_ttl_) RETURN_IF_ERROR(writer_.AddFeature(kFeatureMillisecondTtl));
   TableSummary summary;
   summary.properties = std::move(properties_);
   summary.file_size = writer_.offset();

@@ -106,6 +106,7 @@ class TableBuilder {
   std::string scratch_;  // a block before compression
   WarmBlocks warm_blocks_;
   int warm_balance_ = 0;  // warm entries of the current block less the others
+  bool has_millisecond_ttl_ = false;
   Status status_;
 };
 

@@ -8,6 +8,7 @@
 #include "base/failpoint.h"
 #include "base/round_up.h"
 #include "base/try.h"
+#include "format/file_header.h"
 
 namespace beachdb {
 namespace {
@@ -43,6 +44,22 @@ Status TableFileWriter::Commit(std::size_t size) {
 Status TableFileWriter::Append(std::string_view bytes) {
   std::memcpy(Reserve(bytes.size()), bytes.data(), bytes.size());
   return Commit(bytes.size());
+}
+
+// checksum_ stays valid: a header ends with its own CRC, so all headers have the same CRC.
+Status TableFileWriter::AddFeature(std::uint32_t feature) {
+  const auto patch = [feature](char* bytes) -> Status {
+    ASSIGN_OR_RETURN(FileHeader header, DecodeFileHeader({bytes, kFileHeaderSize}, kTableMagic));
+    header.incompatible_features |= feature;
+    EncodeFileHeader(header).copy(bytes, kFileHeaderSize);
+    return OkStatus();
+  };
+  if (written_ == 0) return patch(buffer_.data());
+  const AlignedBuffer page(AlignedBuffer::kAlignment);
+  ASSIGN_OR_RETURN(const std::size_t read, file_->ReadAt(0, {page.data(), page.size()}));
+  if (read != page.size()) return Error(Code::kIoError, file_->path() + ": short read at offset 0");
+  RETURN_IF_ERROR(patch(page.data()));
+  return file_->WriteAt(0, {page.data(), page.size()});
 }
 
 // The first `size` bytes of the buffer.

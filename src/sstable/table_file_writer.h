@@ -27,6 +27,9 @@ class TableFileWriter {
   Status Commit(std::size_t size);
   Status Append(std::string_view bytes);
 
+  // Sets an incompatible feature bit in the file header. REQUIRES: a table's header was appended.
+  Status AddFeature(std::uint32_t feature);
+
   // Writes what is left, cuts the file to its size, syncs and closes it.
   Status Finish();
 

@@ -166,6 +166,14 @@ Status LsmTree::SettleManifest(const Logger& logger) {
   return settled;
 }
 
+Status LsmTree::AddFeature(std::uint32_t feature) {
+  MutexLock manifest_lock(manifest_mu_);
+  RETURN_IF_ERROR(manifest_->AddFeature(feature));
+  MutexLock lock(mu_);
+  durable_.features = manifest_->state().features;
+  return OkStatus();
+}
+
 VersionRef LsmTree::version() const {
   MutexLock lock(mu_);
   return durable_.version;

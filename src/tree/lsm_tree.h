@@ -109,6 +109,8 @@ class LsmTree {
   // Before anything is deleted because of what the manifest says, or acknowledged on top of it
   // (Manifest::GoOn).
   Status SettleManifest(const Logger& logger);
+  // Records an incompatible feature in the manifest (Manifest::AddFeature).
+  Status AddFeature(std::uint32_t feature);
   // Every batch up to this one is in tables that outlive a loss of power.
   std::uint64_t durable_index() const { return durable_index_.load(std::memory_order_acquire); }
   // Calls `look(number of the live MANIFEST)` while no change can touch or replace that file.

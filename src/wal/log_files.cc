@@ -46,6 +46,15 @@ void LogFiles::Expect(std::uint64_t bytes) {
   expected_.store(std::min(std::max(2 * bytes, kBytesMin), capacity_), std::memory_order_relaxed);
 }
 
+void LogFiles::SetFeatures(std::uint32_t features) {
+  std::unique_ptr<LogWriter> outdated;
+  {
+    MutexLock lock(mu_);
+    if (std::exchange(features_, features) != features) outdated = std::move(prepared_);
+  }
+  if (outdated != nullptr) TakeBack(*outdated);
+}
+
 Status LogFiles::Prepare() {
   MutexLock lock(mu_);
   if (prepared_ != nullptr) return OkStatus();
@@ -78,12 +87,12 @@ Result<std::unique_ptr<LogWriter>> LogFiles::CreateOrRecycle(const FileIdentity&
   const std::string path = PathOf(identity.number);
   const std::uint64_t now = clock_.WallMicros();
   if (size.capacity != capacity_ || reusable_.empty()) {
-    return LogWriter::Create(fs_, path, identity, size, now);
+    return LogWriter::Create(fs_, path, identity, size, now, features_);
   }
   // Taken off the list first: after an error nobody knows under which name it stands.
   const Reusable old = reusable_.back();
   reusable_.pop_back();
-  return LogWriter::Recycle(fs_, PathOf(old.number), path, identity, size, old.log, now);
+  return LogWriter::Recycle(fs_, PathOf(old.number), path, identity, size, old.log, now, features_);
 }
 
 void LogFiles::TakeBack(LogWriter& log) {

@@ -48,6 +48,9 @@ class LogFiles {
     return std::max(expected_.load(std::memory_order_relaxed), std::max(kBytesMin, capacity_min));
   }
 
+  // Sets the incompatible features in the header of every log that Next returns from now on.
+  void SetFeatures(std::uint32_t features);
+
   // Makes the log that Next will hand out; nothing to do if it is there. For a background thread.
   Status Prepare();
   bool prepared() const;
@@ -94,6 +97,7 @@ class LogFiles {
 
   mutable Mutex mu_;  // held while files are made: whoever wants one must wait for it anyway
   std::unique_ptr<LogWriter> prepared_ GUARDED_BY(mu_);
+  std::uint32_t features_ GUARDED_BY(mu_) = 0;
   std::vector<Reusable> reusable_ GUARDED_BY(mu_);
 };
 

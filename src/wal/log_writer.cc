@@ -38,7 +38,8 @@ LogWriter::LogWriter(const FileIdentity& identity, LogSize size, std::uint64_t w
 
 Result<std::unique_ptr<LogWriter>> LogWriter::Create(FileSystem& fs, const std::string& path,
                                                      const FileIdentity& identity, LogSize size,
-                                                     std::uint64_t created_micros) {
+                                                     std::uint64_t created_micros,
+                                                     std::uint32_t features) {
   const std::uint64_t written = std::min(RoundUpToLogPage(size.at_first), kPrewriteBytes);
   std::unique_ptr<LogWriter> log(new LogWriter(identity, size, written));
   const auto prepare = [&]() -> Status {
@@ -50,7 +51,7 @@ Result<std::unique_ptr<LogWriter>> LogWriter::Create(FileSystem& fs, const std::
     }
     RETURN_IF_ERROR(file.WriteZeros(0, written));
     log->SetUpStage();
-    RETURN_IF_ERROR(log->WriteHeaderBlock(created_micros));
+    RETURN_IF_ERROR(log->WriteHeaderBlock(created_micros, features));
     return log->SyncHeader(false);
   };
   if (const Status prepared = prepare(); !prepared.ok()) {
@@ -64,7 +65,8 @@ Result<std::unique_ptr<LogWriter>> LogWriter::Recycle(FileSystem& fs, const std:
                                                       const std::string& new_path,
                                                       const FileIdentity& identity, LogSize size,
                                                       const ReusableLog& old,
-                                                      std::uint64_t created_micros) {
+                                                      std::uint64_t created_micros,
+                                                      std::uint32_t features) {
   const std::uint64_t written =
       std::clamp(old.written_through, kLogDataStart, RoundUpToLogPage(size.capacity));
   std::unique_ptr<LogWriter> log(new LogWriter(identity, size, written));
@@ -78,7 +80,7 @@ Result<std::unique_ptr<LogWriter>> LogWriter::Recycle(FileSystem& fs, const std:
                                     std::max(old.allocated, RoundUpToLogPage(size.at_first))));
     }
     log->SetUpStage();
-    RETURN_IF_ERROR(log->WriteHeaderBlock(created_micros));
+    RETURN_IF_ERROR(log->WriteHeaderBlock(created_micros, features));
     return log->SyncHeader(!old.synced);
   };
   if (const Status prepared = prepare(); !prepared.ok()) {
@@ -105,9 +107,10 @@ void LogWriter::SetUpStage() {
   stage_.Clear();  // of what its former life has left there
 }
 
-Status LogWriter::WriteHeaderBlock(std::uint64_t created_micros) {
+Status LogWriter::WriteHeaderBlock(std::uint64_t created_micros, std::uint32_t features) {
   FileHeader header;
   header.magic = kWalMagic;
+  header.incompatible_features = features;
   header.identity = identity_;
   header.created_micros = created_micros;
   std::string block = EncodeFileHeader(header);

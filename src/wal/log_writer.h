@@ -72,10 +72,12 @@ struct ReusableLog {
 class LogWriter {
  public:
   // Makes the file: allocated, header and the first kPrewriteBytes written, synced. Its name needs
-  // SyncDirectory. On an error no file is left behind.
+  // SyncDirectory. On an error no file is left behind. `features` are the incompatible features of
+  // its header.
   static Result<std::unique_ptr<LogWriter>> Create(FileSystem& fs, const std::string& path,
                                                    const FileIdentity& identity, LogSize size,
-                                                   std::uint64_t created_micros);
+                                                   std::uint64_t created_micros,
+                                                   std::uint32_t features = 0);
 
   // Turns the obsolete log `old_path` into the new log `new_path`; the names need SyncDirectory.
   // Synced is the new header, and what the old log holds only if that was ever synced, so that the
@@ -94,7 +96,8 @@ class LogWriter {
                                                     const std::string& new_path,
                                                     const FileIdentity& identity, LogSize size,
                                                     const ReusableLog& old,
-                                                    std::uint64_t created_micros);
+                                                    std::uint64_t created_micros,
+                                                    std::uint32_t features = 0);
 
   LogWriter(const LogWriter&) = delete;
   LogWriter& operator=(const LogWriter&) = delete;
@@ -177,7 +180,7 @@ class LogWriter {
   void SetUpStage();
   // Opens both, now: one that is opened after an error was reported elsewhere would not see it.
   Status OpenLanes(FileSystem& fs, OpenMode mode, const std::string& path);
-  Status WriteHeaderBlock(std::uint64_t created_micros);
+  Status WriteHeaderBlock(std::uint64_t created_micros, std::uint32_t features);
   Status SyncHeader(bool alone) const;
 
   static std::uint64_t BytesNeeded(std::size_t batch_bytes_total, std::size_t entries) {

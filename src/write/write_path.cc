@@ -8,6 +8,7 @@
 #include "base/epoch.h"
 #include "base/rare_branch.h"
 #include "base/try.h"
+#include "format/file_header.h"
 #include "kv/batch_format.h"
 #include "tree/sizes.h"
 
@@ -80,6 +81,9 @@ WritePath::WritePath(EngineContext& context, Executor& executor, LsmTree& tree,
   context_.deletion_debt.OnDue([this] { deletions_press_.store(true, std::memory_order_relaxed); });
   context_.snapshots.Publish(last_seqno_);
   context_.reserve.Open();
+  const std::uint32_t features = tree_.manifest_state().features;
+  has_millisecond_ttl_.store((features & kFeatureMillisecondTtl) != 0, std::memory_order_relaxed);
+  if (logs_ != nullptr) logs_->SetFeatures(features);
   if (logs_ == nullptr) {
     context_.expiry.HoldBack([&context, &tree](std::uint64_t now) {
       return tree.OldestBeganAt(context.snapshots.visible(), now);

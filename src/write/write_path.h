@@ -67,6 +67,13 @@ class WritePath {
   // Commits batches in one group, in this order; the results stand in them. REQUIRES: at least one.
   void WriteMany(std::span<Writer> writers);
 
+  // Must be called before a batch with a TTL in milliseconds is written. The next commit group then
+  // sets the feature bit in the manifest and the logs, unless they have it.
+  void ExpectMillisecondTtl() {
+    if (has_millisecond_ttl_.load(std::memory_order_acquire)) return;
+    pending_.fetch_or(kPendingFeature, std::memory_order_relaxed);
+  }
+
   // Seals the active memtable unless it is empty, and waits until no memtable waits.
   Status Flush();
   // Seals the active memtable if that frees much space in tables. In an idle database it also seals
@@ -116,6 +123,9 @@ class WritePath {
   // again; and they need not wait for compactions.
   enum class RoomFor : std::uint8_t { kAll, kDeletions };
   Status MakeRoom(const Group& group, RoomFor whom);
+  // Does the steps of pending_ that the group depends on.
+  Status RunPendingSteps(const Group& group, RoomFor whom, Background::Patience patience);
+  Status AddMillisecondTtlFeature();
   // The next log, with room for so many bytes: behind a reserve of its size, or out of the reserve.
   Result<std::unique_ptr<LogWriter>> ReservedLog(std::uint64_t least);
   Result<std::unique_ptr<LogWriter>> LogForDeletions(std::uint64_t least);
@@ -168,6 +178,12 @@ class WritePath {
   std::vector<LogEntry> entries_;    // scratch of AppendToLog
   // Logs of sealed memtables whose last bytes no sync has covered yet.
   std::vector<std::shared_ptr<LogWriter>> unsynced_;
+
+  // Steps that are needed once. They share a word, so that a write tests all of them at once.
+  static constexpr std::uint32_t kPendingOpening = 1;  // SettleManifest and AwaitRecovered
+  static constexpr std::uint32_t kPendingFeature = 2;  // AddMillisecondTtlFeature
+  std::atomic<std::uint32_t> pending_{kPendingOpening};
+  std::atomic<bool> has_millisecond_ttl_{false};  // the manifest and the active log have the bit
 
   SharedAtomic<int> ingests_{0};  // that have not returned: a group may have one of them
   SharedAtomic<bool> deletions_press_{false};  // set by readers, until the memtable is sealed

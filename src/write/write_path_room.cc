@@ -6,6 +6,7 @@
 #include "base/failpoint.h"
 #include "base/rare_branch.h"
 #include "base/try.h"
+#include "format/file_header.h"
 #include "tree/sizes.h"
 #include "write/write_path.h"
 
@@ -34,10 +35,8 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
                                               : Background::Patience::kNewAttempt;
   RETURN_IF_ERROR(background_.health());
   if (group.flush && NeedsFlush()) RETURN_IF_ERROR(SwitchMemTable(patience));
-  if (!settled_) [[unlikely]]
-    RETURN_IF_ERROR(SettleManifest());
-  if (group.batches == 0 && !group.sync) return OkStatus();
-  RETURN_IF_ERROR(AwaitRecovered(patience));
+  if (pending_.load(std::memory_order_relaxed) != 0) [[unlikely]]
+    RETURN_IF_ERROR(RunPendingSteps(group, whom, patience));
   if (group.batches == 0) return OkStatus();
   if (!context_.reserve.held() && whom == RoomFor::kAll) [[unlikely]]
     RETURN_IF_ERROR(RegainReserve());
@@ -73,6 +72,35 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
     RETURN_IF_ERROR(background_.AwaitProgress());
     NoteStall(context_.clock.MonotonicNanos() - started, delay.reason);
   }
+  return OkStatus();
+}
+
+Status WritePath::RunPendingSteps(const Group& group, RoomFor whom, Background::Patience patience) {
+  if (!settled_) RETURN_IF_ERROR(SettleManifest());
+  if (group.batches == 0 && !group.sync) return OkStatus();
+  RETURN_IF_ERROR(AwaitRecovered(patience));
+  const std::uint32_t pending = pending_.fetch_and(~kPendingOpening, std::memory_order_relaxed);
+  if ((pending & kPendingFeature) == 0 || group.batches == 0 || whom == RoomFor::kDeletions) {
+    return OkStatus();
+  }
+  if (!has_millisecond_ttl_.load(std::memory_order_relaxed)) {
+    RETURN_IF_ERROR(AddMillisecondTtlFeature());
+  }
+  pending_.fetch_and(~kPendingFeature, std::memory_order_relaxed);
+  return OkStatus();
+}
+
+// The manifest comes first, because an older build reads it before it changes anything. The header
+// of a log is never rewritten, so the active log is replaced.
+Status WritePath::AddMillisecondTtlFeature() {
+  if (!context_.reserve.held()) RETURN_IF_ERROR(RegainReserve());
+  if (Status added = tree_.AddFeature(kFeatureMillisecondTtl); !added.ok()) {
+    if (added.error().code() == Code::kShutDown) background_.Poison(added.error());
+    return added;
+  }
+  if (logs_ != nullptr) logs_->SetFeatures(tree_.manifest_state().features);
+  if (tree_.active().log != nullptr) RETURN_IF_ERROR(SwitchMemTable());
+  has_millisecond_ttl_.store(true, std::memory_order_release);
   return OkStatus();
 }
 
