@@ -78,6 +78,8 @@ class File {
   [[nodiscard]] virtual Status Allocate(std::uint64_t size) = 0;
   [[nodiscard]] virtual Status Truncate(std::uint64_t size) = 0;
   [[nodiscard]] virtual Result<std::uint64_t> Size() = 0;
+  // Returns true if the file is known to have no name left. The default does not know.
+  virtual bool IsUnlinked() { return false; }
   // Maps the first `size` bytes, shared and writable, until the File dies. REQUIRES: the file is at
   // least that long, allocated, and opened for writing; at most one mapping per File.
   [[nodiscard]] virtual Result<std::span<char>> Map(std::uint64_t size) = 0;

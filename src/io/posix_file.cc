@@ -280,6 +280,11 @@ Result<std::uint64_t> PosixFile::Size() {
   return static_cast<std::uint64_t>(info.st_size);
 }
 
+bool PosixFile::IsUnlinked() {
+  struct stat info {};
+  return ::fstat(fd_, &info) == 0 && info.st_nlink == 0;
+}
+
 Result<std::span<char>> PosixFile::Map(std::uint64_t size) {
   CHECK(mapping_.empty());
   void* p = ::mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd_, 0);

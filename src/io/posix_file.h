@@ -32,6 +32,7 @@ class PosixFile final : public File {
   Status Allocate(std::uint64_t size) override;
   Status Truncate(std::uint64_t size) override;
   Result<std::uint64_t> Size() override;
+  bool IsUnlinked() override;
   Result<std::span<char>> Map(std::uint64_t size) override;
   std::uint64_t SkipUnwritten(std::uint64_t offset) override;
   bool ReadWithoutWaiting(std::uint64_t offset, std::span<char> out) override;

@@ -123,6 +123,7 @@ class FaultFile final : public File {
     return base_->Map(size);
   }
 
+  bool IsUnlinked() override { return base_->IsUnlinked(); }
   std::uint64_t SkipUnwritten(std::uint64_t offset) override {
     return base_->SkipUnwritten(offset);
   }

@@ -94,7 +94,15 @@ Status LogWriter::OpenLanes(FileSystem& fs, OpenMode mode, const std::string& pa
   path_ = path;
   ASSIGN_OR_RETURN(appends_.file, fs.Open(path, mode));
   ASSIGN_OR_RETURN(zeros_.file, fs.Open(path, OpenMode::kReadWrite));
+  counts_links_ = !appends_.file->IsUnlinked();
   return OkStatus();
+}
+
+// A failed lookup proves nothing, so it counts as no.
+bool LogWriter::HasLostName(FileSystem& fs) const {
+  if (counts_links_ && appends_.file->IsUnlinked()) return true;
+  const Result<bool> exists = fs.Exists(path_);
+  return exists.ok() && !*exists;
 }
 
 // Where the file cannot be mapped there is no stage, and every append is written.

@@ -137,6 +137,10 @@ class LogWriter {
   // stage is safe only until the stage is filled again.
   Status Sync();
 
+  // Returns true if the file is known to have been removed, renamed or replaced, so that recovery
+  // would not find it. For the appending thread.
+  bool HasLostName(FileSystem& fs) const;
+
   // Whether PrewriteAhead has work: synced commits are coming close to blocks never written.
   bool needs_prewrite() const {
     const std::uint64_t claimed = claimed_.load(std::memory_order_relaxed);
@@ -206,8 +210,10 @@ class LogWriter {
   const FileIdentity identity_;
   const RecordWriter records_;
   const std::uint64_t capacity_;
-  std::string path_;  // set by OpenLanes
-  Lane appends_;      // its file is the appending thread's, but for syncs
+  // OpenLanes sets these two.
+  std::string path_;
+  bool counts_links_ = false;  // some file systems report no links for any file
+  Lane appends_;               // its file is the appending thread's, but for syncs
   Lane zeros_;
 
   // Owned by the appending thread.

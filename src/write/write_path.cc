@@ -9,6 +9,7 @@
 #include "base/rare_branch.h"
 #include "base/try.h"
 #include "format/file_header.h"
+#include "format/file_names.h"
 #include "kv/batch_format.h"
 #include "tree/sizes.h"
 
@@ -19,6 +20,8 @@ namespace {
 // more when they are many.
 constexpr std::uint64_t kDeletedMin = 256u << 10;
 constexpr std::size_t kFewRuns = 4;
+
+constexpr std::uint64_t kNameCheckNanos = 100'000'000;
 
 // Returns true if the batch failed for a reason that is local to this database. A conflict and an
 // invalid argument are not such failures, because every replica gives the same answer.
@@ -162,16 +165,50 @@ Status WritePath::Store(Group& group) {
     background_.GiveUpReserve();
     room = MakeRoom(group, RoomFor::kDeletions);
   }
-  RETURN_IF_ERROR(room);
+  if (!room.ok()) [[unlikely]]
+    return ExplainFailure(std::move(room));
   // A log function may have forked meanwhile, and returned in the child.
   if (!context_.home.IsHere()) [[unlikely]]
     return context_.home.Refusal(context_.directory);
+  if (group.sync) RETURN_IF_ERROR(CheckLogName());
   if (context_.empty_ranges.any()) [[unlikely]]
     UpdateEmptyRanges(group);
   if (group.batches > 0) RETURN_IF_ERROR(AppendToLog(group));
   if (group.batches == 0 && group.sync) EmptyStage();
   if (group.operations > 0) ApplyToMemTable(group);
   return OkStatus();
+}
+
+Status WritePath::CheckLogName() {
+  const LogWriter* const log = tree_.active().log.get();
+  if (log == nullptr) return OkStatus();
+  const std::uint64_t now = context_.clock.MonotonicNanos();
+  if (now < check_name_at_) return OkStatus();
+  check_name_at_ = now + kNameCheckNanos;
+  if (!log->HasLostName(context_.fs)) return OkStatus();
+  // Acknowledged writes are now only in memory. A flush saves them if the directory still exists.
+  const std::string path = log->path();
+  Status saved = SwitchMemTable();
+  if (saved.ok())
+    saved = background_.AwaitFlushed(tree_.sealed(), Background::Patience::kNewAttempt);
+  if (!saved.ok()) {
+    context_.logger.Warning("the writes in " + path + " could not be saved: " + saved.ToString());
+  }
+  return StopAfterRemoval(path);
+}
+
+Status WritePath::ExplainFailure(Status failure) {
+  if (failure.error().code() != Code::kIoError || background_.poisoned()) return failure;
+  const std::string path = JoinPath(context_.directory, kIdentityName);
+  const Result<bool> exists = context_.fs.Exists(path);
+  return exists.ok() && !*exists ? StopAfterRemoval(path) : failure;
+}
+
+Status WritePath::StopAfterRemoval(const std::string& path) {
+  background_.Poison(
+      Error(Code::kIoError, path + " was removed or replaced while the database was open, so new "
+                                   "writes would not survive a restart"));
+  return background_.health();
 }
 
 void WritePath::UpdateEmptyRanges(const Group& group) {

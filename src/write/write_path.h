@@ -42,6 +42,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "background/background.h"
@@ -113,6 +114,12 @@ class WritePath {
   Status Admit(const Writer& writer, const Group& group, std::optional<GuardCheck>& guards);
   // What the turn is for: room, log, memtable.
   Status Store(Group& group);
+  // Makes the database read-only if the active log has lost its name. Looks at the file system at
+  // most ten times a second.
+  Status CheckLogName();
+  // Makes the database read-only if `failure` is explained by the removal of its directory.
+  Status ExplainFailure(Status failure);
+  Status StopAfterRemoval(const std::string& path);
   void UpdateEmptyRanges(const Group& group);
   // Puts the staged records in their place in the log, before a sync that comes without a batch.
   void EmptyStage();
@@ -175,6 +182,7 @@ class WritePath {
   double pace_debt_nanos_ = 0;       // delay owed but too short to sleep
   bool events_noted_ = false;        // since the group began
   std::uint64_t deleted_bytes_ = 0;  // of tables, by ranges in the active memtable
+  std::uint64_t check_name_at_ = 0;  // monotonic nanoseconds; see CheckLogName
   std::vector<LogEntry> entries_;    // scratch of AppendToLog
   // Logs of sealed memtables whose last bytes no sync has covered yet.
   std::vector<std::shared_ptr<LogWriter>> unsynced_;

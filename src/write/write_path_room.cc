@@ -147,6 +147,7 @@ Status WritePath::GiveLog(const Group& group, RoomFor whom) {
   context_.events.Note({.kind = EventKind::kLog, .outputs = {(*log)->number()}});
   events_noted_ = true;
   tree_.GiveLog(*std::move(log));
+  check_name_at_ = 0;  // a prepared log may have been removed while it waited
   // Who filled one memtable will fill another; a program that writes little needs one log only.
   if (tree_.sealed() > 0 && context_.reserve.held()) background_.PrepareLog(nullptr);
   return OkStatus();
