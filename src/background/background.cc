@@ -80,7 +80,8 @@ void Background::PrepareLog(std::shared_ptr<LogWriter> current) {
       const RoomGate::Inside inside(room_gate_);
       const auto hold = [this](std::uint64_t bytes) { return context_.reserve.Hold(bytes); };
       if (current != nullptr) RETURN_IF_ERROR(current->PrewriteAhead(hold));
-      return logs_->Prepare();
+      // The space of a reserve that was given up is for flushes, also for those after a crash.
+      return context_.reserve.held() ? logs_->Prepare() : OkStatus();
     });
     {
       MutexLock done(mu_);
@@ -201,6 +202,7 @@ Status Background::FlushOldest(const MemTableRun& run) {
   if (!installed.ok()) return NotInstalled(installed.error(), made);
   CrashPoint("flush_after_publish");  // FAILPOINT: flush_after_publish
   context_.counters.flushes.fetch_add(1);
+  context_.reserve.ReleaseTables(tree_.flushed(), ReserveKept(context_.options));
   NoteShape();
   if (job != 0) Announce(std::move(event), started);
   if (run.log != nullptr) {

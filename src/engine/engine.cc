@@ -188,10 +188,10 @@ Status Engine::Close() {
   background_->Stop();
   CrashPoint("close_after_flush");  // FAILPOINT: close_after_flush
   // After a clean flush no log holds anything that is not in tables, the active one least of all.
-  if (flushed.ok() && !background_->poisoned() && logs_ != nullptr) {
+  if (flushed.ok() && !background_->poisoned()) {
     const MemTableRun& active = tree_->active();
     if (active.table->empty() && active.log != nullptr) logs_->TakeBack(*active.log);
-    logs_->RemoveSpares();
+    if (logs_ != nullptr) logs_->RemoveSpares();
     context_.reserve.Trim();
   }
   if (!flushed.ok() && flushed.error().code() == Code::kNoSpace && logs_ != nullptr) {

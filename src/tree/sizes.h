@@ -25,6 +25,21 @@ inline std::uint64_t LogCapacity(const Options& options) {
   return kLogDataStart + full + full / 2 + std::min<std::uint64_t>(full, 1u << 20);
 }
 
+// Returns a generous estimate of the space that the flush of a memtable of `bytes` needs. An entry
+// is smaller in a table than in a memtable, so only the index, the framing of blocks, and a
+// constant for the footer, the manifest edit and a later table of deletions are added.
+inline std::uint64_t FlushBytes(const Options& options, std::uint64_t bytes) {
+  constexpr std::uint64_t kBlockFraming = 96;
+  constexpr std::uint64_t kConstant = 32u << 10;
+  return bytes + bytes / 8 + bytes / options.block_size * kBlockFraming + kConstant;
+}
+
+// Returns the size to which the reserve shrinks after an unusually large batch is flushed. It
+// covers the active memtable and two waiting ones, so a steady load never resizes the file.
+inline std::uint64_t ReserveKept(const Options& options) {
+  return std::max(LogCapacity(options), 3 * FlushBytes(options, MemTableBytes(options) / 8 * 9));
+}
+
 inline CompactionLimits CompactionLimitsOf(const Options& options) {
   CompactionLimits limits;
   limits.table_size = options.table_size;

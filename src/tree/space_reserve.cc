@@ -28,13 +28,43 @@ void SpaceReserve::Open() {
 
 Status SpaceReserve::Hold(std::uint64_t bytes) {
   MutexLock lock(mu_);
-  if (!held()) return Error(Code::kNoSpace, path_ + ": what is left is for deletions");
-  return Grow(bytes);
+  if (!held()) return GivenUp();
+  return Grow(std::max(bytes, TableBytes()));
+}
+
+Error SpaceReserve::GivenUp() const {
+  return {Code::kNoSpace, path_ + ": what is left is for deletions"};
+}
+
+std::uint64_t SpaceReserve::TableBytes() const {
+  std::uint64_t sum = 0;
+  for (const auto& [memtable, bytes] : tables_) sum += bytes;
+  return sum;
+}
+
+void SpaceReserve::NoteTable(std::uint64_t memtable, std::uint64_t bytes) {
+  MutexLock lock(mu_);
+  tables_[memtable] = bytes;
+}
+
+Status SpaceReserve::HoldTable(std::uint64_t memtable, std::uint64_t bytes) {
+  MutexLock lock(mu_);
+  if (!held()) return GivenUp();
+  std::uint64_t& noted = tables_[memtable];
+  RETURN_IF_ERROR(Grow(TableBytes() - noted + bytes));
+  noted = bytes;
+  return OkStatus();
+}
+
+void SpaceReserve::ReleaseTables(std::uint64_t flushed, std::uint64_t keep) {
+  MutexLock lock(mu_);
+  tables_.erase(tables_.begin(), tables_.lower_bound(flushed));
+  Shrink(std::max(keep, TableBytes()));
 }
 
 Status SpaceReserve::Regain(std::uint64_t bytes) {
   MutexLock lock(mu_);
-  RETURN_IF_ERROR(Grow(bytes));
+  RETURN_IF_ERROR(Grow(std::max(bytes, TableBytes())));
   held_.store(true, std::memory_order_release);
   return OkStatus();
 }
@@ -70,8 +100,13 @@ bool SpaceReserve::GiveUp() {
 }
 
 void SpaceReserve::Trim() {
-  const std::uint64_t least = least_.load(std::memory_order_relaxed);
   MutexLock lock(mu_);
+  Shrink(0);
+}
+
+// A file that cannot be cut takes more space and does no other harm.
+void SpaceReserve::Shrink(std::uint64_t bytes) {
+  const std::uint64_t least = std::max(bytes, least_.load(std::memory_order_relaxed));
   if (size_ <= least) return;
   if (least == 0) return Remove();
   const auto file = fs_.Open(path_, OpenMode::kReadWrite);

@@ -8,9 +8,9 @@
 //   held       GiveUp   a flush or a deletion finds no room
 //   given up   Regain   there is room for it again: writes go on
 //
-// How much is the caller's affair: as much as the table of a memtable may take (write_path.h), and
-// more in a large database (ReserveOf in background.cc). A database that has hardly been written to
-// has none.
+// The size of the file is the largest of three amounts: the tables that all unflushed memtables
+// will become, the active log (write_path.h), and a share of a large database (ReserveOf in
+// background.cc). A database that has hardly been written to has no reserve.
 //
 // Thread safety: all of it. Lifetime: the file stays when the database is closed.
 // Errors: those of the file system; kNoSpace leaves everything as it was.
@@ -18,7 +18,9 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <string>
+#include <utility>
 
 #include "base/mutex.h"
 #include "base/shared_atomic.h"
@@ -40,6 +42,14 @@ class SpaceReserve {
   Status Hold(std::uint64_t bytes) EXCLUDES(mu_);
   // The same for one that is given up. REQUIRES: no flush needs its room any more.
   Status Regain(std::uint64_t bytes) EXCLUDES(mu_);
+  // Records that a memtable may become a table of `bytes`, which every later Hold and Regain
+  // covers. Memtables are numbered from 0 in the order of LsmTree::sealed.
+  void NoteTable(std::uint64_t memtable, std::uint64_t bytes) EXCLUDES(mu_);
+  // Calls NoteTable and Hold as one step. After an error the earlier note remains.
+  Status HoldTable(std::uint64_t memtable, std::uint64_t bytes) EXCLUDES(mu_);
+  // Forgets the first `flushed` memtables, and shrinks the file if it is longer than `keep` bytes
+  // and than it needs to be.
+  void ReleaseTables(std::uint64_t flushed, std::uint64_t keep) EXCLUDES(mu_);
   // Takes back as much as SetLeast says, if there is room, before somebody else does. That does not
   // make it held: only a writer knows how much its log needs.
   void Refill() EXCLUDES(mu_);
@@ -53,14 +63,18 @@ class SpaceReserve {
  private:
   bool IsSomebodyElses() const;
   Status Grow(std::uint64_t bytes) REQUIRES(mu_);
+  void Shrink(std::uint64_t bytes) REQUIRES(mu_);
   void Remove() REQUIRES(mu_);
+  std::uint64_t TableBytes() const REQUIRES(mu_);
+  Error GivenUp() const;
 
   FileSystem& fs_;
   const std::string path_;
   SharedAtomic<bool> held_{true};
   std::atomic<std::uint64_t> least_{0};
   Mutex mu_;
-  std::uint64_t size_ GUARDED_BY(mu_) = 0;  // of the file; 0: there is none
+  std::uint64_t size_ GUARDED_BY(mu_) = 0;                         // of the file; 0: there is none
+  std::map<std::uint64_t, std::uint64_t> tables_ GUARDED_BY(mu_);  // bytes by memtable
 };
 
 }  // namespace beachdb

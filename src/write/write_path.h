@@ -27,9 +27,9 @@
 //   5. A memtable is sealed only when all of it is visible.
 //   6. A memtable gets its log with its first write: a database that is only read makes none, and
 //      one whose disk is full can be opened, read, flushed and closed.
-//   7. While a log takes more than deletions, the reserve (space_reserve.h) is as long as that log,
-//      but for one that is made for a giant: so there is room for the table that it becomes, and
-//      then the log is gone.
+//   7. While writes other than deletions are accepted, the reserve (space_reserve.h) covers the
+//      tables of all unflushed memtables, so that they can be flushed on a full disk. It is also as
+//      long as the active log, up to the usual capacity of a log.
 //   8. If a batch with an applied index fails for any reason but a conflict or an invalid argument,
 //      no later batch of its group with an index is applied.
 //
@@ -140,6 +140,10 @@ class WritePath {
   // Makes the active log long enough for the group. False: its memtable must be sealed first.
   Result<bool> GrowLog(const Group& group, RoomFor whom);
   Status HoldReserve(std::uint64_t log_bytes);
+  // Makes the reserve cover an active memtable of `bytes`. Returns false if the disk is too full
+  // for that, and the memtable must be sealed first.
+  Result<bool> CoverMemTable(std::uint64_t bytes);
+  Status HoldForMemTable(std::uint64_t bytes);
   // Without the reserve nothing is written but deletions.
   Status RegainReserve();
   // While there is no reserve: what was deleted goes into a table, where compactions see it.
@@ -182,6 +186,7 @@ class WritePath {
   double pace_debt_nanos_ = 0;       // delay owed but too short to sleep
   bool events_noted_ = false;        // since the group began
   std::uint64_t deleted_bytes_ = 0;  // of tables, by ranges in the active memtable
+  std::uint64_t covered_bytes_ = 0;  // the reserve covers an active memtable up to this size
   std::uint64_t check_name_at_ = 0;  // monotonic nanoseconds; see CheckLogName
   std::vector<LogEntry> entries_;    // scratch of AppendToLog
   // Logs of sealed memtables whose last bytes no sync has covered yet.

@@ -5,6 +5,7 @@
 
 #include "base/failpoint.h"
 #include "base/rare_branch.h"
+#include "base/round_up.h"
 #include "base/try.h"
 #include "format/file_header.h"
 #include "tree/sizes.h"
@@ -22,6 +23,11 @@ constexpr int kFlushAttempts = 2;
 // Tombstones that are worth a table before the memtable is full. With fewer, the scans that paid
 // may have been of an old state, and would gain nothing.
 constexpr std::uint64_t kTombstonesMin = 1000;
+
+// An entry takes at most this many bytes more in a table than in a batch.
+constexpr std::uint64_t kTableBytesPerEntry = 20;
+// The reserve covers a memtable in multiples of this many bytes.
+constexpr std::uint64_t kCoverStep = 16u << 10;
 
 constexpr std::uint64_t kStallToldMin = 10'000'000;  // nanoseconds
 
@@ -46,14 +52,18 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
     if (active.log == nullptr && logs_ != nullptr) RETURN_IF_ERROR(GiveLog(group, whom));
     const std::size_t used = active.table->BytesUsed();
     // Deletions are small: they may go beyond the mark before they have to wait for a flush.
-    const std::size_t full_at = whom == RoomFor::kAll ? memtable_bytes_ : 2 * memtable_bytes_;
-    bool full = used >= full_at ||
-                active.table->range_tombstones() >= MemTable::kRangeTombstonesMax ||
-                DeletionsPress();
+    bool full =
+        (used >= memtable_bytes_ && (whom == RoomFor::kAll || used >= 2 * memtable_bytes_)) ||
+        active.table->range_tombstones() >= MemTable::kRangeTombstonesMax || DeletionsPress();
     if (!full && active.log != nullptr && !active.log->IsReserved(group.bytes, group.writer_count))
         [[unlikely]] {
       ASSIGN_OR_RETURN(const bool grown, GrowLog(group, whom));
       full = !grown;
+    }
+    const std::uint64_t needed = used + group.bytes + kTableBytesPerEntry * group.operations;
+    if (needed > covered_bytes_ && !full && whom == RoomFor::kAll) [[unlikely]] {
+      ASSIGN_OR_RETURN(const bool covered, CoverMemTable(needed));
+      full = !covered;
     }
     if (full) {
       // An applied index alone needs no space if the caller owns the log.
@@ -170,7 +180,40 @@ Result<bool> WritePath::GrowLog(const Group& group, RoomFor whom) {
   return grown.error();
 }
 
-// A giant has no reserve of its own: it would be kept for ever after.
+Result<bool> WritePath::CoverMemTable(std::uint64_t bytes) {
+  // A process that writes little needs no reserve.
+  if (tree_.sealed() == 0 && bytes <= LogFiles::kBytesMin) {
+    covered_bytes_ = RoundUp(bytes, kCoverStep);
+    context_.reserve.NoteTable(0, FlushBytes(context_.options, covered_bytes_));
+    return true;
+  }
+  const auto lacks_space = [](const Status& status) {
+    return !status.ok() && status.error().code() == Code::kNoSpace;
+  };
+  // Doubling keeps the steps few. The last group of a memtable passes memtable_bytes_ a little.
+  const std::uint64_t least = RoundUp(bytes, kCoverStep);
+  const std::uint64_t ample = std::min<std::uint64_t>(2 * least, memtable_bytes_ / 8 * 9);
+  Status held = HoldForMemTable(std::max(least, ample));
+  if (lacks_space(held) && ample > least) held = HoldForMemTable(least);
+  if (lacks_space(held)) {
+    // Flushes free their logs and their part of the reserve.
+    if (!tree_.active().table->empty()) return false;
+    RETURN_IF_ERROR(background_.AwaitFlushed(tree_.sealed(), Background::Patience::kLastAttempt));
+    if (logs_ != nullptr) logs_->RemoveSpares();
+    if (!context_.reserve.held()) RETURN_IF_ERROR(RegainReserve());
+    held = HoldForMemTable(least);
+  }
+  RETURN_IF_ERROR(held);
+  return true;
+}
+
+Status WritePath::HoldForMemTable(std::uint64_t bytes) {
+  RETURN_IF_ERROR(context_.reserve.HoldTable(tree_.sealed(), FlushBytes(context_.options, bytes)));
+  covered_bytes_ = bytes;
+  return OkStatus();
+}
+
+// The table of a log beyond the usual capacity is covered by CoverMemTable.
 Status WritePath::HoldReserve(std::uint64_t log_bytes) {
   return context_.reserve.Hold(std::min(log_bytes, LogCapacity(context_.options)));
 }
@@ -179,6 +222,9 @@ Status WritePath::RegainReserve() {
   RETURN_IF_ERROR(FlushDeletions());
   const LogWriter* const log = tree_.active().log.get();
   const std::uint64_t bytes = log != nullptr ? log->allocated() : 0;
+  // Space is short, so ask only for what the active memtable holds now.
+  covered_bytes_ = tree_.active().table->BytesUsed();
+  context_.reserve.NoteTable(tree_.sealed(), FlushBytes(context_.options, covered_bytes_));
   Status regained = background_.AwaitFlushed(tree_.sealed(), Background::Patience::kLastAttempt);
   if (regained.ok())
     regained = context_.reserve.Regain(std::min(bytes, LogCapacity(context_.options)));
@@ -240,6 +286,7 @@ Status WritePath::SwitchMemTable(Background::Patience patience) {
   log_clean_ = true;
   deletions_press_.store(false, std::memory_order_relaxed);
   deleted_bytes_ = 0;
+  covered_bytes_ = 0;
   context_.deletion_debt.Forgive();
   context_.empty_ranges.ForgetUpTo(sealed_seqno_);
   tree_.Switch(last_seqno_, last_index_, NewMemTable(context_, memtable_bytes_),

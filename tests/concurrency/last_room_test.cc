@@ -20,35 +20,69 @@ namespace {
 
 constexpr WriteOptions kBuffered{.durability = Durability::kBuffered};
 
+// Writes about 8 KB: one large record, or many that are larger in a table than in a log.
+Status WriteSome(Db& db, Random& random, bool tiny, const WriteOptions& options) {
+  BatchBuilder batch;
+  if (!tiny) batch.Put(fmt::format("{:06}", random.Uniform(1'000'000)), std::string(8000, 'x'));
+  for (int i = 0; tiny && i < 400; ++i) {
+    const char key[] = {static_cast<char>('0' + random.Uniform(10)),
+                        static_cast<char>(random.Uniform(256)),
+                        static_cast<char>(random.Uniform(256))};
+    batch.Put({key, sizeof key}, "");
+  }
+  return batch.WriteTo(db, options);
+}
+
+enum class Story : std::uint8_t {
+  kFills,  // the database fills the disk
+  kFillsAndReopens,
+  kOthersFill,  // flushes are behind, then another program takes all free space
+  kOthersFillAfterACrash,
+};
+
 void FillAndDelete(std::uint64_t seed) {
   SCOPED_TRACE("seed " + std::to_string(seed));
   Random random(seed);
+  const auto story = static_cast<Story>(seed % 4);
+  const bool others_fill = story == Story::kOthersFill || story == Story::kOthersFillAfterACrash;
+  const bool tiny = seed / 4 % 3 == 0;
   SimDisk disk;
   FaultFileSystem fs(disk);
-  fs.LimitSpace((2u << 20) + random.Uniform(2u << 20));
+  const std::uint64_t space = tiny ? 1u << 20 : 2u << 20;
+  if (!others_fill) fs.LimitSpace(space + random.Uniform(space));
   SimWorld world(fs, seed, SimWorld::Threads::kInterleaved);
   world.Run([&] {
-    const Options options{.write_buffer = std::size_t{128u << 10} << random.Uniform(6),
-                          .table_size = 128u << 10,
-                          .compression = Compression::kNone,
-                          .bottom_compression = Compression::kNone,
-                          .log = [](LogLevel, std::string_view) {},
-                          .environment = &world};
+    Options options{
+        .write_buffer = std::size_t{128u << 10} << random.Uniform(tiny && others_fill ? 4 : 6),
+        .table_size = 128u << 10,
+        .compression = Compression::kNone,
+        .bottom_compression = Compression::kNone,
+        .log = [](LogLevel, std::string_view) {},
+        .environment = &world};
+    if (seed % 2 == 0 && random.OneIn(3)) options.log_owner = LogOwner::kCaller;
     auto db = Db::Open("/db", options);
     ASSERT_TRUE(db.ok());
     // Syncs make logs grow ahead of the writer.
     const WriteOptions durability = random.OneIn(2) ? WriteOptions() : kBuffered;
-    const std::string value(8000, 'x');
+    if (others_fill) fs.Inject({.ops = {FileOp::kOpen}, .name = ".sst"});
     Status put;
-    while (put.ok())
-      put = db->Put(fmt::format("{:06}", random.Uniform(1'000'000)), value, durability);
-    ASSERT_EQ(put.error().code(), Code::kNoSpace);
-    // The reserve is for one memtable at a time, and a recovery writes all that wait at once.
-    if (random.OneIn(2) && db->Flush().ok()) {
+    while (put.ok()) put = WriteSome(*db, random, tiny, durability);
+    ASSERT_EQ(put.error().code(), others_fill ? Code::kIoError : Code::kNoSpace);
+    if (story == Story::kFillsAndReopens) {
       ASSERT_TRUE(db->Close().ok());
+    } else if (story == Story::kOthersFillAfterACrash) {
+      fs.Freeze();
+      ASSERT_FALSE(db->Close().ok());
+    }
+    if (others_fill) {
+      fs.Heal();
+      fs.LimitSpace(0);
+    }
+    if (story == Story::kFillsAndReopens || story == Story::kOthersFillAfterACrash) {
       db = Db::Open("/db", options);
       ASSERT_TRUE(db.ok()) << db.error().ToString();
     }
+    if (others_fill) world.clock().SleepNanos(200'000'000);  // until the flush is tried again
     for (const char* end : {"1", "2", "a"}) {
       const Status deleted = db->DeleteRange("0", end, kBuffered);
       EXPECT_TRUE(deleted.ok()) << "up to " << end << ": " << deleted.ToString();
@@ -66,6 +100,21 @@ TEST(LastRoomTest, DeletionsGetItBeforeFlushesAndMerges) {
   CampaignSeeds seeds(60);
   while (const auto seed = seeds.Next()) FillAndDelete(*seed);
   std::printf("PROOF last_room seeds=%lu\n", seeds.given());
+}
+
+TEST(LastRoomTest, TheReserveCoversAGiantBatchOnlyUntilItIsFlushed) {
+  SimDisk disk;
+  SimWorld world(disk, 1, SimWorld::Threads::kInterleaved);
+  world.Run([&] {
+    auto db = Db::Open("/db", {.write_buffer = 128u << 10,
+                               .log = [](LogLevel, std::string_view) {},
+                               .environment = &world});
+    ASSERT_TRUE(db.ok());
+    ASSERT_TRUE(db->Put("giant", std::string(4u << 20, 'x')).ok());
+    EXPECT_GT(*disk.FileSize("/db/RESERVE"), 4u << 20);
+    ASSERT_TRUE(db->Flush().ok());
+    EXPECT_LT(*disk.FileSize("/db/RESERVE"), 1u << 20);
+  });
 }
 
 }  // namespace
