@@ -259,6 +259,9 @@ void LoadInput::NoteTsvLine(std::string_view line) {
   if (first_line_ == first_record_line_ && ColumnsByName(line, "key", "value", "\t").ok()) {
     Note("this line looks like a header and was stored as a record; --format csv reads headers");
   }
+  if (first_line_ == first_record_line_ && line.ends_with('\t')) {
+    Note("the first line has no value and may be a title; it was stored as a record");
+  }
   for (const std::string_view path : {":\\n", ":\\t", ":\\r"}) {
     if (line.find(path) == std::string_view::npos) continue;
     Note(
@@ -315,7 +318,12 @@ Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
 }
 
 Status LoadInput::AddLineTo(WriteBatch& batch) {
-  const std::string_view line = WithoutReturn(line_.text);
+  std::string_view line = WithoutReturn(line_.text);
+  // A spreadsheet may leave empty columns after the value.
+  while (source_.format == LoadFormat::kTsv && line.ends_with('\t') &&
+         line.find('\t') + 1 < line.size()) {
+    line.remove_suffix(1);
+  }
   // JSON tells by itself whether it is whole; TSV that was cut off may look like a shorter value.
   if (!line_.ended && source_.format == LoadFormat::kTsv) {
     return Error(Code::kInvalidArgument,
@@ -336,6 +344,9 @@ Status LoadInput::AddLineTo(WriteBatch& batch) {
     return AddRecordTo(batch, {key, value, std::nullopt});
   }
   if (source_.format == LoadFormat::kTsv) NoteTsvLine(line);
+  if (!source_.value.empty() && line.find("\"expires_at") != std::string_view::npos) {
+    Note("the expiry time was ignored, because --key and --value take only two fields");
+  }
   return AddRecordTo(batch, *record);
 }
 

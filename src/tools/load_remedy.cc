@@ -84,7 +84,8 @@ std::string_view OfJson(std::string_view line) {
     return "--key and --value name the fields; of one object with all records try `jq -c "
            "'to_entries[]' FILE | beach load - --format jsonl`";
   }
-  return object.size() > 2 ? "--key key --value value takes these two alone" : "";
+  const std::size_t known = 2 + object.count("expires_at") + object.count("expires_at_ms");
+  return object.size() > known ? "--key key --value value takes these two alone" : "";
 }
 
 }  // namespace

@@ -24,6 +24,9 @@ check "column numbers" "b=c" load a.csv 'a;b;c\n' --no-header --key 2 --value 3
 check "an empty key" "*a.csv:2: the key (column 'id') is empty*<exit 2>" load a.csv 'id,value\n,1\nb,2\n' --key id
 check "is skipped on request" "*skipped (1 row) b=2" load a.csv 'key,value\n,1\nb,2\n' --skip-empty-keys
 check "a header in TSV" "*looks like a header*" load a.tsv 'key\tvalue\na\t1\n'
+check "a title in TSV" "*may be a title*" load a.tsv 'Report\t\na\t1\n'
+check "empty last columns in TSV" "a=1 b=" load a.tsv 'a\t1\t\nb\t\t\n'
+check "an ignored TTL" "*expiry time was ignored*" load a.jsonl '{"k":"a","v":"1","expires_at":5}\n' --key k --value v
 check "a Windows path in TSV" "*read as an escape*" load a.tsv 'a\tC:\\new\n'
 check "JSON values" 'a=12345678901234567890123.50 b={"x": \["}",null]} c=text' load a.ndjson \
   '{"value": 12345678901234567890123.50 ,"key":"a"}\n{"key":"b","value":{"x": ["}",null]}}\n{"key":"c","value":"text"}\n'
