@@ -207,6 +207,12 @@ class Db {
   // MultiGet for servers: the values pinned and with their ends, a status for each key, and, if it
   // is asked to, without a wait for the device.
   void LookupMany(std::span<KeyLookup> lookups, const LookupOptions& options = {}) const;
+  // Runs LookupMany with a limit on its cost, and returns the bytes that it read from files plus
+  // the bytes that it decompressed. A key whose block would take that sum above `load_bytes_max`
+  // gets kBusy. TTLs are judged by `now_ms`, or by the database's clock if `now_ms` is 0. A value
+  // that has expired by the database's clock may be gone whatever `now_ms` is.
+  std::uint64_t LookupBounded(std::span<KeyLookup> lookups, const LookupOptions& options,
+                              std::uint64_t load_bytes_max, std::uint64_t now_ms) const;
 
   // Never fails: an error while reading shows in the iterator's status().
   Iterator NewIterator(const ScanOptions& options = {}) const;

@@ -30,6 +30,11 @@ int main(void) {
   CHECK_FAILS(beachdb_lookups_status(lookups, 2), BEACHDB_INVALID_ARGUMENT, "key");
   beachdb_lookups_free(lookups);
 
+  uint64_t loaded = 1;
+  CHECK_OK(beachdb_lookup_bounded(db, NULL, false, 0, 1500, 1, keys, sizes, &lookups, &loaded));
+  CHECK_THAT(beachdb_lookups_value(lookups, 0, &size) == NULL && loaded == 0);
+  beachdb_lookups_free(lookups);
+
   beachdb_iterator_t* it = NULL;
   CHECK_OK(beachdb_new_iterator(db, NULL, &it));
   beachdb_iterator_seek_to_last(it);

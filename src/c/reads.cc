@@ -107,12 +107,24 @@ void beachdb_values_free(beachdb_values_t* values) { delete values; }
 beachdb_error_t* beachdb_lookup_many(const beachdb_t* db, const beachdb_read_options_t* options,
                                      bool memory_only, size_t count, const char* const* keys,
                                      const size_t* key_sizes, beachdb_lookups_t** lookups) {
+  uint64_t bytes_loaded = 0;
+  return beachdb_lookup_bounded(db, options, memory_only, UINT64_MAX, 0, count, keys, key_sizes,
+                                lookups, &bytes_loaded);
+}
+
+beachdb_error_t* beachdb_lookup_bounded(const beachdb_t* db, const beachdb_read_options_t* options,
+                                        bool memory_only, uint64_t load_bytes_max, uint64_t now_ms,
+                                        size_t count, const char* const* keys,
+                                        const size_t* key_sizes, beachdb_lookups_t** lookups,
+                                        uint64_t* bytes_loaded) {
+  *bytes_loaded = 0;
   *lookups = nullptr;
   return Guarded([&] {
     std::vector<beachdb::KeyLookup> asked(count);
     for (size_t i = 0; i < count; ++i) asked[i].key = View(keys[i], key_sizes[i]);
     const beachdb::ReadOptions read = ToReadOptions(options);
-    db->db.LookupMany(asked, {read.snapshot, read.fill_cache, memory_only});
+    *bytes_loaded = db->db.LookupBounded(asked, {read.snapshot, read.fill_cache, memory_only},
+                                         load_bytes_max, now_ms);
     *lookups = new beachdb_lookups_t{std::move(asked)};
     return OkStatus();
   });

@@ -180,8 +180,14 @@ Result<std::vector<std::optional<std::string>>> Db::MultiGet(std::span<const std
 }
 
 void Db::LookupMany(std::span<KeyLookup> lookups, const LookupOptions& options) const {
-  if (IsOpen(engine_)) return engine_->LookupMany(lookups, options);
+  LookupBounded(lookups, options, UINT64_MAX, 0);
+}
+
+std::uint64_t Db::LookupBounded(std::span<KeyLookup> lookups, const LookupOptions& options,
+                                std::uint64_t load_bytes_max, std::uint64_t now_ms) const {
+  if (IsOpen(engine_)) return engine_->LookupBounded(lookups, options, load_bytes_max, now_ms);
   for (KeyLookup& lookup : lookups) lookup = {lookup.key, WhyClosed(engine_)};
+  return 0;
 }
 
 Iterator Db::NewIterator(const ScanOptions& options) const {

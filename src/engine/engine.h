@@ -76,7 +76,8 @@ class Engine {
   Result<std::optional<PinnedValue>> GetPinned(std::string_view key, const ReadOptions& options);
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
                                                            const ReadOptions& options);
-  void LookupMany(std::span<KeyLookup> lookups, const LookupOptions& options);
+  std::uint64_t LookupBounded(std::span<KeyLookup> lookups, const LookupOptions& options,
+                              std::uint64_t load_bytes_max, std::uint64_t now_ms);
   Iterator NewIterator(const IteratorOptions& options);
   // explain.cc
   Result<GetExplanation> Explain(std::string_view key, const ReadOptions& options);

@@ -202,6 +202,17 @@ TEST_F(ManyAtOnceTest, ALookupInMemoryAloneReadsNoFile) {
   EXPECT_EQ(CodeOf(db.Close()), Code::kBusy) << "the values are pinned";
 }
 
+TEST_F(ManyAtOnceTest, ABoundedLookupLoadsNoMoreThanItsLimit) {
+  LeaveATable();
+  const Db db = Open();
+  KeyLookup lookups[] = {{"a"}, {"m"}, {"z"}};
+  EXPECT_EQ(db.LookupBounded(lookups, {.fill_cache = false}, 4000, 0), 0u);
+  EXPECT_EQ(CodeOf(lookups[0].status), Code::kBusy);
+  EXPECT_NEAR(db.LookupBounded(lookups, {.fill_cache = false}, 12'000, 0), 11'000, 1000);
+  EXPECT_TRUE(lookups[0].value && lookups[1].value);
+  EXPECT_EQ(CodeOf(lookups[2].status), Code::kBusy);
+}
+
 TEST_F(ManyAtOnceTest, ThePageCacheCountsAsMemory) {
   LeaveATable();
   const Db db = Open();

@@ -154,8 +154,8 @@ Result<bool> PointReader::SearchTable(TableSlot& slot, const Candidates& candida
     if (memory_only_) held = table->shared_from_this();
     const auto read = [&]() -> Result<bool> {
       if (memory_only_) {
-        const Table::Answer paged =
-            held->GetFromPageCache(number, candidates.key, snapshot_, fill_cache_, &hit->table);
+        const Table::Answer paged = held->GetFromPageCache(number, candidates.key, snapshot_,
+                                                           fill_cache_, &hit->table, limit_);
         if (paged == Table::Answer::kNotCached) return NotInMemory();
         return paged == Table::Answer::kFound;
       }
@@ -163,7 +163,7 @@ Result<bool> PointReader::SearchTable(TableSlot& slot, const Candidates& candida
         ASSIGN_OR_RETURN(held, slot.Open());
       }
       return held->GetFromFile(number, candidates.key, snapshot_, fill_cache_, &hit->table,
-                               notes.Block());
+                               notes.Block(), limit_);
     };
     ASSIGN_OR_RETURN(found, Unguarded(read));
   }
@@ -274,7 +274,7 @@ bool PointReader::AimAtTable(Lookup& lookup) {
 // nothing is read in vain.
 template <typename Answers>
 Status PointReader::ReadMissing(std::span<Lookup> lookups, std::size_t base, Answers& answers) {
-  BlockBatch batch(context_.fs, fill_cache_);
+  BlockBatch batch(context_.fs, fill_cache_, limit_);
   std::array<std::shared_ptr<Table>, kStride> held;
   for (std::size_t i = 0; i < lookups.size(); ++i) {
     TableProbe& probe = lookups[i].probe;
@@ -355,7 +355,8 @@ template <typename Answers>
 Status PointReader::GetAll(std::size_t count, Answers& answers) {
   static_assert(kStride <= BlockBatch::kBlocksMax);
   // Asked for in the middle, it would pull the ground from under the probes.
-  if (context_.expiry.is_callers()) now_ = Unguarded([this] { return context_.expiry.Now(); });
+  if (!now_ && context_.expiry.is_callers())
+    now_ = Unguarded([this] { return context_.expiry.Now(); });
   std::array<Lookup, kStride> lookups;
   for (std::size_t base = 0; base < count; base += kStride) {
     // Many of them take long: what others have retired goes in between.

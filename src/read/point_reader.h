@@ -78,6 +78,10 @@ class PointReader {
   void LookupMany(std::span<KeyLookup> lookups, ReadState& state);
   // From now on kBusy in place of a wait for the device.
   void StayInMemory() { memory_only_ = true; }
+  // Makes a lookup return kBusy if its block exceeds the limit, which must outlive the reader.
+  void LimitLoads(LoadLimit& limit) { limit_ = &limit; }
+  // Makes lookups judge TTLs by this time instead of the database's clock.
+  void SetTime(Moment now) { now_ = now; }
 
  private:
   static constexpr std::size_t kCandidatesMax = 24;
@@ -157,6 +161,7 @@ class PointReader {
   const Seqno snapshot_;
   const bool fill_cache_;
   bool memory_only_ = false;
+  LoadLimit* limit_ = nullptr;
 };
 
 }  // namespace beachdb

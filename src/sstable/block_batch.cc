@@ -37,12 +37,13 @@ void BlockBatch::Read() {
   std::optional<ReadBuffer> buffer;  // only where a file demands alignment
   Round round;
   for (Item& item : Items()) {
-    const Status possible = item.table->CheckSize(item.number);
+    Status possible = item.table->CheckSize(item.number);
+    if (possible.ok()) possible = LoadLimit::Take(limit_, item.table->handle(item.number).size);
     if (!possible.ok()) {
       item.block = possible.error();
       continue;
     }
-    if (BlockRef block = item.table->ReadCached(item.number)) {
+    if (BlockRef block = item.table->ReadCached(item.number, limit_)) {
       item.block = std::move(block);
       continue;
     }
@@ -53,7 +54,7 @@ void BlockBatch::Read() {
       continue;
     }
     if (range.size > kReadBufferSize) {
-      item.block = item.table->Read(item.number);
+      item.block = item.table->Read(item.number, limit_);
       continue;
     }
     if (!buffer.has_value()) buffer.emplace();
@@ -82,9 +83,9 @@ void BlockBatch::Finish(Round& round) {
     Item& item = *round.items[i];
     const Result<std::size_t>& got = round.requests[i].got;
     if (item.memory == nullptr) {
-      item.block = item.table->Adopt(item.number, std::move(item.block).value(), got);
+      item.block = item.table->Adopt(item.number, std::move(item.block).value(), got, limit_);
     } else {
-      item.block = item.table->Copy(item.number, RangeOf(item), item.memory, got);
+      item.block = item.table->Copy(item.number, RangeOf(item), item.memory, got, limit_);
     }
   }
   round.count = 0;

@@ -31,7 +31,8 @@ class BlockBatch {
   static constexpr std::size_t kBlocksMax = 16;
 
   // `fs` is where the tables' files were opened. fill_cache: as ReadOptions::fill_cache.
-  BlockBatch(FileSystem& fs, bool fill_cache) : fs_(fs), fill_cache_(fill_cache) {}
+  BlockBatch(FileSystem& fs, bool fill_cache, LoadLimit* limit = nullptr)
+      : fs_(fs), fill_cache_(fill_cache), limit_(limit) {}
 
   // Block i of `table`. Returns its place, which is the same for one that is there already.
   std::size_t Add(BlockLoader& table, std::uint32_t i);
@@ -65,6 +66,7 @@ class BlockBatch {
 
   FileSystem& fs_;
   const bool fill_cache_;
+  LoadLimit* const limit_;
   std::size_t count_ = 0;
   std::array<Item, kBlocksMax> items_;
 };

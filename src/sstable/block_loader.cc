@@ -63,7 +63,7 @@ std::pair<std::uint32_t, std::uint32_t> BlockLoader::LackingAround(std::uint32_t
 
 // A device gives 32 KiB nearly as soon as 4, so a cache that has room, after a start or a merge, is
 // warm after an eighth of the reads.
-void BlockLoader::LoadAround(std::uint32_t i) {
+void BlockLoader::LoadAround(std::uint32_t i, LoadLimit* limit) {
   const auto [first, last] = LackingAround(i);
   if (first == last) return;
   const std::uint64_t offset = handle(first).offset;
@@ -75,53 +75,54 @@ void BlockLoader::LoadAround(std::uint32_t i) {
   for (std::uint32_t j = first; j <= last; ++j) {
     const CoveringRange range(*file_, handle(j).offset, handle(j).size);
     const std::size_t before = range.begin - all.begin;
-    auto block = Copy(j, range, buffer.data() + before, *got - std::min(*got, before));
+    auto block = Copy(j, range, buffer.data() + before, *got - std::min(*got, before), limit);
     // A damaged one is for whoever asks for it: the read that it then takes says why.
     if (block.ok()) Warm(j, *std::move(block));
   }
 }
 
-Result<BlockRef> BlockLoader::Load(std::uint32_t i) {
-  LoadAround(i);
+Result<BlockRef> BlockLoader::Load(std::uint32_t i, LoadLimit* limit) {
+  LoadAround(i, limit);
   {
     const EpochGuard guard;
     if (CachedBlock* block = Peek(i)) return BlockRef(block);
   }
-  ASSIGN_OR_RETURN(BlockRef block, Read(i));
+  ASSIGN_OR_RETURN(BlockRef block, Read(i, limit));
   return Offer(i, std::move(block), CachePriority::kNormal);
 }
 
-Result<BlockRef> BlockLoader::Read(std::uint32_t i) const {
+Result<BlockRef> BlockLoader::Read(std::uint32_t i, LoadLimit* limit) const {
   RETURN_IF_ERROR(CheckSize(i));
   const CoveringRange range(*file_, handle(i).offset, handle(i).size);
   if (file_->alignment() != 1 && range.size <= kReadBufferSize) {
     const ReadBuffer buffer;
-    return Copy(i, range, buffer.data(), file_->ReadAt(range.begin, {buffer.data(), range.size}));
+    return Copy(i, range, buffer.data(), file_->ReadAt(range.begin, {buffer.data(), range.size}),
+                limit);
   }
-  if (BlockRef block = ReadCached(i)) return block;
+  if (BlockRef block = ReadCached(i, limit)) return block;
   CountSingleRead();
   BlockRef stored = AllocateStored(i);
   const std::span<char> memory(stored.block()->mutable_data(), handle(i).size);
   const auto got = ReadUnaligned(*file_, handle(i).offset, memory);
-  return Adopt(i, std::move(stored), got);
+  return Adopt(i, std::move(stored), got, limit);
 }
 
-BlockRef BlockLoader::ReadCached(std::uint32_t i) const {
+BlockRef BlockLoader::ReadCached(std::uint32_t i, LoadLimit* limit) const {
   if (file_->alignment() != 1) return {};
-  return ReadBy(&File::ReadCached, i);
+  return ReadBy(&File::ReadCached, i, limit);
 }
 
-BlockRef BlockLoader::ReadWithoutWaiting(std::uint32_t i) const {
+BlockRef BlockLoader::ReadWithoutWaiting(std::uint32_t i, LoadLimit* limit) const {
   if (file_->alignment() != 1 || !CheckSize(i).ok()) return {};
-  return ReadBy(&File::ReadWithoutWaiting, i);
+  return ReadBy(&File::ReadWithoutWaiting, i, limit);
 }
 
-BlockRef BlockLoader::ReadBy(bool (File::*read)(std::uint64_t, std::span<char>),
-                             std::uint32_t i) const {
+BlockRef BlockLoader::ReadBy(bool (File::*read)(std::uint64_t, std::span<char>), std::uint32_t i,
+                             LoadLimit* limit) const {
   BlockRef stored = AllocateStored(i);
   const std::span<char> memory(stored.block()->mutable_data(), handle(i).size);
   if (!(*file_.*read)(handle(i).offset, memory)) return {};
-  auto block = Adopt(i, std::move(stored), memory.size());
+  auto block = Adopt(i, std::move(stored), memory.size(), limit);
   return block.ok() ? *std::move(block) : BlockRef();
 }
 
@@ -137,28 +138,30 @@ BlockRef BlockLoader::AllocateStored(std::uint32_t i) const {
 }
 
 Result<BlockRef> BlockLoader::Adopt(std::uint32_t i, BlockRef stored,
-                                    const Result<std::size_t>& got) const {
+                                    const Result<std::size_t>& got, LoadLimit* limit) const {
   const Status read = CheckComplete(handle(i).offset, handle(i).size, got);
   if (!read.ok()) return BlockError(i, read.error());
   CountRead(handle(i).size);
   const std::string_view bytes(stored.block()->data(), handle(i).size);
   ASSIGN_OR_RETURN(const StoredBlock opened, Open(i, bytes));
-  if (opened.compression != Compression::kNone) return Make(i, bytes);
+  if (opened.compression != Compression::kNone) return Make(i, bytes, limit);
   RETURN_IF_ERROR(Validate(i, opened.contents));
   return stored;
 }
 
 Result<BlockRef> BlockLoader::Copy(std::uint32_t i, const CoveringRange& range, const char* memory,
-                                   const Result<std::size_t>& got) const {
+                                   const Result<std::size_t>& got, LoadLimit* limit) const {
   const Status read = CheckComplete(handle(i).offset, handle(i).size,
                                     got.ok() ? Result<std::size_t>(range.WantedOf(*got)) : got);
   if (!read.ok()) return BlockError(i, read.error());
   CountRead(handle(i).size);
-  return Make(i, {memory + range.skip, handle(i).size});
+  return Make(i, {memory + range.skip, handle(i).size}, limit);
 }
 
-Result<BlockRef> BlockLoader::Make(std::uint32_t i, std::string_view stored) const {
+Result<BlockRef> BlockLoader::Make(std::uint32_t i, std::string_view stored,
+                                   LoadLimit* limit) const {
   ASSIGN_OR_RETURN(const StoredBlock opened, Open(i, stored));
+  RETURN_IF_ERROR(LoadLimit::Take(limit, opened.raw_size));
   BlockRef block = BlockCache::Allocate(opened.raw_size + kBlockSlack);
   char* const raw = block.block()->mutable_data();
   RETURN_IF_ERROR(Expand(i, opened, raw));

@@ -28,6 +28,7 @@
 #include "cache/block_cache.h"
 #include "io/aligned_read.h"
 #include "io/file_system.h"
+#include "sstable/load_limit.h"
 #include "sstable/table_format.h"
 #include "sstable/table_index.h"
 
@@ -77,11 +78,14 @@ class BlockLoader {
   // The same, but nobody counts it as asked for.
   CachedBlock* Peek(std::uint32_t i) const { return BlockCache::Peek(slots_[i]); }
 
-  // REQUIRES, from here on: no EpochGuard, as they may block.
-  Result<BlockRef> Load(std::uint32_t i);
-  Result<BlockRef> Read(std::uint32_t i) const;
-  BlockRef ReadCached(std::uint32_t i) const;          // none: only Read can tell
-  BlockRef ReadWithoutWaiting(std::uint32_t i) const;  // the same, and never asks the device
+  // REQUIRES, from here on: no EpochGuard, as they may block. A `limit` bounds the bytes that
+  // they decompress; the caller counts the stored bytes.
+  Result<BlockRef> Load(std::uint32_t i, LoadLimit* limit = nullptr);
+  Result<BlockRef> Read(std::uint32_t i, LoadLimit* limit = nullptr) const;
+  BlockRef ReadCached(std::uint32_t i,
+                      LoadLimit* limit = nullptr) const;  // none: only Read can tell
+  // This is ReadCached, but it never asks the device.
+  BlockRef ReadWithoutWaiting(std::uint32_t i, LoadLimit* limit = nullptr) const;
 
   // Block i as the builder has made it, for whoever asks next. It is the first to go until somebody
   // does.
@@ -99,12 +103,13 @@ class BlockLoader {
   // Memory for its stored bytes, which becomes the block itself if they are not compressed;
   BlockRef AllocateStored(std::uint32_t i) const;
   // the block, when a read into that memory has returned `got`.
-  Result<BlockRef> Adopt(std::uint32_t i, BlockRef stored, const Result<std::size_t>& got) const;
+  Result<BlockRef> Adopt(std::uint32_t i, BlockRef stored, const Result<std::size_t>& got,
+                         LoadLimit* limit = nullptr) const;
   // The block, when a read of `range`, which covers it, into `memory` has returned `got`.
   Result<BlockRef> Copy(std::uint32_t i, const CoveringRange& range, const char* memory,
-                        const Result<std::size_t>& got) const;
+                        const Result<std::size_t>& got, LoadLimit* limit = nullptr) const;
   // The block from its stored bytes.
-  Result<BlockRef> Make(std::uint32_t i, std::string_view stored) const;
+  Result<BlockRef> Make(std::uint32_t i, std::string_view stored, LoadLimit* limit = nullptr) const;
   // The same step by step, for memory of the caller's own: the stored bytes, taken apart;
   Result<StoredBlock> Open(std::uint32_t i, std::string_view stored) const;
   // expanded into `raw`, which has room for them and kBlockSlack;
@@ -118,9 +123,10 @@ class BlockLoader {
   Error BlockError(std::uint32_t i, const Error& error) const;
 
  private:
-  BlockRef ReadBy(bool (File::*read)(std::uint64_t, std::span<char>), std::uint32_t i) const;
+  BlockRef ReadBy(bool (File::*read)(std::uint64_t, std::span<char>), std::uint32_t i,
+                  LoadLimit* limit) const;
   // While the cache has room, block i and its neighbours by one read, if that works;
-  void LoadAround(std::uint32_t i);
+  void LoadAround(std::uint32_t i, LoadLimit* limit);
   // from the first of them to the last, which belongs to them. Only i: not worth it.
   std::pair<std::uint32_t, std::uint32_t> LackingAround(std::uint32_t i) const;
 

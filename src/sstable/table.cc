@@ -143,10 +143,12 @@ Table::Answer Table::GetCached(std::string_view key, Seqno snapshot, TableHit* h
 
 template <typename Notes>
 Result<bool> Table::GetFromFile(std::uint32_t number, std::string_view key, Seqno snapshot,
-                                bool fill_cache, TableHit* hit, Notes notes) {
+                                bool fill_cache, TableHit* hit, Notes notes, LoadLimit* limit) {
+  RETURN_IF_ERROR(LoadLimit::Take(limit, blocks_.handle(number).size));
   const std::uint64_t trailer = StoredTrailer(SeekTrailer(snapshot));
   notes.Enter(number, blocks_.size(), BlockSource::kFile);
-  ASSIGN_OR_RETURN(BlockRef block, fill_cache ? blocks_.Load(number) : blocks_.Read(number));
+  ASSIGN_OR_RETURN(BlockRef block,
+                   fill_cache ? blocks_.Load(number, limit) : blocks_.Read(number, limit));
   notes.Search(blocks_.handle(number), DataBlock(block.block()->data()), key, trailer);
   const bool found = Search(block.block(), key, trailer, hit);
   // Only then: a pin that a miss leaves behind would pass for that of another table's block.
@@ -156,8 +158,9 @@ Result<bool> Table::GetFromFile(std::uint32_t number, std::string_view key, Seqn
 }
 
 Table::Answer Table::GetFromPageCache(std::uint32_t number, std::string_view key, Seqno snapshot,
-                                      bool fill_cache, TableHit* hit) {
-  BlockRef block = blocks_.ReadWithoutWaiting(number);
+                                      bool fill_cache, TableHit* hit, LoadLimit* limit) {
+  if (!LoadLimit::Take(limit, blocks_.handle(number).size).ok()) return Answer::kNotCached;
+  BlockRef block = blocks_.ReadWithoutWaiting(number, limit);
   if (!block) return Answer::kNotCached;
   if (fill_cache) block = blocks_.Offer(number, std::move(block), CachePriority::kNormal);
   if (!Search(block.block(), key, StoredTrailer(SeekTrailer(snapshot)), hit))
@@ -185,9 +188,9 @@ template Table::Answer Table::GetCached(std::string_view, Seqno, TableHit*, std:
 template Table::Answer Table::GetCached(std::string_view, Seqno, TableHit*, std::uint32_t*,
                                         BlockNotes);
 template Result<bool> Table::GetFromFile(std::uint32_t, std::string_view, Seqno, bool, TableHit*,
-                                         NoBlockNotes);
+                                         NoBlockNotes, LoadLimit*);
 template Result<bool> Table::GetFromFile(std::uint32_t, std::string_view, Seqno, bool, TableHit*,
-                                         BlockNotes);
+                                         BlockNotes, LoadLimit*);
 
 // The separators see to it that an entry of `key` at or after the trailer is in this block or
 // nowhere (index_block.h).

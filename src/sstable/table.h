@@ -72,10 +72,11 @@ class Table : public std::enable_shared_from_this<Table> {
   // REQUIRES: a reference to the table, and no guard, as it may block.
   template <typename Notes = NoBlockNotes>
   Result<bool> GetFromFile(std::uint32_t number, std::string_view key, Seqno snapshot,
-                           bool fill_cache, TableHit* hit, Notes notes = {});
+                           bool fill_cache, TableHit* hit, Notes notes = {},
+                           LoadLimit* limit = nullptr);
   // The same if the kernel has the block in memory; kNotCached if not.
   Answer GetFromPageCache(std::uint32_t number, std::string_view key, Seqno snapshot,
-                          bool fill_cache, TableHit* hit);
+                          bool fill_cache, TableHit* hit, LoadLimit* limit = nullptr);
 
   // About how many bytes hold the entries of [begin, end), by the index alone.
   std::uint64_t BytesBetween(std::string_view begin, std::string_view end) const {
