@@ -1,5 +1,6 @@
 #include "protocol/dump_payload.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -15,6 +16,7 @@ namespace {
 
 constexpr std::uint16_t kRdbVersion = 6;  // Redis reads it since 2.6
 constexpr std::size_t kDumpFooterSize = 10;
+constexpr std::size_t kLzfExpansionMax = 88;  // Three bytes of LZF expand to at most 264.
 
 // ISA-L inverts before and after, Redis does neither.
 std::uint64_t DumpChecksum(std::string_view bytes) {
@@ -44,7 +46,8 @@ std::optional<std::string> RdbString(std::string_view in, std::size_t bytes_max)
   const std::optional<std::uint32_t> size = compressed ? TakeRdbLength(in) : stored;
   if (!size || stored != in.size()) return std::nullopt;
   if (!compressed) return std::string(in);
-  if (in.empty() || *size == 0 || *size > bytes_max) return std::nullopt;
+  if (in.empty() || *size == 0 || *size > std::min(bytes_max, kLzfExpansionMax * in.size()))
+    return std::nullopt;
   std::string value(*size, '\0');
   if (lzf_decompress(in.data(), *stored, value.data(), *size) != *size) return std::nullopt;
   return value;
@@ -54,11 +57,20 @@ std::optional<std::string> RdbString(std::string_view in, std::size_t bytes_max)
 
 std::string EncodeDump(std::string_view value) {
   std::string payload("\x00\x80", 2);
+  payload.reserve(payload.size() + 4 + value.size() + kDumpFooterSize);
   PutFixed32(payload, __builtin_bswap32(static_cast<std::uint32_t>(value.size())));
   payload += value;
   PutFixed16(payload, kRdbVersion);
   PutFixed64(payload, DumpChecksum(payload));
   return payload;
+}
+
+std::size_t DumpValueBytesMax(std::string_view payload) {
+  if (!payload.starts_with(std::string_view("\x00\xc3", 2))) return payload.size();
+  payload.remove_prefix(2);
+  if (!TakeRdbLength(payload)) return 0;
+  const std::size_t claimed = TakeRdbLength(payload).value_or(0);
+  return std::min(claimed, kLzfExpansionMax * payload.size());
 }
 
 Result<std::string> DecodeDump(std::string_view payload, std::size_t bytes_max) {

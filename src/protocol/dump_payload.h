@@ -19,5 +19,7 @@ namespace beachdb::protocol {
 std::string EncodeDump(std::string_view value);
 // kInvalidArgument: damaged, no string, or one that expands to more than `bytes_max`.
 Result<std::string> DecodeDump(std::string_view payload, std::size_t bytes_max);
+// Returns an upper bound of the memory that DecodeDump allocates for this payload.
+std::size_t DumpValueBytesMax(std::string_view payload);
 
 }  // namespace beachdb::protocol

@@ -55,6 +55,8 @@ void SealFrame(std::string& out, std::size_t begin, const FrameHead& head) {
 
 Result<std::size_t> ParseRequestFrame(std::string_view in, std::size_t bytes_max,
                                       Request& request) {
+  request.too_large = in.size() >= kFrameHeaderSize && LoadFixed32(&in[4]) > bytes_max &&
+                      DecodeFrame(in.substr(0, kFrameHeaderSize), SIZE_MAX).ok();
   ASSIGN_OR_RETURN(const std::optional<Frame> frame, DecodeFrame(in, bytes_max));
   if (!frame) return std::size_t{0};
   request.id = frame->head.id;

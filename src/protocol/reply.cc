@@ -76,17 +76,28 @@ Reply& Reply::Integer(std::int64_t number) {
   return *this;
 }
 
+bool Reply::Reserve(std::size_t bytes) {
+  overflowed_ = overflowed_ || out_.size() + bytes > end_max_;
+  if (overflowed_) return false;
+  // Without room for the header and the line end, they would double the buffer of a large string.
+  constexpr std::size_t kFraming = 64;
+  const std::size_t needed = out_.size() + bytes + kFraming;
+  if (needed <= out_.capacity()) return true;
+  const std::size_t capacity = std::max(needed, 2 * out_.capacity());
+  overflowed_ = memory_ != nullptr && !memory_->Allows(out_.size() + bytes - frame_, capacity);
+  if (!overflowed_) out_.reserve(capacity);
+  return !overflowed_;
+}
+
 Reply& Reply::Bytes(std::string_view bytes) {
-  overflowed_ = overflowed_ || out_.size() + bytes.size() > end_max_;
-  if (overflowed_) return *this;
-  // Room for its head and its end, too, or those two bytes would double the memory of a large one.
-  if (bytes.size() > out_.capacity()) out_.reserve(out_.size() + bytes.size() + 64);
+  if (!Reserve(bytes.size())) return *this;
   Head('$', Tag::kBytes, bytes.size()).Raw(bytes);
   return native() ? *this : Raw("\r\n");
 }
 
 Reply& Reply::Text(std::string_view text) {
   if (dialect_ != Dialect::kResp3) return Bytes(text);
+  if (!Reserve(text.size())) return *this;
   return Head('=', Tag::kBytes, text.size() + 4).Raw("txt:").Raw(text).Raw("\r\n");
 }
 

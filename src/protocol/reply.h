@@ -28,11 +28,23 @@ enum class Tag : std::uint8_t { kNull = 1, kInteger, kBytes, kWord, kError, kArr
 // empty if it is none of ours.
 std::string_view ErrorWord(std::string_view message);
 
+// Pays for the growth of a reply's buffer.
+class ReplyMemory {
+ public:
+  virtual ~ReplyMemory() = default;
+  // Returns whether a reply of `reply_bytes` may allocate a buffer of `capacity` bytes.
+  virtual bool Allows(std::size_t reply_bytes, std::size_t capacity) = 0;
+};
+
 class Reply {
  public:
   // Strings that would make it larger than `bytes_max` are left out, and overflowed() says so.
   Reply(std::string& out, Dialect dialect, std::size_t bytes_max = UINT32_MAX)
-      : out_(out), dialect_(dialect), end_max_(out.size() + bytes_max) {}
+      : Reply(out, out.size(), dialect, bytes_max, nullptr) {}
+  // Continues the reply that starts at `begin`. It also overflows if `memory` refuses to pay.
+  Reply(std::string& out, std::size_t begin, Dialect dialect, std::size_t bytes_max,
+        ReplyMemory* memory)
+      : out_(out), dialect_(dialect), end_max_(begin + bytes_max), memory_(memory), frame_(begin) {}
 
   // Around a whole reply: a native one gets its frame.
   void Begin();
@@ -59,17 +71,20 @@ class Reply {
   void MoveBefore(std::size_t mark, std::size_t late);
   // Makes an array of the values since `mark`.
   void EncloseSince(std::size_t mark, std::size_t count);
-  bool overflowed() const { return overflowed_; }
+  bool overflowed() const { return overflowed_ || out_.size() > end_max_; }
 
  private:
   bool native() const { return dialect_ == Dialect::kNative; }
+  // Makes room for a string of `bytes`. Returns false if the reply overflows.
+  bool Reserve(std::size_t bytes);
   Reply& Head(char sign, Tag tag, std::size_t count);
   Reply& NumberLine(char sign, std::int64_t number);
 
   std::string& out_;
   const Dialect dialect_;
   const std::size_t end_max_;
-  std::size_t frame_ = 0;
+  ReplyMemory* const memory_;
+  std::size_t frame_;
   bool overflowed_ = false;
 };
 

@@ -18,6 +18,7 @@ struct Request {
   std::uint32_t deadline_ms = 0;  // 0: that of the connection
   bool buffered = false;          // it need not be synced
   bool unordered = false;         // later requests need not wait for it
+  bool too_large = false;         // set with the error for a request that exceeds the size limit
 };
 
 inline constexpr std::size_t kArgumentsMax = 1u << 20;

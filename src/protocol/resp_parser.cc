@@ -102,6 +102,7 @@ Result<std::size_t> RespParser::Parse(std::string_view in, std::size_t bytes_max
     if (size < 0) return NoResp("invalid bulk length");
     const std::size_t end = next + static_cast<std::size_t>(size) + 2;
     if (end > bytes_max) {
+      request.too_large = true;
       return NoResp("invalid bulk length: a request may have " + FormatBytes(bytes_max));
     }
     if (in.size() < end) return std::size_t{0};

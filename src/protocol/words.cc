@@ -87,24 +87,34 @@ std::string Lower(std::string_view word) {
 }
 
 // After a mismatch only the latest star takes a byte more: what earlier ones could take, it can.
-bool GlobMatches(std::string_view pattern, std::string_view text) {
-  std::optional<std::string_view> behind_star;
-  std::string_view left_by_star;
-  while (!text.empty()) {
-    if (TakeIf(pattern, '*')) {
-      if (pattern.empty()) return true;
-      behind_star = pattern;
-      left_by_star = text;
-    } else if (!pattern.empty() && TakeMatch(pattern, static_cast<unsigned char>(text.front()))) {
-      text.remove_prefix(1);
-    } else if (behind_star) {
-      pattern = *behind_star;
-      text = left_by_star = left_by_star.substr(1);
+std::optional<bool> GlobMatcher::Advance(std::uint64_t& steps, std::uint64_t steps_max) {
+  while (!text_.empty()) {
+    if (steps++ >= steps_max) return std::nullopt;
+    if (TakeIf(pattern_, '*')) {
+      if (pattern_.empty()) return true;
+      after_star_ = pattern_;
+      left_by_star_ = text_;
+      continue;
+    }
+    const std::size_t before = pattern_.size();
+    const bool same = before > 0 && TakeMatch(pattern_, static_cast<unsigned char>(text_.front()));
+    steps += before - pattern_.size();
+    if (same) {
+      text_.remove_prefix(1);
+    } else if (!after_star_.empty()) {
+      pattern_ = after_star_;
+      text_ = left_by_star_ = left_by_star_.substr(1);
     } else {
       return false;
     }
   }
-  return pattern.find_first_not_of('*') == std::string_view::npos;
+  steps += pattern_.size();
+  return pattern_.find_first_not_of('*') == std::string_view::npos;
+}
+
+bool GlobMatches(std::string_view pattern, std::string_view text) {
+  std::uint64_t steps = 0;
+  return *GlobMatcher(pattern, text).Advance(steps, UINT64_MAX);
 }
 
 std::string GlobPrefix(std::string_view pattern) {
