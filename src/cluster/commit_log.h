@@ -51,6 +51,9 @@ class CommitLog {
 
   // Milliseconds since 1970, by which keys end. Never goes back.
   virtual std::uint64_t NowMs() = 0;
+  // Returns how far NowMs is ahead of the system clock because that clock was set back. A
+  // difference below one second counts as 0.
+  virtual std::uint64_t ClockLeadMs() = 0;
 };
 
 }  // namespace beachdb

@@ -1,8 +1,13 @@
-// The commit log of a node that is alone: every turn is committed at once, and becomes durable as
-// the sequencer applies it, by the engine's own log.
+// The commit log of a single node. Every turn is committed at once, and becomes durable through the
+// engine's own log when the sequencer applies it.
 //
-// Its time stands still during a turn, for readers, too: otherwise they would see a key end whose
-// end that turn is moving. Behind a disk that hangs it goes on, kLagMsMax late.
+// Its time follows the system clock, with three exceptions:
+//   - While a turn is evaluated, time stands still, so that no compaction removes a key that the
+//     turn still considers alive.
+//   - While a turn waits for its sync, time lags by up to kLagMsMax, so that readers do not see a
+//     key expire whose TTL that turn extends.
+//   - After the system clock was set back, time runs on by the monotonic clock, 1% slower, until
+//     the system clock has caught up. An expired key therefore stays expired.
 #pragma once
 
 #include <algorithm>
@@ -22,32 +27,59 @@ class LocalCommitLog : public CommitLog {
 
   std::size_t depth() const override { return 1; }
   std::uint64_t BeginTurn() override {
+    Advance(SteadyMs());
     lag_ms_.store(kLagMsMax);
-    return Advance(0);
+    return latest_ms_.fetch_or(kFrozen) & ~kFrozen;
   }
-  void Propose(const WriteBatch& /*batch*/) override {}
+  void Propose(const WriteBatch& /*batch*/) override { latest_ms_.fetch_and(~kFrozen); }
   std::optional<TurnVerdict> TakeVerdict() override { return TurnVerdict(); }
-  void Rest() override { lag_ms_.store(0); }
+  void Rest() override {
+    lag_ms_.store(0);
+    latest_ms_.fetch_and(~kFrozen);
+  }
 
   std::uint64_t AskBarrier() override { return 0; }
   bool HasPassed(std::uint64_t /*barrier*/) const override { return true; }
 
-  std::uint64_t NowMs() override { return Advance(lag_ms_.load()); }
+  std::uint64_t NowMs() override {
+    const std::uint64_t now = SteadyMs();
+    return Advance(now - std::min(now, lag_ms_.load()));
+  }
+  std::uint64_t ClockLeadMs() override {
+    const std::uint64_t steady = SteadyMs();
+    const std::uint64_t wall = clock_.WallMicros() / 1000;
+    return steady >= wall + 1000 ? steady - wall : 0;
+  }
 
  private:
   static constexpr std::uint64_t kLagMsMax = 100;
+  static constexpr std::uint64_t kFrozen = std::uint64_t{1} << 63;  // a bit of latest_ms_
 
-  std::uint64_t Advance(std::uint64_t lag_ms) {
-    const std::uint64_t wall = std::max(clock_.WallMicros() / 1000, lag_ms) - lag_ms;
+  // Returns the system time, or the time that has run on since the system clock was set back. The
+  // system clock is read first, so a delay between the two readings cannot raise the offset.
+  std::uint64_t SteadyMs() {
+    const auto wall = static_cast<std::int64_t>(clock_.WallMicros() / 1000);
+    const auto slow = static_cast<std::int64_t>(clock_.MonotonicNanos() / 1'010'000);
+    constexpr std::int64_t kRounding = 2;
+    std::int64_t offset = offset_ms_.load();
+    if (offset < wall - slow - kRounding)
+      offset_ms_.compare_exchange_strong(offset, wall - slow - kRounding);
+    return static_cast<std::uint64_t>(std::max(wall, slow + offset));
+  }
+
+  // Moves the time forward to `now`, unless it is frozen, and returns the time.
+  std::uint64_t Advance(std::uint64_t now) {
     std::uint64_t latest = latest_ms_.load();
-    while (latest < wall && !latest_ms_.compare_exchange_weak(latest, wall)) {
+    while (latest < now) {
+      if (latest_ms_.compare_exchange_weak(latest, now)) return now;
     }
-    return std::max(latest, wall);
+    return latest & ~kFrozen;
   }
 
   Clock& clock_;
   std::atomic<std::uint64_t> lag_ms_{0};
   std::atomic<std::uint64_t> latest_ms_{0};
+  std::atomic<std::int64_t> offset_ms_{INT64_MIN / 2};
 };
 
 }  // namespace beachdb

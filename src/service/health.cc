@@ -11,7 +11,22 @@ std::string WriteFailureText(const Error& error) {
          error.message() + ")";
 }
 
+std::string ClockText(std::uint64_t lead_ms) {
+  return "the system clock was set back, and the time of TTLs is " +
+         std::to_string(lead_ms / 1000) +
+         " s ahead of it; check the clock, and read \"Time\" in docs/server.md before a restart";
+}
+
 }  // namespace
+
+void Health::NoteClockLead(std::uint64_t lead_ms) {
+  {
+    MutexLock lock(mu_);
+    if ((std::exchange(clock_lead_ms_, lead_ms) > 0) == (lead_ms > 0)) return;
+  }
+  lead_ms > 0 ? logger_.Warning(ClockText(lead_ms))
+              : logger_.Info("the system clock has caught up with the time of TTLs");
+}
 
 void Health::Halt(const Error& cause) {
   const Error told(
@@ -42,6 +57,7 @@ std::vector<std::string> Health::Messages() const {
   std::vector<std::string> messages;
   if (stopping_.load()) messages.emplace_back("the server is stopping");
   MutexLock lock(mu_);
+  if (clock_lead_ms_ > 0) messages.push_back(ClockText(clock_lead_ms_));
   if (!halted_.ok()) messages.push_back(halted_.error().message());
   if (halted_.ok() && !latest_write_.ok())
     messages.push_back(WriteFailureText(latest_write_.error()));

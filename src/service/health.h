@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,8 @@ class Health {
   Status halted() const EXCLUDES(mu_);
   // How the latest turn has ended.
   void NoteWrite(const Status& outcome) EXCLUDES(mu_);
+  // Records how far the time of TTLs is ahead of the system clock (CommitLog::ClockLeadMs).
+  void NoteClockLead(std::uint64_t lead_ms) EXCLUDES(mu_);
   void BeginStopping() { stopping_.store(true); }
 
   // Whether a balancer should send clients here. With a full disk: yes, reads and deletions work.
@@ -37,6 +40,7 @@ class Health {
   const Logger& logger_;
   std::atomic<bool> stopping_{false};
   mutable Mutex mu_;
+  std::uint64_t clock_lead_ms_ GUARDED_BY(mu_) = 0;
   Status halted_ GUARDED_BY(mu_);
   Status latest_write_ GUARDED_BY(mu_);
 };

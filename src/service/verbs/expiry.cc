@@ -20,7 +20,10 @@ Error InvalidTime(const Call& call) {
 Result<std::uint64_t> AnyEndAt(const Call& call, std::size_t i, TimeForm form) {
   ASSIGN_OR_RETURN(std::int64_t end, call.Integer(i));
   if (__builtin_mul_overflow(end, form.unit_ms, &end) ||
-      __builtin_add_overflow(end, form.from_now ? call.now_ms() : 0, &end)) {
+      __builtin_add_overflow(
+          end,
+          form.from_now ? call.now_ms() : static_cast<std::int64_t>(call.service.log.ClockLeadMs()),
+          &end)) {
     return InvalidTime(call);
   }
   return static_cast<std::uint64_t>(std::max<std::int64_t>(end, 1));
@@ -58,7 +61,9 @@ Status TellEnd(Call& call) {
   if (!value) return call.ReplyInteger(-2);
   if (value->ends_ms == 0) return call.ReplyInteger(-1);
   const std::uint64_t end = std::min<std::uint64_t>(value->ends_ms, INT64_MAX);
-  const std::uint64_t ms = end - (kForm.from_now ? std::min<std::uint64_t>(call.now_ms(), end) : 0);
+  const std::uint64_t ms =
+      end -
+      std::min<std::uint64_t>(kForm.from_now ? call.now_ms() : call.service.log.ClockLeadMs(), end);
   return call.ReplyInteger(static_cast<std::int64_t>((ms + kForm.unit_ms / 2) / kForm.unit_ms));
 }
 
