@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/try.h"
 #include "protocol/frame.h"
 #include "service/evaluator.h"
 
@@ -45,9 +46,9 @@ Connection::Connection(service::Service& service, ReactorTurn& turn, std::uint64
       turn_(turn),
       stream_(std::move(stream)),
       session_(service, id, stream_->peer()),
-      charge_(service.memory),
+      charge_(service.memory, session_.memory()),
       shaking_hands_(stream_->shaking_hands()),
-      born_(turn.now),
+      logged_out_since_(turn.now),
       received_at_(turn.now),
       sent_at_(turn.now) {
   service_.clients.Update(id, [&, local = stream_->local()](service::ClientCard& card) {
@@ -64,27 +65,30 @@ Connection::~Connection() {
 
 void Connection::Receive() {
   if (!interest_.read || gone()) return;
-  const bool scarce = Window() < turn_.bytes.size();
-  const Result<std::size_t> got = stream_->Read(
-      std::span(turn_.bytes).first(scarce ? net::Stream::kReadMin : turn_.bytes.size()));
+  std::size_t most = Window() < turn_.bytes.size() ? net::Stream::kReadMin : turn_.bytes.size();
+  if (hungry_ && unparsed() > Budget::kSmall)
+    most = std::clamp(in_.capacity() - in_.size(), net::Stream::kReadMin, most);
+  const Result<std::size_t> got = stream_->Read(std::span(turn_.bytes).first(most));
   if (!got.ok()) {
     finished_ = true;
     if (got.error().code() == Code::kShutDown) return;
     if (shaking_hands_) service_.metrics.protocol_errors.Add();
     service_.logger.Log(LogLevel::kDebug,
                         service_.clients.CardOf(id()).address + ": " + got.error().message());
-    return Drop();
+    return LosePeer();
   }
   if (shaking_hands_ && !stream_->shaking_hands()) {
     shaking_hands_ = false;
     session_.Certify(stream_->certified_name());
   }
+  if (*got > 0) received_at_ = turn_.now;
   if (*got == 0 || phase_ != Phase::kOpen) return;
+  receiving_.Moved(*got);
   if (!std::exchange(has_spoken_, true) && turn_.bytes[0] == protocol::kFrameMagic[0])
     session_.dialect = Dialect::kNative;
   in_.append(turn_.bytes.data(), *got);
   hungry_ = false;
-  session_.activity().received_at = received_at_ = turn_.now;
+  session_.activity().received_at = turn_.now;
   service_.metrics.bytes_received.Add(*got);
 }
 
@@ -95,22 +99,52 @@ Result<std::size_t> Connection::Parse() {
   Result<std::size_t> size = session_.dialect == Dialect::kNative
                                  ? protocol::ParseRequestFrame(rest, bytes_max, turn_.request)
                                  : parser_.Parse(rest, bytes_max, turn_.request);
-  if (size.ok() && *size == 0 && rest.size() > Budget::kSmall && service_.memory.left() == 0)
-    return service_.memory.Refusal();
+  if (!size.ok() && std::exchange(turn_.request.too_large, false)) {
+    if (session_.logged_in()) {
+      service_.metrics.too_large.Add();
+      return size;
+    }
+    return service::Wrong(size.error().message() + " until the client has logged in");
+  }
+  if (size.ok() && *size == 0 && rest.size() > Budget::kSmall) RETURN_IF_ERROR(GrowInput());
   return size;
+}
+
+Status Connection::GrowInput() {
+  if (in_.capacity() - in_.size() >= net::Stream::kReadMin) return OkStatus();
+  const std::size_t capacity = unparsed() + std::max(unparsed() / 2, net::Stream::kReadMin);
+  RETURN_IF_ERROR(charge_.Grow(capacity));
+  std::string larger;
+  larger.reserve(capacity);
+  larger.append(in_, std::exchange(parsed_, 0));
+  in_.swap(larger);
+  return OkStatus();
+}
+
+void Connection::LosePeer() {
+  if (shaking_hands_ || phase_ != Phase::kOpen) return Drop();
+  peer_lost_ = true;
+  std::exchange(out_, {});
+  std::erase_if(trips_, [](const Trip& trip) {
+    const bool only_reads =
+        trip.parcel->route == Route::kRead || trip.parcel->route == Route::kWalk;
+    if (only_reads) trip.parcel->Abandon();
+    return only_reads;
+  });
 }
 
 bool Connection::Gather() {
   if (parcel_ != nullptr && !parcel_->commands().empty()) parcel_->Clear();
   if (hungry_) return false;
-  if (parcel_ == nullptr) parcel_ = std::make_shared<Parcel>(id(), service_.memory);
+  if (parcel_ == nullptr)
+    parcel_ = std::make_shared<Parcel>(id(), service_.memory, session_.memory());
   while (!parcel_->closed && !hungry_) {
     const Result<std::size_t> size = Parse();
     if (!size.ok()) {
       parser_ = {};
       if (!parcel_->done()) break;  // what stands before it is answered first
       service_.metrics.protocol_errors.Add();
-      protocol::Reply reply(out_, session_.dialect);
+      protocol::Reply reply(out_.tail(), session_.dialect);
       reply.Begin();
       reply.Failure(size.error()).End(0);
       session_.over = true;
@@ -121,6 +155,7 @@ bool Connection::Gather() {
     hungry_ = *size == 0 || unparsed() == 0;
   }
   Consume(in_, parsed_);
+  if (turn_.request.args.capacity() > Parcel::kCommandsMax) turn_.request = {};
   parcel_->Account();
   return !parcel_->done();
 }
@@ -134,8 +169,8 @@ bool Connection::is_away() const {
 // It narrows as memory gets scarce, so that clients which do not read leave some to the others.
 std::size_t Connection::Window() {
   if (!session_.logged_in()) return Budget::kSmall;
-  return std::clamp<std::size_t>(service_.memory.left() / 16, Budget::kSmall,
-                                 service_.settings.connection_window);
+  return std::clamp<std::size_t>((service_.memory.left() + session_.memory()->used) / 4,
+                                 Budget::kSmall, service_.settings.connection_window);
 }
 
 Connection::Wants Connection::Serve() {
@@ -167,6 +202,10 @@ bool Connection::Dispatch() {
     barrier_.reset();
     return true;
   };
+  if (peer_lost_ && (parcel.route == Route::kRead || parcel.route == Route::kWalk)) {
+    parcel.next = parcel.commands().size();
+    return true;
+  }
   if (turn_.stopping_since) return refuse(service::Refused("the server is stopping"));
   if (parcel.route == Route::kWalk || (parcel.route == Route::kRead && parcel.lookups() > 0)) {
     if (!turn_.barrier && !barrier_) turn_.barrier = service_.log.AskBarrier();
@@ -177,15 +216,18 @@ bool Connection::Dispatch() {
     barrier_.reset();
   }
   parcel.timing = {.sent = turn_.now, .slowest = parcel.next};
-  if (parcel.route == Route::kRead || parcel.route == Route::kSession) {
+  if ((parcel.route == Route::kRead && parcel.work_class == service::WorkClass::kShort) ||
+      parcel.route == Route::kSession) {
     parcel.timing.taken = parcel.timing.run = service_.clock.MonotonicNanos();
-    if (service::Evaluator(service_, {.session = &session_}, service_.log.NowMs())
-            .RunSome(parcel, out_)) {
+    const bool ran = service::Evaluator(service_, {.session = &session_}, service_.log.NowMs())
+                         .RunSome(parcel, out_.tail());
+    parcel.Account();
+    if (ran) {
       session_.NoteAnswered(parcel, parcel.timing.run);
       ++turn_.answered;
       return true;
     }
-    service_.metrics.reads_from_device.Add();
+    if (parcel.work_class == service::WorkClass::kShort) service_.metrics.reads_from_device.Add();
     parcel.timing.slowest_nanos = 0;
   }
   SendAway();
@@ -194,18 +236,15 @@ bool Connection::Dispatch() {
 
 void Connection::SendAway() {
   parcel_->Send();
-  trips_.push_back({parcel_, parcel_->next, Later(turn_.now, parcel_->patience)});
+  trips_.push_back({parcel_, parcel_->next, turn_.now, Later(turn_.now, parcel_->patience)});
   turn_.outgoing.push_back(std::move(parcel_));
 }
 
 void Connection::TakeBack(const service::ParcelRef& parcel) {
   if (std::erase_if(trips_, [&](const Trip& trip) { return trip.parcel == parcel; }) == 0) return;
-  if (out_.empty() && parcel->replies.size() > Parcel::kBytesMax) {
-    out_.swap(parcel->replies);
-  } else {
-    out_ += parcel->replies;
-  }
-  parcel->replies.clear();
+  out_.Take(parcel->replies);
+  Account();
+  parcel->Account();
   session_.NoteAnswered(*parcel, std::max(turn_.now, parcel->timing.run));
   if (parcel->route == Route::kPassword) parcel->route = Route::kSession;
   if (!parcel->unordered) parcel_ = parcel;
@@ -217,47 +256,73 @@ void Connection::RefuseFrom(const Parcel& parcel, std::size_t from, const Error&
     const service::Verb* verb = parcel.commands()[i].verb;
     const bool acts = verb != nullptr && (verb->writes() || verb->route == Route::kChore);
     if (acts && &unknown != &why) service_.metrics.writes_unknown.Add();
-    parcel.Refuse(i, acts ? unknown : why, out_);
+    parcel.Refuse(i, acts ? unknown : why, out_.tail());
   }
 }
 
 // ---- out ----------------------------------------------------------------------------------------
 
 // Publishers cannot be paused for one who does not listen.
-void Connection::Hear(const service::Subscription& subscription, const service::Message& message) {
+void Connection::Hear(const service::Subscription& subscription,
+                      const std::shared_ptr<const service::Message>& message) {
   if (unsent() > Window()) Send();
-  if (phase_ != Phase::kOpen) return;
+  if (phase_ != Phase::kOpen || !session_.Wants(subscription, *message)) return;
   if (unsent() > Window()) {
     service_.metrics.dropped_stalled.Add();
+    service_.logger.Info("dropping " + stream_->peer() +
+                         ", a subscriber whose unread messages exceed connection-window or its "
+                         "share of client-memory");
+    std::exchange(out_, {});
+    Account();
     return Drop();
   }
-  session_.Hear(subscription, message, out_);
+  protocol::Reply reply(out_.tail(), session_.dialect);
+  subscription.is_pattern ? reply.Push(4).Bytes("pmessage").Bytes(subscription.name)
+                          : reply.Push(3).Bytes("message");
+  reply.Bytes(message->channel);
+  if (message->text.size() <= service::Message::kCopiedBytesMax) {
+    reply.Bytes(message->text);
+  } else {
+    reply.Raw("$" + std::to_string(message->text.size()) + "\r\n");
+    out_.Share({message, &message->text});
+    out_.tail() += "\r\n";
+  }
   Account();
 }
 
 void Connection::Send() {
-  if (unsent() == 0 || gone()) return;
-  const Result<std::size_t> taken = stream_->Write(std::string_view(out_).substr(sent_));
-  if (!taken.ok()) return Drop();
-  if (*taken > 0 || !interest_.write) sent_at_ = turn_.now;
-  service_.metrics.bytes_sent.Add(*taken);
-  sent_ += *taken;
-  Consume(out_, sent_);
+  if (peer_lost_) std::exchange(out_, {});
+  // A client that reads quickly gets a fair share of this iteration, and no more.
+  for (std::size_t total = 0; unsent() > 0 && !gone() && total < service::kSliceWork;) {
+    const std::string_view bytes = out_.front();
+    const Result<std::size_t> taken = stream_->Write(bytes);
+    if (!taken.ok()) return LosePeer();
+    if (*taken > 0 || !interest_.write) sent_at_ = turn_.now;
+    service_.metrics.bytes_sent.Add(*taken);
+    sending_.Moved(*taken);
+    out_.Remove(*taken);
+    if (*taken < bytes.size()) return;
+    total += *taken;
+  }
 }
 
 bool Connection::Flush(net::Poller& poller) {
+  const bool had_peer = !peer_lost_;
   Send();
   if (phase_ == Phase::kClosing) {
     Consume(in_, parsed_ = in_.size());
     if (unsent() == 0 && trips_.empty()) {
       stream_->EndWriting();
       phase_ = Phase::kLingering;
-      sent_at_ = turn_.now;
+      sent_at_ = lingering_since_ = turn_.now;
     }
   }
-  if (phase_ == Phase::kLingering && finished_) Drop();
+  if (phase_ == Phase::kLingering && (finished_ || peer_lost_)) Drop();
   if (gone()) return false;
   Account();
+  receiving_.Update(turn_.now, hungry_ && trips_.empty() && unsent() == 0 ? unparsed() : 0);
+  sending_.Update(turn_.now, unsent());
+  if (!shaking_hands_ && session_.logged_in()) logged_out_since_.reset();
   // Many clients send all of a pipeline before they read: who has replies waiting may go on longer.
   const bool has_room =
       hungry_ || unparsed() < (unsent() > 0 ? Window() : std::min(Window(), Parcel::kBytesMax));
@@ -266,11 +331,11 @@ bool Connection::Flush(net::Poller& poller) {
   if (interest != std::exchange(interest_, interest) &&
       !poller.Watch(stream_->descriptor(), id(), interest).ok())
     Drop();
-  return paused_ && phase_ == Phase::kOpen && unsent() < Window();
+  return phase_ == Phase::kOpen && ((paused_ && unsent() < Window()) || (had_peer && peer_lost_));
 }
 
 void Connection::Account() {
-  charge_.Set(sizeof *this + in_.capacity() + out_.capacity() + parser_.memory_usage());
+  charge_.Set(sizeof *this + in_.capacity() + out_.memory_usage() + parser_.memory_usage());
   session_.activity().NoteBuffers(unparsed(), in_.capacity(), unsent(), charge_.bytes());
 }
 
@@ -289,6 +354,7 @@ bool Connection::AnswerLateTrips() {
     const Error refused = service::Refused("the deadline has passed");
     const Error unknown = service::Unknown("its deadline has passed while it was under way");
     RefuseFrom(*trip.parcel, trip.from, refused, trip.parcel->Abandon() ? refused : unknown);
+    session_.NoteLate(*trip.parcel, trip.from, trip.sent, turn_.now);
     service_.metrics.deadlines_passed.Add(trip.parcel->commands().size() - trip.from);
     return true;
   };
@@ -299,11 +365,17 @@ bool Connection::DropIfStalled() {
   const std::uint64_t timeout = service_.settings.stall_timeout;
   const char* why = nullptr;
   if (interest_.write && turn_.now - sent_at_ > timeout) why = "has read no reply";
-  if (hungry_ && unparsed() > 0 && trips_.empty() && unsent() == 0 &&
-      turn_.now - received_at_ > timeout)
-    why = "has not ended its request";
-  if (turn_.now - born_ > timeout && (shaking_hands_ || !session_.logged_in()))
+  const bool scarce = service_.memory.left() < service_.settings.client_memory / 4;
+  if (scarce && sending_.stalled_nanos(turn_.now) > timeout)
+    why = "has read too few of its replies";
+  if (receiving_.stalled_nanos(turn_.now) > timeout) why = "has not ended its request";
+  if (!shaking_hands_ && session_.logged_in()) {
+    logged_out_since_.reset();
+  } else if (!logged_out_since_) {
+    logged_out_since_ = turn_.now;
+  } else if (turn_.now - *logged_out_since_ > timeout) {
     why = "has not logged in";
+  }
   if (why == nullptr) return false;
   service_.metrics.dropped_stalled.Add();
   service_.logger.Info("dropping " + service_.clients.CardOf(id()).address + ", which " + why +
@@ -318,7 +390,11 @@ bool Connection::Sweep() {
   if (!trips_.empty()) return false;
   const std::uint64_t silence = turn_.now - std::max(received_at_, sent_at_);
   const bool at_rest = hungry_ && unsent() == 0 && (parcel_ == nullptr || parcel_->done());
-  if (phase_ == Phase::kLingering && silence > kLinger) Drop();
+  if (phase_ == Phase::kLingering &&
+      (silence > kLinger ||
+       turn_.now - lingering_since_ >
+           (turn_.stopping_since ? kLinger : std::uint64_t{service_.settings.stall_timeout})))
+    Drop();
   if (const std::uint64_t timeout = service_.settings.idle_timeout;
       timeout > 0 && silence > timeout && at_rest && session_.subscriptions().empty()) {
     service_.metrics.dropped_idle.Add();
@@ -334,9 +410,9 @@ bool Connection::Sweep() {
   }
   if (at_rest && unparsed() == 0 && silence > kSecond) {
     parcel_.reset();
-    parser_ = {};
+    std::exchange(parser_, {});  // An assignment would keep the capacity of its strings.
     in_.shrink_to_fit();
-    out_.shrink_to_fit();
+    out_.ReleaseSpareMemory();
     Account();
   }
   return gone();

@@ -10,7 +10,7 @@
 //   kClosing    Flush: all replies are sent
 //   kLingering  Receive, Sweep: the peer has closed, or had time to. To close a socket with unread
 //               bytes would destroy the replies that are under way
-//   kGone       from any, at once, when it is broken or has stalled
+//   kGone       from any, at once, when it is killed or has stalled
 //
 // Thread safety: its reactor's alone.
 #pragma once
@@ -24,6 +24,8 @@
 
 #include "net/network.h"
 #include "protocol/resp_parser.h"
+#include "server/reply_queue.h"
+#include "server/stall_timer.h"
 #include "service/session.h"
 
 namespace beachdb::server {
@@ -47,7 +49,8 @@ class Connection {
 
   void Receive();
   void TakeBack(const service::ParcelRef& parcel);
-  void Hear(const service::Subscription& subscription, const service::Message& message);
+  void Hear(const service::Subscription& subscription,
+            const std::shared_ptr<const service::Message>& message);
   void Drop() { phase_ = Phase::kGone; }
 
   enum class Wants : std::uint8_t { kNothing, kAnotherTurn, kBarrier };
@@ -71,12 +74,17 @@ class Connection {
   struct Trip {
     service::ParcelRef parcel;
     std::size_t from;  // its first command without a reply
+    std::uint64_t sent;
     std::uint64_t deadline;
   };
 
   // The next parcel. False: there is no whole request.
   bool Gather();
   Result<std::size_t> Parse();
+  // Charges and allocates the buffer for the next part of a large request.
+  Status GrowInput();
+  // Discards all replies from now on. The writes that have arrived still run.
+  void LosePeer();
   // False: it waits for its barrier.
   bool Dispatch();
   void SendAway();
@@ -90,7 +98,7 @@ class Connection {
 
   std::size_t Window();
   std::size_t unparsed() const { return in_.size() - parsed_; }
-  std::size_t unsent() const { return out_.size() - sent_; }
+  std::size_t unsent() const { return out_.size(); }
   bool is_away() const;
 
   service::Service& service_;
@@ -103,14 +111,16 @@ class Connection {
   bool has_spoken_ = false;
   bool hungry_ = true;     // what is unparsed is no whole request
   bool finished_ = false;  // the peer sends no more
+  bool peer_lost_ = false;
   bool paused_ = false;
   net::Interest interest_;
 
   std::string in_;
   std::size_t parsed_ = 0;
   protocol::RespParser parser_;
-  std::string out_;
-  std::size_t sent_ = 0;
+  ReplyQueue out_;
+  StallTimer receiving_;
+  StallTimer sending_;
 
   service::ParcelRef parcel_;  // that is here; nullptr, or done: none
   struct Barrier {
@@ -120,7 +130,8 @@ class Connection {
   std::optional<Barrier> barrier_;  // that it waits for
   std::vector<Trip> trips_;
 
-  const std::uint64_t born_;
+  std::optional<std::uint64_t> logged_out_since_;
+  std::uint64_t lingering_since_ = 0;
   std::uint64_t received_at_;
   std::uint64_t sent_at_;  // or when it last had nothing to send
 };

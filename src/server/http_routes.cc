@@ -48,8 +48,9 @@ class HttpReader {
     const std::size_t colon = both.find(':');
     if (colon == std::string::npos) return false;
     return session_
-        .LogIn(service_.users.Verify(colon == 0 ? "default" : both.substr(0, colon),
-                                     both.substr(colon + 1)))
+        .LogIn(service::VerifyPassword(
+            service_, {colon == 0 ? "default" : both.substr(0, colon), both.substr(colon + 1)},
+            *session_.failed_logins()))
         .ok();
   }
 

@@ -51,6 +51,10 @@ void Reactor::With(std::uint64_t connection, std::function<void(Connection&)> ac
   });
 }
 
+void Reactor::Deliver(std::shared_ptr<service::Broadcast> broadcast) {
+  Post([this, broadcast = std::move(broadcast)] { broadcasts_.push_back(broadcast); });
+}
+
 void Reactor::Wake() {
   Post([] {});
 }
@@ -65,7 +69,8 @@ void Reactor::Stop() {
 // ---- a turn -------------------------------------------------------------------------------------
 
 void Reactor::Run() {
-  while (!turn_.stopping_since || !connections_.empty()) {
+  // A publisher on another reactor needs this one, so all reactors stop together.
+  while (!turn_.stopping_since || !connections_.empty() || service_.metrics.connections > 0) {
     const std::span<const net::Poller::Ready> ready = Wait();
     turn_.now = service_.clock.MonotonicNanos();
     turn_.barrier.reset();
@@ -73,6 +78,7 @@ void Reactor::Run() {
     for (const std::uint64_t id : for_next_turn_) List(id);
     Receive(ready);
     OpenMail();
+    DeliverSlice();
     if (turn_.now >= sweep_at_) Sweep();
     ServeAndFlush();
   }
@@ -81,7 +87,7 @@ void Reactor::Run() {
 std::span<const net::Poller::Ready> Reactor::Wait() {
   const std::uint64_t nanos =
       std::min(gathering_.patience(), sweep_at_ - std::min(sweep_at_, turn_.now));
-  bool sleeps = !has_work_ && nanos > 0;
+  bool sleeps = !has_work_ && broadcasts_.empty() && nanos > 0;
   {
     MutexLock lock(mu_);
     asleep_ = sleeps = sleeps && mail_.parcels.empty() && mail_.errands.empty();
@@ -124,7 +130,27 @@ void Reactor::OpenMail() {
   opened_.errands.clear();
 }
 
+void Reactor::DeliverSlice() {
+  for (std::uint64_t work = 0; !broadcasts_.empty(); broadcasts_.pop_front(), next_delivery_ = 0) {
+    service::Broadcast& broadcast = *broadcasts_.front();
+    for (; next_delivery_ < broadcast.deliveries.size(); ++next_delivery_, next_subscriber_ = 0) {
+      const auto& [message, audience] = broadcast.deliveries[next_delivery_];
+      for (; next_subscriber_ < audience->connections.size(); ++next_subscriber_) {
+        if (work >= service::kSliceWork) return;
+        work += service::kDeliveryWork + message->channel.size() +
+                std::min(message->text.size(), service::Message::kCopiedBytesMax);
+        if (Connection* subscriber = List(audience->connections[next_subscriber_]))
+          subscriber->Hear(audience->subscription, message);
+      }
+    }
+    if (--broadcast.reactors_left > 0) continue;
+    service_.broadcasts_pending.Subtract();
+    if (!broadcast.publishers.empty()) hand_back_(broadcast.publishers);
+  }
+}
+
 void Reactor::Sweep() {
+  service_.health.NoteClockLead(service_.log.ClockLeadMs());
   const std::uint64_t timeout =
       std::min<std::uint64_t>(service_.settings.stall_timeout, service_.settings.scan_timeout);
   sweep_at_ = turn_.now +

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <unordered_map>
@@ -28,8 +29,12 @@ class Reactor {
   using SendAway = std::function<void(std::vector<service::ParcelRef>&)>;
   using Welcome = std::function<void(const net::Listener&, std::unique_ptr<net::Stream>)>;
 
-  Reactor(service::Service& service, std::unique_ptr<net::Poller> poller, SendAway send_away)
-      : service_(service), poller_(std::move(poller)), send_away_(std::move(send_away)) {}
+  Reactor(service::Service& service, std::unique_ptr<net::Poller> poller, SendAway send_away,
+          SendAway hand_back)
+      : service_(service),
+        poller_(std::move(poller)),
+        send_away_(std::move(send_away)),
+        hand_back_(std::move(hand_back)) {}
 
   // REQUIRES: before Run.
   Status Listen(std::vector<std::unique_ptr<net::Listener>> listeners, Welcome welcome);
@@ -41,6 +46,8 @@ class Reactor {
   void TakeBack(std::vector<service::ParcelRef>& parcels) EXCLUDES(mu_);
   // On its thread, if it still has that connection.
   void With(std::uint64_t connection, std::function<void(Connection&)> act);
+  // Delivers the messages to its own connections, in slices.
+  void Deliver(std::shared_ptr<service::Broadcast> broadcast);
   void Wake();
   void Stop();
 
@@ -56,6 +63,7 @@ class Reactor {
   void Accept(net::Listener& listener);
   Status WatchListeners(net::Interest interest);
   void OpenMail() EXCLUDES(mu_);
+  void DeliverSlice();
   void Sweep();
   void ServeAndFlush();
   // Has it served in this turn; nullptr: it is gone.
@@ -64,6 +72,7 @@ class Reactor {
   service::Service& service_;
   const std::unique_ptr<net::Poller> poller_;
   const SendAway send_away_;
+  const SendAway hand_back_;
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   Welcome welcome_;
   bool accepts_rest_ = false;  // after an error, until the next sweep
@@ -76,6 +85,10 @@ class Reactor {
   bool has_work_ = false;  // one of those does not wait for a barrier
   std::uint64_t sweep_at_ = 0;
   Mail opened_;
+  std::deque<std::shared_ptr<service::Broadcast>> broadcasts_;
+  // The position within the first broadcast.
+  std::size_t next_delivery_ = 0;
+  std::size_t next_subscriber_ = 0;
 
   Mutex mu_;
   Mail mail_ GUARDED_BY(mu_);

@@ -64,7 +64,8 @@ Status Server::Start(const Access& access) {
   do {
     ASSIGN_OR_RETURN(auto poller, network.NewPoller());
     reactors_.push_back(std::make_unique<Reactor>(service_, std::move(poller),
-                                                  std::bind_front(&Server::SendAway, this)));
+                                                  std::bind_front(&Server::SendAway, this),
+                                                  std::bind_front(&Server::HandBack, this)));
   } while (reactors_.size() < settings.reactors);
   RETURN_IF_ERROR(
       reactors_.front()->Listen(std::move(listeners), std::bind_front(&Server::Welcome, this)));
@@ -84,6 +85,10 @@ Status Server::StartWorkers() {
   using enum service::Route;
   for (auto& workers : workers_)
     workers.emplace(service_, around_.network, std::bind_front(&Server::HandBack, this));
+  unbounded_workers_.emplace(service_, around_.network, std::bind_front(&Server::HandBack, this));
+  WorkersFor(kRead).PassOn(service::WorkClass::kLong, WorkersFor(kWalk));
+  WorkersFor(kWalk).PassOn(service::WorkClass::kUnbounded, *unbounded_workers_);
+  RETURN_IF_ERROR(unbounded_workers_->StartPool("beachd-explain", 1));
   const std::size_t readers = service_.settings.read_threads;
   RETURN_IF_ERROR(WorkersFor(kRead).StartPool("beachd-read", readers));
   RETURN_IF_ERROR(WorkersFor(kWalk).StartPool("beachd-walk", (readers + 1) / 2));
@@ -107,6 +112,7 @@ void Server::EndThreads() {
   threads_.clear();
   around_.log.OnProgress([] {});
   for (auto& workers : workers_) workers.reset();
+  unbounded_workers_.reset();
   reactors_.clear();
 }
 
@@ -140,10 +146,15 @@ void Server::Welcome(const net::Listener& listener, std::unique_ptr<net::Stream>
 }
 
 void Server::SendAway(std::vector<service::ParcelRef>& parcels) {
+  const auto pool_of = [](const service::ParcelRef& parcel) {
+    const bool is_long_read =
+        parcel->route == service::Route::kRead && parcel->work_class != service::WorkClass::kShort;
+    return is_long_read ? service::Route::kWalk : parcel->route;
+  };
   for (auto first = parcels.begin(); first != parcels.end();) {
-    const service::Route route = (*first)->route;
+    const service::Route route = pool_of(*first);
     const auto last = std::find_if(first, parcels.end(),
-                                   [route](const auto& parcel) { return parcel->route != route; });
+                                   [&](const auto& parcel) { return pool_of(parcel) != route; });
     WorkersFor(route).Add({std::exchange(first, last), last});
   }
   parcels.clear();
@@ -161,11 +172,10 @@ void Server::HandBack(std::vector<service::ParcelRef>& parcels) {
   }
 }
 
-void Server::Deliver(std::uint64_t connection, service::Subscription subscription,
-                     std::shared_ptr<const service::Message> message) {
-  ReactorOf(connection)
-      .With(connection, [to = std::move(subscription), told = std::move(message)](
-                            Connection& listener) { listener.Hear(to, *told); });
+void Server::Deliver(const std::shared_ptr<service::Broadcast>& broadcast) {
+  service_.broadcasts_pending.Add();
+  broadcast->reactors_left = reactors_.size();
+  for (const auto& reactor : reactors_) reactor->Deliver(broadcast);
 }
 
 void Server::Disconnect(std::uint64_t connection) {

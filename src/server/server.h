@@ -5,6 +5,7 @@
 //                      +- a write -> sequencer -> commit log -> Db --------> reply
 //
 // Reads from the device, walks, chores and passwords have a pool each: none waits for another kind.
+// A read that proves to be long moves to the pool of walks, where it runs in slices (work.h).
 //
 // Thread safety: Start, Stop and the destructor by one thread; the rest from any.
 #pragma once
@@ -63,8 +64,7 @@ class Server final : private service::Host {
   service::Service& service() { return service_; }
 
  private:
-  void Deliver(std::uint64_t connection, service::Subscription subscription,
-               std::shared_ptr<const service::Message> message) override;
+  void Deliver(const std::shared_ptr<service::Broadcast>& broadcast) override;
   void Disconnect(std::uint64_t connection) override;
   void AskToStop() override { around_.ask_to_stop(); }
   service::ProcessUsage Usage() override { return around_.usage(); }
@@ -83,7 +83,8 @@ class Server final : private service::Host {
   std::optional<net::TlsContext> tls_ GUARDED_BY(mu_);
   std::vector<std::unique_ptr<Reactor>> reactors_;
   std::array<std::optional<Workers>, service::kRoutes - 1> workers_;  // all but kSession
-  std::vector<std::unique_ptr<net::Thread>> threads_;                 // of the reactors
+  std::optional<Workers> unbounded_workers_;
+  std::vector<std::unique_ptr<net::Thread>> threads_;  // of the reactors
 };
 
 }  // namespace beachdb::server

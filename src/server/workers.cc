@@ -1,7 +1,6 @@
 #include "server/workers.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "base/try.h"
 #include "service/evaluator.h"
@@ -36,12 +35,13 @@ Status Workers::StartPool(const char* name, std::size_t threads) {
 void Workers::Add(std::span<service::ParcelRef> parcels) {
   {
     MutexLock lock(mu_);
-    std::move(parcels.begin(), parcels.end(), std::back_inserter(waiting_));
+    for (service::ParcelRef& parcel : parcels) waiting_.Push(std::move(parcel));
     // Behind a disk that hangs nobody takes what deadlines leave here.
     if (waiting_.size() >= purge_at_ || service_.memory.left() == 0) {
-      std::erase_if(waiting_, [](const service::ParcelRef& parcel) { return parcel->abandoned(); });
+      waiting_.RemoveAbandoned();
       purge_at_ = 2 * waiting_.size() + 64;
     }
+    waiting_count_ = waiting_.size();
   }
   WakeSome(1);  // who leaves some wakes the next
 }
@@ -63,8 +63,7 @@ void Workers::WakeSome(std::size_t count) {
   }
 }
 
-bool Workers::Take(std::deque<service::ParcelRef>& taken, std::size_t most, IfNone if_none,
-                   CondVar& own) {
+bool Workers::Take(service::FairQueue& taken, std::size_t most, IfNone if_none, CondVar& own) {
   MutexLock lock(mu_);
   while (if_none == IfNone::kWait && (waiting_.empty() || taken.size() >= most) &&
          !std::exchange(news_, false) && !ending_) {
@@ -72,14 +71,14 @@ bool Workers::Take(std::deque<service::ParcelRef>& taken, std::size_t most, IfNo
     network_.Wait(mu_, own);
     std::erase(sleepers_, &own);
   }
-  for (; !waiting_.empty() && taken.size() < most; waiting_.pop_front())
-    taken.push_back(std::move(waiting_.front()));
+  while (!waiting_.empty() && taken.size() < most) taken.Push(waiting_.Pop());
+  waiting_count_ = waiting_.size();
   return !ending_;
 }
 
 void Workers::RunSequencer(CondVar& own) {
   service::Sequencer sequencer(service_);
-  std::deque<service::ParcelRef> taken;
+  service::FairQueue taken;
   std::vector<service::ParcelRef> answered;
   for (IfNone if_none = IfNone::kWait;
        Take(taken, service::Sequencer::kTurnCommandsMax, if_none, own);) {
@@ -88,31 +87,36 @@ void Workers::RunSequencer(CondVar& own) {
   }
 }
 
-void Workers::TakeCompanions(std::deque<service::ParcelRef>& taken) {
+void Workers::TakeCompanions(std::vector<service::ParcelRef>& taken) {
   {
     MutexLock lock(mu_);
-    for (std::size_t keys = taken.front()->lookups(); !waiting_.empty(); waiting_.pop_front()) {
-      keys += waiting_.front()->lookups();
-      if (taken.front()->route != service::Route::kRead || keys > service::Evaluator::kAhead) break;
-      taken.push_back(std::move(waiting_.front()));
+    std::deque<service::ParcelRef>& others = waiting_.short_work();
+    const bool shares = taken.front()->route == service::Route::kRead &&
+                        taken.front()->work_class == service::WorkClass::kShort;
+    for (std::size_t keys = taken.front()->lookups(); shares && !others.empty();
+         others.pop_front()) {
+      keys += others.front()->lookups();
+      if (keys > service::Evaluator::kAhead) break;
+      taken.push_back(std::move(others.front()));
     }
+    waiting_count_ = waiting_.size();
     if (waiting_.empty()) return;
   }
   WakeSome(1);
 }
 
 void Workers::RunTogether(std::span<const service::ParcelRef> parcels) {
-  service::Evaluator evaluator(service_, {}, service_.log.NowMs());
+  service::Evaluator evaluator(service_, {.waiting = &waiting_count_}, service_.log.NowMs());
   for (const service::ParcelRef& parcel : parcels) evaluator.Plan(*parcel);
   const std::uint64_t now = service_.clock.MonotonicNanos();
   std::size_t planned = 0;
   for (const service::ParcelRef& parcel : parcels) {
-    parcel->timing.taken = parcel->timing.run = now;
+    if (parcel->suspension == nullptr) parcel->timing.taken = parcel->timing.run = now;
     if (parcel->route == service::Route::kPassword) {
       const service::Command& login = parcel->commands().front();
       const service::Credentials given =
           *service::CredentialsIn(*login.verb, parcel->ArgsOf(login));
-      parcel->verified = service_.users.Verify(given.name, given.password);
+      parcel->verified = service::VerifyPassword(service_, given, *parcel->failed_logins);
     } else {
       evaluator.RunSome(*parcel, planned, parcel->replies);
       parcel->Account();
@@ -122,15 +126,22 @@ void Workers::RunTogether(std::span<const service::ParcelRef> parcels) {
 }
 
 void Workers::RunInPool(CondVar& own) {
-  std::vector<service::ParcelRef> wanted;
-  for (std::deque<service::ParcelRef> taken; Take(taken, 1, IfNone::kWait, own); taken.clear()) {
+  std::vector<service::ParcelRef> taken;
+  for (service::FairQueue first; Take(first, 1, IfNone::kWait, own);) {
+    taken = {first.Pop()};
     TakeCompanions(taken);
+    std::erase_if(taken, [](const service::ParcelRef& parcel) { return !parcel->Take(); });
+    if (taken.empty()) continue;
+    RunTogether(taken);
     for (service::ParcelRef& parcel : taken) {
-      if (parcel->Take()) wanted.push_back(std::move(parcel));
+      if (parcel->work_class == service::WorkClass::kShort) continue;
+      // The next command is long, or is not finished: it waits behind other connections.
+      Workers& pool = parcel->work_class == passed_class_ ? *passed_to_ : *this;
+      if (parcel->Requeue()) pool.Add({&parcel, 1});
+      parcel.reset();
     }
-    if (wanted.empty()) continue;
-    RunTogether(wanted);
-    hand_back_(wanted);
+    std::erase(taken, nullptr);
+    if (!taken.empty()) hand_back_(taken);
   }
 }
 

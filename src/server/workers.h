@@ -11,6 +11,7 @@
 
 #include "base/mutex.h"
 #include "net/network.h"
+#include "service/fair_queue.h"
 #include "service/parcel.h"
 #include "service/service.h"
 
@@ -29,6 +30,13 @@ class Workers {
   Status StartSequencer();
   Status StartPool(const char* name, std::size_t threads);
 
+  // Sends parcels that prove to be of this class to `pool`, which outlives this one.
+  // REQUIRES: no thread has started.
+  void PassOn(service::WorkClass work_class, Workers& pool) {
+    passed_class_ = work_class;
+    passed_to_ = &pool;
+  }
+
   // Moves from them.
   void Add(std::span<service::ParcelRef> parcels) EXCLUDES(mu_);
   // The commit log has news.
@@ -37,10 +45,10 @@ class Workers {
  private:
   enum class IfNone : std::uint8_t { kWait, kReturn };
   // Moves up to so many parcels to `taken`. False: it is time to end.
-  bool Take(std::deque<service::ParcelRef>& taken, std::size_t most, IfNone if_none, CondVar& own)
+  bool Take(service::FairQueue& taken, std::size_t most, IfNone if_none, CondVar& own)
       EXCLUDES(mu_);
   // Adds to one parcel of reads those that can wait for the device together with it.
-  void TakeCompanions(std::deque<service::ParcelRef>& taken) EXCLUDES(mu_);
+  void TakeCompanions(std::vector<service::ParcelRef>& taken) EXCLUDES(mu_);
   void WakeSome(std::size_t count) EXCLUDES(mu_);
   void RunSequencer(CondVar& own);
   void RunInPool(CondVar& own);
@@ -50,9 +58,12 @@ class Workers {
   service::Service& service_;
   net::Network& network_;
   const HandBack hand_back_;
+  service::WorkClass passed_class_ = service::WorkClass::kUnbounded;
+  Workers* passed_to_ = this;
 
   Mutex mu_;
-  std::deque<service::ParcelRef> waiting_ GUARDED_BY(mu_);
+  service::FairQueue waiting_ GUARDED_BY(mu_);
+  service::Relaxed waiting_count_;            // a copy of its size, which running commands read
   std::size_t purge_at_ GUARDED_BY(mu_) = 0;  // the size at which abandoned ones are looked for
   std::vector<CondVar*> sleepers_ GUARDED_BY(mu_);
   bool news_ GUARDED_BY(mu_) = false;

@@ -1,9 +1,18 @@
-// The memory that clients hold in the server, against the option client-memory.
-// Thread safety: a Budget from any thread; a Charge belongs to one at a time.
+// The memory that clients hold in the server, measured against the option client-memory.
+//
+// Memory is charged before it is allocated. Three rules leave memory for other clients:
+//   - A connection may hold half of the memory that the other connections leave.
+//   - Retained memory, which an idle connection can keep for ever, is limited to a quarter of
+//     client-memory for each connection and to a half for all of them.
+//   - A charge of at most Budget::kSmall is never refused.
+//
+// Thread safety: a Budget and a ConnectionMemory are thread-safe. A Charge belongs to one thread at
+// a time.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <utility>
 
 #include "service/settings.h"
@@ -13,7 +22,6 @@ namespace beachdb::service {
 
 class Budget {
  public:
-  // What is no larger gets through whatever others hold: nobody can lock the rest out.
   static constexpr std::size_t kSmall = 16u << 10;
 
   explicit Budget(const Relaxed& limit) : limit_(limit) {}
@@ -24,39 +32,77 @@ class Budget {
     const std::uint64_t used = used_, limit = limit_;
     return used < limit ? limit - used : 0;
   }
+  // Counts a refusal, and returns its error.
   Error Refusal() {
     refusals_.Add();
-    return Refused("clients hold too much of client-memory");
+    return RefusalError();
+  }
+  static Error RefusalError() {
+    return Refused(
+        "clients hold too much of client-memory for this request; retry, send less at once, or "
+        "raise that option");
   }
 
  private:
   friend class Charge;
   const Relaxed& limit_;
   Relaxed used_;
+  Relaxed retained_;
   Relaxed refusals_;
 };
 
-// One holder's part of it.
+// The part of the budget that one connection holds.
+struct ConnectionMemory {
+  Relaxed used;
+  Relaxed retained;
+};
+
+// The memory of one buffer or table.
 class Charge {
  public:
-  explicit Charge(Budget& budget) : budget_(budget) {}
+  // Watches, subscriptions, open scans and queued transactions are retained.
+  enum class Kind : std::uint8_t { kTransient, kRetained };
+
+  // REQUIRES: a retained charge has an owner.
+  explicit Charge(Budget& budget, std::shared_ptr<ConnectionMemory> owner = nullptr,
+                  Kind kind = Kind::kTransient)
+      : budget_(budget), owner_(std::move(owner)), kind_(kind) {}
   Charge(const Charge&) = delete;
   Charge& operator=(const Charge&) = delete;
   ~Charge() { Set(0); }
 
+  // Records what is allocated, without a check.
   void Set(std::size_t bytes) {
-    if (bytes != bytes_) budget_.used_.Add(bytes - std::exchange(bytes_, bytes));
+    if (bytes == bytes_) return;
+    const std::uint64_t change = bytes - std::exchange(bytes_, bytes);
+    budget_.used_.Add(change);
+    if (owner_ != nullptr) owner_->used.Add(change);
+    if (kind_ != Kind::kRetained) return;
+    budget_.retained_.Add(change);
+    owner_->retained.Add(change);
   }
-  // Set to so many more, if the budget has them.
+  // Charges `more` bytes before they are allocated, or returns TRYAGAIN.
   Status Grow(std::size_t more) {
-    if (bytes_ + more > Budget::kSmall && more > budget_.left()) return budget_.Refusal();
     Set(bytes_ + more);
-    return OkStatus();
+    if (IsAllowed()) return OkStatus();
+    Set(bytes_ - more);
+    return budget_.Refusal();
   }
   std::size_t bytes() const { return bytes_; }
+  const std::shared_ptr<ConnectionMemory>& owner() const { return owner_; }
 
  private:
+  bool IsAllowed() const {
+    const bool retained = kind_ == Kind::kRetained;
+    if ((retained ? std::size_t{owner_->retained} : bytes_) <= Budget::kSmall) return true;
+    const std::uint64_t limit = budget_.limit_;
+    if (retained && (owner_->retained > limit / 4 || budget_.retained_ > limit / 2)) return false;
+    return budget_.used_ + (owner_ != nullptr ? std::uint64_t{owner_->used} : 0) <= limit;
+  }
+
   Budget& budget_;
+  const std::shared_ptr<ConnectionMemory> owner_;
+  const Kind kind_;
   std::size_t bytes_ = 0;
 };
 

@@ -1,14 +1,42 @@
 #include "service/call.h"
 
+#include <utility>
+
 #include <fmt/format.h>
 
 #include "base/strings.h"
 #include "base/try.h"
 
 namespace beachdb::service {
+namespace {
+
+class EachKey final : public Task {
+ public:
+  using Visit = Result<bool> (*)(Call&, std::size_t);
+  using Finish = Status (*)(Call&, std::int64_t);
+  EachKey(Visit visit, Finish finish) : visit_(visit), finish_(finish) {}
+
+  Result<bool> Run(Call& call) override {
+    while (next_ < call.args.size() && !call.in_vain()) {
+      ASSIGN_OR_RETURN(const bool counts, visit_(call, next_++));
+      count_ += counts ? 1 : 0;
+      if (next_ < call.args.size() && call.ShouldYield()) return false;
+    }
+    RETURN_IF_ERROR(finish_(call, count_));
+    return true;
+  }
+
+ private:
+  const Visit visit_;
+  const Finish finish_;
+  std::size_t next_ = 1;
+  std::int64_t count_ = 0;
+};
+
+}  // namespace
 
 Call::Call(Evaluator& evaluator, Parcel& its_parcel, std::size_t index, std::size_t planned,
-           protocol::Reply& its_reply)
+           protocol::Reply& its_reply, std::size_t reply_mark)
     : service(evaluator.service_),
       parcel(its_parcel),
       command(parcel.commands()[index]),
@@ -17,26 +45,93 @@ Call::Call(Evaluator& evaluator, Parcel& its_parcel, std::size_t index, std::siz
       evaluator_(evaluator),
       index_(index),
       planned_(planned),
-      reply_mark_(reply.mark()),
+      reply_mark_(reply_mark),
       turn_mark_(evaluator.place_.turn != nullptr ? turn().mark() : Turn::Mark()),
       turn_bytes_(evaluator.place_.turn != nullptr ? turn().bytes() : 0) {}
 
 Status Call::Run() {
-  return command.verb != nullptr ? command.verb->run(*this) : Replied(reply.Raw(args[0]));
+  if (command.verb == nullptr) return Replied(reply.Raw(args[0]));
+  // The arguments are adjacent in their parcel.
+  const auto arg_bytes = static_cast<std::uint64_t>(args.back().end() - args.front().begin());
+  RETURN_IF_ERROR(Spend(kEntryWork + arg_bytes + args.size() * sizeof(std::string_view)));
+  Status done = command.verb->run(*this);
+  work() += reply.mark() - reply_mark_;
+  return done;
+}
+
+void Call::Undo() {
+  if (in_turn()) turn().Rewind(turn_mark_);
+  reply.Rewind(reply_mark_);
 }
 
 void Call::Fail(const Error& error) {
   service.metrics.Of(*command.verb).failed.Add();
-  if (evaluator_.place_.turn != nullptr) turn().Rewind(turn_mark_);
-  if (command.members > 0) parcel.selected.reset();
-  reply.Rewind(reply_mark_);
+  // An EXEC may follow a failed WATCH in a pipeline, and must not run unwatched.
+  if (command.watch != nullptr) command.watch->broken = true;
+  Undo();
   reply.Failure(error);
 }
 
-Call Call::Member(std::size_t i) {
-  Call member(evaluator_, parcel, index_ + 1 + i, planned_, reply);
+Status Call::RunMember(std::size_t i) {
+  Call member(evaluator_, parcel, index_ + 1 + i, planned_, reply, reply.mark());
   member.turn_bytes_ = turn_bytes_;
-  return member;
+  const std::uint64_t work_before = work();
+  const std::uint64_t loaded_before = evaluator_.bytes_loaded_;
+  const std::uint64_t began = service.clock.MonotonicNanos();
+  const Status done = member.Run();
+  // The elapsed time catches work that nothing has counted. A wait for the device is not work.
+  if (evaluator_.bytes_loaded_ == loaded_before)
+    work() = std::max(work(), work_before + (service.clock.MonotonicNanos() - began) / 2);
+  if (done.ok()) return done;
+  if (done.error().code() == Code::kNotSupported || done.error().code() == Code::kBusy) return done;
+  member.Fail(done.error());
+  return OkStatus();
+}
+
+Status Call::RunInSlices(std::unique_ptr<Task> task) {
+  // Slices limit a task in a pool. Elsewhere the command's budget does.
+  const bool in_pool = !in_turn() && evaluator_.place_.session == nullptr;
+  if (in_pool && (parcel.route == Route::kWalk || parcel.work_class != WorkClass::kShort))
+    evaluator_.command_work_end_ = UINT64_MAX;
+  ASSIGN_OR_RETURN(const bool done, task->Run(*this));
+  if (!done) evaluator_.unfinished_ = std::move(task);
+  return OkStatus();
+}
+
+bool Call::ShouldYield() {
+  if (work_max() != UINT64_MAX || work() < evaluator_.slice_work_end_) return false;
+  if (evaluator_.place_.waiting == nullptr || *evaluator_.place_.waiting > 0) return true;
+  evaluator_.BeginSlice();
+  return false;
+}
+
+Status Call::ForEachKey(Result<bool> (*visit)(Call&, std::size_t),
+                        Status (*finish)(Call&, std::int64_t)) {
+  return RunInSlices(std::make_unique<EachKey>(visit, finish));
+}
+
+Status Call::RequireUnboundedPool() {
+  evaluator_.needs_ = WorkClass::kUnbounded;
+  return parcel.work_class == WorkClass::kUnbounded ? OkStatus() : Refused("the command must wait");
+}
+
+Result<std::string*> Call::NewBuffer(std::size_t bytes) {
+  RETURN_IF_ERROR(Spend(bytes));
+  if (in_turn()) {
+    RETURN_IF_ERROR(turn().Reserve(bytes));
+    return &turn().NewBuffer();
+  }
+  buffer_ = std::make_unique<Buffer>(service.memory);
+  RETURN_IF_ERROR(buffer_->charge.Grow(bytes));
+  return &buffer_->bytes;
+}
+
+void Call::AfterCommit(std::function<void()> effect) const {
+  in_turn() ? turn().AddHook({.on_commit = std::move(effect)}) : effect();
+}
+
+void Call::OnRollback(std::function<void()> undo) const {
+  if (in_turn()) turn().AddHook({.on_rollback = std::move(undo)});
 }
 
 Result<std::int64_t> Call::Integer(std::size_t i) const {
@@ -62,12 +157,28 @@ Status Call::CheckAdmin() const {
                            user().name, command.verb->name, protocol::Lower(args[1])));
 }
 
-Result<Found> Call::Get(std::size_t i) {
+Result<Found> Call::SpendOn(Result<Found> value) {
+  if (value.ok() && *value) RETURN_IF_ERROR(Spend((*value)->bytes.size()));
+  return value;
+}
+
+Result<Found> Call::Get(std::size_t i) { return SpendOn(LookUp(i)); }
+
+Result<Found> Call::Find(std::string_view key) {
+  return SpendOn(evaluator_.Read(key, Evaluator::kUnplanned));
+}
+
+Result<bool> Call::Exists(std::size_t i) {
+  ASSIGN_OR_RETURN(const Found value, LookUp(i));
+  return value.has_value();
+}
+
+Result<Found> Call::LookUp(std::size_t i) {
   const KeySpec& keys = command.verb->keys;
   Result<Found> value =
       command.looks_up
           ? evaluator_.Read(args[i], planned_ + command.first_lookup + (i - keys.first) / keys.step)
-          : Find(args[i]);
+          : evaluator_.Read(args[i], Evaluator::kUnplanned);
   if (value.ok() && command.verb->route == Route::kRead) CountRead(*value);
   return value;
 }
@@ -99,11 +210,20 @@ Status Call::Write(Change change) {
   const std::uint64_t max = service.settings.max_request_size;
   if (turn().bytes() - turn_bytes_ + change.value.size() > max) {
     service.metrics.too_large.Add();
-    return Error(Code::kNotSupported,
-                 "ERR a transaction may write " + FormatBytes(max) + " (max-request-size)");
+    return Error(Code::kNotSupported, "ERR a transaction may write " + FormatBytes(max) +
+                                          " (max-request-size), and a change to a part of a value "
+                                          "writes all of it: split it, or raise that option");
   }
-  for (std::string_view* bytes : {&change.key, &change.value}) {
-    if (!bytes->empty() && !parcel.Holds(*bytes)) *bytes = turn().Keep(*bytes);
+  const std::size_t size = change.key.size() + change.value.size();
+  RETURN_IF_ERROR(
+      Spend(size + (change.what == Change::What::kDeleteRange ? kRangeDeleteWork : kEntryWork)));
+  // This pays for the change, its index entries, and its copy in the batch or in a message.
+  constexpr std::size_t kChangeBytes = 192;
+  RETURN_IF_ERROR(turn().Reserve(size + kChangeBytes));
+  for (std::string_view* bytes : {&change.value, &change.key}) {
+    if (bytes->empty() || parcel.Holds(*bytes) || turn().IsNewestBuffer(*bytes)) continue;
+    RETURN_IF_ERROR(turn().Reserve(bytes->size()));
+    *bytes = turn().Keep(*bytes);
   }
   turn().Add(change);
   return OkStatus();

@@ -1,12 +1,18 @@
 // One command as its verb sees it: arguments, keys to read and write, and a reply to give.
 //
-// Keys are as they are stored (keyspace.h), in the arguments already. Of the values that it has
-// read, the latest two are good.
+// Keys are as they are stored (keyspace.h), in the arguments already. Only the two most recently
+// read values remain valid.
+//
+// A command may be undone and run again, so a side effect outside the database goes through
+// AfterCommit or OnRollback.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "protocol/reply.h"
@@ -18,13 +24,36 @@ namespace beachdb::service {
 class Call {
  public:
   Call(Evaluator& evaluator, Parcel& its_parcel, std::size_t index, std::size_t planned,
-       protocol::Reply& its_reply);
+       protocol::Reply& its_reply, std::size_t reply_mark);
 
   Status Run();
   // Undoes what it has written, and replies with the error.
   void Fail(const Error& error);
-  // The i-th command of its transaction.
-  Call Member(std::size_t i);
+  void Undo();
+  // Runs the i-th command of its transaction. Returns only an error that fails the transaction.
+  Status RunMember(std::size_t i);
+
+  // Work (work.h). Lookups, writes, arguments and replies are counted without these calls.
+  Status Spend(std::uint64_t units) { return evaluator_.Spend(units); }
+  std::uint64_t& work() const { return evaluator_.work_; }
+  std::uint64_t work_max() const { return evaluator_.command_work_end_; }
+  // Runs the task, in slices if this is a pool. The command must return the result at once.
+  Status RunInSlices(std::unique_ptr<Task> task);
+  // Returns whether a Task should stop now, so that other connections are served.
+  bool ShouldYield();
+  // Returns an error, which the command must return, until the command runs in the pool for work
+  // without a bound.
+  Status RequireUnboundedPool();
+  // Charges `bytes` of memory and work, and returns an empty string that outlives the command. Put
+  // does not copy the newest one.
+  Result<std::string*> NewBuffer(std::size_t bytes);
+
+  // Runs `effect` when the command's turn has committed, or at once outside a turn.
+  void AfterCommit(std::function<void()> effect) const;
+  // Runs `undo` if the command is undone.
+  void OnRollback(std::function<void()> undo) const;
+  std::size_t index() const { return index_; }  // in its parcel
+  bool in_turn() const { return evaluator_.place_.turn != nullptr; }
 
   // Arguments.
   bool Is(std::size_t i, std::string_view lower) const {
@@ -41,7 +70,13 @@ class Call {
 
   // Keys. Get: the one that is argument i.
   Result<Found> Get(std::size_t i);
-  Result<Found> Find(std::string_view key) { return evaluator_.Read(key, Evaluator::kUnplanned); }
+  Result<Found> Find(std::string_view key);
+  // Returns whether argument i has a value. Unlike Get it does not count the value's bytes.
+  Result<bool> Exists(std::size_t i);
+  // Calls `visit` for each argument from 1 on, in slices, and then `finish` with the number of
+  // calls that returned true.
+  Status ForEachKey(Result<bool> (*visit)(Call&, std::size_t),
+                    Status (*finish)(Call&, std::int64_t));
   // Counts a keyspace hit or miss. Get does this for Route::kRead; a command that writes calls it
   // if it also returns the old value.
   void CountRead(const Found& value) {
@@ -66,8 +101,7 @@ class Call {
 
   const std::shared_ptr<Db>& db() const { return evaluator_.db_; }
   std::int64_t now_ms() const { return static_cast<std::int64_t>(evaluator_.now_ms_); }
-  std::size_t bytes_read() const { return evaluator_.bytes_read(); }  // by those before it, too
-  const User& user() const { return *parcel.user; }
+  const User& user() const { return *parcel.login.user; }
   Session& session() const { return *evaluator_.place_.session; }  // REQUIRES: Route::kSession
   Turn& turn() const { return *evaluator_.place_.turn; }           // REQUIRES: Route::kWrite
 
@@ -78,12 +112,21 @@ class Call {
   protocol::Reply& reply;
 
  private:
+  Result<Found> LookUp(std::size_t i);
+  Result<Found> SpendOn(Result<Found> value);
+
   Evaluator& evaluator_;
   const std::size_t index_;
   const std::size_t planned_;
   const std::size_t reply_mark_;
   const Turn::Mark turn_mark_;
-  std::size_t turn_bytes_ = 0;  // when it began, or its transaction did
+  struct Buffer {
+    explicit Buffer(Budget& budget) : charge(budget) {}
+    Charge charge;
+    std::string bytes;
+  };
+  std::unique_ptr<Buffer> buffer_;  // outside a turn
+  std::size_t turn_bytes_ = 0;      // when it began, or its transaction did
 };
 
 }  // namespace beachdb::service

@@ -1,20 +1,24 @@
 #include "service/channels.h"
 
 #include "protocol/words.h"
+#include "service/work.h"
 
 namespace beachdb::service {
 
 void Channels::Add(const Subscription& subscription, std::uint64_t connection) {
   MutexLock lock(mu_);
   if (subscription.is_pattern && !connections_.contains(subscription)) ++patterns_;
-  connections_[subscription].insert(connection);
+  Subscribers& subscribers = connections_[subscription];
+  subscribers.all.insert(connection);
+  subscribers.audience.reset();
 }
 
 void Channels::Remove(const Subscription& subscription, std::uint64_t connection) {
   MutexLock lock(mu_);
-  std::set<std::uint64_t>& connections = connections_[subscription];
-  connections.erase(connection);
-  if (!connections.empty()) return;
+  Subscribers& subscribers = connections_[subscription];
+  subscribers.all.erase(connection);
+  subscribers.audience.reset();
+  if (!subscribers.all.empty()) return;
   if (subscription.is_pattern) --patterns_;
   connections_.erase(subscription);
 }
@@ -24,26 +28,35 @@ std::size_t Channels::CountDistinct(bool patterns) const {
   return patterns ? patterns_ : connections_.size() - patterns_;
 }
 
-Channels::Listeners Channels::ListenersOf(std::string_view channel) const {
-  Listeners listeners;
-  const auto add = [&](const auto& entry) {
-    for (const std::uint64_t connection : entry.second)
-      listeners.emplace_back(connection, entry.first);
+Audiences Channels::AudiencesOf(std::string_view channel, std::uint64_t& work,
+                                std::uint64_t work_max) {
+  Audiences audiences;
+  const auto add = [&](const Subscription& subscription, Subscribers& subscribers) {
+    if (subscribers.audience == nullptr) {
+      subscribers.audience = std::make_shared<Audience>(
+          Audience{subscription, {subscribers.all.begin(), subscribers.all.end()}});
+    }
+    audiences.push_back(subscribers.audience);
   };
   MutexLock lock(mu_);
   if (const auto named = connections_.find({false, std::string(channel)});
       named != connections_.end())
-    add(*named);
-  for (auto pattern = connections_.lower_bound({true}); pattern != connections_.end(); ++pattern) {
-    if (protocol::GlobMatches(pattern->first.name, channel)) add(*pattern);
+    add(named->first, named->second);
+  for (auto pattern = connections_.lower_bound({true});
+       pattern != connections_.end() && work <= work_max; ++pattern) {
+    std::uint64_t steps = 0;
+    const std::optional<bool> matches = protocol::GlobMatcher(pattern->first.name, channel)
+                                            .Advance(steps, (work_max - work) / kGlobStepWork + 1);
+    work += kEntryWork + steps * kGlobStepWork;
+    if (matches.value_or(false)) add(pattern->first, pattern->second);
   }
-  return listeners;
+  return audiences;
 }
 
 std::size_t Channels::CountOf(const Subscription& subscription) const {
   MutexLock lock(mu_);
   const auto found = connections_.find(subscription);
-  return found == connections_.end() ? 0 : found->second.size();
+  return found == connections_.end() ? 0 : found->second.all.size();
 }
 
 std::optional<Subscription> Channels::From(const Subscription& first) const {

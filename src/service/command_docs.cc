@@ -179,6 +179,7 @@ constexpr SubcommandDoc kSubcommandDocs[] = {
     {"object", "help", 2, 0, "", kHelpSummary},
     {"pubsub", "channels", -2, kDocPubsub, "[pattern]", "Lists the channels that have subscribers."},
     {"pubsub", "numsub", -2, kDocPubsub, "[channel ...]", "Counts the subscribers of each channel."},
+    {"pubsub", "help", 2, 0, "", kHelpSummary},
     {"pubsub", "numpat", 2, kDocPubsub, "", "Counts the patterns that have subscribers."},
     {"slowlog", "get", -2, kDocAdmin, "[count]", "Returns the latest entries: 10 by default, all for -1."},
     {"slowlog", "len", 2, kDocAdmin, "", "Returns the number of entries."},

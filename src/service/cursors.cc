@@ -5,13 +5,15 @@ namespace beachdb::service {
 std::uint64_t ScanCursors::Remember(std::string key, std::size_t bytes_max) {
   constexpr std::size_t kEntryBytes = 128;
   MutexLock lock(mu_);
-  for (; charge_.bytes() > bytes_max; entries_.pop_front()) {
-    charge_.Set(charge_.bytes() - entries_.front().second.size() - kEntryBytes);
-    places_.erase(entries_.front().first);
+  while (charge_.bytes() > bytes_max) {
+    Entries& victims = used_.size() > unused_.size() ? used_ : unused_;
+    charge_.Set(charge_.bytes() - victims.front().key.size() - kEntryBytes);
+    places_.erase(victims.front().cursor);
+    victims.pop_front();
   }
   charge_.Set(charge_.bytes() + key.size() + kEntryBytes);
   ++last_;
-  places_[last_] = entries_.emplace(entries_.end(), last_, std::move(key));
+  places_[last_] = unused_.insert(unused_.end(), {last_, std::move(key)});
   return last_;
 }
 
@@ -19,8 +21,9 @@ std::optional<std::string> ScanCursors::Recall(std::uint64_t cursor) {
   MutexLock lock(mu_);
   const auto place = places_.find(cursor);
   if (place == places_.end()) return std::nullopt;
-  entries_.splice(entries_.begin(), entries_, place->second);
-  return place->second->second;
+  used_.splice(used_.end(), std::exchange(place->second->used, true) ? used_ : unused_,
+               place->second);
+  return place->second->key;
 }
 
 Result<std::int64_t> OpenScans::Add(std::unique_ptr<Scan> scan) {
@@ -33,18 +36,25 @@ Result<std::int64_t> OpenScans::Add(std::unique_ptr<Scan> scan) {
 
 std::unique_ptr<OpenScans::Scan> OpenScans::TakeOut(std::int64_t number) {
   MutexLock lock(mu_);
-  auto node = scans_.extract(number);
-  return node.empty() ? nullptr : std::move(node.mapped());
+  const auto found = scans_.find(number);
+  return found == scans_.end() ? nullptr : std::move(found->second);
+}
+
+bool OpenScans::Close(std::int64_t number) {
+  MutexLock lock(mu_);
+  return scans_.erase(number) > 0;
 }
 
 void OpenScans::PutBack(std::int64_t number, std::unique_ptr<Scan> scan) {
   MutexLock lock(mu_);
-  scans_[number] = std::move(scan);
+  if (scans_.contains(number)) scans_[number] = std::move(scan);
 }
 
 std::size_t OpenScans::CloseUnusedSince(std::uint64_t nanos) {
   MutexLock lock(mu_);
-  return std::erase_if(scans_, [nanos](const auto& entry) { return entry.second->used < nanos; });
+  return std::erase_if(scans_, [nanos](const auto& entry) {
+    return entry.second != nullptr && entry.second->used < nanos;
+  });
 }
 
 }  // namespace beachdb::service

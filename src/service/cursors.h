@@ -18,8 +18,9 @@
 namespace beachdb::service {
 
 // Those of SCAN. Clients take a cursor for a number, below 2^53 in JavaScript, and bring it back on
-// any connection: so it names a key in this table. When that is full, cursors that were used go
-// first, then the oldest.
+// any connection: so it names a key in this table. When that is full, the oldest cursors go.
+// Used ones go first, but keep half of the table, because a client repeats a call whose reply it
+// lost.
 class ScanCursors {
  public:
   // Numbers begin at a random one, so that a cursor from before a restart is unknown.
@@ -29,11 +30,17 @@ class ScanCursors {
   std::optional<std::string> Recall(std::uint64_t cursor) EXCLUDES(mu_);
 
  private:
-  using Entries = std::list<std::pair<std::uint64_t, std::string>>;
+  struct Entry {
+    std::uint64_t cursor;
+    std::string key;
+    bool used = false;
+  };
+  using Entries = std::list<Entry>;
 
   Mutex mu_;
   std::uint64_t last_ GUARDED_BY(mu_);
-  Entries entries_ GUARDED_BY(mu_);  // the next to go first
+  Entries unused_ GUARDED_BY(mu_);  // the oldest first
+  Entries used_ GUARDED_BY(mu_);
   std::unordered_map<std::uint64_t, Entries::iterator> places_ GUARDED_BY(mu_);
   Charge charge_ GUARDED_BY(mu_);
 };
@@ -57,6 +64,8 @@ class OpenScans {
   Result<std::int64_t> Add(std::unique_ptr<Scan> scan) EXCLUDES(mu_);
   // For as long as a page is read. nullptr: there is none.
   std::unique_ptr<Scan> TakeOut(std::int64_t number) EXCLUDES(mu_);
+  // Returns whether the scan was open. A scan that is taken out is closed instead of put back.
+  bool Close(std::int64_t number) EXCLUDES(mu_);
   void PutBack(std::int64_t number, std::unique_ptr<Scan> scan) EXCLUDES(mu_);
   // How many they were.
   std::size_t CloseUnusedSince(std::uint64_t nanos) EXCLUDES(mu_);
@@ -64,7 +73,7 @@ class OpenScans {
  private:
   Mutex mu_;
   std::int64_t last_ GUARDED_BY(mu_) = 0;
-  std::map<std::int64_t, std::unique_ptr<Scan>> scans_ GUARDED_BY(mu_);
+  std::map<std::int64_t, std::unique_ptr<Scan>> scans_ GUARDED_BY(mu_);  // null: taken out
 };
 
 }  // namespace beachdb::service

@@ -16,57 +16,134 @@ std::size_t Evaluator::Plan(const Parcel& parcel) {
   return begin;
 }
 
+Status Evaluator::ExceedBudget() {
+  over_budget_ = true;
+  if (place_.session == nullptr || parcel_->route != Route::kSession)
+    needs_ = std::max(needs_, WorkClass::kLong);
+  return Error(Code::kNotSupported, "ERR a command or transaction may process " +
+                                        FormatBytes(LongCommandWork(service_.settings)) +
+                                        " (four times max-request-size), and each access to a key "
+                                        "counts its whole value: split it, or raise that option");
+}
+
+bool Evaluator::Allows(std::size_t reply_bytes, std::size_t capacity) {
+  if (reply_bytes <= Budget::kSmall) return true;
+  parcel_->Account();
+  reply_memory_refused_ = !parcel_->charge().Grow(capacity).ok();
+  return !reply_memory_refused_;
+}
+
+void Evaluator::LookUp(std::string_view key, std::size_t planned, std::uint64_t load_bytes_max) {
+  held_from_ = planned;
+  const bool alone = planned == kUnplanned || load_bytes_max != kAheadBytes;
+  held_[0].resize(alone ? 1 : std::min(kAhead, plan_.size() - planned));
+  for (std::size_t i = 0; i < held_[0].size(); ++i)
+    held_[0][i].key = i == 0 ? key : plan_[planned + i];
+  const std::uint64_t loaded = db_->LookupBounded(
+      held_[0],
+      {.snapshot = snapshot_ ? &*snapshot_ : nullptr, .memory_only = place_.session != nullptr},
+      load_bytes_max, now_ms_);
+  bytes_loaded_ += loaded;
+  work_ += loaded;
+}
+
 Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
+  RETURN_IF_ERROR(Spend(kEntryWork));
   if (const Change* change = place_.turn != nullptr ? place_.turn->Find(key) : nullptr) {
     const bool lives =
         change->what == Change::What::kPut && (change->ends_ms == 0 || change->ends_ms > now_ms_);
-    if (lives) bytes_read_ += change->value.size();
     return lives ? Found({change->value, change->ends_ms}) : Found();
   }
-  if (planned == kUnplanned || planned < held_from_ || planned - held_from_ >= held_[0].size()) {
+  const bool is_held =
+      planned != kUnplanned && planned >= held_from_ && planned - held_from_ < held_[0].size();
+  if (!is_held) {
     std::swap(held_[0], held_[1]);
-    held_from_ = planned;
-    held_[0].resize(planned == kUnplanned ? 1 : std::min(kAhead, plan_.size() - planned));
-    for (std::size_t i = 0; i < held_[0].size(); ++i)
-      held_[0][i].key = i == 0 ? key : plan_[planned + i];
-    db_->LookupMany(held_[0], {.snapshot = snapshot_ ? &*snapshot_ : nullptr,
-                               .memory_only = place_.session != nullptr});
+    LookUp(key, planned, kAheadBytes);
+  }
+  const auto was_refused = [&] {
+    const Status& status = held_[0][planned - held_from_].status;
+    return !status.ok() && status.error().code() == Code::kBusy;
+  };
+  if (was_refused() && place_.session != nullptr) {
+    needs_device_ = true;
+  } else if (was_refused()) {
+    if (parcel_->work_class == WorkClass::kShort) return ExceedBudget().error();
+    if (is_held) std::swap(held_[0], held_[1]);
+    LookUp(key, planned, UINT64_MAX);
   }
   const KeyLookup& lookup = held_[0][planned - held_from_];
-  if (!lookup.status.ok()) {
-    needs_device_ = place_.session != nullptr && lookup.status.error().code() == Code::kBusy;
-    return lookup.status.error();
+  if (!lookup.status.ok()) return lookup.status.error();
+  return lookup.value ? Found({lookup.value->view(), lookup.expires_at_ms}) : Found();
+}
+
+// The session has checked the commands, but with the rights that their user had at that time.
+Status Evaluator::CheckRights(const Parcel& parcel) const {
+  const User* const user = parcel.login.user.get();
+  for (std::size_t i = parcel.next; i < parcel.After(parcel.next); ++i) {
+    const Command& command = parcel.commands()[i];
+    if (command.verb == nullptr) continue;
+    const Verb& verb = *command.verb;
+    const Arguments args = parcel.ArgsOf(command);
+    RETURN_IF_ERROR(CheckCommandRight(user, verb));
+    for (std::size_t key = verb.keys.first, end = verb.KeysEnd(args); key < end;
+         key += verb.keys.step)
+      RETURN_IF_ERROR(CheckKeyRight(*user, verb, key, ClientKey(args[key])));
   }
-  if (!lookup.value) return Found();
-  bytes_read_ += lookup.value->view().size();
-  return Found({lookup.value->view(), lookup.expires_at_ms});
+  return OkStatus();
+}
+
+Status Evaluator::ReplyError() const {
+  if (reply_memory_refused_) return Budget::RefusalError();
+  service_.metrics.too_large.Add();
+  return Wrong("the reply would have more than " + FormatBytes(service_.settings.max_request_size) +
+               " (max-request-size): ask for less, keys by SCAN");
+}
+
+void Evaluator::Suspend(Parcel& parcel, std::size_t reply_begin, std::size_t reply_mark) {
+  parcel.suspension = std::make_shared<Suspension>(
+      Suspension{db_, std::exchange(snapshot_, std::nullopt), std::move(unfinished_), now_ms_,
+                 reply_begin, reply_mark});
+  parcel.work_class = WorkClass::kLong;
 }
 
 bool Evaluator::Run(Parcel& parcel, std::size_t planned, std::string& out) {
   const Command& command = parcel.commands()[parcel.next];
-  const std::size_t begin = out.size();
-  const std::size_t size_max = service_.settings.max_request_size;
-  const std::size_t room = std::max(service_.memory.left(), Budget::kSmall);
-  protocol::Reply reply(out, parcel.dialect, std::min(size_max, room));
-  reply.Begin();
-  Call call(*this, parcel, parcel.next, planned, reply);
+  parcel_ = &parcel;
+  needs_ = parcel.work_class;
+  over_budget_ = reply_memory_refused_ = false;
+  const bool is_short = needs_ == WorkClass::kShort && parcel.route < Route::kChore;
+  command_work_end_ = work_ + (is_short ? kShortCommandWork : LongCommandWork(service_.settings));
+  if (parcel.login.Refresh(service_.users)) parcel.rights_changed = true;
+
+  const std::shared_ptr<Suspension> resumed = std::move(parcel.suspension);
+  const std::size_t begin = resumed != nullptr ? resumed->reply_begin : out.size();
+  protocol::Reply reply(out, begin, parcel.dialect, service_.settings.max_request_size, this);
+  if (resumed == nullptr) reply.Begin();
+  const std::size_t mark = resumed != nullptr ? resumed->reply_mark : reply.mark();
+  Call call(*this, parcel, parcel.next, planned, reply, mark);
   const KeyReads reads_before = key_reads_;
-  Status done = call.Run();
-  if (needs_device_) {
-    key_reads_ = reads_before;  // The command runs again, and counts its reads then.
-    out.resize(begin);
+  Status done = parcel.rights_changed ? CheckRights(parcel) : OkStatus();
+  if (done.ok())
+    done = resumed != nullptr ? call.RunInSlices(std::move(resumed->task)) : call.Run();
+
+  if (unfinished_ != nullptr && !reply.overflowed()) {
+    Suspend(parcel, begin, mark);
     return false;
   }
-  if (reply.overflowed() && room < size_max) {
-    done = service_.memory.Refusal();
-  } else if (reply.overflowed()) {
-    service_.metrics.too_large.Add();
-    done = Wrong("the reply would have more than " + FormatBytes(size_max) +
-                 " (max-request-size): ask for less, keys by SCAN");
+  unfinished_.reset();
+  if (needs_device_ || needs_ > parcel.work_class) {
+    key_reads_ = reads_before;  // The command runs again, and counts its reads then.
+    call.Undo();
+    out.resize(begin);
+    parcel.work_class = needs_;
+    return false;
   }
+  if (over_budget_) service_.metrics.too_large.Add();
+  if (reply.overflowed() && command.verb != nullptr) done = ReplyError();
   if (!done.ok()) call.Fail(done.error());
   reply.End(command.id);
   NoteTime(parcel);
+  parcel.work_class = WorkClass::kShort;
   parcel.next = parcel.After(parcel.next);
   return true;
 }
@@ -74,10 +151,11 @@ bool Evaluator::Run(Parcel& parcel, std::size_t planned, std::string& out) {
 void Evaluator::NoteTime(Parcel& parcel) {
   const Command& command = parcel.commands()[parcel.next];
   if (command.verb == nullptr) return;
-  // A row of equal verbs is timed as one, to spare the clock; but not where one may wait.
+  // Up to 16 equal commands are timed as one, to spare the clock; but not where one may wait.
   const bool in_pool = place_.session == nullptr && place_.turn == nullptr;
   const std::size_t next = parcel.After(parcel.next);
-  if (!in_pool && next < parcel.commands().size() && parcel.commands()[next].verb == command.verb)
+  if (!in_pool && next % 16 != 0 && next < parcel.commands().size() &&
+      parcel.commands()[next].verb == command.verb)
     return;
   Parcel::Timing& timing = parcel.timing;
   const std::uint64_t before = std::exchange(timing.run, service_.clock.MonotonicNanos());
@@ -86,7 +164,7 @@ void Evaluator::NoteTime(Parcel& parcel) {
   if (nanos < timing.slowest_nanos) return;
   timing.slowest = parcel.next;
   timing.slowest_nanos = nanos;
-  if (nanos > service_.settings.slow_request && in_pool &&
+  if (nanos > service_.settings.slow_request && in_pool && parcel.work_class == WorkClass::kShort &&
       command.first_lookup < parcel.lookups()) {
     const auto explained = db_->Explain(parcel.Lookup(command.first_lookup));
     timing.explanation = "it was not in memory; its way, gone once more:\n" +
@@ -98,15 +176,22 @@ bool Evaluator::RunSome(Parcel& parcel, std::size_t planned, std::string& out) {
   const auto has_several_keys = [](const Command& command) {
     return command.looks_up && command.arg_count > 2;
   };
-  if (parcel.lookups() > kAhead &&
-      std::any_of(parcel.commands().begin(), parcel.commands().end(), has_several_keys)) {
+  const bool is_long = parcel.work_class != WorkClass::kShort;
+  if (parcel.suspension != nullptr) {
+    db_ = parcel.suspension->db;
+    snapshot_ = std::move(parcel.suspension->snapshot);
+    now_ms_ = parcel.suspension->now_ms;
+  } else if (is_long ||
+             (parcel.lookups() > kAhead &&
+              std::any_of(parcel.commands().begin(), parcel.commands().end(), has_several_keys))) {
     snapshot_ = db_->GetSnapshot();
   }
+  BeginSlice();
   const std::size_t enough =
-      out.size() + std::clamp(service_.memory.left(), Budget::kSmall, Parcel::kBytesMax);
-  while (!parcel.done() && out.size() < enough) {
+      out.size() + std::clamp(service_.memory.left() / 16, Budget::kSmall, Parcel::kBytesMax);
+  do {
     if (!Run(parcel, planned, out)) return false;
-  }
+  } while (!is_long && !parcel.done() && out.size() < enough && !IsSliceOver(parcel));
   return true;
 }
 

@@ -1,9 +1,14 @@
-// Runs the commands of parcels against a database: on a reactor, in a pool, or in a turn.
+// Runs the commands of parcels against a database: on a reactor, in a pool, or in a turn. It is the
+// one place that enforces the work budget (work.h).
 //
-// Keys are looked up ahead, kAhead at a time and across commands and parcels, so that their misses
-// of the caches overlap; and no further ahead, so that few values are pinned.
+// A command first runs with the budget of a short command. If it exceeds that, it is undone and
+// marked as long, and the caller queues it behind other connections. A long command runs in slices
+// if it is a Task outside a turn. Otherwise it runs to its end, or fails at LongCommandWork.
 //
-// Thread safety: none. Lifetime: short; it pins values, and the parcels outlive it.
+// Keys are looked up ahead, kAhead at a time and across commands and parcels, so that their cache
+// misses overlap. A lookup ahead loads at most kAheadBytes, so large values are read one by one.
+//
+// Thread safety: none. Lifetime: one slice or turn; it pins values, and the parcels outlive it.
 #pragma once
 
 #include <array>
@@ -19,6 +24,7 @@
 #include "service/parcel.h"
 #include "service/service.h"
 #include "service/turn.h"
+#include "service/work.h"
 
 namespace beachdb::service {
 
@@ -30,50 +36,99 @@ struct Value {
 };
 using Found = std::optional<Value>;
 
-class Evaluator {
+// The part of a command that can run in slices (Call::RunInSlices).
+class Task {
+ public:
+  virtual ~Task() = default;
+  // Works until it is done, and returns true; or until Call::ShouldYield, and returns false.
+  virtual Result<bool> Run(Call& call) = 0;
+};
+
+// What a command keeps between two slices.
+struct Suspension {
+  std::shared_ptr<Db> db;
+  std::optional<Snapshot> snapshot;
+  std::unique_ptr<Task> task;
+  std::uint64_t now_ms = 0;
+  std::size_t reply_begin = 0;
+  std::size_t reply_mark = 0;
+};
+
+class Evaluator final : private protocol::ReplyMemory {
  public:
   static constexpr std::size_t kAhead = 16;  // as many as the engine has in flight
 
-  // What a command may use depends on the thread that runs it. A pool has neither.
+  // What a command may use depends on the thread that runs it. A pool has no session and no turn.
   struct Place {
-    Session* session = nullptr;  // its reactor, which must not wait for the device
-    Turn* turn = nullptr;        // the sequencer
+    Session* session = nullptr;        // its reactor, which must not wait for the device
+    Turn* turn = nullptr;              // the sequencer
+    const Relaxed* waiting = nullptr;  // the parcels that wait for the pool; null: always yield
   };
 
   Evaluator(Service& service, Place place, std::uint64_t now_ms)
       : service_(service), db_(service.db.Current()), place_(place), now_ms_(now_ms) {}
-  ~Evaluator() { service_.metrics.Add(key_reads_); }
+  Evaluator(const Evaluator&) = delete;
+  Evaluator& operator=(const Evaluator&) = delete;
+  ~Evaluator() override { service_.metrics.Add(key_reads_); }
 
   // Notes the keys of a parcel that is going to be run. Returns what Run wants to know of it.
   std::size_t Plan(const Parcel& parcel);
-  // Runs the parcel's next command, and appends its reply. False, on a reactor alone: it needs the
-  // device, and nothing has happened.
+  // Runs the parcel's next command and appends its reply. Returns false if the command has not
+  // finished: it needs the device, which a reactor must not wait for, or its work_class has risen,
+  // or it is suspended.
   bool Run(Parcel& parcel, std::size_t planned, std::string& out);
-  // Run, until the parcel is done or its replies are enough for one trip. False: as Run.
+  // Calls Run for one slice. Returns false if Run does.
   // REQUIRES: it is planned alone, or all that is planned has kAhead keys at most.
   bool RunSome(Parcel& parcel, std::size_t planned, std::string& out);
   bool RunSome(Parcel& parcel, std::string& out) { return RunSome(parcel, Plan(parcel), out); }
-  std::size_t bytes_read() const { return bytes_read_; }  // of values
+
+  void BeginSlice() { slice_work_end_ = work_ + kSliceWork; }
+  bool IsSliceOver(const Parcel& parcel) const {
+    return work_ >= slice_work_end_ || parcel.timing.run - parcel.timing.taken > kSliceNanos;
+  }
+  std::uint64_t work() const { return work_; }
 
  private:
   friend class Call;
   static constexpr std::size_t kUnplanned = SIZE_MAX;
+  static constexpr std::uint64_t kAheadBytes = kShortCommandWork / 2;
 
+  bool Allows(std::size_t reply_bytes, std::size_t capacity) override;
+  // Adds work to the running command. Returns an error if that exceeds its budget.
+  Status Spend(std::uint64_t units) {
+    work_ += units;
+    return work_ <= command_work_end_ ? OkStatus() : ExceedBudget();
+  }
+  Status ExceedBudget();
   Result<Found> Read(std::string_view key, std::size_t planned);
+  void LookUp(std::string_view key, std::size_t planned, std::uint64_t load_bytes_max);
+  Status CheckRights(const Parcel& parcel) const;
+  Status ReplyError() const;
+  void Suspend(Parcel& parcel, std::size_t reply_begin, std::size_t reply_mark);
   void NoteTime(Parcel& parcel);
 
   Service& service_;
-  const std::shared_ptr<Db> db_;
+  std::shared_ptr<Db> db_;
   const Place place_;
-  const std::uint64_t now_ms_;
+  std::uint64_t now_ms_;
   std::vector<std::string_view> plan_;
   std::optional<Snapshot> snapshot_;  // for a command whose keys take several lookups
   // The latest two lookups, the newer one first, and where it begins in the plan.
   std::array<std::vector<KeyLookup>, 2> held_;
   std::size_t held_from_ = kUnplanned;
-  std::size_t bytes_read_ = 0;
   KeyReads key_reads_;  // published at the end, to spare each command an atomic addition
+  std::uint64_t work_ = 0;
+  std::uint64_t slice_work_end_ = kSliceWork;
+  std::uint64_t bytes_loaded_ = 0;
+
+  // The state of the running command.
+  Parcel* parcel_ = nullptr;
+  std::uint64_t command_work_end_ = 0;
+  WorkClass needs_ = WorkClass::kShort;
+  bool over_budget_ = false;
   bool needs_device_ = false;
+  bool reply_memory_refused_ = false;
+  std::unique_ptr<Task> unfinished_;
 };
 
 }  // namespace beachdb::service

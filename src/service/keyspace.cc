@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "base/try.h"
+#include "service/work.h"
 
 namespace beachdb::service {
 namespace {
@@ -17,26 +17,7 @@ constexpr auto kDatabasePrefixes = [] {
   return all;
 }();
 
-// So many keys are counted however large their values are; further ones up to so many bytes.
-constexpr std::uint64_t kKeysCountedMin = 10'000;
-constexpr std::uint64_t kBytesCountedMax = 256u << 20;
-
-// The entries that may be of the range, and of those the share that lives in its beginning.
-Result<std::uint64_t> Estimate(const Db& db, const KeyRange& stored, std::uint64_t sample,
-                               std::uint64_t record_bytes) {
-  constexpr std::uint64_t kMemTableOverhead = 48;  // bytes an entry
-  const Stats stats = db.GetStats();
-  std::uint64_t entries = stats.memtable_bytes / (record_bytes + kMemTableOverhead);
-  for (const TableStats& table : stats.tables) {
-    if (table.largest_key >= stored.from && table.smallest_key < stored.to)
-      entries += table.entries;
-  }
-  const ScanOptions bounds{.fill_cache = false, .lower = stored.from, .upper = stored.to};
-  ASSIGN_OR_RETURN(const ScanExplanation seen, db.ExplainScan(bounds, ScanOrder::kForward, sample));
-  const std::uint64_t dead =
-      seen.tombstones + seen.older_versions + seen.range_deleted + seen.expired;
-  return entries * seen.records / std::max<std::uint64_t>(seen.records + dead, 1);
-}
+constexpr std::uint64_t kSeekWork = 16 * kEntryWork;
 
 }  // namespace
 
@@ -88,40 +69,32 @@ std::vector<KeyRange> StoredRanges(int database, const KeyRange& range) {
 }
 
 KeyWalk::KeyWalk(const Db& db, const Snapshot& state, int database, const KeyRange& range,
-                 ScanOrder order)
-    : order_(order) {
+                 ScanOrder order, std::uint64_t& work)
+    : database_(database), order_(order), work_(work) {
+  work_ += kSeekWork;
   for (const KeyRange& part : StoredRanges(database, range)) {
     parts_.push_back(db.NewIterator({.snapshot = &state, .lower = part.from, .upper = part.to}));
     order == ScanOrder::kForward ? parts_.back().SeekToFirst() : parts_.back().SeekToLast();
   }
   if (order == ScanOrder::kForward) std::reverse(parts_.begin(), parts_.end());
-  DropFinished();
+  FinishMove();
 }
 
 void KeyWalk::Next() {
   order_ == ScanOrder::kForward ? parts_.back().Next() : parts_.back().Prev();
-  DropFinished();
+  FinishMove();
 }
 
-void KeyWalk::DropFinished() {
+void KeyWalk::Seek(std::string_view key) {
+  if (parts_.size() > 1) parts_.pop_back();  // That part holds only the empty key.
+  parts_.back().Seek(StoredKey(database_, key));
+  work_ += kSeekWork;
+  FinishMove();
+}
+
+void KeyWalk::FinishMove() {
   while (!parts_.empty() && !Valid() && status().ok()) parts_.pop_back();
-}
-
-Result<std::uint64_t> CountOrEstimate(const Db& db, int database, std::uint64_t keys_max) {
-  std::uint64_t keys = 0;
-  std::uint64_t bytes = 0;
-  KeyWalk walk(db, database, {});
-  for (; walk.Valid() && keys < keys_max && (keys < kKeysCountedMin || bytes < kBytesCountedMax);
-       walk.Next()) {
-    ++keys;
-    bytes += walk.key().size() + walk.at().value().size();
-  }
-  RETURN_IF_ERROR(walk.status());
-  if (!walk.Valid()) return keys;
-  const std::uint64_t sample = std::min(keys, kKeysCountedMin);
-  ASSIGN_OR_RETURN(const std::uint64_t all,
-                   Estimate(db, StoredRanges(database, {}).back(), sample, bytes / keys));
-  return std::max(all, keys + 1);
+  if (Valid()) work_ += kEntryWork + at().key().size() + at().value().size();
 }
 
 }  // namespace beachdb::service

@@ -42,28 +42,28 @@ struct KeyRange {
 // The ranges of the engine that hold those keys of the database, in the keys' order. None is empty.
 std::vector<KeyRange> StoredRanges(int database, const KeyRange& range);
 
-// Walks a range of a client's keys, at one state. Lifetime: as an Iterator.
+// Iterates over a range of a client's keys at one state, and adds the cost of each move to `work`.
+// Lifetime: as an Iterator; `work` outlives it.
 class KeyWalk {
  public:
-  KeyWalk(const Db& db, int database, const KeyRange& range, ScanOrder order = ScanOrder::kForward)
-      : KeyWalk(db, db.GetSnapshot(), database, range, order) {}
-  KeyWalk(const Db& db, const Snapshot& state, int database, const KeyRange& range,
-          ScanOrder order);
+  KeyWalk(const Db& db, const Snapshot& state, int database, const KeyRange& range, ScanOrder order,
+          std::uint64_t& work);
 
   bool Valid() const { return !parts_.empty() && parts_.back().Valid(); }
   void Next();
+  // Moves forward to the first key at or after `key`. REQUIRES: Valid, and `key` is after key().
+  void Seek(std::string_view key);
   std::string_view key() const { return ClientKey(parts_.back().key()); }
   const Iterator& at() const { return parts_.back(); }
   Status status() const { return parts_.empty() ? OkStatus() : parts_.back().status(); }
 
  private:
-  void DropFinished();
+  void FinishMove();
 
+  int database_;
   ScanOrder order_;
+  std::uint64_t& work_;
   std::vector<Iterator> parts_;  // the next one last
 };
-
-// How many keys the database has: counted while they are at most `keys_max`, estimated beyond.
-Result<std::uint64_t> CountOrEstimate(const Db& db, int database, std::uint64_t keys_max);
 
 }  // namespace beachdb::service

@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "base/try.h"
 #include "protocol/words.h"
 #include "service/cursors.h"
 #include "service/keyspace.h"
@@ -19,6 +20,37 @@ void Parcel::MakeRoom(std::size_t bytes) {
   for (std::string_view& arg : args_)
     arg = {larger.data() + (arg.data() - bytes_.data()), arg.size()};
   bytes_.swap(larger);
+}
+
+Status Parcel::Reserve(std::size_t commands, std::size_t args, std::size_t bytes) {
+  const auto new_capacity = [](const auto& vector, std::size_t more) -> std::size_t {
+    return vector.size() + more <= vector.capacity()
+               ? 0
+               : std::max(vector.size() + more, 2 * vector.size());
+  };
+  const std::size_t command_capacity = new_capacity(commands_, commands);
+  const std::size_t arg_capacity = new_capacity(args_, args);
+  const std::size_t allocated = new_capacity(bytes_, bytes) + command_capacity * sizeof(Command) +
+                                arg_capacity * (sizeof(std::string_view) + sizeof lookups_[0]);
+  if (allocated == 0) return OkStatus();
+  RETURN_IF_ERROR(charge_.Grow(allocated));
+  MakeRoom(bytes);
+  commands_.reserve(command_capacity);
+  args_.reserve(arg_capacity);
+  Account();
+  return OkStatus();
+}
+
+Status Parcel::Reserve(Arguments args) {
+  std::size_t bytes = args.size() * PrefixOf(0, "").size();
+  for (const std::string_view arg : args) bytes += arg.size();
+  return Reserve(1, args.size(), bytes);
+}
+
+Status Parcel::ReserveFor(const Parcel& other) {
+  constexpr std::size_t kExecBytes = 8;
+  return Reserve(1 + other.commands_.size(), 1 + other.args_.size(),
+                 kExecBytes + other.bytes_.size() + other.args_.size() * PrefixOf(0, "").size());
 }
 
 void Parcel::Append(Command command, Arguments args, Keys keys) {
@@ -65,7 +97,9 @@ void Parcel::Clear() {
   empty(lookups_);
   empty(replies);
   next = 0;
-  closed = false;
+  closed = rights_changed = false;
+  work_class = WorkClass::kShort;
+  suspension.reset();
   verified = nullptr;
   Account();
 }
@@ -81,6 +115,11 @@ bool Parcel::Holds(std::string_view bytes) const {
          std::less()(bytes.data(), bytes_.data() + bytes_.size());
 }
 
+bool Parcel::Requeue() {
+  State taken = State::kTaken;
+  return state_.compare_exchange_strong(taken, State::kWaiting);
+}
+
 bool Parcel::Take() {
   State waiting = State::kWaiting;
   return state_.compare_exchange_strong(waiting, State::kTaken);
@@ -91,8 +130,8 @@ void Parcel::Refuse(std::size_t i, const Error& why, std::string& out) const {
   // An EXEC may be on its way behind a WATCH, and must not go through unwatched.
   if (command.watch != nullptr) command.watch->broken = true;
   // A page may have been read for nobody, and its scan must not go on behind the hole.
-  if (scans != nullptr && command.verb->name == "beach.next") {
-    scans->TakeOut(protocol::ParseInteger(ArgsOf(command)[1]).value_or(0));
+  if (scans != nullptr && command.verb != nullptr && command.verb->name == "beach.next") {
+    scans->Close(protocol::ParseInteger(ArgsOf(command)[1]).value_or(0));
   }
   protocol::Reply reply(out, dialect);
   reply.Begin();

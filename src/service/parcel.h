@@ -3,7 +3,7 @@
 //
 //   state       means                          left by
 //   kWaiting    in a queue                     Take: a worker; Abandon: its reactor
-//   kTaken      being run, or on its way back  Abandon; Send, for a further trip
+//   kTaken      being run, or on its way back  Abandon; Send, for a further trip; Requeue
 //   kAbandoned  its reactor has answered       -
 //
 // Thread safety: the commands do not change once it was sent, and may be read by all. The rest
@@ -16,17 +16,20 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/shared_atomic.h"
 #include "protocol/reply.h"
 #include "service/budget.h"
-#include "service/users.h"
+#include "service/login.h"
 #include "service/verb.h"
+#include "service/work.h"
 
 namespace beachdb::service {
 
 class OpenScans;
+struct Suspension;
 struct Watch;
 
 struct Command {
@@ -49,15 +52,21 @@ class Parcel {
   static constexpr std::size_t kCommandsMax = 1024;
   static constexpr std::size_t kBytesMax = 256u << 10;  // of arguments; of replies on one trip
 
-  Parcel(std::uint64_t connection_id, Budget& budget)
-      : connection(connection_id), charge_(budget) {}
+  Parcel(std::uint64_t connection_id, Budget& budget,
+         std::shared_ptr<ConnectionMemory> owner = nullptr,
+         Charge::Kind kind = Charge::Kind::kTransient)
+      : connection(connection_id), charge_(budget, std::move(owner), kind) {}
 
+  // Charges and allocates the memory that Add or AddAllOf needs, or returns TRYAGAIN.
+  Status Reserve(Arguments args);
+  Status ReserveFor(const Parcel& other);
   // Copies the arguments, keys as they are stored (keyspace.h).
   void Add(Command command, Arguments args);
   void AddAllOf(const Parcel& other);
   // Empty again, with the memory that it had, unless that is much.
   void Clear();
   void Account();  // tells the budget
+  Charge& charge() { return charge_; }
 
   const std::vector<Command>& commands() const { return commands_; }
   Arguments ArgsOf(const Command& command) const {
@@ -76,6 +85,8 @@ class Parcel {
   bool done() const { return next == commands_.size(); }
 
   void Send() { state_.store(State::kWaiting); }
+  // Returns a taken parcel to a queue. Returns false if it was abandoned.
+  bool Requeue();
   bool Take();  // false: it was abandoned
   // True: nobody has taken it, or ever will.
   bool Abandon() { return state_.exchange(State::kAbandoned) == State::kWaiting; }
@@ -87,7 +98,8 @@ class Parcel {
   // Of its session, when it was begun.
   const std::uint64_t connection;
   protocol::Dialect dialect = protocol::Dialect::kResp2;
-  UserRef user;
+  Login login;
+  std::shared_ptr<FailedLogins> failed_logins;  // for Route::kPassword
   std::shared_ptr<OpenScans> scans;
   Route route = Route::kRead;
   bool unordered = false;
@@ -97,8 +109,15 @@ class Parcel {
   // What running it has left.
   std::size_t next = 0;  // the first command without a reply
   std::string replies;
-  std::optional<std::uint8_t> selected;  // the database that its connection goes on with
-  UserRef verified;                      // whose password it has
+  WorkClass work_class = WorkClass::kShort;  // the class of command `next`
+  std::shared_ptr<Suspension> suspension;    // the state of command `next` between two slices
+  bool rights_changed = false;  // The user's rights have changed since the commands were admitted.
+  struct Selection {
+    std::size_t command;
+    std::uint8_t database;
+  };
+  std::optional<Selection> selected;  // the latest SELECT of a committed transaction
+  UserRef verified;                   // whose password it has
   struct Timing {
     std::uint64_t sent = 0;
     std::uint64_t taken = 0;
@@ -113,6 +132,7 @@ class Parcel {
   enum class Keys : std::uint8_t { kAsSent, kAsStored };
   void Append(Command command, Arguments args, Keys keys);
   void MakeRoom(std::size_t bytes);
+  Status Reserve(std::size_t commands, std::size_t args, std::size_t bytes);
 
   std::vector<Command> commands_;
   std::vector<char> bytes_;

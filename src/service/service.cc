@@ -54,12 +54,4 @@ std::uint64_t Service::HttpConnectionsMax() const {
   return std::clamp<std::uint64_t>(world.file_system().OpenFilesMax() / 8, 4, 1024);
 }
 
-void Service::Publish(std::string_view channel, std::string_view text) {
-  const auto message =
-      std::make_shared<const Message>(Message{std::string(channel), std::string(text)});
-  for (auto& [connection, subscription] : channels.ListenersOf(channel)) {
-    host.Deliver(connection, std::move(subscription), message);
-  }
-}
-
 }  // namespace beachdb::service

@@ -9,15 +9,18 @@
 #include "cluster/commit_log.h"
 #include "cluster/served_db.h"
 #include "io/environment.h"
+#include "service/broadcast.h"
 #include "service/budget.h"
 #include "service/channels.h"
 #include "service/clients.h"
 #include "service/cursors.h"
 #include "service/health.h"
+#include "service/key_counts.h"
 #include "service/metrics.h"
 #include "service/settings.h"
 #include "service/slow_log.h"
 #include "service/users.h"
+#include "service/watches.h"
 
 namespace beachdb::service {
 
@@ -36,8 +39,7 @@ struct ProcessUsage {
 class Host {
  public:
   virtual ~Host() = default;
-  virtual void Deliver(std::uint64_t connection, Subscription subscription,
-                       std::shared_ptr<const Message> message) = 0;
+  virtual void Deliver(const std::shared_ptr<Broadcast>& broadcast) = 0;
   virtual void Disconnect(std::uint64_t connection) = 0;
   virtual void AskToStop() = 0;
   virtual ProcessUsage Usage() = 0;
@@ -52,7 +54,6 @@ struct Service {
   // the file descriptors to the engine.
   std::uint64_t ConnectionsMax() const;
   std::uint64_t HttpConnectionsMax() const;
-  void Publish(std::string_view channel, std::string_view text);
 
   Settings& settings;
   Environment& world;
@@ -71,6 +72,9 @@ struct Service {
   Users users;
   Clients clients;
   Channels channels;
+  Relaxed broadcasts_pending;
+  Watches watches;
+  KeyCounts key_counts;
   ScanCursors cursors{world.Seed(), memory};
   SlowLog slow_log;
   ServedDb db;

@@ -13,7 +13,13 @@
 namespace beachdb::service {
 namespace {
 
-constexpr int kFailedLoginsMax = 10;
+// Returns the database that a SELECT names.
+Result<std::uint8_t> SelectedBy(Arguments args) {
+  const std::optional<std::int64_t> number = protocol::ParseInteger(args[1]);
+  if (!number) return Wrong("value is not an integer or out of range");
+  if (*number < 0 || *number >= kDatabases) return Wrong("DB index is out of range");
+  return static_cast<std::uint8_t>(*number);
+}
 
 Error NoSuchVerb(Arguments args) {
   constexpr std::size_t kShown = 128;  // bytes
@@ -24,9 +30,7 @@ Error NoSuchVerb(Arguments args) {
                            EscapeBytes(args[0]), shown));
 }
 
-std::size_t BytesOf(const Subscription& subscription) {
-  return 2 * (subscription.name.size() + 128);
-}
+std::size_t BytesOf(const Subscription& subscription) { return 2 * subscription.name.size() + 384; }
 
 // Each of them may be tried at every byte of a channel, by the sequencer, while writers wait.
 constexpr std::size_t kSearchingBytesMax = 4096;
@@ -38,16 +42,10 @@ std::size_t SearchingBytesOf(const Subscription& subscription) {
 
 }  // namespace
 
-std::optional<Credentials> CredentialsIn(const Verb& verb, Arguments args) {
-  if (verb.name == "auth") return Credentials{args.size() > 2 ? args[1] : "default", args.back()};
-  for (std::size_t i = 2; i + 2 < args.size(); i += 2) {
-    if (protocol::Is(args[i], "auth")) return Credentials{args[i + 1], args[i + 2]};
-  }
-  return std::nullopt;
-}
-
 Session::Session(Service& service, std::uint64_t id, std::string address)
-    : service_(service), id_(id), subscriptions_charge_(service.memory) {
+    : service_(service),
+      id_(id),
+      subscriptions_charge_(service.memory, memory_, Charge::Kind::kRetained) {
   service_.clients.Add({.id = id,
                         .address = std::move(address),
                         .since = service_.clock.MonotonicNanos(),
@@ -66,46 +64,45 @@ void Session::Reset() {
   watch_.reset();
   scans_.reset();
   if (dialect == protocol::Dialect::kResp3) dialect = protocol::Dialect::kResp2;
-  buffered = by_password_ = false;
-  deadline = users_generation_ = database_ = 0;
+  buffered = login_.by_password = false;
+  deadline = login_.generation = database_ = 0;
   service_.clients.Update(id_, [](ClientCard& card) { card.Reset(); });
   CurrentUser();
 }
 
 // ---- users --------------------------------------------------------------------------------------
 
-// After a reload a user has the new rights, and who has lost the password is nobody.
 const UserRef& Session::CurrentUser() {
-  const std::uint64_t generation = service_.users.generation();
-  if (std::exchange(users_generation_, generation) == generation) return user_;
-  const UserRef same = by_password_ ? service_.users.Find(user_->name) : nullptr;
-  by_password_ = same != nullptr && !same->password_hash.empty() &&
-                 same->password_hash == user_->password_hash;
-  user_ = by_password_ ? same : service_.users.WithoutPassword(certified_name_);
-  service_.clients.Update(
-      id_, [this](ClientCard& card) { card.user = user_ != nullptr ? user_->name : ""; });
-  if (transaction_ != nullptr && (user_ == nullptr || *user_ != *transaction_->user))
+  const UserRef& user = login_.user;
+  if (!login_.Refresh(service_.users)) return user;
+  service_.clients.Update(id_,
+                          [&](ClientCard& card) { card.user = user != nullptr ? user->name : ""; });
+  if (transaction_ != nullptr && (user == nullptr || *user != *transaction_->user))
     transaction_->failed = true;
-  return user_;
+  return user;
 }
 
 void Session::Certify(std::string name) {
-  certified_name_ = std::move(name);
-  users_generation_ = 0;
+  login_.certified_name = std::move(name);
+  login_.generation = 0;
   CurrentUser();
+}
+
+const std::shared_ptr<FailedLogins>& Session::failed_logins() {
+  if (failed_logins_ == nullptr)
+    failed_logins_ =
+        std::make_shared<FailedLogins>(FailedLogins{service_.clients.CardOf(id_).address});
+  return failed_logins_;
 }
 
 Status Session::LogIn(UserRef user) {
   if (user == nullptr) {
-    service_.metrics.logins_failed.Add();
-    if (failed_logins_ == 0)
-      service_.logger.Warning("a wrong password from " + service_.clients.CardOf(id_).address);
-    over = ++failed_logins_ >= kFailedLoginsMax;
+    over = failed_logins()->too_many();
     return Wrong("WRONGPASS invalid username-password pair or user is disabled.");
   }
-  user_ = std::move(user);
-  by_password_ = true;
-  users_generation_ = 0;
+  login_.user = std::move(user);
+  login_.by_password = true;
+  login_.generation = 0;
   CurrentUser();
   return OkStatus();
 }
@@ -115,13 +112,11 @@ Status Session::LogIn(UserRef user) {
 Status Session::Check(const Verb* verb, Arguments args) {
   const User* const user = CurrentUser().get();
   if (verb == nullptr) return NoSuchVerb(args);
-  RETURN_IF_ERROR(verb->CheckArity(args));
-  if (user == nullptr && !verb->has(kBeforeLogin)) return Wrong("NOAUTH Authentication required.");
-  if ((verb->has(kAdmin) && !user->admin) ||
-      (verb->has(kSeesAll) && !user->May(Right::kRead, ""))) {
-    return Wrong(fmt::format("NOPERM User {} has no permissions to run the '{}' command",
-                             user->name, verb->name));
+  if (const Status arity = verb->CheckArity(args); !arity.ok()) {
+    if (verb->name != "exec") return arity;
+    return Wrong("EXECABORT Transaction discarded because of: " + arity.error().message());
   }
+  RETURN_IF_ERROR(CheckCommandRight(user, *verb));
   if (only_listens() && !verb->has(kSubscribed)) {
     return Wrong(
         fmt::format("Can't execute '{}': only (P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT / RESET "
@@ -129,12 +124,11 @@ Status Session::Check(const Verb* verb, Arguments args) {
                     verb->name));
   }
   for (std::size_t i = verb->keys.first, end = verb->KeysEnd(args); i < end; i += verb->keys.step) {
-    RETURN_IF_ERROR(
-        CheckKey(transaction_ != nullptr ? transaction_->database : database_, args[i]));
-    const bool writes = verb->writes() && (i > 1 || !verb->has(kKeepsSource));
-    RETURN_IF_ERROR(user->Check(writes ? Right::kWrite : Right::kRead, args[i]));
+    RETURN_IF_ERROR(CheckKey(NextDatabase(), args[i]));
+    RETURN_IF_ERROR(CheckKeyRight(*user, *verb, i, args[i]));
   }
   if (transaction_ != nullptr) return CheckInTransaction(*verb, args);
+  if (verb->name == "select") RETURN_IF_ERROR(SelectedBy(args));
   if (verb->name == "exec") return Wrong("EXEC without MULTI");
   if (verb->name == "discard") return Wrong("DISCARD without MULTI");
   return OkStatus();
@@ -151,7 +145,6 @@ Status Session::CheckInTransaction(const Verb& verb, Arguments args) {
   }
   std::size_t bytes = transaction_->members.size();
   for (const std::string_view arg : args) bytes += arg.size();
-  if (bytes > Budget::kSmall && service_.memory.left() == 0) return service_.memory.Refusal();
   if (bytes <= service_.settings.max_request_size) return OkStatus();
   service_.metrics.too_large.Add();
   return Wrong("a transaction may have " + FormatBytes(service_.settings.max_request_size) +
@@ -161,7 +154,26 @@ Status Session::CheckInTransaction(const Verb& verb, Arguments args) {
 // These depend on no key, so they need not wait for the writes before them.
 bool Session::IsAnsweredHere(const Verb& verb) const {
   if (transaction_ != nullptr) return !verb.has(kNotQueued) || verb.name == "discard";
-  return verb.name == "multi" || verb.name == "unwatch" || (only_listens() && verb.name == "ping");
+  return verb.name == "multi" || verb.name == "unwatch" || verb.name == "select" ||
+         (only_listens() && verb.name == "ping");
+}
+
+void Session::SetDatabase(std::uint8_t database) {
+  if (std::exchange(database_, database) != database)
+    service_.clients.Update(id_, [database](ClientCard& card) { card.database = database; });
+}
+
+bool Session::DependsOnDatabase(const Verb* verb, Arguments args) const {
+  if (verb == nullptr || !verb->CheckArity(args).ok()) return false;
+  if (verb->name == "multi" || verb->name == "select" || verb->name == "exec") return false;
+  return transaction_ == nullptr || !transaction_->database;
+}
+
+Status Session::ReserveMemory(const Verb& verb, Arguments args, Parcel& parcel) {
+  if (transaction_ == nullptr) return parcel.Reserve(args);
+  if (verb.name == "exec") return parcel.ReserveFor(transaction_->members);
+  if (verb.has(kNotQueued)) return parcel.Reserve(args);
+  return transaction_->failed ? OkStatus() : transaction_->members.Reserve(args);
 }
 
 bool Session::Fit(Parcel& parcel, Route route, const protocol::Request& request) {
@@ -171,10 +183,13 @@ bool Session::Fit(Parcel& parcel, Route route, const protocol::Request& request)
   const bool unordered = request.unordered && route < Route::kPassword && transaction_ == nullptr;
   if (!parcel.commands().empty()) {
     return route <= parcel.route && patience == parcel.patience && !unordered &&
-           parcel.user == user_;
+           parcel.login.user == login_.user;
   }
   if (route == Route::kWalk && scans_ == nullptr) scans_ = std::make_shared<OpenScans>();
-  if (parcel.user != user_) parcel.user = user_;
+  if (parcel.login.user != login_.user || parcel.login.generation != login_.generation ||
+      parcel.login.by_password != login_.by_password)
+    parcel.login = login_;
+  if (route == Route::kPassword) parcel.failed_logins = failed_logins();
   parcel.scans = route == Route::kWalk ? scans_ : nullptr;
   parcel.dialect = dialect;
   parcel.route = route;
@@ -189,19 +204,33 @@ bool Session::Admit(const protocol::Request& request, Parcel& parcel) {
   if (latest_verb_ == nullptr || !protocol::Is(args[0], latest_verb_->name))
     latest_verb_ = FindVerb(args[0]);
   const Verb* const verb = latest_verb_;
-  const Status allowed = Check(verb, args);
+  if (parcel.commands().empty()) {
+    database_undecided_ = false;
+    selected_at_ = 0;
+  }
+  if (database_undecided_ && DependsOnDatabase(verb, args)) return false;
+  Status allowed = Check(verb, args);
   const bool answered_here = !allowed.ok() || IsAnsweredHere(*verb);
   Route route = answered_here ? Route::kRead : verb->route;
   if (route == Route::kPassword && !CredentialsIn(*verb, args)) route = Route::kSession;
   if (!Fit(parcel, route, request)) return false;
+  if (allowed.ok()) allowed = ReserveMemory(*verb, args, parcel);
+  if (!allowed.ok() && !answered_here) {
+    // A small request is refused only because of the others in its parcel.
+    if (!parcel.commands().empty()) return false;
+    parcel.route = Route::kRead;
+    if (verb->name == "watch") CurrentWatch()->broken = true;
+  }
+  if (route == Route::kPassword) over = over || failed_logins()->too_many();
 
   activity_->NoteCommand(verb, args);
   if (verb != nullptr)
     (allowed.ok() ? service_.metrics.Of(*verb).calls : service_.metrics.Of(*verb).rejected).Add();
-  if (answered_here) {
+  if (answered_here || !allowed.ok()) {
     std::string answer;
     protocol::Reply reply(answer, dialect);
-    allowed.ok() ? AnswerHere(*verb, args, reply) : Reject(verb, allowed.error(), reply);
+    allowed.ok() ? AnswerHere(*verb, args, parcel.commands().size(), reply)
+                 : Reject(verb, allowed.error(), reply);
     const std::string_view only = answer;
     parcel.Add({.id = request.id}, {&only, 1});
   } else {
@@ -222,22 +251,23 @@ void Session::Reject(const Verb* verb, const Error& why, protocol::Reply& reply)
   watch_.reset();
 }
 
-void Session::AnswerHere(const Verb& verb, Arguments args, protocol::Reply& reply) {
+void Session::AnswerHere(const Verb& verb, Arguments args, std::size_t index,
+                         protocol::Reply& reply) {
   if (transaction_ != nullptr && !verb.has(kNotQueued)) {
     if (!transaction_->failed)
-      transaction_->members.Add({.verb = &verb, .database = transaction_->database}, args);
+      transaction_->members.Add({.verb = &verb, .database = NextDatabase()}, args);
     transaction_->members.Account();
-    const std::int64_t selected =
-        verb.name == "select" ? protocol::ParseInteger(args[1]).value_or(-1) : -1;
-    if (selected >= 0 && selected < kDatabases) {
-      transaction_->database = static_cast<std::uint8_t>(selected);
-      transaction_->selects = true;
-    }
+    if (verb.name == "select" && SelectedBy(args).ok()) transaction_->database = *SelectedBy(args);
     reply.Word("QUEUED");
+  } else if (verb.name == "select") {
+    SetDatabase(*SelectedBy(args));
+    database_undecided_ = false;
+    selected_at_ = index;
+    reply.Ok();
   } else if (verb.name == "ping") {
     reply.Array(2).Bytes("pong").Bytes(args.size() > 1 ? args[1] : "");
   } else if (verb.name == "multi") {
-    transaction_ = std::make_unique<Transaction>(service_.memory, user_, database_);
+    transaction_ = std::make_unique<Transaction>(service_.memory, memory_, login_.user);
     reply.Ok();
   } else {  // DISCARD, UNWATCH
     transaction_.reset();
@@ -246,33 +276,45 @@ void Session::AnswerHere(const Verb& verb, Arguments args, protocol::Reply& repl
   }
 }
 
+const std::shared_ptr<Watch>& Session::CurrentWatch() {
+  if (watch_ == nullptr) watch_ = service_.watches.Begin(service_.memory, memory_);
+  return watch_;
+}
+
 void Session::Add(const Verb& verb, const protocol::Request& request, Parcel& parcel) {
   Command command{&verb, request.id, database_, buffered || request.buffered};
-  if (verb.name == "watch") {
-    if (watch_ == nullptr) watch_ = std::make_shared<Watch>(service_.memory);
-    command.watch = watch_;
-  }
+  if (verb.name == "watch") command.watch = CurrentWatch();
   if (verb.name != "exec") return parcel.Add(std::move(command), request.args);
   const std::unique_ptr<Transaction> transaction = std::move(transaction_);
   command.watch = std::move(watch_);
   command.members = static_cast<std::uint32_t>(transaction->members.commands().size());
   parcel.Add(std::move(command), request.args);
   parcel.AddAllOf(transaction->members);
-  parcel.closed = transaction->selects;  // which database follows depends on whether it runs
+  database_undecided_ =
+      database_undecided_ || transaction->database.value_or(database_) != database_;
 }
 
 void Session::NoteAnswered(Parcel& parcel, std::uint64_t now) {
-  if (parcel.selected) {
-    database_ = *std::exchange(parcel.selected, std::nullopt);
-    service_.clients.Update(id_, [this](ClientCard& card) { card.database = database_; });
-  }
+  if (const auto selected = std::exchange(parcel.selected, std::nullopt);
+      selected && selected->command > selected_at_)
+    SetDatabase(selected->database);
   activity_->NoteTransaction(transaction_ != nullptr
                                  ? std::optional(transaction_->members.commands().size())
                                  : std::nullopt);
   const std::uint64_t nanos = now - parcel.timing.sent;
   service_.metrics.latencies[static_cast<std::size_t>(parcel.route)].Add(nanos);
   if (nanos <= service_.settings.slow_request) return;
-  service_.slow_log.Add(parcel, service_.clients.CardOf(id_), now,
+  service_.slow_log.Add(parcel, parcel.timing.slowest, TimeBreakdown(parcel, now),
+                        service_.clients.CardOf(id_), nanos,
+                        static_cast<std::int64_t>(service_.log.NowMs() / 1000));
+}
+
+void Session::NoteLate(const Parcel& parcel, std::size_t from, std::uint64_t sent,
+                       std::uint64_t now) {
+  service_.metrics.latencies[static_cast<std::size_t>(parcel.route)].Add(now - sent);
+  if (now - sent <= service_.settings.slow_request) return;
+  service_.slow_log.Add(parcel, from, "The request passed its deadline.\n",
+                        service_.clients.CardOf(id_), now - sent,
                         static_cast<std::int64_t>(service_.log.NowMs() / 1000));
 }
 
@@ -304,14 +346,9 @@ void Session::Unsubscribe(const Subscription& subscription) {
   service_.channels.Remove(subscription, id_);
 }
 
-void Session::Hear(const Subscription& subscription, const Message& message, std::string& out) {
-  if (!subscriptions_.contains(subscription) || !logged_in() ||
-      !user_->May(Right::kRead, message.channel))
-    return;
-  protocol::Reply reply(out, dialect);
-  subscription.is_pattern ? reply.Push(4).Bytes("pmessage").Bytes(subscription.name)
-                          : reply.Push(3).Bytes("message");
-  reply.Bytes(message.channel).Bytes(message.text);
+bool Session::Wants(const Subscription& subscription, const Message& message) {
+  return subscriptions_.contains(subscription) && logged_in() &&
+         login_.user->May(Right::kRead, message.channel);
 }
 
 }  // namespace beachdb::service

@@ -33,14 +33,18 @@ class Session {
   bool Admit(const protocol::Request& request, Parcel& parcel);
   // A trip of the parcel has ended, with replies.
   void NoteAnswered(Parcel& parcel, std::uint64_t now);
-  // Appends the message, if it is still wanted and allowed.
-  void Hear(const Subscription& subscription, const Message& message, std::string& out);
+  // Records a trip that has passed its deadline. `from` is its first command without a reply.
+  void NoteLate(const Parcel& parcel, std::size_t from, std::uint64_t sent, std::uint64_t now);
+  // Returns whether the session still wants the message and may receive it.
+  bool Wants(const Subscription& subscription, const Message& message);
   void CloseUnusedScans(std::uint64_t now);
 
   // Whom the peer's certificate names.
   void Certify(std::string name);
-  // The error is WRONGPASS, for nullptr; after some of them the session is over.
+  // Takes the result of VerifyPassword. Returns WRONGPASS for nullptr.
   Status LogIn(UserRef user);
+  const std::shared_ptr<FailedLogins>& failed_logins();
+  const std::shared_ptr<ConnectionMemory>& memory() const { return memory_; }
   bool logged_in() { return CurrentUser() != nullptr; }
   // As at the beginning.
   void Reset();
@@ -59,13 +63,12 @@ class Session {
  private:
   // Between MULTI and EXEC.
   struct Transaction {
-    Transaction(Budget& budget, UserRef its_user, std::uint8_t first_database)
-        : members(0, budget), user(std::move(its_user)), database(first_database) {}
+    Transaction(Budget& budget, const std::shared_ptr<ConnectionMemory>& memory, UserRef its_user)
+        : members(0, budget, memory, Charge::Kind::kRetained), user(std::move(its_user)) {}
     Parcel members;
-    UserRef user;           // by whose rights they were admitted
-    std::uint8_t database;  // of the next one
+    UserRef user;                          // by whose rights they were admitted
+    std::optional<std::uint8_t> database;  // set by its latest SELECT
     bool failed = false;
-    bool selects = false;
   };
 
   const UserRef& CurrentUser();
@@ -74,23 +77,31 @@ class Session {
   bool only_listens() const {
     return dialect == protocol::Dialect::kResp2 && !subscriptions_.empty();
   }
+  std::uint8_t NextDatabase() const {
+    return transaction_ != nullptr ? transaction_->database.value_or(database_) : database_;
+  }
+  void SetDatabase(std::uint8_t database);
+  bool DependsOnDatabase(const Verb* verb, Arguments args) const;
+  Status ReserveMemory(const Verb& verb, Arguments args, Parcel& parcel);
+  const std::shared_ptr<Watch>& CurrentWatch();
   bool IsAnsweredHere(const Verb& verb) const;
   bool Fit(Parcel& parcel, Route route, const protocol::Request& request);
   void Reject(const Verb* verb, const Error& why, protocol::Reply& reply);
-  void AnswerHere(const Verb& verb, Arguments args, protocol::Reply& reply);
+  void AnswerHere(const Verb& verb, Arguments args, std::size_t index, protocol::Reply& reply);
   void Add(const Verb& verb, const protocol::Request& request, Parcel& parcel);
 
   Service& service_;
   const std::uint64_t id_;
   const std::shared_ptr<ClientActivity> activity_ = std::make_shared<ClientActivity>();
   const Verb* latest_verb_ = nullptr;
+  const std::shared_ptr<ConnectionMemory> memory_ = std::make_shared<ConnectionMemory>();
   std::uint8_t database_ = 0;
+  // The current parcel has an EXEC with a SELECT, so the database depends on whether that commits.
+  bool database_undecided_ = false;
+  std::size_t selected_at_ = 0;  // the place in the current parcel of a SELECT that has decided it
 
-  UserRef user_;
-  bool by_password_ = false;
-  std::uint64_t users_generation_ = 0;
-  std::string certified_name_;
-  int failed_logins_ = 0;
+  Login login_;
+  std::shared_ptr<FailedLogins> failed_logins_;
 
   std::unique_ptr<Transaction> transaction_;
   std::shared_ptr<Watch> watch_;
@@ -99,12 +110,5 @@ class Session {
   std::size_t searching_bytes_ = 0;  // of its patterns
   Charge subscriptions_charge_;
 };
-
-// The name and the password in an AUTH or a HELLO; nullopt: there are none.
-struct Credentials {
-  std::string_view name;
-  std::string_view password;
-};
-std::optional<Credentials> CredentialsIn(const Verb& verb, Arguments args);
 
 }  // namespace beachdb::service

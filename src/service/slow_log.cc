@@ -7,15 +7,26 @@
 
 namespace beachdb::service {
 
-void SlowLog::Add(const Parcel& parcel, ClientCard client, std::uint64_t now, std::int64_t second) {
-  constexpr std::size_t kKept = 128, kArgsShown = 32, kBytesShown = 128;
+std::string TimeBreakdown(const Parcel& parcel, std::uint64_t now) {
   const Parcel::Timing& timing = parcel.timing;
-  const Command& command = parcel.commands()[timing.slowest];
+  return fmt::format(
+      "{} us in a queue, {} us running, {} us for the rest of its pipeline, {} us {}\n{}",
+      (timing.taken - timing.sent) / 1000, timing.slowest_nanos / 1000,
+      (timing.run - timing.taken - timing.slowest_nanos) / 1000, (now - timing.run) / 1000,
+      parcel.route == Route::kWrite ? "until its turn was committed" : "on its way back",
+      timing.explanation);
+}
+
+void SlowLog::Add(const Parcel& parcel, std::size_t i, std::string why, ClientCard client,
+                  std::uint64_t nanos, std::int64_t second) {
+  constexpr std::size_t kKept = 128, kArgsShown = 32, kBytesShown = 128;
+  const Command& command = parcel.commands()[i];
   // A login is slow on purpose, and has a secret.
   if (command.verb == nullptr || command.verb->route == Route::kPassword) return;
   SlowRequest slow{.second = second,
-                   .micros = static_cast<std::int64_t>((now - timing.sent) / 1000),
-                   .client = std::move(client)};
+                   .micros = static_cast<std::int64_t>(nanos / 1000),
+                   .client = std::move(client),
+                   .why = std::move(why)};
   for (std::string_view arg :
        parcel.ArgsOf(command).first(std::min<std::size_t>(command.arg_count, kArgsShown))) {
     if (arg.starts_with(PrefixOf(command.database, ""))) arg = ClientKey(arg);
@@ -23,12 +34,6 @@ void SlowLog::Add(const Parcel& parcel, ClientCard client, std::uint64_t now, st
     if (arg.size() > kBytesShown)
       slow.args.back() += fmt::format("... ({} more bytes)", arg.size() - kBytesShown);
   }
-  slow.why = fmt::format(
-      "{} us in a queue, {} us running, {} us for the rest of its pipeline, {} us {}\n{}",
-      (timing.taken - timing.sent) / 1000, timing.slowest_nanos / 1000,
-      (timing.run - timing.taken - timing.slowest_nanos) / 1000, (now - timing.run) / 1000,
-      parcel.route == Route::kWrite ? "until its turn was committed" : "on its way back",
-      timing.explanation);
   MutexLock lock(mu_);
   slow.id = count_++;
   latest_.push_front(std::move(slow));

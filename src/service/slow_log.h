@@ -22,11 +22,14 @@ struct SlowRequest {
   std::string why = {};
 };
 
+// Describes where the time went of a parcel that is answered `now`.
+std::string TimeBreakdown(const Parcel& parcel, std::uint64_t now);
+
 class SlowLog {
  public:
-  // The slowest command of a parcel that is answered `now`.
-  void Add(const Parcel& parcel, ClientCard client, std::uint64_t now, std::int64_t second)
-      EXCLUDES(mu_);
+  // Logs command i of the parcel. It reads only the commands, so another thread may own the parcel.
+  void Add(const Parcel& parcel, std::size_t i, std::string why, ClientCard client,
+           std::uint64_t nanos, std::int64_t second) EXCLUDES(mu_);
   std::deque<SlowRequest> Latest() const EXCLUDES(mu_);  // the newest first
   void Reset() EXCLUDES(mu_);
   std::int64_t count() const EXCLUDES(mu_);  // ever

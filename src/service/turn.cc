@@ -11,17 +11,31 @@ bool IsOfOneKey(const Change& change) { return change.what <= Change::What::kDel
 
 }  // namespace
 
+Status Turn::Reserve(std::size_t bytes) {
+  const std::size_t needed = reserved_ + bytes;
+  if (needed > kFreeBytes) RETURN_IF_ERROR(charge_.Grow(needed - kFreeBytes - charge_.bytes()));
+  reserved_ = needed;
+  return OkStatus();
+}
+
+void Turn::RunCommitHooks() {
+  for (const Hook& hook : hooks_) {
+    if (hook.on_commit) hook.on_commit();
+  }
+}
+
 void Turn::Add(const Change& change) {
   changes_.push_back(change);
   bytes_ += sizeof change + change.key.size() + change.value.size();
-  if (IsOfOneKey(change)) watches_.Touch(change.key, touched_);
-  if (change.what == Change::What::kDeleteRange) watches_.Touch(change.key, change.value, touched_);
+  if (IsOfOneKey(change)) watches_.Touch(change.key, watch_log_);
+  if (change.what == Change::What::kDeleteRange)
+    watches_.Touch(change.key, change.value, watch_log_);
 }
 
 void Turn::Index() {
   for (std::size_t i = replaced_.size(); i < changes_.size(); ++i) {
     const Change& change = changes_[i];
-    if (change.what == Change::What::kDeleteRange) ranges_.push_back(i);
+    if (change.what == Change::What::kDeleteRange) ranges_.Add(change.key, change.value, i);
     replaced_.push_back(IsOfOneKey(change)
                             ? std::exchange(latest_.try_emplace(change.key, kNone).first->second, i)
                             : kNone);
@@ -32,9 +46,8 @@ const Change* Turn::Find(std::string_view key) {
   Index();
   const auto found = latest_.find(key);
   const std::size_t latest = found == latest_.end() ? kNone : found->second;
-  for (auto i = ranges_.rbegin(); i != ranges_.rend() && (latest == kNone || *i > latest); ++i) {
-    if (changes_[*i].key <= key && key < changes_[*i].value) return &changes_[*i];
-  }
+  if (const auto range = ranges_.Find(key); range && (latest == kNone || *range > latest))
+    return &changes_[*range];
   if (latest != kNone) return &changes_[latest];
   return below != nullptr ? below->Find(key) : nullptr;
 }
@@ -43,10 +56,14 @@ void Turn::Rewind(Mark mark) {
   for (; replaced_.size() > mark.changes; replaced_.pop_back()) {
     const Change& change = changes_[replaced_.size() - 1];
     if (IsOfOneKey(change)) latest_[change.key] = replaced_.back();
-    if (change.what == Change::What::kDeleteRange) ranges_.pop_back();
   }
   changes_.resize(mark.changes);
-  for (; touched_.size() > mark.touched; touched_.pop_back()) touched_.back()->touched = false;
+  ranges_.RemoveFrom(mark.changes);
+  for (; watch_log_.size() > mark.watch_steps; watch_log_.pop_back())
+    watches_.Undo(watch_log_.back());
+  for (; hooks_.size() > mark.hooks; hooks_.pop_back()) {
+    if (hooks_.back().on_rollback) hooks_.back().on_rollback();
+  }
 }
 
 // Nobody sees a part of the batch, so a hot counter goes into it once or twice.

@@ -1,44 +1,71 @@
 #include "service/watches.h"
 
-#include <iterator>
-#include <utility>
-
 #include "base/try.h"
 
 namespace beachdb::service {
 
-Status Watches::Add(const std::shared_ptr<Watch>& watch, std::string_view key, KeyState state) {
-  constexpr std::size_t kEntryBytes = 96;
-  const auto behind = table_.upper_bound(key);
-  if (behind != table_.begin() && std::prev(behind)->first == key &&
-      std::prev(behind)->second.watch.lock() == watch) {
-    return OkStatus();
+std::shared_ptr<Watch> Watches::Begin(Budget& budget,
+                                      const std::shared_ptr<ConnectionMemory>& owner) {
+  // The log of a turn may keep the object alive after the watch has ended.
+  auto object = std::make_shared<Watch>(budget, owner);
+  open_.Add();
+  return {object.get(), [this, object](Watch* watch) { End(*watch); }};
+}
+
+void Watches::End(Watch& watch) {
+  MutexLock lock(mu_);
+  watch.ended = true;
+  for (const std::string& key : watch.keys) {
+    absent_.erase({key, &watch});
+    present_.erase({key, &watch});
   }
-  RETURN_IF_ERROR(watch->charge.Grow(key.size() + kEntryBytes));
-  table_.emplace_hint(behind, key, Entry{watch, state});
-  if (table_.size() >= sweep_at_) {
-    std::erase_if(table_, [](const auto& entry) { return entry.second.watch.expired(); });
-    sweep_at_ = 2 * table_.size();
+  open_.Subtract();
+}
+
+Status Watches::Add(Watch& watch, std::string_view key, KeyState state, Log& log) {
+  constexpr std::size_t kEntryBytes = 224;
+  MutexLock lock(mu_);
+  auto stored = watch.keys.find(key);
+  if (stored == watch.keys.end()) {
+    RETURN_IF_ERROR(watch.charge.Grow(key.size() + kEntryBytes));
+    stored = watch.keys.emplace(key).first;
   }
+  if (TableOf(state).emplace(*stored, &watch).second)
+    log.push_back({watch.shared_from_this(), *stored, state, true});
   return OkStatus();
 }
 
-void Watches::Touch(std::string_view key, Touched& touched) {
-  if (!table_.empty())
-    Touch(table_.lower_bound(key), table_.upper_bound(key), KeyState::kAbsent, touched);
+Watches::Table::iterator Watches::TouchEntry(KeyState state, Table::iterator entry, Log& log) {
+  ++entry->second->touches;
+  log.push_back({entry->second->shared_from_this(), entry->first, state, false});
+  return TableOf(state).erase(entry);
 }
 
-void Watches::Touch(std::string_view from, std::string_view to, Touched& touched) {
-  Touch(table_.lower_bound(from), table_.lower_bound(to), KeyState::kPresent, touched);
+void Watches::Touch(std::string_view key, Log& log) {
+  if (open_ == 0) return;
+  MutexLock lock(mu_);
+  for (const KeyState state : {KeyState::kAbsent, KeyState::kPresent}) {
+    auto entry = TableOf(state).lower_bound({key, nullptr});
+    while (entry != TableOf(state).end() && entry->first == key)
+      entry = TouchEntry(state, entry, log);
+  }
 }
 
-void Watches::Touch(Table::iterator first, Table::iterator last, KeyState at_least,
-                    Touched& touched) {
-  while (first != last) {
-    const std::shared_ptr<Watch> watch = first->second.watch.lock();
-    const bool concerned = watch != nullptr && first->second.state >= at_least;
-    if (concerned && !std::exchange(watch->touched, true)) touched.push_back(watch);
-    first = watch == nullptr ? table_.erase(first) : std::next(first);
+void Watches::Touch(std::string_view from, std::string_view to, Log& log) {
+  MutexLock lock(mu_);
+  auto entry = present_.lower_bound({from, nullptr});
+  while (entry != present_.end() && entry->first < to)
+    entry = TouchEntry(KeyState::kPresent, entry, log);
+}
+
+void Watches::Undo(const Step& step) {
+  MutexLock lock(mu_);
+  if (step.watch->ended) return;
+  if (step.added) {
+    TableOf(step.state).erase({step.key, step.watch.get()});
+  } else {
+    --step.watch->touches;
+    TableOf(step.state).emplace(step.key, step.watch.get());
   }
 }
 

@@ -59,7 +59,7 @@ SIM_TEST(TurnTest, OnAFullDiskWritesAreRefusedAndNobodyHasSeenThem) {
 }
 
 SIM_TEST(TurnTest, AfterAFailedSyncWritersDoNotKnowAndReadsGoOn) {
-  Ask("SET n 7");
+  Ask("SET n 7 PX 99999");  // The first TTL starts a new log, which has a sync of its own.
   const Fault failed{.ops = {FileOp::kSync}, .name = ".wal", .times = 1};
   EXPECT_EQ(InOneTurn(*this, kExample, &failed),
             "-UNKNOWN -UNKNOWN -UNKNOWN -TRYAGAIN \"7\" -UNKNOWN");
@@ -188,23 +188,24 @@ SIM_TEST(TurnTest, TheDatabaseIsReplacedUnderAScan) {
 }
 
 SIM_TEST(TurnTest, ATurnEndsWhenItHasReadEnough) {
-  Ask("SETRANGE large 600000 x");
+  Ask("SETRANGE large 900000 x");
   const auto syncs_beside = [&](const std::string& read) {
     const std::uint64_t before = db().GetStats().wal_syncs;
-    InOneTurn(*this, {"INCR n", read, read, "INCR n"});
+    InOneTurn(*this, {"INCR n", read, read, read, read, read, "INCR n"});
     return db().GetStats().wal_syncs - before;
   };
   EXPECT_EQ(syncs_beside("SETNX n 1"), 1u);
   EXPECT_EQ(syncs_beside("SETNX large 1"), 2u);
 }
 
-SIM_TEST(TurnTest, ATransactionThatReadsTooMuchFailsAsAWhole) {
-  settings.max_request_size = 100'000;
-  Ask("SETRANGE old 39999 x");
-  EXPECT_THAT(Ask("MULTI\nSTRLEN old\nSTRLEN old\nINCR n\nEXEC"), HasSubstr("[40000 40000 1]"));
-  EXPECT_THAT(Ask("MULTI\nCOPY old new\nSTRLEN old\nBITCOUNT new\nINCR n\nEXEC"),
-              HasSubstr("QUEUED, -ERR a transaction may read"));
-  EXPECT_EQ(Ask("EXISTS new\nGET n"), "0, \"1\"");
+SIM_TEST(TurnTest, ADurableWriteThatChangesNothingSyncsTheWritesBeforeIt) {
+  Ask("SET token secret\nBEACH.DURABILITY BUFFERED\nDEL token");
+  EXPECT_EQ(Ask("DEL token"), "0");
+  const std::uint64_t syncs = db().GetStats().wal_syncs;
+  EXPECT_EQ(Ask("DEL token"), "0");
+  EXPECT_EQ(db().GetStats().wal_syncs, syncs) << "nothing was left to sync";
+  CutPower();
+  EXPECT_EQ(Ask("GET token"), "nil");
 }
 
 }  // namespace

@@ -70,10 +70,11 @@ SIM_TEST(VerbsTest, ACursorGoesOnFromAnyConnectionAndOneThatWasDroppedIsNoEnd) {
   const std::string cursor = cursor_of(Ask("SCAN 0 COUNT 2"));
   EXPECT_LT(std::stoull(cursor), std::uint64_t{1} << 53);
   EXPECT_EQ(Ask("SCAN " + cursor), R"(["0" ["c"]])");
+  const std::string unused = cursor_of(Ask("SCAN 0 COUNT 2"));
   settings.client_memory = 1u << 20;
   RespClient other = Connect();
   for (int i = 0; i < 200; ++i) other.Ask("SCAN 0 COUNT 1");
-  EXPECT_THAT(Ask("SCAN " + cursor), StartsWith("-ERR invalid cursor"));
+  EXPECT_THAT(Ask("SCAN " + unused), StartsWith("-ERR invalid cursor"));
 }
 
 SIM_TEST(VerbsTest, ManyKeysAreEstimatedWhateverWasOverwritten) {
@@ -82,7 +83,7 @@ SIM_TEST(VerbsTest, ManyKeysAreEstimatedWhateverWasOverwritten) {
     for (int i = 0; i < 3000; ++i) ASSERT_TRUE(batch.Put(std::to_string(i), "x").ok());
     ASSERT_TRUE(db().Write(batch).ok() && db().Flush().ok());
   }
-  EXPECT_NEAR(*service::CountOrEstimate(db(), 0, 500), 3000, 600);
+  EXPECT_NEAR(*service().key_counts.Estimate(db(), 0, 500), 3000, 600);
   EXPECT_EQ(Ask("DBSIZE"), "3000");
 }
 

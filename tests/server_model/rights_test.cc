@@ -6,6 +6,7 @@
 #include "base/base64.h"
 #include "protocol/words.h"
 #include "server/http_routes.h"
+#include "service/command_docs.h"
 #include "tests/server/sim_server.h"
 #include "tests/server_model/rights_rows.h"
 #include "tests/server_model/wire.h"
@@ -132,18 +133,11 @@ TEST(RightsTest, EveryCommandAndSubcommandHasARow) {
       return (protocol::Lower(row.form) + " ").starts_with(protocol::Lower(words) + " ");
     });
   };
-  const std::set<std::string_view> containers = {"client",   "command", "config",
-                                                 "function", "latency", "memory",
-                                                 "object",   "pubsub",  "slowlog"};
-  for (const service::Verb& verb : service::AllVerbs()) {
-    const std::string name(verb.name);
-    EXPECT_TRUE(has_row(name)) << name;
-    std::istringstream syntax(containers.contains(name) ? verb.syntax : "");
-    for (std::string form; std::getline(syntax, form, '|');) {
-      form.erase(0, form.find_first_not_of('['));
-      EXPECT_TRUE(has_row(name + " " + form.substr(0, form.find_first_of(" ]"))))
-          << name << " " << form;
-    }
+  for (const service::Verb& verb : service::AllVerbs())
+    EXPECT_TRUE(has_row(std::string(verb.name))) << verb.name;
+  for (const service::SubcommandDoc& doc : service::AllSubcommands()) {
+    const std::string words = std::string(doc.command).append(" ").append(doc.name);
+    EXPECT_TRUE(has_row(words)) << words;
   }
 }
 

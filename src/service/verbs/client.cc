@@ -136,6 +136,7 @@ void VisitMatchingClients(const Call& call, const ClientFilter& filter, std::uin
                           const std::function<bool(const ClientCard&)>& visit) {
   bool more = true;
   const auto visit_if_matching = [&](const ClientCard& card) {
+    call.work() += kEntryWork;
     return more = !filter.Matches(card, now) || visit(card);
   };
   if (filter.ids.empty()) call.service.clients.Visit(0, UINT64_MAX, visit_if_matching);
@@ -177,14 +178,21 @@ Status KillClients(Call& call) {
                          return true;
                        });
   if (by_address_alone && ids.empty()) return Wrong("No such client");
-  for (const std::uint64_t id : ids) call.service.host.Disconnect(id);
+  call.AfterCommit([&host = call.service.host, ids] {
+    for (const std::uint64_t id : ids) host.Disconnect(id);
+  });
   return by_address_alone ? call.ReplyOk() : call.ReplyInteger(std::ssize(ids));
 }
 
 template <typename Field>
 Status SetOwnField(Call& call, Field ClientCard::*field, const Field& value) {
-  call.service.clients.Update(call.parcel.connection,
-                              [field, value](ClientCard& card) { card.*field = value; });
+  const auto set = [&clients = call.service.clients, id = call.parcel.connection,
+                    field](const Field& to) {
+    clients.Update(id, [&](ClientCard& card) { card.*field = to; });
+  };
+  call.OnRollback(
+      [set, before = call.service.clients.CardOf(call.parcel.connection).*field] { set(before); });
+  set(value);
   return call.ReplyOk();
 }
 

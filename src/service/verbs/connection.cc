@@ -66,8 +66,12 @@ Status Hello(Call& call) {
   return Call::Replied(call.reply.Raw(greeting));
 }
 
+// This runs only in a transaction. The session answers any other SELECT.
 Status Select(Call& call) {
-  ASSIGN_OR_RETURN(call.parcel.selected, call.Database(1));
+  ASSIGN_OR_RETURN(const std::uint8_t database, call.Database(1));
+  call.AfterCommit([&parcel = call.parcel, selection = Parcel::Selection{call.index(), database}] {
+    parcel.selected = selection;
+  });
   return call.ReplyOk();
 }
 

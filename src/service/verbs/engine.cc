@@ -35,6 +35,7 @@ Status Explain(Call& call) {
   }
   if (!call.Is(what, "range")) return call.NoSubcommand();
   ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, what + 1));
+  RETURN_IF_ERROR(call.RequireUnboundedPool());
   const std::vector<KeyRange> stored = StoredRanges(call.command.database, query.range);
   if (stored.empty()) return Wrong("no key can be in that range");
   const ScanOptions bounds{.lower = stored.back().from, .upper = stored.back().to};
@@ -44,7 +45,11 @@ Status Explain(Call& call) {
 }
 
 Status History(Call& call) {
-  ASSIGN_OR_RETURN(const std::vector<KeyVersion> versions, call.db()->History(call.args[1]));
+  ASSIGN_OR_RETURN(std::vector<KeyVersion> versions, call.db()->History(call.args[1]));
+  // The memtable also holds writes that wait for their sync, and may still be lost.
+  std::erase_if(versions, [visible = call.db()->GetSnapshot().seqno()](const KeyVersion& version) {
+    return version.seqno > visible;
+  });
   call.reply.Array(versions.size());
   for (const KeyVersion& version : versions) call.reply.Bytes(version.ToJson());
   return OkStatus();

@@ -18,12 +18,18 @@ namespace {
 std::string KeyspaceLines(const Call& call) {
   std::string lines;
   for (int database = 0; database < kDatabases && call.user().May(Right::kRead, ""); ++database) {
-    const Result<std::uint64_t> keys = CountOrEstimate(*call.db(), database, 1000);
-    if (!keys.ok())
+    const Result<KeyCount> count = call.service.key_counts.Of(
+        *call.db(), database,
+        call.in_turn() ? KeyCounts::Effort::kQuick : KeyCounts::Effort::kThorough,
+        call.service.clock, call.now_ms(), call.work());
+    if (!count.ok()) {
       lines += fmt::format("unreadable_db{}:{}\r\n", database,
-                           EscapeBytes(keys.error().ToString(), 400));
-    if (keys.ok() && *keys > 0)
-      lines += fmt::format("db{}:keys={},expires=0,avg_ttl=0\r\n", database, *keys);
+                           EscapeBytes(count.error().ToString(), 400));
+    } else if (count->keys > 0) {
+      lines += fmt::format(
+          "db{}:keys={},expires={},avg_ttl={:.0f}\r\n", database, count->keys, count->expiring,
+          count->ttl_ms_sum / static_cast<double>(std::max<std::uint64_t>(count->expiring, 1)));
+    }
   }
   return lines;
 }

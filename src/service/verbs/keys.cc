@@ -1,4 +1,5 @@
 // Keys, whatever their values are: delete, rename, copy, move between servers.
+#include <algorithm>
 #include <string>
 
 #include "base/strings.h"
@@ -14,8 +15,8 @@ namespace {
 Status Del(Call& call) {
   std::int64_t count = 0;
   for (std::size_t i = 1; i < call.args.size(); ++i) {
-    ASSIGN_OR_RETURN(const Found value, call.Get(i));
-    if (!value) continue;
+    ASSIGN_OR_RETURN(const bool exists, call.Exists(i));
+    if (!exists) continue;
     RETURN_IF_ERROR(call.Delete(call.args[i]));
     ++count;
   }
@@ -23,12 +24,9 @@ Status Del(Call& call) {
 }
 
 Status Exists(Call& call) {
-  std::int64_t count = 0;
-  for (std::size_t i = 1; i < call.args.size(); ++i) {
-    ASSIGN_OR_RETURN(const Found value, call.Get(i));
-    if (value) ++count;
-  }
-  return call.ReplyInteger(count);
+  return call.ForEachKey(
+      [](Call& exists, std::size_t i) { return exists.Exists(i); },
+      [](Call& exists, std::int64_t count) { return exists.ReplyInteger(count); });
 }
 
 Status TypeOf(Call& call) {
@@ -85,8 +83,10 @@ Status Move(Call& call) {
 
 Status Dump(Call& call) {
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
-  return Call::Replied(value ? call.reply.Bytes(protocol::EncodeDump(value->bytes))
-                             : call.reply.Null());
+  if (!value) return call.ReplyValue({});
+  ASSIGN_OR_RETURN(std::string* const payload, call.NewBuffer(value->bytes.size()));
+  *payload = protocol::EncodeDump(value->bytes);
+  return call.ReplyValue(Value{*payload});
 }
 
 // Checks the IDLETIME or FREQ option at argument i, which must not differ from an earlier one. The
@@ -122,10 +122,12 @@ Status Restore(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t ttl, call.Integer(2));
   if (ttl < 0) return Wrong("Invalid TTL value, must be >= 0");
   ASSIGN_OR_RETURN(const std::uint64_t end, ttl == 0 ? 0 : EndAt(call, 2, form));
-  ASSIGN_OR_RETURN(const std::string value,
-                   protocol::DecodeDump(call.args[3], call.service.settings.max_value_size));
+  const std::size_t bytes_max = call.service.settings.max_value_size;
+  ASSIGN_OR_RETURN(std::string* const value,
+                   call.NewBuffer(std::min(protocol::DumpValueBytesMax(call.args[3]), bytes_max)));
+  ASSIGN_OR_RETURN(*value, protocol::DecodeDump(call.args[3], bytes_max));
   call.reply.Ok();
-  return call.Put(call.args[1], {value, end});
+  return call.Put(call.args[1], {*value, end});
 }
 
 Status FlushKeys(Call& call) {

@@ -1,11 +1,15 @@
 // Messages within the process. One is told when its turn is committed, so who hears it finds what
 // was written before it.
+#include <algorithm>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "base/try.h"
 #include "service/call.h"
 #include "service/session.h"
+#include "service/verbs/sliced_glob.h"
+#include "service/verbs/subcommands.h"
 
 namespace beachdb::service {
 namespace {
@@ -66,36 +70,65 @@ Status Unsubscribe(Call& call) {
 Status Publish(Call& call) {
   RETURN_IF_ERROR(CheckChannel(call.args[1]));
   RETURN_IF_ERROR(call.user().Check(Right::kWrite, call.args[1]));
-  call.reply.Integer(std::ssize(call.service.channels.ListenersOf(call.args[1])));
+  // Publishers wait for the delivery, so only those whose deadlines have passed can add to this.
+  constexpr std::uint64_t kBroadcastsPendingMax = 16;
+  if (call.service.broadcasts_pending > kBroadcastsPendingMax && call.service.memory.left() == 0)
+    return call.service.memory.Refusal();
+  const std::uint64_t before = call.work();
+  const Audiences audiences =
+      call.service.channels.AudiencesOf(call.args[1], call.work(), call.work_max());
+  std::uint64_t receivers = 0;
+  for (const auto& audience : audiences) receivers += audience->connections.size();
+  // The commit repeats the search. A long text is shared, and not copied for each receiver.
+  const std::uint64_t copied =
+      call.args[1].size() + std::min(call.args[2].size(), Message::kCopiedBytesMax);
+  RETURN_IF_ERROR(call.Spend(call.work() - before + receivers * (kDeliveryWork + copied)));
+  RETURN_IF_ERROR(call.turn().Reserve(audiences.size() * sizeof(Broadcast::Delivery)));
+  call.reply.Integer(static_cast<std::int64_t>(receivers));
   return call.Write({Change::What::kPublish, call.args[1], call.args[2]});
 }
 
-Status ReplyChannels(Call& call, std::string_view pattern) {
-  RETURN_IF_ERROR(CheckChannel(pattern));
-  const Channels& channels = call.service.channels;
-  const std::size_t mark = call.reply.mark();
-  std::size_t count = 0;
-  for (auto at = channels.From({}); at && !at->is_pattern && !call.in_vain();
-       at = channels.From({false, at->name + '\0'})) {
-    if (!call.user().May(Right::kRead, at->name) || !protocol::GlobMatches(pattern, at->name))
-      continue;
-    call.reply.Bytes(at->name);
-    ++count;
+class ListChannels final : public Task {
+ public:
+  ListChannels(const Call& call, std::string_view pattern)
+      : glob_(pattern), mark_(call.reply.mark()) {}
+
+  Result<bool> Run(Call& call) override {
+    const Channels& channels = call.service.channels;
+    for (auto at = channels.From(next_); at && !at->is_pattern && !call.in_vain();
+         at = channels.From(next_)) {
+      call.work() += kEntryWork + at->name.size();
+      const std::optional<bool> matches = glob_.Matches(call, at->name);
+      if (!matches) return false;
+      if (*matches && call.user().May(Right::kRead, at->name)) {
+        call.reply.Bytes(at->name);
+        ++count_;
+      }
+      next_.name = at->name + '\0';
+      if (call.ShouldYield()) return false;
+    }
+    call.reply.EncloseSince(mark_, count_);
+    return true;
   }
-  call.reply.EncloseSince(mark, count);
-  return OkStatus();
-}
+
+ private:
+  SlicedGlob glob_;
+  const std::size_t mark_;
+  Subscription next_;
+  std::size_t count_ = 0;
+};
 
 Status Pubsub(Call& call) {
   const Channels& channels = call.service.channels;
-  if (call.IsSubcommand("channels", 0, 1))
-    return ReplyChannels(call, call.args.size() > 2 ? call.args[2] : "*");
-  if (call.IsSubcommand("numpat", 0, 0)) {
-    std::int64_t count = 0;
-    for (auto at = channels.From({true}); at; at = channels.From({true, at->name + '\0'})) ++count;
-    return call.ReplyInteger(count);
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (subcommand == "help") return ReplyHelp(call);
+  if (subcommand == "numpat") return call.ReplyInteger(channels.CountDistinct(true));
+  if (subcommand == "channels") {
+    if (call.args.size() > 3) return call.NoSubcommand();
+    const std::string_view pattern = call.args.size() > 2 ? call.args[2] : "*";
+    RETURN_IF_ERROR(CheckChannel(pattern));
+    return call.RunInSlices(std::make_unique<ListChannels>(call, pattern));
   }
-  if (!call.Is(1, "numsub")) return call.NoSubcommand();
   call.reply.Array(2 * (call.args.size() - 2));
   for (const std::string_view name : call.args.subspan(2)) {
     RETURN_IF_ERROR(call.user().Check(Right::kRead, name));

@@ -6,32 +6,47 @@
 #include <utility>
 
 #include "base/try.h"
+#include "service/verbs/key_scan.h"
 
 namespace beachdb::service {
 namespace {
 
 constexpr std::size_t kPageBytes = 1u << 20;
-constexpr std::size_t kScanBytes = 2 * kMaxKeySize;  // the bounds that it may come to hold
 
+// Replies with the records of a range, or with their number.
+class ReadRange final : public KeyScan {
+ public:
+  enum class Answer : std::uint8_t { kRecords, kCount };
+  ReadRange(Call& call, const RangeQuery& query, Answer answer)
+      : KeyScan(call.db(), call.command.database, {query.range}, query.order),
+        range_(query.range),
+        limit_(query.limit),
+        answer_(answer),
+        mark_(call.reply.mark()) {}
+
+ private:
+  Result<Step> Visit(Call& call, const KeyWalk& at) override {
+    if (answer_ == Answer::kRecords) call.reply.Array(2).Bytes(at.key()).Bytes(at.at().value());
+    return ++count_ < limit_ ? Step::kNext : Step::kStop;
+  }
+  Status Finish(Call& call, std::optional<std::string_view> /*next*/) override {
+    RETURN_IF_ERROR(call.user().Check(Right::kRead, range_));  // A reload may have come meanwhile.
+    if (answer_ == Answer::kCount) return call.ReplyInteger(count_);
+    call.reply.EncloseSince(mark_, count_);
+    return OkStatus();
+  }
+
+  const KeyRange range_;
+  const std::int64_t limit_;
+  const Answer answer_;
+  const std::size_t mark_;
+  std::int64_t count_ = 0;
+};
+
+template <ReadRange::Answer kAnswer>
 Status Range(Call& call) {
   ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, 1));
-  const std::size_t mark = call.reply.mark();
-  std::int64_t count = 0;
-  KeyWalk walk(*call.db(), call.command.database, query.range, query.order);
-  for (; walk.Valid() && count < query.limit && !call.in_vain(); walk.Next(), ++count) {
-    call.reply.Array(2).Bytes(walk.key()).Bytes(walk.at().value());
-  }
-  call.reply.EncloseSince(mark, count);
-  return walk.status();
-}
-
-Status CountRange(Call& call) {
-  ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, 1));
-  std::int64_t count = 0;
-  KeyWalk walk(*call.db(), call.command.database, query.range);
-  for (; walk.Valid() && count < query.limit && !call.in_vain(); walk.Next()) ++count;
-  call.reply.Integer(count);
-  return walk.status();
+  return call.RunInSlices(std::make_unique<ReadRange>(call, query, kAnswer));
 }
 
 Status DelRange(Call& call) {
@@ -49,13 +64,76 @@ Status OpenScan(Call& call) {
   if (query.limit != INT64_MAX) return SyntaxError();
   std::unique_ptr<OpenScans::Scan> scan(new OpenScans::Scan{
       call.db(), call.db()->GetSnapshot(), call.command.database, query.range, query.order,
-      Charge(call.service.memory), call.service.clock.MonotonicNanos()});
-  RETURN_IF_ERROR(scan->charge.Grow(kScanBytes + query.range.from.size() + query.range.to.size()));
+      Charge(call.service.memory, call.parcel.charge().owner(),
+             call.parcel.charge().owner() != nullptr ? Charge::Kind::kRetained
+                                                     : Charge::Kind::kTransient),
+      call.service.clock.MonotonicNanos()});
+  RETURN_IF_ERROR(
+      scan->charge.Grow(sizeof *scan + query.range.from.size() + query.range.to.size()));
   ASSIGN_OR_RETURN(const std::int64_t number, call.parcel.scans->Add(std::move(scan)));
   return call.ReplyInteger(number);
 }
 
-// A page that its client does not get ends the scan: it would go on behind a hole.
+// Replies with one page of an open scan. A page that its client does not get closes the scan, which
+// would otherwise continue after a gap.
+class ReadPage final : public KeyScan {
+ public:
+  ReadPage(Call& call, std::int64_t number, std::unique_ptr<OpenScans::Scan> scan,
+           std::int64_t limit)
+      : KeyScan(scan->db, scan->database, {scan->rest}, scan->order, &scan->state),
+        scans_(call.parcel.scans),
+        number_(number),
+        scan_(std::move(scan)),
+        limit_(limit),
+        mark_(call.reply.mark()),
+        enough_(mark_ +
+                std::min<std::size_t>(kPageBytes, call.service.settings.max_request_size / 4)) {}
+  ReadPage(const ReadPage&) = delete;
+  ReadPage& operator=(const ReadPage&) = delete;
+  ~ReadPage() override {
+    if (scan_ != nullptr) scans_->Close(number_);
+  }
+
+ private:
+  Result<Step> Visit(Call& call, const KeyWalk& at) override {
+    if (count_ == limit_ || call.reply.mark() >= enough_) return Step::kStop;
+    call.reply.Array(3).Bytes(at.key()).Bytes(at.at().value());
+    call.reply.Integer(std::min<std::uint64_t>(at.at().expires_at_ms(), INT64_MAX));
+    last_ = at.key();
+    ++count_;
+    return Step::kNext;
+  }
+  Status Finish(Call& call, std::optional<std::string_view> next) override {
+    scan_->exhausted = !next;
+    return EndPage(call);
+  }
+  // The client gets the records before the error, and the next page meets the error again.
+  Status OnReadError(Call& call, const Status& error) override {
+    return last_.empty() ? error : EndPage(call);
+  }
+  Status EndPage(Call& call) {
+    KeyRange& rest = scan_->rest;
+    RETURN_IF_ERROR(call.user().Check(Right::kRead, rest));
+    call.reply.EncloseSince(mark_, count_);
+    if (count_ == 0 || call.in_vain()) return OkStatus();
+    if (!scan_->exhausted && scan_->order == ScanOrder::kForward) rest.from = last_ + '\0';
+    if (!scan_->exhausted && scan_->order == ScanOrder::kReverse) rest.to = last_;
+    scan_->charge.Set(sizeof *scan_ + rest.from.size() + rest.to.size());
+    scan_->used = call.service.clock.MonotonicNanos();
+    scans_->PutBack(number_, std::move(scan_));
+    return OkStatus();
+  }
+
+  const std::shared_ptr<OpenScans> scans_;
+  const std::int64_t number_;
+  std::unique_ptr<OpenScans::Scan> scan_;
+  const std::int64_t limit_;
+  const std::size_t mark_;
+  const std::size_t enough_;
+  std::int64_t count_ = 0;
+  std::string last_;
+};
+
 Status NextPage(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
   ASSIGN_OR_RETURN(const std::int64_t limit, call.Integer(2));
@@ -63,34 +141,17 @@ Status NextPage(Call& call) {
   std::unique_ptr<OpenScans::Scan> scan = call.parcel.scans->TakeOut(number);
   if (scan == nullptr)
     return Wrong("no such scan: it has ended or failed, or rested beyond scan-timeout");
-  RETURN_IF_ERROR(call.user().Check(Right::kRead, scan->rest));
-  if (scan->exhausted) return Call::Replied(call.reply.Array(0));
-  const std::size_t mark = call.reply.mark();
-  const std::size_t enough =
-      mark + std::min<std::size_t>(kPageBytes, call.service.settings.max_request_size / 4);
-  std::int64_t count = 0;
-  KeyWalk walk(*scan->db, scan->state, scan->database, scan->rest, scan->order);
-  std::string last;
-  for (; walk.Valid() && count < limit && call.reply.mark() < enough; walk.Next(), ++count) {
-    call.reply.Array(3).Bytes(walk.key()).Bytes(walk.at().value());
-    call.reply.Integer(std::min<std::uint64_t>(walk.at().expires_at_ms(), INT64_MAX));
-    last = walk.key();
-  }
-  call.reply.EncloseSince(mark, count);
-  if (count == 0 || (last.empty() && !walk.status().ok())) return walk.status();
-  // An error is met again by the next page.
-  scan->exhausted = !walk.Valid() && walk.status().ok();
-  if (!scan->exhausted && scan->order == ScanOrder::kForward) scan->rest.from = last + '\0';
-  if (!scan->exhausted && scan->order == ScanOrder::kReverse) scan->rest.to = last;
-  scan->used = call.service.clock.MonotonicNanos();
-  call.parcel.scans->PutBack(number, std::move(scan));
-  if (call.in_vain()) call.parcel.scans->TakeOut(number);
-  return OkStatus();
+  const Status allowed = call.user().Check(Right::kRead, scan->rest);
+  if (allowed.ok() && !scan->exhausted)
+    return call.RunInSlices(std::make_unique<ReadPage>(call, number, std::move(scan), limit));
+  call.parcel.scans->Close(number);
+  call.reply.Array(0);
+  return allowed;
 }
 
 Status CloseScan(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
-  return call.ReplyInteger(call.parcel.scans->TakeOut(number) != nullptr ? 1 : 0);
+  return call.ReplyInteger(call.parcel.scans->Close(number) ? 1 : 0);
 }
 
 }  // namespace
@@ -117,8 +178,10 @@ Result<RangeQuery> RangeAt(const Call& call, std::size_t i) {
 std::span<const Verb> RangeVerbs() {
   using enum Route;
   static constexpr Verb kVerbs[] = {
-      {"beach.range", -3, kWalk, kNoKey, Range, "from to [PREFIX prefix] [REV] [LIMIT count]"},
-      {"beach.count", -1, kWalk, kNoKey, CountRange, "[from to [PREFIX prefix] [LIMIT count]]"},
+      {"beach.range", -3, kWalk, kNoKey, Range<ReadRange::Answer::kRecords>,
+       "from to [PREFIX prefix] [REV] [LIMIT count]"},
+      {"beach.count", -1, kWalk, kNoKey, Range<ReadRange::Answer::kCount>,
+       "[from to [PREFIX prefix] [LIMIT count]]"},
       {"beach.delrange", -3, kWrite, kNoKey, DelRange, "from to [PREFIX prefix]"},
       {"beach.open", -3, kWalk, kNoKey, OpenScan, "from to [PREFIX prefix] [REV]"},
       {"beach.next", 3, kWalk, kNoKey, NextPage, "scan count"},

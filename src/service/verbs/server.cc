@@ -89,9 +89,13 @@ Status ConfigSet(Call& call) {
     changed.push_back(setting);
   }
   for (const Setting* setting : changed) {
-    call.service.settings.*setting->number = tried.*setting->number;
-    call.service.logger.Info(fmt::format("{} is {}, by CONFIG SET of {}", setting->name,
-                                         setting->Get(tried), call.user().name));
+    Relaxed& in_force = call.service.settings.*setting->number;
+    call.OnRollback([&in_force, before = in_force] { in_force = before; });
+    in_force = tried.*setting->number;
+    call.AfterCommit(
+        [&logger = call.service.logger,
+         line = fmt::format("{} is {}, by CONFIG SET of {}", setting->name, setting->Get(tried),
+                            call.user().name)] { logger.Info(line); });
   }
   return call.ReplyOk();
 }
@@ -107,7 +111,7 @@ Status Config(Call& call) {
       return Wrong("too many options: the limit is 32; use several commands");
     return ConfigSet(call).WithContext("CONFIG SET failed: ");
   }
-  ResetInfoCounters(call.service);
+  call.AfterCommit([&service = call.service] { ResetInfoCounters(service); });
   return call.ReplyOk();
 }
 

@@ -70,11 +70,13 @@ Status Get(Call& call) {
 
 Status MGet(Call& call) {
   call.reply.Array(call.args.size() - 1);
-  for (std::size_t i = 1; i < call.args.size() && !call.reply.overflowed(); ++i) {
-    ASSIGN_OR_RETURN(const Found value, call.Get(i));
-    RETURN_IF_ERROR(call.ReplyValue(value));
-  }
-  return OkStatus();
+  return call.ForEachKey(
+      [](Call& mget, std::size_t i) -> Result<bool> {
+        ASSIGN_OR_RETURN(const Found value, mget.Get(i));
+        RETURN_IF_ERROR(mget.ReplyValue(value));
+        return true;
+      },
+      [](Call& /*mget*/, std::int64_t /*count*/) { return OkStatus(); });
 }
 
 Status SetWith(Call& call, std::string_view value, const SetOptions& options) {

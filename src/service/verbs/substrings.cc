@@ -32,7 +32,10 @@ Result<std::pair<std::size_t, std::size_t>> PlacesIn(const Call& call, std::int6
 // Stores the value with these bytes at `offset`, and zeros before them if it was shorter.
 Status Overwrite(Call& call, const Value& old, std::uint64_t offset, std::string_view bytes) {
   RETURN_IF_ERROR(call.CheckValueSize(offset + bytes.size()));
-  std::string changed(std::max(old.bytes.size(), offset + bytes.size()), '\0');
+  const std::size_t size = std::max(old.bytes.size(), offset + bytes.size());
+  ASSIGN_OR_RETURN(std::string* const buffer, call.NewBuffer(size));
+  std::string& changed = *buffer;
+  changed.resize(size);
   old.bytes.copy(changed.data(), old.bytes.size());
   bytes.copy(changed.data() + offset, bytes.size());
   return call.Put(call.args[1], {changed, old.ends_ms});

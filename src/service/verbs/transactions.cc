@@ -14,43 +14,29 @@ Status SayOk(Call& call) { return call.ReplyOk(); }
 
 Status WatchKey(Call& call, std::size_t i) {
   ASSIGN_OR_RETURN(const Found value, call.Get(i));
+  RETURN_IF_ERROR(call.Spend(4 * kEntryWork));  // the insertions into the table
   Watch& watch = *call.command.watch;
   if (value && value->ends_ms != 0)
     watch.first_end_ms = std::min(watch.first_end_ms, value->ends_ms);
-  return call.turn().watches().Add(
-      call.command.watch, call.args[i],
-      value ? Watches::KeyState::kPresent : Watches::KeyState::kAbsent);
+  return call.turn().WatchKey(watch, call.args[i],
+                              value ? Watches::KeyState::kPresent : Watches::KeyState::kAbsent);
 }
 
 Status WatchKeys(Call& call) {
-  for (std::size_t i = 1; i < call.args.size(); ++i) {
-    const Status watched = WatchKey(call, i);
-    if (!watched.ok()) call.command.watch->broken = true;
-    RETURN_IF_ERROR(watched);
-  }
+  for (std::size_t i = 1; i < call.args.size(); ++i) RETURN_IF_ERROR(WatchKey(call, i));
   return call.ReplyOk();
 }
 
 // A member that fails undoes no other, as in Redis; but a limit that they meet together fails all.
 Status Exec(Call& call) {
   const Watch* const watch = call.command.watch.get();
-  if (watch != nullptr && (watch->touched || watch->broken ||
+  if (watch != nullptr && (watch->touches > 0 || watch->broken ||
                            std::cmp_less_equal(watch->first_end_ms, call.now_ms()))) {
     return Call::Replied(call.reply.NullArray());
   }
-  const std::uint64_t read_max = call.service.settings.max_request_size;
-  const std::size_t read_before = call.bytes_read();
   call.reply.Array(call.command.members);
-  for (std::size_t i = 0; i < call.command.members && !call.reply.overflowed(); ++i) {
-    if (call.bytes_read() - read_before > read_max) {  // all other writers wait meanwhile
-      call.service.metrics.too_large.Add();
-      return Wrong("a transaction may read " + FormatBytes(read_max) + " (max-request-size)");
-    }
-    Call member = call.Member(i);
-    const Status done = member.Run();
-    if (!done.ok() && done.error().code() == Code::kNotSupported) return done;
-    if (!done.ok()) member.Fail(done.error());
-  }
+  for (std::size_t i = 0; i < call.command.members && !call.reply.overflowed(); ++i)
+    RETURN_IF_ERROR(call.RunMember(i));
   return OkStatus();
 }
 

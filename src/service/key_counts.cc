@@ -1,0 +1,139 @@
+#include "service/key_counts.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/try.h"
+#include "service/work.h"
+
+namespace beachdb::service {
+namespace {
+
+constexpr std::uint64_t kQuickCountWork = 256u << 10;
+constexpr std::uint64_t kThoroughCountWork = 192u << 20;
+
+Result<KeyCount> CountWithin(const Db& db, int database, std::uint64_t work_max,
+                             std::uint64_t now_ms, std::uint64_t& work) {
+  const std::uint64_t work_end = work + work_max;
+  KeyCount count;
+  KeyWalk walk(db, db.GetSnapshot(), database, {}, ScanOrder::kForward, work);
+  for (; walk.Valid() && (count.keys == 0 || work < work_end); walk.Next())
+    count.Add(walk.at(), now_ms);
+  RETURN_IF_ERROR(walk.status());
+  count.exact = !walk.Valid();
+  return count;
+}
+
+// Returns the share of the puts that are alive, measured at the starts of some tables. Puts that
+// tombstones hide are left out, because the caller subtracts them.
+Result<double> LiveShare(const Db& db, const KeyRange& stored,
+                         const std::vector<const TableStats*>& tables) {
+  constexpr std::size_t kPlacesMax = 8;
+  std::vector<double> shares;
+  for (std::size_t i = 0; i < tables.size(); i += tables.size() / kPlacesMax + 1) {
+    const TableStats& table = *tables[i];
+    const std::uint64_t entry_bytes =
+        kEntryWork + table.bytes / std::max<std::uint64_t>(table.entries, 1);
+    const ScanOptions bounds{.fill_cache = false,
+                             .lower = std::max(stored.from, table.smallest_key),
+                             .upper = stored.to};
+    ASSIGN_OR_RETURN(const ScanExplanation seen, db.ExplainScan(bounds, ScanOrder::kForward,
+                                                                kQuickCountWork / entry_bytes + 1));
+    const std::uint64_t dead = seen.older_versions -
+                               std::min(seen.older_versions, seen.tombstones) + seen.range_deleted +
+                               seen.expired;
+    if (seen.records > 0)
+      shares.push_back(static_cast<double>(seen.records) /
+                       static_cast<double>(seen.records + dead));
+  }
+  std::sort(shares.begin(), shares.end());
+  return shares.empty() ? 1.0 : shares[shares.size() / 2];
+}
+
+}  // namespace
+
+void KeyCount::Add(const Iterator& entry, std::uint64_t now_ms) {
+  ++keys;
+  const std::uint64_t expires_at_ms = entry.expires_at_ms();
+  if (expires_at_ms == 0) return;
+  ++expiring;
+  ttl_ms_sum += static_cast<double>(expires_at_ms - std::min(expires_at_ms, now_ms));
+}
+
+Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint64_t counted) {
+  const KeyRange stored = StoredRanges(database, {}).back();
+  const Stats stats = db.GetStats();
+  // The memtables and the tables that reach beyond the range are shared with other databases.
+  double own = 0;
+  double shared = 0;
+  ASSIGN_OR_RETURN(const GetExplanation places, db.Explain(kOwnPrefix));
+  for (const ExplainedMemTable& memtable : places.memtables)
+    shared += static_cast<double>(memtable.entries);
+  std::vector<const TableStats*> tables;
+  for (const TableStats& table : stats.tables) {
+    if (table.largest_key < stored.from || table.smallest_key >= stored.to) continue;
+    tables.push_back(&table);
+    const bool inside = table.smallest_key >= stored.from && table.largest_key < stored.to;
+    (inside ? own : shared) +=
+        static_cast<double>(table.entries) - 2 * static_cast<double>(table.tombstones);
+  }
+  double sharers = 1;
+  {
+    MutexLock lock(mu_);
+    for (int other = 0; other < kDatabases; ++other) {
+      if (other == database || !known_[other]) continue;
+      if (known_[other]->count.exact) {
+        shared = std::max(shared - static_cast<double>(known_[other]->count.keys),
+                          std::min(shared, 0.0));
+      } else {
+        ++sharers;
+      }
+    }
+  }
+  ASSIGN_OR_RETURN(const double live, LiveShare(db, stored, tables));
+  return std::max(static_cast<std::uint64_t>(std::max((own + shared / sharers) * live, 0.0)),
+                  counted + 1);
+}
+
+Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock& clock,
+                               std::uint64_t now_ms, std::uint64_t& work) {
+  Result<KeyCount> count = CountWithin(db, database, kQuickCountWork, now_ms, work);
+  RETURN_IF_ERROR(count);
+  std::optional<Known> known;
+  {
+    MutexLock lock(mu_);
+    if (count->exact) {
+      known_[database].reset();
+      return count;
+    }
+    known = known_[database];
+  }
+  const std::uint64_t began = clock.MonotonicNanos();
+  const std::uint64_t seqno = db.GetSnapshot().seqno();
+  if (known && began < known->good_until && seqno - known->seqno < known->count.keys / 8)
+    return known->count;
+  const bool thorough = effort == Effort::kThorough && !counting_.exchange(true);
+  if (!thorough && known) return known->count;
+  if (thorough) {
+    // One thread at a time counts, so this work is not charged to the command.
+    std::uint64_t shared_work = 0;
+    count = CountWithin(db, database, kThoroughCountWork, now_ms, shared_work);
+    counting_ = false;
+    RETURN_IF_ERROR(count);
+  }
+  if (!count->exact) {
+    ASSIGN_OR_RETURN(const std::uint64_t keys, Estimate(db, database, count->keys));
+    const double scale = static_cast<double>(keys) / static_cast<double>(count->keys);
+    count->expiring = static_cast<std::uint64_t>(static_cast<double>(count->expiring) * scale);
+    count->ttl_ms_sum *= scale;
+    count->keys = keys;
+  }
+  const std::uint64_t ended = clock.MonotonicNanos();
+  MutexLock lock(mu_);
+  known_[database] = {*count, seqno,
+                      thorough ? ended + std::max(kSecond, 20 * (ended - began)) : 0};
+  return count;
+}
+
+}  // namespace beachdb::service

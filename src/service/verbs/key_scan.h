@@ -1,0 +1,85 @@
+// The base of the commands that iterate over many keys. It runs in slices at one snapshot, and
+// holds no iterator, and so no value, between two slices.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/try.h"
+#include "service/call.h"
+
+namespace beachdb::service {
+
+class KeyScan : public Task {
+ public:
+  Result<bool> Run(Call& call) final {
+    for (; next_range_ < ranges_.size(); ++next_range_) {
+      KeyRange& rest = ranges_[next_range_];
+      KeyWalk walk(db(), snapshot(), database_, rest, order_, call.work());
+      // The first key of a slice is always visited, however much its seek has cost.
+      for (bool first = true; walk.Valid() && !call.in_vain(); walk.Next(), first = false) {
+        ASSIGN_OR_RETURN(const Step step,
+                         !first && call.ShouldYield() ? Step::kYield : Visit(call, walk));
+        if (step == Step::kStop) return End(call, walk.key());
+        if (step == Step::kNext) continue;
+        if (order_ == ScanOrder::kForward) {
+          rest.from = walk.key();
+        } else {
+          rest.to = std::string(walk.key()) + '\0';
+        }
+        return false;
+      }
+      if (!walk.status().ok()) {
+        RETURN_IF_ERROR(OnReadError(call, walk.status()));
+        return true;
+      }
+    }
+    return End(call, std::nullopt);
+  }
+
+ protected:
+  enum class Step : std::uint8_t {
+    kNext,   // The key is done.
+    kStop,   // The scan ends before this key.
+    kYield,  // The next slice visits this key again.
+  };
+
+  // REQUIRES: the ranges are disjoint and in the order of the scan. Without `state` the scan reads
+  // the current state; otherwise `state` outlives it.
+  KeyScan(std::shared_ptr<Db> db, int database, std::vector<KeyRange> ranges, ScanOrder order,
+          const Snapshot* state = nullptr)
+      : db_(std::move(db)),
+        state_(state),
+        database_(database),
+        ranges_(std::move(ranges)),
+        order_(order) {
+    if (state == nullptr) own_state_ = db_->GetSnapshot();
+  }
+
+  virtual Result<Step> Visit(Call& call, const KeyWalk& at) = 0;
+  // Completes the reply. `next` is the first key that was not visited, if there is one.
+  virtual Status Finish(Call& call, std::optional<std::string_view> next) = 0;
+  virtual Status OnReadError(Call& /*call*/, const Status& error) { return error; }
+
+  const Db& db() const { return *db_; }
+
+ private:
+  const Snapshot& snapshot() const { return state_ != nullptr ? *state_ : *own_state_; }
+  Result<bool> End(Call& call, std::optional<std::string_view> next) {
+    RETURN_IF_ERROR(Finish(call, next));
+    return true;
+  }
+
+  const std::shared_ptr<Db> db_;
+  const Snapshot* const state_;
+  std::optional<Snapshot> own_state_;
+  const int database_;
+  std::vector<KeyRange> ranges_;
+  const ScanOrder order_;
+  std::size_t next_range_ = 0;
+};
+
+}  // namespace beachdb::service

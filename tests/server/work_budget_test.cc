@@ -1,0 +1,194 @@
+// Every command stays within the work budget, and expensive clients do not delay the others.
+#include <map>
+#include <sstream>
+
+#include <fmt/format.h>
+
+#include "service/evaluator.h"
+#include "service/session.h"
+#include "tests/server/sim_server.h"
+
+namespace beachdb::server_test {
+namespace work_budget_test {
+
+enum class Cost {
+  kConstant,  // Stored data does not matter.
+  kLong,      // It gives way, and runs again as long work.
+  kSliced,    // It is suspended between slices.
+};
+
+// The most expensive use of each command. `big` has 3 MiB, and k0, k1, ... are many small keys.
+const std::map<Cost, std::string> kRows = {
+    {Cost::kLong,
+     "GET big|MGET big big|SET big v GET|SETNX big v|SETEX a 1 <big>|PSETEX a 1 <big>|GETSET big v|"
+     "GETDEL big|GETEX big|MSET a <big>|MSETNX big v|MSETEX 1 big v NX|DELEX big|DELIFEQ big v|"
+     "INCR big|DECR big|INCRBY big 1|DECRBY big 1|INCRBYFLOAT big 1|STRLEN big|APPEND big v|"
+     "GETRANGE big 0 0|SUBSTR big 0 0|SETRANGE a 3000000 v|GETBIT big 0|SETBIT a 24000000 1|"
+     "BITCOUNT big|DEL big|UNLINK big|EXISTS big|TOUCH big|TYPE big|RENAME big a|RENAMENX big a|"
+     "COPY big a|MOVE big 1|DUMP big|RESTORE big 0 x|OBJECT ENCODING big|MEMORY USAGE big|"
+     "EXPIRE big 1|PEXPIRE big 1|EXPIREAT big 1|PEXPIREAT big 1|TTL big|PTTL big|EXPIRETIME big|"
+     "PEXPIRETIME big|PERSIST big|WATCH big|MULTI;STRLEN big;EXEC|BEACH.WRITE <big>|"
+     "PUBLISH c <big>|PING <big>|ECHO <big>|BEACH.EXPLAIN RANGE k l"},
+    {Cost::kSliced,
+     "KEYS k*x|SCAN 0 MATCH k*x COUNT 99999|DBSIZE|BEACH.RANGE k l|BEACH.COUNT k l|"
+     "BEACH.OPEN k l;BEACH.NEXT 1 99999|PUBSUB CHANNELS <pattern>"},
+    {Cost::kConstant,
+     "FLUSHDB|FLUSHALL|BEACH.DELRANGE k l|RANDOMKEY|INFO|BEACH.OPEN k l|BEACH.CLOSE 1|MULTI|"
+     "MULTI;DISCARD|UNWATCH|SUBSCRIBE c|PSUBSCRIBE c|UNSUBSCRIBE|PUNSUBSCRIBE|AUTH a b|HELLO|"
+     "SELECT 1|QUIT|RESET|CLIENT LIST|BEACH.DURABILITY|BEACH.DEADLINE 1|CONFIG GET *|TIME|SAVE|"
+     "BGSAVE|LASTSAVE|WAIT 0 0|WAITAOF 0 0 0|ROLE|READONLY|READWRITE|FUNCTION LIST|SHUTDOWN|"
+     "COMMAND|SLOWLOG GET|LATENCY DOCTOR|BEACH.HISTORY k1|BEACH.STATS|BEACH.FILES|"
+     // These run in the pool for maintenance, which only administrators can use.
+     "BEACH.FLUSH|BEACH.COMPACT a b|BEACH.CHECKPOINT x|BEACH.BACKUP x|BEACH.VERIFY x"}};
+
+std::vector<std::string> Split(const std::string& text, char separator) {
+  std::vector<std::string> parts;
+  std::istringstream in(text);
+  for (std::string part; std::getline(in, part, separator);) parts.push_back(part);
+  return parts;
+}
+
+void Fill(SimServer& sim) {
+  WriteBatch batch;
+  for (int i = 0; i < 18'000; ++i) ASSERT_TRUE(batch.Put(fmt::format("k{}", i), "v").ok());
+  ASSERT_TRUE(batch.Put("big", std::string(3u << 20, 'b')).ok());
+  ASSERT_TRUE(sim.db().Write(batch).ok() && sim.db().Flush().ok());
+}
+
+// Runs the commands of a row up to their first slice, and returns what became of the last one.
+Cost Try(service::Service& service, const std::string& row) {
+  service::Session session(service, 1'000'000, "test");
+  service::Turn turn(service.watches, service.memory);
+  Cost cost = Cost::kConstant;
+  for (const std::string& line : Split(row, ';')) {
+    std::vector<std::string> words = Split(line, ' ');
+    for (std::string& word : words) {
+      if (word == "<big>") word.assign(3u << 20, 'b');
+      if (word == "<pattern>") word = "*" + std::string(500, 'a') + "b";
+    }
+    service::Parcel parcel(session.id(), service.memory);
+    session.Admit({{words.begin(), words.end()}}, parcel);
+    service::Evaluator evaluator(
+        service,
+        {.session = parcel.route >= service::Route::kPassword ? &session : nullptr,
+         .turn = parcel.route == service::Route::kWrite ? &turn : nullptr},
+        service.log.NowMs());
+    const bool finished = evaluator.Run(parcel, evaluator.Plan(parcel), parcel.replies);
+    cost = finished ? Cost::kConstant : parcel.suspension != nullptr ? Cost::kSliced : Cost::kLong;
+    if (cost == Cost::kLong) {
+      EXPECT_TRUE(turn.changes().empty() && parcel.replies.empty());
+    }
+    EXPECT_LT(evaluator.work(), 20 * service::kSliceWork);
+    turn.Rewind({});
+  }
+  return cost;
+}
+
+SIM_TEST(WorkBudgetTest, EveryCommandHasARowAndGivesWayAsItsRowSays) {
+  Fill(*this);
+  std::optional<RespClient> subscriber;
+  std::set<const service::Verb*> covered;
+  for (const auto& [cost, rows] : kRows) {
+    for (const std::string& row : Split(rows, '|')) {
+      SCOPED_TRACE(row);
+      covered.insert(service::FindVerb(Split(Split(row, ';').back(), ' ').front()));
+      // A block that is cached costs nothing to find, so DEL and EXISTS need a cold one.
+      if (row.starts_with("DEL big") || row.starts_with("UNLINK") || row.starts_with("EXISTS") ||
+          row.starts_with("TOUCH"))
+        CutPower();
+      if (row.starts_with("PUBSUB")) {
+        subscriber.emplace(Connect());
+        for (int i = 0; i < 4; ++i)
+          subscriber->Ask(fmt::format("SUBSCRIBE {}{}", std::string(1000, 'a'), i));
+      }
+      EXPECT_EQ(Try(service(), row), cost);
+    }
+  }
+  for (const service::Verb& verb : service::AllVerbs())
+    EXPECT_TRUE(covered.contains(&verb)) << verb.name;
+}
+
+SIM_TEST(WorkBudgetTest, SlicedCommandsGiveWholeAnswers) {
+  Fill(*this);
+  std::vector<RespClient> clients;
+  for (const char* line : {"BEACH.COUNT k l", "DBSIZE", "KEYS k*7999", "EXISTS big k1 big no big",
+                           "BEACH.RANGE k l REV LIMIT 17999"})
+    clients.emplace_back(Connect()).Send(line);
+  EXPECT_EQ(clients[0].Read(), "18000");
+  EXPECT_EQ(clients[1].Read(), "18001");
+  EXPECT_EQ(clients[2].Read(), R"(["k17999" "k7999"])");
+  EXPECT_EQ(clients[3].Read(), "4");
+  const std::string records = clients[4].Read();
+  EXPECT_EQ(std::count(records.begin(), records.end(), 'k'), 17999);
+  EXPECT_THAT(records, testing::EndsWith(R"(["k10" "v"] ["k1" "v"]])"));
+}
+
+SIM_TEST(WorkBudgetTest, AShortWritePassesLongOnesThatCameBeforeIt) {
+  RespClient first = Connect(), late = Connect();
+  log.HoldTurns();
+  first.Send("DEL nothing");
+  Pass();
+  std::vector<RespClient> heavy;
+  for (int i = 0; i < 3; ++i)
+    heavy.emplace_back(Connect()).Send(fmt::format("SETRANGE big{} 3000000 x", i));
+  Pass();
+  late.Send("MSETNX big0 a big1 b big2 c");
+  Pass();
+  log.Release();
+  EXPECT_EQ(late.Read(), "1");
+  for (RespClient& client : heavy) EXPECT_EQ(client.Read(), "3000001");
+}
+
+SIM_TEST(WorkBudgetTest, ATransactionBeyondTheLimitFailsAsAWhole) {
+  settings.max_request_size = 4u << 20;
+  Ask("SETRANGE big 3000000 x");
+  std::string reads;
+  for (int i = 0; i < 30; ++i) reads += "STRLEN big\n";
+  RespClient client = Connect();
+  EXPECT_THAT(client.Ask("MULTI\nINCR n\nSELECT 1\nSETRANGE big 3000000 x\nCLIENT SETNAME "
+                         "gone\nCONFIG SET idle-timeout 5m\n" +
+                         reads + "EXEC"),
+              HasSubstr("QUEUED, -ERR a command or transaction may process 64.0 MiB"));
+  EXPECT_EQ(client.Ask("EXISTS n big\nCLIENT GETNAME"), "1, nil");
+  EXPECT_EQ(settings.idle_timeout, 0u);
+}
+
+SIM_TEST(WorkBudgetTest, SelectsInAPipelineShareSyncs) {
+  RespClient client = Connect();
+  log.HoldTurns();
+  client.Send("SET first 1");
+  Pass();
+  std::string lines = "PING";
+  for (int i = 0; i < 20; ++i)
+    lines += fmt::format("\nSELECT 1\nINCR n\nMULTI\nSELECT 2\nINCR n\nEXEC");
+  client.Send(lines);
+  Pass();
+  log.Release();
+  client.Read(122);
+  EXPECT_LE(db().GetStats().wal_syncs, 3u);
+  EXPECT_EQ(client.Ask("INCR n\nSELECT 1\nGET n"), "21, OK, \"20\"");
+}
+
+SIM_TEST(WorkBudgetTest, ARequestPastItsDeadlineIsInTheSlowLog) {
+  log.HoldTurns();
+  EXPECT_THAT(Ask("BEACH.DEADLINE 50\nINCR n"), StartsWith("OK, -UNKNOWN"));
+  EXPECT_THAT(Ask("LATENCY DOCTOR"), testing::AllOf(HasSubstr("INCR n"), HasSubstr("deadline")));
+}
+
+SIM_TEST(WorkBudgetTest, KeyFiguresAreTrueAndSamplesAreSpread) {
+  WriteBatch batch;
+  for (int i = 0; i < 3000; ++i)
+    ASSERT_TRUE(batch.Put(fmt::format("{}:{:04}", i % 2 == 0 ? "cart" : "user", i), "v").ok());
+  ASSERT_TRUE(db().Write(batch).ok());
+  EXPECT_THAT(Ask("SELECT 1\nSET a 1 EX 100\nINFO keyspace"),
+              testing::AllOf(HasSubstr("db0:keys=3000,expires=0"),
+                             HasSubstr("db1:keys=1,expires=1,avg_ttl=")));
+  RespClient client = Connect();
+  std::set<std::string> seen;
+  for (int i = 0; i < 60; ++i) seen.insert(client.Ask("RANDOMKEY").substr(0, 8));
+  EXPECT_GT(seen.size(), 20u);
+  EXPECT_THAT(*seen.begin() + *seen.rbegin(), testing::MatchesRegex(".cart.*user.*"));
+}
+
+}  // namespace work_budget_test
+}  // namespace beachdb::server_test
