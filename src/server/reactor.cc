@@ -59,10 +59,11 @@ void Reactor::Wake() {
   Post([] {});
 }
 
-void Reactor::Stop() {
-  Post([this] {
+void Reactor::Stop(std::function<void()> then) {
+  Post([this, then = std::move(then)] {
     listeners_.clear();
     turn_.stopping_since = sweep_at_ = turn_.now;
+    then();
   });
 }
 

@@ -49,7 +49,8 @@ class Reactor {
   // Delivers the messages to its own connections, in slices.
   void Deliver(std::shared_ptr<service::Broadcast> broadcast);
   void Wake();
-  void Stop();
+  // `then` runs on its thread, once it accepts no more connections.
+  void Stop(std::function<void()> then = [] {});
 
  private:
   struct Mail {

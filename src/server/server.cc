@@ -108,7 +108,12 @@ void Server::Change(const Access& access) {
 }
 
 void Server::EndThreads() {
-  for (const auto& reactor : reactors_) reactor->Stop();
+  // The first reactor stops first, so that it hands no connection to one that has ended.
+  if (!reactors_.empty()) {
+    reactors_.front()->Stop([this] {
+      for (std::size_t i = 1; i < reactors_.size(); ++i) reactors_[i]->Stop();
+    });
+  }
   threads_.clear();
   around_.log.OnProgress([] {});
   for (auto& workers : workers_) workers.reset();

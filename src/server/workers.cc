@@ -111,7 +111,10 @@ void Workers::RunTogether(std::span<const service::ParcelRef> parcels) {
   const std::uint64_t now = service_.clock.MonotonicNanos();
   std::size_t planned = 0;
   for (const service::ParcelRef& parcel : parcels) {
-    if (parcel->suspension == nullptr) parcel->timing.taken = parcel->timing.run = now;
+    if (parcel->suspension == nullptr) {
+      parcel->timing.taken = parcel->timing.run = now;
+      parcel->timing.slowest_nanos = 0;
+    }
     if (parcel->route == service::Route::kPassword) {
       const service::Command& login = parcel->commands().front();
       const service::Credentials given =

@@ -27,7 +27,11 @@ Status Evaluator::ExceedBudget() {
 }
 
 bool Evaluator::Allows(std::size_t reply_bytes, std::size_t capacity) {
-  if (reply_bytes <= Budget::kSmall) return true;
+  // A command that has changed its session cannot be undone, so its reply is not refused.
+  const Verb* const verb = parcel_->commands()[parcel_->next].verb;
+  const bool subscribes =
+      verb != nullptr && verb->route == Route::kSession && verb->has(kSubscribed);
+  if (reply_bytes <= Budget::kSmall || subscribes) return true;
   parcel_->Account();
   reply_memory_refused_ = !parcel_->charge().Grow(capacity).ok();
   return !reply_memory_refused_;
@@ -67,9 +71,11 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
   if (was_refused() && place_.session != nullptr) {
     needs_device_ = true;
   } else if (was_refused()) {
-    if (parcel_->work_class == WorkClass::kShort) return ExceedBudget().error();
+    // Other keys may have used up the limit of the lookup ahead, so this key is tried alone.
+    const bool is_short = parcel_->work_class == WorkClass::kShort;
     if (is_held) std::swap(held_[0], held_[1]);
-    LookUp(key, planned, UINT64_MAX);
+    LookUp(key, planned, is_short ? kShortCommandWork : UINT64_MAX);
+    if (was_refused()) return ExceedBudget().error();
   }
   const KeyLookup& lookup = held_[0][planned - held_from_];
   if (!lookup.status.ok()) return lookup.status.error();

@@ -33,7 +33,9 @@ Status Parcel::Reserve(std::size_t commands, std::size_t args, std::size_t bytes
   const std::size_t allocated = new_capacity(bytes_, bytes) + command_capacity * sizeof(Command) +
                                 arg_capacity * (sizeof(std::string_view) + sizeof lookups_[0]);
   if (allocated == 0) return OkStatus();
-  RETURN_IF_ERROR(charge_.Grow(allocated));
+  // The buffers that Clear has kept must not cause the refusal of a small request.
+  if (!commands_.empty() || bytes + args * sizeof(std::string_view) > Budget::kSmall)
+    RETURN_IF_ERROR(charge_.Grow(allocated));
   MakeRoom(bytes);
   commands_.reserve(command_capacity);
   args_.reserve(arg_capacity);

@@ -144,6 +144,8 @@ TurnVerdict Sequencer::Apply(const Flight& flight, std::uint64_t index) {
   if (const Status probe = db->SyncWal(); !probe.ok() && probe.error().code() == Code::kShutDown) {
     service_.health.Halt(probe.error());
   }
+  unsynced_ =
+      true;  // The log may hold the batch, so not even a write that changes nothing is safe.
   return {.end = TurnEnd::kUnknown, .why = write.result};
 }
 

@@ -170,6 +170,8 @@ bool Session::DependsOnDatabase(const Verb* verb, Arguments args) const {
 }
 
 Status Session::ReserveMemory(const Verb& verb, Arguments args, Parcel& parcel) {
+  // The commands after a SELECT, MULTI or DISCARD depend on it, so it is never refused.
+  if (IsAnsweredHere(verb) && (transaction_ == nullptr || verb.has(kNotQueued))) return OkStatus();
   if (transaction_ == nullptr) return parcel.Reserve(args);
   if (verb.name == "exec") return parcel.ReserveFor(transaction_->members);
   if (verb.has(kNotQueued)) return parcel.Reserve(args);

@@ -50,6 +50,17 @@ SIM_TEST(MemoryTest, IdleConnectionsCannotHoldAllOfIt) {
   EXPECT_EQ(Ask("GET page").size(), 20'003u);
 }
 
+SIM_TEST(MemoryTest, WithoutFreeMemorySmallRequestsAreServedAndSelectHolds) {
+  settings.client_memory = 1;
+  RespClient client = Connect();
+  for (const std::size_t size : {12'000, 14'000})
+    EXPECT_EQ(client.AskWords({"SET", "a", std::string(size, 'x')}), "OK");
+  std::string lines = "PING";
+  for (int i = 0; i < 300; ++i) lines += "\nSELECT 1\nINCR n\nSELECT 2";
+  EXPECT_THAT(client.Ask(lines), testing::Not(HasSubstr("TRYAGAIN")));
+  EXPECT_EQ(Ask("SELECT 1\nGET n"), "OK, \"300\"");
+}
+
 SIM_TEST(MemoryTest, SubscribersShareALargeMessage) {
   std::vector<RespClient> subscribers;
   for (int i = 0; i < 10; ++i) subscribers.emplace_back(Connect()).Ask("SUBSCRIBE c");

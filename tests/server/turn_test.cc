@@ -64,6 +64,7 @@ SIM_TEST(TurnTest, AfterAFailedSyncWritersDoNotKnowAndReadsGoOn) {
   EXPECT_EQ(InOneTurn(*this, kExample, &failed),
             "-UNKNOWN -UNKNOWN -UNKNOWN -TRYAGAIN \"7\" -UNKNOWN");
   EXPECT_THAT(Ask("INCR n"), StartsWith("-TRYAGAIN shut down: beachd needs a restart"));
+  EXPECT_THAT(Ask("DEL x"), StartsWith("-TRYAGAIN")) << "a restart may bring the key back";
   EXPECT_EQ(Ask("GET n"), "\"7\"");
   EXPECT_FALSE(service().health.ready());
   EXPECT_THAT(logged, HasSubstr("needs a restart"));
