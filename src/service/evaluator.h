@@ -94,10 +94,11 @@ class Evaluator final : private protocol::ReplyMemory {
   static constexpr std::uint64_t kAheadBytes = kShortCommandWork / 2;
 
   bool Allows(std::size_t reply_bytes, std::size_t capacity) override;
-  // Adds work to the running command. Returns an error if that exceeds its budget.
+  // Adds work to the running command. Returns an error instead if that exceeds its budget.
   Status Spend(std::uint64_t units) {
+    if (work_ + units > command_work_end_) return ExceedBudget();
     work_ += units;
-    return work_ <= command_work_end_ ? OkStatus() : ExceedBudget();
+    return OkStatus();
   }
   Status ExceedBudget();
   Result<Found> Read(std::string_view key, std::size_t planned);
