@@ -1,10 +1,5 @@
 #include "server/log_writer.h"
 
-#include <poll.h>
-#include <pthread.h>
-#include <unistd.h>
-
-#include <cerrno>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -16,6 +11,7 @@
 
 #include "base/json_object.h"
 #include "base/mutex.h"
+#include "io/blocking_write.h"
 #include "io/clock.h"
 #include "text/encodings.h"
 
@@ -32,22 +28,6 @@ std::string FormatLogLine(LogLevel level, std::string_view message, bool json) {
   return JsonObject().Add("time", time).Add("level", name).Add("message", message).Text() + "\n";
 }
 
-// Returns false if the descriptor fails, for example because its reader has gone.
-bool WriteLogLine(int descriptor, std::string_view line) {
-  while (!line.empty()) {
-    const ssize_t written = ::write(descriptor, line.data(), line.size());
-    if (written > 0) {
-      line.remove_prefix(static_cast<std::size_t>(written));
-    } else if (errno == EAGAIN) {
-      pollfd writable{.fd = descriptor, .events = POLLOUT};
-      ::poll(&writable, 1, -1);
-    } else if (errno != EINTR) {
-      return false;
-    }
-  }
-  return true;
-}
-
 }  // namespace
 
 struct LogWriter::Queue {
@@ -55,7 +35,7 @@ struct LogWriter::Queue {
     MutexLock lock(mu);
     const auto write = [&](const std::string& line) REQUIRES(mu) {
       const MutexUnlock unlock(mu);
-      return WriteLogLine(descriptor, line);
+      return WriteBlocking(descriptor, line);
     };
     while (!lines.empty() || !closing) {
       if (lines.empty()) {
@@ -88,10 +68,9 @@ struct LogWriter::Queue {
 };
 
 LogWriter::LogWriter(const service::Settings& settings, int descriptor)
-    : settings_(settings), queue_(std::make_shared<Queue>()), thread_([queue = queue_, descriptor] {
-        ::pthread_setname_np(::pthread_self(), "beachd-log");
-        queue->Drain(descriptor);
-      }) {}
+    : settings_(settings),
+      queue_(std::make_shared<Queue>()),
+      thread_("beachd-log", [queue = queue_, descriptor] { queue->Drain(descriptor); }) {}
 
 LogWriter::~LogWriter() {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(2);
@@ -101,7 +80,7 @@ LogWriter::~LogWriter() {
   queue.changed.NotifyAll();
   while (!queue.drained && std::chrono::steady_clock::now() < deadline)
     queue.changed.WaitUntil(queue.mu, deadline);
-  queue.drained ? thread_.join() : thread_.detach();
+  queue.drained ? thread_.Join() : thread_.Detach();
 }
 
 void LogWriter::Log(LogLevel level, std::string_view message) {

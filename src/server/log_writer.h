@@ -7,9 +7,9 @@
 #include <cstddef>
 #include <memory>
 #include <string_view>
-#include <thread>
 
 #include "beachdb/options.h"
+#include "io/detachable_thread.h"
 #include "service/settings.h"
 
 namespace beachdb::server {
@@ -32,7 +32,7 @@ class LogWriter {
 
   const service::Settings& settings_;
   const std::shared_ptr<Queue> queue_;  // shared with the thread, which may outlive this object
-  std::thread thread_;
+  DetachableThread thread_;
 };
 
 }  // namespace beachdb::server
