@@ -7,9 +7,10 @@ remote() { beach --connect "127.0.0.1:$port" "$@"; }
 
 seq 3000 | sed 's/.*/key&\tvalue &/' > records.tsv
 echo '{"key":"tide","value":"low","expires_at":4000000001,"expires_at_ms":4000000000123}' > ends.jsonl
+# The first TTL in milliseconds starts a new memtable. It comes first, so that one table results.
 cat > commands << 'END'
-load records.tsv
 load ends.jsonl
+load records.tsv
 put conch spiral --if-absent
 put conch round --if-absent
 get conch
