@@ -58,7 +58,7 @@ class Evaluator final : private protocol::ReplyMemory {
  public:
   static constexpr std::size_t kAhead = 16;  // as many as the engine has in flight
 
-  // What a command may use depends on the thread that runs it. A pool has no session and no turn.
+  // The thread that runs a command decides which state it may use. A pool has no session or turn.
   struct Place {
     Session* session = nullptr;        // its reactor, which must not wait for the device
     Turn* turn = nullptr;              // the sequencer
