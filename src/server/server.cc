@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::server {
 
@@ -46,7 +47,8 @@ Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& netwo
 
 Server::Server(service::Settings& settings, Surroundings around)
     : around_(std::move(around)),
-      service_(settings, around_.world, around_.log, *this, around_.sink) {}
+      service_(service::BuiltinVerbs(), settings, around_.world, around_.log, *this, around_.sink) {
+}
 
 Server::~Server() { EndThreads(); }
 

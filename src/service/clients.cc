@@ -8,22 +8,22 @@
 
 namespace beachdb::service {
 
-void ClientActivity::NoteCommand(const Verb* verb, Arguments args) {
-  if (verb == nullptr) return Update(command_, 0);
+void ClientActivity::NoteCommand(const VerbTable& table, const Verb* verb, Arguments args) {
   // A command whose first argument is a key has no subcommands, so GET and SET skip the search.
   const SubcommandDoc* const subcommand =
-      verb->keys.first != 1 && args.size() > 1 ? FindSubcommand(*verb, args[1]) : nullptr;
-  Update(command_,
-         1 + (subcommand == nullptr ? NumberOf(*verb)
-                                    : AllVerbs().size() + (subcommand - AllSubcommands().data())));
+      verb != nullptr && verb->keys.first != 1 && args.size() > 1 ? FindSubcommand(*verb, args[1])
+                                                                  : nullptr;
+  Update(subcommand_, subcommand == nullptr ? 0 : 1 + (subcommand - AllSubcommands().data()));
+  Update(command_, verb == nullptr ? 0 : 1 + table.IndexOf(*verb));
 }
 
-std::string ClientActivity::LatestCommand() const {
-  const std::uint64_t command = command_;
-  if (command == 0) return "NULL";
-  if (command <= AllVerbs().size()) return std::string(AllVerbs()[command - 1].name);
-  const SubcommandDoc& subcommand = AllSubcommands()[command - 1 - AllVerbs().size()];
-  return fmt::format("{}|{}", subcommand.command, subcommand.name);
+std::string ClientActivity::LatestCommand(const VerbTable& table) const {
+  if (const std::uint64_t number = subcommand_; number != 0) {
+    const SubcommandDoc& subcommand = AllSubcommands()[number - 1];
+    return fmt::format("{}|{}", subcommand.command, subcommand.name);
+  }
+  const std::uint64_t number = command_;
+  return number == 0 ? "NULL" : std::string(table.all()[number - 1].name);
 }
 
 void ClientCard::Reset() {

@@ -20,9 +20,9 @@ namespace beachdb::service {
 // The state of a connection that changes with its requests. It is updated without a lock.
 struct ClientActivity {
   // Records the latest command; `verb` is nullptr for an unknown one.
-  void NoteCommand(const Verb* verb, Arguments args);
+  void NoteCommand(const VerbTable& table, const Verb* verb, Arguments args);
   // Returns the name of the latest command, or "NULL" if it was unknown or there was none.
-  std::string LatestCommand() const;
+  std::string LatestCommand(const VerbTable& table) const;
 
   // Records the number of queued commands, or nullopt outside a transaction.
   void NoteTransaction(std::optional<std::size_t> commands) {
@@ -50,7 +50,8 @@ struct ClientActivity {
     if (field != value) field = value;
   }
 
-  Relaxed command_;  // 1 + an index into AllVerbs followed by AllSubcommands; 0 for none
+  Relaxed command_;     // 1 + an index into the command table; 0 for none
+  Relaxed subcommand_;  // 1 + an index into AllSubcommands; 0 for none
 };
 
 struct ClientCard {

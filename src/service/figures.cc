@@ -53,7 +53,7 @@ void AddLatencies(const Metrics& metrics, Exposition& out) {
 // Passes each counter of a command, with its name in the baseline, through `adjust`.
 template <typename Adjust>
 CommandCounts AdjustedCommandCounts(const Metrics& metrics, const Verb& verb, Adjust adjust) {
-  const VerbMetrics& m = metrics.verbs[NumberOf(verb)];
+  const VerbMetrics& m = metrics.verbs[metrics.table.IndexOf(verb)];
   const auto count = [&](const char* counter, std::uint64_t value) {
     return adjust(fmt::format("{}:{}", verb.name, counter), value);
   };
@@ -163,7 +163,7 @@ void ResetInfoCounters(Service& service) {
     if (figure.is_reset_by_resetstat())
       counters[figure.name] = static_cast<std::uint64_t>(figure.value);
   }
-  for (const Verb& verb : AllVerbs()) {
+  for (const Verb& verb : service.verbs.all()) {
     AdjustedCommandCounts(service.metrics, verb, [&](const std::string& name, std::uint64_t value) {
       return counters[name] = value;
     });
@@ -180,7 +180,7 @@ std::string MetricsText(Service& service) {
   }
   const auto by_verb = [&](const char* metric, const char* help, auto count) {
     out.Begin(metric, help);
-    for (const Verb& verb : AllVerbs()) {
+    for (const Verb& verb : service.verbs.all()) {
       const std::uint64_t value = count(service.metrics.Of(verb));
       if (value > 0) out.Add(fmt::format("{{verb=\"{}\"}}", verb.name), static_cast<double>(value));
     }

@@ -43,7 +43,9 @@ struct KeyReads {
 };
 
 struct Metrics {
-  VerbMetrics& Of(const Verb& verb) { return verbs[NumberOf(verb)]; }
+  explicit Metrics(const VerbTable& its_table) : table(its_table) {}
+
+  VerbMetrics& Of(const Verb& verb) { return verbs[table.IndexOf(verb)]; }
   // Records a committed turn. Only the sequencer calls it.
   void NoteCommitted(std::uint64_t changes, bool synced) {
     changes_since_sync = synced ? 0 : changes_since_sync + changes;
@@ -58,7 +60,8 @@ struct Metrics {
     return sample;
   }
 
-  std::vector<VerbMetrics> verbs = std::vector<VerbMetrics>(AllVerbs().size());
+  const VerbTable& table;
+  std::vector<VerbMetrics> verbs = std::vector<VerbMetrics>(table.all().size());
   std::array<Latencies, kRoutes> latencies;
   Relaxed connections, connections_accepted, connections_refused;
   Relaxed bytes_received, bytes_sent;

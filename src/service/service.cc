@@ -29,9 +29,10 @@ Status Attach(Service& service, Db& db) {
 
 std::string_view Version() { return BEACHDB_VERSION; }
 
-Service::Service(Settings& its_settings, Environment& its_world, CommitLog& its_log, Host& its_host,
-                 const Logger::Sink& sink)
-    : settings(its_settings),
+Service::Service(const VerbTable& its_verbs, Settings& its_settings, Environment& its_world,
+                 CommitLog& its_log, Host& its_host, const Logger::Sink& sink)
+    : verbs(its_verbs),
+      settings(its_settings),
       world(its_world),
       clock(world.clock()),
       log(its_log),

@@ -47,14 +47,15 @@ class Host {
 
 struct Service {
   // The database is opened by db.Open().
-  Service(Settings& its_settings, Environment& its_world, CommitLog& its_log, Host& its_host,
-          const Logger::Sink& sink);
+  Service(const VerbTable& its_verbs, Settings& its_settings, Environment& its_world,
+          CommitLog& its_log, Host& its_host, const Logger::Sink& sink);
 
   // Return the connection limits of the main port and of HTTP. Together they leave a quarter of
   // the file descriptors to the engine.
   std::uint64_t ConnectionsMax() const;
   std::uint64_t HttpConnectionsMax() const;
 
+  const VerbTable& verbs;
   Settings& settings;
   Environment& world;
   Clock& clock;
@@ -66,7 +67,7 @@ struct Service {
   Relaxed last_save = clock.WallMicros() / 1'000'000;  // the second
   Relaxed last_connection;
 
-  Metrics metrics;
+  Metrics metrics{verbs};
   Budget memory{settings.client_memory};
   Health health{logger};
   Users users;

@@ -204,7 +204,7 @@ bool Session::Fit(Parcel& parcel, Route route, const protocol::Request& request)
 bool Session::Admit(const protocol::Request& request, Parcel& parcel) {
   const Arguments args = request.args;
   if (latest_verb_ == nullptr || !protocol::Is(args[0], latest_verb_->name))
-    latest_verb_ = FindVerb(args[0]);
+    latest_verb_ = service_.verbs.Find(args[0]);
   const Verb* const verb = latest_verb_;
   if (parcel.commands().empty()) {
     database_undecided_ = false;
@@ -225,7 +225,7 @@ bool Session::Admit(const protocol::Request& request, Parcel& parcel) {
   }
   if (route == Route::kPassword) over = over || failed_logins()->too_many();
 
-  activity_->NoteCommand(verb, args);
+  activity_->NoteCommand(service_.verbs, verb, args);
   if (verb != nullptr)
     (allowed.ok() ? service_.metrics.Of(*verb).calls : service_.metrics.Of(*verb).rejected).Add();
   if (answered_here || !allowed.ok()) {

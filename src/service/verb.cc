@@ -11,29 +11,14 @@
 
 namespace beachdb::service {
 
-std::span<const Verb> AllVerbs() {
-  static const std::vector<Verb> kAll = [] {
-    std::vector<Verb> all;
-    for (const auto part :
-         {StringVerbs, SubstringVerbs, KeyVerbs, ExpiryVerbs, WalkVerbs, RangeVerbs,
-          TransactionVerbs, ChannelVerbs, ConnectionVerbs, ClientVerbs, ServerVerbs, InfoVerbs,
-          CommandVerbs, SlowLogVerbs, EngineVerbs}) {
-      for (const Verb& verb : part()) all.push_back(verb);
-    }
-    return all;
-  }();
-  return kAll;
+VerbTable::VerbTable(std::vector<Verb> verbs) : verbs_(std::move(verbs)) {
+  for (const Verb& verb : verbs_) by_name_[verb.name] = &verb;
 }
 
-const Verb* FindVerb(std::string_view name) {
-  static const auto kByName = [] {
-    std::unordered_map<std::string_view, const Verb*> by_name;
-    for (const Verb& verb : AllVerbs()) by_name[verb.name] = &verb;
-    return by_name;
-  }();
+const Verb* VerbTable::Find(std::string_view name) const {
   constexpr std::size_t kLongerThanAny = 32;
-  const auto found = kByName.find(protocol::Lower(name.substr(0, kLongerThanAny)));
-  return found == kByName.end() ? nullptr : found->second;
+  const auto found = by_name_.find(protocol::Lower(name.substr(0, kLongerThanAny)));
+  return found == by_name_.end() ? nullptr : found->second;
 }
 
 Error WrongArity(std::string_view verb) {

@@ -7,6 +7,8 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_map>
+#include <vector>
 
 #include "beachdb/result.h"
 #include "protocol/request.h"
@@ -71,29 +73,25 @@ struct Verb {
 // Returns whether the number of arguments fits an arity as Verb defines it.
 bool FitsArity(int arity, Arguments args);
 
-std::span<const Verb> AllVerbs();
-inline std::size_t NumberOf(const Verb& verb) {
-  return static_cast<std::size_t>(&verb - AllVerbs().data());
-}
-// In any case; nullptr: there is none.
-const Verb* FindVerb(std::string_view name);
+// The commands that a server knows. Thread safety: a table is immutable.
+class VerbTable {
+ public:
+  explicit VerbTable(std::vector<Verb> verbs);
+  VerbTable(const VerbTable&) = delete;
+  VerbTable& operator=(const VerbTable&) = delete;
 
-// The parts of the table, each in its file under verbs/.
-std::span<const Verb> StringVerbs();
-std::span<const Verb> SubstringVerbs();
-std::span<const Verb> KeyVerbs();
-std::span<const Verb> ExpiryVerbs();
-std::span<const Verb> WalkVerbs();
-std::span<const Verb> RangeVerbs();
-std::span<const Verb> TransactionVerbs();
-std::span<const Verb> ChannelVerbs();
-std::span<const Verb> ConnectionVerbs();
-std::span<const Verb> ClientVerbs();
-std::span<const Verb> ServerVerbs();
-std::span<const Verb> CommandVerbs();
-std::span<const Verb> SlowLogVerbs();
-std::span<const Verb> InfoVerbs();
-std::span<const Verb> EngineVerbs();
+  std::span<const Verb> all() const { return verbs_; }
+  // Returns the position of a command of this table in all().
+  std::size_t IndexOf(const Verb& verb) const {
+    return static_cast<std::size_t>(&verb - verbs_.data());
+  }
+  // Returns the command with this name, ignoring case, or nullptr if there is none.
+  const Verb* Find(std::string_view name) const;
+
+ private:
+  const std::vector<Verb> verbs_;
+  std::unordered_map<std::string_view, const Verb*> by_name_;
+};
 
 // The errors of verbs. A client may send again what was refused, and it has not been applied.
 inline Error Wrong(std::string message) { return {Code::kInvalidArgument, std::move(message)}; }

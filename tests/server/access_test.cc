@@ -1,6 +1,7 @@
 // Passwords, and rights by prefix, at every door.
 #include "base/base64.h"
 #include "server/http_routes.h"
+#include "service/verbs/table.h"
 #include "tests/server/sim_server.h"
 
 namespace beachdb::server_test {
@@ -18,7 +19,7 @@ SIM_TEST(AccessTest, WithoutALoginEveryVerbIsRefused) {
   RespClient client = Connect();
   EXPECT_EQ(client.Ask("PING"), "PONG");
   AddUsers(*this);
-  for (const service::Verb& verb : service::AllVerbs()) {
+  for (const service::Verb& verb : service::BuiltinVerbs().all()) {
     if (verb.name == "auth" || verb.name == "quit" || verb.name == "reset") continue;
     std::vector<std::string> words(std::abs(verb.arity), "1");
     words[0] = verb.name;

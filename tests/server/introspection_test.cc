@@ -9,6 +9,7 @@
 
 #include "service/command_docs.h"
 #include "service/figures.h"
+#include "service/verbs/table.h"
 #include "tests/server/sim_server.h"
 
 namespace beachdb::server_test {
@@ -37,7 +38,7 @@ std::string ListedNames(const std::string& reply) {
 SIM_TEST(IntrospectionTest, EveryCommandIsDescribedAsItBehaves) {
   RespClient client = Connect();
   std::size_t subcommands = 0;
-  for (const service::Verb& verb : service::AllVerbs()) {
+  for (const service::Verb& verb : service::BuiltinVerbs().all()) {
     const std::string name(verb.name);
     SCOPED_TRACE(name);
     const service::CommandDoc* const doc = service::FindCommandDoc(name);

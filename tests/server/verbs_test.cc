@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "protocol/words.h"
+#include "service/verbs/table.h"
 #include "tests/server/sim_server.h"
 
 namespace beachdb::server_test {
@@ -23,20 +24,20 @@ SIM_TEST(VerbsTest, EachAnswersAsTheScriptSays) {
     if (line.starts_with('@')) Pass(std::stoul(line.substr(1)));
     const std::size_t arrow = line.find(" => ");
     if (arrow == std::string::npos || line.starts_with('#')) continue;
-    used.insert(service::FindVerb(line.substr(0, line.find(' '))));
+    used.insert(service::BuiltinVerbs().Find(line.substr(0, line.find(' '))));
     const std::string reply = client.Ask(line.substr(0, arrow));
     const std::string want = line.substr(arrow + 4);
     EXPECT_TRUE(want.ends_with("...") ? reply.starts_with(want.substr(0, want.size() - 3))
                                       : reply == want)
         << line << "\nbut " << reply;
   }
-  for (const service::Verb& verb : service::AllVerbs())
+  for (const service::Verb& verb : service::BuiltinVerbs().all())
     EXPECT_TRUE(used.contains(&verb)) << verb.name;
 }
 
 TEST(VerbsTest, TheManualHasEveryVerbAndEveryOption) {
   const std::string verbs = protocol::Lower(TextOf("docs/resp.md"));
-  for (const service::Verb& verb : service::AllVerbs()) {
+  for (const service::Verb& verb : service::BuiltinVerbs().all()) {
     EXPECT_NE(verbs.find("`" + std::string(verb.name)), std::string::npos) << verb.name;
   }
   const std::string options = TextOf("docs/server.md");

@@ -6,6 +6,7 @@
 
 #include "service/evaluator.h"
 #include "service/session.h"
+#include "service/verbs/table.h"
 #include "tests/server/sim_server.h"
 
 namespace beachdb::server_test {
@@ -91,7 +92,7 @@ SIM_TEST(WorkBudgetTest, EveryCommandHasARowAndGivesWayAsItsRowSays) {
   for (const auto& [cost, rows] : kRows) {
     for (const std::string& row : Split(rows, '|')) {
       SCOPED_TRACE(row);
-      covered.insert(service::FindVerb(Split(Split(row, ';').back(), ' ').front()));
+      covered.insert(service::BuiltinVerbs().Find(Split(Split(row, ';').back(), ' ').front()));
       // A block that is cached costs nothing to find, so DEL and EXISTS need a cold one.
       if (row.starts_with("DEL big") || row.starts_with("UNLINK") || row.starts_with("EXISTS") ||
           row.starts_with("TOUCH"))
@@ -104,7 +105,7 @@ SIM_TEST(WorkBudgetTest, EveryCommandHasARowAndGivesWayAsItsRowSays) {
       EXPECT_EQ(Try(service(), row), cost);
     }
   }
-  for (const service::Verb& verb : service::AllVerbs())
+  for (const service::Verb& verb : service::BuiltinVerbs().all())
     EXPECT_TRUE(covered.contains(&verb)) << verb.name;
 }
 

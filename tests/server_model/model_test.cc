@@ -8,6 +8,7 @@
 
 #include "base/strings.h"
 #include "protocol/words.h"
+#include "service/verbs/table.h"
 #include "tests/server/sim_server.h"
 #include "tests/server_model/peer.h"
 #include "tests/server_model/rows.h"
@@ -227,7 +228,7 @@ class ModelRun {
   Drawn AnyCommand(bool in_transaction) {
     for (;;) {
       const Row& row = AllRows()[random_.Uniform(AllRows().size())];
-      const service::Verb& verb = *service::FindVerb(row.command());
+      const service::Verb& verb = *service::BuiltinVerbs().Find(row.command());
       const bool rare = row.oracle == Row::Oracle::kPattern || verb.name.starts_with("flush");
       if (row.oracle == Row::Oracle::kScenario || (rare && !random_.OneIn(6))) continue;
       const bool may_be_queued = verb.route <= service::Route::kWrite || verb.name == "select";
@@ -266,7 +267,7 @@ class ModelRun {
     std::vector<std::vector<Drawn>> sent;
     for (Pair& client : clients_) {
       const Drawn one = AnyCommand(true);
-      const service::Verb* verb = service::FindVerb(one.ours[0]);
+      const service::Verb* verb = service::BuiltinVerbs().Find(one.ours[0]);
       sent.push_back(verb != nullptr && verb->writes() ? std::vector{one} : Transaction());
       Send(client.ours, sent.back(), &Drawn::ours);
       sim_.Pass(5);
@@ -392,7 +393,7 @@ class ModelRun {
 TEST(ModelTest, EveryCommandHasARow) {
   std::set<std::string> rows, commands;
   for (const Row& row : AllRows()) rows.insert(row.command());
-  for (const service::Verb& verb : service::AllVerbs()) commands.emplace(verb.name);
+  for (const service::Verb& verb : service::BuiltinVerbs().all()) commands.emplace(verb.name);
   EXPECT_THAT(rows, testing::ContainerEq(commands));
 }
 

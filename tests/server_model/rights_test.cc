@@ -7,6 +7,7 @@
 #include "protocol/words.h"
 #include "server/http_routes.h"
 #include "service/command_docs.h"
+#include "service/verbs/table.h"
 #include "tests/server/sim_server.h"
 #include "tests/server_model/rights_rows.h"
 #include "tests/server_model/wire.h"
@@ -133,7 +134,7 @@ TEST(RightsTest, EveryCommandAndSubcommandHasARow) {
       return (protocol::Lower(row.form) + " ").starts_with(protocol::Lower(words) + " ");
     });
   };
-  for (const service::Verb& verb : service::AllVerbs())
+  for (const service::Verb& verb : service::BuiltinVerbs().all())
     EXPECT_TRUE(has_row(std::string(verb.name))) << verb.name;
   for (const service::SubcommandDoc& doc : service::AllSubcommands()) {
     const std::string words = std::string(doc.command).append(" ").append(doc.name);

@@ -14,6 +14,7 @@
 #include "base/try.h"
 #include "service/call.h"
 #include "service/verbs/subcommands.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {
@@ -43,8 +44,9 @@ std::string ClientLine(const ClientCard& card, std::uint64_t now) {
       flags.empty() ? "N" : flags, card.database, std::uint64_t{activity.channels},
       std::uint64_t{activity.patterns}, in_transaction ? static_cast<std::int64_t>(queued) : -1,
       unparsed, capacity - std::min(capacity, unparsed), unsent, unsent,
-      std::uint64_t{activity.memory_bytes}, unsent > 0 ? "rw" : "r", activity.LatestCommand(),
-      card.user, card.resp, card.library, card.library_version);
+      std::uint64_t{activity.memory_bytes}, unsent > 0 ? "rw" : "r",
+      activity.LatestCommand(BuiltinVerbs()), card.user, card.resp, card.library,
+      card.library_version);
 }
 
 // Selects the connections that meet all of its conditions.

@@ -12,6 +12,7 @@
 #include "service/call.h"
 #include "service/command_docs.h"
 #include "service/verbs/subcommands.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {
@@ -66,7 +67,7 @@ Described Describe(const Described& parent, const SubcommandDoc& doc) {
 std::optional<Described> DescribeByName(std::string_view name) {
   constexpr std::size_t kNameBytesMax = 64;
   const std::size_t bar = name.substr(0, kNameBytesMax).find('|');
-  const Verb* const verb = FindVerb(name.substr(0, bar));
+  const Verb* const verb = BuiltinVerbs().Find(name.substr(0, bar));
   if (verb == nullptr) return std::nullopt;
   if (bar == std::string_view::npos) return Describe(*verb);
   const SubcommandDoc* const doc = FindSubcommand(*verb, name.substr(bar + 1));
@@ -176,7 +177,7 @@ Result<std::vector<std::optional<Described>>> CommandsAskedFor(const Call& call)
   for (std::size_t i = 2; i < call.args.size(); ++i)
     commands.push_back(DescribeByName(call.args[i]));
   if (commands.empty()) {
-    for (const Verb& verb : AllVerbs()) commands.emplace_back(Describe(verb));
+    for (const Verb& verb : BuiltinVerbs().all()) commands.emplace_back(Describe(verb));
   }
   return commands;
 }
@@ -222,7 +223,7 @@ Status CommandList(Call& call) {
     call.reply.Bytes(command.name);
     ++count;
   };
-  for (const Verb& verb : AllVerbs()) {
+  for (const Verb& verb : BuiltinVerbs().all()) {
     const Described command = Describe(verb);
     add_if_matching(command);
     for (const SubcommandDoc& doc : command.subcommands) add_if_matching(Describe(command, doc));
@@ -233,7 +234,7 @@ Status CommandList(Call& call) {
 
 Status CommandGetKeys(Call& call) {
   const Arguments args = call.args.subspan(2);
-  const Verb* const verb = FindVerb(args[0]);
+  const Verb* const verb = BuiltinVerbs().Find(args[0]);
   if (verb == nullptr) return Wrong("Invalid command specified");
   Described command = Describe(*verb);
   if (!command.subcommands.empty() && args.size() > 1) {
@@ -262,7 +263,7 @@ Status CommandGetKeys(Call& call) {
 Status CommandVerb(Call& call) {
   if (call.args.size() == 1) return CommandInfo(call);
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
-  if (subcommand == "count") return call.ReplyInteger(std::ssize(AllVerbs()));
+  if (subcommand == "count") return call.ReplyInteger(std::ssize(BuiltinVerbs().all()));
   if (subcommand == "info") return CommandInfo(call);
   if (subcommand == "docs") return CommandDocs(call);
   if (subcommand == "list") return CommandList(call);

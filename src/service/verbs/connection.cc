@@ -7,6 +7,7 @@
 #include "service/call.h"
 #include "service/session.h"
 #include "service/verbs/client.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {

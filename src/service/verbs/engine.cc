@@ -8,6 +8,7 @@
 #include "beachdb/backup.h"
 #include "service/call.h"
 #include "service/verbs/ranges.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {

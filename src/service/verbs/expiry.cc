@@ -8,6 +8,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {

@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "service/call.h"
 #include "service/figures.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {
@@ -36,7 +37,7 @@ std::string KeyspaceLines(const Call& call) {
 
 std::string CommandLines(const Metrics& metrics) {
   std::string lines;
-  for (const Verb& verb : AllVerbs()) {
+  for (const Verb& verb : BuiltinVerbs().all()) {
     const auto [calls, rejected, failed, nanos] = CommandCountsSinceReset(metrics, verb);
     const std::uint64_t micros = nanos / 1000;
     if (calls + rejected == 0) continue;

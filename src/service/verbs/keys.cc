@@ -8,6 +8,7 @@
 #include "service/call.h"
 #include "service/verbs/expiry.h"
 #include "service/verbs/subcommands.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {

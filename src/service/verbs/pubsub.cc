@@ -10,6 +10,7 @@
 #include "service/session.h"
 #include "service/verbs/sliced_glob.h"
 #include "service/verbs/subcommands.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {

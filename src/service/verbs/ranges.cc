@@ -7,6 +7,7 @@
 
 #include "base/try.h"
 #include "service/verbs/key_scan.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {

@@ -12,6 +12,7 @@
 #include "service/figures.h"
 #include "service/session.h"
 #include "service/verbs/subcommands.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {

@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "service/call.h"
 #include "service/verbs/subcommands.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {

@@ -5,6 +5,7 @@
 #include "base/try.h"
 #include "service/call.h"
 #include "service/verbs/expiry.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {

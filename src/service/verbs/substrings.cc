@@ -7,6 +7,7 @@
 
 #include "base/try.h"
 #include "service/call.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {

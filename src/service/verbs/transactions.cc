@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "protocol/batch_steps.h"
 #include "service/call.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {

@@ -10,6 +10,7 @@
 #include "service/call.h"
 #include "service/verbs/key_scan.h"
 #include "service/verbs/sliced_glob.h"
+#include "service/verbs/table.h"
 
 namespace beachdb::service {
 namespace {
