@@ -4,7 +4,7 @@
 #   Compiler.cmake   warnings, sanitizers, invariants: how every line is compiled
 #   Packages.cmake   the libraries of others, each as one beachdb_pkg_* target
 #   Layers.cmake     one static library per layer, linked only to what it may see
-#   Programs.cmake   src/tools/*_main.cc, bench/, examples/
+#   Programs.cmake   src/tools/*/*_main.cc, bench/, examples/
 #   Install.cmake    libbeachdb.a and .so, and what cmake --install puts where
 #   Tests.cmake      unit tests beside the code, tests/, examples, fuzz corpora, scripts
 cmake_minimum_required(VERSION 3.25)

@@ -8,7 +8,7 @@ TEST_JOBS ?= $(shell expr $(JOBS) + 1)
 # The thread sanitizer of GCC 12 wants fewer random address bits than newer kernels give.
 FIXED_ADDRESSES := $(shell setarch -R true 2> /dev/null && echo setarch -R)
 
-PROGRAMS := $(patsubst src/tools/%_main.cc,%,$(wildcard src/tools/*_main.cc)) beachd \
+PROGRAMS := $(patsubst %_main.cc,%,$(notdir $(wildcard src/tools/*/*_main.cc))) beachd \
             $(if $(wildcard bench/*.cc),bench bench_load)
 NEWEST_PEERS := redis-server valkey-server
 

@@ -35,12 +35,12 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
   # One object of every program says so: the loader then refuses an older processor with a message,
   # where it would meet an illegal instruction later.
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 11)
-    set_property(SOURCE "${PROJECT_SOURCE_DIR}/src/base/crc32c.cc" APPEND PROPERTY
+    set_property(SOURCE "${PROJECT_SOURCE_DIR}/src/common/base/crc32c.cc" APPEND PROPERTY
                  COMPILE_OPTIONS -mneeded)
   endif()
 endif()
 
-# __FILE__ in messages reads "src/base/arena.cc", wherever the tree lies.
+# __FILE__ in messages reads "src/common/base/arena.cc", wherever the tree lies.
 add_compile_options("-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")
 
 if(PROJECT_IS_TOP_LEVEL)  # a newer compiler's new warning must not stop an embedding project

@@ -1,7 +1,7 @@
-# Turns src/LAYERS into libraries. A line `sstable: base io kv cache` becomes the static library
-# beachdb_sstable, made of src/sstable/*.cc and linked to exactly those four, in brackets or not. A
-# layer that has no .cc file (yet) is an INTERFACE library. tests/layering checks the #include lines
-# against the same file. With BEACHDB_LIBRARY_ALONE only the layer c is made, and what it stands on.
+# Turns src/LAYERS into libraries. The line `storage/sstable: base io kv cache` becomes the static
+# library beachdb_sstable, which is built from src/storage/sstable/*.cc and linked to exactly those
+# four layers. A layer without a .cc file is an INTERFACE library. With BEACHDB_LIBRARY_ALONE, only
+# the layer c and the layers below it are built.
 
 # The public API: the ground that every layer stands on.
 file(GLOB api_headers CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/include/beachdb/*.h")
@@ -11,9 +11,9 @@ target_sources(beachdb_api INTERFACE FILE_SET HEADERS
 target_include_directories(beachdb_api INTERFACE "${PROJECT_SOURCE_DIR}/include")
 target_compile_features(beachdb_api INTERFACE cxx_std_20)
 
-# Sources of one layer. Only src/tools has subfolders: one per program with many commands.
+# Sources of one layer. Only src/tools has subfolders.
 function(beachdb_layer_files layer out_sources out_headers out_tests)
-  set(folder "${PROJECT_SOURCE_DIR}/src/${layer}")
+  set(folder "${PROJECT_SOURCE_DIR}/src/${BEACHDB_FOLDER_${layer}}")
   file(GLOB sources CONFIGURE_DEPENDS "${folder}/*.cc" "${folder}/*/*.cc")
   file(GLOB headers CONFIGURE_DEPENDS "${folder}/*.h" "${folder}/*/*.h")
   # x_test.cc is a test; x_test_util.h and .cc are what tests of the layer share.
@@ -34,11 +34,12 @@ file(STRINGS "${PROJECT_SOURCE_DIR}/src/LAYERS" layer_lines REGEX "^[a-z]")
 set(BEACHDB_LAYERS "")
 foreach(line IN LISTS layer_lines)
   string(REGEX REPLACE "[()]" " " line "${line}")
-  if(NOT line MATCHES "^([a-z_]+):([a-z_ ]*)$")
+  if(NOT line MATCHES "^(([a-z_]+/)?([a-z_]+)):([a-z_ ]*)$")
     message(FATAL_ERROR "src/LAYERS: cannot read the line '${line}'")
   endif()
-  set(layer "${CMAKE_MATCH_1}")
-  separate_arguments(below UNIX_COMMAND "${CMAKE_MATCH_2}")
+  set(layer "${CMAKE_MATCH_3}")
+  set(BEACHDB_FOLDER_${layer} "${CMAKE_MATCH_1}")
+  separate_arguments(below UNIX_COMMAND "${CMAKE_MATCH_4}")
   foreach(lower IN LISTS below)
     if(NOT lower IN_LIST BEACHDB_LAYERS)
       message(FATAL_ERROR "src/LAYERS: ${layer} stands on ${lower}, which is not below it")
@@ -75,10 +76,10 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
       set_property(TARGET beachdb_c APPEND PROPERTY CXX_CLANG_TIDY
                    --checks=-google-global-names-in-headers)
     endif()
-    if(layer MATCHES "^(backup|c|text|stream|protocol|client|cluster|service|server|tools)$")  # bench-instructions compiles the others
+    if(layer MATCHES "^(backup|c|text|stream|protocol|client|cluster|service|commands|daemon|tools)$")  # bench-instructions compiles the others
       beachdb_parse_alone(beachdb_${layer})
     endif()
-    if(layer MATCHES "^(net|protocol|client|cluster|service|server)$")
+    if(layer MATCHES "^(net|protocol|client|cluster|service|commands|daemon)$")
       beachdb_compile_fast(beachdb_${layer})
     endif()
     if(layer STREQUAL "tools")
@@ -92,9 +93,10 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
     add_library(beachdb_${layer} INTERFACE)
     set(visibility INTERFACE)
   endif()
+  get_filename_component(include_root "${PROJECT_SOURCE_DIR}/src/${BEACHDB_FOLDER_${layer}}" DIRECTORY)
   target_sources(beachdb_${layer} ${visibility} FILE_SET HEADERS
-                 BASE_DIRS "${PROJECT_SOURCE_DIR}/src" FILES ${headers})
-  target_include_directories(beachdb_${layer} ${visibility} "${PROJECT_SOURCE_DIR}/src")
+                 BASE_DIRS "${include_root}" FILES ${headers})
+  target_include_directories(beachdb_${layer} ${visibility} "${include_root}")
   list(TRANSFORM below PREPEND beachdb_)
   target_link_libraries(beachdb_${layer} ${visibility} beachdb_api ${below} Threads::Threads)
   foreach(package IN LISTS BEACHDB_PACKAGES_${layer})

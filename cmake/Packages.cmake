@@ -56,7 +56,7 @@ set(BEACHDB_PACKAGES_text json)
 set(BEACHDB_PACKAGES_net ssl crypto)
 set(BEACHDB_PACKAGES_protocol isal lzf)
 set(BEACHDB_PACKAGES_service crypto)
-set(BEACHDB_PACKAGES_server beast toml)
+set(BEACHDB_PACKAGES_daemon beast toml)
 set(BEACHDB_PACKAGES_tools cli11 edit isal json lz4 zstd)
 
 # An engine to compare with: Debian's, or the build that BEACHDB_<NAME>_ROOT names (bench/README.md).

@@ -1,4 +1,4 @@
-# Programs: src/tools/<name>_main.cc becomes <name>; bench/*.cc becomes bench.
+# Programs: src/tools/*/<name>_main.cc becomes <name>; bench/*.cc becomes bench.
 
 # Programs that no test runs: a build for tests makes them when they are asked for.
 function(beachdb_spare_tests program)
@@ -15,7 +15,7 @@ function(beachdb_program name)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${BEACHDB_BIN_DIR}")
 endfunction()
 
-file(GLOB mains CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/src/tools/*_main.cc")
+file(GLOB mains CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/src/tools/*/*_main.cc")
 set(BEACHDB_TOOL_PROGRAMS "")
 foreach(main IN LISTS mains)
   get_filename_component(name "${main}" NAME)
@@ -25,8 +25,8 @@ foreach(main IN LISTS mains)
   target_link_libraries(${name} PRIVATE beachdb_tools)
 endforeach()
 
-beachdb_program(beachd "${PROJECT_SOURCE_DIR}/src/server/beachd_main.cc")
-target_link_libraries(beachd PRIVATE beachdb_server)
+beachdb_program(beachd "${PROJECT_SOURCE_DIR}/src/server/daemon/beachd_main.cc")
+target_link_libraries(beachd PRIVATE beachdb_daemon)
 
 if(BEACHDB_BENCH)
   # The workload runner, with every peer that this machine has. A library, so that its tests

@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "kv/batch_format.h"
-#include "tools/load_input.h"
+#include "tools/import/load_input.h"
 
 namespace {
 

@@ -80,8 +80,10 @@ class Checker {
     if (fs::exists(root_ / "bench")) programs_ = {"bench", "bench_load", "bench_micro"};
     if (fs::exists(root_ / "src/server")) programs_.insert("beachd");
     constexpr std::string_view kMain = "_main.cc";
-    for (const std::string& name : NamesIn("src/tools")) {
-      if (name.ends_with(kMain)) programs_.insert(name.substr(0, name.size() - kMain.size()));
+    for (const std::string& folder : NamesIn("src/tools")) {
+      for (const std::string& name : NamesIn("src/tools/" + folder)) {
+        if (name.ends_with(kMain)) programs_.insert(name.substr(0, name.size() - kMain.size()));
+      }
     }
     for (const std::string& name : NamesIn("examples")) {
       if (name.ends_with(".cc")) examples_ += Flattened(Lines(root_ / "examples" / name));

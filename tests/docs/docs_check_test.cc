@@ -32,7 +32,7 @@ class DocsCheckTest : public testing::Test {
     fs::remove_all(root_);
     Write("Makefile", "run: build ## run\nbuild:\n\t@true\n");
     Write("CMakePresets.json", R"({"configurePresets": [{"name": "dev"}]})");
-    Write("src/tools/beach_main.cc", "");
+    Write("src/tools/beach/beach_main.cc", "");
     Write("docs/guide.md", "");
     Write("examples/basic.cc", "int main() {\n  Open();\n  Close();\n}\n");
   }

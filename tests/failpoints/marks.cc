@@ -202,12 +202,14 @@ class FileCheck {
 
 std::vector<SourceFile> ReadEngineSources(const fs::path& root) {
   static const std::regex kTest(R"(_test(_[a-z]+)?\.(cc|h)$)");
-  static const std::set<std::string> kOutside = {"base", "cluster", "io", "sim", "tools"};
+  static const std::set<std::string> kOutside = {"common/base/", "common/io/", "common/sim/",
+                                                 "server/cluster/", "tools/"};
   std::vector<SourceFile> sources;
   for (const auto& entry : fs::recursive_directory_iterator(root / "src")) {
     const std::string path = fs::relative(entry.path(), root / "src").generic_string();
     if (!path.ends_with(".cc") && !path.ends_with(".h")) continue;
-    if (std::regex_search(path, kTest) || kOutside.contains(path.substr(0, path.find('/'))))
+    const auto holds_it = [&](const std::string& folder) { return path.starts_with(folder); };
+    if (std::regex_search(path, kTest) || std::any_of(kOutside.begin(), kOutside.end(), holds_it))
       continue;
     std::ifstream in(entry.path());
     std::ostringstream text;

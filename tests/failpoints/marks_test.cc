@@ -43,34 +43,36 @@ std::vector<std::string> FaultsWith(const std::string& file, const std::string& 
 }
 
 TEST(FailpointMarksTest, ASyncWithoutANameIsFound) {
-  EXPECT_THAT(
-      FaultsWith("wal/log_files.cc", R"(SyncStep("wal_directory_sync", [&] {)", "Plain([&] {"),
-      Contains(HasSubstr("fs_.SyncDirectory(...): a step of the order without a name")));
+  EXPECT_THAT(FaultsWith("storage/wal/log_files.cc", R"(SyncStep("wal_directory_sync", [&] {)",
+                         "Plain([&] {"),
+              Contains(HasSubstr("fs_.SyncDirectory(...): a step of the order without a name")));
 }
 
 TEST(FailpointMarksTest, ASiteWithoutItsMarkIsFound) {
-  EXPECT_THAT(FaultsWith("wal/log_writer.cc", "// FAILPOINT: wal_header_sync", ""),
+  EXPECT_THAT(FaultsWith("storage/wal/log_writer.cc", "// FAILPOINT: wal_header_sync", ""),
               Contains(HasSubstr("want `// FAILPOINT: wal_header_sync` here")));
 }
 
 TEST(FailpointMarksTest, AMarkWithoutItsSiteIsFound) {
-  EXPECT_THAT(FaultsWith("wal/log_writer.cc", "// FAILPOINT: wal_header_sync",
+  EXPECT_THAT(FaultsWith("storage/wal/log_writer.cc", "// FAILPOINT: wal_header_sync",
                          "// FAILPOINT: wal_header_sync\n  // FAILPOINT: wal_zync"),
               Contains(HasSubstr("the mark wal_zync has no call")));
 }
 
 TEST(FailpointMarksTest, APointThatIsGoneOrThereTwiceIsFound) {
-  EXPECT_THAT(FaultsWith("background/background.cc", R"(CrashPoint("flush_after_publish");)", ""),
-              Contains(HasSubstr("flush_after_publish has 0 sites, want 1")));
-  EXPECT_THAT(FaultsWith("background/background.cc", R"(CrashPoint("flush_after_publish");)",
-                         R"(CrashPoint("flush_after_file_sync");)"),
-              Contains(HasSubstr("flush_after_file_sync has 2 sites, want 1")));
+  EXPECT_THAT(
+      FaultsWith("storage/background/background.cc", R"(CrashPoint("flush_after_publish");)", ""),
+      Contains(HasSubstr("flush_after_publish has 0 sites, want 1")));
+  EXPECT_THAT(
+      FaultsWith("storage/background/background.cc", R"(CrashPoint("flush_after_publish");)",
+                 R"(CrashPoint("flush_after_file_sync");)"),
+      Contains(HasSubstr("flush_after_file_sync has 2 sites, want 1")));
 }
 
 TEST(FailpointMarksTest, TheWrongFunctionForAKindIsFound) {
-  EXPECT_THAT(
-      FaultsWith("wal/log_writer.cc", R"(SyncStep("wal_header_sync")", R"(Step("wal_header_sync")"),
-      Contains(HasSubstr("wal_header_sync is of the kind sync: call SyncStep, not Step")));
+  EXPECT_THAT(FaultsWith("storage/wal/log_writer.cc", R"(SyncStep("wal_header_sync")",
+                         R"(Step("wal_header_sync")"),
+              Contains(HasSubstr("wal_header_sync is of the kind sync: call SyncStep, not Step")));
 }
 
 }  // namespace

@@ -67,7 +67,7 @@ class Checker {
 
   std::vector<std::string> Run() {
     ReadPlan();
-    CheckFolders();
+    CheckFolders("src");
     for (const fs::path& path : SourcesUnder("include")) CheckIncludes(path, {"beachdb"});
     for (const fs::path& path : SourcesUnder("examples")) CheckIncludes(path, {"beachdb"});
     for (const auto& [layer, below] : plan_) CheckLayer(layer, below);
@@ -105,7 +105,9 @@ class Checker {
         Complain(path, number, "expected 'layer: layers below'");
         continue;
       }
-      const std::string layer = line.substr(0, colon);
+      const fs::path folder = fs::path("src") / line.substr(0, colon);
+      const std::string layer = folder.filename();
+      folders_.emplace(layer, folder);
       std::istringstream words(line.substr(colon + 1));
       std::set<std::string> below;
       bool is_linked_only = false;
@@ -130,18 +132,27 @@ class Checker {
     if (plan_.empty()) Complain(path, number, "names no layer");
   }
 
-  void CheckFolders() {
-    for (const auto& entry : fs::directory_iterator(root_ / "src")) {
-      const std::string name = entry.path().filename();
-      if (entry.is_directory() ? !plan_.contains(name)
-                               : entry.path().extension() != "" && name != "README.md") {
-        Complain(fs::path("src") / name, 1, "is not a layer of src/LAYERS");
+  // Checks that `group` holds only layers and other groups.
+  void CheckFolders(const fs::path& group) {
+    for (const auto& entry : fs::directory_iterator(root_ / group)) {
+      const fs::path path = group / entry.path().filename();
+      bool is_layer = false;
+      bool is_group = false;
+      for (const auto& [layer, folder] : folders_) {
+        is_layer |= folder == path;
+        is_group |= folder.parent_path() == path;
+      }
+      if (is_group) {
+        CheckFolders(path);
+      } else if (entry.is_directory() ? !is_layer
+                                      : path.has_extension() && path.filename() != "README.md") {
+        Complain(path, 1, "is not a layer of src/LAYERS");
       }
     }
   }
 
   void CheckLayer(const std::string& layer, const std::set<std::string>& below) {
-    const fs::path folder = fs::path("src") / layer;
+    const fs::path& folder = folders_.at(layer);
     const std::vector<fs::path> sources = SourcesUnder(folder);
     if (sources.empty()) return;  // planned, not built yet
     std::set<std::string> allowed = below;
@@ -201,8 +212,11 @@ class Checker {
   }
 
   // The name under which others include the file: "base/arena.h".
-  static std::string IncludeName(const fs::path& path) {
+  std::string IncludeName(const fs::path& path) const {
     const std::string name = path.generic_string();
+    for (const auto& [layer, folder] : folders_) {
+      if (StartsWithFolder(name, folder)) return layer + name.substr(folder.string().size());
+    }
     return name.substr(name.find('/') + 1);
   }
 
@@ -229,6 +243,7 @@ class Checker {
 
   const fs::path root_;
   std::map<std::string, std::set<std::string>> plan_;      // layer -> those it may include
+  std::map<std::string, fs::path> folders_;                // layer -> its folder
   std::set<std::string> below_net_;                        // all layers, if there is none
   std::map<std::string, std::vector<std::string>> graph_;  // file -> what it includes in quotes
   std::set<std::string> visited_;

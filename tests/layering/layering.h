@@ -3,7 +3,7 @@
 // What must hold, each with the number that the tests cite:
 //   1. LAYERS is readable, and a layer stands only on layers above its own line, so there is no
 //      circle of them.
-//   2. Every folder of src/ is a layer, and no source lies outside one.
+//   2. Every folder of src/ is a layer or a group of layers, and every source is in a layer.
 //   3. A file of src/<layer> includes, in quotes, only its own layer, those listed outside of
 //      brackets, and the public API. A test (x_test.cc, x_test_util.h) may also include
 //      tests/support and sim; nothing else may include a test's header.

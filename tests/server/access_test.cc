@@ -1,7 +1,7 @@
 // Passwords, and rights by prefix, at every door.
 #include "base/base64.h"
-#include "server/http_routes.h"
-#include "service/verbs/table.h"
+#include "commands/table.h"
+#include "daemon/http_routes.h"
 #include "tests/server/sim_server.h"
 
 namespace beachdb::server_test {

@@ -1,5 +1,5 @@
 // When writes leave a reactor.
-#include "server/gathering.h"
+#include "daemon/gathering.h"
 
 #include <gtest/gtest.h>
 

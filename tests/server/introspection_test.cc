@@ -7,9 +7,9 @@
 
 #include <fmt/format.h>
 
+#include "commands/table.h"
 #include "service/command_docs.h"
 #include "service/figures.h"
-#include "service/verbs/table.h"
 #include "tests/server/sim_server.h"
 
 namespace beachdb::server_test {
@@ -42,7 +42,7 @@ SIM_TEST(IntrospectionTest, EveryCommandIsDescribedAsItBehaves) {
     const std::string name(verb.name);
     SCOPED_TRACE(name);
     const service::CommandDoc* const doc = service::FindCommandDoc(name);
-    ASSERT_NE(doc, nullptr) << "add a row to src/service/command_docs.cc";
+    ASSERT_NE(doc, nullptr) << "add a row to src/server/service/command_docs.cc";
     const bool writes_keys = verb.writes() && name != "exec" && name != "publish";
     EXPECT_EQ((doc->flags & service::kDocWrites) != 0, writes_keys);
     const auto its_subcommands = service::SubcommandsOf(verb);

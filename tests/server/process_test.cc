@@ -14,7 +14,7 @@
 
 #include <gtest/gtest.h>
 
-#include "server/log_writer.h"
+#include "daemon/log_writer.h"
 #include "tests/support/campaign_seeds.h"
 #include "tests/support/counter_history.h"
 

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "daemon/http_server.h"
 #include "net/blocking_stream.h"
-#include "server/http_server.h"
 #include "tests/server/sim_server.h"
 
 namespace beachdb::server_test {

@@ -11,7 +11,7 @@
 
 #include "beachdb/client.h"
 #include "cluster/local_commit_log.h"
-#include "server/server.h"
+#include "daemon/server.h"
 #include "sim/fault_file_system.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_network.h"

@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "commands/table.h"
 #include "protocol/words.h"
-#include "service/verbs/table.h"
 #include "tests/server/sim_server.h"
 
 namespace beachdb::server_test {

@@ -4,9 +4,9 @@
 
 #include <fmt/format.h>
 
+#include "commands/table.h"
 #include "service/evaluator.h"
 #include "service/session.h"
-#include "service/verbs/table.h"
 #include "tests/server/sim_server.h"
 
 namespace beachdb::server_test {

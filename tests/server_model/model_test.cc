@@ -7,8 +7,8 @@
 #include <set>
 
 #include "base/strings.h"
+#include "commands/table.h"
 #include "protocol/words.h"
-#include "service/verbs/table.h"
 #include "tests/server/sim_server.h"
 #include "tests/server_model/peer.h"
 #include "tests/server_model/rows.h"

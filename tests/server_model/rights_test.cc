@@ -4,10 +4,10 @@
 #include <sstream>
 
 #include "base/base64.h"
+#include "commands/table.h"
+#include "daemon/http_routes.h"
 #include "protocol/words.h"
-#include "server/http_routes.h"
 #include "service/command_docs.h"
-#include "service/verbs/table.h"
 #include "tests/server/sim_server.h"
 #include "tests/server_model/rights_rows.h"
 #include "tests/server_model/wire.h"

@@ -10,7 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tests/tools/program.h"
-#include "tools/load_position.h"
+#include "tools/import/load_position.h"
 
 namespace beachdb::export_load_test {
 namespace {

@@ -14,9 +14,9 @@
 #include "base/try.h"
 #include "text/encodings.h"
 #include "tools/beach/database.h"
-#include "tools/event_file.h"
-#include "tools/numbers.h"
-#include "tools/progress.h"
+#include "tools/cli/numbers.h"
+#include "tools/cli/progress.h"
+#include "tools/inspect/event_file.h"
 
 namespace beachdb::tools {
 namespace {

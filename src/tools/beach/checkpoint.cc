@@ -6,7 +6,7 @@
 #include "base/try.h"
 #include "text/encodings.h"
 #include "tools/beach/database.h"
-#include "tools/numbers.h"
+#include "tools/cli/numbers.h"
 
 namespace beachdb::tools {
 

@@ -13,8 +13,8 @@
 #include "base/strings.h"
 #include "tools/beach/declarations.h"
 #include "tools/beach/remote.h"
-#include "tools/man_page.h"
-#include "tools/option_value.h"
+#include "tools/cli/man_page.h"
+#include "tools/cli/option_value.h"
 
 namespace beachdb::tools {
 namespace {

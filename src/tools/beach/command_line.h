@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "tools/beach/commands.h"
-#include "tools/console.h"
-#include "tools/exit_code.h"
+#include "tools/cli/console.h"
+#include "tools/cli/exit_code.h"
 
 namespace CLI {  // NOLINT(readability-identifier-naming): theirs
 class App;

@@ -12,10 +12,10 @@
 #include "beachdb/client.h"
 #include "beachdb/result.h"
 #include "tools/beach/completion.h"
-#include "tools/console.h"
-#include "tools/dump_program.h"
-#include "tools/exit_code.h"
-#include "tools/load_input.h"
+#include "tools/cli/console.h"
+#include "tools/cli/exit_code.h"
+#include "tools/dump/dump_program.h"
+#include "tools/import/load_input.h"
 
 namespace beachdb::tools {
 

@@ -4,7 +4,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "tools/beach/database.h"
-#include "tools/numbers.h"
+#include "tools/cli/numbers.h"
 
 namespace beachdb::tools {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/command_model.h"
+#include "tools/cli/command_model.h"
 
 namespace beachdb::tools {
 

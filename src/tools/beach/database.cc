@@ -13,7 +13,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "text/encodings.h"
-#include "tools/closed_database.h"
+#include "tools/inspect/closed_database.h"
 
 namespace beachdb::tools {
 namespace {

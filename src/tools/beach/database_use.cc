@@ -4,7 +4,7 @@
 
 #include "base/try.h"
 #include "format/file_names.h"
-#include "tools/event_file.h"
+#include "tools/inspect/event_file.h"
 
 namespace beachdb::tools {
 namespace {

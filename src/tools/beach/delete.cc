@@ -7,8 +7,8 @@
 #include "base/try.h"
 #include "text/record_text.h"
 #include "tools/beach/database.h"
-#include "tools/line_reader.h"
-#include "tools/numbers.h"
+#include "tools/cli/numbers.h"
+#include "tools/import/line_reader.h"
 
 namespace beachdb::tools {
 namespace {

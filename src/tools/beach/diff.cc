@@ -12,8 +12,8 @@
 #include "text/csv_text.h"
 #include "tools/beach/database.h"
 #include "tools/beach/record_lines.h"
-#include "tools/numbers.h"
-#include "tools/progress.h"
+#include "tools/cli/numbers.h"
+#include "tools/cli/progress.h"
 
 namespace beachdb::tools {
 namespace {

@@ -6,7 +6,7 @@
 #include "base/try.h"
 #include "tools/beach/commands.h"
 #include "tools/beach/remote.h"
-#include "tools/event_file.h"
+#include "tools/inspect/event_file.h"
 
 namespace beachdb::tools {
 

@@ -6,7 +6,7 @@
 #include "format/file_names.h"
 #include "text/encodings.h"
 #include "tools/beach/database.h"
-#include "tools/numbers.h"
+#include "tools/cli/numbers.h"
 
 namespace beachdb::tools {
 namespace {

@@ -17,10 +17,10 @@
 #include "text/csv_text.h"
 #include "text/record_text.h"
 #include "tools/beach/database.h"
-#include "tools/descriptor.h"
-#include "tools/numbers.h"
-#include "tools/progress.h"
-#include "tools/text_input.h"
+#include "tools/cli/descriptor.h"
+#include "tools/cli/numbers.h"
+#include "tools/cli/progress.h"
+#include "tools/import/text_input.h"
 
 namespace beachdb::tools {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "beachdb/events.h"
 #include "tools/beach/declarations.h"
-#include "tools/option_value.h"
+#include "tools/cli/option_value.h"
 
 namespace beachdb::tools {
 namespace {

@@ -16,12 +16,12 @@
 #include "kv/batch_format.h"
 #include "kv/expiry.h"
 #include "tools/beach/database.h"
-#include "tools/descriptor.h"
-#include "tools/load_input.h"
-#include "tools/load_position.h"
-#include "tools/numbers.h"
-#include "tools/progress.h"
-#include "tools/repeated_keys.h"
+#include "tools/cli/descriptor.h"
+#include "tools/cli/numbers.h"
+#include "tools/cli/progress.h"
+#include "tools/import/load_input.h"
+#include "tools/import/load_position.h"
+#include "tools/import/repeated_keys.h"
 
 namespace beachdb::tools {
 namespace {

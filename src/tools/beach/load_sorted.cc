@@ -8,9 +8,9 @@
 #include "base/try.h"
 #include "kv/batch_format.h"
 #include "tools/beach/database.h"
-#include "tools/load_input.h"
-#include "tools/numbers.h"
-#include "tools/progress.h"
+#include "tools/cli/numbers.h"
+#include "tools/cli/progress.h"
+#include "tools/import/load_input.h"
 
 namespace beachdb::tools {
 namespace {

@@ -13,7 +13,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "tools/beach/database.h"
-#include "tools/input_file.h"
+#include "tools/import/input_file.h"
 
 namespace beachdb::tools {
 namespace {

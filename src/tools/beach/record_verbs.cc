@@ -2,7 +2,7 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/beach/declarations.h"
-#include "tools/option_value.h"
+#include "tools/cli/option_value.h"
 
 namespace beachdb::tools {
 namespace {

@@ -9,7 +9,7 @@
 #include "tools/beach/command_line.h"
 #include "tools/beach/completion.h"
 #include "tools/beach/database.h"
-#include "tools/prompt.h"
+#include "tools/cli/prompt.h"
 
 namespace beachdb::tools {
 namespace {

@@ -9,8 +9,8 @@
 #include "base/try.h"
 #include "text/encodings.h"
 #include "tools/beach/commands.h"
-#include "tools/numbers.h"
-#include "tools/progress.h"
+#include "tools/cli/numbers.h"
+#include "tools/cli/progress.h"
 
 namespace beachdb::tools {
 namespace {

@@ -6,9 +6,9 @@
 #include "text/csv_text.h"
 #include "tools/beach/database.h"
 #include "tools/beach/record_lines.h"
-#include "tools/numbers.h"
-#include "tools/progress.h"
-#include "tools/text_input.h"
+#include "tools/cli/numbers.h"
+#include "tools/cli/progress.h"
+#include "tools/import/text_input.h"
 
 namespace beachdb::tools {
 namespace {

@@ -8,8 +8,8 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "tools/beach/database.h"
-#include "tools/numbers.h"
-#include "tools/running_writer.h"
+#include "tools/cli/numbers.h"
+#include "tools/inspect/running_writer.h"
 
 namespace beachdb::tools {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "base/try.h"
 #include "tools/beach/declarations.h"
-#include "tools/option_value.h"
+#include "tools/cli/option_value.h"
 
 namespace beachdb::tools {
 namespace {

@@ -6,11 +6,11 @@
 #include "text/encodings.h"
 #include "tools/beach/commands.h"
 #include "tools/beach/remote.h"
-#include "tools/closed_database.h"
-#include "tools/event_file.h"
-#include "tools/numbers.h"
-#include "tools/running_writer.h"
-#include "tools/tree_picture.h"
+#include "tools/cli/numbers.h"
+#include "tools/inspect/closed_database.h"
+#include "tools/inspect/event_file.h"
+#include "tools/inspect/running_writer.h"
+#include "tools/inspect/tree_picture.h"
 
 namespace beachdb::tools {
 namespace {

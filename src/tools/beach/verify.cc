@@ -5,8 +5,8 @@
 #include "base/try.h"
 #include "text/encodings.h"
 #include "tools/beach/database.h"
-#include "tools/numbers.h"
-#include "tools/progress.h"
+#include "tools/cli/numbers.h"
+#include "tools/cli/progress.h"
 
 namespace beachdb::tools {
 namespace {

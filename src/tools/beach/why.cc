@@ -15,9 +15,9 @@
 #include "text/encodings.h"
 #include "tools/beach/commands.h"
 #include "tools/beach/remote.h"
-#include "tools/closed_database.h"
-#include "tools/event_file.h"
-#include "tools/numbers.h"
+#include "tools/cli/numbers.h"
+#include "tools/inspect/closed_database.h"
+#include "tools/inspect/event_file.h"
 
 namespace beachdb::tools {
 namespace {

@@ -17,11 +17,11 @@
 
 #include "base/try.h"
 #include "io/clock.h"
+#include "tools/cli/exit_code.h"
+#include "tools/cli/progress.h"
 #include "tools/crash/campaign.h"
 #include "tools/crash/controller.h"
 #include "tools/crash/worker.h"
-#include "tools/exit_code.h"
-#include "tools/progress.h"
 
 namespace beachdb::tools::crash {
 namespace {

@@ -20,10 +20,10 @@
 #include "base/failpoint.h"
 #include "base/strings.h"
 #include "beachdb/db.h"
+#include "tools/cli/exit_code.h"
 #include "tools/crash/backups.h"
 #include "tools/crash/oracle.h"
 #include "tools/crash/scenario.h"
-#include "tools/exit_code.h"
 
 namespace beachdb::tools::crash {
 namespace {

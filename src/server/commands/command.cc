@@ -1,0 +1,282 @@
+// COMMAND describes the command table in the forms that Redis clients and proxies read.
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+#include "base/try.h"
+#include "commands/subcommands.h"
+#include "commands/table.h"
+#include "service/call.h"
+#include "service/command_docs.h"
+
+namespace beachdb::service {
+namespace {
+
+using FlagWords = std::vector<std::string_view>;
+
+// A command or a subcommand, as clients see it.
+struct Described {
+  const Verb* verb;
+  std::string name;
+  int arity;
+  unsigned flags;  // of DocFlag
+  KeySpec keys;
+  std::string_view group;
+  std::string_view summary;
+  std::string_view syntax;
+  std::string_view key_flags;
+  std::string_view second_key_flags = {};
+  std::span<const SubcommandDoc> subcommands = {};
+};
+
+Described Describe(const Verb& verb) {
+  const CommandDoc* const doc = FindCommandDoc(verb.name);
+  CHECK(doc != nullptr);  // Every command needs a row in command_docs.cc.
+  const std::span<const SubcommandDoc> subcommands = SubcommandsOf(verb);
+  return {.verb = &verb,
+          .name = std::string(verb.name),
+          .arity = verb.arity,
+          .flags = doc->flags | (verb.has(kAdmin) ? unsigned{kDocAdmin} : 0),
+          .keys = subcommands.empty() ? verb.keys : kNoKey,
+          .group = doc->group,
+          .summary = doc->summary,
+          .syntax = verb.syntax,
+          .key_flags = doc->key_flags,
+          .second_key_flags = doc->second_key_flags,
+          .subcommands = subcommands};
+}
+
+Described Describe(const Described& parent, const SubcommandDoc& doc) {
+  return {.verb = parent.verb,
+          .name = fmt::format("{}|{}", parent.name, doc.name),
+          .arity = doc.arity,
+          .flags = doc.flags,
+          .keys = doc.key_flags.empty() ? kNoKey : parent.verb->keys,
+          .group = parent.group,
+          .summary = doc.summary,
+          .syntax = doc.syntax,
+          .key_flags = doc.key_flags};
+}
+
+// Finds "get" or "client|id", in any case.
+std::optional<Described> DescribeByName(std::string_view name) {
+  constexpr std::size_t kNameBytesMax = 64;
+  const std::size_t bar = name.substr(0, kNameBytesMax).find('|');
+  const Verb* const verb = BuiltinVerbs().Find(name.substr(0, bar));
+  if (verb == nullptr) return std::nullopt;
+  if (bar == std::string_view::npos) return Describe(*verb);
+  const SubcommandDoc* const doc = FindSubcommand(*verb, name.substr(bar + 1));
+  return doc != nullptr ? std::optional(Describe(Describe(*verb), *doc)) : std::nullopt;
+}
+
+FlagWords FlagsOf(const Described& command) {
+  FlagWords flags;
+  if ((command.flags & kDocWrites) != 0) flags.emplace_back("write");
+  if ((command.flags & kDocReads) != 0) flags.emplace_back("readonly");
+  if ((command.flags & kDocAdmin) != 0) flags.emplace_back("admin");
+  if ((command.flags & kDocPubsub) != 0) flags.emplace_back("pubsub");
+  if ((command.flags & kDocFast) != 0) flags.emplace_back("fast");
+  if (command.verb->has(kBeforeLogin)) flags.emplace_back("no_auth");
+  if (command.keys.last == KeySpec::kCounted) flags.emplace_back("movablekeys");
+  return flags;
+}
+
+FlagWords CategoriesOf(const Described& command) {
+  constexpr std::pair<std::string_view, std::string_view> kOfGroups[] = {
+      {"generic", "@keyspace"},
+      {"string", "@string"},
+      {"bitmap", "@bitmap"},
+      {"connection", "@connection"},
+      {"transactions", "@transaction"}};
+  FlagWords categories;
+  if ((command.flags & kDocWrites) != 0) categories.emplace_back("@write");
+  if ((command.flags & kDocReads) != 0) categories.emplace_back("@read");
+  if ((command.flags & kDocAdmin) != 0) categories.emplace_back("@admin");
+  if ((command.flags & kDocPubsub) != 0) categories.emplace_back("@pubsub");
+  for (const auto& [group, category] : kOfGroups) {
+    if (group == command.group && command.subcommands.empty()) categories.push_back(category);
+  }
+  categories.emplace_back((command.flags & kDocFast) != 0 ? "@fast" : "@slow");
+  if ((command.flags & (kDocAdmin | kDocDangerous)) != 0) categories.emplace_back("@dangerous");
+  return categories;
+}
+
+FlagWords SplitFlags(std::string_view text) {
+  FlagWords words;
+  for (std::size_t at = 0; at < text.size(); at += words.back().size() + 1)
+    words.push_back(text.substr(at, text.find(' ', at) - at));
+  return words;
+}
+
+void WriteFlagWords(const FlagWords& words, protocol::Reply& reply) {
+  reply.Array(words.size());
+  for (const std::string_view word : words) reply.Word(word);
+}
+
+void WriteKeySpec(KeySpec keys, std::string_view flags, protocol::Reply& reply) {
+  const bool counted = keys.last == KeySpec::kCounted;
+  WriteFlagWords(SplitFlags(flags), reply.Map(3).Bytes("flags"));
+  reply.Bytes("begin_search").Map(2).Bytes("type").Bytes("index");
+  reply.Bytes("spec").Map(1).Bytes("index").Integer(counted ? keys.first - 1 : keys.first);
+  reply.Bytes("find_keys").Map(2).Bytes("type").Bytes(counted ? "keynum" : "range");
+  reply.Bytes("spec").Map(3);
+  if (counted) {
+    reply.Bytes("keynumidx").Integer(0).Bytes("firstkey").Integer(1);
+    reply.Bytes("keystep").Integer(keys.step);
+  } else {
+    reply.Bytes("lastkey").Integer(keys.last == KeySpec::kToTheEnd ? -1 : keys.last - keys.first);
+    reply.Bytes("keystep").Integer(keys.step).Bytes("limit").Integer(0);
+  }
+}
+
+void WriteCommandInfo(const Described& command, protocol::Reply& reply) {
+  const KeySpec keys = command.keys;
+  const KeySpec fixed = keys.first == 0 || keys.last == KeySpec::kCounted ? KeySpec{0, 0, 0} : keys;
+  WriteFlagWords(FlagsOf(command), reply.Array(10).Bytes(command.name).Integer(command.arity));
+  reply.Integer(fixed.first).Integer(fixed.last).Integer(fixed.step);
+  WriteFlagWords(CategoriesOf(command), reply);
+  reply.Array(0);  // Tips are for clients of a cluster.
+  if (keys.first == 0) {
+    reply.Array(0);
+  } else if (command.second_key_flags.empty()) {
+    WriteKeySpec(keys, command.key_flags, reply.Array(1));
+  } else {
+    WriteKeySpec({keys.first, keys.first}, command.key_flags, reply.Array(2));
+    WriteKeySpec({keys.last, keys.last}, command.second_key_flags, reply);
+  }
+  reply.Array(command.subcommands.size());
+  for (const SubcommandDoc& doc : command.subcommands)
+    WriteCommandInfo(Describe(command, doc), reply);
+}
+
+// The whole syntax is given as one argument, which redis-cli shows as its hint.
+void WriteCommandDocs(const Described& command, protocol::Reply& reply) {
+  reply.Bytes(command.name);
+  reply.Map(2 + (command.syntax.empty() ? 0 : 1) + (command.subcommands.empty() ? 0 : 1));
+  reply.Bytes("summary").Bytes(command.summary).Bytes("group").Bytes(command.group);
+  if (!command.syntax.empty()) {
+    reply.Bytes("arguments").Array(1).Map(2);
+    reply.Bytes("name").Bytes(command.syntax).Bytes("type").Bytes("string");
+  }
+  if (!command.subcommands.empty()) reply.Bytes("subcommands").Map(command.subcommands.size());
+  for (const SubcommandDoc& doc : command.subcommands)
+    WriteCommandDocs(Describe(command, doc), reply);
+}
+
+// Returns the commands that the arguments name, or all commands if they name none.
+Result<std::vector<std::optional<Described>>> CommandsAskedFor(const Call& call) {
+  constexpr std::size_t kNamesMax = 1000;
+  if (call.args.size() > 2 + kNamesMax)
+    return Wrong("too many command names: the limit is 1000; give none to get all commands");
+  std::vector<std::optional<Described>> commands;
+  for (std::size_t i = 2; i < call.args.size(); ++i)
+    commands.push_back(DescribeByName(call.args[i]));
+  if (commands.empty()) {
+    for (const Verb& verb : BuiltinVerbs().all()) commands.emplace_back(Describe(verb));
+  }
+  return commands;
+}
+
+Status CommandInfo(Call& call) {
+  ASSIGN_OR_RETURN(const auto commands, CommandsAskedFor(call));
+  call.reply.Array(commands.size());
+  for (const std::optional<Described>& command : commands) {
+    if (call.reply.overflowed()) break;
+    command ? WriteCommandInfo(*command, call.reply) : static_cast<void>(call.reply.Null());
+  }
+  return OkStatus();
+}
+
+Status CommandDocs(Call& call) {
+  ASSIGN_OR_RETURN(auto commands, CommandsAskedFor(call));
+  std::erase(commands, std::nullopt);
+  call.reply.Map(commands.size());
+  for (const std::optional<Described>& command : commands) {
+    if (command && !call.reply.overflowed()) WriteCommandDocs(*command, call.reply);
+  }
+  return OkStatus();
+}
+
+Status CommandList(Call& call) {
+  constexpr std::size_t kFilterBytesMax = 256;
+  const bool filtered = call.args.size() > 2;
+  if (filtered && (call.args.size() != 5 || !call.Is(2, "filterby") ||
+                   !(call.Is(3, "module") || call.Is(3, "aclcat") || call.Is(3, "pattern"))))
+    return SyntaxError();
+  if (filtered && call.args[4].size() > kFilterBytesMax)
+    return Wrong("the filter is too long: the limit is 256 bytes");
+  const std::string filter = filtered ? protocol::Lower(call.args[4]) : "";
+  const std::size_t mark = call.reply.mark();
+  std::size_t count = 0;
+  const auto add_if_matching = [&](const Described& command) {
+    const FlagWords categories = CategoriesOf(command);
+    if (call.Is(3, "module") ||
+        (call.Is(3, "pattern") && !protocol::GlobMatches(filter, command.name)) ||
+        (call.Is(3, "aclcat") &&
+         std::find(categories.begin(), categories.end(), "@" + filter) == categories.end()))
+      return;
+    call.reply.Bytes(command.name);
+    ++count;
+  };
+  for (const Verb& verb : BuiltinVerbs().all()) {
+    const Described command = Describe(verb);
+    add_if_matching(command);
+    for (const SubcommandDoc& doc : command.subcommands) add_if_matching(Describe(command, doc));
+  }
+  call.reply.EncloseSince(mark, count);
+  return OkStatus();
+}
+
+Status CommandGetKeys(Call& call) {
+  const Arguments args = call.args.subspan(2);
+  const Verb* const verb = BuiltinVerbs().Find(args[0]);
+  if (verb == nullptr) return Wrong("Invalid command specified");
+  Described command = Describe(*verb);
+  if (!command.subcommands.empty() && args.size() > 1) {
+    const SubcommandDoc* const doc = FindSubcommand(*verb, args[1]);
+    if (doc == nullptr) return Wrong("Invalid command specified");
+    command = Describe(command, *doc);
+  }
+  if (command.keys.first == 0) return Wrong("The command has no key arguments");
+  if (!FitsArity(command.arity, args))
+    return Wrong("Invalid number of arguments specified for command");
+  const std::size_t first = verb->keys.first, end = verb->KeysEnd(args), step = verb->keys.step;
+  if (end <= first) return Wrong("Invalid arguments specified for command");
+  const bool with_flags = call.Is(1, "getkeysandflags");
+  const FlagWords first_flags = SplitFlags(command.key_flags);
+  const FlagWords later_flags =
+      command.second_key_flags.empty() ? first_flags : SplitFlags(command.second_key_flags);
+  call.reply.Array((end - first + step - 1) / step);
+  for (std::size_t i = first; i < end && !call.reply.overflowed(); i += step) {
+    if (with_flags) call.reply.Array(2);
+    call.reply.Bytes(args[i]);
+    if (with_flags) WriteFlagWords(i == first ? first_flags : later_flags, call.reply);
+  }
+  return OkStatus();
+}
+
+Status CommandVerb(Call& call) {
+  if (call.args.size() == 1) return CommandInfo(call);
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (subcommand == "count") return call.ReplyInteger(std::ssize(BuiltinVerbs().all()));
+  if (subcommand == "info") return CommandInfo(call);
+  if (subcommand == "docs") return CommandDocs(call);
+  if (subcommand == "list") return CommandList(call);
+  return subcommand == "help" ? ReplyHelp(call) : CommandGetKeys(call);
+}
+
+}  // namespace
+
+std::span<const Verb> CommandVerbs() {
+  static constexpr Verb kVerbs[] = {
+      {"command", -1, Route::kRead, kNoKey, CommandVerb, "[subcommand [argument ...]]"},
+  };
+  return kVerbs;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,125 @@
+// What a client says of itself, and asks at its beginning.
+#include <optional>
+#include <string>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "commands/client.h"
+#include "commands/table.h"
+#include "service/call.h"
+#include "service/session.h"
+
+namespace beachdb::service {
+namespace {
+
+using protocol::Dialect;
+
+Status Echo(Call& call) { return call.ReplyValue(Value{call.args[1]}); }
+
+Status Ping(Call& call) {
+  if (call.args.size() > 2) return WrongArity("ping");
+  return call.args.size() == 2 ? Echo(call) : Call::Replied(call.reply.Word("PONG"));
+}
+
+Status Auth(Call& call) {
+  if (call.args.size() > 3) return SyntaxError();
+  if (call.args.size() == 2 && call.service.users.WithoutPassword("") != nullptr) {
+    return Wrong("AUTH <password> called without any password configured for the default user.");
+  }
+  call.reply.Ok();
+  return call.session().LogIn(call.parcel.verified);
+}
+
+Status Hello(Call& call) {
+  Session& session = call.session();
+  if (session.dialect == Dialect::kNative) return Wrong("HELLO is of RESP");
+  if (call.args.size() > 1 && !protocol::ParseInteger(call.args[1]))
+    return Wrong("Protocol version is not an integer or out of range");
+  if (call.args.size() > 1 && !call.Is(1, "2") && !call.Is(1, "3"))
+    return Wrong("NOPROTO unsupported protocol version");
+  std::optional<std::string_view> name;
+  for (std::size_t i = 2; i < call.args.size(); ++i) {
+    if (call.Is(i, "auth") && i + 2 < call.args.size()) {
+      i += 2;
+    } else if (call.Is(i, "setname") && i + 1 < call.args.size()) {
+      name = call.args[++i];
+      RETURN_IF_ERROR(CheckClientLabel(*name));  // A HELLO that fails must not have logged in.
+    } else {
+      return Wrong("Syntax error in HELLO option '" + EscapeBytes(call.args[i]) + "'");
+    }
+  }
+  if (CredentialsIn(*call.command.verb, call.args))
+    RETURN_IF_ERROR(session.LogIn(call.parcel.verified));
+  if (!session.logged_in())
+    return Wrong("NOAUTH HELLO needs a login: HELLO <proto> AUTH <user> <pass>");
+  if (call.args.size() > 1) session.dialect = call.Is(1, "3") ? Dialect::kResp3 : Dialect::kResp2;
+  const int resp = session.dialect == Dialect::kResp3 ? 3 : 2;
+  call.service.clients.Update(session.id(), [&](ClientCard& card) {
+    card.resp = resp;
+    if (name) card.name = *name;
+  });
+
+  std::string greeting;  // in the new dialect
+  protocol::Reply reply(greeting, session.dialect);
+  reply.Map(7).Bytes("server").Bytes("beachdb").Bytes("version").Bytes(kRedisVersion);
+  reply.Bytes("proto").Integer(resp).Bytes("id").Integer(session.id());
+  reply.Bytes("mode").Bytes("standalone").Bytes("role").Bytes("master").Bytes("modules").Array(0);
+  return Call::Replied(call.reply.Raw(greeting));
+}
+
+// This runs only in a transaction. The session answers any other SELECT.
+Status Select(Call& call) {
+  ASSIGN_OR_RETURN(const std::uint8_t database, call.Database(1));
+  call.AfterCommit([&parcel = call.parcel, selection = Parcel::Selection{call.index(), database}] {
+    parcel.selected = selection;
+  });
+  return call.ReplyOk();
+}
+
+Status Quit(Call& call) {
+  call.session().over = true;
+  return call.ReplyOk();
+}
+
+Status ResetSession(Call& call) {
+  call.session().Reset();
+  return Call::Replied(call.reply.Word("RESET"));
+}
+
+Status SetDurability(Call& call) {
+  if (call.args.size() == 1)
+    return Call::Replied(call.reply.Word(call.session().buffered ? "BUFFERED" : "SYNC"));
+  if (!call.IsSubcommand("sync", 0, 0) && !call.IsSubcommand("buffered", 0, 0))
+    return call.NoSubcommand();
+  call.session().buffered = call.Is(1, "buffered");
+  return call.ReplyOk();
+}
+
+Status SetDeadline(Call& call) {
+  ASSIGN_OR_RETURN(const std::int64_t ms, call.Integer(1));
+  if (ms < 0 || ms > UINT32_MAX) return Wrong("a deadline has 1 to 4294967295 ms; 0: the server's");
+  call.session().deadline = ms * kMillisecond;
+  return call.ReplyOk();
+}
+
+}  // namespace
+
+std::span<const Verb> ConnectionVerbs() {
+  using enum Route;
+  constexpr unsigned kAlways = kBeforeLogin | kSubscribed | kNotQueued;
+  static constexpr Verb kVerbs[] = {
+      {"ping", -1, kRead, kNoKey, Ping, "[message]", kSubscribed},
+      {"echo", 2, kRead, kNoKey, Echo, "message"},
+      {"auth", -2, kPassword, kNoKey, Auth, "[user] password", kBeforeLogin},
+      {"hello", -1, kPassword, kNoKey, Hello, "[2|3 [AUTH user password] [SETNAME name]]",
+       kBeforeLogin},
+      {"select", 2, kSession, kNoKey, Select, "index", kInMulti},
+      {"quit", -1, kSession, kNoKey, Quit, "", kAlways},
+      {"reset", 1, kSession, kNoKey, ResetSession, "", kAlways},
+      {"beach.durability", -1, kSession, kNoKey, SetDurability, "[SYNC|BUFFERED]"},
+      {"beach.deadline", 2, kSession, kNoKey, SetDeadline, "ms"},
+  };
+  return kVerbs;
+}
+
+}  // namespace beachdb::service

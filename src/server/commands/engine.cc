@@ -1,0 +1,162 @@
+// Looking into the engine, and its maintenance, while it serves. None of them writes a key.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/json_object.h"
+#include "base/try.h"
+#include "beachdb/backup.h"
+#include "commands/ranges.h"
+#include "commands/table.h"
+#include "service/call.h"
+
+namespace beachdb::service {
+namespace {
+
+constexpr std::int64_t kFilePieceMax = 1 << 20;  // bytes
+
+// Argument i, for verbs whose table line cannot say which one is the key.
+Result<std::string> KeyAt(const Call& call, std::size_t i) {
+  if (i + 1 != call.args.size()) return SyntaxError();
+  RETURN_IF_ERROR(CheckKey(call.command.database, call.args[i]));
+  return StoredKey(call.command.database, call.args[i]);
+}
+
+template <typename Report>
+Status ReplyReport(Call& call, const Report& report) {
+  return Call::Replied(call.reply.Text(call.Is(1, "json") ? report.ToJson() : report.ToString()));
+}
+
+Status Explain(Call& call) {
+  const std::size_t what = call.Is(1, "json") ? 2 : 1;
+  if (call.Is(what, "get")) {
+    ASSIGN_OR_RETURN(const std::string key, KeyAt(call, what + 1));
+    ASSIGN_OR_RETURN(const GetExplanation explanation, call.db()->Explain(key));
+    return ReplyReport(call, explanation);
+  }
+  if (!call.Is(what, "range")) return call.NoSubcommand();
+  ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, what + 1));
+  RETURN_IF_ERROR(call.RequireUnboundedPool());
+  const std::vector<KeyRange> stored = StoredRanges(call.command.database, query.range);
+  if (stored.empty()) return Wrong("no key can be in that range");
+  const ScanOptions bounds{.lower = stored.back().from, .upper = stored.back().to};
+  ASSIGN_OR_RETURN(const ScanExplanation explanation,
+                   call.db()->ExplainScan(bounds, query.order, query.limit));
+  return ReplyReport(call, explanation);
+}
+
+Status History(Call& call) {
+  ASSIGN_OR_RETURN(std::vector<KeyVersion> versions, call.db()->History(call.args[1]));
+  // The memtable also holds writes that wait for their sync, and may still be lost.
+  std::erase_if(versions, [visible = call.db()->GetSnapshot().seqno()](const KeyVersion& version) {
+    return version.seqno > visible;
+  });
+  call.reply.Array(versions.size());
+  for (const KeyVersion& version : versions) call.reply.Bytes(version.ToJson());
+  return OkStatus();
+}
+
+Status TellStats(Call& call) {
+  if (call.args.size() > (call.Is(1, "json") ? 2 : 1)) return SyntaxError();
+  return ReplyReport(call, call.db()->GetStats());
+}
+
+Status FlushMemTable(Call& call) {
+  call.reply.Ok();
+  return call.db()->Flush();
+}
+
+// Its bounds are keys of the engine: without any, all databases are compacted.
+Status Compact(Call& call) {
+  if (call.args.size() != 1 && call.args.size() != 3) return SyntaxError();
+  call.reply.Ok();
+  return call.args.size() == 1 ? call.db()->CompactRange()
+                               : call.db()->CompactRange(call.args[1], call.args[2]);
+}
+
+// A client does not know where the server was started.
+Result<std::string> PathIn(const Call& call) {
+  const std::string_view path = call.args[1];
+  if (path.starts_with('/') && path.find('\0') == std::string_view::npos) return std::string(path);
+  return Wrong("expected an absolute path on the machine of the server");
+}
+
+Status Checkpoint(Call& call) {
+  ASSIGN_OR_RETURN(const std::string directory, PathIn(call));
+  call.reply.Ok();
+  return call.db()->Checkpoint(directory);
+}
+
+Status Backup(Call& call) {
+  ASSIGN_OR_RETURN(const std::string repository, PathIn(call));
+  ASSIGN_OR_RETURN(const BackupInfo made,
+                   CreateBackup(*call.db(), repository, {.environment = &call.service.world}));
+  return Call::Replied(call.reply.Text(made.ToJson()));
+}
+
+Status VerifyFiles(Call& call) {
+  if (call.args.size() > (call.Is(1, "deep") ? 2 : 1)) return SyntaxError();
+  ASSIGN_OR_RETURN(
+      const VerifyReport report,
+      call.db()->Verify({call.Is(1, "deep") ? VerifyDepth::kTree : VerifyDepth::kFiles}));
+  call.reply.Map(5).Bytes("files").Integer(report.files).Bytes("bytes").Integer(report.bytes);
+  call.reply.Bytes("blocks").Integer(report.blocks).Bytes("entries").Integer(report.entries);
+  call.reply.Bytes("problems").Array(report.problems.size());
+  for (const std::string& problem : report.problems) call.reply.Bytes(problem);
+  return OkStatus();
+}
+
+// Whatever else lies in the directory, a key of TLS perhaps, is nobody's business.
+bool IsEngineFile(std::string_view name) {
+  constexpr std::string_view kPatterns[] = {"[0-9]*.sst", "[0-9]*.wal", "MANIFEST-*",
+                                            "CURRENT",    "IDENTITY",   "EVENTS.log"};
+  return name.find_first_of(std::string_view("/\0", 2)) == std::string_view::npos &&
+         std::any_of(std::begin(kPatterns), std::end(kPatterns), [name](std::string_view pattern) {
+           return protocol::GlobMatches(pattern, name);
+         });
+}
+
+Status Files(Call& call) {
+  FileSystem& fs = call.service.db.fs();
+  if (call.args.size() == 1) {
+    ASSIGN_OR_RETURN(std::vector<std::string> names, fs.List(call.service.db.path()));
+    std::erase_if(names, [](const std::string& name) { return !IsEngineFile(name); });
+    call.reply.Array(names.size());
+    for (const std::string& name : names) call.reply.Bytes(name);
+    return OkStatus();
+  }
+  if (!IsEngineFile(call.args[1])) return Wrong("no file of a database has that name");
+  ASSIGN_OR_RETURN(const auto file, fs.Open(call.service.db.path().append("/").append(call.args[1]),
+                                            OpenMode::kRead));
+  if (call.args.size() == 2) {
+    ASSIGN_OR_RETURN(const std::uint64_t size, file->Size());
+    return call.ReplyInteger(size);
+  }
+  ASSIGN_OR_RETURN(const std::int64_t offset, call.Integer(2));
+  ASSIGN_OR_RETURN(const std::int64_t size, call.Integer(3));
+  if (offset < 0 || size < 0 || call.args.size() > 4) return SyntaxError();
+  std::string bytes(std::min(size, kFilePieceMax), '\0');
+  ASSIGN_OR_RETURN(const std::size_t got, file->ReadAt(offset, bytes));
+  return call.ReplyValue(Value{{bytes.data(), got}});
+}
+
+}  // namespace
+
+std::span<const Verb> EngineVerbs() {
+  using enum Route;
+  static constexpr Verb kVerbs[] = {
+      {"beach.explain", -2, kWalk, kNoKey, Explain,
+       "[JSON] GET key|RANGE from to [PREFIX prefix] [REV] [LIMIT count]", kSeesAll},
+      {"beach.history", 2, kWalk, kOneKey, History, "key", kBlind},
+      {"beach.stats", -1, kWalk, kNoKey, TellStats, "[JSON]", kSeesAll},
+      {"beach.files", -1, kWalk, kNoKey, Files, "[name [offset size]]", kAdmin},
+      {"beach.flush", 1, kChore, kNoKey, FlushMemTable, "", kAdmin},
+      {"beach.compact", -1, kChore, kNoKey, Compact, "[from to]", kAdmin},
+      {"beach.checkpoint", 2, kChore, kNoKey, Checkpoint, "directory", kAdmin},
+      {"beach.backup", 2, kChore, kNoKey, Backup, "repository", kAdmin},
+      {"beach.verify", -1, kChore, kNoKey, VerifyFiles, "[DEEP]", kAdmin},
+  };
+  return kVerbs;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,116 @@
+// TTL. The end of a value is stored with it, so to change the one writes the other anew.
+#include "commands/expiry.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "commands/table.h"
+
+namespace beachdb::service {
+namespace {
+
+Error InvalidTime(const Call& call) {
+  return Wrong(fmt::format("invalid expire time in '{}' command", call.command.verb->name));
+}
+
+// What lies before 1970 is the first millisecond: 0 means never.
+Result<std::uint64_t> AnyEndAt(const Call& call, std::size_t i, TimeForm form) {
+  ASSIGN_OR_RETURN(std::int64_t end, call.Integer(i));
+  if (__builtin_mul_overflow(end, form.unit_ms, &end) ||
+      __builtin_add_overflow(
+          end,
+          form.from_now ? call.now_ms() : static_cast<std::int64_t>(call.service.log.ClockLeadMs()),
+          &end)) {
+    return InvalidTime(call);
+  }
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(end, 1));
+}
+
+template <const TimeForm& kForm>
+Status Expire(Call& call) {
+  bool nx = false, xx = false, gt = false, lt = false;
+  for (std::size_t i = 3; i < call.args.size(); ++i) {
+    const auto note = [&](std::string_view word, bool& given) {
+      return call.Is(i, word) && (given = true);
+    };
+    if (!note("nx", nx) && !note("xx", xx) && !note("gt", gt) && !note("lt", lt)) {
+      return Wrong("Unsupported option " + EscapeBytes(call.args[i]));
+    }
+  }
+  if (nx && (xx || gt || lt))
+    return Wrong("NX and XX, GT or LT options at the same time are not compatible");
+  if (gt && lt) return Wrong("GT and LT options at the same time are not compatible");
+  ASSIGN_OR_RETURN(const std::uint64_t end, AnyEndAt(call, 2, kForm));
+  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  if (!value) return call.ReplyInteger(0);
+  const std::uint64_t before = value->ends_ms != 0 ? value->ends_ms : kForEver;
+  if ((nx && before != kForEver) || (xx && before == kForEver) || (gt && end <= before) ||
+      (lt && end >= before)) {
+    return call.ReplyInteger(0);
+  }
+  call.reply.Integer(1);
+  return ChangeExpiry(call, *value, end);
+}
+
+template <const TimeForm& kForm>
+Status TellEnd(Call& call) {
+  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  if (!value) return call.ReplyInteger(-2);
+  if (value->ends_ms == 0) return call.ReplyInteger(-1);
+  const std::uint64_t end = std::min<std::uint64_t>(value->ends_ms, INT64_MAX);
+  const std::uint64_t ms =
+      end -
+      std::min<std::uint64_t>(kForm.from_now ? call.now_ms() : call.service.log.ClockLeadMs(), end);
+  return call.ReplyInteger(static_cast<std::int64_t>((ms + kForm.unit_ms / 2) / kForm.unit_ms));
+}
+
+Status Persist(Call& call) {
+  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  if (!value || value->ends_ms == 0) return call.ReplyInteger(0);
+  call.reply.Integer(1);
+  return call.Put(call.args[1], {value->bytes});
+}
+
+}  // namespace
+
+std::optional<TimeForm> TimeFormAt(const Call& call, std::size_t i) {
+  if (call.Is(i, "ex")) return kEx;
+  if (call.Is(i, "px")) return kPx;
+  if (call.Is(i, "exat")) return kExAt;
+  if (call.Is(i, "pxat")) return kPxAt;
+  return std::nullopt;
+}
+
+Result<std::uint64_t> EndAt(const Call& call, std::size_t i, TimeForm form) {
+  ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(i));
+  return number > 0 ? AnyEndAt(call, i, form) : InvalidTime(call);
+}
+
+Status ChangeExpiry(Call& call, const Value& value, std::uint64_t expires_at_ms) {
+  RETURN_IF_ERROR(call.Put(call.args[1], {value.bytes, expires_at_ms}));
+  if (expires_at_ms != 0 && std::cmp_less_equal(expires_at_ms, call.now_ms()))
+    call.service.metrics.keys_expired_by_commands.Add();
+  return OkStatus();
+}
+
+std::span<const Verb> ExpiryVerbs() {
+  using enum Route;
+  static constexpr Verb kVerbs[] = {
+      {"expire", -3, kWrite, kOneKey, Expire<kEx>, "key seconds [NX|XX|GT|LT]"},
+      {"pexpire", -3, kWrite, kOneKey, Expire<kPx>, "key ms [NX|XX|GT|LT]"},
+      {"expireat", -3, kWrite, kOneKey, Expire<kExAt>, "key unix-seconds [NX|XX|GT|LT]"},
+      {"pexpireat", -3, kWrite, kOneKey, Expire<kPxAt>, "key unix-ms [NX|XX|GT|LT]"},
+      {"ttl", 2, kRead, kOneKey, TellEnd<kEx>, "key"},
+      {"pttl", 2, kRead, kOneKey, TellEnd<kPx>, "key"},
+      {"expiretime", 2, kRead, kOneKey, TellEnd<kExAt>, "key"},
+      {"pexpiretime", 2, kRead, kOneKey, TellEnd<kPxAt>, "key"},
+      {"persist", 2, kWrite, kOneKey, Persist, "key"},
+  };
+  return kVerbs;
+}
+
+}  // namespace beachdb::service

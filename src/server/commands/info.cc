@@ -1,0 +1,167 @@
+// INFO reports the state of the server in the form that the tools of Redis read.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "commands/table.h"
+#include "service/call.h"
+#include "service/figures.h"
+
+namespace beachdb::service {
+namespace {
+
+// Some clients ask at every connection, so few keys are counted; and it must work on a damaged
+// disk.
+std::string KeyspaceLines(const Call& call) {
+  std::string lines;
+  for (int database = 0; database < kDatabases && call.user().May(Right::kRead, ""); ++database) {
+    const Result<KeyCount> count = call.service.key_counts.Of(
+        *call.db(), database,
+        call.in_turn() ? KeyCounts::Effort::kQuick : KeyCounts::Effort::kThorough,
+        call.service.clock, call.now_ms(), call.work());
+    if (!count.ok()) {
+      lines += fmt::format("unreadable_db{}:{}\r\n", database,
+                           EscapeBytes(count.error().ToString(), 400));
+    } else if (count->keys > 0) {
+      lines += fmt::format(
+          "db{}:keys={},expires={},avg_ttl={:.0f}\r\n", database, count->keys, count->expiring,
+          count->ttl_ms_sum / static_cast<double>(std::max<std::uint64_t>(count->expiring, 1)));
+    }
+  }
+  return lines;
+}
+
+std::string CommandLines(const Metrics& metrics) {
+  std::string lines;
+  for (const Verb& verb : BuiltinVerbs().all()) {
+    const auto [calls, rejected, failed, nanos] = CommandCountsSinceReset(metrics, verb);
+    const std::uint64_t micros = nanos / 1000;
+    if (calls + rejected == 0) continue;
+    lines += fmt::format(
+        "cmdstat_{}:calls={},usec={},usec_per_call={:.2f},rejected_calls={},failed_calls={}\r\n",
+        verb.name, calls, micros,
+        static_cast<double>(micros) / static_cast<double>(std::max<std::uint64_t>(calls, 1)),
+        rejected, failed);
+  }
+  return lines;
+}
+
+std::string EngineLines(const Service& service, const Stats& stats) {
+  std::string lines;
+  for (const LevelStats& level : stats.levels) {
+    if (level.files == 0) continue;
+    lines += fmt::format("level{}:files={},bytes={},entries={},score={:.2f}\r\n", level.level,
+                         level.files, level.bytes, level.entries, level.score);
+  }
+  int number = 0;
+  for (const std::string& message : MessagesOf(service, stats))
+    lines += fmt::format("message{}:{}\r\n", number++, EscapeBytes(message, 1000));
+  return lines;
+}
+
+// Formats a size as the fields of Redis that end in _human do.
+std::string HumanSize(double bytes) {
+  constexpr std::string_view kUnits = "BKMGTP";
+  std::size_t unit = 0;
+  for (; bytes >= 1024 && unit + 1 < kUnits.size(); ++unit) bytes /= 1024;
+  return fmt::format("{:.{}f}{}", bytes, unit == 0 ? 0 : 2, kUnits[unit]);
+}
+
+std::string FigureLines(const Figure& figure, const StatsBaseline& baseline) {
+  const std::string_view name = figure.name;
+  if (figure.is_reset_by_resetstat()) {
+    return fmt::format("{}:{}\r\n", name,
+                       baseline.Since(figure.name, static_cast<std::uint64_t>(figure.value)));
+  }
+  std::string lines = fmt::format("{}:{}\r\n", name, figure.value);
+  if (name.starts_with("used_memory"))
+    lines += fmt::format("{}_human:{}\r\n", name, HumanSize(figure.value));
+  return lines;
+}
+
+// The write-ahead log is reported as the append-only file, and tables as the snapshot.
+std::string PersistenceLines(const Service& service, const Stats& stats) {
+  const bool tables_work = stats.background_error.empty() && service.health.halted().ok();
+  return fmt::format(
+      "loading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:{}\r\n"
+      "rdb_bgsave_in_progress:0\r\nrdb_last_save_time:{}\r\nrdb_last_bgsave_status:{}\r\n"
+      "aof_enabled:1\r\naof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\n"
+      "aof_last_write_status:{}\r\n",
+      std::uint64_t{service.metrics.changes_since_sync}, std::uint64_t{service.last_save},
+      tables_work ? "ok" : "err", service.health.writes_work() ? "ok" : "err");
+}
+
+std::string RateLines(const Service& service) {
+  const Metrics& metrics = service.metrics;
+  const Rates::PerSecond rates =
+      metrics.rates.Until(metrics.SampleAt(service.clock.MonotonicNanos()));
+  return fmt::format(
+      "instantaneous_ops_per_sec:{:.0f}\r\ninstantaneous_input_kbps:{:.2f}\r\n"
+      "instantaneous_output_kbps:{:.2f}\r\n",
+      rates.commands, rates.bytes_received / 1024, rates.bytes_sent / 1024);
+}
+
+// What a section has beside its figures.
+std::string LinesOf(std::string_view section, const Call& call, const Stats& stats) {
+  Service& service = call.service;
+  if (section == "Server") {
+    return fmt::format(
+        "redis_version:{}\r\nredis_git_sha1:00000000\r\nredis_mode:standalone\r\n"
+        "server_name:beachdb\r\nbeachdb_version:{}\r\narch_bits:64\r\n"
+        "process_id:{}\r\nrun_id:{:040x}\r\ntcp_port:{}\r\n"
+        "server_time_usec:{}\r\nuptime_in_days:{}\r\n",
+        kRedisVersion, Version(), service.host.Usage().id, service.run_id,
+        service.settings.port % kPortOff, service.clock.WallMicros(),
+        (service.clock.MonotonicNanos() - service.started) / (24 * 3600 * kSecond));
+  }
+  if (section == "Persistence") return PersistenceLines(service, stats);
+  if (section == "Stats") return RateLines(service) + "evicted_keys:0\r\n";
+  if (section == "Clients") return "blocked_clients:0\r\ntracking_clients:0\r\n";
+  if (section == "Memory")
+    return "maxmemory:0\r\nmaxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\n";
+  if (section == "Replication")
+    return "role:master\r\nconnected_slaves:0\r\nmaster_repl_offset:0\r\n";
+  if (section == "Cluster") return "cluster_enabled:0\r\n";
+  if (section == "Engine") return EngineLines(service, stats);
+  if (section == "Commandstats") return CommandLines(service.metrics);
+  return section == "Keyspace" ? KeyspaceLines(call) : "";
+}
+
+Status Info(Call& call) {
+  const auto asks = [&](std::string_view word) {
+    return std::any_of(call.args.begin() + 1, call.args.end(),
+                       [&](std::string_view arg) { return protocol::Is(arg, word); });
+  };
+  const Stats stats = call.db()->GetStats();
+  const std::vector<Figure> figures = FiguresOf(call.service, stats);
+  std::string text;
+  for (const std::string_view section :
+       {"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Engine",
+        "Commandstats", "Cluster", "Keyspace"}) {
+    const bool by_default = section != "Commandstats" && (call.args.size() == 1 || asks("default"));
+    if (!by_default && !asks(protocol::Lower(section)) && !asks("all") && !asks("everything"))
+      continue;
+    text += fmt::format("{}# {}\r\n{}", text.empty() ? "" : "\r\n", section,
+                        LinesOf(section, call, stats));
+    for (const Figure& figure : figures) {
+      if (figure.section == section) text += FigureLines(figure, call.service.metrics.baseline);
+    }
+  }
+  return Call::Replied(call.reply.Text(text));
+}
+
+}  // namespace
+
+std::span<const Verb> InfoVerbs() {
+  using enum Route;
+  static constexpr Verb kVerbs[] = {
+      {"info", -1, kWalk, kNoKey, Info, "[section ...]", kInMulti},
+  };
+  return kVerbs;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,214 @@
+// Keys, whatever their values are: delete, rename, copy, move between servers.
+#include <algorithm>
+#include <string>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "commands/expiry.h"
+#include "commands/subcommands.h"
+#include "commands/table.h"
+#include "protocol/dump_payload.h"
+#include "service/call.h"
+
+namespace beachdb::service {
+namespace {
+
+Status Del(Call& call) {
+  std::int64_t count = 0;
+  for (std::size_t i = 1; i < call.args.size(); ++i) {
+    ASSIGN_OR_RETURN(const bool exists, call.Exists(i));
+    if (!exists) continue;
+    RETURN_IF_ERROR(call.Delete(call.args[i]));
+    ++count;
+  }
+  return call.ReplyInteger(count);
+}
+
+Status Exists(Call& call) {
+  return call.ForEachKey(
+      [](Call& exists, std::size_t i) { return exists.Exists(i); },
+      [](Call& exists, std::int64_t count) { return exists.ReplyInteger(count); });
+}
+
+Status TypeOf(Call& call) {
+  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  return Call::Replied(call.reply.Word(value ? "string" : "none"));
+}
+
+Status Rename(Call& call) {
+  const bool only_to_new = call.command.verb->name == "renamenx";
+  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  if (!value) return Wrong("no such key");
+  ASSIGN_OR_RETURN(const Found in_the_way, only_to_new ? call.Get(2) : Found());
+  if (in_the_way) return call.ReplyInteger(0);
+  only_to_new ? call.reply.Integer(1) : call.reply.Ok();
+  if (call.args[1] == call.args[2]) return OkStatus();
+  RETURN_IF_ERROR(call.Put(call.args[2], *value));
+  return call.Delete(call.args[1]);
+}
+
+// Argument 1 to that key of that database. Whether it was copied.
+Result<bool> CopyTo(Call& call, int database, std::string_view key, bool replaces) {
+  RETURN_IF_ERROR(CheckKey(database, key));
+  const std::string target = StoredKey(database, key);
+  if (target == call.args[1]) return Wrong("source and destination objects are the same");
+  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  ASSIGN_OR_RETURN(const Found in_the_way, replaces ? Found() : call.Find(target));
+  if (call.command.verb->name == "copy") call.CountRead(value);
+  if (!value || in_the_way) return false;
+  RETURN_IF_ERROR(call.Put(target, *value));
+  return true;
+}
+
+Status Copy(Call& call) {
+  std::uint8_t database = call.command.database;
+  bool replaces = false;
+  for (std::size_t i = 3; i < call.args.size(); ++i) {
+    if (call.Is(i, "replace")) {
+      replaces = true;
+    } else {
+      ASSIGN_OR_RETURN(database, call.Is(i, "db") ? call.Database(++i) : SyntaxError());
+    }
+  }
+  ASSIGN_OR_RETURN(const bool copied, CopyTo(call, database, ClientKey(call.args[2]), replaces));
+  return call.ReplyInteger(copied ? 1 : 0);
+}
+
+Status Move(Call& call) {
+  ASSIGN_OR_RETURN(const std::uint8_t database, call.Database(2));
+  ASSIGN_OR_RETURN(const bool copied,
+                   CopyTo(call, database, ClientKey(call.args[1]), /*replaces=*/false));
+  if (copied) RETURN_IF_ERROR(call.Delete(call.args[1]));
+  return call.ReplyInteger(copied ? 1 : 0);
+}
+
+Status Dump(Call& call) {
+  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  if (!value) return call.ReplyValue({});
+  ASSIGN_OR_RETURN(std::string* const payload, call.NewBuffer(value->bytes.size()));
+  *payload = protocol::EncodeDump(value->bytes);
+  return call.ReplyValue(Value{*payload});
+}
+
+// Checks the IDLETIME or FREQ option at argument i, which must not differ from an earlier one. The
+// server evicts nothing, so the value is not used.
+Status CheckEvictionHint(const Call& call, std::size_t i, std::size_t earlier) {
+  const bool is_frequency = call.Is(i, "freq");
+  if ((!is_frequency && !call.Is(i, "idletime")) ||
+      (earlier != 0 && call.Is(earlier, "freq") != is_frequency))
+    return SyntaxError();
+  ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(i + 1));
+  if (is_frequency && (number < 0 || number > 255))
+    return Wrong("Invalid FREQ value, must be >= 0 and <= 255");
+  return number < 0 ? Wrong("Invalid IDLETIME value, must be >= 0") : OkStatus();
+}
+
+Status Restore(Call& call) {
+  std::size_t first_hint = 0;
+  bool replaces = false;
+  TimeForm form = kPx;
+  for (std::size_t i = 4; i < call.args.size(); ++i) {
+    if (call.Is(i, "replace")) {
+      replaces = true;
+    } else if (call.Is(i, "absttl")) {
+      form = kPxAt;
+    } else {
+      RETURN_IF_ERROR(CheckEvictionHint(call, i, first_hint));
+      if (first_hint == 0) first_hint = i;
+      ++i;
+    }
+  }
+  ASSIGN_OR_RETURN(const Found in_the_way, replaces ? Found() : call.Get(1));
+  if (in_the_way) return Wrong("BUSYKEY Target key name already exists.");
+  ASSIGN_OR_RETURN(const std::int64_t ttl, call.Integer(2));
+  if (ttl < 0) return Wrong("Invalid TTL value, must be >= 0");
+  ASSIGN_OR_RETURN(const std::uint64_t end, ttl == 0 ? 0 : EndAt(call, 2, form));
+  const std::size_t bytes_max = call.service.settings.max_value_size;
+  ASSIGN_OR_RETURN(std::string* const value,
+                   call.NewBuffer(std::min(protocol::DumpValueBytesMax(call.args[3]), bytes_max)));
+  ASSIGN_OR_RETURN(*value, protocol::DecodeDump(call.args[3], bytes_max));
+  call.reply.Ok();
+  return call.Put(call.args[1], {*value, end});
+}
+
+Status FlushKeys(Call& call) {
+  if (call.args.size() > (call.Is(1, "sync") || call.Is(1, "async") ? 2 : 1)) return SyntaxError();
+  for (int database = 0; database < kDatabases; ++database) {
+    if (database != call.command.database && call.command.verb->name == "flushdb") continue;
+    RETURN_IF_ERROR(call.DeleteRange(database, {}));
+  }
+  return call.ReplyOk();
+}
+
+// Every value is stored as its bytes. This returns the class that Redis gives a value at SET.
+std::string_view EncodingOf(std::string_view value) {
+  constexpr std::size_t kEmbeddedBytesMax = 44;
+  if (value.size() > kEmbeddedBytesMax) return "raw";
+  return protocol::ParseInteger(value) ? "int" : "embstr";
+}
+
+Status Object(Call& call) {
+  if (call.Is(1, "idletime") || call.Is(1, "freq"))
+    return Wrong("access times and frequencies are not tracked, because no key is ever evicted");
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (subcommand == "help") return ReplyHelp(call);
+  ASSIGN_OR_RETURN(const Found value, call.Get(2));
+  if (!value) return call.ReplyValue({});
+  return subcommand == "encoding" ? call.ReplyValue(Value{EncodingOf(value->bytes)})
+                                  : call.ReplyInteger(1);
+}
+
+Status Memory(Call& call) {
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (subcommand == "help") return ReplyHelp(call);
+  if (subcommand == "doctor") {
+    return Call::Replied(call.reply.Text(
+        "Clients hold " + FormatBytes(call.service.memory.used()) + " of " +
+        FormatBytes(call.service.settings.client_memory) + " (client-memory). The limit refused " +
+        std::to_string(call.service.memory.refusals()) +
+        " requests. MEMORY STATS shows the memory of the engine.\n"));
+  }
+  if (subcommand == "stats") {
+    const Stats stats = call.db()->GetStats();
+    call.reply.Map(4);
+    call.reply.Bytes("memtables").Integer(stats.memtable_bytes);
+    call.reply.Bytes("block.cache").Integer(stats.block_cache_bytes);
+    call.reply.Bytes("indexes").Integer(stats.table_memory_bytes);
+    return Call::Replied(call.reply.Bytes("clients.normal").Integer(call.service.memory.used()));
+  }
+  for (std::size_t i = 3; i < call.args.size(); i += 2) {
+    if (!call.Is(i, "samples")) return SyntaxError();
+    ASSIGN_OR_RETURN(const std::int64_t samples, call.Integer(i + 1));
+    if (samples < 0) return SyntaxError();
+  }
+  ASSIGN_OR_RETURN(const Found value, call.Get(2));
+  return value ? call.ReplyInteger(std::ssize(call.args[2]) + std::ssize(value->bytes))
+               : call.ReplyValue({});
+}
+
+}  // namespace
+
+std::span<const Verb> KeyVerbs() {
+  using enum Route;
+  constexpr KeySpec kBehindSubcommand{2, 2};
+  static constexpr Verb kVerbs[] = {
+      {"del", -2, kWrite, kAllKeys, Del, "key [key ...]"},
+      {"unlink", -2, kWrite, kAllKeys, Del, "key [key ...]"},
+      {"exists", -2, kRead, kAllKeys, Exists, "key [key ...]"},
+      {"touch", -2, kRead, kAllKeys, Exists, "key [key ...]"},
+      {"type", 2, kRead, kOneKey, TypeOf, "key"},
+      {"rename", 3, kWrite, kTwoKeys, Rename, "key newkey"},
+      {"renamenx", 3, kWrite, kTwoKeys, Rename, "key newkey"},
+      {"copy", -3, kWrite, kTwoKeys, Copy, "source destination [DB db] [REPLACE]", kKeepsSource},
+      {"move", 3, kWrite, kOneKey, Move, "key db"},
+      {"dump", 2, kRead, kOneKey, Dump, "key"},
+      {"restore", -4, kWrite, kOneKey, Restore, "key ms payload [REPLACE] [ABSTTL]"},
+      {"flushdb", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"},
+      {"flushall", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"},
+      {"object", -2, kRead, kBehindSubcommand, Object, "subcommand [key]"},
+      {"memory", -2, kRead, kBehindSubcommand, Memory, "subcommand [argument ...]"},
+  };
+  return kVerbs;
+}
+
+}  // namespace beachdb::service

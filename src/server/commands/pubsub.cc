@@ -1,0 +1,156 @@
+// Messages within the process. One is told when its turn is committed, so who hears it finds what
+// was written before it.
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/try.h"
+#include "commands/sliced_glob.h"
+#include "commands/subcommands.h"
+#include "commands/table.h"
+#include "service/call.h"
+#include "service/session.h"
+
+namespace beachdb::service {
+namespace {
+
+// The sequencer holds every channel against every pattern.
+Status CheckChannel(std::string_view name) {
+  return name.size() <= 1024 ? OkStatus() : Wrong("a channel or a pattern may have 1024 bytes");
+}
+
+// Those that the command names.
+Result<std::vector<Subscription>> SubscriptionsIn(const Call& call) {
+  if (call.parcel.dialect == protocol::Dialect::kNative) return Wrong("subscriptions need RESP");
+  std::vector<Subscription> named;
+  for (const std::string_view name : call.args.subspan(1)) {
+    RETURN_IF_ERROR(CheckChannel(name));
+    named.push_back({call.command.verb->name.starts_with('p'), std::string(name)});
+  }
+  return named;
+}
+
+void Confirm(Call& call, const Subscription* subscription) {
+  call.reply.Push(3).Bytes(call.command.verb->name);
+  subscription != nullptr ? call.reply.Bytes(subscription->name) : call.reply.Null();
+  call.reply.Integer(std::ssize(call.session().subscriptions()));
+}
+
+Status Subscribe(Call& call) {
+  ASSIGN_OR_RETURN(const std::vector<Subscription> named, SubscriptionsIn(call));
+  for (const auto& [is_pattern, name] : named) {
+    RETURN_IF_ERROR(
+        call.user().Check(Right::kRead, is_pattern ? protocol::GlobPrefix(name) : name));
+  }
+  for (const Subscription& subscription : named) {
+    const Status added = call.session().Subscribe(subscription);
+    if (!added.ok())
+      return Call::Replied(call.reply.Failure(added.error()));  // those before it hold
+    Confirm(call, &subscription);
+  }
+  return OkStatus();
+}
+
+Status Unsubscribe(Call& call) {
+  ASSIGN_OR_RETURN(std::vector<Subscription> named, SubscriptionsIn(call));
+  if (named.empty()) {
+    for (const Subscription& subscription : call.session().subscriptions()) {
+      if (subscription.is_pattern == call.command.verb->name.starts_with('p'))
+        named.push_back(subscription);
+    }
+  }
+  if (named.empty()) Confirm(call, nullptr);
+  for (const Subscription& subscription : named) {
+    call.session().Unsubscribe(subscription);
+    Confirm(call, &subscription);
+  }
+  return OkStatus();
+}
+
+Status Publish(Call& call) {
+  RETURN_IF_ERROR(CheckChannel(call.args[1]));
+  RETURN_IF_ERROR(call.user().Check(Right::kWrite, call.args[1]));
+  // Publishers wait for the delivery, so only those whose deadlines have passed can add to this.
+  constexpr std::uint64_t kBroadcastsPendingMax = 16;
+  if (call.service.broadcasts_pending > kBroadcastsPendingMax && call.service.memory.left() == 0)
+    return call.service.memory.Refusal();
+  const std::uint64_t before = call.work();
+  const Audiences audiences =
+      call.service.channels.AudiencesOf(call.args[1], call.work(), call.work_max());
+  std::uint64_t receivers = 0;
+  for (const auto& audience : audiences) receivers += audience->connections.size();
+  // The commit repeats the search. A long text is shared, and not copied for each receiver.
+  const std::uint64_t copied =
+      call.args[1].size() + std::min(call.args[2].size(), Message::kCopiedBytesMax);
+  RETURN_IF_ERROR(call.Spend(call.work() - before + receivers * (kDeliveryWork + copied)));
+  RETURN_IF_ERROR(call.turn().Reserve(audiences.size() * sizeof(Broadcast::Delivery)));
+  call.reply.Integer(static_cast<std::int64_t>(receivers));
+  return call.Write({Change::What::kPublish, call.args[1], call.args[2]});
+}
+
+class ListChannels final : public Task {
+ public:
+  ListChannels(const Call& call, std::string_view pattern)
+      : glob_(pattern), mark_(call.reply.mark()) {}
+
+  Result<bool> Run(Call& call) override {
+    const Channels& channels = call.service.channels;
+    for (auto at = channels.From(next_); at && !at->is_pattern && !call.in_vain();
+         at = channels.From(next_)) {
+      call.work() += kEntryWork + at->name.size();
+      const std::optional<bool> matches = glob_.Matches(call, at->name);
+      if (!matches) return false;
+      if (*matches && call.user().May(Right::kRead, at->name)) {
+        call.reply.Bytes(at->name);
+        ++count_;
+      }
+      next_.name = at->name + '\0';
+      if (call.ShouldYield()) return false;
+    }
+    call.reply.EncloseSince(mark_, count_);
+    return true;
+  }
+
+ private:
+  SlicedGlob glob_;
+  const std::size_t mark_;
+  Subscription next_;
+  std::size_t count_ = 0;
+};
+
+Status Pubsub(Call& call) {
+  const Channels& channels = call.service.channels;
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (subcommand == "help") return ReplyHelp(call);
+  if (subcommand == "numpat") return call.ReplyInteger(channels.CountDistinct(true));
+  if (subcommand == "channels") {
+    if (call.args.size() > 3) return call.NoSubcommand();
+    const std::string_view pattern = call.args.size() > 2 ? call.args[2] : "*";
+    RETURN_IF_ERROR(CheckChannel(pattern));
+    return call.RunInSlices(std::make_unique<ListChannels>(call, pattern));
+  }
+  call.reply.Array(2 * (call.args.size() - 2));
+  for (const std::string_view name : call.args.subspan(2)) {
+    RETURN_IF_ERROR(call.user().Check(Right::kRead, name));
+    call.reply.Bytes(name).Integer(channels.CountOf({false, std::string(name)}));
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+std::span<const Verb> ChannelVerbs() {
+  using enum Route;
+  static constexpr Verb kVerbs[] = {
+      {"subscribe", -2, kSession, kNoKey, Subscribe, "channel [channel ...]", kSubscribed},
+      {"psubscribe", -2, kSession, kNoKey, Subscribe, "pattern [pattern ...]", kSubscribed},
+      {"unsubscribe", -1, kSession, kNoKey, Unsubscribe, "[channel ...]", kSubscribed},
+      {"punsubscribe", -1, kSession, kNoKey, Unsubscribe, "[pattern ...]", kSubscribed},
+      {"publish", 3, kWrite, kNoKey, Publish, "channel message"},
+      {"pubsub", -2, kWalk, kNoKey, Pubsub, "CHANNELS [pattern]|NUMSUB [channel ...]|NUMPAT"},
+  };
+  return kVerbs;
+}
+
+}  // namespace beachdb::service

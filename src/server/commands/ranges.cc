@@ -1,0 +1,194 @@
+// What Redis lacks: ranges of keys in their order.
+#include "commands/ranges.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/try.h"
+#include "commands/key_scan.h"
+#include "commands/table.h"
+
+namespace beachdb::service {
+namespace {
+
+constexpr std::size_t kPageBytes = 1u << 20;
+
+// Replies with the records of a range, or with their number.
+class ReadRange final : public KeyScan {
+ public:
+  enum class Answer : std::uint8_t { kRecords, kCount };
+  ReadRange(Call& call, const RangeQuery& query, Answer answer)
+      : KeyScan(call.db(), call.command.database, {query.range}, query.order),
+        range_(query.range),
+        limit_(query.limit),
+        answer_(answer),
+        mark_(call.reply.mark()) {}
+
+ private:
+  Result<Step> Visit(Call& call, const KeyWalk& at) override {
+    if (answer_ == Answer::kRecords) call.reply.Array(2).Bytes(at.key()).Bytes(at.at().value());
+    return ++count_ < limit_ ? Step::kNext : Step::kStop;
+  }
+  Status Finish(Call& call, std::optional<std::string_view> /*next*/) override {
+    RETURN_IF_ERROR(call.user().Check(Right::kRead, range_));  // A reload may have come meanwhile.
+    if (answer_ == Answer::kCount) return call.ReplyInteger(count_);
+    call.reply.EncloseSince(mark_, count_);
+    return OkStatus();
+  }
+
+  const KeyRange range_;
+  const std::int64_t limit_;
+  const Answer answer_;
+  const std::size_t mark_;
+  std::int64_t count_ = 0;
+};
+
+template <ReadRange::Answer kAnswer>
+Status Range(Call& call) {
+  ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, 1));
+  return call.RunInSlices(std::make_unique<ReadRange>(call, query, kAnswer));
+}
+
+Status DelRange(Call& call) {
+  if (call.args.size() != (call.Is(3, "prefix") ? 5 : 3)) return SyntaxError();
+  ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, 1));
+  // Variables that are empty by mistake must not cost the database.
+  if (query.range.from.empty() && query.range.to.empty())
+    return Wrong("a range without bounds: FLUSHDB deletes all keys");
+  call.reply.Ok();
+  return call.DeleteRange(call.command.database, query.range);
+}
+
+Status OpenScan(Call& call) {
+  ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, 1));
+  if (query.limit != INT64_MAX) return SyntaxError();
+  std::unique_ptr<OpenScans::Scan> scan(new OpenScans::Scan{
+      call.db(), call.db()->GetSnapshot(), call.command.database, query.range, query.order,
+      Charge(call.service.memory, call.parcel.charge().owner(),
+             call.parcel.charge().owner() != nullptr ? Charge::Kind::kRetained
+                                                     : Charge::Kind::kTransient),
+      call.service.clock.MonotonicNanos()});
+  RETURN_IF_ERROR(
+      scan->charge.Grow(sizeof *scan + query.range.from.size() + query.range.to.size()));
+  ASSIGN_OR_RETURN(const std::int64_t number, call.parcel.scans->Add(std::move(scan)));
+  return call.ReplyInteger(number);
+}
+
+// Replies with one page of an open scan. A page that its client does not get closes the scan, which
+// would otherwise continue after a gap.
+class ReadPage final : public KeyScan {
+ public:
+  ReadPage(Call& call, std::int64_t number, std::unique_ptr<OpenScans::Scan> scan,
+           std::int64_t limit)
+      : KeyScan(scan->db, scan->database, {scan->rest}, scan->order, &scan->state),
+        scans_(call.parcel.scans),
+        number_(number),
+        scan_(std::move(scan)),
+        limit_(limit),
+        mark_(call.reply.mark()),
+        enough_(mark_ +
+                std::min<std::size_t>(kPageBytes, call.service.settings.max_request_size / 4)) {}
+  ReadPage(const ReadPage&) = delete;
+  ReadPage& operator=(const ReadPage&) = delete;
+  ~ReadPage() override {
+    if (scan_ != nullptr) scans_->Close(number_);
+  }
+
+ private:
+  Result<Step> Visit(Call& call, const KeyWalk& at) override {
+    if (count_ == limit_ || call.reply.mark() >= enough_) return Step::kStop;
+    call.reply.Array(3).Bytes(at.key()).Bytes(at.at().value());
+    call.reply.Integer(std::min<std::uint64_t>(at.at().expires_at_ms(), INT64_MAX));
+    last_ = at.key();
+    ++count_;
+    return Step::kNext;
+  }
+  Status Finish(Call& call, std::optional<std::string_view> next) override {
+    scan_->exhausted = !next;
+    return EndPage(call);
+  }
+  // The client gets the records before the error, and the next page meets the error again.
+  Status OnReadError(Call& call, const Status& error) override {
+    return last_.empty() ? error : EndPage(call);
+  }
+  Status EndPage(Call& call) {
+    KeyRange& rest = scan_->rest;
+    RETURN_IF_ERROR(call.user().Check(Right::kRead, rest));
+    call.reply.EncloseSince(mark_, count_);
+    if (count_ == 0 || call.in_vain()) return OkStatus();
+    if (!scan_->exhausted && scan_->order == ScanOrder::kForward) rest.from = last_ + '\0';
+    if (!scan_->exhausted && scan_->order == ScanOrder::kReverse) rest.to = last_;
+    scan_->charge.Set(sizeof *scan_ + rest.from.size() + rest.to.size());
+    scan_->used = call.service.clock.MonotonicNanos();
+    scans_->PutBack(number_, std::move(scan_));
+    return OkStatus();
+  }
+
+  const std::shared_ptr<OpenScans> scans_;
+  const std::int64_t number_;
+  std::unique_ptr<OpenScans::Scan> scan_;
+  const std::int64_t limit_;
+  const std::size_t mark_;
+  const std::size_t enough_;
+  std::int64_t count_ = 0;
+  std::string last_;
+};
+
+Status NextPage(Call& call) {
+  ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
+  ASSIGN_OR_RETURN(const std::int64_t limit, call.Integer(2));
+  if (limit < 1) return Wrong("a page has at least one record");
+  std::unique_ptr<OpenScans::Scan> scan = call.parcel.scans->TakeOut(number);
+  if (scan == nullptr)
+    return Wrong("no such scan: it has ended or failed, or rested beyond scan-timeout");
+  const Status allowed = call.user().Check(Right::kRead, scan->rest);
+  if (allowed.ok() && !scan->exhausted)
+    return call.RunInSlices(std::make_unique<ReadPage>(call, number, std::move(scan), limit));
+  call.parcel.scans->Close(number);
+  call.reply.Array(0);
+  return allowed;
+}
+
+Status CloseScan(Call& call) {
+  ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
+  return call.ReplyInteger(call.parcel.scans->Close(number) ? 1 : 0);
+}
+
+}  // namespace
+
+Result<RangeQuery> RangeAt(const Call& call, std::size_t i) {
+  RangeQuery query;
+  if (i + 1 == call.args.size()) return SyntaxError();
+  if (i < call.args.size())
+    query.range = {std::string(call.args[i]), std::string(call.args[i + 1])};
+  for (i += 2; i < call.args.size(); ++i) {
+    if (call.Is(i, "rev")) {
+      query.order = ScanOrder::kReverse;
+    } else if (call.Is(i, "prefix") && i + 1 < call.args.size()) {
+      query.range.NarrowTo(KeyRange::OfPrefix(call.args[++i]));
+    } else {
+      ASSIGN_OR_RETURN(query.limit, call.Is(i, "limit") ? call.Integer(++i) : SyntaxError());
+      if (query.limit < 1) return Wrong("LIMIT must be above 0");
+    }
+  }
+  RETURN_IF_ERROR(call.user().Check(Right::kRead, query.range));
+  return query;
+}
+
+std::span<const Verb> RangeVerbs() {
+  using enum Route;
+  static constexpr Verb kVerbs[] = {
+      {"beach.range", -3, kWalk, kNoKey, Range<ReadRange::Answer::kRecords>,
+       "from to [PREFIX prefix] [REV] [LIMIT count]"},
+      {"beach.count", -1, kWalk, kNoKey, Range<ReadRange::Answer::kCount>,
+       "[from to [PREFIX prefix] [LIMIT count]]"},
+      {"beach.delrange", -3, kWrite, kNoKey, DelRange, "from to [PREFIX prefix]"},
+      {"beach.open", -3, kWalk, kNoKey, OpenScan, "from to [PREFIX prefix] [REV]"},
+      {"beach.next", 3, kWalk, kNoKey, NextPage, "scan count"},
+      {"beach.close", 2, kWalk, kNoKey, CloseScan, "scan"},
+  };
+  return kVerbs;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,219 @@
+// Options, syncs and the end of the server.
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "commands/subcommands.h"
+#include "commands/table.h"
+#include "service/call.h"
+#include "service/figures.h"
+#include "service/session.h"
+
+namespace beachdb::service {
+namespace {
+
+// What tools ask Redis for, as far as it has a true answer here.
+std::map<std::string, std::string> RedisOptions(const Service& service) {
+  const std::uint64_t largest_value =
+      std::min<std::uint64_t>(service.settings.max_value_size, service.settings.max_request_size);
+  std::map<std::string, std::string> options = {
+      {"save", ""},
+      {"dbfilename", ""},
+      {"cluster-enabled", "no"},
+      {"replica-read-only", "yes"},
+      {"slave-read-only", "yes"},
+      {"appendonly", "yes"},
+      {"appendfsync", "always"},
+      {"databases", std::to_string(kDatabases)},
+      {"maxmemory", "0"},
+      {"maxmemory-policy", "noeviction"},
+      {"maxclients", std::to_string(service.ConnectionsMax())},
+      {"notify-keyspace-events", ""},
+      {"proto-max-bulk-len", std::to_string(largest_value)},
+      {"slowlog-log-slower-than", std::to_string(service.settings.slow_request / 1000)},
+      {"timeout", std::to_string(service.settings.idle_timeout / kSecond)}};
+  // An empty value means that no password is needed. Otherwise the server only knows a hash.
+  if (service.users.WithoutPassword("") != nullptr) options["requirepass"] = "";
+  return options;
+}
+
+Status ConfigGet(Call& call) {
+  // Every pattern is matched against every option, on a reactor.
+  constexpr std::size_t kPatternBytesMax = 2048;
+  std::vector<std::string> patterns;
+  std::size_t bytes = 0;
+  for (const std::string_view pattern : call.args.subspan(2)) {
+    bytes += pattern.size() + 1;
+    if (bytes > kPatternBytesMax)
+      return Wrong("the patterns are too long: the limit is 2 KiB in all; use CONFIG GET *");
+    patterns.push_back(protocol::Lower(pattern));
+  }
+  std::map<std::string, std::string> options = RedisOptions(call.service);
+  for (const Setting& setting : AllSettings()) {
+    // Secrets, and where they lie, are not told.
+    if (!call.user().admin || setting.changes == Setting::Changes::kByReload) continue;
+    options[setting.name] = setting.Get(call.service.settings);
+  }
+  std::erase_if(options, [&](const auto& option) {
+    return std::none_of(patterns.begin(), patterns.end(), [&](std::string_view pattern) {
+      return protocol::GlobMatches(pattern, option.first);
+    });
+  });
+  call.reply.Map(options.size());
+  for (const auto& [name, value] : options) call.reply.Bytes(name).Bytes(value);
+  return OkStatus();
+}
+
+// All of them or none.
+Status ConfigSet(Call& call) {
+  const auto fixed = RedisOptions(call.service);
+  Settings tried;
+  std::vector<const Setting*> changed;
+  for (std::size_t i = 2; i < call.args.size(); i += 2) {
+    if (const auto same = fixed.find(protocol::Lower(call.args[i])); same != fixed.end()) {
+      if (same->second == call.args[i + 1]) continue;
+      return Wrong(same->first +
+                   " is an option of Redis, and can only be read (beachd --help lists ours)");
+    }
+    ASSIGN_OR_RETURN(const Setting* setting, FindSetting(call.args[i]));
+    if (setting->changes != Setting::Changes::kAnyTime) {
+      const bool at_start = setting->changes == Setting::Changes::kAtStart;
+      return Wrong(fmt::format("{} is read at the start{}", setting->name,
+                               at_start ? " alone" : " and at SIGHUP"));
+    }
+    RETURN_IF_ERROR(setting->Set(tried, call.args[i + 1]));
+    changed.push_back(setting);
+  }
+  for (const Setting* setting : changed) {
+    Relaxed& in_force = call.service.settings.*setting->number;
+    call.OnRollback([&in_force, before = in_force] { in_force = before; });
+    in_force = tried.*setting->number;
+    call.AfterCommit(
+        [&logger = call.service.logger,
+         line = fmt::format("{} is {}, by CONFIG SET of {}", setting->name, setting->Get(tried),
+                            call.user().name)] { logger.Info(line); });
+  }
+  return call.ReplyOk();
+}
+
+Status Config(Call& call) {
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (subcommand == "help") return ReplyHelp(call);
+  if (subcommand == "get") return ConfigGet(call);
+  if (subcommand == "set") {
+    constexpr std::size_t kPairsMax = 32;
+    if (call.args.size() % 2 != 0) return SyntaxError();
+    if (call.args.size() > 2 + 2 * kPairsMax)
+      return Wrong("too many options: the limit is 32; use several commands");
+    return ConfigSet(call).WithContext("CONFIG SET failed: ");
+  }
+  call.AfterCommit([&service = call.service] { ResetInfoCounters(service); });
+  return call.ReplyOk();
+}
+
+Status Time(Call& call) {
+  const std::uint64_t micros = call.service.clock.WallMicros();
+  return Call::Replied(call.reply.Array(2)
+                           .Bytes(std::to_string(micros / 1'000'000))
+                           .Bytes(std::to_string(micros % 1'000'000)));
+}
+
+// There is nothing to save but what was written buffered.
+Status Save(Call& call) {
+  if (call.args.size() > (call.Is(1, "schedule") ? 2 : 1)) return SyntaxError();
+  call.reply.Word(call.command.verb->name == "save" ? "OK" : "Background saving started");
+  return call.Write({Change::What::kSync});
+}
+
+Status LastSave(Call& call) { return call.ReplyInteger(call.service.last_save); }
+
+Status CheckWaitTimeout(const Call& call) {
+  const std::optional<std::int64_t> timeout = protocol::ParseInteger(call.args.back());
+  if (!timeout) return Wrong("timeout is not an integer or out of range");
+  return *timeout < 0 ? Wrong("timeout is negative") : OkStatus();
+}
+
+// There is no replica to wait for.
+Status Wait(Call& call) {
+  RETURN_IF_ERROR(call.Integer(1));
+  RETURN_IF_ERROR(CheckWaitTimeout(call));
+  return call.ReplyInteger(0);
+}
+
+Status WaitForLog(Call& call) {
+  ASSIGN_OR_RETURN(const std::int64_t local, call.Integer(1));
+  if (local < 0 || local > 1) return Wrong("value is out of range, must be 0 or 1");
+  if (protocol::ParseInteger(call.args[2]).value_or(-1) < 0)
+    return Wrong("value is out of range, must be positive");
+  RETURN_IF_ERROR(CheckWaitTimeout(call));
+  call.reply.Array(2).Integer(1).Integer(0);
+  return call.Write({Change::What::kSync});
+}
+
+Status Role(Call& call) {
+  return Call::Replied(call.reply.Array(3).Bytes("master").Integer(0).Array(0));
+}
+
+// Clients that may read from replicas say so when they connect.
+Status AllowStaleReads(Call& call) { return call.ReplyOk(); }
+
+Status Function(Call& call) {
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (subcommand == "help") return ReplyHelp(call);
+  if (subcommand == "stats")
+    return Call::Replied(call.reply.Map(2).Bytes("running_script").Null().Bytes("engines").Map(0));
+  if (subcommand == "flush") {
+    const bool has_mode = call.Is(2, "sync") || call.Is(2, "async");
+    return call.args.size() > (has_mode ? 3 : 2) ? SyntaxError() : call.ReplyOk();
+  }
+  for (std::size_t i = 2; i < call.args.size(); ++i) {
+    if (!call.Is(i, "withcode") && !(call.Is(i, "libraryname") && ++i < call.args.size()))
+      return SyntaxError();
+  }
+  return Call::Replied(call.reply.Array(0));
+}
+
+// Clients of Redis take the end of the connection for its answer.
+Status Shutdown(Call& call) {
+  bool save = false, no_save = false;
+  for (std::size_t i = 1; i < call.args.size(); ++i) {
+    if (!call.Is(i, "save") && !call.Is(i, "nosave") && !call.Is(i, "now") && !call.Is(i, "force"))
+      return SyntaxError();
+    save = save || call.Is(i, "save");
+    no_save = no_save || call.Is(i, "nosave");
+  }
+  if (save && no_save) return SyntaxError();
+  call.service.logger.Info("SHUTDOWN from " +
+                           call.service.clients.CardOf(call.parcel.connection).address);
+  call.service.host.AskToStop();
+  call.session().over = true;
+  return call.parcel.dialect == protocol::Dialect::kNative ? call.ReplyOk() : OkStatus();
+}
+
+}  // namespace
+
+std::span<const Verb> ServerVerbs() {
+  using enum Route;
+  static constexpr Verb kVerbs[] = {
+      {"config", -2, kSession, kNoKey, Config, "subcommand [argument ...]", kInMulti},
+      {"time", 1, kRead, kNoKey, Time, ""},
+      {"save", 1, kWrite, kNoKey, Save, "", kOnlyReads},
+      {"bgsave", -1, kWrite, kNoKey, Save, "[SCHEDULE]", kOnlyReads},
+      {"lastsave", 1, kRead, kNoKey, LastSave, ""},
+      {"wait", 3, kRead, kNoKey, Wait, "replicas timeout"},
+      {"waitaof", 4, kWrite, kNoKey, WaitForLog, "local replicas timeout", kOnlyReads},
+      {"role", 1, kRead, kNoKey, Role, ""},
+      {"readonly", 1, kRead, kNoKey, AllowStaleReads, ""},
+      {"readwrite", 1, kRead, kNoKey, AllowStaleReads, ""},
+      {"function", -2, kRead, kNoKey, Function, "subcommand [argument ...]"},
+      {"shutdown", -1, kSession, kNoKey, Shutdown, "[NOSAVE|SAVE]", kAdmin},
+  };
+  return kVerbs;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,93 @@
+// SLOWLOG and LATENCY are two views of the slow log.
+#include <algorithm>
+#include <deque>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "commands/subcommands.h"
+#include "commands/table.h"
+#include "service/call.h"
+
+namespace beachdb::service {
+namespace {
+
+Status SlowLogVerb(Call& call) {
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (subcommand == "help") return ReplyHelp(call);
+  std::deque<SlowRequest> latest = call.service.slow_log.Latest();
+  if (subcommand == "len") return call.ReplyInteger(std::ssize(latest));
+  if (subcommand == "reset") {
+    call.service.slow_log.Reset();
+    return call.ReplyOk();
+  }
+  if (call.args.size() > 3) return WrongArity("slowlog|get");
+  const std::int64_t count =
+      call.args.size() > 2 ? protocol::ParseInteger(call.args[2]).value_or(-2) : 10;
+  if (count < -1) return Wrong("count should be greater than or equal to -1");
+  if (count >= 0 && count < std::ssize(latest)) latest.resize(count);
+  call.reply.Array(latest.size());
+  for (const SlowRequest& slow : latest) {
+    call.reply.Array(6)
+        .Integer(slow.id)
+        .Integer(slow.second)
+        .Integer(slow.micros)
+        .Array(slow.args.size());
+    for (const std::string& arg : slow.args) call.reply.Bytes(arg);
+    call.reply.Bytes(slow.client.address).Bytes(slow.client.name);
+  }
+  return OkStatus();
+}
+
+std::string DoctorText(const std::deque<SlowRequest>& latest) {
+  constexpr std::size_t kShown = 10;
+  std::string text = latest.empty() ? "no request has taken longer than slow-request\n" : "";
+  for (std::size_t i = 0; i < std::min(latest.size(), kShown); ++i) {
+    text += fmt::format("{} us, from {}:", latest[i].micros, latest[i].client.address);
+    for (const std::string& arg : latest[i].args) text += " " + EscapeBytes(arg);
+    text += "\n" + latest[i].why + "\n";
+  }
+  return text;
+}
+
+// The slow log as the one event that there is.
+Status Latency(Call& call) {
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (subcommand == "help") return ReplyHelp(call);
+  std::deque<SlowRequest> latest = call.service.slow_log.Latest();
+  if (subcommand == "doctor") return Call::Replied(call.reply.Text(DoctorText(latest)));
+  if (subcommand == "reset") {
+    const auto is_ours = [](std::string_view event) { return protocol::Is(event, "command"); };
+    if (call.args.size() > 2 && std::none_of(call.args.begin() + 2, call.args.end(), is_ours))
+      return call.ReplyInteger(0);
+    call.service.slow_log.Reset();
+    return call.ReplyInteger(latest.empty() ? 0 : 1);
+  }
+  if (subcommand == "history") {
+    if (!call.Is(2, "command")) latest.clear();
+    call.reply.Array(latest.size());
+    for (auto slow = latest.rbegin(); slow != latest.rend(); ++slow)
+      call.reply.Array(2).Integer(slow->second).Integer(slow->micros / 1000);
+    return OkStatus();
+  }
+  if (latest.empty()) return Call::Replied(call.reply.Array(0));
+  std::int64_t longest = 0;
+  for (const SlowRequest& slow : latest) longest = std::max(longest, slow.micros);
+  call.reply.Array(1).Array(4).Bytes("command").Integer(latest.front().second);
+  return Call::Replied(call.reply.Integer(latest.front().micros / 1000).Integer(longest / 1000));
+}
+
+}  // namespace
+
+std::span<const Verb> SlowLogVerbs() {
+  using enum Route;
+  static constexpr Verb kVerbs[] = {
+      {"slowlog", -2, kSession, kNoKey, SlowLogVerb, "subcommand [argument ...]", kAdmin},
+      {"latency", -2, kSession, kNoKey, Latency, "subcommand [argument ...]", kAdmin},
+  };
+  return kVerbs;
+}
+
+}  // namespace beachdb::service

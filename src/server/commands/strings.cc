@@ -1,0 +1,248 @@
+// Values as a whole: get, set, compare-and-set, counters.
+#include <cmath>
+#include <string>
+
+#include "base/try.h"
+#include "commands/expiry.h"
+#include "commands/table.h"
+#include "service/call.h"
+
+namespace beachdb::service {
+namespace {
+
+struct SetOptions {
+  enum class If : std::uint8_t { kAlways, kAbsent, kPresent, kEqual, kNotEqual };
+  If condition = If::kAlways;
+  std::string_view operand = {};
+  bool get = false;
+  bool keep_ttl = false;
+  std::uint64_t ends_ms = 0;
+
+  bool looks() const { return condition != If::kAlways || get || keep_ttl; }
+  bool compares() const { return condition >= If::kEqual; }
+  bool HoldsFor(const Found& old) const {
+    if (compares()) return (old && old->bytes == operand) == (condition == If::kEqual);
+    return condition == If::kAlways || old.has_value() == (condition == If::kPresent);
+  }
+  std::uint64_t EndAfter(const Found& old) const {
+    return keep_ttl && old ? old->ends_ms : ends_ms;
+  }
+};
+
+SetOptions::If ConditionAt(const Call& call, std::size_t i) {
+  using enum SetOptions::If;
+  if (call.Is(i, "nx")) return kAbsent;
+  if (call.Is(i, "xx")) return kPresent;
+  if (call.Is(i, "ifeq")) return kEqual;
+  return call.Is(i, "ifne") ? kNotEqual : kAlways;
+}
+
+// The arguments from the i-th on.
+Result<SetOptions> ParseSetOptions(const Call& call, std::size_t i) {
+  SetOptions options;
+  std::size_t time = 0;  // the argument that names its form
+  for (; i < call.args.size(); ++i) {
+    if (const auto condition = ConditionAt(call, i); condition != SetOptions::If::kAlways) {
+      if (options.condition != SetOptions::If::kAlways && options.condition != condition)
+        return SyntaxError();
+      options.condition = condition;
+      if (options.compares() && ++i == call.args.size()) return SyntaxError();
+      options.operand = call.args[i];
+    } else if (call.Is(i, "get")) {
+      options.get = true;
+    } else if (call.Is(i, "keepttl") && time == 0) {
+      options.keep_ttl = true;
+    } else if (TimeFormAt(call, i) && !options.keep_ttl &&
+               (time == 0 || call.Is(i, protocol::Lower(call.args[time])))) {
+      time = i++;
+    } else {
+      return SyntaxError();
+    }
+  }
+  if (time == 0) return options;
+  ASSIGN_OR_RETURN(options.ends_ms, EndAt(call, time + 1, *TimeFormAt(call, time)));
+  return options;
+}
+
+Status Get(Call& call) {
+  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  return call.ReplyValue(value);
+}
+
+Status MGet(Call& call) {
+  call.reply.Array(call.args.size() - 1);
+  return call.ForEachKey(
+      [](Call& mget, std::size_t i) -> Result<bool> {
+        ASSIGN_OR_RETURN(const Found value, mget.Get(i));
+        RETURN_IF_ERROR(mget.ReplyValue(value));
+        return true;
+      },
+      [](Call& /*mget*/, std::int64_t /*count*/) { return OkStatus(); });
+}
+
+Status SetWith(Call& call, std::string_view value, const SetOptions& options) {
+  ASSIGN_OR_RETURN(const Found old, options.looks() ? call.Get(1) : Found());
+  if (options.get) call.CountRead(old);
+  const bool holds = options.HoldsFor(old);
+  if (holds) RETURN_IF_ERROR(call.Put(call.args[1], {value, options.EndAfter(old)}));
+  if (options.get) return call.ReplyValue(old);
+  return holds ? call.ReplyOk() : call.ReplyValue({});
+}
+
+Status Set(Call& call) {
+  ASSIGN_OR_RETURN(const SetOptions options, ParseSetOptions(call, 3));
+  return SetWith(call, call.args[2], options);
+}
+
+template <const TimeForm& kForm>
+Status SetEx(Call& call) {
+  ASSIGN_OR_RETURN(const std::uint64_t end, EndAt(call, 2, kForm));
+  return SetWith(call, call.args[3], {.ends_ms = end});
+}
+
+Status GetSet(Call& call) { return SetWith(call, call.args[2], {.get = true}); }
+
+Status GetDel(Call& call) {
+  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  call.CountRead(value);
+  if (value) RETURN_IF_ERROR(call.Delete(call.args[1]));
+  return call.ReplyValue(value);
+}
+
+// An option may be repeated, and its last time counts. Different options exclude each other.
+Status GetEx(Call& call) {
+  const std::optional<TimeForm> form = TimeFormAt(call, 2);
+  const bool has_option = call.args.size() > 2;
+  if (has_option && (form ? call.args.size() % 2 != 0 : !call.Is(2, "persist")))
+    return SyntaxError();
+  const std::string option = has_option ? protocol::Lower(call.args[2]) : "";
+  for (std::size_t i = 2; i < call.args.size(); i += form ? 2 : 1) {
+    if (!call.Is(i, option)) return SyntaxError();
+  }
+  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  call.CountRead(value);
+  if (!value || !has_option) return call.ReplyValue(value);
+  ASSIGN_OR_RETURN(const std::uint64_t end, form ? EndAt(call, call.args.size() - 1, *form) : 0);
+  if (value->ends_ms != end) RETURN_IF_ERROR(ChangeExpiry(call, *value, end));
+  return call.ReplyValue(value);
+}
+
+// All the pairs of keys and values that the verb has, or none. Whether it was all.
+Result<bool> SetPairs(Call& call, const SetOptions& options) {
+  const Verb& verb = *call.command.verb;
+  const std::size_t end = verb.KeysEnd(call.args);
+  if ((end - verb.keys.first) % 2 != 0) return WrongArity(verb.name);
+  for (std::size_t i = verb.keys.first; i < end && options.looks(); i += 2) {
+    ASSIGN_OR_RETURN(const Found old, call.Get(i));
+    if (!options.HoldsFor(old)) return false;
+  }
+  for (std::size_t i = verb.keys.first; i < end; i += 2) {
+    ASSIGN_OR_RETURN(const Found old, options.keep_ttl ? call.Get(i) : Found());
+    RETURN_IF_ERROR(call.Put(call.args[i], {call.args[i + 1], options.EndAfter(old)}));
+  }
+  return true;
+}
+
+Status MSet(Call& call) {
+  RETURN_IF_ERROR(SetPairs(call, {}));
+  return call.ReplyOk();
+}
+
+Status MSetNx(Call& call) {
+  ASSIGN_OR_RETURN(const bool set, SetPairs(call, {SetOptions::If::kAbsent}));
+  return call.ReplyInteger(set ? 1 : 0);
+}
+
+Status SetNx(Call& call) {
+  ASSIGN_OR_RETURN(const Found old, call.Get(1));
+  if (!old) RETURN_IF_ERROR(call.Put(call.args[1], {call.args[2]}));
+  return call.ReplyInteger(old ? 0 : 1);
+}
+
+Status MSetEx(Call& call) {
+  if (protocol::ParseInteger(call.args[1]).value_or(0) <= 0) return Wrong("invalid numkeys value");
+  const std::size_t end = call.command.verb->KeysEnd(call.args);
+  if (end == 0) return Wrong("wrong number of key-value pairs");
+  ASSIGN_OR_RETURN(const SetOptions options, ParseSetOptions(call, end));
+  if (options.get || options.compares()) return SyntaxError();
+  ASSIGN_OR_RETURN(const bool set, SetPairs(call, options));
+  return call.ReplyInteger(set ? 1 : 0);
+}
+
+Status DeleteIf(Call& call, const SetOptions& options) {
+  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  if (!value || !options.HoldsFor(value)) return call.ReplyInteger(0);
+  call.reply.Integer(1);
+  return call.Delete(call.args[1]);
+}
+
+Status DelEx(Call& call) {
+  if (call.args.size() == 2) return DeleteIf(call, {});
+  if (call.args.size() != 4) return WrongArity("delex");
+  const SetOptions options{ConditionAt(call, 2), call.args[3]};
+  if (options.compares()) return DeleteIf(call, options);
+  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  return value ? Wrong("Invalid condition. Use IFEQ or IFNE") : call.ReplyInteger(0);
+}
+
+Status DelIfEq(Call& call) { return DeleteIf(call, {SetOptions::If::kEqual, call.args[2]}); }
+
+template <int kSign>
+Status Increment(Call& call) {
+  ASSIGN_OR_RETURN(std::int64_t step, call.args.size() > 2 ? call.Integer(2) : 1);
+  if (__builtin_mul_overflow(step, kSign, &step)) return Wrong("decrement would overflow");
+  ASSIGN_OR_RETURN(const Found found, call.Get(1));
+  const Value old = found.value_or(Value{"0"});
+  std::optional<std::int64_t> number = protocol::ParseInteger(old.bytes);
+  if (!number) return Wrong("value is not an integer or out of range");
+  if (__builtin_add_overflow(*number, step, &*number))
+    return Wrong("increment or decrement would overflow");
+  call.reply.Integer(*number);
+  return call.Put(call.args[1], {std::to_string(*number), old.ends_ms});
+}
+
+Status IncrByFloat(Call& call) {
+  ASSIGN_OR_RETURN(const Found found, call.Get(1));
+  const Value old = found.value_or(Value{"0"});
+  const std::optional<long double> number = protocol::ParseFloat(old.bytes);
+  const std::optional<long double> step = protocol::ParseFloat(call.args[2]);
+  if (!number || !step) return Wrong("value is not a valid float");
+  if (!std::isfinite(*number + *step)) return Wrong("increment would produce NaN or Infinity");
+  const std::string sum = protocol::FormatFloat(*number + *step);
+  call.reply.Bytes(sum);
+  return call.Put(call.args[1], {sum, old.ends_ms});
+}
+
+}  // namespace
+
+std::span<const Verb> StringVerbs() {
+  using enum Route;
+  constexpr KeySpec kPairs{1, KeySpec::kToTheEnd, 2};
+  constexpr KeySpec kCountedPairs{2, KeySpec::kCounted, 2};
+  static constexpr Verb kVerbs[] = {
+      {"get", 2, kRead, kOneKey, Get, "key"},
+      {"mget", -2, kRead, kAllKeys, MGet, "key [key ...]"},
+      {"set", -3, kWrite, kOneKey, Set,
+       "key value [NX|XX|IFEQ old|IFNE old] [GET] [EX|PX|EXAT|PXAT time|KEEPTTL]"},
+      {"setnx", 3, kWrite, kOneKey, SetNx, "key value"},
+      {"setex", 4, kWrite, kOneKey, SetEx<kEx>, "key seconds value", kBlind},
+      {"psetex", 4, kWrite, kOneKey, SetEx<kPx>, "key ms value", kBlind},
+      {"getset", 3, kWrite, kOneKey, GetSet, "key value"},
+      {"getdel", 2, kWrite, kOneKey, GetDel, "key"},
+      {"getex", -2, kWrite, kOneKey, GetEx, "key [EX|PX|EXAT|PXAT time|PERSIST]"},
+      {"mset", -3, kWrite, kPairs, MSet, "key value [key value ...]", kBlind},
+      {"msetnx", -3, kWrite, kPairs, MSetNx, "key value [key value ...]"},
+      {"msetex", -4, kWrite, kCountedPairs, MSetEx,
+       "numkeys key value [key value ...] [NX|XX] [EX|PX|EXAT|PXAT time|KEEPTTL]"},
+      {"delex", -2, kWrite, kOneKey, DelEx, "key [IFEQ value|IFNE value]"},
+      {"delifeq", 3, kWrite, kOneKey, DelIfEq, "key value"},
+      {"incr", 2, kWrite, kOneKey, Increment<1>, "key"},
+      {"decr", 2, kWrite, kOneKey, Increment<-1>, "key"},
+      {"incrby", 3, kWrite, kOneKey, Increment<1>, "key increment"},
+      {"decrby", 3, kWrite, kOneKey, Increment<-1>, "key decrement"},
+      {"incrbyfloat", 3, kWrite, kOneKey, IncrByFloat, "key increment"},
+  };
+  return kVerbs;
+}
+
+}  // namespace beachdb::service

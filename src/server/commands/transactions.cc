@@ -1,0 +1,81 @@
+// Several writes as one. MULTI, DISCARD and UNWATCH need no key: the session answers them.
+#include <algorithm>
+#include <string>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "commands/table.h"
+#include "protocol/batch_steps.h"
+#include "service/call.h"
+
+namespace beachdb::service {
+namespace {
+
+Status SayOk(Call& call) { return call.ReplyOk(); }
+
+Status WatchKey(Call& call, std::size_t i) {
+  ASSIGN_OR_RETURN(const Found value, call.Get(i));
+  RETURN_IF_ERROR(call.Spend(4 * kEntryWork));  // the insertions into the table
+  Watch& watch = *call.command.watch;
+  if (value && value->ends_ms != 0)
+    watch.first_end_ms = std::min(watch.first_end_ms, value->ends_ms);
+  return call.turn().WatchKey(watch, call.args[i],
+                              value ? Watches::KeyState::kPresent : Watches::KeyState::kAbsent);
+}
+
+Status WatchKeys(Call& call) {
+  for (std::size_t i = 1; i < call.args.size(); ++i) RETURN_IF_ERROR(WatchKey(call, i));
+  return call.ReplyOk();
+}
+
+// A member that fails undoes no other, as in Redis; but a limit that they meet together fails all.
+Status Exec(Call& call) {
+  const Watch* const watch = call.command.watch.get();
+  if (watch != nullptr && (watch->touches > 0 || watch->broken ||
+                           std::cmp_less_equal(watch->first_end_ms, call.now_ms()))) {
+    return Call::Replied(call.reply.NullArray());
+  }
+  call.reply.Array(call.command.members);
+  for (std::size_t i = 0; i < call.command.members && !call.reply.overflowed(); ++i)
+    RETURN_IF_ERROR(call.RunMember(i));
+  return OkStatus();
+}
+
+Status TakeStep(Call& call, const protocol::BatchStep& step) {
+  using enum protocol::BatchStep::What;
+  const int database = call.command.database;
+  if (step.what == kDeleteRange)
+    return call.DeleteRange(database, {std::string(step.key), std::string(step.value)});
+  RETURN_IF_ERROR(CheckKey(database, step.key));
+  RETURN_IF_ERROR(call.user().Check(step.what >= kPut ? Right::kWrite : Right::kRead, step.key));
+  const std::string key = StoredKey(database, step.key);
+  if (step.what == kPut) return call.Put(key, {step.value, step.ends_ms});
+  if (step.what == kDelete) return call.Delete(key);
+  ASSIGN_OR_RETURN(const Found value, call.Find(key));
+  if (step.what == kRequireAbsent ? !value : value && value->bytes == step.value) return OkStatus();
+  const char* has = step.what == kRequireAbsent ? "a value" : value ? "another value" : "no value";
+  return Error(Code::kConflict, "key '" + EscapeBytes(step.key) + "' has " + has);
+}
+
+Status WriteBatchBytes(Call& call) {
+  call.reply.Ok();
+  return protocol::VisitBatch(
+      call.args[1], [&](const protocol::BatchStep& step) { return TakeStep(call, step); });
+}
+
+}  // namespace
+
+std::span<const Verb> TransactionVerbs() {
+  using enum Route;
+  static constexpr Verb kVerbs[] = {
+      {"multi", 1, kRead, kNoKey, SayOk, ""},
+      {"exec", 1, kWrite, kNoKey, Exec, "", kNotQueued},
+      {"discard", 1, kRead, kNoKey, SayOk, "", kNotQueued},
+      {"watch", -2, kWrite, kAllKeys, WatchKeys, "key [key ...]", kOnlyReads},
+      {"unwatch", 1, kRead, kNoKey, SayOk, ""},
+      {"beach.write", 2, kWrite, kNoKey, WriteBatchBytes, "batch"},
+  };
+  return kVerbs;
+}
+
+}  // namespace beachdb::service

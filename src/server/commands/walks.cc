@@ -1,0 +1,194 @@
+// The verbs of Redis that walk over keys. They go in the keys' order, read only the range that a
+// pattern begins with, and leave out what their user may not read.
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/random.h"
+#include "base/try.h"
+#include "commands/key_scan.h"
+#include "commands/sliced_glob.h"
+#include "commands/table.h"
+#include "service/call.h"
+
+namespace beachdb::service {
+namespace {
+
+constexpr std::size_t kPatternMax = 4096;  // bytes: each key may cost as many steps a byte
+
+// Returns the parts of `wanted` that the user may read, sorted and disjoint.
+std::vector<KeyRange> ReadableParts(const User& user, const KeyRange& wanted) {
+  if (user.admin) return {wanted};
+  std::vector<std::string_view> prefixes(user.reads.begin(), user.reads.end());
+  prefixes.insert(prefixes.end(), user.writes.begin(), user.writes.end());
+  std::sort(prefixes.begin(), prefixes.end());
+  std::vector<KeyRange> parts;
+  std::optional<std::string_view> covering;
+  for (const std::string_view prefix : prefixes) {
+    if (covering && prefix.starts_with(*covering)) continue;
+    covering = prefix;
+    KeyRange part = KeyRange::OfPrefix(prefix);
+    part.NarrowTo(wanted);
+    if (part.to.empty() || part.from < part.to) parts.push_back(std::move(part));
+  }
+  return parts;
+}
+
+// Replies with the matches among the next `count` keys; for SCAN also with a cursor.
+class MatchKeys final : public KeyScan {
+ public:
+  static Status Start(Call& call, std::string_view pattern, const std::string& from,
+                      std::optional<std::int64_t> count) {
+    if (pattern.size() > kPatternMax) return Wrong("a pattern may have 4096 bytes");
+    KeyRange range = KeyRange::OfPrefix(protocol::GlobPrefix(pattern));
+    range.NarrowTo({from});
+    return call.RunInSlices(std::make_unique<MatchKeys>(call, range, pattern, count));
+  }
+  MatchKeys(Call& call, const KeyRange& range, std::string_view pattern,
+            std::optional<std::int64_t> count)
+      : KeyScan(call.db(), call.command.database, ReadableParts(call.user(), range),
+                ScanOrder::kForward),
+        glob_(pattern),
+        left_(count),
+        mark_(call.reply.mark()) {}
+
+ private:
+  Result<Step> Visit(Call& call, const KeyWalk& at) override {
+    if (left_ == 0) return Step::kStop;
+    const std::optional<bool> matches = glob_.Matches(call, at.key());
+    if (!matches) return Step::kYield;
+    if (left_) --*left_;
+    if (*matches && call.user().May(Right::kRead, at.key())) {
+      call.reply.Bytes(at.key());
+      ++matches_;
+    }
+    return Step::kNext;
+  }
+  Status Finish(Call& call, std::optional<std::string_view> next) override {
+    call.reply.EncloseSince(mark_, matches_);
+    if (!left_) return OkStatus();
+    const std::size_t table_bytes = call.service.settings.client_memory / 64;
+    const std::size_t keys_end = call.reply.mark();
+    call.reply.Array(2).Bytes(
+        std::to_string(next ? call.service.cursors.Remember(std::string(*next), table_bytes) : 0));
+    call.reply.MoveBefore(mark_, keys_end);
+    return OkStatus();
+  }
+
+  SlicedGlob glob_;
+  std::optional<std::int64_t> left_;
+  const std::size_t mark_;
+  std::size_t matches_ = 0;
+};
+
+Status Keys(Call& call) { return MatchKeys::Start(call, call.args[1], "", std::nullopt); }
+
+Status Scan(Call& call) {
+  // As in Redis, a cursor may have a plus sign and leading zeros.
+  std::string_view digits = call.args[1].substr(call.args[1].starts_with('+') ? 1 : 0);
+  while (digits.size() > 1 && digits.front() == '0') digits.remove_prefix(1);
+  const std::int64_t cursor = protocol::ParseInteger(digits).value_or(-1);
+  if (cursor < 0) return Wrong("invalid cursor");
+  std::string_view pattern = "*";
+  std::int64_t count = 10;
+  bool strings = true;
+  for (std::size_t i = 2; i < call.args.size(); i += 2) {
+    if (i + 1 == call.args.size()) return SyntaxError();
+    if (call.Is(i, "match")) {
+      pattern = call.args[i + 1];
+    } else if (call.Is(i, "type")) {
+      strings = call.Is(i + 1, "string");
+    } else {
+      ASSIGN_OR_RETURN(count, call.Is(i, "count") ? call.Integer(i + 1) : 0);
+      if (count < 1) return SyntaxError();
+    }
+  }
+  if (!strings) return Call::Replied(call.reply.Array(2).Bytes("0").Array(0));
+  const std::optional<std::string> from = cursor == 0 ? "" : call.service.cursors.Recall(cursor);
+  if (!from)
+    return Wrong("invalid cursor: it is too old, or from before a restart; scan again from 0");
+  return MatchKeys::Start(call, pattern, *from, count);
+}
+
+// Counts the keys, and estimates them beyond a million keys, or beyond 10,000 keys and 256 MiB.
+class CountKeys final : public KeyScan {
+ public:
+  explicit CountKeys(Call& call)
+      : KeyScan(call.db(), call.command.database, {KeyRange()}, ScanOrder::kForward) {}
+
+ private:
+  Result<Step> Visit(Call& /*call*/, const KeyWalk& at) override {
+    if (keys_ >= KeyCounts::kKeysCountedMax || (keys_ >= 10'000 && bytes_ >= 256u << 20))
+      return Step::kStop;
+    ++keys_;
+    bytes_ += at.key().size() + at.at().value().size();
+    return Step::kNext;
+  }
+  Status Finish(Call& call, std::optional<std::string_view> next) override {
+    if (next) {
+      ASSIGN_OR_RETURN(keys_, call.service.key_counts.Estimate(db(), call.command.database, keys_));
+    }
+    return call.ReplyInteger(static_cast<std::int64_t>(keys_));
+  }
+
+  std::uint64_t keys_ = 0;
+  std::uint64_t bytes_ = 0;
+};
+
+Status DbSize(Call& call) { return call.RunInSlices(std::make_unique<CountKeys>(call)); }
+
+// Descends the tree of key prefixes by random branches until few keys remain, and takes one of
+// those. If large values use up its work first, it takes one of the keys that it has seen.
+Status RandomKey(Call& call) {
+  constexpr std::uint64_t kCandidates = 128;
+  const std::uint64_t work_end = call.work() + 16 * kSliceWork;
+  const Snapshot state = call.db()->GetSnapshot();
+  Random random(call.service.world.Seed());
+  std::optional<std::string> chosen;
+  for (std::string prefix; call.work() < work_end;) {
+    const KeyRange range = KeyRange::OfPrefix(prefix);
+    const auto open = [&](ScanOrder order) {
+      return KeyWalk(*call.db(), state, call.command.database, range, order, call.work());
+    };
+    KeyWalk few = open(ScanOrder::kForward);
+    for (std::uint64_t seen = 0;
+         few.Valid() && (seen == 0 || (seen < kCandidates && call.work() < work_end)); few.Next()) {
+      if (random.OneIn(++seen)) chosen = few.key();
+    }
+    RETURN_IF_ERROR(few.status());
+    if (!few.Valid() || call.work() >= work_end) break;
+
+    KeyWalk branch = open(ScanOrder::kForward);
+    const KeyWalk last = open(ScanOrder::kReverse);
+    if (!branch.Valid() || !last.Valid() || branch.key() == last.key()) break;
+    const std::string_view first = branch.key();
+    const auto depth = static_cast<std::size_t>(
+        std::mismatch(first.begin(), first.end(), last.key().begin(), last.key().end()).first -
+        first.begin());
+    if (first.size() == depth) branch.Next();  // This key is the common prefix itself.
+    for (std::uint64_t seen = 0; branch.Valid() && call.work() < work_end;) {
+      const KeyRange child = KeyRange::OfPrefix(branch.key().substr(0, depth + 1));
+      if (random.OneIn(++seen)) prefix = child.from;
+      if (child.to.empty()) break;
+      branch.Seek(child.to);
+    }
+    RETURN_IF_ERROR(branch.status());
+  }
+  return Call::Replied(chosen ? call.reply.Bytes(*chosen) : call.reply.Null());
+}
+
+}  // namespace
+
+std::span<const Verb> WalkVerbs() {
+  using enum Route;
+  static constexpr Verb kVerbs[] = {
+      {"keys", 2, kWalk, kNoKey, Keys, "pattern"},
+      {"scan", -2, kWalk, kNoKey, Scan, "cursor [MATCH pattern] [COUNT count] [TYPE type]"},
+      {"dbsize", 1, kWalk, kNoKey, DbSize, "", kSeesAll},
+      {"randomkey", 1, kWalk, kNoKey, RandomKey, "", kSeesAll},
+  };
+  return kVerbs;
+}
+
+}  // namespace beachdb::service

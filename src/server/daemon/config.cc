@@ -1,0 +1,258 @@
+#include "daemon/config.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cctype>
+#include <cstdlib>
+#include <optional>
+
+#include <fmt/format.h>
+#include <toml++/toml.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+
+namespace beachdb::server {
+namespace {
+
+using service::Setting;
+using service::Settings;
+using service::Wrong;
+
+constexpr std::uint64_t kTomlBytesMax = 16u << 20;
+
+Result<toml::table> ReadToml(const std::string& path) {
+  const Result<std::string> text = SystemEnvironment().file_system().ReadFile(path, kTomlBytesMax);
+  if (!text.ok()) return Wrong(text.error().message());
+  if (text->find('\0') != std::string::npos)
+    return Wrong(path + " is UTF-16, or no text: save it as UTF-8");
+  try {
+    return toml::parse(*text);
+  } catch (const toml::parse_error& error) {
+    return Wrong(fmt::format("{}:{}: {} (TOML has lines like memory = \"1gb\")", path,
+                             error.source().begin.line, error.description()));
+  }
+}
+
+std::string PlaceOf(const std::string& path, const toml::node& node) {
+  return fmt::format("{}:{}: ", path, node.source().begin.line);
+}
+
+// A string, or a list of them.
+Result<std::vector<std::string>> StringsOf(const toml::node& node) {
+  if (node.is_string()) return std::vector{node.as_string()->get()};
+  const toml::array* const list = node.as_array();
+  if (list == nullptr || (!list->empty() && !list->is_homogeneous(toml::node_type::string))) {
+    return Wrong("expected a value in quotes, or a list of them");
+  }
+  std::vector<std::string> strings;
+  for (const toml::node& item : *list) strings.push_back(item.as_string()->get());
+  return strings;
+}
+
+Status SetFromToml(Settings& settings, std::string_view name, const toml::node& node) {
+  if (node.is_table()) return Wrong("options stand at the top, in no section");
+  ASSIGN_OR_RETURN(const Setting* setting, service::FindSetting(name));
+  if (node.is_integer()) return setting->Set(settings, std::to_string(node.as_integer()->get()));
+  if (node.is_boolean()) return setting->Set(settings, node.as_boolean()->get() ? "true" : "false");
+  ASSIGN_OR_RETURN(const std::vector<std::string> strings, StringsOf(node));
+  return setting->Set(settings, fmt::format("{}", fmt::join(strings, ",")));
+}
+
+std::string VariableOf(const Setting& setting) {
+  std::string name = std::string("BEACHD_") + setting.name;
+  for (char& c : name) c = c == '-' ? '_' : static_cast<char>(std::toupper(c));
+  return name;
+}
+
+void WarnOfUnknownVariables(std::vector<std::string>& warnings) {
+  constexpr std::string_view kPrefix = "BEACHD_";
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view name =
+        std::string_view(*entry).substr(0, std::string_view(*entry).find('='));
+    if (!name.starts_with(kPrefix) || name == "BEACHD_CONFIG") continue;
+    // Kubernetes sets these for a service whose name begins with beachd.
+    if (name.find("_SERVICE_") != std::string_view::npos ||
+        name.find("_PORT_") != std::string_view::npos ||
+        std::string_view(*entry).find("=tcp://") != std::string_view::npos)
+      continue;
+    const Result<const Setting*> setting = service::FindSetting(name.substr(kPrefix.size()));
+    if (setting.ok() && VariableOf(**setting) == name) continue;
+    warnings.push_back(fmt::format(
+        "the variable {} is ignored: {}", name,
+        setting.ok() ? "write it as " + VariableOf(**setting) : setting.error().message()));
+  }
+}
+
+void WarnOfRedisFiles(const std::string& dir, std::vector<std::string>& warnings) {
+  // A directory that cannot be listed is either created or reported when the database opens.
+  const Result<std::vector<std::string>> names = SystemEnvironment().file_system().List(dir);
+  if (!names.ok()) return;
+  for (const std::string& name : *names) {
+    if (!name.ends_with(".rdb") && !name.ends_with(".aof") && name != "appendonlydir") continue;
+    warnings.push_back(
+        fmt::format("{}/{} holds Redis data, which beachd neither reads nor updates: copy the keys "
+                    "from a running Redis with MIGRATE, and make backups with beach backup create",
+                    dir, name));
+  }
+}
+
+Status SetFromEnvironment(Settings& settings, const Setting& setting) {
+  const std::string name = VariableOf(setting);
+  const char* value = std::getenv(name.c_str());
+  // Kubernetes sets BEACHD_PORT=tcp://... wherever a service has that name.
+  if (value == nullptr || *value == 0 || std::string_view(value).starts_with("tcp://"))
+    return OkStatus();
+  return setting.Set(settings, value).WithContext(name + ": ");
+}
+
+Status SetUserField(service::User& user, std::string_view name, const toml::node& node) {
+  if (name == "read" || name == "write") {
+    ASSIGN_OR_RETURN((name == "read" ? user.reads : user.writes), StringsOf(node));
+  } else if (name == "admin" && node.is_boolean()) {
+    user.admin = node.as_boolean()->get();
+  } else if ((name == "password-hash" || name == "password_hash") && node.is_string()) {
+    user.password_hash = node.as_string()->get();
+    return service::CheckPasswordHash(user.password_hash);
+  } else {
+    return Wrong(
+        R"(a user has password-hash = "...", read = ["prefix"], write = ["prefix"], admin = true)");
+  }
+  return OkStatus();
+}
+
+Result<std::vector<service::User>> ReadUsers(const std::string& path) {
+  ASSIGN_OR_RETURN(const toml::table table, ReadToml(path));
+  std::vector<service::User> users;
+  for (const auto& [key, node] : table) {
+    const std::string_view name = key.str();
+    if (!node.is_table() || name.empty() || name != EscapeBytes(name) ||
+        name.find_first_of(": ") != std::string_view::npos) {
+      return Wrong(PlaceOf(path, node) +
+                   "expected a section for each user, named by one word: [shop]");
+    }
+    service::User& user = users.emplace_back(service::User{std::string(name)});
+    for (const auto& [field, value] : *node.as_table()) {
+      RETURN_IF_ERROR(SetUserField(user, field.str(), value).WithContext(PlaceOf(path, value)));
+    }
+  }
+  // Without users everybody is admin: a file that is being written must not mean that.
+  if (users.empty()) return Wrong(path + " names no user");
+  return users;
+}
+
+std::optional<Invocation::Wish> WishOf(std::string_view word) {
+  using enum Invocation::Wish;
+  if (word == "--help" || word == "-h") return kHelp;
+  if (word == "--man") return kMan;
+  if (word == "--version") return kVersion;
+  if (word == "--check-config") return kCheckConfig;
+  return word == "--hash-password" ? std::optional(kHashPassword) : std::nullopt;
+}
+
+}  // namespace
+
+Result<Invocation> ParseInvocation(std::span<const std::string_view> words) {
+  Invocation invocation;
+  if (const char* file = std::getenv("BEACHD_CONFIG")) invocation.config_file = file;
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    if (const auto wish = WishOf(words[i])) {
+      invocation.wish = *wish;
+      continue;
+    }
+    if (!words[i].starts_with("--")) {
+      return Wrong("expected an option such as --dir or --config, found '" + EscapeBytes(words[i]) +
+                   "'; see beachd --help");
+    }
+    const std::size_t equals = words[i].find('=');
+    const std::string_view name = words[i].substr(0, equals).substr(2);
+    ASSIGN_OR_RETURN(const Setting* setting,
+                     name == "config" ? nullptr : service::FindSetting(name));
+    std::string_view value = "yes";
+    if (equals != std::string_view::npos) {
+      value = words[i].substr(equals + 1);
+    } else if (i + 1 < words.size() && !words[i + 1].starts_with("--")) {
+      value = words[++i];
+    } else if (setting == nullptr || !setting->is_switch()) {
+      return Wrong(fmt::format("--{} needs a value", name));
+    }
+    if (setting == nullptr) invocation.config_file = value;
+    if (setting != nullptr) invocation.flags.emplace_back(setting, value);
+  }
+  return invocation;
+}
+
+Result<Settings> LoadSettings(const Invocation& invocation) {
+  Settings settings;
+  if (const std::string& path = invocation.config_file; !path.empty()) {
+    ASSIGN_OR_RETURN(const toml::table table, ReadToml(path));
+    for (const auto& [name, node] : table)
+      RETURN_IF_ERROR(SetFromToml(settings, name.str(), node).WithContext(PlaceOf(path, node)));
+  }
+  for (const Setting& setting : service::AllSettings())
+    RETURN_IF_ERROR(SetFromEnvironment(settings, setting));
+  for (const auto& [setting, value] : invocation.flags)
+    RETURN_IF_ERROR(setting->Set(settings, value).WithContext("--"));
+  if (settings.dir.empty() || HostsOf(settings).empty())
+    return Wrong("neither dir nor bind may be empty");
+  if (settings.port == service::kPortOff && settings.unix_socket.empty())
+    return Wrong("with port off it needs a unix-socket");
+  if (settings.port == settings.http_port && settings.port != 0 &&
+      settings.port != service::kPortOff)
+    return Wrong("port and http-port are the same: change one, or set http-port to off");
+  return settings;
+}
+
+std::vector<std::string> ConfigWarnings(const Settings& settings) {
+  std::vector<std::string> warnings;
+  if (settings.max_value_size > settings.max_request_size) {
+    warnings.push_back(
+        fmt::format("max-value-size is {}, but max-request-size limits a value to {}: raise "
+                    "max-request-size or lower max-value-size",
+                    FormatBytes(settings.max_value_size), FormatBytes(settings.max_request_size)));
+  }
+  if (settings.connection_window > settings.client_memory / 4) {
+    warnings.push_back(fmt::format(
+        "connection-window is {}, but a connection gets at most a quarter of client-memory, {}: "
+        "raise client-memory or lower connection-window",
+        FormatBytes(settings.connection_window), FormatBytes(settings.client_memory / 4)));
+  }
+  WarnOfUnknownVariables(warnings);
+  WarnOfRedisFiles(settings.dir, warnings);
+  return warnings;
+}
+
+Result<Access> LoadAccess(const Settings& settings) {
+  Access access;
+  if (!settings.users_file.empty()) {
+    ASSIGN_OR_RETURN(access.users, ReadUsers(settings.users_file));
+  }
+  if (!settings.password_hash.empty()) {
+    RETURN_IF_ERROR(service::CheckPasswordHash(settings.password_hash));
+    if (std::any_of(access.users.begin(), access.users.end(),
+                    [](const auto& user) { return user.name == "default"; })) {
+      return Wrong("both password-hash and " + settings.users_file +
+                   " have the user default: keep one");
+    }
+    access.users.push_back(
+        {.name = "default", .password_hash = settings.password_hash, .admin = true});
+  }
+  if (!(settings.tls_cert + settings.tls_key + settings.tls_client_ca).empty()) {
+    if (settings.tls_cert.empty() || settings.tls_key.empty())
+      return Wrong("TLS needs both tls-cert and tls-key");
+    ASSIGN_OR_RETURN(access.tls, net::TlsContext::ForServer({settings.tls_cert, settings.tls_key,
+                                                             settings.tls_client_ca}));
+  }
+  if (!access.users.empty() || !settings.tls_client_ca.empty() || settings.insecure != 0)
+    return access;
+  for (const std::string& host : HostsOf(settings)) {
+    if (net::Address{host}.IsLocal()) continue;
+    return Wrong("on " + host +
+                 " anybody could read and delete everything: set password-hash, users-file or "
+                 "tls-client-ca, or say --insecure");
+  }
+  return access;
+}
+
+}  // namespace beachdb::server

@@ -1,0 +1,184 @@
+#include "daemon/daemon.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "cluster/local_commit_log.h"
+#include "daemon/config.h"
+#include "daemon/http_server.h"
+#include "daemon/log_writer.h"
+#include "daemon/process.h"
+#include "daemon/usage.h"
+#include "text/encodings.h"
+
+namespace beachdb::server {
+namespace {
+
+class Daemon {
+ public:
+  Daemon(const Invocation& invocation, const service::Settings& settings)
+      : invocation_(invocation), loaded_(settings), settings_(settings) {
+    if (settings_.reactors == 0) settings_.reactors = std::max<std::uint64_t>(Processors() / 3, 1);
+  }
+
+  Status Run(const Access& access) {
+    for (const std::string& warning : ConfigWarnings(settings_)) logger().Warning(warning);
+    // HTTP starts first, so that health probes are answered during a long recovery.
+    server_.Change(access);
+    ASSIGN_OR_RETURN(auto http_listeners,
+                     ListenOn(net::PosixNetwork(), settings_, settings_.http_port));
+    RETURN_IF_ERROR(http_.Start(std::move(http_listeners), access.tls));
+    RETURN_IF_ERROR(server_.Start(access));
+    http_.NoteDatabaseOpen();
+    if (settings_.insecure != 0 && access.users.empty())
+      logger().Warning("insecure: whoever reaches it may do everything");
+    std::string where;
+    for (const char* name : {"bind", "port", "http-port", "unix-socket", "dir"}) {
+      const std::string value = (*service::FindSetting(name))->Get(settings_);
+      if (!value.empty()) where += fmt::format(" {}={}", name, value);
+    }
+    logger().Info(fmt::format("beachd {} is ready{}:{}", service::Version(),
+                              access.tls ? ", with TLS" : "", where));
+    Tell("READY=1");
+    for (Signal signal{}; (signal = AwaitSignal(kReleaseInterval)) != Signal::kStop;) {
+      ReleaseFreeMemory(AccountedMemory());
+      if (signal != Signal::kReload) continue;
+      const Status reloaded = Reload();
+      reloaded.ok() ? logger().Info("reloaded")
+                    : logger().Log(LogLevel::kError, "not reloaded: " + reloaded.error().message());
+    }
+    logger().Info("stopping");
+    Tell("STOPPING=1");
+    RETURN_IF_ERROR(server_.Stop([this] { http_.Stop(); }));
+    logger().Info("stopped; everything is on stable storage");
+    return OkStatus();
+  }
+
+  const Logger& logger() { return server_.service().logger; }
+
+ private:
+  static constexpr std::uint64_t kReleaseInterval = 2 * service::kSecond;
+
+  std::uint64_t AccountedMemory() {
+    const Stats stats = server_.service().db.Current()->GetStats();
+    return stats.memtable_bytes + stats.table_memory_bytes + stats.block_cache_bytes +
+           server_.service().memory.used();
+  }
+
+  void Tell(std::string_view state) {
+    if (const Status told = TellSupervisor(state); !told.ok())
+      logger().Warning(told.error().message());
+  }
+
+  // What CONFIG SET has set stays, unless the file has changed there, too.
+  Status Reload() {
+    using enum service::Setting::Changes;
+    ASSIGN_OR_RETURN(service::Settings next, LoadSettings(invocation_));
+    if (next.tls_cert.empty() != loaded_.tls_cert.empty())
+      return service::Wrong("to turn TLS on or off needs a restart");
+    std::vector<const service::Setting*> changed;
+    for (const service::Setting& setting : service::AllSettings()) {
+      if (setting.Get(next) == setting.Get(loaded_)) continue;
+      if (setting.changes == kAnyTime) changed.push_back(&setting);
+      if (setting.changes != kAtStart) continue;
+      logger().Warning(
+          fmt::format("{} stays {} until a restart", setting.name, setting.Get(loaded_)));
+      RETURN_IF_ERROR(setting.Set(next, setting.Get(loaded_)));
+    }
+    ASSIGN_OR_RETURN(const Access access, LoadAccess(next));
+    // Clients that are there would all be admins.
+    if (access.users.empty() && server_.service().users.WithoutPassword("") == nullptr) {
+      return service::Wrong("to do without passwords and users needs a restart");
+    }
+    // Nothing below can fail. HTTP shares the server's TLS context, so it changes too.
+    server_.Change(access);
+    for (const service::Setting* setting : changed)
+      settings_.*setting->number = next.*setting->number;
+    loaded_ = next;
+    for (const std::string& warning : ConfigWarnings(settings_)) logger().Warning(warning);
+    return OkStatus();
+  }
+
+  const Invocation& invocation_;
+  service::Settings loaded_;    // as flags, environment and file had them
+  service::Settings settings_;  // in force
+  LogWriter log_writer_{settings_, STDERR_FILENO};
+  LocalCommitLog log_{SystemClock()};
+  Server server_{settings_,
+                 {SystemEnvironment(), net::PosixNetwork(), log_,
+                  std::bind_front(&LogWriter::Log, &log_writer_), SignalStop, UsageOfProcess}};
+  HttpServer http_{server_.service(), net::PosixNetwork()};
+};
+
+// As those of beach.
+int ExitCodeFor(const Error& error) {
+  switch (error.code()) {
+    case Code::kInvalidArgument:
+      return 2;
+    case Code::kCorruption:
+      return 3;
+    case Code::kBusy:
+      return 5;
+    case Code::kNotSupported:
+      return 6;
+    default:
+      return 4;
+  }
+}
+
+Result<int> Print(const std::string& text) {
+  if (std::fputs(text.c_str(), stdout) >= 0 && std::fflush(stdout) == 0) return 0;
+  return Error(Code::kIoError, "cannot write to standard output");
+}
+
+Result<int> Fulfil(const std::vector<std::string_view>& words) {
+  using enum Invocation::Wish;
+  ASSIGN_OR_RETURN(const Invocation invocation, ParseInvocation(words));
+  if (invocation.wish == kHelp) return Print(HelpText());
+  if (invocation.wish == kMan) return Print(ManualPage());
+  if (invocation.wish == kVersion) return Print(fmt::format("beachd {}\n", service::Version()));
+  if (invocation.wish == kHashPassword) {
+    const std::string password = ReadSecret("password: ");
+    ASSIGN_OR_RETURN(const std::string hash, password.empty()
+                                                 ? service::Wrong("the password is empty")
+                                                 : service::HashPassword(password));
+    return Print(hash + "\n");
+  }
+  ASSIGN_OR_RETURN(const service::Settings settings, LoadSettings(invocation));
+  ASSIGN_OR_RETURN(const Access access, LoadAccess(settings));
+  if (invocation.wish == kCheckConfig) {
+    for (const std::string& warning : ConfigWarnings(settings))
+      std::fprintf(stderr, "beachd: warning: %s\n", Readable(warning).c_str());
+    return Print(SettingsAsToml(settings));
+  }
+
+  PrepareProcess();
+  Daemon daemon(invocation, settings);
+  const Status ran = daemon.Run(access);
+  if (ran.ok()) return 0;
+  const std::string remedy =
+      "; restore a backup, or save what can be read: beach salvage " + settings.dir + " NEW";
+  daemon.logger().Log(LogLevel::kError,
+                      ran.ToString() + (ran.error().code() == Code::kCorruption ? remedy : ""));
+  return ExitCodeFor(ran.error());
+}
+
+}  // namespace
+
+int RunBeachd(int argc, char** argv) {
+  const Result<int> code = Fulfil({argv + 1, argv + argc});
+  if (code.ok()) return *code;
+  std::fprintf(stderr, "beachd: %s\n", Readable(code.error().message()).c_str());
+  return ExitCodeFor(code.error());
+}
+
+}  // namespace beachdb::server

@@ -1,0 +1,48 @@
+#include "daemon/gathering.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace beachdb::server {
+namespace {
+
+constexpr std::size_t kEnoughWork = 512;
+// Readers come again whether the writes leave or not. Where so many have met in one turn, the gap
+// between two of their requests is no lull.
+constexpr std::size_t kQueueOfReaders = 4;
+constexpr std::uint64_t kLullAmongReaders = 20'000;  // nanoseconds
+
+bool WantsSync(const service::Parcel& parcel) {
+  return parcel.route == service::Route::kWrite && !parcel.commands().front().buffered;
+}
+
+}  // namespace
+
+void Gathering::Sift(ReactorTurn& turn, std::size_t served) {
+  work_ += served;
+  readers_queue_ = readers_queue_ || turn.answered >= kQueueOfReaders;
+  bool alone = false;
+  for (service::ParcelRef& parcel : turn.outgoing) {
+    if (!WantsSync(*parcel)) continue;
+    alone = std::exchange(latest_writer_, parcel->connection) == parcel->connection;
+    work_ += parcel->commands().size();
+    kept_.push_back(std::move(parcel));
+  }
+  std::erase(turn.outgoing, nullptr);
+  const bool stay =
+      served > 0 && !alone && work_ < kEnoughWork && turn.now - left_at_ < settings_.gather_time;
+  if (stay || kept_.empty()) return;
+  std::move(kept_.begin(), kept_.end(), std::back_inserter(turn.outgoing));
+  kept_.clear();
+  left_at_ = turn.now;
+  work_ = 0;
+  readers_queue_ = false;
+}
+
+std::uint64_t Gathering::patience() const {
+  if (kept_.empty()) return service::kForEver;
+  return readers_queue_ ? kLullAmongReaders : 0;
+}
+
+}  // namespace beachdb::server

@@ -1,0 +1,174 @@
+#include "daemon/http_connection.h"
+
+#include <algorithm>
+#include <array>
+#include <ctime>
+#include <string_view>
+#include <utility>
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+namespace beachdb::server {
+namespace {
+
+constexpr int kHttpFailedLoginsMax = 10;
+// A fast reader of a large response gets this much per iteration of the event loop.
+constexpr std::size_t kHttpWriteBytesMax = 256u << 10;
+
+std::string_view ReasonPhrase(unsigned status) {
+  constexpr std::pair<unsigned, std::string_view> kPhrases[] = {{200, "OK"},
+                                                                {400, "Bad Request"},
+                                                                {401, "Unauthorized"},
+                                                                {403, "Forbidden"},
+                                                                {404, "Not Found"},
+                                                                {405, "Method Not Allowed"},
+                                                                {503, "Service Unavailable"}};
+  for (const auto& [code, phrase] : kPhrases) {
+    if (code == status) return phrase;
+  }
+  return "Internal Server Error";
+}
+
+std::string ResponseHead(const HttpResponse& response, bool keep_alive, std::uint64_t wall_micros) {
+  std::string head = fmt::format(
+      "HTTP/1.1 {} {}\r\nDate: {:%a, %d %b %Y %T} GMT\r\nConnection: {}\r\nContent-Type: {}\r\n"
+      "Content-Length: {}\r\nX-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n",
+      response.status, ReasonPhrase(response.status),
+      fmt::gmtime(static_cast<std::time_t>(wall_micros / 1'000'000)),
+      keep_alive ? "keep-alive" : "close", response.type, response.body.size());
+  if (response.status == 401) head += "WWW-Authenticate: Basic realm=\"beachd\"\r\n";
+  if (response.status == 405) head += "Allow: GET, HEAD\r\n";
+  return head + "\r\n";
+}
+
+}  // namespace
+
+HttpConnection::HttpConnection(service::Service& service, std::unique_ptr<net::Stream> stream)
+    : service_(service),
+      stream_(std::move(stream)),
+      peer_(stream_->peer()),
+      charge_(service.memory),
+      active_at_(service.clock.MonotonicNanos()) {}
+
+void HttpConnection::Enter(Phase phase) {
+  phase_ = phase;
+  active_at_ = service_.clock.MonotonicNanos();
+}
+
+HttpJobRef HttpConnection::Advance() {
+  if (phase_ == Phase::kWaiting || phase_ == Phase::kClosed) return nullptr;
+  if (phase_ == Phase::kWriting) {
+    Send();
+    return nullptr;
+  }
+  if (!has_unparsed_input_) Receive();
+  if (phase_ == Phase::kReading && std::exchange(has_unparsed_input_, false)) Parse();
+  return job_;
+}
+
+void HttpConnection::Receive() {
+  std::array<char, net::Stream::kReadMin> bytes;
+  const Result<std::size_t> got = stream_->Read(bytes);
+  if (!got.ok()) {
+    if (got.error().code() != Code::kShutDown)
+      service_.logger.Log(LogLevel::kDebug, peer_ + ": " + got.error().message());
+    return Enter(Phase::kClosed);
+  }
+  if (phase_ != Phase::kReading || *got == 0) return;
+  if (input_.size() + *got > service::Budget::kSmall &&
+      service_.memory.left() < input_.size() + *got) {
+    keep_alive_ = false;
+    return Answer(HttpError(503, service_.memory.Refusal().ToString()));
+  }
+  input_.append(bytes.data(), *got);
+  has_unparsed_input_ = true;
+}
+
+void HttpConnection::Parse() {
+  const std::size_t available = parser_.memory_usage() + input_.size();
+  Result<std::optional<HttpParser::Parsed>> parsed = parser_.Parse(input_);
+  if (!parsed.ok()) {
+    service_.metrics.protocol_errors.Add();
+    keep_alive_ = false;
+    return Answer(HttpError(400, parsed.error().message()));
+  }
+  std::optional<HttpParser::Parsed>& complete = *parsed;
+  if (!complete) return;
+  Enter(Phase::kWaiting);
+  keep_alive_ = complete->keep_alive;
+  job_ = std::make_shared<HttpJob>(std::move(complete->request), service_.memory);
+  job_->charge.Set(available - input_.size());
+  job_->request.peer = peer_;
+  job_->request.deadline = active_at_ + service_.settings.deadline;
+  if (CheckPeer().ok()) job_->request.certified_name = stream_->certified_name();
+  input_.shrink_to_fit();
+}
+
+void HttpConnection::NoteLogin(unsigned status) {
+  const HttpRequest& request = job_->request;
+  if (request.authorization.empty() || IsPublicPath(request.path)) return;
+  if (status == 401 && ++failed_logins_ >= kHttpFailedLoginsMax) keep_alive_ = false;
+  // Other statuses can be given before the password is checked.
+  verified_authorization_ = status == 200 || status == 404 ? request.authorization : "";
+}
+
+void HttpConnection::Answer(HttpResponse response) {
+  if (job_ != nullptr) NoteLogin(response.status);
+  head_ = ResponseHead(response, keep_alive_, service_.clock.WallMicros());
+  if (job_ != nullptr && job_->request.method == "HEAD") response = {};
+  // One write, and so one packet, carries a small response.
+  if (response.body.size() <= service::Budget::kSmall) head_ += std::exchange(response, {}).body;
+  response_ = std::move(response);
+  job_.reset();
+  sent_ = 0;
+  Enter(Phase::kWriting);
+  Send();
+}
+
+void HttpConnection::Send() {
+  const std::string_view rest = sent_ < head_.size()
+                                    ? std::string_view(head_).substr(sent_)
+                                    : std::string_view(response_.body).substr(sent_ - head_.size());
+  const Result<std::size_t> taken = stream_->Write(rest.substr(0, kHttpWriteBytesMax));
+  if (!taken.ok()) return Enter(Phase::kClosed);
+  if (*taken > 0) Enter(Phase::kWriting);
+  sent_ += *taken;
+  if (sent_ < head_.size() + response_.body.size()) return;
+  std::string().swap(head_);
+  std::string().swap(response_.body);
+  response_.charge.reset();
+  has_unparsed_input_ = keep_alive_ && !input_.empty();
+  // Closing a socket with unread input resets it, which could destroy the response in transit.
+  if (!keep_alive_) stream_->EndWriting();
+  Enter(keep_alive_ ? Phase::kReading : Phase::kLingering);
+}
+
+std::size_t HttpConnection::HeldBytes() const {
+  return sizeof *this + input_.capacity() + parser_.memory_usage() + head_.capacity() +
+         verified_authorization_.capacity() +
+         (response_.charge == nullptr ? response_.body.capacity() : 0);
+}
+
+bool HttpConnection::Watch(net::Poller& poller, std::uint64_t tag) {
+  if (phase_ == Phase::kClosed) return false;
+  charge_.Set(HeldBytes());
+  // A pipelined request waits until its response could be written, and so takes turns with others.
+  const net::Interest interest{
+      .read = (phase_ == Phase::kReading && !has_unparsed_input_) || phase_ == Phase::kLingering,
+      .write =
+          phase_ == Phase::kWriting || has_unparsed_input_ || stream_->handshake_wants_to_write()};
+  if (interest == std::exchange(interest_, interest)) return true;
+  const Status watched = poller.Watch(stream_->descriptor(), tag, interest);
+  if (!watched.ok()) service_.logger.Warning(peer_ + ": " + watched.error().message());
+  return watched.ok();
+}
+
+std::uint64_t HttpConnection::due() const {
+  if (job_ != nullptr) return job_->request.deadline;
+  return active_at_ + (phase_ == Phase::kLingering
+                           ? service::kSecond
+                           : std::uint64_t{service_.settings.stall_timeout});
+}
+
+}  // namespace beachdb::server

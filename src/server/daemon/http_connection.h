@@ -1,0 +1,74 @@
+// One HTTP connection: it turns bytes into requests and responses into bytes, without blocking.
+// It handles one request at a time, and is not read again until the response has been sent.
+//
+// Only the event thread of HttpServer uses it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "daemon/http_parser.h"
+#include "daemon/http_pool.h"
+#include "daemon/http_routes.h"
+#include "net/network.h"
+
+namespace beachdb::server {
+
+class HttpConnection {
+ public:
+  HttpConnection(service::Service& service, std::unique_ptr<net::Stream> stream);
+
+  // Reads or writes once, and returns the next request if it is complete. The caller must answer
+  // that request with Answer.
+  HttpJobRef Advance();
+  void Answer(HttpResponse response);
+  // Returns the reason if the client needs a trusted certificate and has none.
+  Status CheckPeer() { return stream_->CheckPeer(); }
+  // Returns true if the previous login on this connection succeeded with the same credentials.
+  bool HasVerified(const HttpRequest& request) const {
+    return request.authorization == verified_authorization_;
+  }
+
+  // Tells the poller what to wait for. Returns false if the connection must be closed.
+  bool Watch(net::Poller& poller, std::uint64_t tag);
+  // Returns when the request's deadline passes or, without a request, when the client has stalled.
+  std::uint64_t due() const;
+  std::uint64_t active_at() const { return active_at_; }
+  // Returns the request that awaits its response, or nullptr.
+  const HttpJobRef& job() const { return job_; }
+
+ private:
+  enum class Phase : std::uint8_t { kReading, kWaiting, kWriting, kLingering, kClosed };
+
+  void Receive();
+  void Parse();
+  void Send();
+  void NoteLogin(unsigned status);
+  void Enter(Phase phase);
+  std::size_t HeldBytes() const;
+
+  service::Service& service_;
+  const std::unique_ptr<net::Stream> stream_;
+  const std::string peer_;
+  service::Charge charge_;
+  Phase phase_ = Phase::kReading;
+  std::uint64_t active_at_;  // when the phase began, or when the client last accepted bytes
+  net::Interest interest_;
+
+  std::string input_;
+  bool has_unparsed_input_ = false;  // The input may hold a pipelined request.
+  HttpParser parser_;
+  HttpJobRef job_;
+  bool keep_alive_ = false;
+  std::string verified_authorization_;
+  int failed_logins_ = 0;
+
+  std::string head_;
+  HttpResponse response_;
+  std::size_t sent_ = 0;  // bytes of the head and the body together
+};
+
+}  // namespace beachdb::server

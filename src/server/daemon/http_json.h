@@ -1,0 +1,44 @@
+// Builds the JSON body of a read. The body is measured and charged to client-memory before it is
+// allocated, because escaping can make it six times as large as the stored bytes.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "beachdb/result.h"
+#include "daemon/http_routes.h"
+
+namespace beachdb::server {
+
+// Not thread-safe.
+class JsonBody {
+ public:
+  // Appends text that is already JSON.
+  void Raw(std::string json) { parts_.push_back({std::move(json)}); }
+  // Appends a field in the format of JsonObject::Bytes. The bytes must stay valid until Finish.
+  void Bytes(std::string_view name, std::string_view bytes);
+  // Appends a record as an object. An `expires_at_ms` of 0 is left out.
+  void Record(std::string_view key, std::string_view value, std::uint64_t expires_at_ms);
+
+  // Returns an error if the body exceeds max-request-size or client-memory, or if the monotonic
+  // clock passes `deadline`.
+  Result<HttpResponse> Finish(service::Service& service, std::uint64_t deadline) const;
+
+ private:
+  struct Part {
+    std::string json;
+    std::string_view bytes = {};  // encoded after `json`
+    bool base64 = false;
+  };
+
+  // Passes the body to `emit` in small pieces, and stops at its first error.
+  template <typename Emit>
+  Status Encode(Emit emit) const;
+
+  std::vector<Part> parts_;
+};
+
+}  // namespace beachdb::server

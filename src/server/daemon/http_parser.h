@@ -1,0 +1,40 @@
+// Finds HTTP/1.x requests in the bytes of one connection. Boost.Beast does the parsing, and only
+// http_parser.cc includes it. Request bodies are discarded. Not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "beachdb/result.h"
+#include "daemon/http_routes.h"
+
+namespace beachdb::server {
+
+class HttpParser {
+ public:
+  // The limit covers the head and the body. It fits the longest key with every byte escaped.
+  static constexpr std::size_t kRequestBytesMax = 256u << 10;
+
+  struct Parsed {
+    HttpRequest request;
+    bool keep_alive = false;
+  };
+
+  HttpParser();
+  ~HttpParser();
+
+  // Removes the bytes that it has parsed from the front of `input`. Returns nullopt if the request
+  // is incomplete. After an error, the parser and the connection are unusable.
+  Result<std::optional<Parsed>> Parse(std::string& input);
+  // Returns roughly the memory that the unfinished request holds.
+  std::size_t memory_usage() const { return consumed_; }
+
+ private:
+  class Message;
+  std::unique_ptr<Message> message_;
+  std::size_t consumed_ = 0;  // bytes of the unfinished request
+};
+
+}  // namespace beachdb::server

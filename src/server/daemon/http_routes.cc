@@ -1,0 +1,218 @@
+#include "daemon/http_routes.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "base/base64.h"
+#include "base/json_object.h"
+#include "base/try.h"
+#include "daemon/http_json.h"
+#include "net/address.h"
+#include "protocol/answer.h"
+#include "protocol/frame.h"
+#include "protocol/words.h"
+#include "service/evaluator.h"
+#include "service/figures.h"
+#include "service/session.h"
+
+namespace beachdb::server {
+namespace {
+
+constexpr const char* kPlainText = "text/plain; charset=utf-8";
+constexpr const char* kLoginNeeded = "this needs the name and the password of a user";
+constexpr std::string_view kKeyPath = "/v1/keys/";
+constexpr const char* kIndex =
+    "/health\n/ready\n/metrics\n/status\n/v1/keys/KEY?db=\n/v1/"
+    "range?from=&to=&prefix=&reverse=&limit=&db=\n";
+
+// A session for one request, whose commands run on this thread.
+class HttpReader {
+ public:
+  HttpReader(service::Service& service, const HttpRequest& request)
+      : service_(service),
+        request_(request),
+        deadline_(request.deadline != 0
+                      ? request.deadline
+                      : service.clock.MonotonicNanos() + service.settings.deadline),
+        session_(service, service.last_connection.Add(), request.peer) {
+    session_.dialect = protocol::Dialect::kNative;
+    session_.Certify(request.certified_name);
+  }
+
+  bool LogIn() {
+    const std::string_view header = request_.authorization;
+    if (!protocol::Is(header.substr(0, 6), "basic ")) return session_.logged_in();
+    const std::string both = Base64Decode(header.substr(6)).value_or("");
+    const std::size_t colon = both.find(':');
+    if (colon == std::string::npos) return false;
+    return session_
+        .LogIn(service::VerifyPassword(
+            service_, {colon == 0 ? "default" : both.substr(0, colon), both.substr(colon + 1)},
+            *session_.failed_logins()))
+        .ok();
+  }
+
+  Result<HttpResponse> Key(const std::string& key) {
+    RETURN_IF_ERROR(Begin({"db"}));
+    // The session checks the key and the rights, and maps the key into its database. No command
+    // returns a value together with its expiry, so the lookup itself goes to the engine.
+    service::Parcel parcel(session_.id(), service_.memory);
+    session_.Admit({{"GET", key}}, parcel);
+    if (parcel.lookups() == 0) return Run(parcel).error();  // The session has refused the command.
+    const std::shared_ptr<Db> db = service_.db.Current();
+    KeyLookup lookup;
+    lookup.key = parcel.Lookup(0);
+    db->LookupMany(std::span(&lookup, 1));
+    RETURN_IF_ERROR(lookup.status);
+    if (!lookup.value) return HttpError(404, "no such key");
+    JsonBody json;
+    json.Record(key, lookup.value->view(), lookup.expires_at_ms);
+    json.Raw("\n");
+    return json.Finish(service_, deadline_);
+  }
+
+  Result<HttpResponse> Range() {
+    RETURN_IF_ERROR(Begin({"db", "from", "to", "prefix", "reverse", "limit"}));
+    const std::string_view order = Parameter("reverse", "0");
+    const bool reverse = order != "0" && order != "false";
+    std::vector<std::string_view> open = {"BEACH.OPEN", Parameter("from"), Parameter("to"),
+                                          "PREFIX", Parameter("prefix")};
+    if (reverse) open.emplace_back("REV");
+    RETURN_IF_ERROR(Ask(open));
+    if (protocol::ParseInteger(Parameter("limit", "1")).value_or(0) < 1)
+      return service::Wrong("limit: expected a number above 0");
+    ASSIGN_OR_RETURN(const Answer page, Ask({"BEACH.NEXT", "1", Parameter("limit", "100")}));
+    ASSIGN_OR_RETURN(const Answer more,
+                     page.items.empty() ? Answer() : Ask({"BEACH.NEXT", "1", "1"}));
+    JsonBody json;
+    json.Raw(R"({"records":[)");
+    for (const Answer& record : page.items) {
+      if (&record != page.items.data()) json.Raw(",");
+      json.Record(*record.items[0].bytes, *record.items[1].bytes, *record.items[2].integer);
+    }
+    json.Raw(more.items.empty() ? R"(],"more":false)" : R"(],"more":true,)");
+    if (!more.items.empty())
+      json.Bytes(reverse ? "next_to" : "next_from",
+                 *(reverse ? page : more).items.back().items[0].bytes);
+    json.Raw("}\n");
+    return json.Finish(service_, deadline_);
+  }
+
+ private:
+  std::string_view Parameter(const std::string& name, std::string_view otherwise = "") const {
+    const auto given = request_.query.find(name);
+    return given == request_.query.end() || given->second.empty() ? otherwise : given->second;
+  }
+
+  Status Begin(std::initializer_list<std::string_view> parameters) {
+    for (const auto& [name, value] : request_.query) {
+      if (std::count(parameters.begin(), parameters.end(), name) == 0)
+        return service::Wrong("no such parameter: " + name);
+    }
+    for (const std::uint64_t barrier = service_.log.AskBarrier();
+         !service_.log.HasPassed(barrier);) {
+      RETURN_IF_ERROR(CheckDeadline(service_, deadline_));
+      service_.clock.SleepNanos(service::kMillisecond);
+    }
+    RETURN_IF_ERROR(Ask({"SELECT", Parameter("db", "0")}).WithContext("db: "));
+    return OkStatus();
+  }
+
+  Result<Answer> Ask(std::vector<std::string_view> words) {
+    service::Parcel parcel(session_.id(), service_.memory);
+    session_.Admit({std::move(words)}, parcel);
+    return Run(parcel);
+  }
+
+  Result<Answer> Run(service::Parcel& parcel) {
+    parcel.timing.sent = parcel.timing.taken = parcel.timing.run = service_.clock.MonotonicNanos();
+    while (!parcel.done()) {
+      RETURN_IF_ERROR(CheckDeadline(service_, deadline_));
+      service::Evaluator(service_, {}, service_.log.NowMs()).RunSome(parcel, parcel.replies);
+    }
+    parcel.Account();
+    session_.NoteAnswered(parcel, parcel.timing.run);
+    RETURN_IF_ERROR(answers_charge_.Grow(parcel.replies.size()));
+    ASSIGN_OR_RETURN(Answer answer,
+                     protocol::DecodeAnswer(
+                         std::string_view(parcel.replies).substr(protocol::kFrameHeaderSize)));
+    RETURN_IF_ERROR(answer.status);
+    return answer;
+  }
+
+  service::Service& service_;
+  const HttpRequest& request_;
+  const std::uint64_t deadline_;
+  service::Session session_;
+  service::Charge answers_charge_{service_.memory};  // for the decoded replies
+};
+
+// A web page can make a browser ask here, and read the answer once the page's own name leads here
+// (DNS rebinding). A password or a certificate stops that; without them only a local name does.
+bool IsFromAStranger(const service::Service& service, const HttpRequest& request) {
+  if (!request.origin.empty() && !request.origin.ends_with("://" + request.host)) return true;
+  const bool secured =
+      service.users.WithoutPassword("") == nullptr || !service.settings.tls_cert.empty();
+  if (secured || service.settings.insecure != 0 || request.host.empty()) return false;
+  const auto named = net::Address::Parse(protocol::Lower(request.host), 0);
+  return !named.ok() || !named->path.empty() || !named->IsLocal();
+}
+
+}  // namespace
+
+HttpResponse HttpError(unsigned status, std::string_view message) {
+  return {status, JsonObject().Add("error", message).Text() + "\n"};
+}
+
+bool IsPublicPath(std::string_view path) {
+  return path == "/" || path == "/health" || path == "/ready";
+}
+
+Status CheckDeadline(const service::Service& service, std::uint64_t deadline) {
+  return service.clock.MonotonicNanos() > deadline ? service::Refused("the deadline has passed")
+                                                   : OkStatus();
+}
+
+std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
+                                                const HttpRequest& request) {
+  const std::string& path = request.path;
+  // HAProxy's health check uses OPTIONS by default.
+  if (request.method != "GET" && request.method != "HEAD" &&
+      (request.method != "OPTIONS" || !IsPublicPath(path)))
+    return HttpError(405, "HTTP only reads");
+  if (IsFromAStranger(service, request)) return HttpError(403, "Host or Origin names another site");
+  if (!IsPublicPath(path)) return std::nullopt;
+  if (path == "/") return HttpResponse{200, kIndex, kPlainText};
+  if (path == "/health") return HttpResponse{200, "alive\n", kPlainText};
+  if (service.health.ready()) return HttpResponse{200, "ready\n", kPlainText};
+  return HttpResponse{503, "not ready: /status says why\n", kPlainText};
+}
+
+std::optional<HttpResponse> RefuseLogin(service::Service& service, const HttpRequest& request) {
+  if (HttpReader(service, request).LogIn()) return std::nullopt;
+  return HttpError(401, kLoginNeeded);
+}
+
+HttpResponse Respond(service::Service& service, const HttpRequest& request) {
+  if (std::optional<HttpResponse> response = RespondWithoutLogin(service, request))
+    return *std::move(response);
+  const std::string& path = request.path;
+  HttpReader reader(service, request);
+  if (!reader.LogIn()) return HttpError(401, kLoginNeeded);
+  if (path == "/metrics")
+    return {200, MetricsText(service), "text/plain; version=0.0.4; charset=utf-8"};
+  if (path == "/status") return {200, StatusJson(service) + "\n"};
+  if (path != "/v1/range" && !path.starts_with(kKeyPath))
+    return HttpError(404, "no such path: / lists them");
+  Result<HttpResponse> read =
+      path == "/v1/range" ? reader.Range() : reader.Key(path.substr(kKeyPath.size()));
+  if (read.ok()) return *std::move(read);
+  const Error& error = read.error();
+  if (error.code() != Code::kInvalidArgument)
+    return HttpError(error.code() == Code::kBusy ? 503 : 500, error.ToString());
+  return HttpError(protocol::ErrorWord(error.message()) == "NOPERM" ? 403 : 400, error.message());
+}
+
+}  // namespace beachdb::server

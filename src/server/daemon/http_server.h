@@ -1,0 +1,87 @@
+// The HTTP/1.1 server (docs/http.md). One event thread owns all connections and answers the health
+// probes itself. Everything that may wait runs in a pool:
+//
+//   event thread -+- /health, /ready ------------------------------------------> response
+//                 +- password pool, for new credentials -+- /metrics, /status -> response
+//                                                        +- /v1/... -----------> response
+//
+// At the connection limit, a new connection replaces the one that has been inactive the longest.
+// At most half of the connections may wait for a pool, so there is always one to replace.
+//
+// Call Start, NoteDatabaseOpen and Stop from one thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/mutex.h"
+#include "daemon/http_connection.h"
+#include "daemon/http_pool.h"
+#include "net/network.h"
+#include "net/tls.h"
+#include "service/service.h"
+
+namespace beachdb::server {
+
+class HttpServer {
+ public:
+  HttpServer(service::Service& service, net::Network& network)
+      : service_(service), network_(network) {}
+  HttpServer(const HttpServer&) = delete;
+  HttpServer& operator=(const HttpServer&) = delete;
+  ~HttpServer() { Stop(); }
+
+  // Begins to serve. Until NoteDatabaseOpen is called, /health answers 200 and the other paths 503.
+  // To change the certificates, call TlsContext::Replace on any copy of `tls`.
+  Status Start(std::vector<std::unique_ptr<net::Listener>> listeners,
+               std::optional<net::TlsContext> tls);
+  void NoteDatabaseOpen() { database_open_ = true; }
+  // Closes all connections and waits for running requests. Call it before the database is closed.
+  void Stop();
+
+ private:
+  // These run on the event thread.
+  void Run();
+  void Accept(net::Listener& listener);
+  void CloseLeastActive();
+  Status WatchListeners(net::Interest interest);
+  void Advance(std::uint64_t id);
+  void Dispatch(std::uint64_t id, HttpConnection& connection, const HttpJobRef& job);
+  bool HasRoomToWait(const HttpJob& job) const;
+  void AnswerFinishedJobs() EXCLUDES(mu_);
+  void Sweep(std::uint64_t now);
+  // Updates the poller and the next sweep after a change to the connection, or closes it.
+  void Settle(std::uint64_t id);
+
+  // These run in the pools.
+  void CheckPassword(const HttpJobRef& job);
+  void RunJob(const HttpJobRef& job);
+  void Finish(const HttpJobRef& job, HttpResponse response) EXCLUDES(mu_);
+  HttpPool& PoolFor(const HttpRequest& request);
+
+  service::Service& service_;
+  net::Network& network_;
+  std::atomic<bool> database_open_{false};
+  std::atomic<bool> stopping_{false};
+  std::unique_ptr<net::Poller> poller_;
+  std::optional<HttpPool> password_pool_, monitor_pool_, read_pool_;
+  std::unique_ptr<net::Thread> thread_;
+
+  // The event thread owns these while it runs.
+  std::vector<std::unique_ptr<net::Listener>> listeners_;
+  std::optional<net::TlsContext> tls_;
+  std::map<std::uint64_t, HttpConnection> connections_;
+  std::uint64_t last_id_ = 0;
+  std::uint64_t waiting_jobs_ = 0;
+  std::uint64_t sweep_at_ = 0;
+  bool accepts_paused_ = false;  // after an error, until the next sweep
+
+  Mutex mu_;
+  std::vector<HttpJobRef> finished_ GUARDED_BY(mu_);
+};
+
+}  // namespace beachdb::server

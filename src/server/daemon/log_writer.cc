@@ -1,0 +1,102 @@
+#include "daemon/log_writer.h"
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <utility>
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include "base/json_object.h"
+#include "base/mutex.h"
+#include "io/blocking_write.h"
+#include "io/clock.h"
+#include "text/encodings.h"
+
+namespace beachdb::server {
+namespace {
+
+std::string FormatLogLine(LogLevel level, std::string_view message, bool json) {
+  constexpr const char* kLevels[] = {"debug", "info", "warning", "error"};
+  const char* name = kLevels[static_cast<int>(level)];
+  const std::uint64_t ms = SystemClock().WallMicros() / 1000;
+  const std::string time =
+      fmt::format("{:%FT%T}.{:03}Z", fmt::gmtime(static_cast<std::time_t>(ms / 1000)), ms % 1000);
+  if (!json) return fmt::format("{} {} {}\n", time, name, Readable(message));
+  return JsonObject().Add("time", time).Add("level", name).Add("message", message).Text() + "\n";
+}
+
+}  // namespace
+
+struct LogWriter::Queue {
+  void Drain(int descriptor) EXCLUDES(mu) {
+    MutexLock lock(mu);
+    const auto write = [&](const std::string& line) REQUIRES(mu) {
+      const MutexUnlock unlock(mu);
+      return WriteBlocking(descriptor, line);
+    };
+    while (!lines.empty() || !closing) {
+      if (lines.empty()) {
+        changed.Wait(mu);
+        continue;
+      }
+      const std::string line = std::move(lines.front());
+      lines.pop_front();
+      bytes -= line.size();
+      if (!write(line)) {
+        ++dropped;
+      } else if (const std::uint64_t count = dropped; count > 0 && lines.empty()) {
+        const std::string text = fmt::format(
+            "{} log lines were dropped because standard error did not accept them", count);
+        if (write(FormatLogLine(LogLevel::kWarning, text, json))) dropped -= count;
+      }
+    }
+    drained = true;
+    changed.NotifyAll();
+  }
+
+  Mutex mu;
+  CondVar changed;
+  std::deque<std::string> lines GUARDED_BY(mu);
+  std::size_t bytes GUARDED_BY(mu) = 0;
+  std::uint64_t dropped GUARDED_BY(mu) = 0;  // lines whose loss has not been reported
+  bool json GUARDED_BY(mu) = false;          // the format of the latest line
+  bool closing GUARDED_BY(mu) = false;
+  bool drained GUARDED_BY(mu) = false;
+};
+
+LogWriter::LogWriter(const service::Settings& settings, int descriptor)
+    : settings_(settings),
+      queue_(std::make_shared<Queue>()),
+      thread_("beachd-log", [queue = queue_, descriptor] { queue->Drain(descriptor); }) {}
+
+LogWriter::~LogWriter() {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(2);
+  Queue& queue = *queue_;
+  MutexLock lock(queue.mu);
+  queue.closing = true;
+  queue.changed.NotifyAll();
+  while (!queue.drained && std::chrono::steady_clock::now() < deadline)
+    queue.changed.WaitUntil(queue.mu, deadline);
+  queue.drained ? thread_.Join() : thread_.Detach();
+}
+
+void LogWriter::Log(LogLevel level, std::string_view message) {
+  if (static_cast<std::uint64_t>(level) < settings_.log_level) return;
+  const bool json = settings_.log_format != 0;
+  std::string line = FormatLogLine(level, message, json);
+  Queue& queue = *queue_;
+  MutexLock lock(queue.mu);
+  queue.json = json;
+  if (queue.bytes >= kQueueBytesMax) {
+    ++queue.dropped;
+    return;
+  }
+  queue.bytes += line.size();
+  queue.lines.push_back(std::move(line));
+  queue.changed.NotifyAll();
+}
+
+}  // namespace beachdb::server

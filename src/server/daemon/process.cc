@@ -1,0 +1,111 @@
+#include "daemon/process.h"
+
+#include <fcntl.h>
+#include <malloc.h>
+#include <sched.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <csignal>
+#include <cstddef>
+#include <cstdlib>
+#include <fstream>
+#include <iostream>
+
+#include "io/posix_error.h"
+
+namespace beachdb::server {
+namespace {
+
+sigset_t AwaitedSignals() {
+  sigset_t signals;
+  sigemptyset(&signals);
+  for (const int signal : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&signals, signal);
+  return signals;
+}
+
+}  // namespace
+
+void PrepareProcess() {
+  // A socket in the place of a closed stream would get the log.
+  for (int stream = 0; stream <= STDERR_FILENO; ++stream) {
+    if (::fcntl(stream, F_GETFD) < 0) ::open("/dev/null", O_RDWR);
+  }
+  // Where it cannot be raised, fewer clients are let in (Service::ConnectionsMax).
+  if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0) {
+    files.rlim_cur = files.rlim_max;
+    ::setrlimit(RLIMIT_NOFILE, &files);
+  }
+  // By default glibc raises both thresholds after the first large free, up to 32 and 64 MiB, and
+  // malloc_trim never shrinks the top of a thread's arena. With fixed thresholds, large values go
+  // back to the system at once, while the 256 KiB buffers of pipelines stay in the arenas.
+  ::mallopt(M_MMAP_THRESHOLD, 1 << 20);
+  ::mallopt(M_TRIM_THRESHOLD, 2 << 20);
+  for (const int signal : {SIGPIPE, SIGXFSZ}) std::signal(signal, SIG_IGN);
+  const sigset_t signals = AwaitedSignals();
+  ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+}
+
+Signal AwaitSignal(std::uint64_t nanos) {
+  const sigset_t signals = AwaitedSignals();
+  const timespec timeout{.tv_sec = static_cast<time_t>(nanos / service::kSecond),
+                         .tv_nsec = static_cast<long>(nanos % service::kSecond)};
+  const int signal = ::sigtimedwait(&signals, nullptr, &timeout);
+  if (signal < 0) return Signal::kNone;
+  return signal == SIGHUP ? Signal::kReload : Signal::kStop;
+}
+
+void SignalStop() { ::kill(::getpid(), SIGTERM); }
+
+std::uint64_t Processors() {
+  cpu_set_t allowed;
+  return ::sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed) : 1;
+}
+
+service::ProcessUsage UsageOfProcess() {
+  std::uint64_t all = 0, resident = 0, of_files = 0;  // pages
+  std::ifstream("/proc/self/statm") >> all >> resident >> of_files;
+  rusage used{};
+  ::getrusage(RUSAGE_SELF, &used);
+  const auto micros = [](timeval time) {
+    return static_cast<std::uint64_t>(time.tv_sec * 1'000'000 + time.tv_usec);
+  };
+  return {static_cast<std::uint64_t>(::getpid()), (resident - of_files) * ::getpagesize(),
+          micros(used.ru_utime), micros(used.ru_stime)};
+}
+
+Status TellSupervisor(std::string_view state) {
+  const char* named = std::getenv("NOTIFY_SOCKET");
+  if (named == nullptr) return OkStatus();
+  sockaddr_un address{.sun_family = AF_UNIX};
+  const std::size_t size = offsetof(sockaddr_un, sun_path) +
+                           std::string_view(named).copy(address.sun_path, sizeof address.sun_path);
+  if (address.sun_path[0] == '@') address.sun_path[0] = 0;
+  const int fd = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  const bool told = fd >= 0 && ::sendto(fd, state.data(), state.size(), 0,
+                                        reinterpret_cast<sockaddr*>(&address), size) >= 0;
+  const int error = errno;
+  if (fd >= 0) ::close(fd);
+  return told ? OkStatus() : PosixError("writing to NOTIFY_SOCKET", error);
+}
+
+void ReleaseFreeMemory(std::uint64_t accounted) {
+  constexpr std::uint64_t kSlack = 16u << 20;  // stacks and other fixed costs
+  if (UsageOfProcess().resident_bytes > accounted + kSlack) ::malloc_trim(0);
+}
+
+std::string ReadSecret(const char* prompt) {
+  if (::isatty(STDIN_FILENO) != 0) {
+    const char* typed = ::getpass(prompt);
+    return typed != nullptr ? typed : "";
+  }
+  std::string line;
+  std::getline(std::cin, line);
+  if (line.ends_with('\r')) line.pop_back();
+  return line.starts_with("\xef\xbb\xbf") ? line.substr(3) : line;
+}
+
+}  // namespace beachdb::server

@@ -1,0 +1,219 @@
+#include "daemon/reactor.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "base/try.h"
+
+namespace beachdb::server {
+namespace {
+
+constexpr std::uint64_t kFirstListenerTag = std::uint64_t{1} << 63;
+constexpr int kAcceptsInATurn = 64;
+// Each takes a millisecond: a thousand clients that come back together are no outage for the
+// others.
+constexpr int kHandshakesInATurn = 4;
+constexpr std::uint64_t kSweepEveryMin = 20 * service::kMillisecond;
+
+}  // namespace
+
+// ---- from other threads -------------------------------------------------------------------------
+
+void Reactor::Post(std::function<void()> errand) {
+  {
+    MutexLock lock(mu_);
+    mail_.errands.push_back(std::move(errand));
+    if (!std::exchange(asleep_, false)) return;
+  }
+  poller_->Wake();
+}
+
+void Reactor::TakeBack(std::vector<service::ParcelRef>& parcels) {
+  {
+    MutexLock lock(mu_);
+    std::move(parcels.begin(), parcels.end(), std::back_inserter(mail_.parcels));
+    parcels.clear();
+    if (!std::exchange(asleep_, false)) return;
+  }
+  poller_->Wake();
+}
+
+void Reactor::Adopt(std::uint64_t id, std::unique_ptr<net::Stream> stream) {
+  Post([this, id, shared = std::make_shared<std::unique_ptr<net::Stream>>(std::move(stream))] {
+    connections_.try_emplace(id, service_, turn_, id, std::move(*shared));
+    List(id);
+  });
+}
+
+void Reactor::With(std::uint64_t connection, std::function<void(Connection&)> act) {
+  Post([this, connection, act = std::move(act)] {
+    if (Connection* found = List(connection)) act(*found);
+  });
+}
+
+void Reactor::Deliver(std::shared_ptr<service::Broadcast> broadcast) {
+  Post([this, broadcast = std::move(broadcast)] { broadcasts_.push_back(broadcast); });
+}
+
+void Reactor::Wake() {
+  Post([] {});
+}
+
+void Reactor::Stop(std::function<void()> then) {
+  Post([this, then = std::move(then)] {
+    listeners_.clear();
+    turn_.stopping_since = sweep_at_ = turn_.now;
+    then();
+  });
+}
+
+// ---- a turn -------------------------------------------------------------------------------------
+
+void Reactor::Run() {
+  // A publisher on another reactor needs this one, so all reactors stop together.
+  while (!turn_.stopping_since || !connections_.empty() || service_.metrics.connections > 0) {
+    const std::span<const net::Poller::Ready> ready = Wait();
+    turn_.now = service_.clock.MonotonicNanos();
+    turn_.barrier.reset();
+    turn_.answered = 0;
+    for (const std::uint64_t id : for_next_turn_) List(id);
+    Receive(ready);
+    OpenMail();
+    DeliverSlice();
+    if (turn_.now >= sweep_at_) Sweep();
+    ServeAndFlush();
+  }
+}
+
+std::span<const net::Poller::Ready> Reactor::Wait() {
+  const std::uint64_t nanos =
+      std::min(gathering_.patience(), sweep_at_ - std::min(sweep_at_, turn_.now));
+  bool sleeps = !has_work_ && broadcasts_.empty() && nanos > 0;
+  {
+    MutexLock lock(mu_);
+    asleep_ = sleeps = sleeps && mail_.parcels.empty() && mail_.errands.empty();
+  }
+  const auto ready = poller_->Wait(sleeps ? nanos : 0);
+  MutexLock lock(mu_);
+  asleep_ = false;
+  return ready;
+}
+
+Connection* Reactor::List(std::uint64_t id) {
+  const auto found = connections_.find(id);
+  if (found == connections_.end()) return nullptr;
+  if (!std::exchange(found->second.listed, true)) listed_.push_back(&found->second);
+  return &found->second;
+}
+
+void Reactor::Receive(std::span<const net::Poller::Ready> ready) {
+  int handshakes = 0;
+  for (const auto [tag, readable] : ready) {
+    if (tag >= kFirstListenerTag) {
+      if (!listeners_.empty()) Accept(*listeners_[tag - kFirstListenerTag]);
+    } else if (Connection* connection = List(tag);
+               connection != nullptr && (readable || connection->shaking_hands())) {
+      if (!connection->shaking_hands() || ++handshakes <= kHandshakesInATurn) connection->Receive();
+    }
+  }
+}
+
+void Reactor::OpenMail() {
+  {
+    MutexLock lock(mu_);
+    std::swap(opened_, mail_);
+  }
+  for (const service::ParcelRef& parcel : opened_.parcels) {
+    if (Connection* connection = List(parcel->connection)) connection->TakeBack(parcel);
+  }
+  for (const std::function<void()>& errand : opened_.errands) errand();
+  opened_.parcels.clear();
+  opened_.errands.clear();
+}
+
+void Reactor::DeliverSlice() {
+  for (std::uint64_t work = 0; !broadcasts_.empty(); broadcasts_.pop_front(), next_delivery_ = 0) {
+    service::Broadcast& broadcast = *broadcasts_.front();
+    for (; next_delivery_ < broadcast.deliveries.size(); ++next_delivery_, next_subscriber_ = 0) {
+      const auto& [message, audience] = broadcast.deliveries[next_delivery_];
+      for (; next_subscriber_ < audience->connections.size(); ++next_subscriber_) {
+        if (work >= service::kSliceWork) return;
+        work += service::kDeliveryWork + message->channel.size() +
+                std::min(message->text.size(), service::Message::kCopiedBytesMax);
+        if (Connection* subscriber = List(audience->connections[next_subscriber_]))
+          subscriber->Hear(audience->subscription, message);
+      }
+    }
+    if (--broadcast.reactors_left > 0) continue;
+    service_.broadcasts_pending.Subtract();
+    if (!broadcast.publishers.empty()) hand_back_(broadcast.publishers);
+  }
+}
+
+void Reactor::Sweep() {
+  service_.health.NoteClockLead(service_.log.ClockLeadMs());
+  const std::uint64_t timeout =
+      std::min<std::uint64_t>(service_.settings.stall_timeout, service_.settings.scan_timeout);
+  sweep_at_ = turn_.now +
+              std::clamp(turn_.stopping_since ? 0 : timeout / 4, kSweepEveryMin, service::kSecond);
+  service_.metrics.rates.Add(service_.metrics.SampleAt(turn_.now));
+  for (auto& [id, connection] : connections_) {
+    if (connection.Sweep()) List(id);
+    sweep_at_ = std::min(sweep_at_, connection.due());
+  }
+  if (accepts_rest_) accepts_rest_ = !WatchListeners({.read = true}).ok();
+}
+
+void Reactor::ServeAndFlush() {
+  for_next_turn_.clear();
+  has_work_ = false;
+  for (Connection* connection : listed_) {
+    const Connection::Wants wants = connection->Serve();
+    if (wants != Connection::Wants::kNothing) for_next_turn_.push_back(connection->id());
+    has_work_ = has_work_ || wants == Connection::Wants::kAnotherTurn;
+  }
+  gathering_.Sift(turn_, listed_.size());
+  if (!turn_.outgoing.empty()) send_away_(turn_.outgoing);
+  for (Connection* connection : listed_) {
+    connection->listed = false;
+    if (connection->Flush(*poller_)) {
+      for_next_turn_.push_back(connection->id());
+      has_work_ = true;
+    }
+    sweep_at_ = std::min(sweep_at_, connection->due());
+    if (!connection->gone()) continue;
+    service_.metrics.connections.Subtract();
+    connections_.erase(connection->id());
+  }
+  listed_.clear();
+}
+
+// ---- listeners ----------------------------------------------------------------------------------
+
+Status Reactor::Listen(std::vector<std::unique_ptr<net::Listener>> listeners, Welcome welcome) {
+  listeners_ = std::move(listeners);
+  welcome_ = std::move(welcome);
+  return WatchListeners({.read = true});
+}
+
+Status Reactor::WatchListeners(net::Interest interest) {
+  for (std::size_t i = 0; i < listeners_.size(); ++i) {
+    RETURN_IF_ERROR(poller_->Watch(listeners_[i]->descriptor(), kFirstListenerTag + i, interest));
+  }
+  return OkStatus();
+}
+
+void Reactor::Accept(net::Listener& listener) {
+  for (int i = 0; i < kAcceptsInATurn; ++i) {
+    Result<std::unique_ptr<net::Stream>> stream = listener.Accept();
+    if (!stream.ok()) {
+      // Whoever waits would keep the listener ready, and this thread busy.
+      service_.logger.Warning(stream.error().message() + "; new clients wait");
+      accepts_rest_ = WatchListeners({}).ok();
+    }
+    if (!stream.ok() || *stream == nullptr) return;
+    welcome_(listener, *std::move(stream));
+  }
+}
+
+}  // namespace beachdb::server

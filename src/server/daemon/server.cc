@@ -1,0 +1,192 @@
+#include "daemon/server.h"
+
+#include <algorithm>
+#include <sstream>
+#include <string>
+#include <utility>
+
+#include "base/try.h"
+#include "commands/table.h"
+
+namespace beachdb::server {
+
+std::vector<std::string> HostsOf(const service::Settings& settings) {
+  std::string list = settings.bind;
+  std::replace(list.begin(), list.end(), ',', ' ');
+  std::vector<std::string> hosts;
+  std::istringstream words(list);
+  for (std::string host; words >> host;) {
+    hosts.push_back(host == "localhost" ? "127.0.0.1" : host);
+    if (host == "localhost") hosts.emplace_back("::1");
+  }
+  return hosts;
+}
+
+Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& network,
+                                                             const service::Settings& settings,
+                                                             service::Relaxed& port) {
+  std::vector<std::unique_ptr<net::Listener>> listeners;
+  if (port == service::kPortOff) return listeners;
+  for (const std::string& host : HostsOf(settings)) {
+    auto listener = network.Listen({host, static_cast<std::uint16_t>(port)});
+    const Code code = listener.ok() ? Code{} : listener.error().code();
+    if (code == Code::kNotSupported && host == "::1" && !listeners.empty())
+      continue;  // no IPv6 here
+    // The address may appear later, so this error must not stop a supervisor from restarting.
+    if (code == Code::kNotSupported) return Error(Code::kIoError, listener.error().message());
+    if (code == Code::kBusy) {
+      const char* option = &port == &settings.http_port ? "--http-port" : "--port";
+      return Error(code, listener.error().message() + "; name another with " + option);
+    }
+    if (!listener.ok()) return listener.error();
+    port = (*listener)->address().port;
+    listeners.push_back(*std::move(listener));
+  }
+  return listeners;
+}
+
+Server::Server(service::Settings& settings, Surroundings around)
+    : around_(std::move(around)),
+      service_(service::BuiltinVerbs(), settings, around_.world, around_.log, *this, around_.sink) {
+}
+
+Server::~Server() { EndThreads(); }
+
+// Listeners come first: a port that is taken leaves no database behind, and clients wait for a
+// recovery instead of being refused.
+Status Server::Start(const Access& access) {
+  service::Settings& settings = service_.settings;
+  net::Network& network = around_.network;
+  Change(access);
+  ASSIGN_OR_RETURN(auto listeners, ListenOn(network, settings, settings.port));
+  if (!settings.unix_socket.empty()) {
+    ASSIGN_OR_RETURN(listeners.emplace_back(), network.Listen({.path = settings.unix_socket}));
+  }
+  RETURN_IF_ERROR(service_.db.Open());
+  do {
+    ASSIGN_OR_RETURN(auto poller, network.NewPoller());
+    reactors_.push_back(std::make_unique<Reactor>(service_, std::move(poller),
+                                                  std::bind_front(&Server::SendAway, this),
+                                                  std::bind_front(&Server::HandBack, this)));
+  } while (reactors_.size() < settings.reactors);
+  RETURN_IF_ERROR(
+      reactors_.front()->Listen(std::move(listeners), std::bind_front(&Server::Welcome, this)));
+  RETURN_IF_ERROR(StartWorkers());
+  around_.log.OnProgress([this] {
+    WorkersFor(service::Route::kWrite).Wake();
+    for (const auto& reactor : reactors_) reactor->Wake();
+  });
+  for (const auto& reactor : reactors_) {
+    ASSIGN_OR_RETURN(threads_.emplace_back(),
+                     network.Start("beachd-reactor", [&reactor] { reactor->Run(); }));
+  }
+  return OkStatus();
+}
+
+Status Server::StartWorkers() {
+  using enum service::Route;
+  for (auto& workers : workers_)
+    workers.emplace(service_, around_.network, std::bind_front(&Server::HandBack, this));
+  unbounded_workers_.emplace(service_, around_.network, std::bind_front(&Server::HandBack, this));
+  WorkersFor(kRead).PassOn(service::WorkClass::kLong, WorkersFor(kWalk));
+  WorkersFor(kWalk).PassOn(service::WorkClass::kUnbounded, *unbounded_workers_);
+  RETURN_IF_ERROR(unbounded_workers_->StartPool("beachd-explain", 1));
+  const std::size_t readers = service_.settings.read_threads;
+  RETURN_IF_ERROR(WorkersFor(kRead).StartPool("beachd-read", readers));
+  RETURN_IF_ERROR(WorkersFor(kWalk).StartPool("beachd-walk", (readers + 1) / 2));
+  RETURN_IF_ERROR(WorkersFor(kChore).StartPool("beachd-chore", 2));
+  RETURN_IF_ERROR(WorkersFor(kPassword).StartPool("beachd-password", 1));
+  return WorkersFor(kWrite).StartSequencer();
+}
+
+void Server::Change(const Access& access) {
+  // The CAs change first, so that a revoked certificate never gains the rights of a new user.
+  if (MutexLock lock(mu_); tls_ && access.tls) {
+    tls_->Replace(*access.tls);
+  } else {
+    tls_ = access.tls;
+  }
+  service_.users.Replace(access.users);
+}
+
+void Server::EndThreads() {
+  // The first reactor stops first, so that it hands no connection to one that has ended.
+  if (!reactors_.empty()) {
+    reactors_.front()->Stop([this] {
+      for (std::size_t i = 1; i < reactors_.size(); ++i) reactors_[i]->Stop();
+    });
+  }
+  threads_.clear();
+  around_.log.OnProgress([] {});
+  for (auto& workers : workers_) workers.reset();
+  unbounded_workers_.reset();
+  reactors_.clear();
+}
+
+Status Server::Stop(const std::function<void()>& before_closing) {
+  service_.health.BeginStopping();
+  service_.clock.SleepNanos(service_.settings.drain_time);
+  EndThreads();
+  before_closing();
+  const std::shared_ptr<Db> db = service_.db.Current();
+  const Status synced = db->SyncWal();  // on a full disk Close flushes nothing
+  RETURN_IF_ERROR(db->Close());
+  return synced;
+}
+
+void Server::Welcome(const net::Listener& listener, std::unique_ptr<net::Stream> stream) {
+  std::optional<net::TlsContext> tls;
+  if (MutexLock lock(mu_); listener.address().path.empty()) tls = tls_;
+  if (service_.metrics.connections >= service_.ConnectionsMax()) {
+    service_.metrics.connections_refused.Add();
+    // A courtesy: the connection ends whether it gets there or not.
+    if (!tls) static_cast<void>(stream->Write("-ERR max number of clients reached\r\n"));
+    return;
+  }
+  Result<std::unique_ptr<net::Stream>> wrapped =
+      tls ? tls->Accept(std::move(stream)) : std::move(stream);
+  if (!wrapped.ok()) return service_.logger.Warning(wrapped.error().message());
+  service_.metrics.connections.Add();
+  service_.metrics.connections_accepted.Add();
+  const std::uint64_t id = service_.last_connection.Add();
+  ReactorOf(id).Adopt(id, *std::move(wrapped));
+}
+
+void Server::SendAway(std::vector<service::ParcelRef>& parcels) {
+  const auto pool_of = [](const service::ParcelRef& parcel) {
+    const bool is_long_read =
+        parcel->route == service::Route::kRead && parcel->work_class != service::WorkClass::kShort;
+    return is_long_read ? service::Route::kWalk : parcel->route;
+  };
+  for (auto first = parcels.begin(); first != parcels.end();) {
+    const service::Route route = pool_of(*first);
+    const auto last = std::find_if(first, parcels.end(),
+                                   [&](const auto& parcel) { return pool_of(parcel) != route; });
+    WorkersFor(route).Add({std::exchange(first, last), last});
+  }
+  parcels.clear();
+}
+
+void Server::HandBack(std::vector<service::ParcelRef>& parcels) {
+  if (reactors_.size() == 1 || parcels.size() == 1)
+    return ReactorOf(parcels.front()->connection).TakeBack(parcels);
+  std::vector<std::vector<service::ParcelRef>> by_reactor(reactors_.size());
+  for (service::ParcelRef& parcel : parcels)
+    by_reactor[parcel->connection % reactors_.size()].push_back(std::move(parcel));
+  parcels.clear();
+  for (std::size_t i = 0; i < reactors_.size(); ++i) {
+    if (!by_reactor[i].empty()) reactors_[i]->TakeBack(by_reactor[i]);
+  }
+}
+
+void Server::Deliver(const std::shared_ptr<service::Broadcast>& broadcast) {
+  service_.broadcasts_pending.Add();
+  broadcast->reactors_left = reactors_.size();
+  for (const auto& reactor : reactors_) reactor->Deliver(broadcast);
+}
+
+void Server::Disconnect(std::uint64_t connection) {
+  ReactorOf(connection).With(connection, &Connection::Drop);
+}
+
+}  // namespace beachdb::server

@@ -1,0 +1,151 @@
+#include "daemon/workers.h"
+
+#include <algorithm>
+
+#include "base/try.h"
+#include "service/evaluator.h"
+#include "service/sequencer.h"
+#include "service/session.h"
+
+namespace beachdb::server {
+
+Workers::~Workers() {
+  {
+    MutexLock lock(mu_);
+    ending_ = true;
+  }
+  WakeSome(threads_.size());
+  threads_.clear();
+}
+
+Status Workers::Start(const char* name, void (Workers::*run)(CondVar&)) {
+  CondVar& own = beds_.emplace_back();
+  ASSIGN_OR_RETURN(auto thread, network_.Start(name, [this, run, &own] { (this->*run)(own); }));
+  threads_.push_back(std::move(thread));
+  return OkStatus();
+}
+
+Status Workers::StartSequencer() { return Start("beachd-sequence", &Workers::RunSequencer); }
+
+Status Workers::StartPool(const char* name, std::size_t threads) {
+  while (threads_.size() < threads) RETURN_IF_ERROR(Start(name, &Workers::RunInPool));
+  return OkStatus();
+}
+
+void Workers::Add(std::span<service::ParcelRef> parcels) {
+  {
+    MutexLock lock(mu_);
+    for (service::ParcelRef& parcel : parcels) waiting_.Push(std::move(parcel));
+    // Behind a disk that hangs nobody takes what deadlines leave here.
+    if (waiting_.size() >= purge_at_ || service_.memory.left() == 0) {
+      waiting_.RemoveAbandoned();
+      purge_at_ = 2 * waiting_.size() + 64;
+    }
+    waiting_count_ = waiting_.size();
+  }
+  WakeSome(1);  // who leaves some wakes the next
+}
+
+void Workers::Wake() {
+  {
+    MutexLock lock(mu_);
+    news_ = true;
+  }
+  WakeSome(1);
+}
+
+void Workers::WakeSome(std::size_t count) {
+  for (MutexLock lock(mu_); count > 0 && !sleepers_.empty(); --count) {
+    CondVar* const sleeper = sleepers_.back();  // the latest has the warmest caches
+    sleepers_.pop_back();
+    const MutexUnlock unlock(mu_);
+    sleeper->NotifyAll();
+  }
+}
+
+bool Workers::Take(service::FairQueue& taken, std::size_t most, IfNone if_none, CondVar& own) {
+  MutexLock lock(mu_);
+  while (if_none == IfNone::kWait && (waiting_.empty() || taken.size() >= most) &&
+         !std::exchange(news_, false) && !ending_) {
+    sleepers_.push_back(&own);
+    network_.Wait(mu_, own);
+    std::erase(sleepers_, &own);
+  }
+  while (!waiting_.empty() && taken.size() < most) taken.Push(waiting_.Pop());
+  waiting_count_ = waiting_.size();
+  return !ending_;
+}
+
+void Workers::RunSequencer(CondVar& own) {
+  service::Sequencer sequencer(service_);
+  service::FairQueue taken;
+  std::vector<service::ParcelRef> answered;
+  for (IfNone if_none = IfNone::kWait;
+       Take(taken, service::Sequencer::kTurnCommandsMax, if_none, own);) {
+    if_none = sequencer.Step(taken, answered) ? IfNone::kReturn : IfNone::kWait;
+    if (!answered.empty()) hand_back_(answered);
+  }
+}
+
+void Workers::TakeCompanions(std::vector<service::ParcelRef>& taken) {
+  {
+    MutexLock lock(mu_);
+    std::deque<service::ParcelRef>& others = waiting_.short_work();
+    const bool shares = taken.front()->route == service::Route::kRead &&
+                        taken.front()->work_class == service::WorkClass::kShort;
+    for (std::size_t keys = taken.front()->lookups(); shares && !others.empty();
+         others.pop_front()) {
+      keys += others.front()->lookups();
+      if (keys > service::Evaluator::kAhead) break;
+      taken.push_back(std::move(others.front()));
+    }
+    waiting_count_ = waiting_.size();
+    if (waiting_.empty()) return;
+  }
+  WakeSome(1);
+}
+
+void Workers::RunTogether(std::span<const service::ParcelRef> parcels) {
+  service::Evaluator evaluator(service_, {.waiting = &waiting_count_}, service_.log.NowMs());
+  for (const service::ParcelRef& parcel : parcels) evaluator.Plan(*parcel);
+  const std::uint64_t now = service_.clock.MonotonicNanos();
+  std::size_t planned = 0;
+  for (const service::ParcelRef& parcel : parcels) {
+    if (parcel->suspension == nullptr) {
+      parcel->timing.taken = parcel->timing.run = now;
+      parcel->timing.slowest_nanos = 0;
+    }
+    if (parcel->route == service::Route::kPassword) {
+      const service::Command& login = parcel->commands().front();
+      const service::Credentials given =
+          *service::CredentialsIn(*login.verb, parcel->ArgsOf(login));
+      parcel->verified = service::VerifyPassword(service_, given, *parcel->failed_logins);
+    } else {
+      evaluator.RunSome(*parcel, planned, parcel->replies);
+      parcel->Account();
+    }
+    planned += parcel->lookups();
+  }
+}
+
+void Workers::RunInPool(CondVar& own) {
+  std::vector<service::ParcelRef> taken;
+  for (service::FairQueue first; Take(first, 1, IfNone::kWait, own);) {
+    taken = {first.Pop()};
+    TakeCompanions(taken);
+    std::erase_if(taken, [](const service::ParcelRef& parcel) { return !parcel->Take(); });
+    if (taken.empty()) continue;
+    RunTogether(taken);
+    for (service::ParcelRef& parcel : taken) {
+      if (parcel->work_class == service::WorkClass::kShort) continue;
+      // The next command is long, or is not finished: it waits behind other connections.
+      Workers& pool = parcel->work_class == passed_class_ ? *passed_to_ : *this;
+      if (parcel->Requeue()) pool.Add({&parcel, 1});
+      parcel.reset();
+    }
+    std::erase(taken, nullptr);
+    if (!taken.empty()) hand_back_(taken);
+  }
+}
+
+}  // namespace beachdb::server

@@ -1,0 +1,133 @@
+// The programs that print one kind of file each.
+#include <cstdint>
+#include <string>
+
+#include <CLI/CLI.hpp>
+
+#include "base/try.h"
+#include "manifest/manifest_dump.h"
+#include "sstable/table_dump.h"
+#include "tools/cli/option_value.h"
+#include "tools/dump/dump_program.h"
+#include "wal/log_dump.h"
+
+namespace beachdb::tools {
+
+int RunWalDump(int argc, char** argv, const char* version) {
+  LogDumpOptions options;
+  const DumpProgram program = {
+      .name = "wal_dump",
+      .what = "print a log file of a BeachDB database",
+      .about =
+          "Prints a write-ahead log: its header, and a line for each record. Needs that file "
+          "alone; of a damaged one it shows what can be read, and where it stops.",
+      .examples =
+          "Examples:\n"
+          "  wal_dump shells/000003.wal\n"
+          "  wal_dump -decode shells/000003.wal | tail\n"
+          "  wal_dump -decode -json shells/000003.wal > operations.jsonl",
+      .declare =
+          [&options](CLI::App& app) {
+            app.add_flag("--decode", options.operations, "a line for each put and delete, too");
+            app.add_flag("--hex", options.hex, "every byte with its meaning, too");
+          },
+      .dump = [&options](FileSystem& fs, const std::string& path,
+                         const DumpSink& out) { return DumpLog(fs, path, options, out); }};
+  return RunDumpProgram(program, argc, argv, version);
+}
+
+int RunManifestDump(int argc, char** argv, const char* version) {
+  std::uint64_t at = 0;
+  const CLI::Option* at_option = nullptr;
+  const DumpProgram program = {
+      .name = "manifest_dump",
+      .what = "print a MANIFEST file of a BeachDB database",
+      .about =
+          "Prints a MANIFEST: its header, every edit, and the version that they add up to. "
+          "Needs that file alone; of a damaged one it shows what can be read.",
+      .examples =
+          "Examples:\n"
+          "  manifest_dump shells/MANIFEST-000001\n"
+          "  manifest_dump \"shells/$(cut -d ' ' -f 1 shells/CURRENT)\"\n"
+          "  manifest_dump --at 3 shells/MANIFEST-000001",
+      .declare =
+          [&](CLI::App& app) {
+            at_option = AddNumber(app, "--at", 0,
+                                  "the version as it was after this record; 0 is the snapshot", at)
+                            ->type_name("EDIT");
+          },
+      .dump =
+          [&](FileSystem& fs, const std::string& path, const DumpSink& out) {
+            ManifestDumpOptions options;
+            if (!at_option->empty()) options.at = at;
+            return DumpManifest(fs, path, options, out);
+          }};
+  return RunDumpProgram(program, argc, argv, version);
+}
+
+namespace {
+
+// What the command line asks for; nothing: a summary.
+struct TableQuestion {
+  bool properties = false;
+  bool filter = false;
+  bool index = false;
+  bool blocks = false;
+  bool entries = false;
+  std::string hex;
+
+  void Declare(CLI::App& app) {
+    app.add_flag("--properties", properties, "what the table says of itself");
+    app.add_flag("--filter", filter, "the filter, and how full each of its lines is");
+    app.add_flag("--index", index, "a line for each separator of the index");
+    app.add_flag("--blocks", blocks, "a line for each data block");
+    app.add_flag("--entries", entries, "a line for each entry");
+    app.add_option("--hex", hex,
+                   "every byte of this part with its meaning: a data block by its number from 0, "
+                   "header, filter, index, properties or footer")
+        ->type_name("BLOCK");
+  }
+
+  Result<TableDumpOptions> Options() const {
+    TableDumpOptions options;
+    if (properties || filter || index || blocks || entries || !hex.empty()) {
+      options.properties = properties;
+      options.filter = options.filter_lines = filter;
+      options.index = index;
+      options.blocks = blocks;
+      options.entries = entries;
+    }
+    if (!hex.empty()) {
+      ASSIGN_OR_RETURN(options.hex, ParseTablePart(hex));
+    }
+    return options;
+  }
+};
+
+}  // namespace
+
+int RunSstDump(int argc, char** argv, const char* version) {
+  TableQuestion wanted;
+  const DumpProgram program = {
+      .name = "sst_dump",
+      .what = "print a table file of a BeachDB database",
+      .about =
+          "Prints a table file: header and footer, and what is asked for; without a question its "
+          "properties, its filter and a line for each block. Needs that file alone, and always "
+          "checks all of it; of a damaged one it shows what can be read, and where it stops.",
+      .examples =
+          "Examples:\n"
+          "  sst_dump shells/000012.sst\n"
+          "  sst_dump -entries shells/000012.sst | head\n"
+          "  sst_dump -hex 0 shells/000012.sst",
+      .declare = [&wanted](CLI::App& app) { wanted.Declare(app); },
+      .dump = [&wanted](FileSystem& fs, const std::string& path,
+                        const DumpSink& out) -> Result<std::uint64_t> {
+        ASSIGN_OR_RETURN(const auto options, wanted.Options());
+        ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kRead));
+        return DumpTable(*file, options, out);
+      }};
+  return RunDumpProgram(program, argc, argv, version);
+}
+
+}  // namespace beachdb::tools

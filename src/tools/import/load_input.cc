@@ -1,0 +1,371 @@
+#include "tools/import/load_input.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/crc32c.h"
+#include "base/strings.h"
+#include "base/try.h"
+#include "base/utf8.h"
+#include "kv/batch_format.h"
+#include "text/encodings.h"
+#include "text/record_text.h"
+#include "tools/cli/numbers.h"
+#include "tools/import/load_remedy.h"
+
+namespace beachdb::tools {
+namespace {
+
+Status CheckTogether(const LoadSource& source) {
+  const bool is_csv = source.format == LoadFormat::kCsv;
+  const auto refuse = [](const char* why) { return Error(Code::kInvalidArgument, why); };
+  if (source.hex && source.format != LoadFormat::kTsv) {
+    return refuse("--hex: the input holds hex digits, which --format tsv alone can say");
+  }
+  if (source.no_header && !is_csv) return refuse("--no-header is for --format csv");
+  if (!source.separator.empty() && !is_csv) return refuse("--separator is for --format csv");
+  if (source.separator.size() > 1) return refuse("--separator must be one ASCII character");
+  const bool has_names = is_csv || source.format == LoadFormat::kJsonl;
+  if (!has_names && !(source.key.empty() && source.value.empty())) {
+    return refuse("--key and --value are for --format csv and jsonl");
+  }
+  if (source.key.empty() && !source.value.empty()) {
+    return refuse("--value NAME wants --key NAME beside it");
+  }
+  return OkStatus();
+}
+
+// What is no text at all has no tab for long, and no brace in front.
+Status LookForTab(std::string_view beginning) {
+  if (beginning.substr(0, 2 * kMaxKeySize + 1).find('\t') != std::string_view::npos) return {};
+  return Error(Code::kInvalidArgument,
+               "expected KEY<tab>VALUE, found no tab where the longest key would end");
+}
+Status LookForBrace(std::string_view beginning) {
+  const std::size_t first = beginning.find_first_not_of(" \t\r");
+  if (first != std::string_view::npos && beginning[first] == '{') return {};
+  return Error(Code::kInvalidArgument, "expected {\"key\":\"...\",\"value\":\"...\"}, found " +
+                                           EscapeBytes(beginning, 40) +
+                                           RemedyFor(LoadFormat::kJsonl, beginning));
+}
+
+Result<std::string> FromHex(std::string_view text) {
+  std::optional<std::string> bytes = HexDecode(text);
+  if (bytes) return std::move(*bytes);
+  return Error(Code::kInvalidArgument,
+               "--hex wants pairs of hex digits, found '" + EscapeBytes(text) + "'");
+}
+
+// A carriage return before the line feed is how Windows ends a line; one that is meant stands as
+// \r.
+std::string_view WithoutReturn(std::string_view line) {
+  if (line.ends_with('\r')) line.remove_suffix(1);
+  return line;
+}
+
+}  // namespace
+
+Result<LoadFormat> GuessFormat(const std::string& path) {
+  const auto unknown = [](std::string_view why) {
+    return Error(
+        Code::kInvalidArgument,
+        fmt::format("{}: give --format tsv, jsonl, csv, hex or batches; see beach load --help",
+                    why));
+  };
+  ASSIGN_OR_RETURN(ExpandedFile file, ExpandedFile::Open(path));
+  if (path == "-" || !file.is_file()) return unknown("the format of a stream is not guessed");
+  std::string magic(kExportMagic.size(), '\0');
+  RETURN_IF_ERROR(file.Read(magic));
+  if (magic == kExportMagic) return LoadFormat::kBatches;
+  ASSIGN_OR_RETURN(LineReader lines, LineReader::Open(path));
+  for (;;) {
+    ASSIGN_OR_RETURN(const auto line, lines.Next());
+    if (!line) return LoadFormat::kTsv;
+    const std::string_view text = WithoutReturn(line->text);
+    const std::size_t first = text.find_first_not_of(" \t");
+    if (first == std::string_view::npos) continue;
+    if (text[first] == '{' || text[first] == '[') return LoadFormat::kJsonl;
+    if (std::count(text.begin(), text.end(), '\t') != 1) {
+      const bool is_table = text.find_first_of(kCsvSeparators) != std::string_view::npos;
+      return is_table ? LoadFormat::kCsv : LoadFormat::kTsv;
+    }
+    const std::size_t tab = text.find('\t');
+    if (HexDecode(text.substr(0, tab)) && HexDecode(text.substr(tab + 1))) {
+      return unknown(path + " may hold text or hex digits");
+    }
+    return LoadFormat::kTsv;
+  }
+}
+
+Result<LoadInput> LoadInput::Open(const LoadSource& source) {
+  RETURN_IF_ERROR(CheckTogether(source));
+  LoadInput input(source);
+  if (source.format == LoadFormat::kBatches) {
+    ASSIGN_OR_RETURN(ExpandedFile file, ExpandedFile::Open(source.path));
+    input.file_ = std::make_unique<ExpandedFile>(std::move(file));
+    input.batches_.emplace(input.file_->name(), [from = input.file_.get()](std::span<char> out) {
+      return from->Read(out);
+    });
+    return input;
+  }
+  LineLimits limits{.bytes = kRecordLineMax};
+  if (source.format == LoadFormat::kTsv) limits.look = LookForTab;
+  if (source.format == LoadFormat::kJsonl) limits.look = LookForBrace;
+  ASSIGN_OR_RETURN(LineReader lines, LineReader::Open(source.path, limits));
+  input.lines_.emplace(std::move(lines));
+  return input;
+}
+
+Status LoadInput::Rewind() {
+  columns_.reset();
+  notes_.clear();
+  stays_ = false;
+  if (lines_) return lines_->Rewind();
+  batches_->Restart();
+  return file_->Rewind();
+}
+
+Result<bool> LoadInput::Next() {
+  if (std::exchange(stays_, false)) return true;
+  if (!batches_) return source_.format == LoadFormat::kCsv ? NextRow() : NextLine();
+  ASSIGN_OR_RETURN(const bool more, batches_->Next());
+  if (more) size_ = batches_->bytes().size();
+  return more;
+}
+
+Result<bool> LoadInput::NextLine() {
+  ASSIGN_OR_RETURN(const auto line, lines_->Next());
+  if (!line) return false;
+  line_ = *line;
+  first_line_ = lines_->line_number();
+  size_ = line_.text.size() + (line_.ended ? 1 : 0);
+  // Spreadsheets leave rows of bare tabs behind.
+  const std::string_view text = WithoutReturn(line_.text);
+  blank_ = text.find_first_not_of(' ') == std::string_view::npos ||
+           text.find_first_not_of('\t') == std::string_view::npos;
+  return true;
+}
+
+Result<bool> LoadInput::NextRow() {
+  row_.Clear();
+  row_text_.clear();
+  for (bool whole = false; !whole;) {
+    ASSIGN_OR_RETURN(const auto line, lines_->Next());
+    if (!line && row_text_.empty()) return false;
+    if (!line || row_text_.size() > kRecordLineMax) {
+      return Error(Code::kInvalidArgument, Where() + "a quote begins here that does not end");
+    }
+    if (row_text_.empty()) first_line_ = lines_->line_number();
+    row_text_ += line->text;
+    if (line->ended) row_text_ += '\n';
+    if (!columns_) {
+      line_ = *line;
+      RETURN_IF_ERROR(FindColumns());
+      if (blank_) break;
+    }
+    whole = row_.AddLine(line->text);
+    if (row_.has_stray_quote()) {
+      return Error(Code::kInvalidArgument,
+                   fmt::format("{}text follows the closing quote (line {}) of a quoted field: put "
+                               "the whole field in quotes, and double each quote in it",
+                               Where(), lines_->line_number()));
+    }
+    blank_ = whole && row_.blank();
+  }
+  size_ = row_text_.size();
+  return true;
+}
+
+// By the first line, which `blank_` tells to be no record.
+Status LoadInput::FindColumns() {
+  std::string_view first = WithoutReturn(line_.text);
+  // What some spreadsheets put above a table, for themselves.
+  blank_ = !source_.no_header || first.empty() || first.starts_with("sep=");
+  if (first.empty() || first.starts_with("sep=")) return OkStatus();
+  const std::string_view separators =
+      source_.separator.empty() ? kCsvSeparators : std::string_view(source_.separator);
+  const auto find = [&]() -> Result<CsvColumns> {
+    if (source_.no_header && source_.key.empty()) return FirstTwoColumns(first, separators);
+    if (source_.no_header) return ColumnsByNumber(first, source_.key, source_.value, separators);
+    const std::string header = IsUtf8(first) ? std::string(first) : FromWindows1252(first);
+    if (source_.key.empty()) return ColumnsByName(header, "key", "value", separators);
+    return ColumnsByName(header, source_.key, source_.value, separators);
+  };
+  const auto found = find();
+  has_export_header_ = first == kCsvHeader;
+  if (!found.ok()) return found.error().WithContext(Where());
+  columns_ = *found;
+  row_ = CsvRecord(found->separator);
+  return OkStatus();
+}
+
+Status LoadInput::AddTo(WriteBatch& batch) {
+  if (batches_) {
+    ASSIGN_OR_RETURN(const WriteBatch whole, WriteBatch::FromBytes(std::string(batches_->batch())));
+    return batch.Append(whole);
+  }
+  if (blank_) return OkStatus();
+  if (first_record_line_ == 0) first_record_line_ = first_line_;
+  return source_.format == LoadFormat::kCsv ? AddRowTo(batch) : AddLineTo(batch);
+}
+
+Status LoadInput::AddRowTo(WriteBatch& batch) {
+  const std::vector<std::string>& fields = row_.fields();
+  // Spreadsheets may leave empty ones at the end.
+  const auto past =
+      fields.begin() + static_cast<std::ptrdiff_t>(std::min(columns_->count, fields.size()));
+  const bool more =
+      std::any_of(past, fields.end(), [](const auto& field) { return !field.empty(); });
+  if (more || fields.size() <= std::max(columns_->key, columns_->value)) {
+    return Error(Code::kInvalidArgument,
+                 fmt::format("expected {} columns, as in the first line, found {} (a value that "
+                             "holds a '{}' stands in quotes)",
+                             columns_->count, fields.size(), columns_->separator));
+  }
+  if (fields.size() < columns_->count)
+    Note("the row is shorter than the first line; its last columns were taken as empty");
+  std::string_view row = row_text_;
+  if (row.ends_with('\n')) row.remove_suffix(1);
+  const std::size_t last_line = row.rfind('\n');
+  if (last_line != std::string_view::npos && !has_export_header_ &&
+      row.find(columns_->separator, last_line) != std::string_view::npos) {
+    Note("a quoted field spans several lines, which were read as one row");
+  }
+  const std::string_view value =
+      columns_->whole_row ? WithoutReturn(row) : std::string_view(fields[columns_->value]);
+  return AddRecordTo(batch, {CellText(fields[columns_->key]), CellText(value), std::nullopt});
+}
+
+std::string LoadInput::CellText(std::string_view cell) {
+  if (cell.starts_with(' ') || cell.ends_with(' '))
+    Note("spaces around a key or value were stored as part of it");
+  if (const std::string_view meant = CsvMeaning(cell); meant.size() != cell.size()) {
+    if (has_export_header_) cell = meant;
+    Note(
+        has_export_header_
+            ? "a leading apostrophe was removed, because `beach export` adds one before = + - and @"
+            : "a leading apostrophe was kept; it is removed only below the header key,value");
+  }
+  if (IsUtf8(cell)) return std::string(cell);
+  Note(
+      "text that is not UTF-8 was converted from Windows-1252; convert another encoding first with "
+      "`iconv -f ENCODING -t UTF-8`");
+  return FromWindows1252(cell);
+}
+
+void LoadInput::NoteTsvLine(std::string_view line) {
+  if (first_line_ == first_record_line_ && ColumnsByName(line, "key", "value", "\t").ok()) {
+    Note("this line looks like a header and was stored as a record; --format csv reads headers");
+  }
+  if (first_line_ == first_record_line_ && line.ends_with('\t')) {
+    Note("the first line has no value and may be a title; it was stored as a record");
+  }
+  for (const std::string_view path : {":\\n", ":\\t", ":\\r"}) {
+    if (line.find(path) == std::string_view::npos) continue;
+    Note(
+        "\\n, \\t or \\r was read as an escape; if it is part of a path, use --format csv "
+        "--no-header");
+  }
+}
+
+void LoadInput::Note(std::string_view text) {
+  Occurrences& seen = notes_[text];
+  if (seen.last_line == first_line_) return;
+  if (seen.count++ == 0) seen.first_line = first_line_;
+  seen.last_line = first_line_;
+}
+
+std::vector<std::string> LoadInput::Notes() const {
+  std::vector<std::string> notes;
+  notes.reserve(notes_.size());
+  for (const auto& [text, seen] : notes_) {
+    notes.push_back(fmt::format("note: {}:{}: {} ({})", name(), seen.first_line, text,
+                                Counted(seen.count, "row")));
+  }
+  return notes;
+}
+
+Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
+  std::string_view key = record.key;
+  if (key.empty()) {
+    if (source_.skip_empty_keys) {
+      Note("a row with an empty key was skipped");
+      return OkStatus();
+    }
+    // An export of a server has the empty key first. Anywhere else it is a missing cell.
+    const bool may_be_export = source_.into_server || source_.format == LoadFormat::kJsonl;
+    if (!may_be_export || first_line_ != first_record_line_ || !source_.key.empty()) {
+      return Error(
+          Code::kInvalidArgument,
+          fmt::format("the key (column '{}') is empty: --skip-empty-keys leaves such rows out",
+                      source_.key.empty() ? "key" : EscapeBytes(source_.key)));
+    }
+    Note("the key is empty; only a server shows such a record under the empty key");
+    key = kStoredEmptyKey;
+  }
+  if (record.expires_at_ms) return batch.PutExpiringMs(key, record.value, *record.expires_at_ms);
+  const std::uint64_t second = record.expires_at.value_or(0);  // 0: the value never expires
+  if (second == 0) return batch.Put(key, record.value);
+  constexpr std::uint64_t kLooksLikeMilliseconds = 1'000'000'000'000;
+  if (second >= kLooksLikeMilliseconds && second < 10 * kLooksLikeMilliseconds) {
+    Note(
+        "expires_at was read as seconds but looks like milliseconds, which belong in "
+        "expires_at_ms");
+  }
+  return batch.PutExpiring(key, record.value, second);
+}
+
+Status LoadInput::AddLineTo(WriteBatch& batch) {
+  std::string_view line = WithoutReturn(line_.text);
+  // A spreadsheet may leave empty columns after the value.
+  while (source_.format == LoadFormat::kTsv && line.ends_with('\t') &&
+         line.find('\t') + 1 < line.size()) {
+    line.remove_suffix(1);
+  }
+  // JSON tells by itself whether it is whole; TSV that was cut off may look like a shorter value.
+  if (!line_.ended && source_.format == LoadFormat::kTsv) {
+    return Error(Code::kInvalidArgument,
+                 "expected a newline at the end of the last line, found the end of the input: "
+                 "the line may be cut short; if it is whole try `sed '$a\\' FILE | beach load - "
+                 "--format tsv`");
+  }
+  const auto record = source_.format == LoadFormat::kTsv ? ParseTsvLine(line)
+                      : source_.key.empty()
+                          ? ParseJsonLine(line)
+                          : ParseJsonObject(line, {.key = source_.key, .value = source_.value});
+  if (!record.ok()) {
+    return Error(record.error().code(), record.error().message() + RemedyFor(source_.format, line));
+  }
+  if (source_.hex) {
+    ASSIGN_OR_RETURN(const std::string key, FromHex(record->key));
+    ASSIGN_OR_RETURN(const std::string value, FromHex(record->value));
+    return AddRecordTo(batch, {key, value, std::nullopt});
+  }
+  if (source_.format == LoadFormat::kTsv) NoteTsvLine(line);
+  if (!source_.value.empty() && line.find("\"expires_at") != std::string_view::npos) {
+    Note("the expiry time was ignored, because --key and --value take only two fields");
+  }
+  return AddRecordTo(batch, *record);
+}
+
+std::uint32_t LoadInput::Extend(std::uint32_t checksum) const {
+  if (batches_) return crc32c::Extend(checksum, batches_->bytes());
+  if (source_.format == LoadFormat::kCsv) return crc32c::Extend(checksum, row_text_);
+  checksum = crc32c::Extend(checksum, line_.text);
+  return line_.ended ? crc32c::Extend(checksum, "\n") : checksum;
+}
+
+std::uint32_t LoadInput::records() const {
+  if (batches_) return BatchCount(batches_->batch());
+  return blank_ ? 0 : 1;
+}
+
+std::string LoadInput::Where() const {
+  if (lines_) return fmt::format("{}:{}: ", lines_->name(), first_line_);
+  return fmt::format("{}: offset {}: ", file_->name(),
+                     batches_->offset() - batches_->bytes().size());
+}
+
+}  // namespace beachdb::tools

@@ -1,0 +1,103 @@
+#include "tools/import/load_remedy.h"
+
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+namespace beachdb::tools {
+namespace {
+
+struct Sign {
+  bool (*fits)(std::string_view line);
+  std::string_view remedy;
+};
+
+bool Has(std::string_view line, std::string_view part) {
+  return line.find(part) != std::string_view::npos;
+}
+
+// Of lines without one tab. The first that fits counts.
+constexpr Sign kTsvSigns[] = {
+    {[](std::string_view l) { return l.starts_with('{'); }, "--format jsonl reads JSON lines"},
+    {[](std::string_view l) { return l.starts_with('['); },
+     "try `jq -c '.[]' FILE | beach load - --format jsonl`"},
+    {[](std::string_view l) { return l.starts_with("VERSION="); },
+     "if mdb_dump made it, without -p, try `sed -n '/^HEADER=END/,/^DATA=END/s/^ //p' FILE | "
+     "paste - - | beach load - --format hex`"},
+    {[](std::string_view l) { return l.starts_with("0x") && Has(l, " ==> 0x"); },
+     "try `sed -n 's/ ==> /\\t/p' FILE | beach load - --format hex`"},
+    {[](std::string_view l) { return l.starts_with("0x") && Has(l, " : 0x"); },
+     "try `sed -n 's/ : /\\t/p' FILE | beach load - --format hex`"},
+    {[](std::string_view l) { return Has(l, " ==> "); },
+     "try `sed -n 's/ ==> /\\t/p' FILE | beach load - --format tsv`"},
+    {[](std::string_view l) { return l.starts_with("```"); },
+     "try `grep -v '^```' FILE | beach load - --format tsv`"},
+    {[](std::string_view l) { return l.starts_with('#') || l.starts_with("//"); },
+     "`grep -v '^[#/]' FILE | beach load - --format tsv` leaves such lines out"},
+    {[](std::string_view l) { return std::count(l.begin(), l.end(), '\t') > 1; },
+     "--format csv reads tables, with names above the columns"},
+    {[](std::string_view l) { return Has(l, ",") || Has(l, ";"); },
+     "--format csv reads tables with commas or semicolons"},
+    {[](std::string_view l) { return Has(l, " : "); },
+     "try `sed 's/ : /\\t/' FILE | beach load - --format tsv`"},
+    {[](std::string_view l) { return Has(l, "="); },
+     "try `sed 's/=/\\t/' FILE | beach load - --format tsv`"},
+    {[](std::string_view l) { return Has(l, " "); },
+     "try `sed 's/ /\\t/' FILE | beach load - --format tsv`"},
+};
+constexpr std::string_view kBackslashes =
+    "where they mean themselves try `sed 's/\\\\/\\\\\\\\/g' FILE | beach load - --format tsv`";
+
+// Of lines that are no JSON, or no object.
+constexpr Sign kJsonSigns[] = {
+    {[](std::string_view l) { return l.starts_with('['); },
+     "try `jq -c '.[]' FILE | beach load - --format jsonl`"},
+    {[](std::string_view l) { return l.starts_with("//") || l.starts_with('#'); },
+     "`grep -v '^[#/]' FILE | beach load - --format jsonl` leaves such lines out"},
+    {[](std::string_view l) { return l.starts_with("```"); },
+     "try `grep -v '^```' FILE | beach load - --format jsonl`"},
+    {[](std::string_view l) { return l.starts_with('{') && !l.ends_with('}'); },
+     "if the object goes on in the next line try `jq -c . FILE | beach load - --format jsonl`"},
+    {[](std::string_view l) { return l.starts_with('{'); }, ""},
+    {[](std::string_view l) { return Has(l, "\t"); }, "--format tsv reads KEY<tab>VALUE"},
+    {[](std::string_view l) { return Has(l, ",") || Has(l, ";"); },
+     "--format csv reads tables with commas or semicolons"},
+};
+
+template <std::size_t n>
+std::string_view RemedyOf(const Sign (&signs)[n], std::string_view line) {
+  for (const Sign& sign : signs) {
+    if (sign.fits(line)) return sign.remedy;
+  }
+  return {};
+}
+
+std::string_view OfTsv(std::string_view line) {
+  if (std::count(line.begin(), line.end(), '\t') != 1) return RemedyOf(kTsvSigns, line);
+  return Has(line, "\\") ? kBackslashes : "";
+}
+
+std::string_view OfJson(std::string_view line) {
+  const auto object = nlohmann::json::parse(line.begin(), line.end(), nullptr, false);
+  if (!object.is_object()) return RemedyOf(kJsonSigns, line);
+  if (!object.contains("key") || !object.contains("value")) {
+    return "--key and --value name the fields; of one object with all records try `jq -c "
+           "'to_entries[]' FILE | beach load - --format jsonl`";
+  }
+  const std::size_t known = 2 + object.count("expires_at") + object.count("expires_at_ms");
+  return object.size() > known ? "--key key --value value takes these two alone" : "";
+}
+
+}  // namespace
+
+std::string RemedyFor(LoadFormat format, std::string_view line) {
+  constexpr std::size_t kLooked = 64u << 10;  // bytes
+  line = line.substr(0, kLooked);
+  while (line.ends_with('\r') || line.ends_with(' ')) line.remove_suffix(1);
+  std::string_view remedy;
+  if (format == LoadFormat::kTsv) remedy = OfTsv(line);
+  if (format == LoadFormat::kJsonl) remedy = OfJson(line);
+  return remedy.empty() ? std::string() : "; " + std::string(remedy);
+}
+
+}  // namespace beachdb::tools

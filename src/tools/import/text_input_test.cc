@@ -1,0 +1,184 @@
+#include "tools/import/text_input.h"
+
+#include <zstd.h>
+
+#include <cstdint>
+#include <filesystem>
+#include <fstream>
+#include <string>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <isa-l/igzip_lib.h>
+#include <lz4frame.h>
+
+#include "base/random.h"
+
+namespace beachdb::tools::text_input_test {
+namespace {
+
+using std::string_literals::operator""s;
+using ::testing::HasSubstr;
+
+std::string Gzip(const std::string& text) {
+  std::string out(text.size() * 2 + 1000, '\0');
+  isal_zstream stream{};
+  isal_deflate_stateless_init(&stream);
+  stream.gzip_flag = IGZIP_GZIP;
+  stream.end_of_stream = 1;
+  std::string in = text;
+  stream.next_in = reinterpret_cast<std::uint8_t*>(in.data());
+  stream.avail_in = static_cast<std::uint32_t>(in.size());
+  stream.next_out = reinterpret_cast<std::uint8_t*>(out.data());
+  stream.avail_out = static_cast<std::uint32_t>(out.size());
+  EXPECT_EQ(isal_deflate_stateless(&stream), COMP_OK);
+  out.resize(stream.total_out);
+  return out;
+}
+
+std::string Zstd(const std::string& text) {
+  std::string out(ZSTD_compressBound(text.size()), '\0');
+  const std::size_t size = ZSTD_compress(out.data(), out.size(), text.data(), text.size(), 3);
+  EXPECT_EQ(ZSTD_isError(size), 0u);
+  out.resize(size);
+  return out;
+}
+
+std::string Lz4(const std::string& text) {
+  std::string out(LZ4F_compressFrameBound(text.size(), nullptr), '\0');
+  const std::size_t size =
+      LZ4F_compressFrame(out.data(), out.size(), text.data(), text.size(), nullptr);
+  EXPECT_EQ(LZ4F_isError(size), 0u);
+  out.resize(size);
+  return out;
+}
+
+// ASCII in UTF-16.
+std::string Utf16(const std::string& text, const std::string& mark, bool low_first) {
+  std::string bytes = mark;
+  for (const char c : text) bytes += low_first ? std::string{c, '\0'} : std::string{'\0', c};
+  return bytes;
+}
+
+class TextInputTest : public ::testing::Test {
+ protected:
+  ~TextInputTest() override { std::filesystem::remove(path_); }
+
+  // All of a file with those bytes, read in pieces of that size; an error in its words.
+  std::string Read(const std::string& bytes, std::size_t piece = 1u << 20) const {
+    std::ofstream(path_, std::ios::binary) << bytes;
+    auto input = TextInput::Open(path_);
+    EXPECT_TRUE(input.ok());
+    const std::string first = ReadAll(*input, piece);
+    if (first.starts_with("error: ")) return first;
+    EXPECT_TRUE(input->Rewind().ok());
+    EXPECT_TRUE(ReadAll(*input, piece) == first) << "the second time, too";
+    EXPECT_EQ(input->file().bytes_read(), bytes.size());
+    return first;
+  }
+
+  const std::string path_ = ::testing::TempDir() + "text_input_" +
+                            ::testing::UnitTest::GetInstance()->current_test_info()->name();
+
+ private:
+  static std::string ReadAll(TextInput& input, std::size_t piece) {
+    std::string text;
+    std::string buffer(piece, '\0');
+    for (;;) {
+      const auto got = input.Read(buffer);
+      if (!got.ok()) return "error: " + got.error().message();
+      if (*got == 0) return text;
+      text.append(buffer, 0, *got);
+    }
+  }
+};
+
+TEST_F(TextInputTest, WhatHasNoMarkIsReadByteByByteAsItIs) {
+  std::string all;
+  for (int byte = 0; byte < 256; ++byte) all.push_back(static_cast<char>(byte));
+  for (const std::string& bytes :
+       {""s, "\n"s, "a"s, "conch\tspiral\r\nwhelk\t\n"s, all, "\0\0\0\1\tv\n\0\0\0\2\tw\n"s,
+        "a\0\tv\nb\0\tw\n"s, "\xff\xfe\x12\x34\tv\n\xff\xff\tw\n"s}) {
+    for (const std::size_t piece : {1u, 3u, 1000u}) EXPECT_EQ(Read(bytes, piece), bytes);
+  }
+}
+
+TEST_F(TextInputTest, WhatWasCompressedIsReadAsItWas) {
+  Random random(7);
+  std::string large;
+  for (int i = 0; i < 60'000; ++i)
+    large += "key" + std::to_string(random.Uniform(100'000)) + "\tv\n";
+  for (const std::string& text : {"conch\tspiral\n"s, large}) {
+    for (const auto& compress : {Gzip, Zstd, Lz4}) {
+      for (const std::size_t piece : {7u, 100'000u}) {
+        if (piece < 100 && text.size() > 1000) continue;  // that takes long
+        EXPECT_TRUE(Read(compress(text), piece) == text);
+      }
+      EXPECT_TRUE(Read(compress(text) + compress("more\t1\n")) == text + "more\t1\n")
+          << "two, one behind the other";
+      const std::string bytes = compress(text);
+      EXPECT_THAT(Read(bytes.substr(0, bytes.size() - 5)), HasSubstr("is cut short"));
+    }
+  }
+  std::string damaged = Gzip(large);
+  damaged[damaged.size() / 2] ^= 0x10;
+  EXPECT_THAT(Read(damaged), HasSubstr("error: " + path_ + ": the compressed bytes are damaged"));
+}
+
+TEST_F(TextInputTest, AMarkOfTheByteOrderIsNoText) {
+  const std::string text = "conch\tspiral\nwhelk\tleft\n";
+  EXPECT_EQ(Read("\xef\xbb\xbf" + text), text);
+  EXPECT_EQ(Read("\xef\xbb\xbf\xef\xbb\xbf" + text), "\xef\xbb\xbf" + text) << "the first alone";
+  for (const std::size_t piece : {1u, 1000u}) {
+    EXPECT_EQ(Read(Utf16(text, "\xff\xfe", true), piece), text);
+    EXPECT_EQ(Read(Utf16(text, "\xfe\xff", false), piece), text);
+  }
+  EXPECT_EQ(Read(Gzip(Utf16(text, "\xff\xfe", true))), text);
+  EXPECT_EQ(Read("\xff\xfe\x9d\x8c\x09\x00\x3d\xd8\x1a\xdc\x0a\x00"s),
+            "\xe8\xb2\x9d\t\xf0\x9f\x90\x9a\n");
+  EXPECT_THAT(Read("\xff\xfe\x61\x00\x09\x00\x0a\x00\x3d\xd8\x62\x00"s),
+              HasSubstr("offset 8: expected UTF-16, found half a character"));
+  EXPECT_THAT(Read("\xff\xfe\x61\x00\x09\x00\x0a\x00\x62"s), HasSubstr("cut short"));
+}
+
+TEST_F(TextInputTest, Utf16WithoutAMarkIsRefusedWithTheCommandThatHelps) {
+  const std::string text = "conch\tspiral\n";
+  EXPECT_THAT(Read(Utf16(text, "", true)), HasSubstr("`iconv -f UTF-16LE -t UTF-8 FILE`"));
+  EXPECT_THAT(Read(Utf16(text, "", false)), HasSubstr("`iconv -f UTF-16BE -t UTF-8 FILE`"));
+}
+
+TEST_F(TextInputTest, LinesOfOldMacsEndToo) {
+  EXPECT_EQ(Read("conch\tspiral\rwhelk\tleft\r"), "conch\tspiral\nwhelk\tleft\n");
+  EXPECT_EQ(Read("conch\tspiral\r\nwhelk\tleft\r\n"), "conch\tspiral\r\nwhelk\tleft\r\n");
+}
+
+TEST_F(TextInputTest, WhatOnlyOtherProgramsReadIsNamed) {
+  const struct {
+    std::string bytes;
+    const char* said;
+  } kCases[] = {
+      {"\xfd\x37zXZ\0\0\4"s, "is compressed by xz: `xz -dc FILE` prints what is in it"},
+      {"BZh91AY&SY\x12\x34"s, "is compressed by bzip2"},
+      {"PK\x03\x04\x14\0\6\0"s, "is a workbook or another zip archive: save the sheet as CSV"},
+      {"SQLite format 3\0\x10\0"s, "is an SQLite database"},
+  };
+  for (const auto& c : kCases) {
+    EXPECT_THAT(Read(c.bytes), HasSubstr("error: " + path_ + " " + c.said));
+  }
+  EXPECT_EQ(Read("BZh9 is a key\t1\n"), "BZh9 is a key\t1\n");
+}
+
+TEST_F(TextInputTest, ByteOrderMarkForKeepsAnyFirstLineAsItIs) {
+  for (const std::string& line :
+       {"conch\tspiral"s, "\xef\xbb\xbf\tvalue"s, "\x1f\x8b\x08\tv"s, "\x28\xb5\x2f\xfd\tv"s,
+        "\xff\xfe\x61\0\tv"s, "\xfe\xff\tv"s, "PK\x03\x04\tv"s, "k\0e\0y\0\t\0v\0"s, "\0k\0\t\0v"s,
+        "\0\0\0\1\t\0\0\0\1"s}) {
+    const std::string lines = line + "\n\0 the next\tv\n"s;
+    EXPECT_EQ(Read(std::string(ByteOrderMarkFor(line)) + lines), lines);
+  }
+  EXPECT_EQ(ByteOrderMarkFor("conch\tspiral"), "");
+  EXPECT_EQ(ByteOrderMarkFor("\0\0\0\1\t\0\0\0\1"s), "") << "keys are numbers often enough";
+}
+
+}  // namespace
+}  // namespace beachdb::tools::text_input_test

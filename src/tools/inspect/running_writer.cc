@@ -1,0 +1,122 @@
+#include "tools/inspect/running_writer.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <map>
+#include <string_view>
+#include <utility>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "format/file_names.h"
+#include "tools/inspect/event_file.h"
+
+namespace beachdb::tools {
+namespace {
+
+using Json = nlohmann::json;
+
+// Who holds the lock of the directory, in the words of io/posix_file_lock.h; nullopt: nobody. Asks
+// without taking it, so no writer can be in the way of this, nor this in that of a writer.
+std::optional<std::string> HolderOf(const std::string& directory) {
+  const int fd = ::open(JoinPath(directory, kLockName).c_str(), O_RDONLY | O_CLOEXEC);
+  if (fd < 0) return std::nullopt;
+  struct flock whole {};
+  whole.l_type = F_RDLCK;
+  whole.l_whence = SEEK_SET;
+  const bool held = ::fcntl(fd, F_OFD_GETLK, &whole) == 0 && whole.l_type != F_UNLCK;
+  char line[512];
+  const ssize_t size = held ? ::pread(fd, line, sizeof line, 0) : 0;
+  ::close(fd);
+  if (!held) return std::nullopt;
+  const std::string_view text(line, static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
+  if (text.empty()) return "another process";
+  return EscapeBytes(text.substr(0, text.find('\n')), sizeof line);
+}
+
+// Adds up the events of one opening: those since the lock was taken. Times are ISO 8601 in UTC, and
+// compare as text.
+class Account {
+ public:
+  explicit Account(std::string since) : since_(std::move(since)) {}
+
+  void Add(const Json& event) {
+    if (EventWord(event, "time").substr(0, since_.size()) < since_) return;
+    const std::string kind = EventWord(event, "event");
+    const std::string detail = EventWord(event, "detail");
+    // Who had the database before, in the same second.
+    if (kind == "close" || kind == "recovery") *this = Account(since_);
+    heard_ = true;
+    if (kind == "open") {
+      complete_ = true;
+    } else if (kind == "flush" || kind == "compaction" || kind == "move") {
+      AddJob(event, kind);
+    } else if (kind == "stall") {
+      ++work_.long_stalls;
+      work_.stall_micros_max = std::max(work_.stall_micros_max, EventNumber(event, "micros"));
+      work_.stall_reason = detail;
+    } else if (kind == "failure") {  // "flush: no space: ..."
+      failing_[detail.substr(0, detail.find(':'))] = detail;
+    } else if (kind == "repair") {  // "flush"
+      failing_.erase(detail);
+    } else if (kind == "read_only") {
+      read_only_ = "read-only until it is opened again: " + detail;
+    }
+  }
+
+  std::optional<std::string> BackgroundError() const {
+    if (!heard_) return std::nullopt;
+    if (!read_only_.empty() || failing_.empty()) return read_only_;
+    return failing_.begin()->second;
+  }
+  std::optional<WriterWork> Work() const { return complete_ ? std::optional(work_) : std::nullopt; }
+
+ private:
+  void AddJob(const Json& event, const std::string& kind) {
+    const std::uint64_t level = EventNumber(event, "output_level");
+    if (level >= work_.levels.size()) return;
+    LevelWork& into = work_.levels[level];
+    into.bytes_read += EventNumber(event, "bytes_read");
+    into.bytes_written += EventNumber(event, "bytes_written");
+    into.entries_dropped +=
+        EventNumber(event, "shadowed") + EventNumber(event, "tombstones_dropped");
+    if (kind == "flush") ++work_.flushes;
+    if (kind == "compaction") ++into.compactions;
+    if (kind == "move") ++into.trivial_moves;
+  }
+
+  std::string since_;  // to the second
+  bool heard_ = false;
+  bool complete_ = false;  // from the opening on
+  WriterWork work_;
+  std::map<std::string, std::string> failing_;  // by what fails
+  std::string read_only_;
+};
+
+// "2026-01-02T03:04:05", as the holder says at the end of its line.
+std::string SinceOf(const std::string& holder) {
+  constexpr std::string_view kSince = " since ";
+  constexpr std::size_t kToTheSecond = 19;
+  const std::size_t since = holder.rfind(kSince);
+  // A lock without a name: no event is known to be of its holder.
+  return since == std::string::npos ? "~" : holder.substr(since + kSince.size(), kToTheSecond);
+}
+
+}  // namespace
+
+Result<std::optional<RunningWriter>> RunningWriter::Of(const std::string& directory) {
+  std::optional<std::string> holder = HolderOf(directory);
+  if (!holder) return std::optional<RunningWriter>();
+  RunningWriter writer;
+  writer.who = *std::move(holder);
+  ASSIGN_OR_RETURN(EventFile file, EventFile::Open(PosixFileSystem(), directory));
+  Account account(SinceOf(writer.who));
+  RETURN_IF_ERROR(file.Read([&](const Json& event, std::string_view) { account.Add(event); }));
+  writer.background_error = account.BackgroundError();
+  writer.work = account.Work();
+  return std::optional(std::move(writer));
+}
+
+}  // namespace beachdb::tools

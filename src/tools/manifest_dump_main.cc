@@ -1,6 +1,0 @@
-// manifest_dump: what a MANIFEST says, edit by edit.
-#include "tools/dump_program.h"
-
-int main(int argc, char** argv) {
-  return beachdb::tools::RunManifestDump(argc, argv, BEACHDB_VERSION);
-}

@@ -1,4 +1,0 @@
-// sst_dump: what a table file holds.
-#include "tools/dump_program.h"
-
-int main(int argc, char** argv) { return beachdb::tools::RunSstDump(argc, argv, BEACHDB_VERSION); }

@@ -1,4 +1,0 @@
-// wal_dump: what a log file holds.
-#include "tools/dump_program.h"
-
-int main(int argc, char** argv) { return beachdb::tools::RunWalDump(argc, argv, BEACHDB_VERSION); }
