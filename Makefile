@@ -126,7 +126,7 @@ proof-programs: ## build what the proof runs
 	@scripts/build release crash
 
 .PHONY: proof
-proof: proof-programs ## every campaign of docs/testing.md at length: MINUTES=30, after the builds
+proof: proof-programs ## every campaign of docs/internals/testing.md at length: MINUTES=30, after the builds
 	@scripts/proof --minutes $(or $(MINUTES),30)
 
 .PHONY: proof-long

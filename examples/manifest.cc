@@ -16,7 +16,7 @@ using beachdb::Db;
 using beachdb::Error;
 using beachdb::Status;
 
-// docs/formats/README.md tells the rest.
+// docs/reference/formats/README.md tells the rest.
 const char* Meaning(const std::string& name) {
   if (name == "CURRENT") return "the name of the MANIFEST that counts";
   if (name == "IDENTITY") return "who this database is: files of another one are refused";

@@ -1,5 +1,5 @@
 // CRC-32C of a log record, of a data block, of a compaction's read.
-// docs/decisions/0002-isa-l-for-crc32c.md says why it is ISA-L's.
+// docs/internals/decisions/0002-isa-l-for-crc32c.md says why it is ISA-L's.
 #include <cstdint>
 #include <string>
 

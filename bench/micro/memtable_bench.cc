@@ -1,6 +1,7 @@
 // The memtable's two structures side by side: random 16-byte keys and 100-byte values unless the
-// name says otherwise. Every number is per entry. docs/decisions/0003-memtable-structure.md keeps
-// the ratios; run in one go and compare within the run, for absolute numbers move with the machine.
+// name says otherwise. Every number is per entry.
+// docs/internals/decisions/0003-memtable-structure.md keeps the ratios; run in one go and compare
+// within the run, for absolute numbers move with the machine.
 #include <array>
 #include <cstdint>
 #include <cstring>

@@ -1,6 +1,6 @@
 // Tables: building, and reading what is cached. 16-byte keys and 100-byte values, blocks of 4 KiB,
 // no compression unless the name says otherwise. Numbers are per entry or per lookup.
-// docs/decisions/0004-block-layout.md keeps them; compare within one run.
+// docs/internals/decisions/0004-block-layout.md keeps them; compare within one run.
 #include <cstdint>
 #include <cstring>
 #include <memory>

@@ -1,6 +1,6 @@
-// What a log append, a sync and a recovery cost. docs/decisions/0005-wal.md keeps the ratios; run
-// in one go and compare within the run, for absolute numbers move with the machine. The files are
-// made in the working directory: run where the database would be.
+// What a log append, a sync and a recovery cost. docs/internals/decisions/0005-wal.md keeps the
+// ratios; run in one go and compare within the run, for absolute numbers move with the machine. The
+// files are made in the working directory: run where the database would be.
 #include <cstdint>
 #include <filesystem>
 #include <memory>

@@ -9,7 +9,7 @@
 //
 // A backup is there, whole and durable, when CreateBackup has returned ok; whatever interrupts it
 // leaves the backups before it as they were. A repository needs nothing from the database that it
-// was made of. docs/formats/backup.md says what lies in it.
+// was made of. docs/reference/formats/backup.md says what lies in it.
 //
 // Thread safety: all calls. One process and one call at a time may create or prune in a repository
 // (kBusy, which names the holder); who lists, verifies and restores writes nothing there and takes

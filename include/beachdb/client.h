@@ -125,8 +125,9 @@ class Client {
   Status Watch(const Words& keys);
   Status Commit(const WriteBatch& batch, Durability durability = Durability::kSync);
 
-  // Any verb of docs/resp.md: {"INCR", "visits"}, {"BEACH.EXPLAIN", "GET", "conch"}. What a verb
-  // changes of the connection (SELECT, MULTI) is lost with it: use ClientOptions, and Pipeline.
+  // Any verb of docs/reference/resp.md: {"INCR", "visits"}, {"BEACH.EXPLAIN", "GET", "conch"}. What
+  // a verb changes of the connection (SELECT, MULTI) is lost with it: use ClientOptions, and
+  // Pipeline.
   Answer Call(const Words& words, Durability durability = Durability::kSync);
   // All are sent before an answer is awaited, and run in their order: writes share their syncs.
   // None is repeated.

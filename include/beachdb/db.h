@@ -18,11 +18,11 @@
 // one there does nothing to the database. So fork first and open then: a child opens databases of
 // its own, or what the parent has open by OpenReadOnly. POSIX promises to the child of a process
 // with threads no more than async-signal-safe calls; BeachDB and glibc work there nevertheless,
-// other libraries may not (docs/requirements.md). A function of yours that the database calls
-// (listener, log, clock, progress) may fork, but must not return in the child.
-// Errors: values (result.h). After a failed sync the database is read-only until it is reopened:
-// writes return kShutDown with the cause, reads go on. With a full disk writes return kNoSpace and
-// resume by themselves when there is space again.
+// other libraries may not (docs/reference/requirements.md). A function of yours that the database
+// calls (listener, log, clock, progress) may fork, but must not return in the child. Errors: values
+// (result.h). After a failed sync the database is read-only until it is reopened: writes return
+// kShutDown with the cause, reads go on. With a full disk writes return kNoSpace and resume by
+// themselves when there is space again.
 #pragma once
 
 #include <cstdint>

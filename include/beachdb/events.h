@@ -1,9 +1,9 @@
 // What the database did on its own account: flushes, compactions, recoveries, stalls, failures.
 //
 // Every event goes to the listener of Db::SetEventListener, to Db::RecentEvents, and as one JSON
-// line to EVENTS.log in the database's directory (docs/formats/events.md), which `beach events` and
-// `beach why` read. That file is for people: it is not synced, nothing depends on it, and what
-// cannot be written to it is only missing there.
+// line to EVENTS.log in the database's directory (docs/reference/formats/events.md), which `beach
+// events` and `beach why` read. That file is for people: it is not synced, nothing depends on it,
+// and what cannot be written to it is only missing there.
 //
 // Thread safety: plain values.
 #pragma once

@@ -14,7 +14,7 @@
 // parts make equal keys, and EncodeKey(a) + EncodeKey(b) is EncodeKey(a, b). Every key that begins
 // with the parts of `key` lies from `key` up to, and not at, key + '\xff'.
 //
-// The bytes are a format that stays as it is: docs/formats/key.md.
+// The bytes are a format that stays as it is: docs/reference/formats/key.md.
 //
 // Limits: Put takes keys of kMinKeySize to kMaxKeySize bytes. A number has 1 to 9, a string 3 more
 // than its own, and one for each zero byte in it.

@@ -64,7 +64,7 @@ struct Options {
   Compression bottom_compression = Compression::kLz4;
   // Write tables that nobody is about to read past the page cache (O_DIRECT), where the file system
   // can: reads keep their cached pages. Unless `direct_reads` is on, these go through it: the upper
-  // levels (docs/tuning.md says how much), and what is made beside readers or when idle.
+  // levels (docs/operations/tuning.md says how much), and what is made beside readers or when idle.
   bool direct_writes = true;
   // Read tables past the page cache (O_DIRECT) where the file system can: for data far larger than
   // memory, of which the page cache would hold the hot blocks a second time. All memory that reads

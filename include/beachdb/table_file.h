@@ -10,7 +10,7 @@
 //   return db.Ingest({"/data/shells.sst"});
 //
 // Any number of them can be made at the same time, by other processes and on other machines: they
-// have identities of their own (docs/formats/sstable.md).
+// have identities of their own (docs/reference/formats/sstable.md).
 //
 // Thread safety: none. Memory: about 1.5 MiB and 8 bytes for every key.
 #pragma once

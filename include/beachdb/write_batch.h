@@ -13,7 +13,8 @@
 // RequireUnchanged, write. Whatever the order of the calls, preconditions look at the state before
 // the batch.
 //
-// Its bytes are the same in memory, in the write-ahead log and on the wire (docs/formats/batch.md).
+// Its bytes are the same in memory, in the write-ahead log and on the wire
+// (docs/reference/formats/batch.md).
 //
 // Thread safety: none; a batch and a builder belong to one thread at a time.
 // Errors: every operation checks the limits of the data model; a refused one (kInvalidArgument)

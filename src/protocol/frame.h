@@ -1,5 +1,5 @@
 // A frame of the native protocol: around every request and every reply.
-// Specified in docs/protocol.md; its examples are checked by frame_test.cc.
+// Specified in docs/reference/protocol.md; its examples are checked by frame_test.cc.
 //
 //   offset  size  field
 //        0     2  magic             BE AC: no request of RESP begins so

@@ -19,7 +19,7 @@ std::string AnMGet() {
 }
 
 TEST(FrameTest, IsWhatTheManualShows) {
-  const DocPage page("docs/protocol.md");
+  const DocPage page("docs/reference/protocol.md");
   const std::string request = AnMGet();
   EXPECT_EQ(page.Example(0), request);
   EXPECT_EQ(request[page.Row("flags").offset], 2);

@@ -63,7 +63,8 @@ bool IsToldOtherwise(const Member& member) {
       "FindingName",         // in the JSON of an explanation
       "EventKindName",       // in that of an event
       "VersionKindName",     // in that of a version
-      // Templates, for types of C++. Other languages put the bytes of docs/formats/key.md together.
+      // Templates, for types of C++. Other languages put the bytes of docs/reference/formats/key.md
+      // together.
       "KeyNumber",
       "EncodeKey",
       "DecodeKey",

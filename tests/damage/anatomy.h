@@ -64,8 +64,8 @@ class Anatomy {
   Role RoleOf(const std::string& file) const { return files_.at(file).role; }
 
   // The state that this damage may leave instead of being noticed, by the blind spot that
-  // docs/formats/wal.md admits: no record that survives vouches for what is damaged. nullptr: it
-  // must be noticed, or change nothing.
+  // docs/reference/formats/wal.md admits: no record that survives vouches for what is damaged.
+  // nullptr: it must be noticed, or change nothing.
   const Model* OlderFor(const std::vector<Range>& damage) const;
   // Why damage to this byte may pass unnoticed; nullptr: it may not.
   const char* WhyHarmless(const std::string& file, std::uint64_t offset) const;

@@ -8,7 +8,8 @@
 //   3. Every name of the list has exactly one site.
 //   4. A sync, a sync of a directory, a rename, a removal, a truncation or WriteFileSynced stands
 //      inside one of those calls: no step of the order without a name.
-// In docs/failpoints.md: one row for each point, in the order of the list, with the same words.
+// In docs/internals/failpoints.md: one row for each point, in the order of the list, with the same
+// words.
 //
 // Reads files only.
 #pragma once

@@ -21,7 +21,7 @@ TEST(FailpointMarksTest, ListAndSourcesAgreeAndEverySyncHasAName) {
 }
 
 TEST(FailpointMarksTest, ListAndPageAgree) {
-  std::ifstream in(std::string(BEACHDB_SOURCE_DIR) + "/docs/failpoints.md");
+  std::ifstream in(std::string(BEACHDB_SOURCE_DIR) + "/docs/internals/failpoints.md");
   std::ostringstream page;
   page << in.rdbuf();
   EXPECT_THAT(CheckPage(page.str()), IsEmpty());

@@ -1,5 +1,5 @@
-// docs/formats/*.ksy are true: parsers that are generated from them, and know nothing of our code,
-// find in our files what the dump programs find. See README.md.
+// docs/reference/formats/*.ksy are true: parsers that are generated from them, and know nothing of
+// our code, find in our files what the dump programs find. See README.md.
 //
 // Without node or its packages these tests are skipped, and say why.
 #include <cstdlib>

@@ -1,5 +1,5 @@
 // The power is cut at every event of short workloads and at many of longer ones, and again while
-// the database recovers from that. docs/simulated-disk.md says what a cut may leave.
+// the database recovers from that. docs/internals/simulated-disk.md says what a cut may leave.
 //
 // A campaign (tests/support/campaign_seeds.h) runs longer workloads, with every event cut (400 of
 // the longest) and more nested cuts; the quick test runs one seed and samples the cuts. BEACHDB_CUT

@@ -36,11 +36,11 @@ SIM_TEST(VerbsTest, EachAnswersAsTheScriptSays) {
 }
 
 TEST(VerbsTest, TheManualHasEveryVerbAndEveryOption) {
-  const std::string verbs = protocol::Lower(TextOf("docs/resp.md"));
+  const std::string verbs = protocol::Lower(TextOf("docs/reference/resp.md"));
   for (const service::Verb& verb : service::BuiltinVerbs().all()) {
     EXPECT_NE(verbs.find("`" + std::string(verb.name)), std::string::npos) << verb.name;
   }
-  const std::string options = TextOf("docs/server.md");
+  const std::string options = TextOf("docs/operations/server.md");
   for (const service::Setting& setting : service::AllSettings()) {
     const std::string row = std::string("| `") + setting.name + "` | " + setting.Get({});
     EXPECT_NE(options.find(row), std::string::npos) << row;

@@ -1,6 +1,7 @@
-// The byte tables and worked examples of a page of docs/formats/, for the test that executes them.
+// The byte tables and worked examples of a page of docs/reference/formats/, for the test that
+// executes them.
 //
-//   const DocPage page("docs/formats/file_header.md");
+//   const DocPage page("docs/reference/formats/file_header.md");
 //   EXPECT_EQ(page.Example(0), EncodeFileHeader(...));       // the first ```hex block
 //   EXPECT_EQ(page.Row("checksum").offset, kChecksumAt);     // the row of that field
 //

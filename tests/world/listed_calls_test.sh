@@ -2,7 +2,7 @@
 # Who builds a sandbox from the manual's list of system calls is killed by the first one that it
 # lacks. So the examples, which use all of the API between them, make no other.
 set -euo pipefail
-manual=$(cd "$(dirname "$0")/../.." && pwd)/docs/requirements.md
+manual=$(cd "$(dirname "$0")/../.." && pwd)/docs/reference/requirements.md
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 strace -qq -o /dev/null true 2> /dev/null || { echo "skipped: strace cannot trace here"; exit 0; }
@@ -23,7 +23,7 @@ listed=$(sed -n '/^### System calls/,$p' "$manual")
 status=0
 for call in $made; do
   if [[ $listed != *"\`$call\`"* ]] && ! grep -qw "$call" <<< "$not_ours"; then
-    echo "FAILED: docs/requirements.md does not name $call"
+    echo "FAILED: docs/reference/requirements.md does not name $call"
     status=1
   fi
 done

@@ -1,5 +1,5 @@
 // A service opens its databases, then gives up system calls, as hardened ones do. What
-// docs/requirements.md says a database can do without, it does without.
+// docs/reference/requirements.md says a database can do without, it does without.
 #include <sys/syscall.h>
 
 #include <cerrno>

@@ -5,7 +5,8 @@
 //
 // How: a global epoch counts up. A guard writes the epoch that it found into its thread's slot; an
 // object is tagged with the epoch in which it was retired, and freed once the epoch has moved on
-// and no slot holds a number up to the tag. docs/decisions/0006-epochs.md has the measurements.
+// and no slot holds a number up to the tag. docs/internals/decisions/0006-epochs.md has the
+// measurements.
 //
 // Thread safety: all of it, from any thread. A guard belongs to the thread that made it; guards
 // nest. Keep one for microseconds, never across I/O or user code: while it lives, nothing retired

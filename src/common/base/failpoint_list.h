@@ -1,5 +1,5 @@
-// Every failpoint there is: the one list that `beach failpoints` prints, docs/failpoints.md shows,
-// and tests/failpoints compares with the marks in the sources.
+// Every failpoint there is: the one list that `beach failpoints` prints,
+// docs/internals/failpoints.md shows, and tests/failpoints compares with the marks in the sources.
 //
 // A site carries the mark `// FAILPOINT: <name>` and calls one function of base/failpoint.h, by the
 // kind of the point; each point has exactly one site.

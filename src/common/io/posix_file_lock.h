@@ -4,7 +4,7 @@
 // Children of the holder have no part in it (io/private_descriptors.h).
 //
 // The contents are for people and for the message of the second opener; nothing is decided by them.
-// Format: docs/formats/lock.md.
+// Format: docs/reference/formats/lock.md.
 #pragma once
 
 #include <memory>

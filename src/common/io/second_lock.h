@@ -6,7 +6,7 @@
 // time: hence the lock covers a range of bytes that belongs to this directory alone, by the number
 // of its inode. They lie far behind the end of the file, which stays as it is. Their count tells
 // the process that holds them, which the kernel does not say of such a lock.
-// docs/formats/lock.md.
+// docs/reference/formats/lock.md.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,5 @@
-// Which disks a power cut may leave behind. docs/simulated-disk.md gives the source of each rule.
+// Which disks a power cut may leave behind. docs/internals/simulated-disk.md gives the source of
+// each rule.
 //
 // A DiskHistory walks along the journal of a run and keeps, for every file, the bytes that are
 // durable and the writes that no sync has covered yet; the same for names. At any event a cut

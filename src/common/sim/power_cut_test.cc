@@ -1,4 +1,4 @@
-// What a power cut may and may not do, rule by rule (docs/simulated-disk.md).
+// What a power cut may and may not do, rule by rule (docs/internals/simulated-disk.md).
 #include "sim/power_cut.h"
 
 #include <memory>

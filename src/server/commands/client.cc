@@ -23,7 +23,8 @@ std::uint64_t SecondsSince(std::uint64_t then, std::uint64_t now) {
   return (now - std::min(now, then)) / kSecond;
 }
 
-// The fields are those of Redis 7.2, in its order. docs/resp.md explains the constant ones.
+// The fields are those of Redis 7.2, in its order. docs/reference/resp.md explains the constant
+// ones.
 std::string ClientLine(const ClientCard& card, std::uint64_t now) {
   const ClientActivity& activity = *card.activity;
   const std::uint64_t queued = activity.queued, unparsed = activity.unparsed_bytes,

@@ -1,5 +1,5 @@
-// The HTTP paths and their responses (docs/http.md). HTTP only reads, with the same users and
-// rights as the main port. All functions are thread-safe.
+// The HTTP paths and their responses (docs/reference/http.md). HTTP only reads, with the same users
+// and rights as the main port. All functions are thread-safe.
 #pragma once
 
 #include <cstdint>

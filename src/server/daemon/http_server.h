@@ -1,5 +1,5 @@
-// The HTTP/1.1 server (docs/http.md). One event thread owns all connections and answers the health
-// probes itself. Everything that may wait runs in a pool:
+// The HTTP/1.1 server (docs/reference/http.md). One event thread owns all connections and answers
+// the health probes itself. Everything that may wait runs in a pool:
 //
 //   event thread -+- /health, /ready ------------------------------------------> response
 //                 +- password pool, for new credentials -+- /metrics, /status -> response

@@ -14,7 +14,8 @@ std::string WriteFailureText(const Error& error) {
 std::string ClockText(std::uint64_t lead_ms) {
   return "the system clock was set back, and the time of TTLs is " +
          std::to_string(lead_ms / 1000) +
-         " s ahead of it; check the clock, and read \"Time\" in docs/server.md before a restart";
+         " s ahead of it; check the clock, and read \"Time\" in docs/operations/server.md before a "
+         "restart";
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // The record of a backup: which state of which database it is, and which files make it up.
-// Specified in docs/formats/backup.md.
+// Specified in docs/reference/formats/backup.md.
 //
 //   beachdb-backup 1
 //   id 3

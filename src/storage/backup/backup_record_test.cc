@@ -41,7 +41,7 @@ TEST(BackupRecordTest, WhatIsWrittenIsRead) {
 }
 
 TEST(BackupRecordTest, TheExampleOfThePageIsARecord) {
-  std::ifstream in(BEACHDB_SOURCE_DIR "/docs/formats/backup.md");
+  std::ifstream in(BEACHDB_SOURCE_DIR "/docs/reference/formats/backup.md");
   const std::string page{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
   const std::string begin = "```text\n";
   const std::size_t at = page.find(begin);

@@ -1,4 +1,4 @@
-// The directory of backups. Specified in docs/formats/backup.md.
+// The directory of backups. Specified in docs/reference/formats/backup.md.
 //
 //   REPOSITORY              one line that says what this is
 //   LOCK                    held by who creates or prunes

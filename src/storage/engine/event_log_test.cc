@@ -59,8 +59,9 @@ class EventLogTest : public testing::Test {
 };
 
 TEST_F(EventLogTest, TheFormatIsThatOfItsPage) {
-  // The example of docs/formats/events.md.
-  const std::string page = Contents(std::string(BEACHDB_SOURCE_DIR) + "/docs/formats/events.md");
+  // The example of docs/reference/formats/events.md.
+  const std::string page =
+      Contents(std::string(BEACHDB_SOURCE_DIR) + "/docs/reference/formats/events.md");
   const std::size_t begin = page.find("```json\n") + 8;
   ASSERT_NE(page.find("```json\n"), std::string::npos);
   Event event{.kind = EventKind::kFlush,

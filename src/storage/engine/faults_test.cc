@@ -1,4 +1,5 @@
-// The engine when the disk fails it: what docs/semantics.md says under "Errors", fault by fault.
+// The engine when the disk fails it: what docs/reference/semantics.md says under "Errors", fault by
+// fault.
 #include <algorithm>
 #include <atomic>
 #include <filesystem>

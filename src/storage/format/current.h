@@ -1,5 +1,5 @@
 // CURRENT: the one file of a fixed name that says which MANIFEST is alive.
-// Specified in docs/formats/current.md.
+// Specified in docs/reference/formats/current.md.
 //
 //   MANIFEST-000009 <8 hex digits: CRC-32C of the name>\n
 //

@@ -40,7 +40,8 @@ class DumpLine {
   explicit DumpLine(std::string_view label) : label_(label) {}
   // Tells of a part of what the line before it tells of: text is set in.
   static DumpLine PartOf(std::string_view label);
-  // `bytes` of the file at `offset`, and what they mean, as in the hex examples of docs/formats:
+  // `bytes` of the file at `offset`, and what they mean, as in the hex examples of
+  // docs/reference/formats:
   //   text   00001000: 70 6e 2e e2                                      | checksum e22e6e70
   //   JSON   {"line":"hex","offset":4096,"hex":"706e2ee2","meaning":"checksum e22e6e70"}
   static DumpLine Hex(std::uint64_t offset, std::string_view bytes, std::string_view meaning);

@@ -1,5 +1,5 @@
 // The first 64 bytes of every file: what it is, whose it is, which it is.
-// Specified in docs/formats/file_header.md.
+// Specified in docs/reference/formats/file_header.md.
 //
 //   offset  size  field
 //        0     8  magic                 BEACHWAL, BEACHMAN, BEACHSST: legible in a hex dump

@@ -1,5 +1,5 @@
 // The names in a database directory. The table of who creates and deletes each, and which sync
-// makes it durable, is in docs/formats/README.md. Numbers are never reused.
+// makes it durable, is in docs/reference/formats/README.md. Numbers are never reused.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // IDENTITY: the UUID of the database, which stands in the header of every file that it writes.
-// Specified in docs/formats/identity.md.
+// Specified in docs/reference/formats/identity.md.
 //
 //   beachdb-identity 1 <UUID, 8-4-4-4-12> <8 hex digits: CRC-32C of what is before>\n
 //

@@ -1,5 +1,5 @@
 // The bytes of a batch: the same in a WriteBatch, in the write-ahead log and on the wire.
-// Specified in docs/formats/batch.md; that table is checked by batch_format_test.cc.
+// Specified in docs/reference/formats/batch.md; that table is checked by batch_format_test.cc.
 //
 //   offset  size  field
 //        0     4  operation count

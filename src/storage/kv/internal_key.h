@@ -1,5 +1,5 @@
 // An internal key: a user key and the version of it that an entry holds.
-// Specified in docs/formats/internal_key.md.
+// Specified in docs/reference/formats/internal_key.md.
 //
 //   offset    size  field
 //        0       n  user key

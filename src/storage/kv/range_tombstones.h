@@ -116,7 +116,7 @@ class RangeTombstones {
   std::vector<Node> nodes_;
 };
 
-// How a set of them is stored in a table (docs/formats/sstable.md), in stored order:
+// How a set of them is stored in a table (docs/reference/formats/sstable.md), in stored order:
 //
 //   offset  size  field
 //        0     4  count             at least 1

@@ -1,5 +1,5 @@
 // The fields of a manifest record, shared by edits and snapshots. Their contents are specified in
-// docs/formats/manifest.md; the syntax around them is in field_reader.h.
+// docs/reference/formats/manifest.md; the syntax around them is in field_reader.h.
 //
 // A build that does not know an even tag must refuse the file; the next free one is 22. Odd tags
 // are notes, which it may skip; the next free one is 25.

@@ -7,7 +7,7 @@
 //
 // Tags never descend, so that equal changes are equal bytes. A reader that meets a tag it does not
 // know refuses when the tag is even (ignoring it would give a wrong state) and skips the field when
-// it is odd. Specified in docs/formats/manifest.md.
+// it is odd. Specified in docs/reference/formats/manifest.md.
 #pragma once
 
 #include <cstdint>

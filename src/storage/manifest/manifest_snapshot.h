@@ -2,7 +2,7 @@
 //
 // The first record (type kManifestSnapshot) says in which order keys stand, how many levels there
 // are and how many records the snapshot takes; then it goes on like an edit that adds everything.
-// Tables that do not fit into it follow in edits. Specified in docs/formats/manifest.md.
+// Tables that do not fit into it follow in edits. Specified in docs/reference/formats/manifest.md.
 #pragma once
 
 #include <cstddef>

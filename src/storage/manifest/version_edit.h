@@ -1,5 +1,5 @@
 // One change of the live tables: what a flush, a compaction or a recovery installs, whole or not at
-// all. One record of the MANIFEST; specified in docs/formats/manifest.md.
+// all. One record of the MANIFEST; specified in docs/reference/formats/manifest.md.
 //
 // Plain data; it may be copied and read from any thread.
 #pragma once
@@ -51,8 +51,8 @@ void SortAdded(VersionEdit& edit);
 // The same edit always gives the same bytes; what is not set takes none. REQUIRES: SortAdded.
 std::string EncodeVersionEdit(const VersionEdit& edit);
 // kCorruption names field and offset; kNotSupported a field that this build must not ignore. Every
-// limit of docs/formats/manifest.md is checked, so that whatever passes can be encoded again;
-// memory stays within a small multiple of the bytes given.
+// limit of docs/reference/formats/manifest.md is checked, so that whatever passes can be encoded
+// again; memory stays within a small multiple of the bytes given.
 Result<VersionEdit> DecodeVersionEdit(std::string_view bytes);
 
 }  // namespace beachdb

@@ -1,4 +1,4 @@
-// docs/formats/record.md is what the code does.
+// docs/reference/formats/record.md is what the code does.
 #include <gtest/gtest.h>
 
 #include "record/record_reader.h"
@@ -10,7 +10,7 @@ namespace beachdb::record_doc_test {
 namespace {
 
 TEST(RecordDocTest, TheExampleIsWhatTheWriterMakesAndTheReaderReads) {
-  const DocPage page("docs/formats/record.md");
+  const DocPage page("docs/reference/formats/record.md");
   FileIdentity file;
   for (std::size_t i = 0; i < file.database.size(); ++i) {
     file.database[i] = static_cast<unsigned char>(i);
@@ -31,7 +31,7 @@ TEST(RecordDocTest, TheExampleIsWhatTheWriterMakesAndTheReaderReads) {
 }
 
 TEST(RecordDocTest, TheTableNamesTheFieldsOfTheHeader) {
-  const DocPage page("docs/formats/record.md");
+  const DocPage page("docs/reference/formats/record.md");
   // One byte set at a time: the field that the table names there is the field that changes.
   const auto set = [&](const char* field) {
     std::string header(kRecordHeaderSize, '\0');

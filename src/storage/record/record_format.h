@@ -1,5 +1,5 @@
 // A record: the frame around every entry of a log and of a MANIFEST.
-// Specified in docs/formats/record.md; that table is checked by record_doc_test.cc.
+// Specified in docs/reference/formats/record.md; that table is checked by record_doc_test.cc.
 //
 //   offset  size  field
 //        0     4  checksum   BoundChecksum (format/file_header.h) of bytes 4 to 16 + length,

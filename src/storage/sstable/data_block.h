@@ -1,5 +1,5 @@
 // The contents of a data block, searched where they lie: nothing is decoded to find an entry.
-// Specified in docs/formats/sstable.md.
+// Specified in docs/reference/formats/sstable.md.
 //
 //   offset  size  field
 //        0     4  entry count         n, at least 1

@@ -19,7 +19,8 @@ constexpr std::size_t kMaxLines = (kMaxBlockSize - kFilterHeaderSize) / kFilterL
 }  // namespace
 
 // ln 2 bits a key is the optimum of a plain Bloom filter; within one line, which is sometimes
-// fuller than the average, it is a little less (measured: docs/decisions/0004-block-layout.md).
+// fuller than the average, it is a little less (measured:
+// docs/internals/decisions/0004-block-layout.md).
 int FilterProbes(int bits_per_key) {
   return std::clamp(bits_per_key * 6 / 10, 1, kMaxFilterProbes);
 }

@@ -1,5 +1,5 @@
 // A filter answers "certainly not here" for most absent keys at the price of one cache line.
-// Specified in docs/formats/filter.md.
+// Specified in docs/reference/formats/filter.md.
 //
 //   offset  size  field
 //        0     4  filter kind         1: blocked Bloom

@@ -1,5 +1,5 @@
 // The index block: for every data block its stored size and the separator in front of it.
-// Specified in docs/formats/sstable.md.
+// Specified in docs/reference/formats/sstable.md.
 //
 //   offset  size  field
 //        0     4  block count         n, at least 1

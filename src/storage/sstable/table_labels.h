@@ -1,5 +1,5 @@
 // The bytes of a table's parts with their meaning, for people: sst_dump --hex.
-// As specified in docs/formats/sstable.md and filter.md.
+// As specified in docs/reference/formats/sstable.md and filter.md.
 //
 // Nothing is trusted: what does not read as the format says is shown as such, to the last byte.
 // Memory: a compressed block is expanded once, if its checksum holds.

@@ -1,5 +1,5 @@
 // What a table says of itself: enough to explain why it exists. Stored in its properties block;
-// specified in docs/formats/sstable.md.
+// specified in docs/reference/formats/sstable.md.
 //
 //   offset    size  field
 //        0  varint  tag               ascending; each at most once; an unknown one is skipped

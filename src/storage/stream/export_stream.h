@@ -1,5 +1,5 @@
 // A stream of batches: what `beach export --format batches` writes and `beach load` reads, through
-// a pipe if need be. Specified in docs/formats/export.md; that page is checked by
+// a pipe if need be. Specified in docs/reference/formats/export.md; that page is checked by
 // export_stream_test.cc.
 //
 //   offset  size  field

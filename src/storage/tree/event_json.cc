@@ -1,4 +1,4 @@
-// Events as JSON lines: what EVENTS.log holds. Specified in docs/formats/events.md.
+// Events as JSON lines: what EVENTS.log holds. Specified in docs/reference/formats/events.md.
 #include <array>
 #include <ctime>
 

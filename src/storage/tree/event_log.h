@@ -1,6 +1,6 @@
 // What happened, for those who ask later: kept in memory for Db::RecentEvents, written to
-// EVENTS.log (docs/formats/events.md), told to the listener. The file is cut to its newest part
-// when it is long.
+// EVENTS.log (docs/reference/formats/events.md), told to the listener. The file is cut to its
+// newest part when it is long.
 //
 // Nothing depends on that file: what cannot be written is missing there. The first failure is said
 // in the log, and the next event tries again.

@@ -1,5 +1,5 @@
 // INGESTED: which tables in the directory of a database were made elsewhere and taken in by it.
-// Specified in docs/formats/ingested.md.
+// Specified in docs/reference/formats/ingested.md.
 //
 //   table 000125 5c3e6f0a-1b2c-4d5e-8f90-a1b2c3d4e5f6 1 <8 hex digits: CRC-32C of what is before>\n
 //

@@ -22,7 +22,7 @@
 // (write_path_room.cc).
 //
 // All is in nanoseconds of processor time, by estimates that were measured once (the figures are in
-// docs/decisions/0012): no clock is read.
+// docs/internals/decisions/0012): no clock is read.
 //
 // Thread safety: all of it; Charge writes to memory of its own thread.
 #pragma once

@@ -24,8 +24,8 @@
 namespace beachdb {
 namespace {
 
-// Where a file header holds whose file it is (docs/formats/file_header.md), for headers that are
-// damaged elsewhere.
+// Where a file header holds whose file it is (docs/reference/formats/file_header.md), for headers
+// that are damaged elsewhere.
 constexpr std::size_t kDatabaseAt = 24;
 constexpr std::size_t kNumberAt = 40;
 // Of a record that cannot be believed, this many bytes are shown: its length is no guide.

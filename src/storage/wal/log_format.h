@@ -1,5 +1,5 @@
 // A log file (000008.wal): a header, then records that each hold one batch.
-// Specified in docs/formats/wal.md, with the rule that tells a torn tail from damage.
+// Specified in docs/reference/formats/wal.md, with the rule that tells a torn tail from damage.
 //
 //   offset  size  field
 //        0    64  file header          format/file_header.h, magic BEACHWAL

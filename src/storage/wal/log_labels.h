@@ -1,5 +1,5 @@
 // The bytes of a log record with their meaning, for people: wal_dump --hex.
-// As specified in docs/formats/record.md, wal.md and batch.md.
+// As specified in docs/reference/formats/record.md, wal.md and batch.md.
 //
 // Nothing is trusted: what does not read as the format says is shown as such, to the last byte.
 #pragma once

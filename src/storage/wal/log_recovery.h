@@ -12,7 +12,7 @@
 //   - Neither: nothing behind the hole was ever promised. It is a torn tail, or the lost suffix of
 //     buffered writes: the log is cut there, and everything behind it dropped and reported.
 //
-// docs/formats/wal.md says why this is right, and which one kind of damage it cannot see.
+// docs/reference/formats/wal.md says why this is right, and which one kind of damage it cannot see.
 //
 // Thread safety: none. One call, before anything is written.
 #pragma once

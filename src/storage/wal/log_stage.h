@@ -2,9 +2,9 @@
 // place.
 //
 // A system call for each of them would cost more than all the rest of a put, and new pages of a
-// mapping cost as much (docs/decisions/0005-wal.md). So one small part of the file stays mapped,
-// and records are stored there, exactly as they will stand at their place. They are in the page
-// cache like everything that is written, and survive the death of the process as well.
+// mapping cost as much (docs/internals/decisions/0005-wal.md). So one small part of the file stays
+// mapped, and records are stored there, exactly as they will stand at their place. They are in the
+// page cache like everything that is written, and survive the death of the process as well.
 //
 //   offset  size  field
 //     4096     8  place    where in this file the first staged record belongs; 0: none is staged

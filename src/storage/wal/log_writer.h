@@ -124,7 +124,7 @@ class LogWriter {
       EXCLUDES(claim_mu_);
 
   // Appends the entries, in order, as one record each. `durable_seqno`: every seqno up to it is
-  // known to be on stable storage now; recovery relies on it (docs/formats/wal.md).
+  // known to be on stable storage now; recovery relies on it (docs/reference/formats/wal.md).
   // REQUIRES: Reserve, if not all of the capacity was allocated at first; first seqnos are dense
   // and above durable_seqno.
   Status Append(std::span<const LogEntry> group, Seqno durable_seqno, LogPath how);

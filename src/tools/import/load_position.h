@@ -1,5 +1,5 @@
 // How far a load has come: `LOAD.position` in the directory of the database, for `load --resume`.
-// Specified in docs/formats/load_position.md.
+// Specified in docs/reference/formats/load_position.md.
 //
 //   beachdb-load 1 <offset> <lines> <records> <CRC-32C of the input before offset> <CRC-32C>\n
 //

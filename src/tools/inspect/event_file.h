@@ -1,5 +1,5 @@
-// EVENTS.log as the programs read it (docs/formats/events.md): whole lines, what does not parse
-// left out.
+// EVENTS.log as the programs read it (docs/reference/formats/events.md): whole lines, what does not
+// parse left out.
 #pragma once
 
 #include <cstdint>
