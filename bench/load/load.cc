@@ -21,7 +21,7 @@ namespace {
 
 enum Verb : std::uint8_t { kGet, kSet, kIncr, kPing };
 constexpr std::uint64_t kSecond = 1'000'000'000;
-constexpr std::uint64_t kPatience = 60 * kSecond;
+constexpr std::uint64_t kTimeout = 60 * kSecond;
 
 std::uint64_t Now() { return SystemClock().MonotonicNanos(); }
 
@@ -86,7 +86,7 @@ class Generator {
     ASSIGN_OR_RETURN(const net::Address address, net::Address::Parse(plan_.address, 6379));
     ASSIGN_OR_RETURN(poller_, network.NewPoller());
     for (std::size_t i = 0; i < plan_.connections + plan_.idle; ++i) {
-      ASSIGN_OR_RETURN(auto stream, network.Connect(address, kPatience));
+      ASSIGN_OR_RETURN(auto stream, network.Connect(address, kTimeout));
       RETURN_IF_ERROR(poller_->Watch(stream->descriptor(), i, {.read = true}));
       links_.push_back({std::move(stream), "PING\r\n", "", {kPing}});
       RETURN_IF_ERROR(Send(i));
@@ -131,7 +131,7 @@ class Generator {
       if (links_[i].blocked) RETURN_IF_ERROR(Send(i));
       if (readable) RETURN_IF_ERROR(Receive(i));
     }
-    return Now() - heard_ < kPatience ? OkStatus() : Error(Code::kIoError, "no reply for a minute");
+    return Now() - heard_ < kTimeout ? OkStatus() : Error(Code::kIoError, "no reply for a minute");
   }
 
   Status Receive(std::size_t i) {

@@ -102,7 +102,7 @@ Status ClientLink::Greet() {
 Status ClientLink::Transfer(std::string_view unsent, std::size_t count,
                             std::vector<Answer>& answers) {
   const std::uint64_t otherwise_ms = greeted_ ? UINT32_MAX : kConnectMsMax;
-  const std::uint64_t patience_ms =
+  const std::uint64_t timeout_ms =
       (options_.deadline_ms != 0 ? options_.deadline_ms : otherwise_ms) + kGraceMs;
   std::string received;
   for (std::size_t at = 0; answers.size() < count;) {
@@ -114,7 +114,7 @@ Status ClientLink::Transfer(std::string_view unsent, std::size_t count,
     ASSIGN_OR_RETURN(const auto frame, protocol::DecodeFrame(is_text ? "" : rest, UINT32_MAX));
     if (!frame) {
       received.erase(0, std::exchange(at, 0));
-      RETURN_IF_ERROR(stream_->Exchange(unsent, received, patience_ms * kMs));
+      RETURN_IF_ERROR(stream_->Exchange(unsent, received, timeout_ms * kMs));
       continue;
     }
     at += frame->size();

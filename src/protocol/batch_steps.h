@@ -13,8 +13,8 @@ struct BatchStep {
   enum class What : std::uint8_t { kRequireAbsent, kRequireEqual, kPut, kDelete, kDeleteRange };
   What what = What::kPut;
   std::string_view key;
-  std::string_view value;     // kDeleteRange: its end
-  std::uint64_t ends_ms = 0;  // 0: never
+  std::string_view value;           // kDeleteRange: its end
+  std::uint64_t expires_at_ms = 0;  // 0: never
 };
 
 // Preconditions come first. Ends with the first error of `visit`. kInvalidArgument: it is no batch,

@@ -1,4 +1,4 @@
-// Writes a reply at the end of a buffer, in the dialect of its connection. A verb says what it
+// Writes a reply at the end of a buffer, in the dialect of its connection. A command says what it
 // means, once: a map is a flat array in RESP2, a map in the others.
 //
 // A native value (docs/reference/protocol.md) is a Tag, and then:

@@ -12,7 +12,7 @@ namespace beachdb::protocol {
 using Arguments = std::span<const std::string_view>;
 
 struct Request {
-  std::vector<std::string_view> args;  // the verb first; none: an empty line, which has no reply
+  std::vector<std::string_view> args;  // the command first; none: an empty line, which has no reply
   // What only a native frame can say.
   std::uint32_t id = 0;
   std::uint32_t deadline_ms = 0;  // 0: that of the connection

@@ -25,7 +25,7 @@ using testing::UnorderedElementsAreArray;
 
 const fs::path kSource = BEACHDB_SOURCE_DIR;
 const fs::path kModules = kSource / "build" / "npm";
-const fs::path kFormats = kSource / "docs" / "formats";
+const fs::path kFormats = kSource / "docs" / "reference" / "formats";
 
 // Why the parsers cannot be made here; empty: they can.
 std::string WhyNot() {

@@ -15,15 +15,15 @@ void AddUsers(SimServer& sim) {
   sim.server->Change(sim.access);
 }
 
-SIM_TEST(AccessTest, WithoutALoginEveryVerbIsRefused) {
+SIM_TEST(AccessTest, WithoutALoginEveryCommandIsRefused) {
   RespClient client = Connect();
   EXPECT_EQ(client.Ask("PING"), "PONG");
   AddUsers(*this);
-  for (const service::Verb& verb : service::BuiltinVerbs().all()) {
-    if (verb.name == "auth" || verb.name == "quit" || verb.name == "reset") continue;
-    std::vector<std::string> words(std::abs(verb.arity), "1");
-    words[0] = verb.name;
-    EXPECT_THAT(client.AskWords(words), StartsWith("-NOAUTH")) << verb.name;
+  for (const service::CommandSpec& spec : service::BuiltinCommands().all()) {
+    if (spec.name == "auth" || spec.name == "quit" || spec.name == "reset") continue;
+    std::vector<std::string> words(std::abs(spec.arity), "1");
+    words[0] = spec.name;
+    EXPECT_THAT(client.AskWords(words), StartsWith("-NOAUTH")) << spec.name;
   }
   EXPECT_THAT(client.Ask("AUTH shop root\nAUTH nobody root"),
               testing::MatchesRegex("-WRONGPASS.*, -WRONGPASS.*"));

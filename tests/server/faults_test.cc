@@ -63,7 +63,7 @@ SIM_TEST(BadClientTest, ATransactionOutlivesItsConnection) {
   Pass();
   EXPECT_EQ(Ask("CLIENT KILL ID 1"), "1");
   Pass();
-  log.Decide(TurnEnd::kReplaced);
+  log.Decide(ProposalOutcome::kReplaced);
   log.Release();
   Pass();
   EXPECT_TRUE(service().clients.All().empty());

@@ -9,37 +9,37 @@ namespace {
 struct GatheringTest : testing::Test {
   void SetUp() override { EXPECT_EQ(Write(1), 1u) << "the first for a long time"; }
 
-  // Each is a turn of the reactor, and returns how many parcels leave it.
+  // Each is a turn of the reactor, and returns how many pipelines leave it.
   std::size_t Serve(std::size_t connections, std::size_t readers = 0) {
-    turn.answered = readers;
-    gathering.Sift(turn, connections);
-    return std::exchange(turn.outgoing, {}).size();
+    loop.answered = readers;
+    gathering.Sift(loop, connections);
+    return std::exchange(loop.outgoing, {}).size();
   }
   std::size_t Write(std::uint64_t connection, const service::Command& command = {}) {
-    turn.outgoing = {std::make_shared<service::Parcel>(connection, budget)};
-    turn.outgoing[0]->route = service::Route::kWrite;
-    turn.outgoing[0]->Add(command, {});
+    loop.outgoing = {std::make_shared<service::Pipeline>(connection, budget)};
+    loop.outgoing[0]->route = service::Route::kWrite;
+    loop.outgoing[0]->Add(command, {});
     return Serve(1);
   }
 
   service::Settings settings;
   service::Budget budget{settings.client_memory};
-  server::ReactorTurn turn{.now = service::kSecond};
+  server::LoopState loop{.now = service::kSecond};
   server::Gathering gathering{settings};
 };
 
 TEST_F(GatheringTest, WritesLeaveTogetherAtALullWhichIsLongerAmongReaders) {
   EXPECT_EQ(Write(2) + Write(3) + Serve(1, 1), 0u);
-  EXPECT_EQ(gathering.patience(), 0u);
+  EXPECT_EQ(gathering.timeout(), 0u);
   EXPECT_EQ(Serve(8, 8), 0u);
-  EXPECT_GT(gathering.patience(), 0u);
+  EXPECT_GT(gathering.timeout(), 0u);
   EXPECT_EQ(Serve(0), 2u);
-  EXPECT_EQ(gathering.patience(), service::kForEver);
+  EXPECT_EQ(gathering.timeout(), service::kForEver);
 }
 
 TEST_F(GatheringTest, WithoutALullTimeOrWorkEndsTheWait) {
   EXPECT_EQ(Write(2), 0u);
-  turn.now += settings.gather_time;
+  loop.now += settings.gather_time;
   EXPECT_EQ(Serve(1), 1u);
   EXPECT_EQ(Write(3) + Serve(300), 0u);
   EXPECT_EQ(Serve(300), 1u);

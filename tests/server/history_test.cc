@@ -23,7 +23,7 @@ void Disturb(SimServer& sim, Random& random) {
     case 1:
       sim.log.HoldTurns(1 + random.Uniform(3));
       sim.Pass(random.OneIn(2) ? 1 : 31'000);
-      if (random.OneIn(2)) sim.log.Decide(TurnEnd::kReplaced);
+      if (random.OneIn(2)) sim.log.Decide(ProposalOutcome::kReplaced);
       sim.log.Release();
       sim.Ask("DEL nothing");
       break;

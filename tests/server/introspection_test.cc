@@ -38,22 +38,22 @@ std::string ListedNames(const std::string& reply) {
 SIM_TEST(IntrospectionTest, EveryCommandIsDescribedAsItBehaves) {
   RespClient client = Connect();
   std::size_t subcommands = 0;
-  for (const service::Verb& verb : service::BuiltinVerbs().all()) {
-    const std::string name(verb.name);
+  for (const service::CommandSpec& spec : service::BuiltinCommands().all()) {
+    const std::string name(spec.name);
     SCOPED_TRACE(name);
     const service::CommandDoc* const doc = service::FindCommandDoc(name);
     ASSERT_NE(doc, nullptr) << "add a row to src/server/service/command_docs.cc";
-    const bool writes_keys = verb.writes() && name != "exec" && name != "publish";
+    const bool writes_keys = spec.writes() && name != "exec" && name != "publish";
     EXPECT_EQ((doc->flags & service::kDocWrites) != 0, writes_keys);
-    const auto its_subcommands = service::SubcommandsOf(verb);
-    const bool has_keys = verb.keys.first != 0 && its_subcommands.empty();
+    const auto its_subcommands = service::SubcommandsOf(spec);
+    const bool has_keys = spec.keys.first != 0 && its_subcommands.empty();
     EXPECT_EQ(!doc->key_flags.empty(), has_keys);
-    if (has_keys && verb.route == service::Route::kRead) {
+    if (has_keys && spec.route == service::Route::kRead) {
       EXPECT_NE(doc->flags & service::kDocReads, 0u);
     }
     EXPECT_THAT(client.Ask("COMMAND DOCS " + name), HasSubstr(doc->summary));
     subcommands += its_subcommands.size();
-    if (service::FindSubcommand(verb, "help") == nullptr) continue;
+    if (service::FindSubcommand(spec, "help") == nullptr) continue;
     for (const service::SubcommandDoc& subcommand : its_subcommands) {
       EXPECT_THAT(client.Ask(name + " HELP"), HasSubstr(subcommand.summary));
       if (subcommand.arity < 0) continue;

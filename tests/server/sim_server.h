@@ -29,8 +29,8 @@ class ScriptedLog final : public LocalCommitLog {
   // From now on turns end only by Decide, and so many may wait for that.
   void HoldTurns(std::size_t depth = 1) { held_depth_ = depth; }
   void HoldBarriers() { barriers_pass_ = false; }
-  void Decide(TurnEnd end) {
-    verdicts_.push_back({.end = end, .why = Error(Code::kBusy, "another leader")});
+  void Decide(ProposalOutcome end) {
+    verdicts_.push_back({.outcome = end, .why = Error(Code::kBusy, "another leader")});
     wake_();
   }
   void Release() {
@@ -41,9 +41,9 @@ class ScriptedLog final : public LocalCommitLog {
 
   void OnProgress(std::function<void()> wake) override { wake_ = std::move(wake); }
   std::size_t depth() const override { return std::max<std::size_t>(held_depth_, 1); }
-  std::optional<TurnVerdict> TakeVerdict() override {
-    if (verdicts_.empty()) return held_depth_ > 0 ? std::nullopt : std::optional(TurnVerdict());
-    const TurnVerdict first = verdicts_.front();
+  std::optional<ProposalResult> TakeResult() override {
+    if (verdicts_.empty()) return held_depth_ > 0 ? std::nullopt : std::optional(ProposalResult());
+    const ProposalResult first = verdicts_.front();
     verdicts_.pop_front();
     return first;
   }
@@ -52,7 +52,7 @@ class ScriptedLog final : public LocalCommitLog {
  private:
   std::size_t held_depth_ = 0;
   bool barriers_pass_ = true;
-  std::deque<TurnVerdict> verdicts_;
+  std::deque<ProposalResult> verdicts_;
   std::function<void()> wake_;
 };
 

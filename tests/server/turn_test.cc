@@ -125,18 +125,18 @@ SIM_TEST(TurnTest, ADeadlineRefusesWhatWasNotTakenAndIsUnknownAfterwards) {
 
 SIM_TEST(TurnTest, TurnsUnderWayBuildOnEachOtherAndAreLostTogether) {
   RespClient first = Connect(), second = Connect();
-  const auto two_turns = [&](std::initializer_list<TurnEnd> ends) {
+  const auto two_turns = [&](std::initializer_list<ProposalOutcome> ends) {
     log.HoldTurns(2);
     for (RespClient* client : {&first, &second}) {
       client->Send("INCR n");
       Pass();
     }
-    for (const TurnEnd end : ends) log.Decide(end);
+    for (const ProposalOutcome end : ends) log.Decide(end);
     log.Release();
     const std::string reply = first.Read().substr(0, 4);
     return reply + " " + second.Read().substr(0, 4);
   };
-  using enum TurnEnd;
+  using enum ProposalOutcome;
   EXPECT_EQ(two_turns({kCommitted, kCommitted}), "1 2");
   EXPECT_EQ(two_turns({kReplaced}), "3 4");
   EXPECT_EQ(two_turns({kCommitted, kUnknown}), "5 -UNK");

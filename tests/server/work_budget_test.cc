@@ -59,7 +59,7 @@ void Fill(SimServer& sim) {
 // Runs the commands of a row up to their first slice, and returns what became of the last one.
 Cost Try(service::Service& service, const std::string& row) {
   service::Session session(service, 1'000'000, "test");
-  service::Turn turn(service.watches, service.memory);
+  service::WriteSet turn(service.watches, service.memory);
   Cost cost = Cost::kConstant;
   for (const std::string& line : Split(row, ';')) {
     std::vector<std::string> words = Split(line, ' ');
@@ -67,17 +67,19 @@ Cost Try(service::Service& service, const std::string& row) {
       if (word == "<big>") word.assign(3u << 20, 'b');
       if (word == "<pattern>") word = "*" + std::string(500, 'a') + "b";
     }
-    service::Parcel parcel(session.id(), service.memory);
-    session.Admit({{words.begin(), words.end()}}, parcel);
+    service::Pipeline pipeline(session.id(), service.memory);
+    session.Admit({{words.begin(), words.end()}}, pipeline);
     service::Evaluator evaluator(
         service,
-        {.session = parcel.route >= service::Route::kPassword ? &session : nullptr,
-         .turn = parcel.route == service::Route::kWrite ? &turn : nullptr},
+        {.session = pipeline.route >= service::Route::kPassword ? &session : nullptr,
+         .turn = pipeline.route == service::Route::kWrite ? &turn : nullptr},
         service.log.NowMs());
-    const bool finished = evaluator.Run(parcel, evaluator.Plan(parcel), parcel.replies);
-    cost = finished ? Cost::kConstant : parcel.suspension != nullptr ? Cost::kSliced : Cost::kLong;
+    const bool finished = evaluator.Run(pipeline, evaluator.Plan(pipeline), pipeline.replies);
+    cost = finished                         ? Cost::kConstant
+           : pipeline.suspension != nullptr ? Cost::kSliced
+                                            : Cost::kLong;
     if (cost == Cost::kLong) {
-      EXPECT_TRUE(turn.changes().empty() && parcel.replies.empty());
+      EXPECT_TRUE(turn.changes().empty() && pipeline.replies.empty());
     }
     EXPECT_LT(evaluator.work(), 20 * service::kSliceWork);
     turn.Rewind({});
@@ -88,11 +90,11 @@ Cost Try(service::Service& service, const std::string& row) {
 SIM_TEST(WorkBudgetTest, EveryCommandHasARowAndGivesWayAsItsRowSays) {
   Fill(*this);
   std::optional<RespClient> subscriber;
-  std::set<const service::Verb*> covered;
+  std::set<const service::CommandSpec*> covered;
   for (const auto& [cost, rows] : kRows) {
     for (const std::string& row : Split(rows, '|')) {
       SCOPED_TRACE(row);
-      covered.insert(service::BuiltinVerbs().Find(Split(Split(row, ';').back(), ' ').front()));
+      covered.insert(service::BuiltinCommands().Find(Split(Split(row, ';').back(), ' ').front()));
       // A block that is cached costs nothing to find, so DEL and EXISTS need a cold one.
       if (row.starts_with("DEL big") || row.starts_with("UNLINK") || row.starts_with("EXISTS") ||
           row.starts_with("TOUCH"))
@@ -105,8 +107,8 @@ SIM_TEST(WorkBudgetTest, EveryCommandHasARowAndGivesWayAsItsRowSays) {
       EXPECT_EQ(Try(service(), row), cost);
     }
   }
-  for (const service::Verb& verb : service::BuiltinVerbs().all())
-    EXPECT_TRUE(covered.contains(&verb)) << verb.name;
+  for (const service::CommandSpec& spec : service::BuiltinCommands().all())
+    EXPECT_TRUE(covered.contains(&spec)) << spec.name;
 }
 
 SIM_TEST(WorkBudgetTest, SlicedCommandsGiveWholeAnswers) {

@@ -24,10 +24,11 @@ struct ModelLog final : LocalCommitLog {
   std::size_t depth() const override { return turns_max; }
   std::uint64_t BeginTurn() override { return now_ms; }
   std::uint64_t NowMs() override { return now_ms; }
-  std::optional<TurnVerdict> TakeVerdict() override {
+  std::optional<ProposalResult> TakeResult() override {
     if (held) return std::nullopt;
-    if (!std::exchange(replaces, false)) return TurnVerdict();
-    return TurnVerdict{.end = TurnEnd::kReplaced, .why = Error(Code::kBusy, "another leader")};
+    if (!std::exchange(replaces, false)) return ProposalResult();
+    return ProposalResult{.end = ProposalOutcome::kReplaced,
+                          .why = Error(Code::kBusy, "another leader")};
   }
 
   std::uint64_t now_ms = 4'000'000'000'000;  // In 2096, so Redis expires no key by itself.
@@ -228,10 +229,10 @@ class ModelRun {
   Drawn AnyCommand(bool in_transaction) {
     for (;;) {
       const Row& row = AllRows()[random_.Uniform(AllRows().size())];
-      const service::Verb& verb = *service::BuiltinVerbs().Find(row.command());
-      const bool rare = row.oracle == Row::Oracle::kPattern || verb.name.starts_with("flush");
+      const service::CommandSpec& spec = *service::BuiltinCommands().Find(row.command());
+      const bool rare = row.oracle == Row::Oracle::kPattern || spec.name.starts_with("flush");
       if (row.oracle == Row::Oracle::kScenario || (rare && !random_.OneIn(6))) continue;
-      const bool may_be_queued = verb.route <= service::Route::kWrite || verb.name == "select";
+      const bool may_be_queued = spec.route <= service::Route::kWrite || spec.name == "select";
       if (in_transaction && (!may_be_queued || row.oracle == Row::Oracle::kPattern)) continue;
       return generator_.Draw(row);
     }
@@ -267,8 +268,8 @@ class ModelRun {
     std::vector<std::vector<Drawn>> sent;
     for (Pair& client : clients_) {
       const Drawn one = AnyCommand(true);
-      const service::Verb* verb = service::BuiltinVerbs().Find(one.ours[0]);
-      sent.push_back(verb != nullptr && verb->writes() ? std::vector{one} : Transaction());
+      const service::CommandSpec* spec = service::BuiltinCommands().Find(one.ours[0]);
+      sent.push_back(spec != nullptr && spec->writes() ? std::vector{one} : Transaction());
       Send(client.ours, sent.back(), &Drawn::ours);
       sim_.Pass(5);
     }
@@ -393,7 +394,8 @@ class ModelRun {
 TEST(ModelTest, EveryCommandHasARow) {
   std::set<std::string> rows, commands;
   for (const Row& row : AllRows()) rows.insert(row.command());
-  for (const service::Verb& verb : service::BuiltinVerbs().all()) commands.emplace(verb.name);
+  for (const service::CommandSpec& spec : service::BuiltinCommands().all())
+    commands.emplace(spec.name);
   EXPECT_THAT(rows, testing::ContainerEq(commands));
 }
 

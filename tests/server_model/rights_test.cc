@@ -134,8 +134,8 @@ TEST(RightsTest, EveryCommandAndSubcommandHasARow) {
       return (protocol::Lower(row.form) + " ").starts_with(protocol::Lower(words) + " ");
     });
   };
-  for (const service::Verb& verb : service::BuiltinVerbs().all())
-    EXPECT_TRUE(has_row(std::string(verb.name))) << verb.name;
+  for (const service::CommandSpec& spec : service::BuiltinCommands().all())
+    EXPECT_TRUE(has_row(std::string(spec.name))) << spec.name;
   for (const service::SubcommandDoc& doc : service::AllSubcommands()) {
     const std::string words = std::string(doc.command).append(" ").append(doc.name);
     EXPECT_TRUE(has_row(words)) << words;

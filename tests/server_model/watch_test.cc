@@ -68,7 +68,7 @@ void Meet(SimServer& sim, const Interference& interference, Meeting meeting) {
   sim.Pass(5);
   for (RespClient& watcher : watchers) watcher.Send("MULTI\nECHO ran\nEXEC");
   sim.Pass(5);
-  if (meeting == Meeting::kReplacedTurn) sim.log.Decide(TurnEnd::kReplaced);
+  if (meeting == Meeting::kReplacedTurn) sim.log.Decide(ProposalOutcome::kReplaced);
   sim.log.Release();
   for (std::size_t i = 0; i < keys.size(); ++i) {
     const bool changed = interference.changed.find(keys[i]) != std::string_view::npos;

@@ -13,12 +13,12 @@ namespace beachdb {
 // that hangs is ended after half a minute.
 template <typename Body>
 std::string InChild(Body body) {
-  constexpr unsigned kPatience = 30;  // seconds
+  constexpr unsigned kTimeout = 30;  // seconds
   std::array<int, 2> pipe{};
   if (::pipe(pipe.data()) != 0) return "no pipe";
   const pid_t child = ::fork();
   if (child == 0) {
-    ::alarm(kPatience);
+    ::alarm(kTimeout);
     const std::string said = body();
     const bool told =
         ::write(pipe[1], said.data(), said.size()) == static_cast<ssize_t>(said.size());

@@ -51,7 +51,7 @@ class RespClient {
 
   RespClient(net::Network& network, std::uint64_t port)
       : stream_(net::BlockingStream::Connect(
-            network, {"127.0.0.1", static_cast<std::uint16_t>(port)}, nullptr, kPatience)) {}
+            network, {"127.0.0.1", static_cast<std::uint16_t>(port)}, nullptr, kTimeout)) {}
 
   RespClient& SendBytes(std::string_view bytes) {
     while (!bytes.empty() && Exchange(bytes)) {
@@ -82,9 +82,9 @@ class RespClient {
   net::Stream& stream() { return stream_->stream(); }
 
  private:
-  static constexpr std::uint64_t kPatience = 200'000'000'000;  // nanoseconds
+  static constexpr std::uint64_t kTimeout = 200'000'000'000;  // nanoseconds
   bool Exchange(std::string_view& bytes) {
-    return stream_.ok() && stream_->Exchange(bytes, received_, kPatience).ok();
+    return stream_.ok() && stream_->Exchange(bytes, received_, kTimeout).ok();
   }
 
   Result<net::BlockingStream> stream_;

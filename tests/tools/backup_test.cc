@@ -69,7 +69,7 @@ TEST_F(BeachBackupTest, WhatIsBackedUpIsRestoredUntilItIsPruned) {
             "no backup removed; 0 B freed, 1 backup left\n");
 }
 
-TEST_F(BeachBackupTest, EveryVerbSpeaksJson) {
+TEST_F(BeachBackupTest, EveryCommandSpeaksJson) {
   Put("conch", "spiral");
   const Json made = Json::parse(Out({"--json", "--db", database_, "backup", "create", backups_}));
   EXPECT_EQ(made["id"], 1);
@@ -132,7 +132,7 @@ TEST_F(BeachBackupTest, DamageIsFoundAndEndsWithItsOwnExitCode) {
   ExpectFailure(3, "nothing is removed", {"backup", "prune", backups_, "--keep", "1"});
 }
 
-TEST_F(BeachBackupTest, ReadingVerbsGoOnBesideAWriterAndOthersAreToldWhoItIs) {
+TEST_F(BeachBackupTest, ReadingCommandsGoOnBesideAWriterAndOthersAreToldWhoItIs) {
   auto db = Db::Open(database_);
   ASSERT_TRUE(db.ok());
   ASSERT_TRUE(db->Put("conch", "spiral").ok());
@@ -149,10 +149,10 @@ TEST_F(BeachBackupTest, ReadingVerbsGoOnBesideAWriterAndOthersAreToldWhoItIs) {
   EXPECT_NE(beach({"explain", "scan"}).find("2 records"), std::string::npos);
   EXPECT_EQ(Json::parse(beach({"--json", "stats"}))["last_seqno"], 2);
   EXPECT_TRUE(beach({"verify"}).starts_with("all is well: "));
-  for (const std::vector<std::string>& verb : std::vector<std::vector<std::string>>{
+  for (const std::vector<std::string>& command : std::vector<std::vector<std::string>>{
            {"put", "a", "b"}, {"delete", "a"}, {"flush"}, {"compact"}, {"checkpoint", "copy"}}) {
     std::vector<std::string> arguments = {"--db", database_};
-    arguments.insert(arguments.end(), verb.begin(), verb.end());
+    arguments.insert(arguments.end(), command.begin(), command.end());
     ExpectFailure(5, "in use by", arguments);
   }
   EXPECT_EQ(*db->Get("whelk"), "in the log");

@@ -1,4 +1,4 @@
-// `beach` end to end: every verb, its exit codes, its JSON, and bad input.
+// `beach` end to end: every command, its exit codes, its JSON, and bad input.
 #include <cstddef>
 #include <filesystem>
 #include <fstream>
@@ -228,7 +228,7 @@ TEST_F(BeachTest, DeleteTakesKeysFromAFile) {
   ExpectFailure(2, "missing.txt", {"delete", "--from-file", folder_.Path("missing.txt")});
 }
 
-TEST_F(BeachTest, EveryVerbSpeaksJson) {
+TEST_F(BeachTest, EveryCommandSpeaksJson) {
   EXPECT_EQ(Json::parse(Out({"--json", "put", "k", "v"}))["put"], 1);
   const Json got = Json::parse(Out({"--json", "get", "k"}));
   EXPECT_EQ(got, Json({{"key", "k"}, {"found", true}, {"value", "v"}}));
@@ -258,21 +258,21 @@ TEST_F(BeachTest, TreeStatsFlushCompactAndVerifySpeakToPeople) {
   EXPECT_EQ(Out({"scan"}), "a  1\nb  2\nc  3\n");
 }
 
-TEST_F(BeachTest, VerbsThatLookDoNotMakeADatabase) {
-  const std::vector<std::vector<std::string>> kVerbs = {{"get", "k"}, {"scan"},       {"stats"},
-                                                        {"tree"},     {"compact"},    {"flush"},
-                                                        {"verify"},   {"delete", "k"}};
-  for (const auto& verb : kVerbs) {
-    ExpectFailure(2, "holds no database", verb);
-    EXPECT_FALSE(fs::exists(folder_.Path("db"))) << verb[0];
+TEST_F(BeachTest, CommandsThatLookDoNotMakeADatabase) {
+  const std::vector<std::vector<std::string>> kCommands = {{"get", "k"}, {"scan"},       {"stats"},
+                                                           {"tree"},     {"compact"},    {"flush"},
+                                                           {"verify"},   {"delete", "k"}};
+  for (const auto& command : kCommands) {
+    ExpectFailure(2, "holds no database", command);
+    EXPECT_FALSE(fs::exists(folder_.Path("db"))) << command[0];
   }
 }
 
 TEST_F(BeachTest, WhereAFileIsThereIsNoDatabaseToMake) {
   folder_.Write("db", "not a directory");
-  for (const std::vector<std::string>& verb :
+  for (const std::vector<std::string>& command :
        {std::vector<std::string>{"put", "a", "1"}, {"get", "a"}, {"flush"}}) {
-    ExpectFailure(2, "db is a file: expected the directory of a database", verb);
+    ExpectFailure(2, "db is a file: expected the directory of a database", command);
   }
   fs::remove(folder_.Path("db"));
   fs::create_symlink(folder_.Path("nowhere"), folder_.Path("db"));
@@ -387,13 +387,13 @@ TEST_F(BeachTest, AKeyIsWrittenInOneWay) {
   const std::string key = "\xc3\xa9tudes";
   Out({"put", key, "v"});
   Out({"flush"});
-  for (const std::vector<std::string>& verb : {std::vector<std::string>{"scan"},
-                                               {"tree"},
-                                               {"tree", "--json"},
-                                               {"explain", "get", key},
-                                               {"stats", "--json"},
-                                               {"explain", "scan", "--from", key}}) {
-    EXPECT_NE(Out(verb).find(key), std::string::npos) << verb[0];
+  for (const std::vector<std::string>& command : {std::vector<std::string>{"scan"},
+                                                  {"tree"},
+                                                  {"tree", "--json"},
+                                                  {"explain", "get", key},
+                                                  {"stats", "--json"},
+                                                  {"explain", "scan", "--from", key}}) {
+    EXPECT_NE(Out(command).find(key), std::string::npos) << command[0];
   }
   ExpectFailure(1, "no such key: " + key + "\\x1b[31m", {"get", key + "\x1b[31m"});
 }
@@ -439,18 +439,19 @@ TEST_F(BeachTest, ACheckpointIsADatabaseOfItsOwn) {
   EXPECT_EQ(Out({"scan"}), "b  2\nc  3\n");
 }
 
-TEST_F(BeachTest, HelpTeachesEveryVerbByExample) {
+TEST_F(BeachTest, HelpTeachesEveryCommandByExample) {
   const ProgramResult help = RunProgram("beach", {"--help"});
   EXPECT_EQ(help.exit_code, 0);
   EXPECT_NE(help.out.find("Exit codes:"), std::string::npos);
-  for (const char* verb :
+  for (const char* command :
        {"put",    "get",    "delete",  "scan",   "load",    "explain",     "history",
         "stats",  "tree",   "events",  "why",    "compact", "flush",       "checkpoint",
         "verify", "backup", "salvage", "export", "repl",    "delete-range"}) {
-    EXPECT_NE(help.out.find(std::string("\n  ") + verb), std::string::npos) << verb;
-    const ProgramResult verb_help = RunProgram("beach", {verb, "--help"});
-    EXPECT_EQ(verb_help.exit_code, 0);
-    EXPECT_NE(verb_help.out.find(std::string("Examples:\n  beach ")), std::string::npos) << verb;
+    EXPECT_NE(help.out.find(std::string("\n  ") + command), std::string::npos) << command;
+    const ProgramResult command_help = RunProgram("beach", {command, "--help"});
+    EXPECT_EQ(command_help.exit_code, 0);
+    EXPECT_NE(command_help.out.find(std::string("Examples:\n  beach ")), std::string::npos)
+        << command;
   }
   const ProgramResult version = RunProgram("beach", {"--version"});
   EXPECT_EQ(version.exit_code, 0);

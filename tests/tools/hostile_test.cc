@@ -115,9 +115,9 @@ TEST_F(HostileTest, OutputThatDoesNotArriveIsAnErrorAndAReaderThatLeavesIsNone) 
   // The dumps first: opening the database retires the log that they read.
   std::vector<std::string> commands;
   for (const std::string& dump : dumps_) commands.push_back(dump + " " + FileFor(dump));
-  for (const char* verb : {"scan", "tree", "stats --json", "get key7", "export --format tsv",
-                           "export --format batches", "completion bash"}) {
-    commands.push_back("beach --db " + db_ + " " + verb);
+  for (const char* subcommand : {"scan", "tree", "stats --json", "get key7", "export --format tsv",
+                                 "export --format batches", "completion bash"}) {
+    commands.push_back("beach --db " + db_ + " " + subcommand);
   }
   for (const std::string& command : commands) {
     const ProgramResult full = Shell(command + " > /dev/full");
@@ -137,26 +137,26 @@ TEST_F(HostileTest, OutputIsNeverWrittenIntoTheDatabase) {
   ASSERT_EQ(RunProgram("beach", {"--db", db_, "load", "-", "--format", "tsv"}, lines).exit_code, 0);
   const std::string want = RunProgram("beach", {"--db", db_, "scan"}).out;
   for (const char* closed : {">&-", "<&-", "<&- >&-"}) {
-    for (const char* verb : {"scan", "export --format batches", "delete x", "flush"}) {
-      Shell(fmt::format("beach --db {} {} > /dev/null {}", db_, verb, closed));
-      EXPECT_TRUE(RunProgram("beach", {"--db", db_, "scan"}).out == want) << verb << closed;
+    for (const char* subcommand : {"scan", "export --format batches", "delete x", "flush"}) {
+      Shell(fmt::format("beach --db {} {} > /dev/null {}", db_, subcommand, closed));
+      EXPECT_TRUE(RunProgram("beach", {"--db", db_, "scan"}).out == want) << subcommand << closed;
     }
   }
   EXPECT_EQ(RunProgram("beach", {"--db", db_, "verify", "--deep"}).exit_code, 0);
 }
 
-TEST_F(HostileTest, EveryVerbRefusesADirectoryThatHoldsSomethingElse) {
-  const std::vector<std::string> verbs = {"get k",
-                                          "scan",
-                                          "stats",
-                                          "tree",
-                                          "compact",
-                                          "flush",
-                                          "verify",
-                                          "delete k",
-                                          "put k v",
-                                          "verify --deep",
-                                          "export --format batches"};
+TEST_F(HostileTest, EveryCommandRefusesADirectoryThatHoldsSomethingElse) {
+  const std::vector<std::string> commands = {"get k",
+                                             "scan",
+                                             "stats",
+                                             "tree",
+                                             "compact",
+                                             "flush",
+                                             "verify",
+                                             "delete k",
+                                             "put k v",
+                                             "verify --deep",
+                                             "export --format batches"};
   const std::string pipe_db = folder_.Path("pipe_db");
   fs::create_directory(pipe_db);
   ASSERT_EQ(::mkfifo((pipe_db + "/CURRENT").c_str(), 0644), 0);
@@ -173,8 +173,8 @@ TEST_F(HostileTest, EveryVerbRefusesADirectoryThatHoldsSomethingElse) {
       with_current("long", std::string(1'000'000, 'M')),
   };
   for (const std::string& database : databases) {
-    for (const std::string& verb : verbs) {
-      const std::string command = "beach --db " + database + " " + verb;
+    for (const std::string& subcommand : commands) {
+      const std::string command = "beach --db " + database + " " + subcommand;
       ExpectToldOff(Shell(command + " > /dev/null"), command);
     }
   }

@@ -111,9 +111,9 @@ void LoadAndKill(const std::string& database, const std::string& lines) {
   }
   std::string acknowledged;
   while (!acknowledged.ends_with(wanted)) {
-    constexpr int kPatienceMs = 120'000;
+    constexpr int kTimeoutMs = 120'000;
     pollfd readable{.fd = acks, .events = POLLIN, .revents = 0};
-    ASSERT_EQ(::poll(&readable, 1, kPatienceMs), 1) << "acknowledged: " << acknowledged;
+    ASSERT_EQ(::poll(&readable, 1, kTimeoutMs), 1) << "acknowledged: " << acknowledged;
     char bytes[256];
     const ssize_t n = ::read(acks, bytes, sizeof bytes);
     ASSERT_GT(n, 0) << "the loader has gone; acknowledged: " << acknowledged;

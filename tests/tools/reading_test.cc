@@ -76,10 +76,10 @@ TEST_F(ReadingTest, LookingChangesNoFileNotEvenBehindACrash) {
   LoadAndKill(db_, lines);
   const auto before = State();
   const mode_t umask = ::umask(0077);  // files that anybody makes now would be private
-  for (const Strings& verb : kLooking) {
-    const ProgramResult result = Beach(verb);
-    EXPECT_EQ(result.exit_code, verb[0] == "why" ? 1 : 0) << verb[0] << ": " << result.err;
-    EXPECT_EQ(State(), before) << verb[0];
+  for (const Strings& command : kLooking) {
+    const ProgramResult result = Beach(command);
+    EXPECT_EQ(result.exit_code, command[0] == "why" ? 1 : 0) << command[0] << ": " << result.err;
+    EXPECT_EQ(State(), before) << command[0];
   }
   EXPECT_EQ(RunProgram("beach", {"diff", db_, db_}).exit_code, 0);
   EXPECT_EQ(State(), before) << "diff";
@@ -107,11 +107,11 @@ TEST_F(ReadingTest, OneDamagedTableDoesNotHideTheOthers) {
 TEST_F(ReadingTest, ADatabaseThatLostCurrentIsDamagedNotMissing) {
   ASSERT_EQ(Beach({"put", "conch", "spiral"}).exit_code, 0);
   fs::remove(db_ + "/CURRENT");
-  for (const Strings& verb : kLooking) {
-    const ProgramResult result = Beach(verb);
-    EXPECT_EQ(result.exit_code, 3) << verb[0];
-    EXPECT_THAT(result.err, HasSubstr("CURRENT is missing, but ")) << verb[0];
-    EXPECT_THAT(result.err, HasSubstr("beach salvage")) << verb[0];
+  for (const Strings& command : kLooking) {
+    const ProgramResult result = Beach(command);
+    EXPECT_EQ(result.exit_code, 3) << command[0];
+    EXPECT_THAT(result.err, HasSubstr("CURRENT is missing, but ")) << command[0];
+    EXPECT_THAT(result.err, HasSubstr("beach salvage")) << command[0];
   }
   const auto reader = Db::OpenReadOnly(db_);
   ASSERT_FALSE(reader.ok());

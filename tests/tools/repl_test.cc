@@ -33,7 +33,7 @@ class ReplTest : public ::testing::Test {
   const std::string db_ = folder_.Path("db");
 };
 
-TEST_F(ReplTest, TheVerbsAreThoseOfTheCommandLine) {
+TEST_F(ReplTest, TheCommandsAreThoseOfTheCommandLine) {
   const ProgramResult result = Repl(
       "put conch spiral\n"
       "put 'a key' \"a value\"\n"
@@ -100,7 +100,7 @@ TEST_F(ReplTest, TheDatabaseStaysOpenBetweenCommands) {
   EXPECT_EQ(events.out.find('\n'), events.out.size() - 1) << events.out;
 }
 
-TEST_F(ReplTest, HelpNamesTheVerbs) {
+TEST_F(ReplTest, HelpNamesTheCommands) {
   const ProgramResult result = Repl("help\nput a 1\nget a\nget --help\n");
   EXPECT_EQ(result.exit_code, 0);
   EXPECT_THAT(result.out, HasSubstr("Exit codes:"));

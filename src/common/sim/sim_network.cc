@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::size_t kPipeBytes = 64u << 10;
 
-std::string DoorOf(const net::Address& address) {
+std::string EndpointOf(const net::Address& address) {
   return address.path + std::to_string(address.port);
 }
 
@@ -87,10 +87,10 @@ class SimNetwork::SimListener final : public net::Listener {
         address_(std::move(address)),
         descriptor_(network.Register([this] { return net::Interest{.read = !waiting_.empty()}; })) {
     if (address_.path.empty() && address_.port == 0) address_.port = 40'000 + descriptor_ % 20'000;
-    network_.listeners_[DoorOf(address_)] = this;
+    network_.listeners_[EndpointOf(address_)] = this;
   }
   ~SimListener() override {
-    network_.listeners_.erase(DoorOf(address_));
+    network_.listeners_.erase(EndpointOf(address_));
     network_.descriptors_.erase(descriptor_);
   }
 
@@ -166,13 +166,13 @@ std::size_t SimNetwork::SomeOf(std::size_t bytes) {
 }
 
 Result<std::unique_ptr<net::Listener>> SimNetwork::Listen(const net::Address& address) {
-  if (listeners_.contains(DoorOf(address))) return Error(Code::kBusy, "address in use");
+  if (listeners_.contains(EndpointOf(address))) return Error(Code::kBusy, "address in use");
   return std::unique_ptr<net::Listener>(new SimListener(*this, address));
 }
 
 Result<std::unique_ptr<net::Stream>> SimNetwork::Connect(const net::Address& address,
                                                          std::uint64_t /*nanos*/) {
-  const auto listener = listeners_.find(DoorOf(address));
+  const auto listener = listeners_.find(EndpointOf(address));
   if (listener == listeners_.end()) return Error(Code::kIoError, "connection refused");
   return listener->second->Knock();
 }

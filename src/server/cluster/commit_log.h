@@ -14,14 +14,14 @@
 
 namespace beachdb {
 
-enum class TurnEnd : std::uint8_t {
+enum class ProposalOutcome : std::uint8_t {
   kCommitted,  // the sequencer applies it to the database
   kReplaced,   // it never happened
   kUnknown,    // it may have happened, or happen yet
 };
 
-struct TurnVerdict {
-  TurnEnd end = TurnEnd::kCommitted;
+struct ProposalResult {
+  ProposalOutcome outcome = ProposalOutcome::kCommitted;
   std::uint64_t index = 0;  // kCommitted: its applied index; 0: the log is the engine's own
   Status why = {};          // of the others
 };
@@ -40,7 +40,7 @@ class CommitLog {
   // An empty batch, too: what its turn has read holds only if that is committed.
   virtual void Propose(const WriteBatch& batch) = 0;
   // Of the oldest turn. One that is not committed is that of all later turns, too.
-  virtual std::optional<TurnVerdict> TakeVerdict() = 0;
+  virtual std::optional<ProposalResult> TakeResult() = 0;
   // No turn is under way any more.
   virtual void Rest() = 0;
 

@@ -32,7 +32,7 @@ class LocalCommitLog : public CommitLog {
     return latest_ms_.fetch_or(kFrozen) & ~kFrozen;
   }
   void Propose(const WriteBatch& /*batch*/) override { latest_ms_.fetch_and(~kFrozen); }
-  std::optional<TurnVerdict> TakeVerdict() override { return TurnVerdict(); }
+  std::optional<ProposalResult> TakeResult() override { return ProposalResult(); }
   void Rest() override {
     lag_ms_.store(0);
     latest_ms_.fetch_and(~kFrozen);

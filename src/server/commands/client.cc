@@ -25,41 +25,41 @@ std::uint64_t SecondsSince(std::uint64_t then, std::uint64_t now) {
 
 // The fields are those of Redis 7.2, in its order. docs/reference/resp.md explains the constant
 // ones.
-std::string ClientLine(const ClientCard& card, std::uint64_t now) {
-  const ClientActivity& activity = *card.activity;
+std::string ClientLine(const ClientInfo& info, std::uint64_t now) {
+  const ClientActivity& activity = *info.activity;
   const std::uint64_t queued = activity.queued, unparsed = activity.unparsed_bytes,
                       capacity = activity.input_capacity_bytes, unsent = activity.unsent_bytes;
   const bool in_transaction = queued != ClientActivity::kNoTransaction;
   std::string flags;
   if (activity.subscribes()) flags += 'P';
   if (in_transaction) flags += 'x';
-  if (card.no_evict) flags += 'e';
-  if (card.no_touch) flags += 'T';
+  if (info.no_evict) flags += 'e';
+  if (info.no_touch) flags += 'T';
   return fmt::format(
       "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub=0 "
       "multi={} qbuf={} qbuf-free={} argv-mem=0 multi-mem=0 obl={} oll=0 omem={} tot-mem={} "
       "events={} cmd={} user={} redir=-1 resp={} lib-name={} lib-ver={}\n",
-      card.id, card.address, card.local_address, card.descriptor, card.name,
-      SecondsSince(card.since, now),
-      SecondsSince(std::max<std::uint64_t>(card.since, activity.received_at), now),
-      flags.empty() ? "N" : flags, card.database, std::uint64_t{activity.channels},
+      info.id, info.address, info.local_address, info.descriptor, info.name,
+      SecondsSince(info.since, now),
+      SecondsSince(std::max<std::uint64_t>(info.since, activity.received_at), now),
+      flags.empty() ? "N" : flags, info.database, std::uint64_t{activity.channels},
       std::uint64_t{activity.patterns}, in_transaction ? static_cast<std::int64_t>(queued) : -1,
       unparsed, capacity - std::min(capacity, unparsed), unsent, unsent,
       std::uint64_t{activity.memory_bytes}, unsent > 0 ? "rw" : "r",
-      activity.LatestCommand(BuiltinVerbs()), card.user, card.resp, card.library,
-      card.library_version);
+      activity.LatestCommand(BuiltinCommands()), info.user, info.resp, info.library,
+      info.library_version);
 }
 
 // Selects the connections that meet all of its conditions.
 struct ClientFilter {
   enum class Type : std::uint8_t { kAny, kNormal, kPubsub, kReplication };
 
-  bool Matches(const ClientCard& card, std::uint64_t now) const {
-    const Type its_type = card.activity->subscribes() ? Type::kPubsub : Type::kNormal;
-    return card.id != skipped_id && (type == Type::kAny || type == its_type) &&
-           (!address || *address == card.address) &&
-           (!local_address || *local_address == card.local_address) &&
-           (!user || *user == card.user) && SecondsSince(card.since, now) >= age_min;
+  bool Matches(const ClientInfo& info, std::uint64_t now) const {
+    const Type its_type = info.activity->subscribes() ? Type::kPubsub : Type::kNormal;
+    return info.id != skipped_id && (type == Type::kAny || type == its_type) &&
+           (!address || *address == info.address) &&
+           (!local_address || *local_address == info.local_address) &&
+           (!user || *user == info.user) && SecondsSince(info.since, now) >= age_min;
   }
 
   std::set<std::uint64_t> ids = {};  // empty: any
@@ -74,7 +74,7 @@ Result<ClientFilter::Type> ClientTypeAt(const Call& call, std::size_t i) {
   if (call.Is(i, "pubsub")) return ClientFilter::Type::kPubsub;
   if (call.Is(i, "master") || call.Is(i, "primary") || call.Is(i, "replica") || call.Is(i, "slave"))
     return ClientFilter::Type::kReplication;
-  return Wrong("Unknown client type '" + EscapeBytes(call.args[i]) + "'");
+  return InvalidArgument("Unknown client type '" + EscapeBytes(call.args[i]) + "'");
 }
 
 // Adds the IDs from argument i on, and returns the index of the last one.
@@ -84,8 +84,8 @@ Result<std::size_t> ParseClientIds(const Call& call, std::size_t i, ClientFilter
     const std::optional<std::int64_t> id = protocol::ParseInteger(call.args[i]);
     if (!id && i > first) break;
     if (call.Is(1, "kill") && id.value_or(0) <= 0)
-      return Wrong("client-id should be greater than 0");
-    if (!id) return Wrong("Invalid client ID");
+      return InvalidArgument("client-id should be greater than 0");
+    if (!id) return InvalidArgument("Invalid client ID");
     filter.ids.insert(static_cast<std::uint64_t>(*id));
   }
   return i - 1;
@@ -103,16 +103,16 @@ Status ParseClientCondition(const Call& call, std::size_t i, ClientFilter& filte
   } else if (call.Is(i, "user")) {
     const UserRef everybody = call.service.users.WithoutPassword("");
     if (call.service.users.Find(value) == nullptr && (!everybody || everybody->name != value))
-      return Wrong("No such user '" + EscapeBytes(value) + "'");
+      return InvalidArgument("No such user '" + EscapeBytes(value) + "'");
     filter.user = value;
   } else if (call.Is(i, "maxage")) {
     const std::optional<std::int64_t> age = protocol::ParseInteger(value);
-    if (!age) return Wrong("maxage is not an integer or out of range");
-    if (*age <= 0) return Wrong("maxage should be greater than 0");
+    if (!age) return InvalidArgument("maxage is not an integer or out of range");
+    if (*age <= 0) return InvalidArgument("maxage should be greater than 0");
     filter.age_min = static_cast<std::uint64_t>(*age);
   } else if (call.Is(i, "skipme") && (call.Is(i + 1, "yes") || call.Is(i + 1, "no"))) {
     filter.skipped_id =
-        call.Is(i + 1, "yes") ? std::optional(call.parcel.connection) : std::nullopt;
+        call.Is(i + 1, "yes") ? std::optional(call.pipeline.connection) : std::nullopt;
   } else {
     return SyntaxError();
   }
@@ -122,7 +122,7 @@ Status ParseClientCondition(const Call& call, std::size_t i, ClientFilter& filte
 Result<ClientFilter> ParseClientFilter(const Call& call, ClientFilter filter) {
   constexpr std::size_t kFilterArgumentsMax = 10'000;
   if (call.args.size() > 2 + kFilterArgumentsMax)
-    return Wrong("too many filter arguments: the limit is 10000; use several commands");
+    return InvalidArgument("too many filter arguments: the limit is 10000; use several commands");
   for (std::size_t i = 2; i < call.args.size(); ++i) {
     if (i + 1 == call.args.size()) return SyntaxError();
     if (call.Is(i, "id")) {
@@ -136,11 +136,11 @@ Result<ClientFilter> ParseClientFilter(const Call& call, ClientFilter filter) {
 
 // Visits the matching connections until `visit` returns false. It copies no cards.
 void VisitMatchingClients(const Call& call, const ClientFilter& filter, std::uint64_t now,
-                          const std::function<bool(const ClientCard&)>& visit) {
+                          const std::function<bool(const ClientInfo&)>& visit) {
   bool more = true;
-  const auto visit_if_matching = [&](const ClientCard& card) {
+  const auto visit_if_matching = [&](const ClientInfo& info) {
     call.work() += kEntryWork;
-    return more = !filter.Matches(card, now) || visit(card);
+    return more = !filter.Matches(info, now) || visit(info);
   };
   if (filter.ids.empty()) call.service.clients.Visit(0, UINT64_MAX, visit_if_matching);
   for (const std::uint64_t id : filter.ids) {
@@ -155,8 +155,8 @@ Status ListClients(Call& call) {
   std::string lines;
   Charge charge(call.service.memory);
   Status charged;
-  VisitMatchingClients(call, filter, now, [&](const ClientCard& card) {
-    const std::string line = ClientLine(card, now);
+  VisitMatchingClients(call, filter, now, [&](const ClientInfo& info) {
+    const std::string line = ClientLine(info, now);
     charged = charge.Grow(line.size());
     if (charged.ok()) lines += line;
     return charged.ok() && lines.size() <= size_max;
@@ -164,23 +164,23 @@ Status ListClients(Call& call) {
   RETURN_IF_ERROR(charged);
   if (lines.size() <= size_max) return Call::Replied(call.reply.Text(lines));
   call.service.metrics.too_large.Add();
-  return Wrong("the list of clients exceeds " + FormatBytes(size_max) +
-               " (max-request-size): add a filter");
+  return InvalidArgument("the list of clients exceeds " + FormatBytes(size_max) +
+                         " (max-request-size): add a filter");
 }
 
 Status KillClients(Call& call) {
   const bool by_address_alone = call.args.size() == 3;
   ClientFilter filter{.address = call.args[2]};
   if (!by_address_alone) {
-    ASSIGN_OR_RETURN(filter, ParseClientFilter(call, {.skipped_id = call.parcel.connection}));
+    ASSIGN_OR_RETURN(filter, ParseClientFilter(call, {.skipped_id = call.pipeline.connection}));
   }
   std::vector<std::uint64_t> ids;
   VisitMatchingClients(call, filter, call.service.clock.MonotonicNanos(),
-                       [&](const ClientCard& card) {
-                         ids.push_back(card.id);
+                       [&](const ClientInfo& info) {
+                         ids.push_back(info.id);
                          return true;
                        });
-  if (by_address_alone && ids.empty()) return Wrong("No such client");
+  if (by_address_alone && ids.empty()) return InvalidArgument("No such client");
   call.AfterCommit([&host = call.service.host, ids] {
     for (const std::uint64_t id : ids) host.Disconnect(id);
   });
@@ -188,34 +188,35 @@ Status KillClients(Call& call) {
 }
 
 template <typename Field>
-Status SetOwnField(Call& call, Field ClientCard::*field, const Field& value) {
-  const auto set = [&clients = call.service.clients, id = call.parcel.connection,
+Status SetOwnField(Call& call, Field ClientInfo::*field, const Field& value) {
+  const auto set = [&clients = call.service.clients, id = call.pipeline.connection,
                     field](const Field& to) {
-    clients.Update(id, [&](ClientCard& card) { card.*field = to; });
+    clients.Update(id, [&](ClientInfo& info) { info.*field = to; });
   };
-  call.OnRollback(
-      [set, before = call.service.clients.CardOf(call.parcel.connection).*field] { set(before); });
+  call.OnRollback([set, before = call.service.clients.CardOf(call.pipeline.connection).*field] {
+    set(before);
+  });
   set(value);
   return call.ReplyOk();
 }
 
 Status SetClientName(Call& call) {
   RETURN_IF_ERROR(CheckClientLabel(call.args[2]));
-  return SetOwnField(call, &ClientCard::name, std::string(call.args[2]));
+  return SetOwnField(call, &ClientInfo::name, std::string(call.args[2]));
 }
 
 Status SetClientLibrary(Call& call) {
   const bool is_name = call.Is(2, "lib-name");
   if (!is_name && !call.Is(2, "lib-ver"))
-    return Wrong("Unrecognized option '" + EscapeBytes(call.args[2]) + "'");
+    return InvalidArgument("Unrecognized option '" + EscapeBytes(call.args[2]) + "'");
   RETURN_IF_ERROR(CheckClientLabel(call.args[3], call.args[2]));
-  return SetOwnField(call, is_name ? &ClientCard::library : &ClientCard::library_version,
+  return SetOwnField(call, is_name ? &ClientInfo::library : &ClientInfo::library_version,
                      std::string(call.args[3]));
 }
 
-Status ClientVerb(Call& call) {
+Status RunClientCommand(Call& call) {
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
-  if (subcommand == "id") return call.ReplyInteger(call.parcel.connection);
+  if (subcommand == "id") return call.ReplyInteger(call.pipeline.connection);
   if (subcommand == "list") return ListClients(call);
   if (subcommand == "kill") return KillClients(call);
   if (subcommand == "setname") return SetClientName(call);
@@ -228,7 +229,7 @@ Status ClientVerb(Call& call) {
     return Call::Replied(call.reply.Bytes("prefixes").Array(0));
   }
   if (subcommand == "info" || subcommand == "getname") {
-    const ClientCard own = call.service.clients.CardOf(call.parcel.connection);
+    const ClientInfo own = call.service.clients.CardOf(call.pipeline.connection);
     if (subcommand == "getname")
       return call.ReplyValue(own.name.empty() ? Found() : Value{own.name});
     return Call::Replied(call.reply.Text(ClientLine(own, call.service.clock.MonotonicNanos())));
@@ -236,7 +237,7 @@ Status ClientVerb(Call& call) {
   // The remaining subcommands are switches.
   if (!call.Is(2, "on") && !call.Is(2, "off")) return SyntaxError();
   if (subcommand == "maint_notifications") return call.ReplyOk();
-  return SetOwnField(call, subcommand == "no-evict" ? &ClientCard::no_evict : &ClientCard::no_touch,
+  return SetOwnField(call, subcommand == "no-evict" ? &ClientInfo::no_evict : &ClientInfo::no_touch,
                      call.Is(2, "on"));
 }
 
@@ -245,17 +246,20 @@ Status ClientVerb(Call& call) {
 Status CheckClientLabel(std::string_view text, std::string_view subject) {
   constexpr std::size_t kLabelBytesMax = 256;
   if (text.size() > kLabelBytesMax)
-    return Wrong(fmt::format("{} cannot have more than {} bytes.", subject, kLabelBytesMax));
+    return InvalidArgument(
+        fmt::format("{} cannot have more than {} bytes.", subject, kLabelBytesMax));
   if (std::any_of(text.begin(), text.end(), [](char c) { return c < '!' || c > '~'; }))
-    return Wrong(fmt::format("{} cannot contain spaces, newlines or special characters.", subject));
+    return InvalidArgument(
+        fmt::format("{} cannot contain spaces, newlines or special characters.", subject));
   return OkStatus();
 }
 
-std::span<const Verb> ClientVerbs() {
-  static constexpr Verb kVerbs[] = {
-      {"client", -2, Route::kSession, kNoKey, ClientVerb, "subcommand [argument ...]", kInMulti},
+std::span<const CommandSpec> ClientCommands() {
+  static constexpr CommandSpec kCommands[] = {
+      {"client", -2, Route::kSession, kNoKey, RunClientCommand, "subcommand [argument ...]",
+       kInMulti},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

@@ -21,7 +21,7 @@ using FlagWords = std::vector<std::string_view>;
 
 // A command or a subcommand, as clients see it.
 struct Described {
-  const Verb* verb;
+  const CommandSpec* spec;
   std::string name;
   int arity;
   unsigned flags;  // of DocFlag
@@ -34,29 +34,29 @@ struct Described {
   std::span<const SubcommandDoc> subcommands = {};
 };
 
-Described Describe(const Verb& verb) {
-  const CommandDoc* const doc = FindCommandDoc(verb.name);
+Described Describe(const CommandSpec& spec) {
+  const CommandDoc* const doc = FindCommandDoc(spec.name);
   CHECK(doc != nullptr);  // Every command needs a row in command_docs.cc.
-  const std::span<const SubcommandDoc> subcommands = SubcommandsOf(verb);
-  return {.verb = &verb,
-          .name = std::string(verb.name),
-          .arity = verb.arity,
-          .flags = doc->flags | (verb.has(kAdmin) ? unsigned{kDocAdmin} : 0),
-          .keys = subcommands.empty() ? verb.keys : kNoKey,
+  const std::span<const SubcommandDoc> subcommands = SubcommandsOf(spec);
+  return {.spec = &spec,
+          .name = std::string(spec.name),
+          .arity = spec.arity,
+          .flags = doc->flags | (spec.has(kAdmin) ? unsigned{kDocAdmin} : 0),
+          .keys = subcommands.empty() ? spec.keys : kNoKey,
           .group = doc->group,
           .summary = doc->summary,
-          .syntax = verb.syntax,
+          .syntax = spec.syntax,
           .key_flags = doc->key_flags,
           .second_key_flags = doc->second_key_flags,
           .subcommands = subcommands};
 }
 
 Described Describe(const Described& parent, const SubcommandDoc& doc) {
-  return {.verb = parent.verb,
+  return {.spec = parent.spec,
           .name = fmt::format("{}|{}", parent.name, doc.name),
           .arity = doc.arity,
           .flags = doc.flags,
-          .keys = doc.key_flags.empty() ? kNoKey : parent.verb->keys,
+          .keys = doc.key_flags.empty() ? kNoKey : parent.spec->keys,
           .group = parent.group,
           .summary = doc.summary,
           .syntax = doc.syntax,
@@ -67,11 +67,11 @@ Described Describe(const Described& parent, const SubcommandDoc& doc) {
 std::optional<Described> DescribeByName(std::string_view name) {
   constexpr std::size_t kNameBytesMax = 64;
   const std::size_t bar = name.substr(0, kNameBytesMax).find('|');
-  const Verb* const verb = BuiltinVerbs().Find(name.substr(0, bar));
-  if (verb == nullptr) return std::nullopt;
-  if (bar == std::string_view::npos) return Describe(*verb);
-  const SubcommandDoc* const doc = FindSubcommand(*verb, name.substr(bar + 1));
-  return doc != nullptr ? std::optional(Describe(Describe(*verb), *doc)) : std::nullopt;
+  const CommandSpec* const spec = BuiltinCommands().Find(name.substr(0, bar));
+  if (spec == nullptr) return std::nullopt;
+  if (bar == std::string_view::npos) return Describe(*spec);
+  const SubcommandDoc* const doc = FindSubcommand(*spec, name.substr(bar + 1));
+  return doc != nullptr ? std::optional(Describe(Describe(*spec), *doc)) : std::nullopt;
 }
 
 FlagWords FlagsOf(const Described& command) {
@@ -81,7 +81,7 @@ FlagWords FlagsOf(const Described& command) {
   if ((command.flags & kDocAdmin) != 0) flags.emplace_back("admin");
   if ((command.flags & kDocPubsub) != 0) flags.emplace_back("pubsub");
   if ((command.flags & kDocFast) != 0) flags.emplace_back("fast");
-  if (command.verb->has(kBeforeLogin)) flags.emplace_back("no_auth");
+  if (command.spec->has(kBeforeLogin)) flags.emplace_back("no_auth");
   if (command.keys.last == KeySpec::kCounted) flags.emplace_back("movablekeys");
   return flags;
 }
@@ -172,12 +172,13 @@ void WriteCommandDocs(const Described& command, protocol::Reply& reply) {
 Result<std::vector<std::optional<Described>>> CommandsAskedFor(const Call& call) {
   constexpr std::size_t kNamesMax = 1000;
   if (call.args.size() > 2 + kNamesMax)
-    return Wrong("too many command names: the limit is 1000; give none to get all commands");
+    return InvalidArgument(
+        "too many command names: the limit is 1000; give none to get all commands");
   std::vector<std::optional<Described>> commands;
   for (std::size_t i = 2; i < call.args.size(); ++i)
     commands.push_back(DescribeByName(call.args[i]));
   if (commands.empty()) {
-    for (const Verb& verb : BuiltinVerbs().all()) commands.emplace_back(Describe(verb));
+    for (const CommandSpec& spec : BuiltinCommands().all()) commands.emplace_back(Describe(spec));
   }
   return commands;
 }
@@ -209,7 +210,7 @@ Status CommandList(Call& call) {
                    !(call.Is(3, "module") || call.Is(3, "aclcat") || call.Is(3, "pattern"))))
     return SyntaxError();
   if (filtered && call.args[4].size() > kFilterBytesMax)
-    return Wrong("the filter is too long: the limit is 256 bytes");
+    return InvalidArgument("the filter is too long: the limit is 256 bytes");
   const std::string filter = filtered ? protocol::Lower(call.args[4]) : "";
   const std::size_t mark = call.reply.mark();
   std::size_t count = 0;
@@ -223,8 +224,8 @@ Status CommandList(Call& call) {
     call.reply.Bytes(command.name);
     ++count;
   };
-  for (const Verb& verb : BuiltinVerbs().all()) {
-    const Described command = Describe(verb);
+  for (const CommandSpec& spec : BuiltinCommands().all()) {
+    const Described command = Describe(spec);
     add_if_matching(command);
     for (const SubcommandDoc& doc : command.subcommands) add_if_matching(Describe(command, doc));
   }
@@ -234,19 +235,19 @@ Status CommandList(Call& call) {
 
 Status CommandGetKeys(Call& call) {
   const Arguments args = call.args.subspan(2);
-  const Verb* const verb = BuiltinVerbs().Find(args[0]);
-  if (verb == nullptr) return Wrong("Invalid command specified");
-  Described command = Describe(*verb);
+  const CommandSpec* const spec = BuiltinCommands().Find(args[0]);
+  if (spec == nullptr) return InvalidArgument("Invalid command specified");
+  Described command = Describe(*spec);
   if (!command.subcommands.empty() && args.size() > 1) {
-    const SubcommandDoc* const doc = FindSubcommand(*verb, args[1]);
-    if (doc == nullptr) return Wrong("Invalid command specified");
+    const SubcommandDoc* const doc = FindSubcommand(*spec, args[1]);
+    if (doc == nullptr) return InvalidArgument("Invalid command specified");
     command = Describe(command, *doc);
   }
-  if (command.keys.first == 0) return Wrong("The command has no key arguments");
+  if (command.keys.first == 0) return InvalidArgument("The command has no key arguments");
   if (!FitsArity(command.arity, args))
-    return Wrong("Invalid number of arguments specified for command");
-  const std::size_t first = verb->keys.first, end = verb->KeysEnd(args), step = verb->keys.step;
-  if (end <= first) return Wrong("Invalid arguments specified for command");
+    return InvalidArgument("Invalid number of arguments specified for command");
+  const std::size_t first = spec->keys.first, end = spec->KeysEnd(args), step = spec->keys.step;
+  if (end <= first) return InvalidArgument("Invalid arguments specified for command");
   const bool with_flags = call.Is(1, "getkeysandflags");
   const FlagWords first_flags = SplitFlags(command.key_flags);
   const FlagWords later_flags =
@@ -260,10 +261,10 @@ Status CommandGetKeys(Call& call) {
   return OkStatus();
 }
 
-Status CommandVerb(Call& call) {
+Status RunCommandCommand(Call& call) {
   if (call.args.size() == 1) return CommandInfo(call);
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
-  if (subcommand == "count") return call.ReplyInteger(std::ssize(BuiltinVerbs().all()));
+  if (subcommand == "count") return call.ReplyInteger(std::ssize(BuiltinCommands().all()));
   if (subcommand == "info") return CommandInfo(call);
   if (subcommand == "docs") return CommandDocs(call);
   if (subcommand == "list") return CommandList(call);
@@ -272,11 +273,11 @@ Status CommandVerb(Call& call) {
 
 }  // namespace
 
-std::span<const Verb> CommandVerbs() {
-  static constexpr Verb kVerbs[] = {
-      {"command", -1, Route::kRead, kNoKey, CommandVerb, "[subcommand [argument ...]]"},
+std::span<const CommandSpec> IntrospectionCommands() {
+  static constexpr CommandSpec kCommands[] = {
+      {"command", -1, Route::kRead, kNoKey, RunCommandCommand, "[subcommand [argument ...]]"},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

@@ -24,19 +24,20 @@ Status Ping(Call& call) {
 Status Auth(Call& call) {
   if (call.args.size() > 3) return SyntaxError();
   if (call.args.size() == 2 && call.service.users.WithoutPassword("") != nullptr) {
-    return Wrong("AUTH <password> called without any password configured for the default user.");
+    return InvalidArgument(
+        "AUTH <password> called without any password configured for the default user.");
   }
   call.reply.Ok();
-  return call.session().LogIn(call.parcel.verified);
+  return call.session().LogIn(call.pipeline.verified);
 }
 
 Status Hello(Call& call) {
   Session& session = call.session();
-  if (session.dialect == Dialect::kNative) return Wrong("HELLO is of RESP");
+  if (session.dialect == Dialect::kNative) return InvalidArgument("HELLO is of RESP");
   if (call.args.size() > 1 && !protocol::ParseInteger(call.args[1]))
-    return Wrong("Protocol version is not an integer or out of range");
+    return InvalidArgument("Protocol version is not an integer or out of range");
   if (call.args.size() > 1 && !call.Is(1, "2") && !call.Is(1, "3"))
-    return Wrong("NOPROTO unsupported protocol version");
+    return InvalidArgument("NOPROTO unsupported protocol version");
   std::optional<std::string_view> name;
   for (std::size_t i = 2; i < call.args.size(); ++i) {
     if (call.Is(i, "auth") && i + 2 < call.args.size()) {
@@ -45,18 +46,18 @@ Status Hello(Call& call) {
       name = call.args[++i];
       RETURN_IF_ERROR(CheckClientLabel(*name));  // A HELLO that fails must not have logged in.
     } else {
-      return Wrong("Syntax error in HELLO option '" + EscapeBytes(call.args[i]) + "'");
+      return InvalidArgument("Syntax error in HELLO option '" + EscapeBytes(call.args[i]) + "'");
     }
   }
-  if (CredentialsIn(*call.command.verb, call.args))
-    RETURN_IF_ERROR(session.LogIn(call.parcel.verified));
+  if (CredentialsIn(*call.command.spec, call.args))
+    RETURN_IF_ERROR(session.LogIn(call.pipeline.verified));
   if (!session.logged_in())
-    return Wrong("NOAUTH HELLO needs a login: HELLO <proto> AUTH <user> <pass>");
+    return InvalidArgument("NOAUTH HELLO needs a login: HELLO <proto> AUTH <user> <pass>");
   if (call.args.size() > 1) session.dialect = call.Is(1, "3") ? Dialect::kResp3 : Dialect::kResp2;
   const int resp = session.dialect == Dialect::kResp3 ? 3 : 2;
-  call.service.clients.Update(session.id(), [&](ClientCard& card) {
-    card.resp = resp;
-    if (name) card.name = *name;
+  call.service.clients.Update(session.id(), [&](ClientInfo& info) {
+    info.resp = resp;
+    if (name) info.name = *name;
   });
 
   std::string greeting;  // in the new dialect
@@ -70,9 +71,10 @@ Status Hello(Call& call) {
 // This runs only in a transaction. The session answers any other SELECT.
 Status Select(Call& call) {
   ASSIGN_OR_RETURN(const std::uint8_t database, call.Database(1));
-  call.AfterCommit([&parcel = call.parcel, selection = Parcel::Selection{call.index(), database}] {
-    parcel.selected = selection;
-  });
+  call.AfterCommit(
+      [&pipeline = call.pipeline, selection = Pipeline::Selection{call.index(), database}] {
+        pipeline.selected = selection;
+      });
   return call.ReplyOk();
 }
 
@@ -97,17 +99,18 @@ Status SetDurability(Call& call) {
 
 Status SetDeadline(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t ms, call.Integer(1));
-  if (ms < 0 || ms > UINT32_MAX) return Wrong("a deadline has 1 to 4294967295 ms; 0: the server's");
+  if (ms < 0 || ms > UINT32_MAX)
+    return InvalidArgument("a deadline has 1 to 4294967295 ms; 0: the server's");
   call.session().deadline = ms * kMillisecond;
   return call.ReplyOk();
 }
 
 }  // namespace
 
-std::span<const Verb> ConnectionVerbs() {
+std::span<const CommandSpec> ConnectionCommands() {
   using enum Route;
   constexpr unsigned kAlways = kBeforeLogin | kSubscribed | kNotQueued;
-  static constexpr Verb kVerbs[] = {
+  static constexpr CommandSpec kCommands[] = {
       {"ping", -1, kRead, kNoKey, Ping, "[message]", kSubscribed},
       {"echo", 2, kRead, kNoKey, Echo, "message"},
       {"auth", -2, kPassword, kNoKey, Auth, "[user] password", kBeforeLogin},
@@ -119,7 +122,7 @@ std::span<const Verb> ConnectionVerbs() {
       {"beach.durability", -1, kSession, kNoKey, SetDurability, "[SYNC|BUFFERED]"},
       {"beach.deadline", 2, kSession, kNoKey, SetDeadline, "ms"},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::int64_t kFilePieceMax = 1 << 20;  // bytes
 
-// Argument i, for verbs whose table line cannot say which one is the key.
+// Argument i, for commands whose table line cannot say which one is the key.
 Result<std::string> KeyAt(const Call& call, std::size_t i) {
   if (i + 1 != call.args.size()) return SyntaxError();
   RETURN_IF_ERROR(CheckKey(call.command.database, call.args[i]));
@@ -38,7 +38,7 @@ Status Explain(Call& call) {
   ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, what + 1));
   RETURN_IF_ERROR(call.RequireUnboundedPool());
   const std::vector<KeyRange> stored = StoredRanges(call.command.database, query.range);
-  if (stored.empty()) return Wrong("no key can be in that range");
+  if (stored.empty()) return InvalidArgument("no key can be in that range");
   const ScanOptions bounds{.lower = stored.back().from, .upper = stored.back().to};
   ASSIGN_OR_RETURN(const ScanExplanation explanation,
                    call.db()->ExplainScan(bounds, query.order, query.limit));
@@ -78,7 +78,7 @@ Status Compact(Call& call) {
 Result<std::string> PathIn(const Call& call) {
   const std::string_view path = call.args[1];
   if (path.starts_with('/') && path.find('\0') == std::string_view::npos) return std::string(path);
-  return Wrong("expected an absolute path on the machine of the server");
+  return InvalidArgument("expected an absolute path on the machine of the server");
 }
 
 Status Checkpoint(Call& call) {
@@ -125,7 +125,7 @@ Status Files(Call& call) {
     for (const std::string& name : names) call.reply.Bytes(name);
     return OkStatus();
   }
-  if (!IsEngineFile(call.args[1])) return Wrong("no file of a database has that name");
+  if (!IsEngineFile(call.args[1])) return InvalidArgument("no file of a database has that name");
   ASSIGN_OR_RETURN(const auto file, fs.Open(call.service.db.path().append("/").append(call.args[1]),
                                             OpenMode::kRead));
   if (call.args.size() == 2) {
@@ -142,21 +142,21 @@ Status Files(Call& call) {
 
 }  // namespace
 
-std::span<const Verb> EngineVerbs() {
+std::span<const CommandSpec> EngineCommands() {
   using enum Route;
-  static constexpr Verb kVerbs[] = {
-      {"beach.explain", -2, kWalk, kNoKey, Explain,
+  static constexpr CommandSpec kCommands[] = {
+      {"beach.explain", -2, kScan, kNoKey, Explain,
        "[JSON] GET key|RANGE from to [PREFIX prefix] [REV] [LIMIT count]", kSeesAll},
-      {"beach.history", 2, kWalk, kOneKey, History, "key", kBlind},
-      {"beach.stats", -1, kWalk, kNoKey, TellStats, "[JSON]", kSeesAll},
-      {"beach.files", -1, kWalk, kNoKey, Files, "[name [offset size]]", kAdmin},
-      {"beach.flush", 1, kChore, kNoKey, FlushMemTable, "", kAdmin},
-      {"beach.compact", -1, kChore, kNoKey, Compact, "[from to]", kAdmin},
-      {"beach.checkpoint", 2, kChore, kNoKey, Checkpoint, "directory", kAdmin},
-      {"beach.backup", 2, kChore, kNoKey, Backup, "repository", kAdmin},
-      {"beach.verify", -1, kChore, kNoKey, VerifyFiles, "[DEEP]", kAdmin},
+      {"beach.history", 2, kScan, kOneKey, History, "key", kBlind},
+      {"beach.stats", -1, kScan, kNoKey, TellStats, "[JSON]", kSeesAll},
+      {"beach.files", -1, kScan, kNoKey, Files, "[name [offset size]]", kAdmin},
+      {"beach.flush", 1, kMaintenance, kNoKey, FlushMemTable, "", kAdmin},
+      {"beach.compact", -1, kMaintenance, kNoKey, Compact, "[from to]", kAdmin},
+      {"beach.checkpoint", 2, kMaintenance, kNoKey, Checkpoint, "directory", kAdmin},
+      {"beach.backup", 2, kMaintenance, kNoKey, Backup, "repository", kAdmin},
+      {"beach.verify", -1, kMaintenance, kNoKey, VerifyFiles, "[DEEP]", kAdmin},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

@@ -14,11 +14,12 @@ namespace beachdb::service {
 namespace {
 
 Error InvalidTime(const Call& call) {
-  return Wrong(fmt::format("invalid expire time in '{}' command", call.command.verb->name));
+  return InvalidArgument(
+      fmt::format("invalid expire time in '{}' command", call.command.spec->name));
 }
 
 // What lies before 1970 is the first millisecond: 0 means never.
-Result<std::uint64_t> AnyEndAt(const Call& call, std::size_t i, TimeForm form) {
+Result<std::uint64_t> ParseAnyExpiry(const Call& call, std::size_t i, TimeForm form) {
   ASSIGN_OR_RETURN(std::int64_t end, call.Integer(i));
   if (__builtin_mul_overflow(end, form.unit_ms, &end) ||
       __builtin_add_overflow(
@@ -38,16 +39,16 @@ Status Expire(Call& call) {
       return call.Is(i, word) && (given = true);
     };
     if (!note("nx", nx) && !note("xx", xx) && !note("gt", gt) && !note("lt", lt)) {
-      return Wrong("Unsupported option " + EscapeBytes(call.args[i]));
+      return InvalidArgument("Unsupported option " + EscapeBytes(call.args[i]));
     }
   }
   if (nx && (xx || gt || lt))
-    return Wrong("NX and XX, GT or LT options at the same time are not compatible");
-  if (gt && lt) return Wrong("GT and LT options at the same time are not compatible");
-  ASSIGN_OR_RETURN(const std::uint64_t end, AnyEndAt(call, 2, kForm));
+    return InvalidArgument("NX and XX, GT or LT options at the same time are not compatible");
+  if (gt && lt) return InvalidArgument("GT and LT options at the same time are not compatible");
+  ASSIGN_OR_RETURN(const std::uint64_t end, ParseAnyExpiry(call, 2, kForm));
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   if (!value) return call.ReplyInteger(0);
-  const std::uint64_t before = value->ends_ms != 0 ? value->ends_ms : kForEver;
+  const std::uint64_t before = value->expires_at_ms != 0 ? value->expires_at_ms : kForEver;
   if ((nx && before != kForEver) || (xx && before == kForEver) || (gt && end <= before) ||
       (lt && end >= before)) {
     return call.ReplyInteger(0);
@@ -60,8 +61,8 @@ template <const TimeForm& kForm>
 Status TellEnd(Call& call) {
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   if (!value) return call.ReplyInteger(-2);
-  if (value->ends_ms == 0) return call.ReplyInteger(-1);
-  const std::uint64_t end = std::min<std::uint64_t>(value->ends_ms, INT64_MAX);
+  if (value->expires_at_ms == 0) return call.ReplyInteger(-1);
+  const std::uint64_t end = std::min<std::uint64_t>(value->expires_at_ms, INT64_MAX);
   const std::uint64_t ms =
       end -
       std::min<std::uint64_t>(kForm.from_now ? call.now_ms() : call.service.log.ClockLeadMs(), end);
@@ -70,7 +71,7 @@ Status TellEnd(Call& call) {
 
 Status Persist(Call& call) {
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
-  if (!value || value->ends_ms == 0) return call.ReplyInteger(0);
+  if (!value || value->expires_at_ms == 0) return call.ReplyInteger(0);
   call.reply.Integer(1);
   return call.Put(call.args[1], {value->bytes});
 }
@@ -85,9 +86,9 @@ std::optional<TimeForm> TimeFormAt(const Call& call, std::size_t i) {
   return std::nullopt;
 }
 
-Result<std::uint64_t> EndAt(const Call& call, std::size_t i, TimeForm form) {
+Result<std::uint64_t> ParseExpiry(const Call& call, std::size_t i, TimeForm form) {
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(i));
-  return number > 0 ? AnyEndAt(call, i, form) : InvalidTime(call);
+  return number > 0 ? ParseAnyExpiry(call, i, form) : InvalidTime(call);
 }
 
 Status ChangeExpiry(Call& call, const Value& value, std::uint64_t expires_at_ms) {
@@ -97,9 +98,9 @@ Status ChangeExpiry(Call& call, const Value& value, std::uint64_t expires_at_ms)
   return OkStatus();
 }
 
-std::span<const Verb> ExpiryVerbs() {
+std::span<const CommandSpec> ExpiryCommands() {
   using enum Route;
-  static constexpr Verb kVerbs[] = {
+  static constexpr CommandSpec kCommands[] = {
       {"expire", -3, kWrite, kOneKey, Expire<kEx>, "key seconds [NX|XX|GT|LT]"},
       {"pexpire", -3, kWrite, kOneKey, Expire<kPx>, "key ms [NX|XX|GT|LT]"},
       {"expireat", -3, kWrite, kOneKey, Expire<kExAt>, "key unix-seconds [NX|XX|GT|LT]"},
@@ -110,7 +111,7 @@ std::span<const Verb> ExpiryVerbs() {
       {"pexpiretime", 2, kRead, kOneKey, TellEnd<kPxAt>, "key"},
       {"persist", 2, kWrite, kOneKey, Persist, "key"},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

@@ -18,7 +18,7 @@ inline constexpr TimeForm kEx{1000, true}, kPx{1, true}, kExAt{1000, false}, kPx
 // What argument i names: EX, PX, EXAT or PXAT.
 std::optional<TimeForm> TimeFormAt(const Call& call, std::size_t i);
 // Argument i, which must be above 0.
-Result<std::uint64_t> EndAt(const Call& call, std::size_t i, TimeForm form);
+Result<std::uint64_t> ParseExpiry(const Call& call, std::size_t i, TimeForm form);
 // Stores the value of argument 1 with another expiry time, where 0 means never. A time in the past
 // deletes the key and counts it as expired.
 Status ChangeExpiry(Call& call, const Value& value, std::uint64_t expires_at_ms);

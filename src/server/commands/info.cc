@@ -37,13 +37,13 @@ std::string KeyspaceLines(const Call& call) {
 
 std::string CommandLines(const Metrics& metrics) {
   std::string lines;
-  for (const Verb& verb : BuiltinVerbs().all()) {
-    const auto [calls, rejected, failed, nanos] = CommandCountsSinceReset(metrics, verb);
+  for (const CommandSpec& spec : BuiltinCommands().all()) {
+    const auto [calls, rejected, failed, nanos] = CommandCountsSinceReset(metrics, spec);
     const std::uint64_t micros = nanos / 1000;
     if (calls + rejected == 0) continue;
     lines += fmt::format(
         "cmdstat_{}:calls={},usec={},usec_per_call={:.2f},rejected_calls={},failed_calls={}\r\n",
-        verb.name, calls, micros,
+        spec.name, calls, micros,
         static_cast<double>(micros) / static_cast<double>(std::max<std::uint64_t>(calls, 1)),
         rejected, failed);
   }
@@ -156,12 +156,12 @@ Status Info(Call& call) {
 
 }  // namespace
 
-std::span<const Verb> InfoVerbs() {
+std::span<const CommandSpec> InfoCommands() {
   using enum Route;
-  static constexpr Verb kVerbs[] = {
-      {"info", -1, kWalk, kNoKey, Info, "[section ...]", kInMulti},
+  static constexpr CommandSpec kCommands[] = {
+      {"info", -1, kScan, kNoKey, Info, "[section ...]", kInMulti},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

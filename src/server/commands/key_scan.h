@@ -18,7 +18,7 @@ class KeyScan : public Task {
   Result<bool> Run(Call& call) final {
     for (; next_range_ < ranges_.size(); ++next_range_) {
       KeyRange& rest = ranges_[next_range_];
-      KeyWalk walk(db(), snapshot(), database_, rest, order_, call.work());
+      KeyIterator walk(db(), snapshot(), database_, rest, order_, call.work());
       // The first key of a slice is always visited, however much its seek has cost.
       for (bool first = true; walk.Valid() && !call.in_vain(); walk.Next(), first = false) {
         ASSIGN_OR_RETURN(const Step step,
@@ -59,7 +59,7 @@ class KeyScan : public Task {
     if (state == nullptr) own_state_ = db_->GetSnapshot();
   }
 
-  virtual Result<Step> Visit(Call& call, const KeyWalk& at) = 0;
+  virtual Result<Step> Visit(Call& call, const KeyIterator& at) = 0;
   // Completes the reply. `next` is the first key that was not visited, if there is one.
   virtual Status Finish(Call& call, std::optional<std::string_view> next) = 0;
   virtual Status OnReadError(Call& /*call*/, const Status& error) { return error; }

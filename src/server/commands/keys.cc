@@ -36,9 +36,9 @@ Status TypeOf(Call& call) {
 }
 
 Status Rename(Call& call) {
-  const bool only_to_new = call.command.verb->name == "renamenx";
+  const bool only_to_new = call.command.spec->name == "renamenx";
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
-  if (!value) return Wrong("no such key");
+  if (!value) return InvalidArgument("no such key");
   ASSIGN_OR_RETURN(const Found in_the_way, only_to_new ? call.Get(2) : Found());
   if (in_the_way) return call.ReplyInteger(0);
   only_to_new ? call.reply.Integer(1) : call.reply.Ok();
@@ -51,10 +51,10 @@ Status Rename(Call& call) {
 Result<bool> CopyTo(Call& call, int database, std::string_view key, bool replaces) {
   RETURN_IF_ERROR(CheckKey(database, key));
   const std::string target = StoredKey(database, key);
-  if (target == call.args[1]) return Wrong("source and destination objects are the same");
+  if (target == call.args[1]) return InvalidArgument("source and destination objects are the same");
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   ASSIGN_OR_RETURN(const Found in_the_way, replaces ? Found() : call.Find(target));
-  if (call.command.verb->name == "copy") call.CountRead(value);
+  if (call.command.spec->name == "copy") call.CountRead(value);
   if (!value || in_the_way) return false;
   RETURN_IF_ERROR(call.Put(target, *value));
   return true;
@@ -99,8 +99,8 @@ Status CheckEvictionHint(const Call& call, std::size_t i, std::size_t earlier) {
     return SyntaxError();
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(i + 1));
   if (is_frequency && (number < 0 || number > 255))
-    return Wrong("Invalid FREQ value, must be >= 0 and <= 255");
-  return number < 0 ? Wrong("Invalid IDLETIME value, must be >= 0") : OkStatus();
+    return InvalidArgument("Invalid FREQ value, must be >= 0 and <= 255");
+  return number < 0 ? InvalidArgument("Invalid IDLETIME value, must be >= 0") : OkStatus();
 }
 
 Status Restore(Call& call) {
@@ -119,10 +119,10 @@ Status Restore(Call& call) {
     }
   }
   ASSIGN_OR_RETURN(const Found in_the_way, replaces ? Found() : call.Get(1));
-  if (in_the_way) return Wrong("BUSYKEY Target key name already exists.");
+  if (in_the_way) return InvalidArgument("BUSYKEY Target key name already exists.");
   ASSIGN_OR_RETURN(const std::int64_t ttl, call.Integer(2));
-  if (ttl < 0) return Wrong("Invalid TTL value, must be >= 0");
-  ASSIGN_OR_RETURN(const std::uint64_t end, ttl == 0 ? 0 : EndAt(call, 2, form));
+  if (ttl < 0) return InvalidArgument("Invalid TTL value, must be >= 0");
+  ASSIGN_OR_RETURN(const std::uint64_t end, ttl == 0 ? 0 : ParseExpiry(call, 2, form));
   const std::size_t bytes_max = call.service.settings.max_value_size;
   ASSIGN_OR_RETURN(std::string* const value,
                    call.NewBuffer(std::min(protocol::DumpValueBytesMax(call.args[3]), bytes_max)));
@@ -134,7 +134,7 @@ Status Restore(Call& call) {
 Status FlushKeys(Call& call) {
   if (call.args.size() > (call.Is(1, "sync") || call.Is(1, "async") ? 2 : 1)) return SyntaxError();
   for (int database = 0; database < kDatabases; ++database) {
-    if (database != call.command.database && call.command.verb->name == "flushdb") continue;
+    if (database != call.command.database && call.command.spec->name == "flushdb") continue;
     RETURN_IF_ERROR(call.DeleteRange(database, {}));
   }
   return call.ReplyOk();
@@ -149,7 +149,8 @@ std::string_view EncodingOf(std::string_view value) {
 
 Status Object(Call& call) {
   if (call.Is(1, "idletime") || call.Is(1, "freq"))
-    return Wrong("access times and frequencies are not tracked, because no key is ever evicted");
+    return InvalidArgument(
+        "access times and frequencies are not tracked, because no key is ever evicted");
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
   if (subcommand == "help") return ReplyHelp(call);
   ASSIGN_OR_RETURN(const Found value, call.Get(2));
@@ -188,10 +189,10 @@ Status Memory(Call& call) {
 
 }  // namespace
 
-std::span<const Verb> KeyVerbs() {
+std::span<const CommandSpec> KeyCommands() {
   using enum Route;
   constexpr KeySpec kBehindSubcommand{2, 2};
-  static constexpr Verb kVerbs[] = {
+  static constexpr CommandSpec kCommands[] = {
       {"del", -2, kWrite, kAllKeys, Del, "key [key ...]"},
       {"unlink", -2, kWrite, kAllKeys, Del, "key [key ...]"},
       {"exists", -2, kRead, kAllKeys, Exists, "key [key ...]"},
@@ -208,7 +209,7 @@ std::span<const Verb> KeyVerbs() {
       {"object", -2, kRead, kBehindSubcommand, Object, "subcommand [key]"},
       {"memory", -2, kRead, kBehindSubcommand, Memory, "subcommand [argument ...]"},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

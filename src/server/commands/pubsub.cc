@@ -17,22 +17,24 @@ namespace {
 
 // The sequencer holds every channel against every pattern.
 Status CheckChannel(std::string_view name) {
-  return name.size() <= 1024 ? OkStatus() : Wrong("a channel or a pattern may have 1024 bytes");
+  return name.size() <= 1024 ? OkStatus()
+                             : InvalidArgument("a channel or a pattern may have 1024 bytes");
 }
 
 // Those that the command names.
 Result<std::vector<Subscription>> SubscriptionsIn(const Call& call) {
-  if (call.parcel.dialect == protocol::Dialect::kNative) return Wrong("subscriptions need RESP");
+  if (call.pipeline.dialect == protocol::Dialect::kNative)
+    return InvalidArgument("subscriptions need RESP");
   std::vector<Subscription> named;
   for (const std::string_view name : call.args.subspan(1)) {
     RETURN_IF_ERROR(CheckChannel(name));
-    named.push_back({call.command.verb->name.starts_with('p'), std::string(name)});
+    named.push_back({call.command.spec->name.starts_with('p'), std::string(name)});
   }
   return named;
 }
 
 void Confirm(Call& call, const Subscription* subscription) {
-  call.reply.Push(3).Bytes(call.command.verb->name);
+  call.reply.Push(3).Bytes(call.command.spec->name);
   subscription != nullptr ? call.reply.Bytes(subscription->name) : call.reply.Null();
   call.reply.Integer(std::ssize(call.session().subscriptions()));
 }
@@ -56,7 +58,7 @@ Status Unsubscribe(Call& call) {
   ASSIGN_OR_RETURN(std::vector<Subscription> named, SubscriptionsIn(call));
   if (named.empty()) {
     for (const Subscription& subscription : call.session().subscriptions()) {
-      if (subscription.is_pattern == call.command.verb->name.starts_with('p'))
+      if (subscription.is_pattern == call.command.spec->name.starts_with('p'))
         named.push_back(subscription);
     }
   }
@@ -84,7 +86,7 @@ Status Publish(Call& call) {
   const std::uint64_t copied =
       call.args[1].size() + std::min(call.args[2].size(), Message::kCopiedBytesMax);
   RETURN_IF_ERROR(call.Spend(call.work() - before + receivers * (kDeliveryWork + copied)));
-  RETURN_IF_ERROR(call.turn().Reserve(audiences.size() * sizeof(Broadcast::Delivery)));
+  RETURN_IF_ERROR(call.writes().Reserve(audiences.size() * sizeof(Broadcast::Delivery)));
   call.reply.Integer(static_cast<std::int64_t>(receivers));
   return call.Write({Change::What::kPublish, call.args[1], call.args[2]});
 }
@@ -140,17 +142,17 @@ Status Pubsub(Call& call) {
 
 }  // namespace
 
-std::span<const Verb> ChannelVerbs() {
+std::span<const CommandSpec> ChannelCommands() {
   using enum Route;
-  static constexpr Verb kVerbs[] = {
+  static constexpr CommandSpec kCommands[] = {
       {"subscribe", -2, kSession, kNoKey, Subscribe, "channel [channel ...]", kSubscribed},
       {"psubscribe", -2, kSession, kNoKey, Subscribe, "pattern [pattern ...]", kSubscribed},
       {"unsubscribe", -1, kSession, kNoKey, Unsubscribe, "[channel ...]", kSubscribed},
       {"punsubscribe", -1, kSession, kNoKey, Unsubscribe, "[pattern ...]", kSubscribed},
       {"publish", 3, kWrite, kNoKey, Publish, "channel message"},
-      {"pubsub", -2, kWalk, kNoKey, Pubsub, "CHANNELS [pattern]|NUMSUB [channel ...]|NUMPAT"},
+      {"pubsub", -2, kScan, kNoKey, Pubsub, "CHANNELS [pattern]|NUMSUB [channel ...]|NUMPAT"},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

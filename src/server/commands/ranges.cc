@@ -26,7 +26,7 @@ class ReadRange final : public KeyScan {
         mark_(call.reply.mark()) {}
 
  private:
-  Result<Step> Visit(Call& call, const KeyWalk& at) override {
+  Result<Step> Visit(Call& call, const KeyIterator& at) override {
     if (answer_ == Answer::kRecords) call.reply.Array(2).Bytes(at.key()).Bytes(at.at().value());
     return ++count_ < limit_ ? Step::kNext : Step::kStop;
   }
@@ -55,7 +55,7 @@ Status DelRange(Call& call) {
   ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, 1));
   // Variables that are empty by mistake must not cost the database.
   if (query.range.from.empty() && query.range.to.empty())
-    return Wrong("a range without bounds: FLUSHDB deletes all keys");
+    return InvalidArgument("a range without bounds: FLUSHDB deletes all keys");
   call.reply.Ok();
   return call.DeleteRange(call.command.database, query.range);
 }
@@ -65,13 +65,13 @@ Status OpenScan(Call& call) {
   if (query.limit != INT64_MAX) return SyntaxError();
   std::unique_ptr<OpenScans::Scan> scan(new OpenScans::Scan{
       call.db(), call.db()->GetSnapshot(), call.command.database, query.range, query.order,
-      Charge(call.service.memory, call.parcel.charge().owner(),
-             call.parcel.charge().owner() != nullptr ? Charge::Kind::kRetained
-                                                     : Charge::Kind::kTransient),
+      Charge(call.service.memory, call.pipeline.charge().owner(),
+             call.pipeline.charge().owner() != nullptr ? Charge::Kind::kRetained
+                                                       : Charge::Kind::kTransient),
       call.service.clock.MonotonicNanos()});
   RETURN_IF_ERROR(
       scan->charge.Grow(sizeof *scan + query.range.from.size() + query.range.to.size()));
-  ASSIGN_OR_RETURN(const std::int64_t number, call.parcel.scans->Add(std::move(scan)));
+  ASSIGN_OR_RETURN(const std::int64_t number, call.pipeline.scans->Add(std::move(scan)));
   return call.ReplyInteger(number);
 }
 
@@ -82,7 +82,7 @@ class ReadPage final : public KeyScan {
   ReadPage(Call& call, std::int64_t number, std::unique_ptr<OpenScans::Scan> scan,
            std::int64_t limit)
       : KeyScan(scan->db, scan->database, {scan->rest}, scan->order, &scan->state),
-        scans_(call.parcel.scans),
+        scans_(call.pipeline.scans),
         number_(number),
         scan_(std::move(scan)),
         limit_(limit),
@@ -96,7 +96,7 @@ class ReadPage final : public KeyScan {
   }
 
  private:
-  Result<Step> Visit(Call& call, const KeyWalk& at) override {
+  Result<Step> Visit(Call& call, const KeyIterator& at) override {
     if (count_ == limit_ || call.reply.mark() >= enough_) return Step::kStop;
     call.reply.Array(3).Bytes(at.key()).Bytes(at.at().value());
     call.reply.Integer(std::min<std::uint64_t>(at.at().expires_at_ms(), INT64_MAX));
@@ -138,21 +138,21 @@ class ReadPage final : public KeyScan {
 Status NextPage(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
   ASSIGN_OR_RETURN(const std::int64_t limit, call.Integer(2));
-  if (limit < 1) return Wrong("a page has at least one record");
-  std::unique_ptr<OpenScans::Scan> scan = call.parcel.scans->TakeOut(number);
+  if (limit < 1) return InvalidArgument("a page has at least one record");
+  std::unique_ptr<OpenScans::Scan> scan = call.pipeline.scans->TakeOut(number);
   if (scan == nullptr)
-    return Wrong("no such scan: it has ended or failed, or rested beyond scan-timeout");
+    return InvalidArgument("no such scan: it has ended or failed, or rested beyond scan-timeout");
   const Status allowed = call.user().Check(Right::kRead, scan->rest);
   if (allowed.ok() && !scan->exhausted)
     return call.RunInSlices(std::make_unique<ReadPage>(call, number, std::move(scan), limit));
-  call.parcel.scans->Close(number);
+  call.pipeline.scans->Close(number);
   call.reply.Array(0);
   return allowed;
 }
 
 Status CloseScan(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
-  return call.ReplyInteger(call.parcel.scans->Close(number) ? 1 : 0);
+  return call.ReplyInteger(call.pipeline.scans->Close(number) ? 1 : 0);
 }
 
 }  // namespace
@@ -169,26 +169,26 @@ Result<RangeQuery> RangeAt(const Call& call, std::size_t i) {
       query.range.NarrowTo(KeyRange::OfPrefix(call.args[++i]));
     } else {
       ASSIGN_OR_RETURN(query.limit, call.Is(i, "limit") ? call.Integer(++i) : SyntaxError());
-      if (query.limit < 1) return Wrong("LIMIT must be above 0");
+      if (query.limit < 1) return InvalidArgument("LIMIT must be above 0");
     }
   }
   RETURN_IF_ERROR(call.user().Check(Right::kRead, query.range));
   return query;
 }
 
-std::span<const Verb> RangeVerbs() {
+std::span<const CommandSpec> RangeCommands() {
   using enum Route;
-  static constexpr Verb kVerbs[] = {
-      {"beach.range", -3, kWalk, kNoKey, Range<ReadRange::Answer::kRecords>,
+  static constexpr CommandSpec kCommands[] = {
+      {"beach.range", -3, kScan, kNoKey, Range<ReadRange::Answer::kRecords>,
        "from to [PREFIX prefix] [REV] [LIMIT count]"},
-      {"beach.count", -1, kWalk, kNoKey, Range<ReadRange::Answer::kCount>,
+      {"beach.count", -1, kScan, kNoKey, Range<ReadRange::Answer::kCount>,
        "[from to [PREFIX prefix] [LIMIT count]]"},
       {"beach.delrange", -3, kWrite, kNoKey, DelRange, "from to [PREFIX prefix]"},
-      {"beach.open", -3, kWalk, kNoKey, OpenScan, "from to [PREFIX prefix] [REV]"},
-      {"beach.next", 3, kWalk, kNoKey, NextPage, "scan count"},
-      {"beach.close", 2, kWalk, kNoKey, CloseScan, "scan"},
+      {"beach.open", -3, kScan, kNoKey, OpenScan, "from to [PREFIX prefix] [REV]"},
+      {"beach.next", 3, kScan, kNoKey, NextPage, "scan count"},
+      {"beach.close", 2, kScan, kNoKey, CloseScan, "scan"},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

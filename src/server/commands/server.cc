@@ -50,7 +50,8 @@ Status ConfigGet(Call& call) {
   for (const std::string_view pattern : call.args.subspan(2)) {
     bytes += pattern.size() + 1;
     if (bytes > kPatternBytesMax)
-      return Wrong("the patterns are too long: the limit is 2 KiB in all; use CONFIG GET *");
+      return InvalidArgument(
+          "the patterns are too long: the limit is 2 KiB in all; use CONFIG GET *");
     patterns.push_back(protocol::Lower(pattern));
   }
   std::map<std::string, std::string> options = RedisOptions(call.service);
@@ -77,14 +78,14 @@ Status ConfigSet(Call& call) {
   for (std::size_t i = 2; i < call.args.size(); i += 2) {
     if (const auto same = fixed.find(protocol::Lower(call.args[i])); same != fixed.end()) {
       if (same->second == call.args[i + 1]) continue;
-      return Wrong(same->first +
-                   " is an option of Redis, and can only be read (beachd --help lists ours)");
+      return InvalidArgument(
+          same->first + " is an option of Redis, and can only be read (beachd --help lists ours)");
     }
     ASSIGN_OR_RETURN(const Setting* setting, FindSetting(call.args[i]));
     if (setting->changes != Setting::Changes::kAnyTime) {
       const bool at_start = setting->changes == Setting::Changes::kAtStart;
-      return Wrong(fmt::format("{} is read at the start{}", setting->name,
-                               at_start ? " alone" : " and at SIGHUP"));
+      return InvalidArgument(fmt::format("{} is read at the start{}", setting->name,
+                                         at_start ? " alone" : " and at SIGHUP"));
     }
     RETURN_IF_ERROR(setting->Set(tried, call.args[i + 1]));
     changed.push_back(setting);
@@ -109,7 +110,7 @@ Status Config(Call& call) {
     constexpr std::size_t kPairsMax = 32;
     if (call.args.size() % 2 != 0) return SyntaxError();
     if (call.args.size() > 2 + 2 * kPairsMax)
-      return Wrong("too many options: the limit is 32; use several commands");
+      return InvalidArgument("too many options: the limit is 32; use several commands");
     return ConfigSet(call).WithContext("CONFIG SET failed: ");
   }
   call.AfterCommit([&service = call.service] { ResetInfoCounters(service); });
@@ -126,7 +127,7 @@ Status Time(Call& call) {
 // There is nothing to save but what was written buffered.
 Status Save(Call& call) {
   if (call.args.size() > (call.Is(1, "schedule") ? 2 : 1)) return SyntaxError();
-  call.reply.Word(call.command.verb->name == "save" ? "OK" : "Background saving started");
+  call.reply.Word(call.command.spec->name == "save" ? "OK" : "Background saving started");
   return call.Write({Change::What::kSync});
 }
 
@@ -134,8 +135,8 @@ Status LastSave(Call& call) { return call.ReplyInteger(call.service.last_save); 
 
 Status CheckWaitTimeout(const Call& call) {
   const std::optional<std::int64_t> timeout = protocol::ParseInteger(call.args.back());
-  if (!timeout) return Wrong("timeout is not an integer or out of range");
-  return *timeout < 0 ? Wrong("timeout is negative") : OkStatus();
+  if (!timeout) return InvalidArgument("timeout is not an integer or out of range");
+  return *timeout < 0 ? InvalidArgument("timeout is negative") : OkStatus();
 }
 
 // There is no replica to wait for.
@@ -147,9 +148,9 @@ Status Wait(Call& call) {
 
 Status WaitForLog(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t local, call.Integer(1));
-  if (local < 0 || local > 1) return Wrong("value is out of range, must be 0 or 1");
+  if (local < 0 || local > 1) return InvalidArgument("value is out of range, must be 0 or 1");
   if (protocol::ParseInteger(call.args[2]).value_or(-1) < 0)
-    return Wrong("value is out of range, must be positive");
+    return InvalidArgument("value is out of range, must be positive");
   RETURN_IF_ERROR(CheckWaitTimeout(call));
   call.reply.Array(2).Integer(1).Integer(0);
   return call.Write({Change::What::kSync});
@@ -189,17 +190,17 @@ Status Shutdown(Call& call) {
   }
   if (save && no_save) return SyntaxError();
   call.service.logger.Info("SHUTDOWN from " +
-                           call.service.clients.CardOf(call.parcel.connection).address);
+                           call.service.clients.CardOf(call.pipeline.connection).address);
   call.service.host.AskToStop();
   call.session().over = true;
-  return call.parcel.dialect == protocol::Dialect::kNative ? call.ReplyOk() : OkStatus();
+  return call.pipeline.dialect == protocol::Dialect::kNative ? call.ReplyOk() : OkStatus();
 }
 
 }  // namespace
 
-std::span<const Verb> ServerVerbs() {
+std::span<const CommandSpec> ServerCommands() {
   using enum Route;
-  static constexpr Verb kVerbs[] = {
+  static constexpr CommandSpec kCommands[] = {
       {"config", -2, kSession, kNoKey, Config, "subcommand [argument ...]", kInMulti},
       {"time", 1, kRead, kNoKey, Time, ""},
       {"save", 1, kWrite, kNoKey, Save, "", kOnlyReads},
@@ -213,7 +214,7 @@ std::span<const Verb> ServerVerbs() {
       {"function", -2, kRead, kNoKey, Function, "subcommand [argument ...]"},
       {"shutdown", -1, kSession, kNoKey, Shutdown, "[NOSAVE|SAVE]", kAdmin},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

@@ -14,7 +14,7 @@
 namespace beachdb::service {
 namespace {
 
-Status SlowLogVerb(Call& call) {
+Status RunSlowLogCommand(Call& call) {
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
   if (subcommand == "help") return ReplyHelp(call);
   std::deque<SlowRequest> latest = call.service.slow_log.Latest();
@@ -26,7 +26,7 @@ Status SlowLogVerb(Call& call) {
   if (call.args.size() > 3) return WrongArity("slowlog|get");
   const std::int64_t count =
       call.args.size() > 2 ? protocol::ParseInteger(call.args[2]).value_or(-2) : 10;
-  if (count < -1) return Wrong("count should be greater than or equal to -1");
+  if (count < -1) return InvalidArgument("count should be greater than or equal to -1");
   if (count >= 0 && count < std::ssize(latest)) latest.resize(count);
   call.reply.Array(latest.size());
   for (const SlowRequest& slow : latest) {
@@ -81,13 +81,13 @@ Status Latency(Call& call) {
 
 }  // namespace
 
-std::span<const Verb> SlowLogVerbs() {
+std::span<const CommandSpec> SlowLogCommands() {
   using enum Route;
-  static constexpr Verb kVerbs[] = {
-      {"slowlog", -2, kSession, kNoKey, SlowLogVerb, "subcommand [argument ...]", kAdmin},
+  static constexpr CommandSpec kCommands[] = {
+      {"slowlog", -2, kSession, kNoKey, RunSlowLogCommand, "subcommand [argument ...]", kAdmin},
       {"latency", -2, kSession, kNoKey, Latency, "subcommand [argument ...]", kAdmin},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

@@ -16,7 +16,7 @@ struct SetOptions {
   std::string_view operand = {};
   bool get = false;
   bool keep_ttl = false;
-  std::uint64_t ends_ms = 0;
+  std::uint64_t expires_at_ms = 0;
 
   bool looks() const { return condition != If::kAlways || get || keep_ttl; }
   bool compares() const { return condition >= If::kEqual; }
@@ -25,7 +25,7 @@ struct SetOptions {
     return condition == If::kAlways || old.has_value() == (condition == If::kPresent);
   }
   std::uint64_t EndAfter(const Found& old) const {
-    return keep_ttl && old ? old->ends_ms : ends_ms;
+    return keep_ttl && old ? old->expires_at_ms : expires_at_ms;
   }
 };
 
@@ -60,7 +60,7 @@ Result<SetOptions> ParseSetOptions(const Call& call, std::size_t i) {
     }
   }
   if (time == 0) return options;
-  ASSIGN_OR_RETURN(options.ends_ms, EndAt(call, time + 1, *TimeFormAt(call, time)));
+  ASSIGN_OR_RETURN(options.expires_at_ms, ParseExpiry(call, time + 1, *TimeFormAt(call, time)));
   return options;
 }
 
@@ -96,8 +96,8 @@ Status Set(Call& call) {
 
 template <const TimeForm& kForm>
 Status SetEx(Call& call) {
-  ASSIGN_OR_RETURN(const std::uint64_t end, EndAt(call, 2, kForm));
-  return SetWith(call, call.args[3], {.ends_ms = end});
+  ASSIGN_OR_RETURN(const std::uint64_t end, ParseExpiry(call, 2, kForm));
+  return SetWith(call, call.args[3], {.expires_at_ms = end});
 }
 
 Status GetSet(Call& call) { return SetWith(call, call.args[2], {.get = true}); }
@@ -122,21 +122,22 @@ Status GetEx(Call& call) {
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   call.CountRead(value);
   if (!value || !has_option) return call.ReplyValue(value);
-  ASSIGN_OR_RETURN(const std::uint64_t end, form ? EndAt(call, call.args.size() - 1, *form) : 0);
-  if (value->ends_ms != end) RETURN_IF_ERROR(ChangeExpiry(call, *value, end));
+  ASSIGN_OR_RETURN(const std::uint64_t end,
+                   form ? ParseExpiry(call, call.args.size() - 1, *form) : 0);
+  if (value->expires_at_ms != end) RETURN_IF_ERROR(ChangeExpiry(call, *value, end));
   return call.ReplyValue(value);
 }
 
-// All the pairs of keys and values that the verb has, or none. Whether it was all.
+// All the pairs of keys and values that the command has, or none. Whether it was all.
 Result<bool> SetPairs(Call& call, const SetOptions& options) {
-  const Verb& verb = *call.command.verb;
-  const std::size_t end = verb.KeysEnd(call.args);
-  if ((end - verb.keys.first) % 2 != 0) return WrongArity(verb.name);
-  for (std::size_t i = verb.keys.first; i < end && options.looks(); i += 2) {
+  const CommandSpec& spec = *call.command.spec;
+  const std::size_t end = spec.KeysEnd(call.args);
+  if ((end - spec.keys.first) % 2 != 0) return WrongArity(spec.name);
+  for (std::size_t i = spec.keys.first; i < end && options.looks(); i += 2) {
     ASSIGN_OR_RETURN(const Found old, call.Get(i));
     if (!options.HoldsFor(old)) return false;
   }
-  for (std::size_t i = verb.keys.first; i < end; i += 2) {
+  for (std::size_t i = spec.keys.first; i < end; i += 2) {
     ASSIGN_OR_RETURN(const Found old, options.keep_ttl ? call.Get(i) : Found());
     RETURN_IF_ERROR(call.Put(call.args[i], {call.args[i + 1], options.EndAfter(old)}));
   }
@@ -160,9 +161,10 @@ Status SetNx(Call& call) {
 }
 
 Status MSetEx(Call& call) {
-  if (protocol::ParseInteger(call.args[1]).value_or(0) <= 0) return Wrong("invalid numkeys value");
-  const std::size_t end = call.command.verb->KeysEnd(call.args);
-  if (end == 0) return Wrong("wrong number of key-value pairs");
+  if (protocol::ParseInteger(call.args[1]).value_or(0) <= 0)
+    return InvalidArgument("invalid numkeys value");
+  const std::size_t end = call.command.spec->KeysEnd(call.args);
+  if (end == 0) return InvalidArgument("wrong number of key-value pairs");
   ASSIGN_OR_RETURN(const SetOptions options, ParseSetOptions(call, end));
   if (options.get || options.compares()) return SyntaxError();
   ASSIGN_OR_RETURN(const bool set, SetPairs(call, options));
@@ -182,7 +184,7 @@ Status DelEx(Call& call) {
   const SetOptions options{ConditionAt(call, 2), call.args[3]};
   if (options.compares()) return DeleteIf(call, options);
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
-  return value ? Wrong("Invalid condition. Use IFEQ or IFNE") : call.ReplyInteger(0);
+  return value ? InvalidArgument("Invalid condition. Use IFEQ or IFNE") : call.ReplyInteger(0);
 }
 
 Status DelIfEq(Call& call) { return DeleteIf(call, {SetOptions::If::kEqual, call.args[2]}); }
@@ -190,15 +192,16 @@ Status DelIfEq(Call& call) { return DeleteIf(call, {SetOptions::If::kEqual, call
 template <int kSign>
 Status Increment(Call& call) {
   ASSIGN_OR_RETURN(std::int64_t step, call.args.size() > 2 ? call.Integer(2) : 1);
-  if (__builtin_mul_overflow(step, kSign, &step)) return Wrong("decrement would overflow");
+  if (__builtin_mul_overflow(step, kSign, &step))
+    return InvalidArgument("decrement would overflow");
   ASSIGN_OR_RETURN(const Found found, call.Get(1));
   const Value old = found.value_or(Value{"0"});
   std::optional<std::int64_t> number = protocol::ParseInteger(old.bytes);
-  if (!number) return Wrong("value is not an integer or out of range");
+  if (!number) return InvalidArgument("value is not an integer or out of range");
   if (__builtin_add_overflow(*number, step, &*number))
-    return Wrong("increment or decrement would overflow");
+    return InvalidArgument("increment or decrement would overflow");
   call.reply.Integer(*number);
-  return call.Put(call.args[1], {std::to_string(*number), old.ends_ms});
+  return call.Put(call.args[1], {std::to_string(*number), old.expires_at_ms});
 }
 
 Status IncrByFloat(Call& call) {
@@ -206,20 +209,21 @@ Status IncrByFloat(Call& call) {
   const Value old = found.value_or(Value{"0"});
   const std::optional<long double> number = protocol::ParseFloat(old.bytes);
   const std::optional<long double> step = protocol::ParseFloat(call.args[2]);
-  if (!number || !step) return Wrong("value is not a valid float");
-  if (!std::isfinite(*number + *step)) return Wrong("increment would produce NaN or Infinity");
+  if (!number || !step) return InvalidArgument("value is not a valid float");
+  if (!std::isfinite(*number + *step))
+    return InvalidArgument("increment would produce NaN or Infinity");
   const std::string sum = protocol::FormatFloat(*number + *step);
   call.reply.Bytes(sum);
-  return call.Put(call.args[1], {sum, old.ends_ms});
+  return call.Put(call.args[1], {sum, old.expires_at_ms});
 }
 
 }  // namespace
 
-std::span<const Verb> StringVerbs() {
+std::span<const CommandSpec> StringCommands() {
   using enum Route;
   constexpr KeySpec kPairs{1, KeySpec::kToTheEnd, 2};
   constexpr KeySpec kCountedPairs{2, KeySpec::kCounted, 2};
-  static constexpr Verb kVerbs[] = {
+  static constexpr CommandSpec kCommands[] = {
       {"get", 2, kRead, kOneKey, Get, "key"},
       {"mget", -2, kRead, kAllKeys, MGet, "key [key ...]"},
       {"set", -3, kWrite, kOneKey, Set,
@@ -242,7 +246,7 @@ std::span<const Verb> StringVerbs() {
       {"decrby", 3, kWrite, kOneKey, Increment<-1>, "key decrement"},
       {"incrbyfloat", 3, kWrite, kOneKey, IncrByFloat, "key increment"},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

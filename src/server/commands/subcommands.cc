@@ -21,23 +21,23 @@ std::string InCapitals(std::string_view name) {
 }  // namespace
 
 Result<std::string_view> CheckSubcommand(const Call& call) {
-  const Verb& verb = *call.command.verb;
-  const SubcommandDoc* const doc = FindSubcommand(verb, call.args[1]);
+  const CommandSpec& spec = *call.command.spec;
+  const SubcommandDoc* const doc = FindSubcommand(spec, call.args[1]);
   if (doc == nullptr) {
-    return Wrong(fmt::format("unknown subcommand '{}'. Try {} HELP.", EscapeBytes(call.args[1]),
-                             InCapitals(verb.name)));
+    return InvalidArgument(fmt::format("unknown subcommand '{}'. Try {} HELP.",
+                                       EscapeBytes(call.args[1]), InCapitals(spec.name)));
   }
   if (!FitsArity(doc->arity, call.args))
-    return WrongArity(fmt::format("{}|{}", verb.name, doc->name));
+    return WrongArity(fmt::format("{}|{}", spec.name, doc->name));
   if ((doc->flags & kDocAdmin) != 0) RETURN_IF_ERROR(call.CheckAdmin());
   return doc->name;
 }
 
 Status ReplyHelp(Call& call) {
-  const Verb& verb = *call.command.verb;
-  const std::span<const SubcommandDoc> docs = SubcommandsOf(verb);
+  const CommandSpec& spec = *call.command.spec;
+  const std::span<const SubcommandDoc> docs = SubcommandsOf(spec);
   call.reply.Array(1 + 2 * docs.size());
-  call.reply.Word(InCapitals(verb.name) + " has these subcommands:");
+  call.reply.Word(InCapitals(spec.name) + " has these subcommands:");
   for (const SubcommandDoc& doc : docs) {
     call.reply.Word(InCapitals(doc.name) + (*doc.syntax != 0 ? " " : "") + doc.syntax);
     call.reply.Word(std::string("    ") + doc.summary);

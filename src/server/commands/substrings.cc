@@ -39,7 +39,7 @@ Status Overwrite(Call& call, const Value& old, std::uint64_t offset, std::string
   changed.resize(size);
   old.bytes.copy(changed.data(), old.bytes.size());
   bytes.copy(changed.data() + offset, bytes.size());
-  return call.Put(call.args[1], {changed, old.ends_ms});
+  return call.Put(call.args[1], {changed, old.expires_at_ms});
 }
 
 Status StrLen(Call& call) {
@@ -61,7 +61,7 @@ Status GetRange(Call& call) {
 
 Status SetRange(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t offset, call.Integer(2));
-  if (offset < 0) return Wrong("offset is out of range");
+  if (offset < 0) return InvalidArgument("offset is out of range");
   ASSIGN_OR_RETURN(const Value value, ValueOrEmpty(call));
   if (call.args[3].empty()) return call.ReplyInteger(std::ssize(value.bytes));
   RETURN_IF_ERROR(Overwrite(call, value, offset, call.args[3]));
@@ -71,7 +71,7 @@ Status SetRange(Call& call) {
 Result<std::size_t> BitOffset(const Call& call) {
   const std::int64_t offset = protocol::ParseInteger(call.args[2]).value_or(-1);
   if (offset < 0 || offset > UINT32_MAX)
-    return Wrong("bit offset is not an integer or out of range");
+    return InvalidArgument("bit offset is not an integer or out of range");
   return static_cast<std::size_t>(offset);
 }
 
@@ -92,7 +92,7 @@ Status GetBit(Call& call) {
 Status SetBit(Call& call) {
   ASSIGN_OR_RETURN(const std::size_t offset, BitOffset(call));
   if (call.args[3] != "0" && call.args[3] != "1")
-    return Wrong("bit is not an integer or out of range");
+    return InvalidArgument("bit is not an integer or out of range");
   ASSIGN_OR_RETURN(const Value value, ValueOrEmpty(call));
   const unsigned mask = 0x80u >> offset % 8;
   const auto byte = static_cast<char>((ByteAt(value.bytes, offset / 8) & ~mask) |
@@ -137,9 +137,9 @@ Status BitCount(Call& call) {
 
 }  // namespace
 
-std::span<const Verb> SubstringVerbs() {
+std::span<const CommandSpec> SubstringCommands() {
   using enum Route;
-  static constexpr Verb kVerbs[] = {
+  static constexpr CommandSpec kCommands[] = {
       {"strlen", 2, kRead, kOneKey, StrLen, "key"},
       {"append", 3, kWrite, kOneKey, Append, "key value"},
       {"getrange", 4, kRead, kOneKey, GetRange, "key start end"},
@@ -149,7 +149,7 @@ std::span<const Verb> SubstringVerbs() {
       {"setbit", 4, kWrite, kOneKey, SetBit, "key offset bit"},
       {"bitcount", -2, kRead, kOneKey, BitCount, "key [start end [BYTE|BIT]]"},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

@@ -4,14 +4,14 @@
 
 namespace beachdb::service {
 
-const VerbTable& BuiltinVerbs() {
-  static const VerbTable kTable([] {
-    std::vector<Verb> all;
+const CommandTable& BuiltinCommands() {
+  static const CommandTable kTable([] {
+    std::vector<CommandSpec> all;
     for (const auto part :
-         {StringVerbs, SubstringVerbs, KeyVerbs, ExpiryVerbs, WalkVerbs, RangeVerbs,
-          TransactionVerbs, ChannelVerbs, ConnectionVerbs, ClientVerbs, ServerVerbs, InfoVerbs,
-          CommandVerbs, SlowLogVerbs, EngineVerbs}) {
-      for (const Verb& verb : part()) all.push_back(verb);
+         {StringCommands, SubstringCommands, KeyCommands, ExpiryCommands, ScanCommands,
+          RangeCommands, TransactionCommands, ChannelCommands, ConnectionCommands, ClientCommands,
+          ServerCommands, InfoCommands, IntrospectionCommands, SlowLogCommands, EngineCommands}) {
+      for (const CommandSpec& spec : part()) all.push_back(spec);
     }
     return all;
   }());

@@ -3,28 +3,28 @@
 
 #include <span>
 
-#include "service/verb.h"
+#include "service/command_spec.h"
 
 namespace beachdb::service {
 
 // Returns the table of every command that beachd implements.
-const VerbTable& BuiltinVerbs();
+const CommandTable& BuiltinCommands();
 
 // Each function returns the commands of one file.
-std::span<const Verb> StringVerbs();
-std::span<const Verb> SubstringVerbs();
-std::span<const Verb> KeyVerbs();
-std::span<const Verb> ExpiryVerbs();
-std::span<const Verb> WalkVerbs();
-std::span<const Verb> RangeVerbs();
-std::span<const Verb> TransactionVerbs();
-std::span<const Verb> ChannelVerbs();
-std::span<const Verb> ConnectionVerbs();
-std::span<const Verb> ClientVerbs();
-std::span<const Verb> ServerVerbs();
-std::span<const Verb> InfoVerbs();
-std::span<const Verb> CommandVerbs();
-std::span<const Verb> SlowLogVerbs();
-std::span<const Verb> EngineVerbs();
+std::span<const CommandSpec> StringCommands();
+std::span<const CommandSpec> SubstringCommands();
+std::span<const CommandSpec> KeyCommands();
+std::span<const CommandSpec> ExpiryCommands();
+std::span<const CommandSpec> ScanCommands();
+std::span<const CommandSpec> RangeCommands();
+std::span<const CommandSpec> TransactionCommands();
+std::span<const CommandSpec> ChannelCommands();
+std::span<const CommandSpec> ConnectionCommands();
+std::span<const CommandSpec> ClientCommands();
+std::span<const CommandSpec> ServerCommands();
+std::span<const CommandSpec> InfoCommands();
+std::span<const CommandSpec> IntrospectionCommands();
+std::span<const CommandSpec> SlowLogCommands();
+std::span<const CommandSpec> EngineCommands();
 
 }  // namespace beachdb::service

@@ -17,10 +17,10 @@ Status WatchKey(Call& call, std::size_t i) {
   ASSIGN_OR_RETURN(const Found value, call.Get(i));
   RETURN_IF_ERROR(call.Spend(4 * kEntryWork));  // the insertions into the table
   Watch& watch = *call.command.watch;
-  if (value && value->ends_ms != 0)
-    watch.first_end_ms = std::min(watch.first_end_ms, value->ends_ms);
-  return call.turn().WatchKey(watch, call.args[i],
-                              value ? Watches::KeyState::kPresent : Watches::KeyState::kAbsent);
+  if (value && value->expires_at_ms != 0)
+    watch.first_end_ms = std::min(watch.first_end_ms, value->expires_at_ms);
+  return call.writes().WatchKey(watch, call.args[i],
+                                value ? Watches::KeyState::kPresent : Watches::KeyState::kAbsent);
 }
 
 Status WatchKeys(Call& call) {
@@ -49,7 +49,7 @@ Status TakeStep(Call& call, const protocol::BatchStep& step) {
   RETURN_IF_ERROR(CheckKey(database, step.key));
   RETURN_IF_ERROR(call.user().Check(step.what >= kPut ? Right::kWrite : Right::kRead, step.key));
   const std::string key = StoredKey(database, step.key);
-  if (step.what == kPut) return call.Put(key, {step.value, step.ends_ms});
+  if (step.what == kPut) return call.Put(key, {step.value, step.expires_at_ms});
   if (step.what == kDelete) return call.Delete(key);
   ASSIGN_OR_RETURN(const Found value, call.Find(key));
   if (step.what == kRequireAbsent ? !value : value && value->bytes == step.value) return OkStatus();
@@ -65,9 +65,9 @@ Status WriteBatchBytes(Call& call) {
 
 }  // namespace
 
-std::span<const Verb> TransactionVerbs() {
+std::span<const CommandSpec> TransactionCommands() {
   using enum Route;
-  static constexpr Verb kVerbs[] = {
+  static constexpr CommandSpec kCommands[] = {
       {"multi", 1, kRead, kNoKey, SayOk, ""},
       {"exec", 1, kWrite, kNoKey, Exec, "", kNotQueued},
       {"discard", 1, kRead, kNoKey, SayOk, "", kNotQueued},
@@ -75,7 +75,7 @@ std::span<const Verb> TransactionVerbs() {
       {"unwatch", 1, kRead, kNoKey, SayOk, ""},
       {"beach.write", 2, kWrite, kNoKey, WriteBatchBytes, "batch"},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

@@ -16,22 +16,22 @@
 namespace beachdb::server {
 namespace {
 
+using service::InvalidArgument;
 using service::Setting;
 using service::Settings;
-using service::Wrong;
 
 constexpr std::uint64_t kTomlBytesMax = 16u << 20;
 
 Result<toml::table> ReadToml(const std::string& path) {
   const Result<std::string> text = SystemEnvironment().file_system().ReadFile(path, kTomlBytesMax);
-  if (!text.ok()) return Wrong(text.error().message());
+  if (!text.ok()) return InvalidArgument(text.error().message());
   if (text->find('\0') != std::string::npos)
-    return Wrong(path + " is UTF-16, or no text: save it as UTF-8");
+    return InvalidArgument(path + " is UTF-16, or no text: save it as UTF-8");
   try {
     return toml::parse(*text);
   } catch (const toml::parse_error& error) {
-    return Wrong(fmt::format("{}:{}: {} (TOML has lines like memory = \"1gb\")", path,
-                             error.source().begin.line, error.description()));
+    return InvalidArgument(fmt::format("{}:{}: {} (TOML has lines like memory = \"1gb\")", path,
+                                       error.source().begin.line, error.description()));
   }
 }
 
@@ -44,7 +44,7 @@ Result<std::vector<std::string>> StringsOf(const toml::node& node) {
   if (node.is_string()) return std::vector{node.as_string()->get()};
   const toml::array* const list = node.as_array();
   if (list == nullptr || (!list->empty() && !list->is_homogeneous(toml::node_type::string))) {
-    return Wrong("expected a value in quotes, or a list of them");
+    return InvalidArgument("expected a value in quotes, or a list of them");
   }
   std::vector<std::string> strings;
   for (const toml::node& item : *list) strings.push_back(item.as_string()->get());
@@ -52,7 +52,7 @@ Result<std::vector<std::string>> StringsOf(const toml::node& node) {
 }
 
 Status SetFromToml(Settings& settings, std::string_view name, const toml::node& node) {
-  if (node.is_table()) return Wrong("options stand at the top, in no section");
+  if (node.is_table()) return InvalidArgument("options stand at the top, in no section");
   ASSIGN_OR_RETURN(const Setting* setting, service::FindSetting(name));
   if (node.is_integer()) return setting->Set(settings, std::to_string(node.as_integer()->get()));
   if (node.is_boolean()) return setting->Set(settings, node.as_boolean()->get() ? "true" : "false");
@@ -116,7 +116,7 @@ Status SetUserField(service::User& user, std::string_view name, const toml::node
     user.password_hash = node.as_string()->get();
     return service::CheckPasswordHash(user.password_hash);
   } else {
-    return Wrong(
+    return InvalidArgument(
         R"(a user has password-hash = "...", read = ["prefix"], write = ["prefix"], admin = true)");
   }
   return OkStatus();
@@ -129,8 +129,8 @@ Result<std::vector<service::User>> ReadUsers(const std::string& path) {
     const std::string_view name = key.str();
     if (!node.is_table() || name.empty() || name != EscapeBytes(name) ||
         name.find_first_of(": ") != std::string_view::npos) {
-      return Wrong(PlaceOf(path, node) +
-                   "expected a section for each user, named by one word: [shop]");
+      return InvalidArgument(PlaceOf(path, node) +
+                             "expected a section for each user, named by one word: [shop]");
     }
     service::User& user = users.emplace_back(service::User{std::string(name)});
     for (const auto& [field, value] : *node.as_table()) {
@@ -138,12 +138,12 @@ Result<std::vector<service::User>> ReadUsers(const std::string& path) {
     }
   }
   // Without users everybody is admin: a file that is being written must not mean that.
-  if (users.empty()) return Wrong(path + " names no user");
+  if (users.empty()) return InvalidArgument(path + " names no user");
   return users;
 }
 
-std::optional<Invocation::Wish> WishOf(std::string_view word) {
-  using enum Invocation::Wish;
+std::optional<Invocation::Action> ActionOf(std::string_view word) {
+  using enum Invocation::Action;
   if (word == "--help" || word == "-h") return kHelp;
   if (word == "--man") return kMan;
   if (word == "--version") return kVersion;
@@ -157,13 +157,13 @@ Result<Invocation> ParseInvocation(std::span<const std::string_view> words) {
   Invocation invocation;
   if (const char* file = std::getenv("BEACHD_CONFIG")) invocation.config_file = file;
   for (std::size_t i = 0; i < words.size(); ++i) {
-    if (const auto wish = WishOf(words[i])) {
-      invocation.wish = *wish;
+    if (const auto action = ActionOf(words[i])) {
+      invocation.action = *action;
       continue;
     }
     if (!words[i].starts_with("--")) {
-      return Wrong("expected an option such as --dir or --config, found '" + EscapeBytes(words[i]) +
-                   "'; see beachd --help");
+      return InvalidArgument("expected an option such as --dir or --config, found '" +
+                             EscapeBytes(words[i]) + "'; see beachd --help");
     }
     const std::size_t equals = words[i].find('=');
     const std::string_view name = words[i].substr(0, equals).substr(2);
@@ -175,7 +175,7 @@ Result<Invocation> ParseInvocation(std::span<const std::string_view> words) {
     } else if (i + 1 < words.size() && !words[i + 1].starts_with("--")) {
       value = words[++i];
     } else if (setting == nullptr || !setting->is_switch()) {
-      return Wrong(fmt::format("--{} needs a value", name));
+      return InvalidArgument(fmt::format("--{} needs a value", name));
     }
     if (setting == nullptr) invocation.config_file = value;
     if (setting != nullptr) invocation.flags.emplace_back(setting, value);
@@ -195,12 +195,12 @@ Result<Settings> LoadSettings(const Invocation& invocation) {
   for (const auto& [setting, value] : invocation.flags)
     RETURN_IF_ERROR(setting->Set(settings, value).WithContext("--"));
   if (settings.dir.empty() || HostsOf(settings).empty())
-    return Wrong("neither dir nor bind may be empty");
+    return InvalidArgument("neither dir nor bind may be empty");
   if (settings.port == service::kPortOff && settings.unix_socket.empty())
-    return Wrong("with port off it needs a unix-socket");
+    return InvalidArgument("with port off it needs a unix-socket");
   if (settings.port == settings.http_port && settings.port != 0 &&
       settings.port != service::kPortOff)
-    return Wrong("port and http-port are the same: change one, or set http-port to off");
+    return InvalidArgument("port and http-port are the same: change one, or set http-port to off");
   return settings;
 }
 
@@ -232,15 +232,15 @@ Result<Access> LoadAccess(const Settings& settings) {
     RETURN_IF_ERROR(service::CheckPasswordHash(settings.password_hash));
     if (std::any_of(access.users.begin(), access.users.end(),
                     [](const auto& user) { return user.name == "default"; })) {
-      return Wrong("both password-hash and " + settings.users_file +
-                   " have the user default: keep one");
+      return InvalidArgument("both password-hash and " + settings.users_file +
+                             " have the user default: keep one");
     }
     access.users.push_back(
         {.name = "default", .password_hash = settings.password_hash, .admin = true});
   }
   if (!(settings.tls_cert + settings.tls_key + settings.tls_client_ca).empty()) {
     if (settings.tls_cert.empty() || settings.tls_key.empty())
-      return Wrong("TLS needs both tls-cert and tls-key");
+      return InvalidArgument("TLS needs both tls-cert and tls-key");
     ASSIGN_OR_RETURN(access.tls, net::TlsContext::ForServer({settings.tls_cert, settings.tls_key,
                                                              settings.tls_client_ca}));
   }
@@ -248,9 +248,10 @@ Result<Access> LoadAccess(const Settings& settings) {
     return access;
   for (const std::string& host : HostsOf(settings)) {
     if (net::Address{host}.IsLocal()) continue;
-    return Wrong("on " + host +
-                 " anybody could read and delete everything: set password-hash, users-file or "
-                 "tls-client-ca, or say --insecure");
+    return InvalidArgument(
+        "on " + host +
+        " anybody could read and delete everything: set password-hash, users-file or "
+        "tls-client-ca, or say --insecure");
   }
   return access;
 }

@@ -18,8 +18,8 @@
 namespace beachdb::server {
 
 struct Invocation {
-  enum class Wish : std::uint8_t { kServe, kHelp, kMan, kVersion, kCheckConfig, kHashPassword };
-  Wish wish = Wish::kServe;
+  enum class Action : std::uint8_t { kServe, kHelp, kMan, kVersion, kCheckConfig, kHashPassword };
+  Action action = Action::kServe;
   std::string config_file;
   std::vector<std::pair<const service::Setting*, std::string>> flags;
 };

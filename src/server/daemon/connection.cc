@@ -15,11 +15,11 @@ using service::Budget;
 using service::kForEver;
 using service::kMillisecond;
 using service::kSecond;
-using service::Parcel;
+using service::Pipeline;
 using service::Route;
 
-constexpr int kParcelsInATurn = 4;
-constexpr std::size_t kTripsMax = 128;  // of unordered requests
+constexpr int kPipelinesPerTurn = 4;
+constexpr std::size_t kInFlightMax = 128;  // of unordered requests
 constexpr std::uint64_t kLinger = kSecond;
 // While the server stops, a client gets refusals in place of a closed connection: until it has been
 // silent for so long, or for so long at most. Then its replies have so long to leave.
@@ -31,7 +31,7 @@ constexpr std::uint64_t kStopSending = 5 * kSecond;
 void Consume(std::string& buffer, std::size_t& used) {
   if (2 * used < buffer.size()) return;
   buffer.erase(0, std::exchange(used, 0));
-  if (buffer.capacity() > 4 * std::max(buffer.size(), Parcel::kBytesMax)) buffer.shrink_to_fit();
+  if (buffer.capacity() > 4 * std::max(buffer.size(), Pipeline::kBytesMax)) buffer.shrink_to_fit();
 }
 
 std::uint64_t Later(std::uint64_t now, std::uint64_t nanos) {
@@ -40,35 +40,35 @@ std::uint64_t Later(std::uint64_t now, std::uint64_t nanos) {
 
 }  // namespace
 
-Connection::Connection(service::Service& service, ReactorTurn& turn, std::uint64_t id,
+Connection::Connection(service::Service& service, LoopState& loop, std::uint64_t id,
                        std::unique_ptr<net::Stream> stream)
     : service_(service),
-      turn_(turn),
+      loop_(loop),
       stream_(std::move(stream)),
       session_(service, id, stream_->peer()),
       charge_(service.memory, session_.memory()),
       shaking_hands_(stream_->shaking_hands()),
-      logged_out_since_(turn.now),
-      received_at_(turn.now),
-      sent_at_(turn.now) {
-  service_.clients.Update(id, [&, local = stream_->local()](service::ClientCard& card) {
-    card.local_address = local;
-    card.descriptor = stream_->descriptor();
+      logged_out_since_(loop.now),
+      received_at_(loop.now),
+      sent_at_(loop.now) {
+  service_.clients.Update(id, [&, local = stream_->local()](service::ClientInfo& info) {
+    info.local_address = local;
+    info.descriptor = stream_->descriptor();
   });
 }
 
 Connection::~Connection() {
-  for (const Trip& trip : trips_) trip.parcel->Abandon();
+  for (const InFlight& trip : in_flight_) trip.pipeline->Abandon();
 }
 
 // ---- in -----------------------------------------------------------------------------------------
 
 void Connection::Receive() {
   if (!interest_.read || gone()) return;
-  std::size_t most = Window() < turn_.bytes.size() ? net::Stream::kReadMin : turn_.bytes.size();
+  std::size_t most = Window() < loop_.bytes.size() ? net::Stream::kReadMin : loop_.bytes.size();
   if (hungry_ && unparsed() > Budget::kSmall)
     most = std::clamp(in_.capacity() - in_.size(), net::Stream::kReadMin, most);
-  const Result<std::size_t> got = stream_->Read(std::span(turn_.bytes).first(most));
+  const Result<std::size_t> got = stream_->Read(std::span(loop_.bytes).first(most));
   if (!got.ok()) {
     finished_ = true;
     if (got.error().code() == Code::kShutDown) return;
@@ -81,14 +81,14 @@ void Connection::Receive() {
     shaking_hands_ = false;
     session_.Certify(stream_->certified_name());
   }
-  if (*got > 0) received_at_ = turn_.now;
+  if (*got > 0) received_at_ = loop_.now;
   if (*got == 0 || phase_ != Phase::kOpen) return;
   receiving_.Moved(*got);
-  if (!std::exchange(has_spoken_, true) && turn_.bytes[0] == protocol::kFrameMagic[0])
+  if (!std::exchange(has_spoken_, true) && loop_.bytes[0] == protocol::kFrameMagic[0])
     session_.dialect = Dialect::kNative;
-  in_.append(turn_.bytes.data(), *got);
+  in_.append(loop_.bytes.data(), *got);
   hungry_ = false;
-  session_.activity().received_at = turn_.now;
+  session_.activity().received_at = loop_.now;
   service_.metrics.bytes_received.Add(*got);
 }
 
@@ -97,14 +97,14 @@ Result<std::size_t> Connection::Parse() {
   const std::size_t bytes_max =
       session_.logged_in() ? std::size_t{service_.settings.max_request_size} : Budget::kSmall;
   Result<std::size_t> size = session_.dialect == Dialect::kNative
-                                 ? protocol::ParseRequestFrame(rest, bytes_max, turn_.request)
-                                 : parser_.Parse(rest, bytes_max, turn_.request);
-  if (!size.ok() && std::exchange(turn_.request.too_large, false)) {
+                                 ? protocol::ParseRequestFrame(rest, bytes_max, loop_.request)
+                                 : parser_.Parse(rest, bytes_max, loop_.request);
+  if (!size.ok() && std::exchange(loop_.request.too_large, false)) {
     if (session_.logged_in()) {
       service_.metrics.too_large.Add();
       return size;
     }
-    return service::Wrong(size.error().message() + " until the client has logged in");
+    return service::InvalidArgument(size.error().message() + " until the client has logged in");
   }
   if (size.ok() && *size == 0 && rest.size() > Budget::kSmall) RETURN_IF_ERROR(GrowInput());
   return size;
@@ -125,24 +125,24 @@ void Connection::LosePeer() {
   if (shaking_hands_ || phase_ != Phase::kOpen) return Drop();
   peer_lost_ = true;
   std::exchange(out_, {});
-  std::erase_if(trips_, [](const Trip& trip) {
+  std::erase_if(in_flight_, [](const InFlight& trip) {
     const bool only_reads =
-        trip.parcel->route == Route::kRead || trip.parcel->route == Route::kWalk;
-    if (only_reads) trip.parcel->Abandon();
+        trip.pipeline->route == Route::kRead || trip.pipeline->route == Route::kScan;
+    if (only_reads) trip.pipeline->Abandon();
     return only_reads;
   });
 }
 
-bool Connection::Gather() {
-  if (parcel_ != nullptr && !parcel_->commands().empty()) parcel_->Clear();
+bool Connection::FillPipeline() {
+  if (pipeline_ != nullptr && !pipeline_->commands().empty()) pipeline_->Clear();
   if (hungry_) return false;
-  if (parcel_ == nullptr)
-    parcel_ = std::make_shared<Parcel>(id(), service_.memory, session_.memory());
-  while (!parcel_->closed && !hungry_) {
+  if (pipeline_ == nullptr)
+    pipeline_ = std::make_shared<Pipeline>(id(), service_.memory, session_.memory());
+  while (!pipeline_->closed && !hungry_) {
     const Result<std::size_t> size = Parse();
     if (!size.ok()) {
       parser_ = {};
-      if (!parcel_->done()) break;  // what stands before it is answered first
+      if (!pipeline_->done()) break;  // what stands before it is answered first
       service_.metrics.protocol_errors.Add();
       protocol::Reply reply(out_.tail(), session_.dialect);
       reply.Begin();
@@ -150,20 +150,22 @@ bool Connection::Gather() {
       session_.over = true;
       return false;
     }
-    if (*size > 0 && !turn_.request.args.empty() && !session_.Admit(turn_.request, *parcel_)) break;
+    if (*size > 0 && !loop_.request.args.empty() && !session_.Admit(loop_.request, *pipeline_))
+      break;
     parsed_ += *size;
     hungry_ = *size == 0 || unparsed() == 0;
   }
   Consume(in_, parsed_);
-  if (turn_.request.args.capacity() > Parcel::kCommandsMax) turn_.request = {};
-  parcel_->Account();
-  return !parcel_->done();
+  if (loop_.request.args.capacity() > Pipeline::kCommandsMax) loop_.request = {};
+  pipeline_->Account();
+  return !pipeline_->done();
 }
 
 // ---- through ------------------------------------------------------------------------------------
 
 bool Connection::is_away() const {
-  return !trips_.empty() && (!trips_.back().parcel->unordered || trips_.size() >= kTripsMax);
+  return !in_flight_.empty() &&
+         (!in_flight_.back().pipeline->unordered || in_flight_.size() >= kInFlightMax);
 }
 
 // It narrows as memory gets scarce, so that clients which do not read leave some to the others.
@@ -179,13 +181,13 @@ Connection::Wants Connection::Serve() {
                          ", which tls-client-ca no longer admits: " + trusted.error().message());
     Drop();
   }
-  for (int parcels = 0; phase_ == Phase::kOpen && !is_away(); ++parcels) {
+  for (int pipelines = 0; phase_ == Phase::kOpen && !is_away(); ++pipelines) {
     const bool full = unsent() > Budget::kSmall && unsent() >= Window();
     if (full && !paused_) service_.metrics.paused.Add();
     paused_ = full;
     if (full) break;
-    if (parcels == kParcelsInATurn) return Wants::kAnotherTurn;
-    if (session_.over || ((parcel_ == nullptr || parcel_->done()) && !Gather())) {
+    if (pipelines == kPipelinesPerTurn) return Wants::kAnotherTurn;
+    if (session_.over || ((pipeline_ == nullptr || pipeline_->done()) && !FillPipeline())) {
       if (session_.over || finished_) phase_ = Phase::kClosing;
       break;
     }
@@ -196,67 +198,71 @@ Connection::Wants Connection::Serve() {
 }
 
 bool Connection::Dispatch() {
-  Parcel& parcel = *parcel_;
+  Pipeline& pipeline = *pipeline_;
   const auto refuse = [&](const Error& why) {
-    RefuseFrom(parcel, std::exchange(parcel.next, parcel.commands().size()), why, why);
+    RefuseFrom(pipeline, std::exchange(pipeline.next, pipeline.commands().size()), why, why);
     barrier_.reset();
     return true;
   };
-  if (peer_lost_ && (parcel.route == Route::kRead || parcel.route == Route::kWalk)) {
-    parcel.next = parcel.commands().size();
+  if (peer_lost_ && (pipeline.route == Route::kRead || pipeline.route == Route::kScan)) {
+    pipeline.next = pipeline.commands().size();
     return true;
   }
-  if (turn_.stopping_since) return refuse(service::Refused("the server is stopping"));
-  if (parcel.route == Route::kWalk || (parcel.route == Route::kRead && parcel.lookups() > 0)) {
-    if (!turn_.barrier && !barrier_) turn_.barrier = service_.log.AskBarrier();
-    if (!barrier_) barrier_ = {*turn_.barrier, Later(turn_.now, parcel.patience)};
+  if (loop_.stopping_since) return refuse(service::Refused("the server is stopping"));
+  if (pipeline.route == Route::kScan ||
+      (pipeline.route == Route::kRead && pipeline.lookups() > 0)) {
+    if (!loop_.barrier && !barrier_) loop_.barrier = service_.log.AskBarrier();
+    if (!barrier_) barrier_ = {*loop_.barrier, Later(loop_.now, pipeline.timeout)};
     if (!service_.log.HasPassed(barrier_->number)) {
-      return turn_.now >= barrier_->deadline && refuse(service::Refused("the deadline has passed"));
+      return loop_.now >= barrier_->deadline && refuse(service::Refused("the deadline has passed"));
     }
     barrier_.reset();
   }
-  parcel.timing = {.sent = turn_.now, .slowest = parcel.next};
-  if ((parcel.route == Route::kRead && parcel.work_class == service::WorkClass::kShort) ||
-      parcel.route == Route::kSession) {
-    parcel.timing.taken = parcel.timing.run = service_.clock.MonotonicNanos();
+  pipeline.timing = {.sent = loop_.now, .slowest = pipeline.next};
+  if ((pipeline.route == Route::kRead && pipeline.work_class == service::WorkClass::kShort) ||
+      pipeline.route == Route::kSession) {
+    pipeline.timing.taken = pipeline.timing.run = service_.clock.MonotonicNanos();
     const bool ran = service::Evaluator(service_, {.session = &session_}, service_.log.NowMs())
-                         .RunSome(parcel, out_.tail());
-    parcel.Account();
+                         .RunSome(pipeline, out_.tail());
+    pipeline.Account();
     if (ran) {
-      session_.NoteAnswered(parcel, parcel.timing.run);
-      ++turn_.answered;
+      session_.NoteAnswered(pipeline, pipeline.timing.run);
+      ++loop_.answered;
       return true;
     }
-    if (parcel.work_class == service::WorkClass::kShort) service_.metrics.reads_from_device.Add();
-    parcel.timing.slowest_nanos = 0;
+    if (pipeline.work_class == service::WorkClass::kShort) service_.metrics.reads_from_device.Add();
+    pipeline.timing.slowest_nanos = 0;
   }
-  SendAway();
+  Submit();
   return true;
 }
 
-void Connection::SendAway() {
-  parcel_->Send();
-  trips_.push_back({parcel_, parcel_->next, turn_.now, Later(turn_.now, parcel_->patience)});
-  turn_.outgoing.push_back(std::move(parcel_));
+void Connection::Submit() {
+  pipeline_->Send();
+  in_flight_.push_back(
+      {pipeline_, pipeline_->next, loop_.now, Later(loop_.now, pipeline_->timeout)});
+  loop_.outgoing.push_back(std::move(pipeline_));
 }
 
-void Connection::TakeBack(const service::ParcelRef& parcel) {
-  if (std::erase_if(trips_, [&](const Trip& trip) { return trip.parcel == parcel; }) == 0) return;
-  out_.Take(parcel->replies);
+void Connection::OnComplete(const service::PipelineRef& pipeline) {
+  if (std::erase_if(in_flight_, [&](const InFlight& trip) { return trip.pipeline == pipeline; }) ==
+      0)
+    return;
+  out_.Take(pipeline->replies);
   Account();
-  parcel->Account();
-  session_.NoteAnswered(*parcel, std::max(turn_.now, parcel->timing.run));
-  if (parcel->route == Route::kPassword) parcel->route = Route::kSession;
-  if (!parcel->unordered) parcel_ = parcel;
+  pipeline->Account();
+  session_.NoteAnswered(*pipeline, std::max(loop_.now, pipeline->timing.run));
+  if (pipeline->route == Route::kPassword) pipeline->route = Route::kSession;
+  if (!pipeline->unordered) pipeline_ = pipeline;
 }
 
-void Connection::RefuseFrom(const Parcel& parcel, std::size_t from, const Error& why,
+void Connection::RefuseFrom(const Pipeline& pipeline, std::size_t from, const Error& why,
                             const Error& unknown) {
-  for (std::size_t i = from; i < parcel.commands().size(); i = parcel.After(i)) {
-    const service::Verb* verb = parcel.commands()[i].verb;
-    const bool acts = verb != nullptr && (verb->writes() || verb->route == Route::kChore);
+  for (std::size_t i = from; i < pipeline.commands().size(); i = pipeline.After(i)) {
+    const service::CommandSpec* spec = pipeline.commands()[i].spec;
+    const bool acts = spec != nullptr && (spec->writes() || spec->route == Route::kMaintenance);
     if (acts && &unknown != &why) service_.metrics.writes_unknown.Add();
-    parcel.Refuse(i, acts ? unknown : why, out_.tail());
+    pipeline.Refuse(i, acts ? unknown : why, out_.tail());
   }
 }
 
@@ -297,7 +303,7 @@ void Connection::Send() {
     const std::string_view bytes = out_.front();
     const Result<std::size_t> taken = stream_->Write(bytes);
     if (!taken.ok()) return LosePeer();
-    if (*taken > 0 || !interest_.write) sent_at_ = turn_.now;
+    if (*taken > 0 || !interest_.write) sent_at_ = loop_.now;
     service_.metrics.bytes_sent.Add(*taken);
     sending_.Moved(*taken);
     out_.Remove(*taken);
@@ -311,21 +317,21 @@ bool Connection::Flush(net::Poller& poller) {
   Send();
   if (phase_ == Phase::kClosing) {
     Consume(in_, parsed_ = in_.size());
-    if (unsent() == 0 && trips_.empty()) {
+    if (unsent() == 0 && in_flight_.empty()) {
       stream_->EndWriting();
       phase_ = Phase::kLingering;
-      sent_at_ = lingering_since_ = turn_.now;
+      sent_at_ = lingering_since_ = loop_.now;
     }
   }
   if (phase_ == Phase::kLingering && (finished_ || peer_lost_)) Drop();
   if (gone()) return false;
   Account();
-  receiving_.Update(turn_.now, hungry_ && trips_.empty() && unsent() == 0 ? unparsed() : 0);
-  sending_.Update(turn_.now, unsent());
+  receiving_.Update(loop_.now, hungry_ && in_flight_.empty() && unsent() == 0 ? unparsed() : 0);
+  sending_.Update(loop_.now, unsent());
   if (!shaking_hands_ && session_.logged_in()) logged_out_since_.reset();
   // Many clients send all of a pipeline before they read: who has replies waiting may go on longer.
   const bool has_room =
-      hungry_ || unparsed() < (unsent() > 0 ? Window() : std::min(Window(), Parcel::kBytesMax));
+      hungry_ || unparsed() < (unsent() > 0 ? Window() : std::min(Window(), Pipeline::kBytesMax));
   const net::Interest interest{.read = !finished_ && has_room,
                                .write = unsent() > 0 || stream_->handshake_wants_to_write()};
   if (interest != std::exchange(interest_, interest) &&
@@ -344,36 +350,36 @@ void Connection::Account() {
 std::uint64_t Connection::due() const {
   std::uint64_t due =
       barrier_ && !paused_ && phase_ == Phase::kOpen ? barrier_->deadline : kForEver;
-  for (const Trip& trip : trips_) due = std::min(due, trip.deadline);
+  for (const InFlight& trip : in_flight_) due = std::min(due, trip.deadline);
   return due;
 }
 
-bool Connection::AnswerLateTrips() {
-  const auto answer_if_late = [this](const Trip& trip) {
-    if (trip.deadline > turn_.now) return false;
+bool Connection::AnswerTimedOut() {
+  const auto answer_if_late = [this](const InFlight& trip) {
+    if (trip.deadline > loop_.now) return false;
     const Error refused = service::Refused("the deadline has passed");
     const Error unknown = service::Unknown("its deadline has passed while it was under way");
-    RefuseFrom(*trip.parcel, trip.from, refused, trip.parcel->Abandon() ? refused : unknown);
-    session_.NoteLate(*trip.parcel, trip.from, trip.sent, turn_.now);
-    service_.metrics.deadlines_passed.Add(trip.parcel->commands().size() - trip.from);
+    RefuseFrom(*trip.pipeline, trip.from, refused, trip.pipeline->Abandon() ? refused : unknown);
+    session_.NoteLate(*trip.pipeline, trip.from, trip.sent, loop_.now);
+    service_.metrics.deadlines_passed.Add(trip.pipeline->commands().size() - trip.from);
     return true;
   };
-  return std::erase_if(trips_, answer_if_late) > 0;
+  return std::erase_if(in_flight_, answer_if_late) > 0;
 }
 
 bool Connection::DropIfStalled() {
   const std::uint64_t timeout = service_.settings.stall_timeout;
   const char* why = nullptr;
-  if (interest_.write && turn_.now - sent_at_ > timeout) why = "has read no reply";
+  if (interest_.write && loop_.now - sent_at_ > timeout) why = "has read no reply";
   const bool scarce = service_.memory.left() < service_.settings.client_memory / 4;
-  if (scarce && sending_.stalled_nanos(turn_.now) > timeout)
+  if (scarce && sending_.stalled_nanos(loop_.now) > timeout)
     why = "has read too few of its replies";
-  if (receiving_.stalled_nanos(turn_.now) > timeout) why = "has not ended its request";
+  if (receiving_.stalled_nanos(loop_.now) > timeout) why = "has not ended its request";
   if (!shaking_hands_ && session_.logged_in()) {
     logged_out_since_.reset();
   } else if (!logged_out_since_) {
-    logged_out_since_ = turn_.now;
-  } else if (turn_.now - *logged_out_since_ > timeout) {
+    logged_out_since_ = loop_.now;
+  } else if (loop_.now - *logged_out_since_ > timeout) {
     why = "has not logged in";
   }
   if (why == nullptr) return false;
@@ -385,23 +391,23 @@ bool Connection::DropIfStalled() {
 }
 
 bool Connection::Sweep() {
-  if (AnswerLateTrips() || DropIfStalled()) return true;
-  session_.CloseUnusedScans(turn_.now);
-  if (!trips_.empty()) return false;
-  const std::uint64_t silence = turn_.now - std::max(received_at_, sent_at_);
-  const bool at_rest = hungry_ && unsent() == 0 && (parcel_ == nullptr || parcel_->done());
+  if (AnswerTimedOut() || DropIfStalled()) return true;
+  session_.CloseUnusedScans(loop_.now);
+  if (!in_flight_.empty()) return false;
+  const std::uint64_t silence = loop_.now - std::max(received_at_, sent_at_);
+  const bool at_rest = hungry_ && unsent() == 0 && (pipeline_ == nullptr || pipeline_->done());
   if (phase_ == Phase::kLingering &&
       (silence > kLinger ||
-       turn_.now - lingering_since_ >
-           (turn_.stopping_since ? kLinger : std::uint64_t{service_.settings.stall_timeout})))
+       loop_.now - lingering_since_ >
+           (loop_.stopping_since ? kLinger : std::uint64_t{service_.settings.stall_timeout})))
     Drop();
   if (const std::uint64_t timeout = service_.settings.idle_timeout;
       timeout > 0 && silence > timeout && at_rest && session_.subscriptions().empty()) {
     service_.metrics.dropped_idle.Add();
     Drop();
   }
-  if (turn_.stopping_since) {
-    const std::uint64_t stopping = turn_.now - *turn_.stopping_since;
+  if (loop_.stopping_since) {
+    const std::uint64_t stopping = loop_.now - *loop_.stopping_since;
     if (phase_ == Phase::kOpen && stopping > kStopRefusing) phase_ = Phase::kClosing;
     if ((at_rest && std::min(silence, stopping) > kStopSilence) ||
         (interest_.write && stopping > kStopSending))
@@ -409,7 +415,7 @@ bool Connection::Sweep() {
     return true;
   }
   if (at_rest && unparsed() == 0 && silence > kSecond) {
-    parcel_.reset();
+    pipeline_.reset();
     std::exchange(parser_, {});  // An assignment would keep the capacity of its strings.
     in_.shrink_to_fit();
     out_.ReleaseSpareMemory();

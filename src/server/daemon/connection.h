@@ -1,7 +1,7 @@
-// One client: its bytes become parcels, and their replies bytes. Its first byte says whether it
+// One client: its bytes become pipelines, and their replies bytes. Its first byte says whether it
 // speaks RESP or native frames.
 //
-// A connection is in one place at a time: while a parcel of it is away, nothing behind that runs
+// A connection is in one place at a time: while a pipeline of it is away, nothing behind that runs
 // (but behind an unordered one). Pressure goes backwards: with a window of replies unread no more
 // are made, and with enough requests waiting its socket is not read.
 //
@@ -31,24 +31,24 @@
 namespace beachdb::server {
 
 // What the connections of a reactor share for one of its turns.
-struct ReactorTurn {
+struct LoopState {
   std::uint64_t now = 0;
   std::optional<std::uint64_t> stopping_since;
   std::optional<std::uint64_t> barrier;  // for all reads of the turn
-  std::size_t answered = 0;              // parcels, by the reactor itself
-  std::vector<service::ParcelRef> outgoing;
+  std::size_t answered = 0;              // pipelines, by the reactor itself
+  std::vector<service::PipelineRef> outgoing;
   protocol::Request request;
   std::vector<char> bytes = std::vector<char>(256u << 10);
 };
 
 class Connection {
  public:
-  Connection(service::Service& service, ReactorTurn& turn, std::uint64_t id,
+  Connection(service::Service& service, LoopState& loop, std::uint64_t id,
              std::unique_ptr<net::Stream> stream);
   ~Connection();
 
   void Receive();
-  void TakeBack(const service::ParcelRef& parcel);
+  void OnComplete(const service::PipelineRef& pipeline);
   void Hear(const service::Subscription& subscription,
             const std::shared_ptr<const service::Message>& message);
   void Drop() { phase_ = Phase::kGone; }
@@ -71,15 +71,15 @@ class Connection {
 
  private:
   enum class Phase : std::uint8_t { kOpen, kClosing, kLingering, kGone };
-  struct Trip {
-    service::ParcelRef parcel;
+  struct InFlight {
+    service::PipelineRef pipeline;
     std::size_t from;  // its first command without a reply
     std::uint64_t sent;
     std::uint64_t deadline;
   };
 
-  // The next parcel. False: there is no whole request.
-  bool Gather();
+  // The next pipeline. False: there is no whole request.
+  bool FillPipeline();
   Result<std::size_t> Parse();
   // Charges and allocates the buffer for the next part of a large request.
   Status GrowInput();
@@ -87,11 +87,11 @@ class Connection {
   void LosePeer();
   // False: it waits for its barrier.
   bool Dispatch();
-  void SendAway();
+  void Submit();
   // `unknown`: what those hear that may have written.
-  void RefuseFrom(const service::Parcel& parcel, std::size_t from, const Error& why,
+  void RefuseFrom(const service::Pipeline& pipeline, std::size_t from, const Error& why,
                   const Error& unknown);
-  bool AnswerLateTrips();
+  bool AnswerTimedOut();
   bool DropIfStalled();
   void Send();
   void Account();
@@ -102,7 +102,7 @@ class Connection {
   bool is_away() const;
 
   service::Service& service_;
-  ReactorTurn& turn_;
+  LoopState& loop_;
   const std::unique_ptr<net::Stream> stream_;
   service::Session session_;
   service::Charge charge_;
@@ -122,13 +122,13 @@ class Connection {
   StallTimer receiving_;
   StallTimer sending_;
 
-  service::ParcelRef parcel_;  // that is here; nullptr, or done: none
+  service::PipelineRef pipeline_;  // that is here; nullptr, or done: none
   struct Barrier {
     std::uint64_t number;
     std::uint64_t deadline;
   };
   std::optional<Barrier> barrier_;  // that it waits for
-  std::vector<Trip> trips_;
+  std::vector<InFlight> in_flight_;
 
   std::optional<std::uint64_t> logged_out_since_;
   std::uint64_t lingering_since_ = 0;

@@ -84,7 +84,7 @@ class Daemon {
     using enum service::Setting::Changes;
     ASSIGN_OR_RETURN(service::Settings next, LoadSettings(invocation_));
     if (next.tls_cert.empty() != loaded_.tls_cert.empty())
-      return service::Wrong("to turn TLS on or off needs a restart");
+      return service::InvalidArgument("to turn TLS on or off needs a restart");
     std::vector<const service::Setting*> changed;
     for (const service::Setting& setting : service::AllSettings()) {
       if (setting.Get(next) == setting.Get(loaded_)) continue;
@@ -97,7 +97,7 @@ class Daemon {
     ASSIGN_OR_RETURN(const Access access, LoadAccess(next));
     // Clients that are there would all be admins.
     if (access.users.empty() && server_.service().users.WithoutPassword("") == nullptr) {
-      return service::Wrong("to do without passwords and users needs a restart");
+      return service::InvalidArgument("to do without passwords and users needs a restart");
     }
     // Nothing below can fail. HTTP shares the server's TLS context, so it changes too.
     server_.Change(access);
@@ -141,21 +141,21 @@ Result<int> Print(const std::string& text) {
 }
 
 Result<int> Fulfil(const std::vector<std::string_view>& words) {
-  using enum Invocation::Wish;
+  using enum Invocation::Action;
   ASSIGN_OR_RETURN(const Invocation invocation, ParseInvocation(words));
-  if (invocation.wish == kHelp) return Print(HelpText());
-  if (invocation.wish == kMan) return Print(ManualPage());
-  if (invocation.wish == kVersion) return Print(fmt::format("beachd {}\n", service::Version()));
-  if (invocation.wish == kHashPassword) {
+  if (invocation.action == kHelp) return Print(HelpText());
+  if (invocation.action == kMan) return Print(ManualPage());
+  if (invocation.action == kVersion) return Print(fmt::format("beachd {}\n", service::Version()));
+  if (invocation.action == kHashPassword) {
     const std::string password = ReadSecret("password: ");
     ASSIGN_OR_RETURN(const std::string hash, password.empty()
-                                                 ? service::Wrong("the password is empty")
+                                                 ? service::InvalidArgument("the password is empty")
                                                  : service::HashPassword(password));
     return Print(hash + "\n");
   }
   ASSIGN_OR_RETURN(const service::Settings settings, LoadSettings(invocation));
   ASSIGN_OR_RETURN(const Access access, LoadAccess(settings));
-  if (invocation.wish == kCheckConfig) {
+  if (invocation.action == kCheckConfig) {
     for (const std::string& warning : ConfigWarnings(settings))
       std::fprintf(stderr, "beachd: warning: %s\n", Readable(warning).c_str());
     return Print(SettingsAsToml(settings));

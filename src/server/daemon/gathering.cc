@@ -13,34 +13,34 @@ constexpr std::size_t kEnoughWork = 512;
 constexpr std::size_t kQueueOfReaders = 4;
 constexpr std::uint64_t kLullAmongReaders = 20'000;  // nanoseconds
 
-bool WantsSync(const service::Parcel& parcel) {
-  return parcel.route == service::Route::kWrite && !parcel.commands().front().buffered;
+bool WantsSync(const service::Pipeline& pipeline) {
+  return pipeline.route == service::Route::kWrite && !pipeline.commands().front().buffered;
 }
 
 }  // namespace
 
-void Gathering::Sift(ReactorTurn& turn, std::size_t served) {
+void Gathering::Sift(LoopState& loop, std::size_t served) {
   work_ += served;
-  readers_queue_ = readers_queue_ || turn.answered >= kQueueOfReaders;
+  readers_queue_ = readers_queue_ || loop.answered >= kQueueOfReaders;
   bool alone = false;
-  for (service::ParcelRef& parcel : turn.outgoing) {
-    if (!WantsSync(*parcel)) continue;
-    alone = std::exchange(latest_writer_, parcel->connection) == parcel->connection;
-    work_ += parcel->commands().size();
-    kept_.push_back(std::move(parcel));
+  for (service::PipelineRef& pipeline : loop.outgoing) {
+    if (!WantsSync(*pipeline)) continue;
+    alone = std::exchange(latest_writer_, pipeline->connection) == pipeline->connection;
+    work_ += pipeline->commands().size();
+    kept_.push_back(std::move(pipeline));
   }
-  std::erase(turn.outgoing, nullptr);
+  std::erase(loop.outgoing, nullptr);
   const bool stay =
-      served > 0 && !alone && work_ < kEnoughWork && turn.now - left_at_ < settings_.gather_time;
+      served > 0 && !alone && work_ < kEnoughWork && loop.now - left_at_ < settings_.gather_time;
   if (stay || kept_.empty()) return;
-  std::move(kept_.begin(), kept_.end(), std::back_inserter(turn.outgoing));
+  std::move(kept_.begin(), kept_.end(), std::back_inserter(loop.outgoing));
   kept_.clear();
-  left_at_ = turn.now;
+  left_at_ = loop.now;
   work_ = 0;
   readers_queue_ = false;
 }
 
-std::uint64_t Gathering::patience() const {
+std::uint64_t Gathering::timeout() const {
   if (kept_.empty()) return service::kForEver;
   return readers_queue_ ? kLullAmongReaders : 0;
 }

@@ -25,14 +25,14 @@ class Gathering {
   explicit Gathering(const service::Settings& settings) : settings_(settings) {}
 
   // At the end of a turn that has served so many connections: takes the writes out of its outgoing
-  // parcels, or adds all that it has kept.
-  void Sift(ReactorTurn& turn, std::size_t served);
+  // pipelines, or adds all that it has kept.
+  void Sift(LoopState& loop, std::size_t served);
   // How long the reactor may wait for work, in nanoseconds.
-  std::uint64_t patience() const;
+  std::uint64_t timeout() const;
 
  private:
   const service::Settings& settings_;
-  std::vector<service::ParcelRef> kept_;
+  std::vector<service::PipelineRef> kept_;
   std::uint64_t latest_writer_ = 0;  // a connection
   std::uint64_t left_at_ = 0;
   // Since then.

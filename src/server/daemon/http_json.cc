@@ -54,8 +54,8 @@ Result<HttpResponse> JsonBody::Finish(service::Service& service, std::uint64_t d
     size += piece.size();
     if (size <= size_max) return CheckDeadline(service, deadline);
     service.metrics.too_large.Add();
-    return service::Wrong("the JSON would be larger than " + FormatBytes(size_max) +
-                          " (max-request-size): read the value through the main port");
+    return service::InvalidArgument("the JSON would be larger than " + FormatBytes(size_max) +
+                                    " (max-request-size): read the value through the main port");
   }));
   HttpResponse response{.charge = std::make_shared<service::Charge>(service.memory)};
   RETURN_IF_ERROR(response.charge->Grow(size));

@@ -56,7 +56,7 @@ class HttpParser::Message final : public http::basic_parser<true> {
   using Text = boost::beast::string_view;
   using Failure = boost::beast::error_code;
 
-  void on_request_impl(http::verb /*verb*/, Text method, Text target, int /*version*/,
+  void on_request_impl(http::verb /*command*/, Text method, Text target, int /*version*/,
                        Failure& failure) override {
     request.method.assign(method.data(), method.size());
     if (!SplitTarget({target.data(), target.size()}, request)) failure = http::error::bad_target;
@@ -104,11 +104,11 @@ Result<std::optional<HttpParser::Parsed>> HttpParser::Parse(std::string& input) 
   consumed_ += used;
   if (consumed_ + (message_->is_done() ? 0 : input.size()) > kRequestBytesMax ||
       failure == http::error::body_limit) {
-    return service::Wrong("the request is too large: the limit is " +
-                          FormatBytes(kRequestBytesMax));
+    return service::InvalidArgument("the request is too large: the limit is " +
+                                    FormatBytes(kRequestBytesMax));
   }
   if (failure && failure != http::error::need_more)
-    return service::Wrong("the request is not valid HTTP: " + failure.message());
+    return service::InvalidArgument("the request is not valid HTTP: " + failure.message());
   if (!message_->is_done()) return std::optional<Parsed>();
   const std::unique_ptr<Message> done = std::move(message_);
   consumed_ = 0;

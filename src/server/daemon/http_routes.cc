@@ -58,12 +58,13 @@ class HttpReader {
     RETURN_IF_ERROR(Begin({"db"}));
     // The session checks the key and the rights, and maps the key into its database. No command
     // returns a value together with its expiry, so the lookup itself goes to the engine.
-    service::Parcel parcel(session_.id(), service_.memory);
-    session_.Admit({{"GET", key}}, parcel);
-    if (parcel.lookups() == 0) return Run(parcel).error();  // The session has refused the command.
+    service::Pipeline pipeline(session_.id(), service_.memory);
+    session_.Admit({{"GET", key}}, pipeline);
+    if (pipeline.lookups() == 0)
+      return Run(pipeline).error();  // The session has refused the command.
     const std::shared_ptr<Db> db = service_.db.Current();
     KeyLookup lookup;
-    lookup.key = parcel.Lookup(0);
+    lookup.key = pipeline.Lookup(0);
     db->LookupMany(std::span(&lookup, 1));
     RETURN_IF_ERROR(lookup.status);
     if (!lookup.value) return HttpError(404, "no such key");
@@ -82,7 +83,7 @@ class HttpReader {
     if (reverse) open.emplace_back("REV");
     RETURN_IF_ERROR(Ask(open));
     if (protocol::ParseInteger(Parameter("limit", "1")).value_or(0) < 1)
-      return service::Wrong("limit: expected a number above 0");
+      return service::InvalidArgument("limit: expected a number above 0");
     ASSIGN_OR_RETURN(const Answer page, Ask({"BEACH.NEXT", "1", Parameter("limit", "100")}));
     ASSIGN_OR_RETURN(const Answer more,
                      page.items.empty() ? Answer() : Ask({"BEACH.NEXT", "1", "1"}));
@@ -109,7 +110,7 @@ class HttpReader {
   Status Begin(std::initializer_list<std::string_view> parameters) {
     for (const auto& [name, value] : request_.query) {
       if (std::count(parameters.begin(), parameters.end(), name) == 0)
-        return service::Wrong("no such parameter: " + name);
+        return service::InvalidArgument("no such parameter: " + name);
     }
     for (const std::uint64_t barrier = service_.log.AskBarrier();
          !service_.log.HasPassed(barrier);) {
@@ -121,23 +122,24 @@ class HttpReader {
   }
 
   Result<Answer> Ask(std::vector<std::string_view> words) {
-    service::Parcel parcel(session_.id(), service_.memory);
-    session_.Admit({std::move(words)}, parcel);
-    return Run(parcel);
+    service::Pipeline pipeline(session_.id(), service_.memory);
+    session_.Admit({std::move(words)}, pipeline);
+    return Run(pipeline);
   }
 
-  Result<Answer> Run(service::Parcel& parcel) {
-    parcel.timing.sent = parcel.timing.taken = parcel.timing.run = service_.clock.MonotonicNanos();
-    while (!parcel.done()) {
+  Result<Answer> Run(service::Pipeline& pipeline) {
+    pipeline.timing.sent = pipeline.timing.taken = pipeline.timing.run =
+        service_.clock.MonotonicNanos();
+    while (!pipeline.done()) {
       RETURN_IF_ERROR(CheckDeadline(service_, deadline_));
-      service::Evaluator(service_, {}, service_.log.NowMs()).RunSome(parcel, parcel.replies);
+      service::Evaluator(service_, {}, service_.log.NowMs()).RunSome(pipeline, pipeline.replies);
     }
-    parcel.Account();
-    session_.NoteAnswered(parcel, parcel.timing.run);
-    RETURN_IF_ERROR(answers_charge_.Grow(parcel.replies.size()));
+    pipeline.Account();
+    session_.NoteAnswered(pipeline, pipeline.timing.run);
+    RETURN_IF_ERROR(answers_charge_.Grow(pipeline.replies.size()));
     ASSIGN_OR_RETURN(Answer answer,
                      protocol::DecodeAnswer(
-                         std::string_view(parcel.replies).substr(protocol::kFrameHeaderSize)));
+                         std::string_view(pipeline.replies).substr(protocol::kFrameHeaderSize)));
     RETURN_IF_ERROR(answer.status);
     return answer;
   }

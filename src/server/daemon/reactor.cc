@@ -9,30 +9,30 @@ namespace beachdb::server {
 namespace {
 
 constexpr std::uint64_t kFirstListenerTag = std::uint64_t{1} << 63;
-constexpr int kAcceptsInATurn = 64;
+constexpr int kAcceptsPerIteration = 64;
 // Each takes a millisecond: a thousand clients that come back together are no outage for the
 // others.
-constexpr int kHandshakesInATurn = 4;
+constexpr int kHandshakesPerIteration = 4;
 constexpr std::uint64_t kSweepEveryMin = 20 * service::kMillisecond;
 
 }  // namespace
 
 // ---- from other threads -------------------------------------------------------------------------
 
-void Reactor::Post(std::function<void()> errand) {
+void Reactor::Post(std::function<void()> task) {
   {
     MutexLock lock(mu_);
-    mail_.errands.push_back(std::move(errand));
+    mail_.tasks.push_back(std::move(task));
     if (!std::exchange(asleep_, false)) return;
   }
   poller_->Wake();
 }
 
-void Reactor::TakeBack(std::vector<service::ParcelRef>& parcels) {
+void Reactor::OnComplete(std::vector<service::PipelineRef>& pipelines) {
   {
     MutexLock lock(mu_);
-    std::move(parcels.begin(), parcels.end(), std::back_inserter(mail_.parcels));
-    parcels.clear();
+    std::move(pipelines.begin(), pipelines.end(), std::back_inserter(mail_.pipelines));
+    pipelines.clear();
     if (!std::exchange(asleep_, false)) return;
   }
   poller_->Wake();
@@ -40,7 +40,7 @@ void Reactor::TakeBack(std::vector<service::ParcelRef>& parcels) {
 
 void Reactor::Adopt(std::uint64_t id, std::unique_ptr<net::Stream> stream) {
   Post([this, id, shared = std::make_shared<std::unique_ptr<net::Stream>>(std::move(stream))] {
-    connections_.try_emplace(id, service_, turn_, id, std::move(*shared));
+    connections_.try_emplace(id, service_, loop_, id, std::move(*shared));
     List(id);
   });
 }
@@ -62,7 +62,7 @@ void Reactor::Wake() {
 void Reactor::Stop(std::function<void()> then) {
   Post([this, then = std::move(then)] {
     listeners_.clear();
-    turn_.stopping_since = sweep_at_ = turn_.now;
+    loop_.stopping_since = sweep_at_ = loop_.now;
     then();
   });
 }
@@ -71,27 +71,27 @@ void Reactor::Stop(std::function<void()> then) {
 
 void Reactor::Run() {
   // A publisher on another reactor needs this one, so all reactors stop together.
-  while (!turn_.stopping_since || !connections_.empty() || service_.metrics.connections > 0) {
+  while (!loop_.stopping_since || !connections_.empty() || service_.metrics.connections > 0) {
     const std::span<const net::Poller::Ready> ready = Wait();
-    turn_.now = service_.clock.MonotonicNanos();
-    turn_.barrier.reset();
-    turn_.answered = 0;
+    loop_.now = service_.clock.MonotonicNanos();
+    loop_.barrier.reset();
+    loop_.answered = 0;
     for (const std::uint64_t id : for_next_turn_) List(id);
     Receive(ready);
     OpenMail();
     DeliverSlice();
-    if (turn_.now >= sweep_at_) Sweep();
+    if (loop_.now >= sweep_at_) Sweep();
     ServeAndFlush();
   }
 }
 
 std::span<const net::Poller::Ready> Reactor::Wait() {
   const std::uint64_t nanos =
-      std::min(gathering_.patience(), sweep_at_ - std::min(sweep_at_, turn_.now));
+      std::min(gathering_.timeout(), sweep_at_ - std::min(sweep_at_, loop_.now));
   bool sleeps = !has_work_ && broadcasts_.empty() && nanos > 0;
   {
     MutexLock lock(mu_);
-    asleep_ = sleeps = sleeps && mail_.parcels.empty() && mail_.errands.empty();
+    asleep_ = sleeps = sleeps && mail_.pipelines.empty() && mail_.tasks.empty();
   }
   const auto ready = poller_->Wait(sleeps ? nanos : 0);
   MutexLock lock(mu_);
@@ -113,7 +113,8 @@ void Reactor::Receive(std::span<const net::Poller::Ready> ready) {
       if (!listeners_.empty()) Accept(*listeners_[tag - kFirstListenerTag]);
     } else if (Connection* connection = List(tag);
                connection != nullptr && (readable || connection->shaking_hands())) {
-      if (!connection->shaking_hands() || ++handshakes <= kHandshakesInATurn) connection->Receive();
+      if (!connection->shaking_hands() || ++handshakes <= kHandshakesPerIteration)
+        connection->Receive();
     }
   }
 }
@@ -123,12 +124,12 @@ void Reactor::OpenMail() {
     MutexLock lock(mu_);
     std::swap(opened_, mail_);
   }
-  for (const service::ParcelRef& parcel : opened_.parcels) {
-    if (Connection* connection = List(parcel->connection)) connection->TakeBack(parcel);
+  for (const service::PipelineRef& pipeline : opened_.pipelines) {
+    if (Connection* connection = List(pipeline->connection)) connection->OnComplete(pipeline);
   }
-  for (const std::function<void()>& errand : opened_.errands) errand();
-  opened_.parcels.clear();
-  opened_.errands.clear();
+  for (const std::function<void()>& task : opened_.tasks) task();
+  opened_.pipelines.clear();
+  opened_.tasks.clear();
 }
 
 void Reactor::DeliverSlice() {
@@ -146,7 +147,7 @@ void Reactor::DeliverSlice() {
     }
     if (--broadcast.reactors_left > 0) continue;
     service_.broadcasts_pending.Subtract();
-    if (!broadcast.publishers.empty()) hand_back_(broadcast.publishers);
+    if (!broadcast.publishers.empty()) complete_(broadcast.publishers);
   }
 }
 
@@ -154,9 +155,9 @@ void Reactor::Sweep() {
   service_.health.NoteClockLead(service_.log.ClockLeadMs());
   const std::uint64_t timeout =
       std::min<std::uint64_t>(service_.settings.stall_timeout, service_.settings.scan_timeout);
-  sweep_at_ = turn_.now +
-              std::clamp(turn_.stopping_since ? 0 : timeout / 4, kSweepEveryMin, service::kSecond);
-  service_.metrics.rates.Add(service_.metrics.SampleAt(turn_.now));
+  sweep_at_ = loop_.now +
+              std::clamp(loop_.stopping_since ? 0 : timeout / 4, kSweepEveryMin, service::kSecond);
+  service_.metrics.rates.Add(service_.metrics.SampleAt(loop_.now));
   for (auto& [id, connection] : connections_) {
     if (connection.Sweep()) List(id);
     sweep_at_ = std::min(sweep_at_, connection.due());
@@ -172,8 +173,8 @@ void Reactor::ServeAndFlush() {
     if (wants != Connection::Wants::kNothing) for_next_turn_.push_back(connection->id());
     has_work_ = has_work_ || wants == Connection::Wants::kAnotherTurn;
   }
-  gathering_.Sift(turn_, listed_.size());
-  if (!turn_.outgoing.empty()) send_away_(turn_.outgoing);
+  gathering_.Sift(loop_, listed_.size());
+  if (!loop_.outgoing.empty()) send_away_(loop_.outgoing);
   for (Connection* connection : listed_) {
     connection->listed = false;
     if (connection->Flush(*poller_)) {
@@ -204,7 +205,7 @@ Status Reactor::WatchListeners(net::Interest interest) {
 }
 
 void Reactor::Accept(net::Listener& listener) {
-  for (int i = 0; i < kAcceptsInATurn; ++i) {
+  for (int i = 0; i < kAcceptsPerIteration; ++i) {
     Result<std::unique_ptr<net::Stream>> stream = listener.Accept();
     if (!stream.ok()) {
       // Whoever waits would keep the listener ready, and this thread busy.

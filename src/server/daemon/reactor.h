@@ -25,16 +25,16 @@ namespace beachdb::server {
 
 class Reactor {
  public:
-  // Takes the parcels of a turn out of the vector.
-  using SendAway = std::function<void(std::vector<service::ParcelRef>&)>;
+  // Takes the pipelines of a turn out of the vector.
+  using Submit = std::function<void(std::vector<service::PipelineRef>&)>;
   using Welcome = std::function<void(const net::Listener&, std::unique_ptr<net::Stream>)>;
 
-  Reactor(service::Service& service, std::unique_ptr<net::Poller> poller, SendAway send_away,
-          SendAway hand_back)
+  Reactor(service::Service& service, std::unique_ptr<net::Poller> poller, Submit send_away,
+          Submit complete)
       : service_(service),
         poller_(std::move(poller)),
         send_away_(std::move(send_away)),
-        hand_back_(std::move(hand_back)) {}
+        complete_(std::move(complete)) {}
 
   // REQUIRES: before Run.
   Status Listen(std::vector<std::unique_ptr<net::Listener>> listeners, Welcome welcome);
@@ -42,8 +42,8 @@ class Reactor {
   void Run();
 
   void Adopt(std::uint64_t id, std::unique_ptr<net::Stream> stream);
-  // Takes the parcels out of the vector.
-  void TakeBack(std::vector<service::ParcelRef>& parcels) EXCLUDES(mu_);
+  // Takes the pipelines out of the vector.
+  void OnComplete(std::vector<service::PipelineRef>& pipelines) EXCLUDES(mu_);
   // On its thread, if it still has that connection.
   void With(std::uint64_t connection, std::function<void(Connection&)> act);
   // Delivers the messages to its own connections, in slices.
@@ -54,11 +54,11 @@ class Reactor {
 
  private:
   struct Mail {
-    std::vector<service::ParcelRef> parcels;
-    std::vector<std::function<void()>> errands;
+    std::vector<service::PipelineRef> pipelines;
+    std::vector<std::function<void()>> tasks;
   };
 
-  void Post(std::function<void()> errand) EXCLUDES(mu_);
+  void Post(std::function<void()> task) EXCLUDES(mu_);
   std::span<const net::Poller::Ready> Wait() EXCLUDES(mu_);
   void Receive(std::span<const net::Poller::Ready> ready);
   void Accept(net::Listener& listener);
@@ -72,13 +72,13 @@ class Reactor {
 
   service::Service& service_;
   const std::unique_ptr<net::Poller> poller_;
-  const SendAway send_away_;
-  const SendAway hand_back_;
+  const Submit send_away_;
+  const Submit complete_;
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   Welcome welcome_;
   bool accepts_rest_ = false;  // after an error, until the next sweep
 
-  ReactorTurn turn_;
+  LoopState loop_;
   Gathering gathering_{service_.settings};
   std::unordered_map<std::uint64_t, Connection> connections_;
   std::vector<Connection*> listed_;

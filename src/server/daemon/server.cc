@@ -47,8 +47,8 @@ Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& netwo
 
 Server::Server(service::Settings& settings, Surroundings around)
     : around_(std::move(around)),
-      service_(service::BuiltinVerbs(), settings, around_.world, around_.log, *this, around_.sink) {
-}
+      service_(service::BuiltinCommands(), settings, around_.world, around_.log, *this,
+               around_.sink) {}
 
 Server::~Server() { EndThreads(); }
 
@@ -66,8 +66,8 @@ Status Server::Start(const Access& access) {
   do {
     ASSIGN_OR_RETURN(auto poller, network.NewPoller());
     reactors_.push_back(std::make_unique<Reactor>(service_, std::move(poller),
-                                                  std::bind_front(&Server::SendAway, this),
-                                                  std::bind_front(&Server::HandBack, this)));
+                                                  std::bind_front(&Server::Submit, this),
+                                                  std::bind_front(&Server::Complete, this)));
   } while (reactors_.size() < settings.reactors);
   RETURN_IF_ERROR(
       reactors_.front()->Listen(std::move(listeners), std::bind_front(&Server::Welcome, this)));
@@ -86,15 +86,15 @@ Status Server::Start(const Access& access) {
 Status Server::StartWorkers() {
   using enum service::Route;
   for (auto& workers : workers_)
-    workers.emplace(service_, around_.network, std::bind_front(&Server::HandBack, this));
-  unbounded_workers_.emplace(service_, around_.network, std::bind_front(&Server::HandBack, this));
-  WorkersFor(kRead).PassOn(service::WorkClass::kLong, WorkersFor(kWalk));
-  WorkersFor(kWalk).PassOn(service::WorkClass::kUnbounded, *unbounded_workers_);
+    workers.emplace(service_, around_.network, std::bind_front(&Server::Complete, this));
+  unbounded_workers_.emplace(service_, around_.network, std::bind_front(&Server::Complete, this));
+  WorkersFor(kRead).PassOn(service::WorkClass::kLong, WorkersFor(kScan));
+  WorkersFor(kScan).PassOn(service::WorkClass::kUnbounded, *unbounded_workers_);
   RETURN_IF_ERROR(unbounded_workers_->StartPool("beachd-explain", 1));
   const std::size_t readers = service_.settings.read_threads;
   RETURN_IF_ERROR(WorkersFor(kRead).StartPool("beachd-read", readers));
-  RETURN_IF_ERROR(WorkersFor(kWalk).StartPool("beachd-walk", (readers + 1) / 2));
-  RETURN_IF_ERROR(WorkersFor(kChore).StartPool("beachd-chore", 2));
+  RETURN_IF_ERROR(WorkersFor(kScan).StartPool("beachd-walk", (readers + 1) / 2));
+  RETURN_IF_ERROR(WorkersFor(kMaintenance).StartPool("beachd-chore", 2));
   RETURN_IF_ERROR(WorkersFor(kPassword).StartPool("beachd-password", 1));
   return WorkersFor(kWrite).StartSequencer();
 }
@@ -152,30 +152,30 @@ void Server::Welcome(const net::Listener& listener, std::unique_ptr<net::Stream>
   ReactorOf(id).Adopt(id, *std::move(wrapped));
 }
 
-void Server::SendAway(std::vector<service::ParcelRef>& parcels) {
-  const auto pool_of = [](const service::ParcelRef& parcel) {
-    const bool is_long_read =
-        parcel->route == service::Route::kRead && parcel->work_class != service::WorkClass::kShort;
-    return is_long_read ? service::Route::kWalk : parcel->route;
+void Server::Submit(std::vector<service::PipelineRef>& pipelines) {
+  const auto pool_of = [](const service::PipelineRef& pipeline) {
+    const bool is_long_read = pipeline->route == service::Route::kRead &&
+                              pipeline->work_class != service::WorkClass::kShort;
+    return is_long_read ? service::Route::kScan : pipeline->route;
   };
-  for (auto first = parcels.begin(); first != parcels.end();) {
+  for (auto first = pipelines.begin(); first != pipelines.end();) {
     const service::Route route = pool_of(*first);
-    const auto last = std::find_if(first, parcels.end(),
-                                   [&](const auto& parcel) { return pool_of(parcel) != route; });
+    const auto last = std::find_if(
+        first, pipelines.end(), [&](const auto& pipeline) { return pool_of(pipeline) != route; });
     WorkersFor(route).Add({std::exchange(first, last), last});
   }
-  parcels.clear();
+  pipelines.clear();
 }
 
-void Server::HandBack(std::vector<service::ParcelRef>& parcels) {
-  if (reactors_.size() == 1 || parcels.size() == 1)
-    return ReactorOf(parcels.front()->connection).TakeBack(parcels);
-  std::vector<std::vector<service::ParcelRef>> by_reactor(reactors_.size());
-  for (service::ParcelRef& parcel : parcels)
-    by_reactor[parcel->connection % reactors_.size()].push_back(std::move(parcel));
-  parcels.clear();
+void Server::Complete(std::vector<service::PipelineRef>& pipelines) {
+  if (reactors_.size() == 1 || pipelines.size() == 1)
+    return ReactorOf(pipelines.front()->connection).OnComplete(pipelines);
+  std::vector<std::vector<service::PipelineRef>> by_reactor(reactors_.size());
+  for (service::PipelineRef& pipeline : pipelines)
+    by_reactor[pipeline->connection % reactors_.size()].push_back(std::move(pipeline));
+  pipelines.clear();
   for (std::size_t i = 0; i < reactors_.size(); ++i) {
-    if (!by_reactor[i].empty()) reactors_[i]->TakeBack(by_reactor[i]);
+    if (!by_reactor[i].empty()) reactors_[i]->OnComplete(by_reactor[i]);
   }
 }
 

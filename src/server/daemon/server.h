@@ -71,8 +71,8 @@ class Server final : private service::Host {
 
   Status StartWorkers();
   void Welcome(const net::Listener& listener, std::unique_ptr<net::Stream> stream) EXCLUDES(mu_);
-  void SendAway(std::vector<service::ParcelRef>& parcels);
-  void HandBack(std::vector<service::ParcelRef>& parcels);
+  void Submit(std::vector<service::PipelineRef>& pipelines);
+  void Complete(std::vector<service::PipelineRef>& pipelines);
   void EndThreads();
   Reactor& ReactorOf(std::uint64_t connection) { return *reactors_[connection % reactors_.size()]; }
   Workers& WorkersFor(service::Route route) { return *workers_[static_cast<std::size_t>(route)]; }

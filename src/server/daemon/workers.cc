@@ -19,7 +19,7 @@ Workers::~Workers() {
 }
 
 Status Workers::Start(const char* name, void (Workers::*run)(CondVar&)) {
-  CondVar& own = beds_.emplace_back();
+  CondVar& own = wakeups_.emplace_back();
   ASSIGN_OR_RETURN(auto thread, network_.Start(name, [this, run, &own] { (this->*run)(own); }));
   threads_.push_back(std::move(thread));
   return OkStatus();
@@ -32,10 +32,10 @@ Status Workers::StartPool(const char* name, std::size_t threads) {
   return OkStatus();
 }
 
-void Workers::Add(std::span<service::ParcelRef> parcels) {
+void Workers::Add(std::span<service::PipelineRef> pipelines) {
   {
     MutexLock lock(mu_);
-    for (service::ParcelRef& parcel : parcels) waiting_.Push(std::move(parcel));
+    for (service::PipelineRef& pipeline : pipelines) waiting_.Push(std::move(pipeline));
     // Behind a disk that hangs nobody takes what deadlines leave here.
     if (waiting_.size() >= purge_at_ || service_.memory.left() == 0) {
       waiting_.RemoveAbandoned();
@@ -79,18 +79,18 @@ bool Workers::Take(service::FairQueue& taken, std::size_t most, IfNone if_none, 
 void Workers::RunSequencer(CondVar& own) {
   service::Sequencer sequencer(service_);
   service::FairQueue taken;
-  std::vector<service::ParcelRef> answered;
+  std::vector<service::PipelineRef> answered;
   for (IfNone if_none = IfNone::kWait;
        Take(taken, service::Sequencer::kTurnCommandsMax, if_none, own);) {
     if_none = sequencer.Step(taken, answered) ? IfNone::kReturn : IfNone::kWait;
-    if (!answered.empty()) hand_back_(answered);
+    if (!answered.empty()) complete_(answered);
   }
 }
 
-void Workers::TakeCompanions(std::vector<service::ParcelRef>& taken) {
+void Workers::TakeCompanions(std::vector<service::PipelineRef>& taken) {
   {
     MutexLock lock(mu_);
-    std::deque<service::ParcelRef>& others = waiting_.short_work();
+    std::deque<service::PipelineRef>& others = waiting_.short_work();
     const bool shares = taken.front()->route == service::Route::kRead &&
                         taken.front()->work_class == service::WorkClass::kShort;
     for (std::size_t keys = taken.front()->lookups(); shares && !others.empty();
@@ -105,46 +105,46 @@ void Workers::TakeCompanions(std::vector<service::ParcelRef>& taken) {
   WakeSome(1);
 }
 
-void Workers::RunTogether(std::span<const service::ParcelRef> parcels) {
+void Workers::RunTogether(std::span<const service::PipelineRef> pipelines) {
   service::Evaluator evaluator(service_, {.waiting = &waiting_count_}, service_.log.NowMs());
-  for (const service::ParcelRef& parcel : parcels) evaluator.Plan(*parcel);
+  for (const service::PipelineRef& pipeline : pipelines) evaluator.Plan(*pipeline);
   const std::uint64_t now = service_.clock.MonotonicNanos();
   std::size_t planned = 0;
-  for (const service::ParcelRef& parcel : parcels) {
-    if (parcel->suspension == nullptr) {
-      parcel->timing.taken = parcel->timing.run = now;
-      parcel->timing.slowest_nanos = 0;
+  for (const service::PipelineRef& pipeline : pipelines) {
+    if (pipeline->suspension == nullptr) {
+      pipeline->timing.taken = pipeline->timing.run = now;
+      pipeline->timing.slowest_nanos = 0;
     }
-    if (parcel->route == service::Route::kPassword) {
-      const service::Command& login = parcel->commands().front();
+    if (pipeline->route == service::Route::kPassword) {
+      const service::Command& login = pipeline->commands().front();
       const service::Credentials given =
-          *service::CredentialsIn(*login.verb, parcel->ArgsOf(login));
-      parcel->verified = service::VerifyPassword(service_, given, *parcel->failed_logins);
+          *service::CredentialsIn(*login.spec, pipeline->ArgsOf(login));
+      pipeline->verified = service::VerifyPassword(service_, given, *pipeline->failed_logins);
     } else {
-      evaluator.RunSome(*parcel, planned, parcel->replies);
-      parcel->Account();
+      evaluator.RunSome(*pipeline, planned, pipeline->replies);
+      pipeline->Account();
     }
-    planned += parcel->lookups();
+    planned += pipeline->lookups();
   }
 }
 
 void Workers::RunInPool(CondVar& own) {
-  std::vector<service::ParcelRef> taken;
+  std::vector<service::PipelineRef> taken;
   for (service::FairQueue first; Take(first, 1, IfNone::kWait, own);) {
     taken = {first.Pop()};
     TakeCompanions(taken);
-    std::erase_if(taken, [](const service::ParcelRef& parcel) { return !parcel->Take(); });
+    std::erase_if(taken, [](const service::PipelineRef& pipeline) { return !pipeline->Take(); });
     if (taken.empty()) continue;
     RunTogether(taken);
-    for (service::ParcelRef& parcel : taken) {
-      if (parcel->work_class == service::WorkClass::kShort) continue;
+    for (service::PipelineRef& pipeline : taken) {
+      if (pipeline->work_class == service::WorkClass::kShort) continue;
       // The next command is long, or is not finished: it waits behind other connections.
-      Workers& pool = parcel->work_class == passed_class_ ? *passed_to_ : *this;
-      if (parcel->Requeue()) pool.Add({&parcel, 1});
-      parcel.reset();
+      Workers& pool = pipeline->work_class == passed_class_ ? *passed_to_ : *this;
+      if (pipeline->Requeue()) pool.Add({&pipeline, 1});
+      pipeline.reset();
     }
     std::erase(taken, nullptr);
-    if (!taken.empty()) hand_back_(taken);
+    if (!taken.empty()) complete_(taken);
   }
 }
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "service/channels.h"
-#include "service/parcel.h"
+#include "service/pipeline.h"
 
 namespace beachdb::service {
 
@@ -26,7 +26,7 @@ struct Broadcast {
   explicit Broadcast(Budget& budget) : charge(budget) {}
 
   std::vector<Delivery> deliveries;
-  std::vector<ParcelRef> publishers;
+  std::vector<PipelineRef> publishers;
   std::atomic<std::size_t> reactors_left{0};
   Charge charge;
 };

@@ -15,8 +15,8 @@
 #include <memory>
 #include <utility>
 
+#include "service/command_spec.h"
 #include "service/settings.h"
-#include "service/verb.h"
 
 namespace beachdb::service {
 

@@ -35,37 +35,37 @@ class EachKey final : public Task {
 
 }  // namespace
 
-Call::Call(Evaluator& evaluator, Parcel& its_parcel, std::size_t index, std::size_t planned,
+Call::Call(Evaluator& evaluator, Pipeline& its_pipeline, std::size_t index, std::size_t planned,
            protocol::Reply& its_reply, std::size_t reply_mark)
     : service(evaluator.service_),
-      parcel(its_parcel),
-      command(parcel.commands()[index]),
-      args(parcel.ArgsOf(command)),
+      pipeline(its_pipeline),
+      command(pipeline.commands()[index]),
+      args(pipeline.ArgsOf(command)),
       reply(its_reply),
       evaluator_(evaluator),
       index_(index),
       planned_(planned),
       reply_mark_(reply_mark),
-      turn_mark_(evaluator.place_.turn != nullptr ? turn().mark() : Turn::Mark()),
-      turn_bytes_(evaluator.place_.turn != nullptr ? turn().bytes() : 0) {}
+      write_set_mark_(evaluator.place_.writes != nullptr ? writes().mark() : WriteSet::Mark()),
+      turn_bytes_(evaluator.place_.writes != nullptr ? writes().bytes() : 0) {}
 
 Status Call::Run() {
-  if (command.verb == nullptr) return Replied(reply.Raw(args[0]));
-  // The arguments are adjacent in their parcel.
+  if (command.spec == nullptr) return Replied(reply.Raw(args[0]));
+  // The arguments are adjacent in their pipeline.
   const auto arg_bytes = static_cast<std::uint64_t>(args.back().end() - args.front().begin());
   RETURN_IF_ERROR(Spend(kEntryWork + arg_bytes + args.size() * sizeof(std::string_view)));
-  Status done = command.verb->run(*this);
+  Status done = command.spec->run(*this);
   work() += reply.mark() - reply_mark_;
   return done;
 }
 
 void Call::Undo() {
-  if (in_turn()) turn().Rewind(turn_mark_);
+  if (in_turn()) writes().Rewind(write_set_mark_);
   reply.Rewind(reply_mark_);
 }
 
 void Call::Fail(const Error& error) {
-  service.metrics.Of(*command.verb).failed.Add();
+  service.metrics.Of(*command.spec).failed.Add();
   // An EXEC may follow a failed WATCH in a pipeline, and must not run unwatched.
   if (command.watch != nullptr) command.watch->broken = true;
   Undo();
@@ -73,7 +73,7 @@ void Call::Fail(const Error& error) {
 }
 
 Status Call::RunMember(std::size_t i) {
-  Call member(evaluator_, parcel, index_ + 1 + i, planned_, reply, reply.mark());
+  Call member(evaluator_, pipeline, index_ + 1 + i, planned_, reply, reply.mark());
   member.turn_bytes_ = turn_bytes_;
   const std::uint64_t work_before = work();
   const std::uint64_t loaded_before = evaluator_.bytes_loaded_;
@@ -91,7 +91,7 @@ Status Call::RunMember(std::size_t i) {
 Status Call::RunInSlices(std::unique_ptr<Task> task) {
   // Slices limit a task in a pool. Elsewhere the command's budget does.
   const bool in_pool = !in_turn() && evaluator_.place_.session == nullptr;
-  if (in_pool && (parcel.route == Route::kWalk || parcel.work_class != WorkClass::kShort))
+  if (in_pool && (pipeline.route == Route::kScan || pipeline.work_class != WorkClass::kShort))
     evaluator_.command_work_end_ = UINT64_MAX;
   ASSIGN_OR_RETURN(const bool done, task->Run(*this));
   if (!done) evaluator_.unfinished_ = std::move(task);
@@ -112,14 +112,15 @@ Status Call::ForEachKey(Result<bool> (*visit)(Call&, std::size_t),
 
 Status Call::RequireUnboundedPool() {
   evaluator_.needs_ = WorkClass::kUnbounded;
-  return parcel.work_class == WorkClass::kUnbounded ? OkStatus() : Refused("the command must wait");
+  return pipeline.work_class == WorkClass::kUnbounded ? OkStatus()
+                                                      : Refused("the command must wait");
 }
 
 Result<std::string*> Call::NewBuffer(std::size_t bytes) {
   RETURN_IF_ERROR(Spend(bytes));
   if (in_turn()) {
-    RETURN_IF_ERROR(turn().Reserve(bytes));
-    return &turn().NewBuffer();
+    RETURN_IF_ERROR(writes().Reserve(bytes));
+    return &writes().NewBuffer();
   }
   buffer_ = std::make_unique<Buffer>(service.memory);
   RETURN_IF_ERROR(buffer_->charge.Grow(bytes));
@@ -127,34 +128,35 @@ Result<std::string*> Call::NewBuffer(std::size_t bytes) {
 }
 
 void Call::AfterCommit(std::function<void()> effect) const {
-  in_turn() ? turn().AddHook({.on_commit = std::move(effect)}) : effect();
+  in_turn() ? writes().AddHook({.on_commit = std::move(effect)}) : effect();
 }
 
 void Call::OnRollback(std::function<void()> undo) const {
-  if (in_turn()) turn().AddHook({.on_rollback = std::move(undo)});
+  if (in_turn()) writes().AddHook({.on_rollback = std::move(undo)});
 }
 
 Result<std::int64_t> Call::Integer(std::size_t i) const {
   if (i >= args.size()) return SyntaxError();
   if (const auto number = protocol::ParseInteger(args[i])) return *number;
-  return Wrong("value is not an integer or out of range");
+  return InvalidArgument("value is not an integer or out of range");
 }
 
 Result<std::uint8_t> Call::Database(std::size_t i) const {
   ASSIGN_OR_RETURN(const std::int64_t number, Integer(i));
-  if (number < 0 || number >= kDatabases) return Wrong("DB index is out of range");
+  if (number < 0 || number >= kDatabases) return InvalidArgument("DB index is out of range");
   return static_cast<std::uint8_t>(number);
 }
 
 Error Call::NoSubcommand() const {
-  return Wrong(fmt::format("unknown subcommand or wrong number of arguments for '{}'. Try {} {}",
-                           EscapeBytes(args[1]), args[0], command.verb->syntax));
+  return InvalidArgument(
+      fmt::format("unknown subcommand or wrong number of arguments for '{}'. Try {} {}",
+                  EscapeBytes(args[1]), args[0], command.spec->syntax));
 }
 
 Status Call::CheckAdmin() const {
   if (user().admin) return OkStatus();
-  return Wrong(fmt::format("NOPERM User {} has no permissions to run the '{}|{}' command",
-                           user().name, command.verb->name, protocol::Lower(args[1])));
+  return InvalidArgument(fmt::format("NOPERM User {} has no permissions to run the '{}|{}' command",
+                                     user().name, command.spec->name, protocol::Lower(args[1])));
 }
 
 Result<Found> Call::SpendOn(Result<Found> value) {
@@ -174,12 +176,12 @@ Result<bool> Call::Exists(std::size_t i) {
 }
 
 Result<Found> Call::LookUp(std::size_t i) {
-  const KeySpec& keys = command.verb->keys;
+  const KeySpec& keys = command.spec->keys;
   Result<Found> value =
       command.looks_up
           ? evaluator_.Read(args[i], planned_ + command.first_lookup + (i - keys.first) / keys.step)
           : evaluator_.Read(args[i], Evaluator::kUnplanned);
-  if (value.ok() && command.verb->route == Route::kRead) CountRead(*value);
+  if (value.ok() && command.spec->route == Route::kRead) CountRead(*value);
   return value;
 }
 
@@ -187,20 +189,21 @@ Status Call::CheckValueSize(std::uint64_t bytes) const {
   const std::uint64_t max = service.settings.max_value_size;
   if (bytes <= max) return OkStatus();
   service.metrics.too_large.Add();
-  return Wrong("string exceeds maximum allowed size of " + FormatBytes(max) + " (max-value-size)");
+  return InvalidArgument("string exceeds maximum allowed size of " + FormatBytes(max) +
+                         " (max-value-size)");
 }
 
 Status Call::Put(std::string_view key, Value value) {
-  if (value.ends_ms != 0 && value.ends_ms <= evaluator_.now_ms_) return Delete(key);
+  if (value.expires_at_ms != 0 && value.expires_at_ms <= evaluator_.now_ms_) return Delete(key);
   RETURN_IF_ERROR(CheckValueSize(value.bytes.size()));
-  return Write({Change::What::kPut, key, value.bytes, value.ends_ms});
+  return Write({Change::What::kPut, key, value.bytes, value.expires_at_ms});
 }
 
 Status Call::DeleteRange(int database, const KeyRange& range) {
   RETURN_IF_ERROR(user().Check(Right::kWrite, range));
   for (const KeyRange& stored : StoredRanges(database, range)) {
     if (stored.from.size() > kMaxKeySize || stored.to.size() > kMaxKeySize)
-      return Wrong("a bound is longer than any key");
+      return InvalidArgument("a bound is longer than any key");
     RETURN_IF_ERROR(Write({Change::What::kDeleteRange, stored.from, stored.to}));
   }
   return OkStatus();
@@ -208,7 +211,7 @@ Status Call::DeleteRange(int database, const KeyRange& range) {
 
 Status Call::Write(Change change) {
   const std::uint64_t max = service.settings.max_request_size;
-  if (turn().bytes() - turn_bytes_ + change.value.size() > max) {
+  if (writes().bytes() - turn_bytes_ + change.value.size() > max) {
     service.metrics.too_large.Add();
     return Error(Code::kNotSupported, "ERR a transaction may write " + FormatBytes(max) +
                                           " (max-request-size), and a change to a part of a value "
@@ -219,13 +222,13 @@ Status Call::Write(Change change) {
       Spend(size + (change.what == Change::What::kDeleteRange ? kRangeDeleteWork : kEntryWork)));
   // This pays for the change, its index entries, and its copy in the batch or in a message.
   constexpr std::size_t kChangeBytes = 192;
-  RETURN_IF_ERROR(turn().Reserve(size + kChangeBytes));
+  RETURN_IF_ERROR(writes().Reserve(size + kChangeBytes));
   for (std::string_view* bytes : {&change.value, &change.key}) {
-    if (bytes->empty() || parcel.Holds(*bytes) || turn().IsNewestBuffer(*bytes)) continue;
-    RETURN_IF_ERROR(turn().Reserve(bytes->size()));
-    *bytes = turn().Keep(*bytes);
+    if (bytes->empty() || pipeline.Holds(*bytes) || writes().IsNewestBuffer(*bytes)) continue;
+    RETURN_IF_ERROR(writes().Reserve(bytes->size()));
+    *bytes = writes().Keep(*bytes);
   }
-  turn().Add(change);
+  writes().Add(change);
   return OkStatus();
 }
 

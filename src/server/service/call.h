@@ -1,4 +1,4 @@
-// One command as its verb sees it: arguments, keys to read and write, and a reply to give.
+// One command as its command sees it: arguments, keys to read and write, and a reply to give.
 //
 // Keys are as they are stored (keyspace.h), in the arguments already. Only the two most recently
 // read values remain valid.
@@ -23,7 +23,7 @@ namespace beachdb::service {
 
 class Call {
  public:
-  Call(Evaluator& evaluator, Parcel& its_parcel, std::size_t index, std::size_t planned,
+  Call(Evaluator& evaluator, Pipeline& its_pipeline, std::size_t index, std::size_t planned,
        protocol::Reply& its_reply, std::size_t reply_mark);
 
   Status Run();
@@ -52,8 +52,8 @@ class Call {
   void AfterCommit(std::function<void()> effect) const;
   // Runs `undo` if the command is undone.
   void OnRollback(std::function<void()> undo) const;
-  std::size_t index() const { return index_; }  // in its parcel
-  bool in_turn() const { return evaluator_.place_.turn != nullptr; }
+  std::size_t index() const { return index_; }  // in its pipeline
+  bool in_turn() const { return evaluator_.place_.writes != nullptr; }
 
   // Arguments.
   bool Is(std::size_t i, std::string_view lower) const {
@@ -89,7 +89,7 @@ class Call {
   Status Write(Change change);
   Status CheckValueSize(std::uint64_t bytes) const;
 
-  // The last words of most verbs.
+  // The last words of most commands.
   Status ReplyOk() { return Replied(reply.Ok()); }
   Status ReplyInteger(std::int64_t number) { return Replied(reply.Integer(number)); }
   Status ReplyValue(const Found& value) {
@@ -97,16 +97,16 @@ class Call {
   }
   static Status Replied(const protocol::Reply& /*reply*/) { return OkStatus(); }
   // Whether a long walk should end: nobody will get its reply.
-  bool in_vain() const { return reply.overflowed() || parcel.abandoned(); }
+  bool in_vain() const { return reply.overflowed() || pipeline.abandoned(); }
 
   const std::shared_ptr<Db>& db() const { return evaluator_.db_; }
   std::int64_t now_ms() const { return static_cast<std::int64_t>(evaluator_.now_ms_); }
-  const User& user() const { return *parcel.login.user; }
+  const User& user() const { return *pipeline.login.user; }
   Session& session() const { return *evaluator_.place_.session; }  // REQUIRES: Route::kSession
-  Turn& turn() const { return *evaluator_.place_.turn; }           // REQUIRES: Route::kWrite
+  WriteSet& writes() const { return *evaluator_.place_.writes; }   // REQUIRES: Route::kWrite
 
   Service& service;
-  Parcel& parcel;
+  Pipeline& pipeline;
   const Command& command;
   const Arguments args;
   protocol::Reply& reply;
@@ -119,7 +119,7 @@ class Call {
   const std::size_t index_;
   const std::size_t planned_;
   const std::size_t reply_mark_;
-  const Turn::Mark turn_mark_;
+  const WriteSet::Mark write_set_mark_;
   struct Buffer {
     explicit Buffer(Budget& budget) : charge(budget) {}
     Charge charge;

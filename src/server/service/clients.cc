@@ -8,16 +8,17 @@
 
 namespace beachdb::service {
 
-void ClientActivity::NoteCommand(const VerbTable& table, const Verb* verb, Arguments args) {
+void ClientActivity::NoteCommand(const CommandTable& table, const CommandSpec* spec,
+                                 Arguments args) {
   // A command whose first argument is a key has no subcommands, so GET and SET skip the search.
   const SubcommandDoc* const subcommand =
-      verb != nullptr && verb->keys.first != 1 && args.size() > 1 ? FindSubcommand(*verb, args[1])
+      spec != nullptr && spec->keys.first != 1 && args.size() > 1 ? FindSubcommand(*spec, args[1])
                                                                   : nullptr;
   Update(subcommand_, subcommand == nullptr ? 0 : 1 + (subcommand - AllSubcommands().data()));
-  Update(command_, verb == nullptr ? 0 : 1 + table.IndexOf(*verb));
+  Update(command_, spec == nullptr ? 0 : 1 + table.IndexOf(*spec));
 }
 
-std::string ClientActivity::LatestCommand(const VerbTable& table) const {
+std::string ClientActivity::LatestCommand(const CommandTable& table) const {
   if (const std::uint64_t number = subcommand_; number != 0) {
     const SubcommandDoc& subcommand = AllSubcommands()[number - 1];
     return fmt::format("{}|{}", subcommand.command, subcommand.name);
@@ -26,7 +27,7 @@ std::string ClientActivity::LatestCommand(const VerbTable& table) const {
   return number == 0 ? "NULL" : std::string(table.all()[number - 1].name);
 }
 
-void ClientCard::Reset() {
+void ClientInfo::Reset() {
   *this = {.id = id,
            .address = std::move(address),
            .since = since,
@@ -35,17 +36,17 @@ void ClientCard::Reset() {
            .activity = std::move(activity)};
 }
 
-std::vector<ClientCard> Clients::All() const {
-  std::vector<ClientCard> all;
-  Visit(0, UINT64_MAX, [&](const ClientCard& card) {
-    all.push_back(card);
+std::vector<ClientInfo> Clients::All() const {
+  std::vector<ClientInfo> all;
+  Visit(0, UINT64_MAX, [&](const ClientInfo& info) {
+    all.push_back(info);
     return true;
   });
   return all;
 }
 
 void Clients::Visit(std::uint64_t first, std::uint64_t last,
-                    const std::function<bool(const ClientCard&)>& visit) const {
+                    const std::function<bool(const ClientInfo&)>& visit) const {
   constexpr int kCardsPerLock = 64;
   while (true) {
     MutexLock lock(mu_);

@@ -12,17 +12,17 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "service/command_spec.h"
 #include "service/settings.h"
-#include "service/verb.h"
 
 namespace beachdb::service {
 
 // The state of a connection that changes with its requests. It is updated without a lock.
 struct ClientActivity {
-  // Records the latest command; `verb` is nullptr for an unknown one.
-  void NoteCommand(const VerbTable& table, const Verb* verb, Arguments args);
+  // Records the latest command; `command` is nullptr for an unknown one.
+  void NoteCommand(const CommandTable& table, const CommandSpec* spec, Arguments args);
   // Returns the name of the latest command, or "NULL" if it was unknown or there was none.
-  std::string LatestCommand(const VerbTable& table) const;
+  std::string LatestCommand(const CommandTable& table) const;
 
   // Records the number of queued commands, or nullopt outside a transaction.
   void NoteTransaction(std::optional<std::size_t> commands) {
@@ -54,7 +54,7 @@ struct ClientActivity {
   Relaxed subcommand_;  // 1 + an index into AllSubcommands; 0 for none
 };
 
-struct ClientCard {
+struct ClientInfo {
   std::uint64_t id = 0;
   std::string address = {};
   std::uint64_t since = 0;  // nanoseconds, monotonic
@@ -76,9 +76,9 @@ struct ClientCard {
 
 class Clients {
  public:
-  void Add(const ClientCard& card) EXCLUDES(mu_) {
+  void Add(const ClientInfo& info) EXCLUDES(mu_) {
     MutexLock lock(mu_);
-    cards_.insert_or_assign(card.id, card);
+    cards_.insert_or_assign(info.id, info);
   }
   // Does nothing if the connection is closed, because a transaction may outlive its connection.
   template <typename Edit>
@@ -91,19 +91,19 @@ class Clients {
     cards_.erase(id);
   }
   // Returns an empty card if the connection is closed.
-  ClientCard CardOf(std::uint64_t id) const EXCLUDES(mu_) {
+  ClientInfo CardOf(std::uint64_t id) const EXCLUDES(mu_) {
     MutexLock lock(mu_);
-    return cards_.contains(id) ? cards_.at(id) : ClientCard{id};
+    return cards_.contains(id) ? cards_.at(id) : ClientInfo{id};
   }
-  std::vector<ClientCard> All() const EXCLUDES(mu_);
+  std::vector<ClientInfo> All() const EXCLUDES(mu_);
   // Visits the cards with IDs from `first` to `last` in order, until `visit` returns false. The
   // lock is held for a few visits at a time, so `visit` must not use the registry.
   void Visit(std::uint64_t first, std::uint64_t last,
-             const std::function<bool(const ClientCard&)>& visit) const EXCLUDES(mu_);
+             const std::function<bool(const ClientInfo&)>& visit) const EXCLUDES(mu_);
 
  private:
   mutable Mutex mu_;
-  std::map<std::uint64_t, ClientCard> cards_ GUARDED_BY(mu_);
+  std::map<std::uint64_t, ClientInfo> cards_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb::service

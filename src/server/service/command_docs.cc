@@ -198,14 +198,14 @@ const CommandDoc* FindCommandDoc(std::string_view name) {
 
 std::span<const SubcommandDoc> AllSubcommands() { return kSubcommandDocs; }
 
-std::span<const SubcommandDoc> SubcommandsOf(const Verb& verb) {
-  const auto belongs = [&verb](const SubcommandDoc& doc) { return doc.command == verb.name; };
+std::span<const SubcommandDoc> SubcommandsOf(const CommandSpec& spec) {
+  const auto belongs = [&spec](const SubcommandDoc& doc) { return doc.command == spec.name; };
   const auto* first = std::find_if(std::begin(kSubcommandDocs), std::end(kSubcommandDocs), belongs);
   return {first, std::find_if_not(first, std::end(kSubcommandDocs), belongs)};
 }
 
-const SubcommandDoc* FindSubcommand(const Verb& verb, std::string_view name) {
-  for (const SubcommandDoc& doc : SubcommandsOf(verb)) {
+const SubcommandDoc* FindSubcommand(const CommandSpec& spec, std::string_view name) {
+  for (const SubcommandDoc& doc : SubcommandsOf(spec)) {
     if (protocol::Is(name, doc.name)) return &doc;
   }
   return nullptr;

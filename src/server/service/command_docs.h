@@ -6,7 +6,7 @@
 #include <span>
 #include <string_view>
 
-#include "service/verb.h"
+#include "service/command_spec.h"
 
 namespace beachdb::service {
 
@@ -15,7 +15,7 @@ enum DocFlag : std::uint8_t {
   kDocReads = 1,   // It reads keys and writes none, so a proxy may send it to a replica.
   kDocWrites = 2,  // It may change keys.
   kDocFast = 4,
-  kDocAdmin = 8,  // Only for subcommands: a command has VerbFlag::kAdmin.
+  kDocAdmin = 8,  // Only for subcommands: a command has CommandFlag::kAdmin.
   kDocDangerous = 16,
   kDocPubsub = 32,
 };
@@ -32,7 +32,7 @@ struct CommandDoc {
 struct SubcommandDoc {
   std::string_view command;
   std::string_view name;
-  int arity;  // as in Verb; the command's name counts
+  int arity;  // as in CommandSpec; the command's name counts
   unsigned flags;
   const char* syntax;
   const char* summary;
@@ -43,8 +43,8 @@ struct SubcommandDoc {
 const CommandDoc* FindCommandDoc(std::string_view name);
 std::span<const SubcommandDoc> AllSubcommands();
 // Returns an empty span for a command without subcommands.
-std::span<const SubcommandDoc> SubcommandsOf(const Verb& verb);
+std::span<const SubcommandDoc> SubcommandsOf(const CommandSpec& spec);
 // Accepts `name` in any case, and returns nullptr if there is no such subcommand.
-const SubcommandDoc* FindSubcommand(const Verb& verb, std::string_view name);
+const SubcommandDoc* FindSubcommand(const CommandSpec& spec, std::string_view name);
 
 }  // namespace beachdb::service

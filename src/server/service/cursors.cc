@@ -29,7 +29,8 @@ std::optional<std::string> ScanCursors::Recall(std::uint64_t cursor) {
 Result<std::int64_t> OpenScans::Add(std::unique_ptr<Scan> scan) {
   constexpr std::size_t kOpenMax = 64;
   MutexLock lock(mu_);
-  if (scans_.size() >= kOpenMax) return Wrong("a connection may have 64 scans open: close one");
+  if (scans_.size() >= kOpenMax)
+    return InvalidArgument("a connection may have 64 scans open: close one");
   scans_[++last_] = std::move(scan);
   return last_;
 }

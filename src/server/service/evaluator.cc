@@ -9,16 +9,16 @@
 
 namespace beachdb::service {
 
-std::size_t Evaluator::Plan(const Parcel& parcel) {
+std::size_t Evaluator::Plan(const Pipeline& pipeline) {
   const std::size_t begin = plan_.size();
-  if (begin == 0) plan_.reserve(parcel.lookups());
-  for (std::size_t i = 0; i < parcel.lookups(); ++i) plan_.push_back(parcel.Lookup(i));
+  if (begin == 0) plan_.reserve(pipeline.lookups());
+  for (std::size_t i = 0; i < pipeline.lookups(); ++i) plan_.push_back(pipeline.Lookup(i));
   return begin;
 }
 
 Status Evaluator::ExceedBudget() {
   over_budget_ = true;
-  if (place_.session == nullptr || parcel_->route != Route::kSession)
+  if (place_.session == nullptr || pipeline_->route != Route::kSession)
     needs_ = std::max(needs_, WorkClass::kLong);
   return Error(Code::kNotSupported, "ERR a command or transaction may process " +
                                         FormatBytes(LongCommandWork(service_.settings)) +
@@ -28,12 +28,12 @@ Status Evaluator::ExceedBudget() {
 
 bool Evaluator::Allows(std::size_t reply_bytes, std::size_t capacity) {
   // A command that has changed its session cannot be undone, so its reply is not refused.
-  const Verb* const verb = parcel_->commands()[parcel_->next].verb;
+  const CommandSpec* const spec = pipeline_->commands()[pipeline_->next].spec;
   const bool subscribes =
-      verb != nullptr && verb->route == Route::kSession && verb->has(kSubscribed);
+      spec != nullptr && spec->route == Route::kSession && spec->has(kSubscribed);
   if (reply_bytes <= Budget::kSmall || subscribes) return true;
-  parcel_->Account();
-  reply_memory_refused_ = !parcel_->charge().Grow(capacity).ok();
+  pipeline_->Account();
+  reply_memory_refused_ = !pipeline_->charge().Grow(capacity).ok();
   return !reply_memory_refused_;
 }
 
@@ -53,10 +53,10 @@ void Evaluator::LookUp(std::string_view key, std::size_t planned, std::uint64_t 
 
 Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
   RETURN_IF_ERROR(Spend(kEntryWork));
-  if (const Change* change = place_.turn != nullptr ? place_.turn->Find(key) : nullptr) {
-    const bool lives =
-        change->what == Change::What::kPut && (change->ends_ms == 0 || change->ends_ms > now_ms_);
-    return lives ? Found({change->value, change->ends_ms}) : Found();
+  if (const Change* change = place_.writes != nullptr ? place_.writes->Find(key) : nullptr) {
+    const bool lives = change->what == Change::What::kPut &&
+                       (change->expires_at_ms == 0 || change->expires_at_ms > now_ms_);
+    return lives ? Found({change->value, change->expires_at_ms}) : Found();
   }
   const bool is_held =
       planned != kUnplanned && planned >= held_from_ && planned - held_from_ < held_[0].size();
@@ -72,7 +72,7 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
     needs_device_ = true;
   } else if (was_refused()) {
     // Other keys may have used up the limit of the lookup ahead, so this key is tried alone.
-    const bool is_short = parcel_->work_class == WorkClass::kShort;
+    const bool is_short = pipeline_->work_class == WorkClass::kShort;
     if (is_held) std::swap(held_[0], held_[1]);
     LookUp(key, planned, is_short ? kShortCommandWork : UINT64_MAX);
     if (was_refused()) return ExceedBudget().error();
@@ -83,17 +83,17 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
 }
 
 // The session has checked the commands, but with the rights that their user had at that time.
-Status Evaluator::CheckRights(const Parcel& parcel) const {
-  const User* const user = parcel.login.user.get();
-  for (std::size_t i = parcel.next; i < parcel.After(parcel.next); ++i) {
-    const Command& command = parcel.commands()[i];
-    if (command.verb == nullptr) continue;
-    const Verb& verb = *command.verb;
-    const Arguments args = parcel.ArgsOf(command);
-    RETURN_IF_ERROR(CheckCommandRight(user, verb));
-    for (std::size_t key = verb.keys.first, end = verb.KeysEnd(args); key < end;
-         key += verb.keys.step)
-      RETURN_IF_ERROR(CheckKeyRight(*user, verb, key, ClientKey(args[key])));
+Status Evaluator::CheckRights(const Pipeline& pipeline) const {
+  const User* const user = pipeline.login.user.get();
+  for (std::size_t i = pipeline.next; i < pipeline.After(pipeline.next); ++i) {
+    const Command& command = pipeline.commands()[i];
+    if (command.spec == nullptr) continue;
+    const CommandSpec& spec = *command.spec;
+    const Arguments args = pipeline.ArgsOf(command);
+    RETURN_IF_ERROR(CheckCommandRight(user, spec));
+    for (std::size_t key = spec.keys.first, end = spec.KeysEnd(args); key < end;
+         key += spec.keys.step)
+      RETURN_IF_ERROR(CheckKeyRight(*user, spec, key, ClientKey(args[key])));
   }
   return OkStatus();
 }
@@ -101,103 +101,104 @@ Status Evaluator::CheckRights(const Parcel& parcel) const {
 Status Evaluator::ReplyError() const {
   if (reply_memory_refused_) return Budget::RefusalError();
   service_.metrics.too_large.Add();
-  return Wrong("the reply would have more than " + FormatBytes(service_.settings.max_request_size) +
-               " (max-request-size): ask for less, keys by SCAN");
+  return InvalidArgument("the reply would have more than " +
+                         FormatBytes(service_.settings.max_request_size) +
+                         " (max-request-size): ask for less, keys by SCAN");
 }
 
-void Evaluator::Suspend(Parcel& parcel, std::size_t reply_begin, std::size_t reply_mark) {
-  parcel.suspension = std::make_shared<Suspension>(
+void Evaluator::Suspend(Pipeline& pipeline, std::size_t reply_begin, std::size_t reply_mark) {
+  pipeline.suspension = std::make_shared<Suspension>(
       Suspension{db_, std::exchange(snapshot_, std::nullopt), std::move(unfinished_), now_ms_,
                  reply_begin, reply_mark});
-  parcel.work_class = WorkClass::kLong;
+  pipeline.work_class = WorkClass::kLong;
 }
 
-bool Evaluator::Run(Parcel& parcel, std::size_t planned, std::string& out) {
-  const Command& command = parcel.commands()[parcel.next];
-  parcel_ = &parcel;
-  needs_ = parcel.work_class;
+bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
+  const Command& command = pipeline.commands()[pipeline.next];
+  pipeline_ = &pipeline;
+  needs_ = pipeline.work_class;
   over_budget_ = reply_memory_refused_ = false;
-  const bool is_short = needs_ == WorkClass::kShort && parcel.route < Route::kChore;
+  const bool is_short = needs_ == WorkClass::kShort && pipeline.route < Route::kMaintenance;
   command_work_end_ = work_ + (is_short ? kShortCommandWork : LongCommandWork(service_.settings));
-  if (parcel.login.Refresh(service_.users)) parcel.rights_changed = true;
+  if (pipeline.login.Refresh(service_.users)) pipeline.rights_changed = true;
 
-  const std::shared_ptr<Suspension> resumed = std::move(parcel.suspension);
+  const std::shared_ptr<Suspension> resumed = std::move(pipeline.suspension);
   const std::size_t begin = resumed != nullptr ? resumed->reply_begin : out.size();
-  protocol::Reply reply(out, begin, parcel.dialect, service_.settings.max_request_size, this);
+  protocol::Reply reply(out, begin, pipeline.dialect, service_.settings.max_request_size, this);
   if (resumed == nullptr) reply.Begin();
   const std::size_t mark = resumed != nullptr ? resumed->reply_mark : reply.mark();
-  Call call(*this, parcel, parcel.next, planned, reply, mark);
+  Call call(*this, pipeline, pipeline.next, planned, reply, mark);
   const KeyReads reads_before = key_reads_;
-  Status done = parcel.rights_changed ? CheckRights(parcel) : OkStatus();
+  Status done = pipeline.rights_changed ? CheckRights(pipeline) : OkStatus();
   if (done.ok())
     done = resumed != nullptr ? call.RunInSlices(std::move(resumed->task)) : call.Run();
 
   if (unfinished_ != nullptr && !reply.overflowed()) {
-    Suspend(parcel, begin, mark);
+    Suspend(pipeline, begin, mark);
     return false;
   }
   unfinished_.reset();
-  if (needs_device_ || needs_ > parcel.work_class) {
+  if (needs_device_ || needs_ > pipeline.work_class) {
     key_reads_ = reads_before;  // The command runs again, and counts its reads then.
     call.Undo();
     out.resize(begin);
-    parcel.work_class = needs_;
+    pipeline.work_class = needs_;
     return false;
   }
   if (over_budget_) service_.metrics.too_large.Add();
-  if (reply.overflowed() && command.verb != nullptr) done = ReplyError();
+  if (reply.overflowed() && command.spec != nullptr) done = ReplyError();
   if (!done.ok()) call.Fail(done.error());
   reply.End(command.id);
-  NoteTime(parcel);
-  parcel.work_class = WorkClass::kShort;
-  parcel.next = parcel.After(parcel.next);
+  NoteTime(pipeline);
+  pipeline.work_class = WorkClass::kShort;
+  pipeline.next = pipeline.After(pipeline.next);
   return true;
 }
 
-void Evaluator::NoteTime(Parcel& parcel) {
-  const Command& command = parcel.commands()[parcel.next];
-  if (command.verb == nullptr) return;
+void Evaluator::NoteTime(Pipeline& pipeline) {
+  const Command& command = pipeline.commands()[pipeline.next];
+  if (command.spec == nullptr) return;
   // Up to 16 equal commands are timed as one, to spare the clock; but not where one may wait.
-  const bool in_pool = place_.session == nullptr && place_.turn == nullptr;
-  const std::size_t next = parcel.After(parcel.next);
-  if (!in_pool && next % 16 != 0 && next < parcel.commands().size() &&
-      parcel.commands()[next].verb == command.verb)
+  const bool in_pool = place_.session == nullptr && place_.writes == nullptr;
+  const std::size_t next = pipeline.After(pipeline.next);
+  if (!in_pool && next % 16 != 0 && next < pipeline.commands().size() &&
+      pipeline.commands()[next].spec == command.spec)
     return;
-  Parcel::Timing& timing = parcel.timing;
+  Pipeline::Timing& timing = pipeline.timing;
   const std::uint64_t before = std::exchange(timing.run, service_.clock.MonotonicNanos());
   const std::uint64_t nanos = timing.run - before;
-  service_.metrics.Of(*command.verb).nanos.Add(nanos);
+  service_.metrics.Of(*command.spec).nanos.Add(nanos);
   if (nanos < timing.slowest_nanos) return;
-  timing.slowest = parcel.next;
+  timing.slowest = pipeline.next;
   timing.slowest_nanos = nanos;
-  if (nanos > service_.settings.slow_request && in_pool && parcel.work_class == WorkClass::kShort &&
-      command.first_lookup < parcel.lookups()) {
-    const auto explained = db_->Explain(parcel.Lookup(command.first_lookup));
+  if (nanos > service_.settings.slow_request && in_pool &&
+      pipeline.work_class == WorkClass::kShort && command.first_lookup < pipeline.lookups()) {
+    const auto explained = db_->Explain(pipeline.Lookup(command.first_lookup));
     timing.explanation = "it was not in memory; its way, gone once more:\n" +
                          (explained.ok() ? explained->ToString() : explained.error().ToString());
   }
 }
 
-bool Evaluator::RunSome(Parcel& parcel, std::size_t planned, std::string& out) {
+bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& out) {
   const auto has_several_keys = [](const Command& command) {
     return command.looks_up && command.arg_count > 2;
   };
-  const bool is_long = parcel.work_class != WorkClass::kShort;
-  if (parcel.suspension != nullptr) {
-    db_ = parcel.suspension->db;
-    snapshot_ = std::move(parcel.suspension->snapshot);
-    now_ms_ = parcel.suspension->now_ms;
-  } else if (is_long ||
-             (parcel.lookups() > kAhead &&
-              std::any_of(parcel.commands().begin(), parcel.commands().end(), has_several_keys))) {
+  const bool is_long = pipeline.work_class != WorkClass::kShort;
+  if (pipeline.suspension != nullptr) {
+    db_ = pipeline.suspension->db;
+    snapshot_ = std::move(pipeline.suspension->snapshot);
+    now_ms_ = pipeline.suspension->now_ms;
+  } else if (is_long || (pipeline.lookups() > kAhead &&
+                         std::any_of(pipeline.commands().begin(), pipeline.commands().end(),
+                                     has_several_keys))) {
     snapshot_ = db_->GetSnapshot();
   }
   BeginSlice();
   const std::size_t enough =
-      out.size() + std::clamp(service_.memory.left() / 16, Budget::kSmall, Parcel::kBytesMax);
+      out.size() + std::clamp(service_.memory.left() / 16, Budget::kSmall, Pipeline::kBytesMax);
   do {
-    if (!Run(parcel, planned, out)) return false;
-  } while (!is_long && !parcel.done() && out.size() < enough && !IsSliceOver(parcel));
+    if (!Run(pipeline, planned, out)) return false;
+  } while (!is_long && !pipeline.done() && out.size() < enough && !IsSliceOver(pipeline));
   return true;
 }
 

@@ -1,14 +1,14 @@
-// Runs the commands of parcels against a database: on a reactor, in a pool, or in a turn. It is the
-// one place that enforces the work budget (work.h).
+// Runs the commands of pipelines against a database: on a reactor, in a pool, or in a turn. It is
+// the one place that enforces the work budget (work.h).
 //
 // A command first runs with the budget of a short command. If it exceeds that, it is undone and
 // marked as long, and the caller queues it behind other connections. A long command runs in slices
 // if it is a Task outside a turn. Otherwise it runs to its end, or fails at LongCommandWork.
 //
-// Keys are looked up ahead, kAhead at a time and across commands and parcels, so that their cache
+// Keys are looked up ahead, kAhead at a time and across commands and pipelines, so that their cache
 // misses overlap. A lookup ahead loads at most kAheadBytes, so large values are read one by one.
 //
-// Thread safety: none. Lifetime: one slice or turn; it pins values, and the parcels outlive it.
+// Thread safety: none. Lifetime: one slice or turn; it pins values, and the pipelines outlive it.
 #pragma once
 
 #include <array>
@@ -21,10 +21,10 @@
 #include <vector>
 
 #include "beachdb/db.h"
-#include "service/parcel.h"
+#include "service/pipeline.h"
 #include "service/service.h"
-#include "service/turn.h"
 #include "service/work.h"
+#include "service/write_set.h"
 
 namespace beachdb::service {
 
@@ -32,7 +32,7 @@ class Session;
 
 struct Value {
   std::string_view bytes;
-  std::uint64_t ends_ms = 0;  // 0: never
+  std::uint64_t expires_at_ms = 0;  // 0: never
 };
 using Found = std::optional<Value>;
 
@@ -61,8 +61,8 @@ class Evaluator final : private protocol::ReplyMemory {
   // The thread that runs a command decides which state it may use. A pool has no session or turn.
   struct Place {
     Session* session = nullptr;        // its reactor, which must not wait for the device
-    Turn* turn = nullptr;              // the sequencer
-    const Relaxed* waiting = nullptr;  // the parcels that wait for the pool; null: always yield
+    WriteSet* writes = nullptr;        // the sequencer
+    const Relaxed* waiting = nullptr;  // the pipelines that wait for the pool; null: always yield
   };
 
   Evaluator(Service& service, Place place, std::uint64_t now_ms)
@@ -71,20 +71,22 @@ class Evaluator final : private protocol::ReplyMemory {
   Evaluator& operator=(const Evaluator&) = delete;
   ~Evaluator() override { service_.metrics.Add(key_reads_); }
 
-  // Notes the keys of a parcel that is going to be run. Returns what Run wants to know of it.
-  std::size_t Plan(const Parcel& parcel);
-  // Runs the parcel's next command and appends its reply. Returns false if the command has not
+  // Notes the keys of a pipeline that is going to be run. Returns what Run wants to know of it.
+  std::size_t Plan(const Pipeline& pipeline);
+  // Runs the pipeline's next command and appends its reply. Returns false if the command has not
   // finished: it needs the device, which a reactor must not wait for, or its work_class has risen,
   // or it is suspended.
-  bool Run(Parcel& parcel, std::size_t planned, std::string& out);
+  bool Run(Pipeline& pipeline, std::size_t planned, std::string& out);
   // Calls Run for one slice. Returns false if Run does.
   // REQUIRES: it is planned alone, or all that is planned has kAhead keys at most.
-  bool RunSome(Parcel& parcel, std::size_t planned, std::string& out);
-  bool RunSome(Parcel& parcel, std::string& out) { return RunSome(parcel, Plan(parcel), out); }
+  bool RunSome(Pipeline& pipeline, std::size_t planned, std::string& out);
+  bool RunSome(Pipeline& pipeline, std::string& out) {
+    return RunSome(pipeline, Plan(pipeline), out);
+  }
 
   void BeginSlice() { slice_work_end_ = work_ + kSliceWork; }
-  bool IsSliceOver(const Parcel& parcel) const {
-    return work_ >= slice_work_end_ || parcel.timing.run - parcel.timing.taken > kSliceNanos;
+  bool IsSliceOver(const Pipeline& pipeline) const {
+    return work_ >= slice_work_end_ || pipeline.timing.run - pipeline.timing.taken > kSliceNanos;
   }
   std::uint64_t work() const { return work_; }
 
@@ -103,10 +105,10 @@ class Evaluator final : private protocol::ReplyMemory {
   Status ExceedBudget();
   Result<Found> Read(std::string_view key, std::size_t planned);
   void LookUp(std::string_view key, std::size_t planned, std::uint64_t load_bytes_max);
-  Status CheckRights(const Parcel& parcel) const;
+  Status CheckRights(const Pipeline& pipeline) const;
   Status ReplyError() const;
-  void Suspend(Parcel& parcel, std::size_t reply_begin, std::size_t reply_mark);
-  void NoteTime(Parcel& parcel);
+  void Suspend(Pipeline& pipeline, std::size_t reply_begin, std::size_t reply_mark);
+  void NoteTime(Pipeline& pipeline);
 
   Service& service_;
   std::shared_ptr<Db> db_;
@@ -123,7 +125,7 @@ class Evaluator final : private protocol::ReplyMemory {
   std::uint64_t bytes_loaded_ = 0;
 
   // The state of the running command.
-  Parcel* parcel_ = nullptr;
+  Pipeline* pipeline_ = nullptr;
   std::uint64_t command_work_end_ = 0;
   WorkClass needs_ = WorkClass::kShort;
   bool over_budget_ = false;

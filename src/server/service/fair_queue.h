@@ -1,4 +1,4 @@
-// The parcels that wait for a thread. Short work leaves in the order of its arrival. Long work
+// The pipelines that wait for a thread. Short work leaves in the order of its arrival. Long work
 // waits apart, and its connections are served in rotation.
 //
 // Thread safety: none.
@@ -10,45 +10,45 @@
 #include <map>
 #include <utility>
 
-#include "service/parcel.h"
+#include "service/pipeline.h"
 
 namespace beachdb::service {
 
 class FairQueue {
  public:
-  void Push(ParcelRef parcel) {
-    if (parcel->work_class == WorkClass::kShort) return short_.push_back(std::move(parcel));
-    const std::uint64_t connection = parcel->connection;
-    long_.emplace(connection, std::move(parcel));
+  void Push(PipelineRef pipeline) {
+    if (pipeline->work_class == WorkClass::kShort) return short_.push_back(std::move(pipeline));
+    const std::uint64_t connection = pipeline->connection;
+    long_.emplace(connection, std::move(pipeline));
   }
   // Alternates between short and long work. REQUIRES: the queue is not empty.
-  ParcelRef Pop() {
+  PipelineRef Pop() {
     if (short_.empty() || (has_long() && std::exchange(long_is_next_, !long_is_next_)))
       return PopLong();
-    ParcelRef first = std::move(short_.front());
+    PipelineRef first = std::move(short_.front());
     short_.pop_front();
     return first;
   }
   // REQUIRES: has_long().
-  ParcelRef PopLong() {
+  PipelineRef PopLong() {
     auto next = long_.upper_bound(latest_long_);
     if (next == long_.end()) next = long_.begin();
     latest_long_ = next->first;
     return std::move(long_.extract(next).mapped());
   }
   void RemoveAbandoned() {
-    std::erase_if(short_, [](const ParcelRef& parcel) { return parcel->abandoned(); });
+    std::erase_if(short_, [](const PipelineRef& pipeline) { return pipeline->abandoned(); });
     std::erase_if(long_, [](const auto& entry) { return entry.second->abandoned(); });
   }
 
-  std::deque<ParcelRef>& short_work() { return short_; }
+  std::deque<PipelineRef>& short_work() { return short_; }
   bool has_long() const { return !long_.empty(); }
   std::size_t size() const { return short_.size() + long_.size(); }
   bool empty() const { return short_.empty() && long_.empty(); }
 
  private:
-  std::deque<ParcelRef> short_;
-  std::multimap<std::uint64_t, ParcelRef> long_;  // by connection
+  std::deque<PipelineRef> short_;
+  std::multimap<std::uint64_t, PipelineRef> long_;  // by connection
   std::uint64_t latest_long_ = 0;
   bool long_is_next_ = false;
 };

@@ -52,10 +52,11 @@ void AddLatencies(const Metrics& metrics, Exposition& out) {
 
 // Passes each counter of a command, with its name in the baseline, through `adjust`.
 template <typename Adjust>
-CommandCounts AdjustedCommandCounts(const Metrics& metrics, const Verb& verb, Adjust adjust) {
-  const VerbMetrics& m = metrics.verbs[metrics.table.IndexOf(verb)];
+CommandCounts AdjustedCommandCounts(const Metrics& metrics, const CommandSpec& spec,
+                                    Adjust adjust) {
+  const CommandMetrics& m = metrics.commands[metrics.table.IndexOf(spec)];
   const auto count = [&](const char* counter, std::uint64_t value) {
-    return adjust(fmt::format("{}:{}", verb.name, counter), value);
+    return adjust(fmt::format("{}:{}", spec.name, counter), value);
   };
   return {count("calls", m.calls), count("rejected", m.rejected), count("failed", m.failed),
           count("nanos", m.nanos)};
@@ -67,7 +68,7 @@ std::vector<Figure> FiguresOf(Service& service, const Stats& stats) {
   const Metrics& m = service.metrics;
   const ProcessUsage process = service.host.Usage();
   std::uint64_t commands = 0;
-  for (const VerbMetrics& verb : m.verbs) commands += verb.calls;
+  for (const CommandMetrics& spec : m.commands) commands += spec.calls;
   std::uint64_t table_bytes = 0;
   for (const LevelStats& level : stats.levels) table_bytes += level.bytes;
   const std::uint64_t engine_memory =
@@ -150,8 +151,8 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
   return messages;
 }
 
-CommandCounts CommandCountsSinceReset(const Metrics& metrics, const Verb& verb) {
-  return AdjustedCommandCounts(metrics, verb, [&](const std::string& name, std::uint64_t value) {
+CommandCounts CommandCountsSinceReset(const Metrics& metrics, const CommandSpec& spec) {
+  return AdjustedCommandCounts(metrics, spec, [&](const std::string& name, std::uint64_t value) {
     return value == 0 ? 0 : metrics.baseline.Since(name, value);
   });
 }
@@ -163,8 +164,8 @@ void ResetInfoCounters(Service& service) {
     if (figure.is_reset_by_resetstat())
       counters[figure.name] = static_cast<std::uint64_t>(figure.value);
   }
-  for (const Verb& verb : service.verbs.all()) {
-    AdjustedCommandCounts(service.metrics, verb, [&](const std::string& name, std::uint64_t value) {
+  for (const CommandSpec& spec : service.commands.all()) {
+    AdjustedCommandCounts(service.metrics, spec, [&](const std::string& name, std::uint64_t value) {
       return counters[name] = value;
     });
   }
@@ -178,16 +179,16 @@ std::string MetricsText(Service& service) {
     out.Begin(figure.metric, figure.help);
     out.Add("", figure.value);
   }
-  const auto by_verb = [&](const char* metric, const char* help, auto count) {
+  const auto by_command = [&](const char* metric, const char* help, auto count) {
     out.Begin(metric, help);
-    for (const Verb& verb : service.verbs.all()) {
-      const std::uint64_t value = count(service.metrics.Of(verb));
-      if (value > 0) out.Add(fmt::format("{{verb=\"{}\"}}", verb.name), static_cast<double>(value));
+    for (const CommandSpec& spec : service.commands.all()) {
+      const std::uint64_t value = count(service.metrics.Of(spec));
+      if (value > 0) out.Add(fmt::format("{{verb=\"{}\"}}", spec.name), static_cast<double>(value));
     }
   };
-  by_verb("commands_total", "by verb", [](const VerbMetrics& m) { return m.calls; });
-  by_verb("commands_failed_total", "by verb",
-          [](const VerbMetrics& m) { return m.failed + m.rejected; });
+  by_command("commands_total", "by verb", [](const CommandMetrics& m) { return m.calls; });
+  by_command("commands_failed_total", "by verb",
+             [](const CommandMetrics& m) { return m.failed + m.rejected; });
   const auto by_level = [&](const char* metric, std::uint64_t LevelStats::*value) {
     out.Begin(metric, "of each level of the tree");
     for (const LevelStats& level : stats.levels)

@@ -30,7 +30,7 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats);
 struct CommandCounts {
   std::uint64_t calls, rejected, failed, nanos;
 };
-CommandCounts CommandCountsSinceReset(const Metrics& metrics, const Verb& verb);
+CommandCounts CommandCountsSinceReset(const Metrics& metrics, const CommandSpec& spec);
 // Makes the counters of INFO restart at zero. Prometheus and the status keep their totals.
 void ResetInfoCounters(Service& service);
 

@@ -17,7 +17,7 @@ Result<KeyCount> CountWithin(const Db& db, int database, std::uint64_t work_max,
                              std::uint64_t now_ms, std::uint64_t& work) {
   const std::uint64_t work_end = work + work_max;
   KeyCount count;
-  KeyWalk walk(db, db.GetSnapshot(), database, {}, ScanOrder::kForward, work);
+  KeyIterator walk(db, db.GetSnapshot(), database, {}, ScanOrder::kForward, work);
   for (; walk.Valid() && (count.keys == 0 || work < work_end); walk.Next())
     count.Add(walk.at(), now_ms);
   RETURN_IF_ERROR(walk.status());

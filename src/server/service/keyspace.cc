@@ -68,8 +68,8 @@ std::vector<KeyRange> StoredRanges(int database, const KeyRange& range) {
   return stored;
 }
 
-KeyWalk::KeyWalk(const Db& db, const Snapshot& state, int database, const KeyRange& range,
-                 ScanOrder order, std::uint64_t& work)
+KeyIterator::KeyIterator(const Db& db, const Snapshot& state, int database, const KeyRange& range,
+                         ScanOrder order, std::uint64_t& work)
     : database_(database), order_(order), work_(work) {
   work_ += kSeekWork;
   for (const KeyRange& part : StoredRanges(database, range)) {
@@ -80,19 +80,19 @@ KeyWalk::KeyWalk(const Db& db, const Snapshot& state, int database, const KeyRan
   FinishMove();
 }
 
-void KeyWalk::Next() {
+void KeyIterator::Next() {
   order_ == ScanOrder::kForward ? parts_.back().Next() : parts_.back().Prev();
   FinishMove();
 }
 
-void KeyWalk::Seek(std::string_view key) {
+void KeyIterator::Seek(std::string_view key) {
   if (parts_.size() > 1) parts_.pop_back();  // That part holds only the empty key.
   parts_.back().Seek(StoredKey(database_, key));
   work_ += kSeekWork;
   FinishMove();
 }
 
-void KeyWalk::FinishMove() {
+void KeyIterator::FinishMove() {
   while (!parts_.empty() && !Valid() && status().ok()) parts_.pop_back();
   if (Valid()) work_ += kEntryWork + at().key().size() + at().value().size();
 }

@@ -44,10 +44,10 @@ std::vector<KeyRange> StoredRanges(int database, const KeyRange& range);
 
 // Iterates over a range of a client's keys at one state, and adds the cost of each move to `work`.
 // Lifetime: as an Iterator; `work` outlives it.
-class KeyWalk {
+class KeyIterator {
  public:
-  KeyWalk(const Db& db, const Snapshot& state, int database, const KeyRange& range, ScanOrder order,
-          std::uint64_t& work);
+  KeyIterator(const Db& db, const Snapshot& state, int database, const KeyRange& range,
+              ScanOrder order, std::uint64_t& work);
 
   bool Valid() const { return !parts_.empty() && parts_.back().Valid(); }
   void Next();

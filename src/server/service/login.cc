@@ -15,8 +15,8 @@ void Login::Resolve(const Users& users) {
   user = by_password ? same : users.WithoutPassword(certified_name);
 }
 
-std::optional<Credentials> CredentialsIn(const Verb& verb, Arguments args) {
-  if (verb.name == "auth") return Credentials{args.size() > 2 ? args[1] : "default", args.back()};
+std::optional<Credentials> CredentialsIn(const CommandSpec& spec, Arguments args) {
+  if (spec.name == "auth") return Credentials{args.size() > 2 ? args[1] : "default", args.back()};
   for (std::size_t i = 2; i + 2 < args.size(); i += 2) {
     if (protocol::Is(args[i], "auth")) return Credentials{args[i + 1], args[i + 2]};
   }
@@ -32,12 +32,12 @@ UserRef VerifyPassword(Service& service, const Credentials& given, FailedLogins&
   return nullptr;
 }
 
-Status CheckCommandRight(const User* user, const Verb& verb) {
+Status CheckCommandRight(const User* user, const CommandSpec& spec) {
   if (user == nullptr)
-    return verb.has(kBeforeLogin) ? OkStatus() : Wrong("NOAUTH Authentication required.");
-  if ((verb.has(kAdmin) && !user->admin) || (verb.has(kSeesAll) && !user->May(Right::kRead, ""))) {
-    return Wrong(fmt::format("NOPERM User {} has no permissions to run the '{}' command",
-                             user->name, verb.name));
+    return spec.has(kBeforeLogin) ? OkStatus() : InvalidArgument("NOAUTH Authentication required.");
+  if ((spec.has(kAdmin) && !user->admin) || (spec.has(kSeesAll) && !user->May(Right::kRead, ""))) {
+    return InvalidArgument(fmt::format("NOPERM User {} has no permissions to run the '{}' command",
+                                       user->name, spec.name));
   }
   return OkStatus();
 }

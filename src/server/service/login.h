@@ -6,12 +6,12 @@
 #include <string>
 #include <string_view>
 
+#include "service/command_spec.h"
 #include "service/users.h"
-#include "service/verb.h"
 
 namespace beachdb::service {
 
-// A session and each of its parcels have their own copy, so that a reload also reaches commands
+// A session and each of its pipelines have their own copy, so that a reload also reaches commands
 // that are waiting. Thread safety: none.
 struct Login {
   // Applies a reload: the user gets the new rights, or is logged out if the password has changed.
@@ -42,18 +42,18 @@ struct Credentials {
   std::string_view password;
 };
 // Returns the name and the password in an AUTH or a HELLO, or nullopt if it has none.
-std::optional<Credentials> CredentialsIn(const Verb& verb, Arguments args);
+std::optional<Credentials> CredentialsIn(const CommandSpec& spec, Arguments args);
 
 struct Service;
 // Returns the user, or nullptr after it has counted the failure. It may take the time of a hash.
 UserRef VerifyPassword(Service& service, const Credentials& given, FailedLogins& failures);
 
 // Returns NOAUTH or NOPERM if the user, which may be null, must not run the command.
-Status CheckCommandRight(const User* user, const Verb& verb);
+Status CheckCommandRight(const User* user, const CommandSpec& spec);
 // Returns NOPERM if the user must not use `key` as argument i of the command.
-inline Status CheckKeyRight(const User& user, const Verb& verb, std::size_t i,
+inline Status CheckKeyRight(const User& user, const CommandSpec& spec, std::size_t i,
                             std::string_view key) {
-  const bool writes = verb.writes() && (i > 1 || !verb.has(kKeepsSource));
+  const bool writes = spec.writes() && (i > 1 || !spec.has(kKeepsSource));
   return user.Check(writes ? Right::kWrite : Right::kRead, key);
 }
 

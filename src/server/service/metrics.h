@@ -7,10 +7,10 @@
 #include <cstdint>
 #include <vector>
 
+#include "service/command_spec.h"
 #include "service/rates.h"
 #include "service/settings.h"
 #include "service/stats_baseline.h"
-#include "service/verb.h"
 
 namespace beachdb::service {
 
@@ -28,7 +28,7 @@ struct alignas(64) Latencies {
 };
 
 // What reactors count lies in another cache line than what the sequencer does.
-struct VerbMetrics {
+struct CommandMetrics {
   alignas(64) Relaxed calls;
   Relaxed rejected;  // before they ran
   alignas(64) Relaxed failed;
@@ -43,9 +43,9 @@ struct KeyReads {
 };
 
 struct Metrics {
-  explicit Metrics(const VerbTable& its_table) : table(its_table) {}
+  explicit Metrics(const CommandTable& its_table) : table(its_table) {}
 
-  VerbMetrics& Of(const Verb& verb) { return verbs[table.IndexOf(verb)]; }
+  CommandMetrics& Of(const CommandSpec& spec) { return commands[table.IndexOf(spec)]; }
   // Records a committed turn. Only the sequencer calls it.
   void NoteCommitted(std::uint64_t changes, bool synced) {
     changes_since_sync = synced ? 0 : changes_since_sync + changes;
@@ -56,12 +56,12 @@ struct Metrics {
   }
   Rates::Sample SampleAt(std::uint64_t now) const {
     Rates::Sample sample{.at = now, .bytes_received = bytes_received, .bytes_sent = bytes_sent};
-    for (const VerbMetrics& verb : verbs) sample.commands += verb.calls;
+    for (const CommandMetrics& spec : commands) sample.commands += spec.calls;
     return sample;
   }
 
-  const VerbTable& table;
-  std::vector<VerbMetrics> verbs = std::vector<VerbMetrics>(table.all().size());
+  const CommandTable& table;
+  std::vector<CommandMetrics> commands = std::vector<CommandMetrics>(table.all().size());
   std::array<Latencies, kRoutes> latencies;
   Relaxed connections, connections_accepted, connections_refused;
   Relaxed bytes_received, bytes_sent;

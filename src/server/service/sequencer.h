@@ -1,6 +1,7 @@
 // Turns the write commands of all connections into batches: no locks on keys, and no retry.
 //
-//   Begin     takes parcels, reads the clock once, evaluates them in order against the database and
+//   Begin     takes pipelines, reads the clock once, evaluates them in order against the database
+//   and
 //             the turns under way, and proposes what they have written as one batch
 //   Finish    a verdict has come: applies the batch, with one sync, and lets the replies go
 //   Redo      the turn is lost, and so are all later ones: their commands are evaluated again
@@ -32,8 +33,8 @@
 
 #include "service/evaluator.h"
 #include "service/fair_queue.h"
-#include "service/parcel.h"
-#include "service/turn.h"
+#include "service/pipeline.h"
+#include "service/write_set.h"
 
 namespace beachdb::service {
 
@@ -45,26 +46,27 @@ class Sequencer {
 
   explicit Sequencer(Service& service) : service_(service) {}
 
-  // Begins a turn with parcels from the front of `waiting`, and finishes the oldest, as far as the
-  // commit log lets it. An answered parcel may have commands left. False: there was nothing to do.
-  bool Step(FairQueue& waiting, std::vector<ParcelRef>& answered);
+  // Begins a turn with pipelines from the front of `waiting`, and finishes the oldest, as far as
+  // the commit log lets it. An answered pipeline may have commands left. False: there was nothing
+  // to do.
+  bool Step(FairQueue& waiting, std::vector<PipelineRef>& answered);
 
  private:
   enum class MayWrite : std::uint8_t { kAll, kDeletions, kNothing };
-  // The commands [from, to) of a parcel.
-  struct Share {
-    ParcelRef parcel;
+  // The commands [from, to) of a pipeline.
+  struct PipelineSlice {
+    PipelineRef pipeline;
     std::size_t from = 0;
     std::size_t to = 0;
     bool publishes = false;
   };
   enum class Effect : std::uint8_t { kNone, kWrote, kUnknown };
-  struct Flight {
-    explicit Flight(Service& service) : turn(service.watches, service.memory) {}
-    Turn turn;
-    std::vector<Share> shares;
-    std::vector<ParcelRef> skipped;  // planned, but without a share
-    std::vector<Effect> effects;     // of each command of the shares
+  struct Proposal {
+    explicit Proposal(Service& service) : writes(service.watches, service.memory) {}
+    WriteSet writes;
+    std::vector<PipelineSlice> slices;
+    std::vector<PipelineRef> skipped;  // planned, but without a share
+    std::vector<Effect> effects;       // of each command of the shares
     WriteBatch batch;
     bool sync = false;
     bool puts = false;
@@ -73,23 +75,23 @@ class Sequencer {
   };
 
   void Begin(FairQueue& waiting);
-  void RunShare(Evaluator& evaluator, Flight& flight, ParcelRef taken, std::size_t planned,
+  void RunSlice(Evaluator& evaluator, Proposal& proposal, PipelineRef taken, std::size_t planned,
                 FairQueue& waiting);
   // Returns nullopt if the command is too long for now, and has been undone.
-  std::optional<Effect> RunNext(Evaluator& evaluator, Flight& flight, Parcel& parcel,
+  std::optional<Effect> RunNext(Evaluator& evaluator, Proposal& proposal, Pipeline& pipeline,
                                 std::size_t planned);
-  void Propose(Flight& flight);
-  void Finish(TurnVerdict verdict, std::vector<ParcelRef>& answered);
-  TurnVerdict Apply(const Flight& flight, std::uint64_t index);
+  void Propose(Proposal& proposal);
+  void Finish(ProposalResult result, std::vector<PipelineRef>& answered);
+  ProposalResult Apply(const Proposal& proposal, std::uint64_t index);
   // False: it is given up, and its replies say so.
-  bool Redo(Flight& flight, const TurnVerdict& verdict);
-  // Sends the turn's messages on their way, together with the parcels of their publishers.
-  void Publish(Flight& flight);
-  static void HandBack(Flight& flight, std::vector<ParcelRef>& answered);
+  bool Redo(Proposal& proposal, const ProposalResult& result);
+  // Sends the turn's messages on their way, together with the pipelines of their publishers.
+  void Publish(Proposal& proposal);
+  static void Complete(Proposal& proposal, std::vector<PipelineRef>& answered);
 
   Service& service_;
-  bool unsynced_ = false;      // The database may hold writes that are not durable yet.
-  std::list<Flight> flights_;  // without a verdict, the oldest first
+  bool unsynced_ = false;          // The database may hold writes that are not durable yet.
+  std::list<Proposal> proposals_;  // without a verdict, the oldest first
 };
 
 }  // namespace beachdb::service

@@ -29,9 +29,9 @@ Status Attach(Service& service, Db& db) {
 
 std::string_view Version() { return BEACHDB_VERSION; }
 
-Service::Service(const VerbTable& its_verbs, Settings& its_settings, Environment& its_world,
+Service::Service(const CommandTable& its_commands, Settings& its_settings, Environment& its_world,
                  CommitLog& its_log, Host& its_host, const Logger::Sink& sink)
-    : verbs(its_verbs),
+    : commands(its_commands),
       settings(its_settings),
       world(its_world),
       clock(world.clock()),

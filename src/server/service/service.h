@@ -35,7 +35,7 @@ struct ProcessUsage {
   std::uint64_t system_micros = 0;
 };
 
-// What verbs ask of whoever owns the connections and the process. From any thread; none blocks.
+// What commands ask of whoever owns the connections and the process. From any thread; none blocks.
 class Host {
  public:
   virtual ~Host() = default;
@@ -47,7 +47,7 @@ class Host {
 
 struct Service {
   // The database is opened by db.Open().
-  Service(const VerbTable& its_verbs, Settings& its_settings, Environment& its_world,
+  Service(const CommandTable& its_commands, Settings& its_settings, Environment& its_world,
           CommitLog& its_log, Host& its_host, const Logger::Sink& sink);
 
   // Return the connection limits of the main port and of HTTP. Together they leave a quarter of
@@ -55,7 +55,7 @@ struct Service {
   std::uint64_t ConnectionsMax() const;
   std::uint64_t HttpConnectionsMax() const;
 
-  const VerbTable& verbs;
+  const CommandTable& commands;
   Settings& settings;
   Environment& world;
   Clock& clock;
@@ -67,7 +67,7 @@ struct Service {
   Relaxed last_save = clock.WallMicros() / 1'000'000;  // the second
   Relaxed last_connection;
 
-  Metrics metrics{verbs};
+  Metrics metrics{commands};
   Budget memory{settings.client_memory};
   Health health{logger};
   Users users;

@@ -16,18 +16,18 @@ namespace {
 // Returns the database that a SELECT names.
 Result<std::uint8_t> SelectedBy(Arguments args) {
   const std::optional<std::int64_t> number = protocol::ParseInteger(args[1]);
-  if (!number) return Wrong("value is not an integer or out of range");
-  if (*number < 0 || *number >= kDatabases) return Wrong("DB index is out of range");
+  if (!number) return InvalidArgument("value is not an integer or out of range");
+  if (*number < 0 || *number >= kDatabases) return InvalidArgument("DB index is out of range");
   return static_cast<std::uint8_t>(*number);
 }
 
-Error NoSuchVerb(Arguments args) {
+Error NoSuchCommand(Arguments args) {
   constexpr std::size_t kShown = 128;  // bytes
   std::string shown;
   for (std::size_t i = 1; i < args.size() && shown.size() < kShown; ++i)
     shown += "'" + EscapeBytes(args[i]) + "' ";
-  return Wrong(fmt::format("unknown command '{}', with args beginning with: {}",
-                           EscapeBytes(args[0]), shown));
+  return InvalidArgument(fmt::format("unknown command '{}', with args beginning with: {}",
+                                     EscapeBytes(args[0]), shown));
 }
 
 std::size_t BytesOf(const Subscription& subscription) { return 2 * subscription.name.size() + 384; }
@@ -66,7 +66,7 @@ void Session::Reset() {
   if (dialect == protocol::Dialect::kResp3) dialect = protocol::Dialect::kResp2;
   buffered = login_.by_password = false;
   deadline = login_.generation = database_ = 0;
-  service_.clients.Update(id_, [](ClientCard& card) { card.Reset(); });
+  service_.clients.Update(id_, [](ClientInfo& info) { info.Reset(); });
   CurrentUser();
 }
 
@@ -76,7 +76,7 @@ const UserRef& Session::CurrentUser() {
   const UserRef& user = login_.user;
   if (!login_.Refresh(service_.users)) return user;
   service_.clients.Update(id_,
-                          [&](ClientCard& card) { card.user = user != nullptr ? user->name : ""; });
+                          [&](ClientInfo& info) { info.user = user != nullptr ? user->name : ""; });
   if (transaction_ != nullptr && (user == nullptr || *user != *transaction_->user))
     transaction_->failed = true;
   return user;
@@ -98,7 +98,7 @@ const std::shared_ptr<FailedLogins>& Session::failed_logins() {
 Status Session::LogIn(UserRef user) {
   if (user == nullptr) {
     over = failed_logins()->too_many();
-    return Wrong("WRONGPASS invalid username-password pair or user is disabled.");
+    return InvalidArgument("WRONGPASS invalid username-password pair or user is disabled.");
   }
   login_.user = std::move(user);
   login_.by_password = true;
@@ -109,166 +109,168 @@ Status Session::LogIn(UserRef user) {
 
 // ---- requests -----------------------------------------------------------------------------------
 
-Status Session::Check(const Verb* verb, Arguments args) {
+Status Session::Check(const CommandSpec* spec, Arguments args) {
   const User* const user = CurrentUser().get();
-  if (verb == nullptr) return NoSuchVerb(args);
-  if (const Status arity = verb->CheckArity(args); !arity.ok()) {
-    if (verb->name != "exec") return arity;
-    return Wrong("EXECABORT Transaction discarded because of: " + arity.error().message());
+  if (spec == nullptr) return NoSuchCommand(args);
+  if (const Status arity = spec->CheckArity(args); !arity.ok()) {
+    if (spec->name != "exec") return arity;
+    return InvalidArgument("EXECABORT Transaction discarded because of: " +
+                           arity.error().message());
   }
-  RETURN_IF_ERROR(CheckCommandRight(user, *verb));
-  if (only_listens() && !verb->has(kSubscribed)) {
-    return Wrong(
+  RETURN_IF_ERROR(CheckCommandRight(user, *spec));
+  if (only_listens() && !spec->has(kSubscribed)) {
+    return InvalidArgument(
         fmt::format("Can't execute '{}': only (P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT / RESET "
                     "are allowed in this context",
-                    verb->name));
+                    spec->name));
   }
-  for (std::size_t i = verb->keys.first, end = verb->KeysEnd(args); i < end; i += verb->keys.step) {
+  for (std::size_t i = spec->keys.first, end = spec->KeysEnd(args); i < end; i += spec->keys.step) {
     RETURN_IF_ERROR(CheckKey(NextDatabase(), args[i]));
-    RETURN_IF_ERROR(CheckKeyRight(*user, *verb, i, args[i]));
+    RETURN_IF_ERROR(CheckKeyRight(*user, *spec, i, args[i]));
   }
-  if (transaction_ != nullptr) return CheckInTransaction(*verb, args);
-  if (verb->name == "select") RETURN_IF_ERROR(SelectedBy(args));
-  if (verb->name == "exec") return Wrong("EXEC without MULTI");
-  if (verb->name == "discard") return Wrong("DISCARD without MULTI");
+  if (transaction_ != nullptr) return CheckInTransaction(*spec, args);
+  if (spec->name == "select") RETURN_IF_ERROR(SelectedBy(args));
+  if (spec->name == "exec") return InvalidArgument("EXEC without MULTI");
+  if (spec->name == "discard") return InvalidArgument("DISCARD without MULTI");
   return OkStatus();
 }
 
-Status Session::CheckInTransaction(const Verb& verb, Arguments args) {
-  if (verb.name == "exec" && transaction_->failed) {
-    return Wrong("EXECABORT Transaction discarded because of previous errors.");
+Status Session::CheckInTransaction(const CommandSpec& spec, Arguments args) {
+  if (spec.name == "exec" && transaction_->failed) {
+    return InvalidArgument("EXECABORT Transaction discarded because of previous errors.");
   }
-  if (verb.has(kNotQueued)) return OkStatus();
-  if (verb.name == "multi" || verb.name == "watch" ||
-      (verb.route > Route::kWrite && !verb.has(kInMulti))) {
-    return Wrong(fmt::format("Command not allowed inside a transaction: '{}'", verb.name));
+  if (spec.has(kNotQueued)) return OkStatus();
+  if (spec.name == "multi" || spec.name == "watch" ||
+      (spec.route > Route::kWrite && !spec.has(kInMulti))) {
+    return InvalidArgument(
+        fmt::format("Command not allowed inside a transaction: '{}'", spec.name));
   }
   std::size_t bytes = transaction_->members.size();
   for (const std::string_view arg : args) bytes += arg.size();
   if (bytes <= service_.settings.max_request_size) return OkStatus();
   service_.metrics.too_large.Add();
-  return Wrong("a transaction may have " + FormatBytes(service_.settings.max_request_size) +
-               " (max-request-size)");
+  return InvalidArgument("a transaction may have " +
+                         FormatBytes(service_.settings.max_request_size) + " (max-request-size)");
 }
 
 // These depend on no key, so they need not wait for the writes before them.
-bool Session::IsAnsweredHere(const Verb& verb) const {
-  if (transaction_ != nullptr) return !verb.has(kNotQueued) || verb.name == "discard";
-  return verb.name == "multi" || verb.name == "unwatch" || verb.name == "select" ||
-         (only_listens() && verb.name == "ping");
+bool Session::IsAnsweredHere(const CommandSpec& spec) const {
+  if (transaction_ != nullptr) return !spec.has(kNotQueued) || spec.name == "discard";
+  return spec.name == "multi" || spec.name == "unwatch" || spec.name == "select" ||
+         (only_listens() && spec.name == "ping");
 }
 
 void Session::SetDatabase(std::uint8_t database) {
   if (std::exchange(database_, database) != database)
-    service_.clients.Update(id_, [database](ClientCard& card) { card.database = database; });
+    service_.clients.Update(id_, [database](ClientInfo& info) { info.database = database; });
 }
 
-bool Session::DependsOnDatabase(const Verb* verb, Arguments args) const {
-  if (verb == nullptr || !verb->CheckArity(args).ok()) return false;
-  if (verb->name == "multi" || verb->name == "select" || verb->name == "exec") return false;
+bool Session::DependsOnDatabase(const CommandSpec* spec, Arguments args) const {
+  if (spec == nullptr || !spec->CheckArity(args).ok()) return false;
+  if (spec->name == "multi" || spec->name == "select" || spec->name == "exec") return false;
   return transaction_ == nullptr || !transaction_->database;
 }
 
-Status Session::ReserveMemory(const Verb& verb, Arguments args, Parcel& parcel) {
+Status Session::ReserveMemory(const CommandSpec& spec, Arguments args, Pipeline& pipeline) {
   // The commands after a SELECT, MULTI or DISCARD depend on it, so it is never refused.
-  if (IsAnsweredHere(verb) && (transaction_ == nullptr || verb.has(kNotQueued))) return OkStatus();
-  if (transaction_ == nullptr) return parcel.Reserve(args);
-  if (verb.name == "exec") return parcel.ReserveFor(transaction_->members);
-  if (verb.has(kNotQueued)) return parcel.Reserve(args);
+  if (IsAnsweredHere(spec) && (transaction_ == nullptr || spec.has(kNotQueued))) return OkStatus();
+  if (transaction_ == nullptr) return pipeline.Reserve(args);
+  if (spec.name == "exec") return pipeline.ReserveFor(transaction_->members);
+  if (spec.has(kNotQueued)) return pipeline.Reserve(args);
   return transaction_->failed ? OkStatus() : transaction_->members.Reserve(args);
 }
 
-bool Session::Fit(Parcel& parcel, Route route, const protocol::Request& request) {
-  std::uint64_t patience = request.deadline_ms != 0 ? request.deadline_ms * kMillisecond : deadline;
-  if (patience == 0)
-    patience = route == Route::kChore ? kForEver : std::uint64_t{service_.settings.deadline};
+bool Session::Fit(Pipeline& pipeline, Route route, const protocol::Request& request) {
+  std::uint64_t timeout = request.deadline_ms != 0 ? request.deadline_ms * kMillisecond : deadline;
+  if (timeout == 0)
+    timeout = route == Route::kMaintenance ? kForEver : std::uint64_t{service_.settings.deadline};
   const bool unordered = request.unordered && route < Route::kPassword && transaction_ == nullptr;
-  if (!parcel.commands().empty()) {
-    return route <= parcel.route && patience == parcel.patience && !unordered &&
-           parcel.login.user == login_.user;
+  if (!pipeline.commands().empty()) {
+    return route <= pipeline.route && timeout == pipeline.timeout && !unordered &&
+           pipeline.login.user == login_.user;
   }
-  if (route == Route::kWalk && scans_ == nullptr) scans_ = std::make_shared<OpenScans>();
-  if (parcel.login.user != login_.user || parcel.login.generation != login_.generation ||
-      parcel.login.by_password != login_.by_password)
-    parcel.login = login_;
-  if (route == Route::kPassword) parcel.failed_logins = failed_logins();
-  parcel.scans = route == Route::kWalk ? scans_ : nullptr;
-  parcel.dialect = dialect;
-  parcel.route = route;
-  parcel.patience = patience;
-  parcel.unordered = unordered;
-  parcel.closed = unordered || route > Route::kWrite;
+  if (route == Route::kScan && scans_ == nullptr) scans_ = std::make_shared<OpenScans>();
+  if (pipeline.login.user != login_.user || pipeline.login.generation != login_.generation ||
+      pipeline.login.by_password != login_.by_password)
+    pipeline.login = login_;
+  if (route == Route::kPassword) pipeline.failed_logins = failed_logins();
+  pipeline.scans = route == Route::kScan ? scans_ : nullptr;
+  pipeline.dialect = dialect;
+  pipeline.route = route;
+  pipeline.timeout = timeout;
+  pipeline.unordered = unordered;
+  pipeline.closed = unordered || route > Route::kWrite;
   return true;
 }
 
-bool Session::Admit(const protocol::Request& request, Parcel& parcel) {
+bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   const Arguments args = request.args;
-  if (latest_verb_ == nullptr || !protocol::Is(args[0], latest_verb_->name))
-    latest_verb_ = service_.verbs.Find(args[0]);
-  const Verb* const verb = latest_verb_;
-  if (parcel.commands().empty()) {
+  if (latest_spec_ == nullptr || !protocol::Is(args[0], latest_spec_->name))
+    latest_spec_ = service_.commands.Find(args[0]);
+  const CommandSpec* const spec = latest_spec_;
+  if (pipeline.commands().empty()) {
     database_undecided_ = false;
     selected_at_ = 0;
   }
-  if (database_undecided_ && DependsOnDatabase(verb, args)) return false;
-  Status allowed = Check(verb, args);
-  const bool answered_here = !allowed.ok() || IsAnsweredHere(*verb);
-  Route route = answered_here ? Route::kRead : verb->route;
-  if (route == Route::kPassword && !CredentialsIn(*verb, args)) route = Route::kSession;
-  if (!Fit(parcel, route, request)) return false;
-  if (allowed.ok()) allowed = ReserveMemory(*verb, args, parcel);
+  if (database_undecided_ && DependsOnDatabase(spec, args)) return false;
+  Status allowed = Check(spec, args);
+  const bool answered_here = !allowed.ok() || IsAnsweredHere(*spec);
+  Route route = answered_here ? Route::kRead : spec->route;
+  if (route == Route::kPassword && !CredentialsIn(*spec, args)) route = Route::kSession;
+  if (!Fit(pipeline, route, request)) return false;
+  if (allowed.ok()) allowed = ReserveMemory(*spec, args, pipeline);
   if (!allowed.ok() && !answered_here) {
-    // A small request is refused only because of the others in its parcel.
-    if (!parcel.commands().empty()) return false;
-    parcel.route = Route::kRead;
-    if (verb->name == "watch") CurrentWatch()->broken = true;
+    // A small request is refused only because of the others in its pipeline.
+    if (!pipeline.commands().empty()) return false;
+    pipeline.route = Route::kRead;
+    if (spec->name == "watch") CurrentWatch()->broken = true;
   }
   if (route == Route::kPassword) over = over || failed_logins()->too_many();
 
-  activity_->NoteCommand(service_.verbs, verb, args);
-  if (verb != nullptr)
-    (allowed.ok() ? service_.metrics.Of(*verb).calls : service_.metrics.Of(*verb).rejected).Add();
+  activity_->NoteCommand(service_.commands, spec, args);
+  if (spec != nullptr)
+    (allowed.ok() ? service_.metrics.Of(*spec).calls : service_.metrics.Of(*spec).rejected).Add();
   if (answered_here || !allowed.ok()) {
     std::string answer;
     protocol::Reply reply(answer, dialect);
-    allowed.ok() ? AnswerHere(*verb, args, parcel.commands().size(), reply)
-                 : Reject(verb, allowed.error(), reply);
+    allowed.ok() ? AnswerHere(*spec, args, pipeline.commands().size(), reply)
+                 : Reject(spec, allowed.error(), reply);
     const std::string_view only = answer;
-    parcel.Add({.id = request.id}, {&only, 1});
+    pipeline.Add({.id = request.id}, {&only, 1});
   } else {
-    Add(*verb, request, parcel);
+    Add(*spec, request, pipeline);
   }
-  parcel.closed = parcel.closed || parcel.commands().size() >= Parcel::kCommandsMax ||
-                  parcel.size() >= Parcel::kBytesMax;
+  pipeline.closed = pipeline.closed || pipeline.commands().size() >= Pipeline::kCommandsMax ||
+                    pipeline.size() >= Pipeline::kBytesMax;
   return true;
 }
 
-void Session::Reject(const Verb* verb, const Error& why, protocol::Reply& reply) {
+void Session::Reject(const CommandSpec* spec, const Error& why, protocol::Reply& reply) {
   reply.Failure(why);
   if (transaction_ == nullptr) return;
   transaction_->failed = true;
   transaction_->members.Clear();
-  if (verb == nullptr || verb->name != "exec") return;
+  if (spec == nullptr || spec->name != "exec") return;
   transaction_.reset();
   watch_.reset();
 }
 
-void Session::AnswerHere(const Verb& verb, Arguments args, std::size_t index,
+void Session::AnswerHere(const CommandSpec& spec, Arguments args, std::size_t index,
                          protocol::Reply& reply) {
-  if (transaction_ != nullptr && !verb.has(kNotQueued)) {
+  if (transaction_ != nullptr && !spec.has(kNotQueued)) {
     if (!transaction_->failed)
-      transaction_->members.Add({.verb = &verb, .database = NextDatabase()}, args);
+      transaction_->members.Add({.spec = &spec, .database = NextDatabase()}, args);
     transaction_->members.Account();
-    if (verb.name == "select" && SelectedBy(args).ok()) transaction_->database = *SelectedBy(args);
+    if (spec.name == "select" && SelectedBy(args).ok()) transaction_->database = *SelectedBy(args);
     reply.Word("QUEUED");
-  } else if (verb.name == "select") {
+  } else if (spec.name == "select") {
     SetDatabase(*SelectedBy(args));
     database_undecided_ = false;
     selected_at_ = index;
     reply.Ok();
-  } else if (verb.name == "ping") {
+  } else if (spec.name == "ping") {
     reply.Array(2).Bytes("pong").Bytes(args.size() > 1 ? args[1] : "");
-  } else if (verb.name == "multi") {
+  } else if (spec.name == "multi") {
     transaction_ = std::make_unique<Transaction>(service_.memory, memory_, login_.user);
     reply.Ok();
   } else {  // DISCARD, UNWATCH
@@ -283,39 +285,39 @@ const std::shared_ptr<Watch>& Session::CurrentWatch() {
   return watch_;
 }
 
-void Session::Add(const Verb& verb, const protocol::Request& request, Parcel& parcel) {
-  Command command{&verb, request.id, database_, buffered || request.buffered};
-  if (verb.name == "watch") command.watch = CurrentWatch();
-  if (verb.name != "exec") return parcel.Add(std::move(command), request.args);
+void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pipeline& pipeline) {
+  Command command{&spec, request.id, database_, buffered || request.buffered};
+  if (spec.name == "watch") command.watch = CurrentWatch();
+  if (spec.name != "exec") return pipeline.Add(std::move(command), request.args);
   const std::unique_ptr<Transaction> transaction = std::move(transaction_);
   command.watch = std::move(watch_);
   command.members = static_cast<std::uint32_t>(transaction->members.commands().size());
-  parcel.Add(std::move(command), request.args);
-  parcel.AddAllOf(transaction->members);
+  pipeline.Add(std::move(command), request.args);
+  pipeline.AddAllOf(transaction->members);
   database_undecided_ =
       database_undecided_ || transaction->database.value_or(database_) != database_;
 }
 
-void Session::NoteAnswered(Parcel& parcel, std::uint64_t now) {
-  if (const auto selected = std::exchange(parcel.selected, std::nullopt);
+void Session::NoteAnswered(Pipeline& pipeline, std::uint64_t now) {
+  if (const auto selected = std::exchange(pipeline.selected, std::nullopt);
       selected && selected->command > selected_at_)
     SetDatabase(selected->database);
   activity_->NoteTransaction(transaction_ != nullptr
                                  ? std::optional(transaction_->members.commands().size())
                                  : std::nullopt);
-  const std::uint64_t nanos = now - parcel.timing.sent;
-  service_.metrics.latencies[static_cast<std::size_t>(parcel.route)].Add(nanos);
+  const std::uint64_t nanos = now - pipeline.timing.sent;
+  service_.metrics.latencies[static_cast<std::size_t>(pipeline.route)].Add(nanos);
   if (nanos <= service_.settings.slow_request) return;
-  service_.slow_log.Add(parcel, parcel.timing.slowest, TimeBreakdown(parcel, now),
+  service_.slow_log.Add(pipeline, pipeline.timing.slowest, TimeBreakdown(pipeline, now),
                         service_.clients.CardOf(id_), nanos,
                         static_cast<std::int64_t>(service_.log.NowMs() / 1000));
 }
 
-void Session::NoteLate(const Parcel& parcel, std::size_t from, std::uint64_t sent,
+void Session::NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t sent,
                        std::uint64_t now) {
-  service_.metrics.latencies[static_cast<std::size_t>(parcel.route)].Add(now - sent);
+  service_.metrics.latencies[static_cast<std::size_t>(pipeline.route)].Add(now - sent);
   if (now - sent <= service_.settings.slow_request) return;
-  service_.slow_log.Add(parcel, from, "The request passed its deadline.\n",
+  service_.slow_log.Add(pipeline, from, "The request passed its deadline.\n",
                         service_.clients.CardOf(id_), now - sent,
                         static_cast<std::int64_t>(service_.log.NowMs() / 1000));
 }
@@ -331,7 +333,8 @@ void Session::CloseUnusedScans(std::uint64_t now) {
 Status Session::Subscribe(const Subscription& subscription) {
   if (subscriptions_.contains(subscription)) return OkStatus();
   if (searching_bytes_ + SearchingBytesOf(subscription) > kSearchingBytesMax)
-    return Wrong("the patterns of a connection may have 4 KiB behind their first *, together");
+    return InvalidArgument(
+        "the patterns of a connection may have 4 KiB behind their first *, together");
   RETURN_IF_ERROR(subscriptions_charge_.Grow(BytesOf(subscription)));
   searching_bytes_ += SearchingBytesOf(subscription);
   subscriptions_.insert(subscription);

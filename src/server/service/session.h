@@ -1,8 +1,8 @@
 // What one connection has said of itself, and the gate through which its requests become commands:
-// the verb must exist, with so many arguments, and its user must have the right.
+// the command must exist, with so many arguments, and its user must have the right.
 //
-// From a write on, reads join its parcel: `SET a 1, GET a, SET a 2, GET a` in one packet gives 1
-// and 2, with one sync. Whatever else comes is a parcel by itself.
+// From a write on, reads join its pipeline: `SET a 1, GET a, SET a 2, GET a` in one packet gives 1
+// and 2, with one sync. Whatever else comes is a pipeline by itself.
 //
 // Thread safety: its reactor's alone.
 #pragma once
@@ -16,7 +16,7 @@
 
 #include "protocol/reply.h"
 #include "protocol/request.h"
-#include "service/parcel.h"
+#include "service/pipeline.h"
 #include "service/service.h"
 
 namespace beachdb::service {
@@ -28,13 +28,13 @@ class Session {
   Session& operator=(const Session&) = delete;
   ~Session();
 
-  // Adds the request to the parcel, as a command or as its answer. False: it must begin the next
-  // parcel, and nothing has changed.
-  bool Admit(const protocol::Request& request, Parcel& parcel);
-  // A trip of the parcel has ended, with replies.
-  void NoteAnswered(Parcel& parcel, std::uint64_t now);
+  // Adds the request to the pipeline, as a command or as its answer. False: it must begin the next
+  // pipeline, and nothing has changed.
+  bool Admit(const protocol::Request& request, Pipeline& pipeline);
+  // A trip of the pipeline has ended, with replies.
+  void NoteAnswered(Pipeline& pipeline, std::uint64_t now);
   // Records a trip that has passed its deadline. `from` is its first command without a reply.
-  void NoteLate(const Parcel& parcel, std::size_t from, std::uint64_t sent, std::uint64_t now);
+  void NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t sent, std::uint64_t now);
   // Returns whether the session still wants the message and may receive it.
   bool Wants(const Subscription& subscription, const Message& message);
   void CloseUnusedScans(std::uint64_t now);
@@ -65,15 +65,15 @@ class Session {
   struct Transaction {
     Transaction(Budget& budget, const std::shared_ptr<ConnectionMemory>& memory, UserRef its_user)
         : members(0, budget, memory, Charge::Kind::kRetained), user(std::move(its_user)) {}
-    Parcel members;
+    Pipeline members;
     UserRef user;                          // by whose rights they were admitted
     std::optional<std::uint8_t> database;  // set by its latest SELECT
     bool failed = false;
   };
 
   const UserRef& CurrentUser();
-  Status Check(const Verb* verb, Arguments args);
-  Status CheckInTransaction(const Verb& verb, Arguments args);
+  Status Check(const CommandSpec* spec, Arguments args);
+  Status CheckInTransaction(const CommandSpec& spec, Arguments args);
   bool only_listens() const {
     return dialect == protocol::Dialect::kResp2 && !subscriptions_.empty();
   }
@@ -81,24 +81,27 @@ class Session {
     return transaction_ != nullptr ? transaction_->database.value_or(database_) : database_;
   }
   void SetDatabase(std::uint8_t database);
-  bool DependsOnDatabase(const Verb* verb, Arguments args) const;
-  Status ReserveMemory(const Verb& verb, Arguments args, Parcel& parcel);
+  bool DependsOnDatabase(const CommandSpec* spec, Arguments args) const;
+  Status ReserveMemory(const CommandSpec& spec, Arguments args, Pipeline& pipeline);
   const std::shared_ptr<Watch>& CurrentWatch();
-  bool IsAnsweredHere(const Verb& verb) const;
-  bool Fit(Parcel& parcel, Route route, const protocol::Request& request);
-  void Reject(const Verb* verb, const Error& why, protocol::Reply& reply);
-  void AnswerHere(const Verb& verb, Arguments args, std::size_t index, protocol::Reply& reply);
-  void Add(const Verb& verb, const protocol::Request& request, Parcel& parcel);
+  bool IsAnsweredHere(const CommandSpec& spec) const;
+  bool Fit(Pipeline& pipeline, Route route, const protocol::Request& request);
+  void Reject(const CommandSpec* spec, const Error& why, protocol::Reply& reply);
+  void AnswerHere(const CommandSpec& spec, Arguments args, std::size_t index,
+                  protocol::Reply& reply);
+  void Add(const CommandSpec& spec, const protocol::Request& request, Pipeline& pipeline);
 
   Service& service_;
   const std::uint64_t id_;
   const std::shared_ptr<ClientActivity> activity_ = std::make_shared<ClientActivity>();
-  const Verb* latest_verb_ = nullptr;
+  const CommandSpec* latest_spec_ = nullptr;
   const std::shared_ptr<ConnectionMemory> memory_ = std::make_shared<ConnectionMemory>();
   std::uint8_t database_ = 0;
-  // The current parcel has an EXEC with a SELECT, so the database depends on whether that commits.
+  // The current pipeline has an EXEC with a SELECT, so the database depends on whether that
+  // commits.
   bool database_undecided_ = false;
-  std::size_t selected_at_ = 0;  // the place in the current parcel of a SELECT that has decided it
+  std::size_t selected_at_ =
+      0;  // the place in the current pipeline of a SELECT that has decided it
 
   Login login_;
   std::shared_ptr<FailedLogins> failed_logins_;

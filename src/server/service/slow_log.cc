@@ -7,28 +7,28 @@
 
 namespace beachdb::service {
 
-std::string TimeBreakdown(const Parcel& parcel, std::uint64_t now) {
-  const Parcel::Timing& timing = parcel.timing;
+std::string TimeBreakdown(const Pipeline& pipeline, std::uint64_t now) {
+  const Pipeline::Timing& timing = pipeline.timing;
   return fmt::format(
       "{} us in a queue, {} us running, {} us for the rest of its pipeline, {} us {}\n{}",
       (timing.taken - timing.sent) / 1000, timing.slowest_nanos / 1000,
       (timing.run - timing.taken - timing.slowest_nanos) / 1000, (now - timing.run) / 1000,
-      parcel.route == Route::kWrite ? "until its turn was committed" : "on its way back",
+      pipeline.route == Route::kWrite ? "until its turn was committed" : "on its way back",
       timing.explanation);
 }
 
-void SlowLog::Add(const Parcel& parcel, std::size_t i, std::string why, ClientCard client,
+void SlowLog::Add(const Pipeline& pipeline, std::size_t i, std::string why, ClientInfo client,
                   std::uint64_t nanos, std::int64_t second) {
   constexpr std::size_t kKept = 128, kArgsShown = 32, kBytesShown = 128;
-  const Command& command = parcel.commands()[i];
+  const Command& command = pipeline.commands()[i];
   // A login is slow on purpose, and has a secret.
-  if (command.verb == nullptr || command.verb->route == Route::kPassword) return;
+  if (command.spec == nullptr || command.spec->route == Route::kPassword) return;
   SlowRequest slow{.second = second,
                    .micros = static_cast<std::int64_t>(nanos / 1000),
                    .client = std::move(client),
                    .why = std::move(why)};
   for (std::string_view arg :
-       parcel.ArgsOf(command).first(std::min<std::size_t>(command.arg_count, kArgsShown))) {
+       pipeline.ArgsOf(command).first(std::min<std::size_t>(command.arg_count, kArgsShown))) {
     if (arg.starts_with(PrefixOf(command.database, ""))) arg = ClientKey(arg);
     slow.args.emplace_back(arg.substr(0, kBytesShown));
     if (arg.size() > kBytesShown)

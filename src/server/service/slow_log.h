@@ -9,7 +9,7 @@
 
 #include "base/mutex.h"
 #include "service/clients.h"
-#include "service/parcel.h"
+#include "service/pipeline.h"
 
 namespace beachdb::service {
 
@@ -18,17 +18,18 @@ struct SlowRequest {
   std::int64_t second = 0;  // since 1970
   std::int64_t micros = 0;
   std::vector<std::string> args = {};  // the first ones, cut short
-  ClientCard client = {};
+  ClientInfo client = {};
   std::string why = {};
 };
 
-// Describes where the time went of a parcel that is answered `now`.
-std::string TimeBreakdown(const Parcel& parcel, std::uint64_t now);
+// Describes where the time went of a pipeline that is answered `now`.
+std::string TimeBreakdown(const Pipeline& pipeline, std::uint64_t now);
 
 class SlowLog {
  public:
-  // Logs command i of the parcel. It reads only the commands, so another thread may own the parcel.
-  void Add(const Parcel& parcel, std::size_t i, std::string why, ClientCard client,
+  // Logs command i of the pipeline. It reads only the commands, so another thread may own the
+  // pipeline.
+  void Add(const Pipeline& pipeline, std::size_t i, std::string why, ClientInfo client,
            std::uint64_t nanos, std::int64_t second) EXCLUDES(mu_);
   std::deque<SlowRequest> Latest() const EXCLUDES(mu_);  // the newest first
   void Reset() EXCLUDES(mu_);

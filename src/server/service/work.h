@@ -2,7 +2,7 @@
 //
 // One unit is one byte that is read, copied or written, and takes roughly a nanosecond. The
 // Evaluator adds up the units and enforces the limits. A command needs no code for that, because
-// Call, KeyWalk and the reply count what it does.
+// Call, KeyIterator and the reply count what it does.
 #pragma once
 
 #include <algorithm>

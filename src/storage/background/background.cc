@@ -309,14 +309,14 @@ WriteDelay Background::Delay(double memtables) const {
 // ---- waiting, failing, stopping -----------------------------------------------------------------
 
 template <typename Condition>
-Status Background::AwaitFlushWork(Patience patience, Condition reached) {
+Status Background::AwaitFlushWork(RetryPolicy retry, Condition reached) {
   MutexLock lock(mu_);
   ScheduleFlushLocked();
   const std::uint64_t last_attempt = flushes_begun_;
   while (!reached()) {
     RETURN_IF_ERROR(poison_);
     const std::uint64_t enough = last_attempt + (merges_wait_ ? kAttemptsBesideMerges : 0);
-    if (patience == Patience::kLastAttempt || flushes_ended_ > enough) {
+    if (retry == RetryPolicy::kLastAttempt || flushes_ended_ > enough) {
       RETURN_IF_ERROR(flush_error_);
     } else if (!merges_wait_ || compactions_running_ == 0) {
       retry_now_.store(true);
@@ -327,12 +327,12 @@ Status Background::AwaitFlushWork(Patience patience, Condition reached) {
   return OkStatus();
 }
 
-Status Background::AwaitWaitingBelow(std::size_t count, Patience patience) {
-  return AwaitFlushWork(patience, [this, count] { return tree_.waiting() < count; });
+Status Background::AwaitWaitingBelow(std::size_t count, RetryPolicy retry) {
+  return AwaitFlushWork(retry, [this, count] { return tree_.waiting() < count; });
 }
 
-Status Background::AwaitFlushed(std::uint64_t count, Patience patience) {
-  return AwaitFlushWork(patience, [this, count]() REQUIRES(mu_) { return flushed_ >= count; });
+Status Background::AwaitFlushed(std::uint64_t count, RetryPolicy retry) {
+  return AwaitFlushWork(retry, [this, count]() REQUIRES(mu_) { return flushed_ >= count; });
 }
 
 Status Background::AwaitProgress() {

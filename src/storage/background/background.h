@@ -37,9 +37,9 @@
 #include <utility>
 #include <vector>
 
+#include "background/range_deleted_tables.h"
 #include "background/room_gate.h"
 #include "background/space_survey.h"
-#include "background/worn_tables.h"
 #include "background/write_stall.h"
 #include "base/mutex.h"
 #include "base/shared_atomic.h"
@@ -77,12 +77,12 @@ class Background {
 
   // Whether a flush that has just failed is the answer (for a write), or the next attempt is (for
   // who asked for a flush).
-  enum class Patience : std::uint8_t { kLastAttempt, kNewAttempt };
+  enum class RetryPolicy : std::uint8_t { kLastAttempt, kNewAttempt };
   // Waits until the memtables that wait are fewer than `count`. An error if they cannot become so:
   // the database is read-only, or the flush has failed.
-  Status AwaitWaitingBelow(std::size_t count, Patience patience);
+  Status AwaitWaitingBelow(std::size_t count, RetryPolicy retry);
   // Waits until `count` memtables have been flushed since the start (LsmTree::sealed).
-  Status AwaitFlushed(std::uint64_t count, Patience patience);
+  Status AwaitFlushed(std::uint64_t count, RetryPolicy retry);
   // Waits until something in the background has finished, or failed.
   Status AwaitProgress();
   // Compacts what is in [from, to] (nullptr: no bound) until it lies in the deepest level that it
@@ -144,7 +144,7 @@ class Background {
   // Removes the reserve and the spare logs. False: they were gone already.
   bool FreeSpares();
   template <typename Condition>
-  Status AwaitFlushWork(Patience patience, Condition reached);
+  Status AwaitFlushWork(RetryPolicy retry, Condition reached);
   void ScheduleFlushLocked() REQUIRES(mu_);
   void ScheduleCompactionsLocked() REQUIRES(mu_);
   // One compaction that was picked and marked busy, with its retry pause, on a compaction thread.
@@ -175,8 +175,9 @@ class Background {
   Status PlanNotInstalled(const CompactionPlan& plan, const Error& error,
                           const std::vector<std::uint64_t>& made);
   std::optional<CompactionPlan> PickLocked() REQUIRES(mu_);
-  std::optional<CompactionPlan> PickWornLocked(const Version& version,
-                                               const std::set<std::uint64_t>& busy) REQUIRES(mu_);
+  std::optional<CompactionPlan> PickRangeDeletedLocked(const Version& version,
+                                                       const std::set<std::uint64_t>& busy)
+      REQUIRES(mu_);
   void OccupyLocked(const CompactionPlan& plan) REQUIRES(mu_);
   void VacateLocked(const CompactionPlan& plan) REQUIRES(mu_);
 
@@ -200,7 +201,8 @@ class Background {
   // Marks the outputs of a rewrite as free of the deleted ranges that it was for.
   std::vector<TableRef> NoteTakenOut(const CompactionPlan& plan,
                                      const std::vector<FileMetadata>& outputs);
-  // Looks for tables of which deletions of ranges have left little (background/worn_tables.h).
+  // Looks for tables of which deletions of ranges have left little
+  // (background/range_deleted_tables.h).
   void SweepTask();
   Status Sweep();
   int LevelForLocked(const Version& version, const FileMetadata& table) const REQUIRES(mu_);
@@ -281,7 +283,8 @@ class Background {
 
   bool sweep_due_ GUARDED_BY(mu_) = false;  // the tree has changed, and has range tombstones
   bool sweeping_ GUARDED_BY(mu_) = false;
-  std::vector<WornTable> worn_ GUARDED_BY(mu_);  // what the last sweep left to be rewritten
+  std::vector<RangeDeletedTable> range_deleted_
+      GUARDED_BY(mu_);  // what the last sweep left to be rewritten
   // The newest snapshot of those that held tables back; 0: none did.
   std::atomic<Seqno> sweep_awaits_{0};
 

@@ -64,7 +64,8 @@ std::optional<CompactionPlan> Background::PickLocked() {
     if (std::optional<CompactionPlan> sparse = PickSparseLocked(*version, busy)) return sparse;
   }
   if (plan && plan->input_level == 0) return plan;
-  if (std::optional<CompactionPlan> worn = PickWornLocked(*version, busy)) return worn;
+  if (std::optional<CompactionPlan> range_deleted = PickRangeDeletedLocked(*version, busy))
+    return range_deleted;
   if (plan || !idle_merges_ || !context_.idle.is_idle() || !context_.reserve.held()) return plan;
   return tree_.waiting() == 0 ? picker_.PickIdle(*version, busy) : std::nullopt;
 }
@@ -256,7 +257,7 @@ Status Background::RunMerge(const CompactionPlan& plan) {
   level.entries_dropped.fetch_add(merged.job.entries_dropped);
   const std::vector<std::uint64_t> made = NumbersOf(merged.job.outputs);
   const std::vector<TableRef> warmed = WarmUp(merged.job);
-  const std::vector<TableRef> worn = NoteTakenOut(plan, merged.job.outputs);
+  const std::vector<TableRef> range_deleted = NoteTakenOut(plan, merged.job.outputs);
   Event event = EventOf(EventKind::kCompaction, merged.job, made);
   event.job = job;
   Describe(plan, event);

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "background/background.h"
-#include "background/worn_tables.h"
+#include "background/range_deleted_tables.h"
 #include "base/try.h"
 
 namespace beachdb {
@@ -27,10 +27,10 @@ void Background::SweepTask() {
 }
 
 Status Background::Sweep() {
-  WornTables found;
+  RangeDeletedTables found;
   {
     const ReadStateRef state = tree_.TakeCurrent();
-    found = FindWorn(*state, context_.snapshots.Live());
+    found = FindRangeDeleted(*state, context_.snapshots.Live());
     LookAgainLater(*state, *tree_.TakeCurrent());
     sweep_awaits_.store(found.held_by, std::memory_order_relaxed);
   }
@@ -42,7 +42,7 @@ Status Background::Sweep() {
     {
       MutexLock lock(mu_);
       const VersionRef version = tree_.version();
-      for (const WornTable& table : found.gone) {
+      for (const RangeDeletedTable& table : found.gone) {
         // What a compaction has in its hands is looked at again when it ends.
         if (table.level == level && !busy_.contains(table.file->number) &&
             version->Holds(level, *table.file)) {
@@ -58,17 +58,17 @@ Status Background::Sweep() {
     RETURN_IF_ERROR(outcome);
   }
   MutexLock lock(mu_);
-  worn_ = std::move(found.worn);
+  range_deleted_ = std::move(found.range_deleted);
   return OkStatus();
 }
 
 // The next table that keeps a part, to be rewritten where it is.
-std::optional<CompactionPlan> Background::PickWornLocked(const Version& version,
-                                                         const std::set<std::uint64_t>& busy) {
+std::optional<CompactionPlan> Background::PickRangeDeletedLocked(
+    const Version& version, const std::set<std::uint64_t>& busy) {
   const auto is_busy = [&](const FileRef& file) { return busy.contains(file->number); };
-  while (!worn_.empty()) {
-    WornTable table = std::move(worn_.back());
-    worn_.pop_back();
+  while (!range_deleted_.empty()) {
+    RangeDeletedTable table = std::move(range_deleted_.back());
+    range_deleted_.pop_back();
     if (is_busy(table.file) || !version.Holds(table.level, *table.file)) continue;
     // One job at a time takes runs out of level 0.
     const std::vector<FileRef>& runs = version.levels[0];

@@ -54,8 +54,8 @@ struct CompactionPlan {
   // tombstone that no snapshot needs has done its work.
   bool bottommost = false;
   PlanWork work = PlanWork::kMerge;
-  // What files above the inputs delete of them (background/worn_tables.h): the plan drops it, and
-  // leaves the deletion where it is.
+  // What files above the inputs delete of them (background/range_deleted_tables.h): the plan drops
+  // it, and leaves the deletion where it is.
   std::vector<DeletedRange> deleted;
   // The one input is rewritten in place, without the entries that other tables make obsolete
   // (background/version_finder.h).

@@ -47,7 +47,7 @@ struct LevelShape {
 LevelShape ShapeOf(const Version& version, const CompactionLimits& limits);
 
 // More than half of its entries are tombstones, and they are enough to hurt a scan. What a range
-// deletes does not count here: background/worn_tables.h sees to that.
+// deletes does not count here: background/range_deleted_tables.h sees to that.
 bool IsMostlyTombstones(const FileMetadata& file);
 // The same of tombstones and what a snapshot alone has kept, old versions and what ranges delete: a
 // rewrite drops them once no snapshot needs them.

@@ -219,7 +219,7 @@ class WithoutMerges final : public Environment {
     void Schedule(Lane lane, std::function<void()> task) override {
       const bool merges = lane == Lane::kCompact;
       executor_->Schedule(lane, [this, merges, task = std::move(task)] {
-        if (merges) world_.AwaitTurn();
+        if (merges) world_.AwaitCommitLock();
         task();
       });
     }
@@ -235,7 +235,7 @@ class WithoutMerges final : public Environment {
     WithoutMerges& world_;
   };
 
-  void AwaitTurn() {
+  void AwaitCommitLock() {
     MutexLock lock(mu_);
     any_ = true;
     while (!run_) begin_.Wait(mu_);

@@ -59,7 +59,7 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
   // Opens it, and has it brought into the page cache, once (tree/table_fetcher.h).
   void Fetch();
 
-  // What deletions of ranges have left of it (background/worn_tables.h).
+  // What deletions of ranges have left of it (background/range_deleted_tables.h).
   struct Wear {
     std::atomic<std::uint64_t> deleted_bytes{0};  // since the slot was made; an estimate
     std::atomic<bool> known{false};               // with what was deleted before

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "background/worn_tables.h"
+#include "background/range_deleted_tables.h"
 #include "base/epoch.h"
 #include "base/rare_branch.h"
 #include "base/try.h"
@@ -129,7 +129,7 @@ Status WritePath::Flush() {
   Writer writer;
   writer.kind = WriterKind::kFlush;
   RETURN_IF_ERROR(Write(writer));
-  Status flushed = background_.AwaitFlushed(tree_.sealed(), Background::Patience::kNewAttempt);
+  Status flushed = background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt);
   context_.events.Tell();
   return flushed;
 }
@@ -190,7 +190,7 @@ Status WritePath::CheckLogName() {
   const std::string path = log->path();
   Status saved = SwitchMemTable();
   if (saved.ok())
-    saved = background_.AwaitFlushed(tree_.sealed(), Background::Patience::kNewAttempt);
+    saved = background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt);
   if (!saved.ok()) {
     context_.logger.Warning("the writes in " + path + " could not be saved: " + saved.ToString());
   }
@@ -264,9 +264,9 @@ void WritePath::InstallAllTables(const Group& group) {
 
 Status WritePath::InstallTables(std::vector<FileMetadata>& tables) {
   RETURN_IF_ERROR(background_.health());
-  RETURN_IF_ERROR(AwaitRecovered(Background::Patience::kLastAttempt));
+  RETURN_IF_ERROR(AwaitRecovered(Background::RetryPolicy::kLastAttempt));
   if (NeedsFlush()) RETURN_IF_ERROR(SwitchMemTable());
-  RETURN_IF_ERROR(background_.AwaitFlushed(tree_.sealed(), Background::Patience::kNewAttempt));
+  RETURN_IF_ERROR(background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt));
   RETURN_IF_ERROR(background_.health());
   Seqno seqno = last_seqno_;
   if (seqno + tables.size() > kMaxSeqno) {

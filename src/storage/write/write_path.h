@@ -131,7 +131,7 @@ class WritePath {
   enum class RoomFor : std::uint8_t { kAll, kDeletions };
   Status MakeRoom(const Group& group, RoomFor whom);
   // Does the steps of pending_ that the group depends on.
-  Status RunPendingSteps(const Group& group, RoomFor whom, Background::Patience patience);
+  Status RunPendingSteps(const Group& group, RoomFor whom, Background::RetryPolicy retry);
   Status AddMillisecondTtlFeature();
   // The next log, with room for so many bytes: behind a reserve of its size, or out of the reserve.
   Result<std::unique_ptr<LogWriter>> ReservedLog(std::uint64_t least);
@@ -153,9 +153,9 @@ class WritePath {
   // Whether scans have paid enough for what was deleted since the memtable began.
   bool DeletionsPress() const;
   Status SettleManifest();
-  Status AwaitRecovered(Background::Patience patience);
-  Status ReplaceBrokenLog(Background::Patience patience);
-  Status SwitchMemTable(Background::Patience patience = Background::Patience::kLastAttempt);
+  Status AwaitRecovered(Background::RetryPolicy retry);
+  Status ReplaceBrokenLog(Background::RetryPolicy retry);
+  Status SwitchMemTable(Background::RetryPolicy retry = Background::RetryPolicy::kLastAttempt);
   void Pace(std::size_t bytes, const WriteDelay& delay);
   void NoteStall(std::uint64_t nanos, const char* reason);
   Status AppendToLog(Group& group);

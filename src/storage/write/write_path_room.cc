@@ -37,16 +37,16 @@ constexpr double kPaceMax = 2e7;  // nanoseconds a group is held up at most
 }  // namespace
 
 Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
-  const auto patience = whom == RoomFor::kAll ? Background::Patience::kLastAttempt
-                                              : Background::Patience::kNewAttempt;
+  const auto retry = whom == RoomFor::kAll ? Background::RetryPolicy::kLastAttempt
+                                           : Background::RetryPolicy::kNewAttempt;
   RETURN_IF_ERROR(background_.health());
-  if (group.flush && NeedsFlush()) RETURN_IF_ERROR(SwitchMemTable(patience));
+  if (group.flush && NeedsFlush()) RETURN_IF_ERROR(SwitchMemTable(retry));
   if (pending_.load(std::memory_order_relaxed) != 0) [[unlikely]]
-    RETURN_IF_ERROR(RunPendingSteps(group, whom, patience));
+    RETURN_IF_ERROR(RunPendingSteps(group, whom, retry));
   if (group.batches == 0) return OkStatus();
   if (!context_.reserve.held() && whom == RoomFor::kAll) [[unlikely]]
     RETURN_IF_ERROR(RegainReserve());
-  if (broken_log_ != nullptr) RETURN_IF_ERROR(ReplaceBrokenLog(patience));
+  if (broken_log_ != nullptr) RETURN_IF_ERROR(ReplaceBrokenLog(retry));
   for (;;) {
     const MemTableRun& active = tree_.active();
     if (active.log == nullptr && logs_ != nullptr) RETURN_IF_ERROR(GiveLog(group, whom));
@@ -68,7 +68,7 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
     if (full) {
       // An applied index alone needs no space if the caller owns the log.
       if (whom == RoomFor::kDeletions && group.operations == 0 && logs_ == nullptr) break;
-      RETURN_IF_ERROR(SwitchMemTable(patience));
+      RETURN_IF_ERROR(SwitchMemTable(retry));
       continue;
     }
     if (whom == RoomFor::kDeletions) return OkStatus();
@@ -85,10 +85,10 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
   return OkStatus();
 }
 
-Status WritePath::RunPendingSteps(const Group& group, RoomFor whom, Background::Patience patience) {
+Status WritePath::RunPendingSteps(const Group& group, RoomFor whom, Background::RetryPolicy retry) {
   if (!settled_) RETURN_IF_ERROR(SettleManifest());
   if (group.batches == 0 && !group.sync) return OkStatus();
-  RETURN_IF_ERROR(AwaitRecovered(patience));
+  RETURN_IF_ERROR(AwaitRecovered(retry));
   const std::uint32_t pending = pending_.fetch_and(~kPendingOpening, std::memory_order_relaxed);
   if ((pending & kPendingFeature) == 0 || group.batches == 0 || whom == RoomFor::kDeletions) {
     return OkStatus();
@@ -134,7 +134,7 @@ Result<std::unique_ptr<LogWriter>> WritePath::LogForDeletions(std::uint64_t leas
   for (int attempt = 0; attempt < kFlushAttempts && tree_.waiting() > 0; ++attempt) {
     background_.WithLastRoom([] {});  // a merge that held the room has ended
     const Status flushed =
-        background_.AwaitFlushed(tree_.sealed(), Background::Patience::kNewAttempt);
+        background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt);
     if (!flushed.ok() && flushed.error().code() != Code::kNoSpace) return flushed.error();
   }
   logs_->Expect(0);
@@ -198,7 +198,8 @@ Result<bool> WritePath::CoverMemTable(std::uint64_t bytes) {
   if (lacks_space(held)) {
     // Flushes free their logs and their part of the reserve.
     if (!tree_.active().table->empty()) return false;
-    RETURN_IF_ERROR(background_.AwaitFlushed(tree_.sealed(), Background::Patience::kLastAttempt));
+    RETURN_IF_ERROR(
+        background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kLastAttempt));
     if (logs_ != nullptr) logs_->RemoveSpares();
     if (!context_.reserve.held()) RETURN_IF_ERROR(RegainReserve());
     held = HoldForMemTable(least);
@@ -225,7 +226,7 @@ Status WritePath::RegainReserve() {
   // Space is short, so ask only for what the active memtable holds now.
   covered_bytes_ = tree_.active().table->BytesUsed();
   context_.reserve.NoteTable(tree_.sealed(), FlushBytes(context_.options, covered_bytes_));
-  Status regained = background_.AwaitFlushed(tree_.sealed(), Background::Patience::kLastAttempt);
+  Status regained = background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kLastAttempt);
   if (regained.ok())
     regained = context_.reserve.Regain(std::min(bytes, LogCapacity(context_.options)));
   return std::move(regained).WithContext("what is left is for deletions: ");
@@ -257,25 +258,25 @@ Status WritePath::SettleManifest() {
 
 // What recovery could not put into tables is in its old logs alone, written by a process that may
 // have had a sync fail: nothing can be promised on top of it until it is flushed.
-Status WritePath::AwaitRecovered(Background::Patience patience) {
+Status WritePath::AwaitRecovered(Background::RetryPolicy retry) {
   if (tree_.flushed() >= recovered_runs_) return OkStatus();
   RARE_BRANCH("write_waits_for_recovered");
-  return background_.AwaitFlushed(recovered_runs_, patience);
+  return background_.AwaitFlushed(recovered_runs_, retry);
 }
 
-Status WritePath::ReplaceBrokenLog(Background::Patience patience) {
+Status WritePath::ReplaceBrokenLog(Background::RetryPolicy retry) {
   RARE_BRANCH("log_given_up");
-  if (tree_.active().log.get() == broken_log_) RETURN_IF_ERROR(SwitchMemTable(patience));
-  RETURN_IF_ERROR(background_.AwaitFlushed(tree_.sealed(), patience));
+  if (tree_.active().log.get() == broken_log_) RETURN_IF_ERROR(SwitchMemTable(retry));
+  RETURN_IF_ERROR(background_.AwaitFlushed(tree_.sealed(), retry));
   broken_log_ = nullptr;
   return OkStatus();
 }
 
-Status WritePath::SwitchMemTable(Background::Patience patience) {
+Status WritePath::SwitchMemTable(Background::RetryPolicy retry) {
   if (tree_.waiting() >= kWaitingMax) {
     RARE_BRANCH("write_waits_for_flush");
     const std::uint64_t started = context_.clock.MonotonicNanos();
-    RETURN_IF_ERROR(background_.AwaitWaitingBelow(kWaitingMax, patience));
+    RETURN_IF_ERROR(background_.AwaitWaitingBelow(kWaitingMax, retry));
     NoteStall(context_.clock.MonotonicNanos() - started, "memtables");
   }
   RETURN_IF_ERROR(background_.health());
@@ -299,7 +300,7 @@ Status WritePath::SwitchMemTable(Background::Patience patience) {
 }
 
 void WritePath::FlushWhenIdle() {
-  if (!queue_.TryTurn()) return;
+  if (!queue_.TryCommitLock()) return;
   const MemTable& table = *tree_.active().table;
   const bool mostly = table.tombstones() >= std::max(kTombstonesMin, table.entries() / 2 + 1);
   // Fails only if the database is read-only, which the next write is told.
@@ -310,7 +311,7 @@ void WritePath::FlushWhenIdle() {
                         (context_.idle.is_idle() && (mostly || full || background_.HasIdleMerge()));
     return wanted && tree_.waiting() < kWaitingMax ? SwitchMemTable() : OkStatus();
   }));
-  queue_.PassTurn();
+  queue_.ReleaseCommitLock();
 }
 
 void WritePath::Pace(std::size_t bytes, const WriteDelay& delay) {

@@ -40,22 +40,23 @@ bool WriteQueue::IsOpen(const Writer& writer, std::uint32_t group) const {
          !writer.finished.load(std::memory_order_acquire);
 }
 
-bool WriteQueue::TakeTurn(const Writer& writer, std::uint32_t group) {
-  if (!TryTurn()) return false;
+bool WriteQueue::TakeCommitLock(const Writer& writer, std::uint32_t group) {
+  if (!TryCommitLock()) return false;
   if (IsOpen(writer, group)) return true;  // and stays so: only who has the turn closes groups
-  PassTurn();
+  ReleaseCommitLock();
   return false;
 }
 
-void WriteQueue::PassTurn() {
-  if (turn_.exchange(kFree, std::memory_order_seq_cst) == kAwaited) executor_.WakeAll(turn_);
+void WriteQueue::ReleaseCommitLock() {
+  if (commit_lock_.exchange(kFree, std::memory_order_seq_cst) == kAwaited)
+    executor_.WakeAll(commit_lock_);
 }
 
-void WriteQueue::AwaitTurn(WaitFor wait) {
-  std::uint32_t turn = turn_.load(std::memory_order_relaxed);
-  if (turn == kFree) return;
-  if (turn == kTaken && !turn_.compare_exchange_strong(turn, kAwaited)) return;
-  executor_.WaitWhile(turn_, kAwaited, wait);
+void WriteQueue::AwaitCommitLock(WaitFor wait) {
+  std::uint32_t state = commit_lock_.load(std::memory_order_relaxed);
+  if (state == kFree) return;
+  if (state == kTaken && !commit_lock_.compare_exchange_strong(state, kAwaited)) return;
+  executor_.WaitWhile(commit_lock_, kAwaited, wait);
 }
 
 bool WriteQueue::Join(Writer& oldest, Writer& writer, WaitFor wait) {
@@ -67,11 +68,11 @@ bool WriteQueue::Join(Writer& oldest, Writer& writer, WaitFor wait) {
   } while (!head_.compare_exchange_weak(head, (head & ~kPointerMask) | self,
                                         std::memory_order_acq_rel, std::memory_order_acquire));
   const std::uint32_t group = GroupOf(head);
-  if (TakeTurn(writer, group)) return true;
+  if (TakeCommitLock(writer, group)) return true;
   const bool first = PointerOf(head) == nullptr;
   while (first && IsOpen(writer, group)) {
-    AwaitTurn(wait);
-    if (TakeTurn(writer, group)) return true;
+    AwaitCommitLock(wait);
+    if (TakeCommitLock(writer, group)) return true;
   }
   AwaitFinished(followers_[group % kFollowerGates], writer, wait);
   return false;
@@ -130,12 +131,12 @@ void WriteQueue::Finish(Writer* writers) {
     writers = next;
   }
   // Before the others wake up, whoever runs may take the turn; but a group that syncs wants them.
-  if (!synced) PassTurn();
+  if (!synced) ReleaseCommitLock();
   if (gate != nullptr) {
     gate->word.fetch_add(1, std::memory_order_seq_cst);
     if (gate->sleepers.load(std::memory_order_seq_cst) > 0) executor_.WakeAll(gate->word);
   }
-  if (synced) PassTurn();
+  if (synced) ReleaseCommitLock();
 }
 
 }  // namespace beachdb

@@ -94,12 +94,12 @@ class WriteQueue {
   void Finish(Writer* writers);
 
   // The turn without a group. False: it is not free.
-  bool TryTurn() {
+  bool TryCommitLock() {
     std::uint32_t free = kFree;
-    return turn_.load(std::memory_order_relaxed) == kFree &&
-           turn_.compare_exchange_strong(free, kTaken, std::memory_order_acquire);
+    return commit_lock_.load(std::memory_order_relaxed) == kFree &&
+           commit_lock_.compare_exchange_strong(free, kTaken, std::memory_order_acquire);
   }
-  void PassTurn();
+  void ReleaseCommitLock();
 
  private:
   // A futex word that knows whether anybody sleeps on it, so that nobody to wake costs no call.
@@ -110,9 +110,9 @@ class WriteQueue {
   // Whether the writer still waits for somebody to lead its group.
   bool IsOpen(const Writer& writer, std::uint32_t group) const;
   // Takes the turn if it is free and the writer's group is open.
-  bool TakeTurn(const Writer& writer, std::uint32_t group);
+  bool TakeCommitLock(const Writer& writer, std::uint32_t group);
   // Returns when the turn was passed on, or earlier.
-  void AwaitTurn(WaitFor wait);
+  void AwaitCommitLock(WaitFor wait);
   void AwaitFinished(Gate& gate, const Writer& writer, WaitFor wait);
   // Of the open group. REQUIRES: the turn, or the group could be closed meanwhile.
   std::uint32_t CountMembers() const;
@@ -136,7 +136,7 @@ class WriteQueue {
   std::uint32_t expected_ = 0;      // members that the next group may have
   std::uint32_t hasty_groups_ = 0;  // that do not wait for members
   bool synced_ = false;             // the closed group is
-  alignas(64) SharedAtomic<std::uint32_t> turn_{kFree};
+  alignas(64) SharedAtomic<std::uint32_t> commit_lock_{kFree};
   // By group, for its followers to sleep on: how many groups with followers have finished.
   Gate followers_[kFollowerGates];
 };

@@ -44,23 +44,23 @@ there; 3 corruption; 4 I/O error or disk full; 5 another process has the databas
 are of a newer version.)";
 
 void AddCompletion(CLI::App& app, CommandLine& line) {
-  CLI::App* verb =
-      AddVerb(app, "completion", "a script that makes a shell complete beach",
-              "  beach completion bash > ~/.local/share/bash-completion/completions/beach\n"
-              "  beach completion zsh > ~/.zfunc/_beach      a folder of your fpath\n"
-              "  beach completion fish > ~/.config/fish/completions/beach.fish");
-  AddChoice<Shell>(*verb, "SHELL",
+  CLI::App* command =
+      AddCommand(app, "completion", "a script that makes a shell complete beach",
+                 "  beach completion bash > ~/.local/share/bash-completion/completions/beach\n"
+                 "  beach completion zsh > ~/.zfunc/_beach      a folder of your fpath\n"
+                 "  beach completion fish > ~/.config/fish/completions/beach.fish");
+  AddChoice<Shell>(*command, "SHELL",
                    {{"bash", Shell::kBash}, {"zsh", Shell::kZsh}, {"fish", Shell::kFish}},
                    "bash, zsh or fish", line.completion.shell)
       ->required();
-  verb->callback([&line] {
+  command->callback([&line] {
     line.needs_database = false;
     line.run = [&line](Console& c) { return PrintCompletion(line.common, line.completion, c); };
   });
 }
 
 void AddFailpoints(CLI::App& app, CommandLine& line) {
-  CLI::App* verb = AddVerb(
+  CLI::App* command = AddCommand(
       app, "failpoints", "the places where a test can order a crash or an error",
       "  beach failpoints\n"
       "  beach failpoints --json | jq -r '.[] | select(.kind == \"sync\") | .name'\n"
@@ -73,7 +73,7 @@ void AddFailpoints(CLI::App& app, CommandLine& line) {
       "  NAME=crash_after[:N]              the same behind the step (kinds step, sync)\n"
       "  NAME=error[:CODE[:TIMES[:AFTER]]] eio or enospc instead of the step (all but crash)\n"
       "  NAME=skip                         the step is left out silently (sync)");
-  verb->callback([&line] {
+  command->callback([&line] {
     line.needs_database = false;
     line.run = [&line](Console& c) { return PrintFailpoints(line.common, c); };
   });
@@ -115,17 +115,17 @@ void Declare(CLI::App& app, CommandLine& line, const char* version) {
     AddServerOptions(app, line.common);
   }
   app.require_subcommand(1);
-  app.fallthrough();  // the common options may stand behind the verb, too
+  app.fallthrough();  // the common options may stand behind the command, too
   app.add_flag("--json", line.common.json, "print JSON");
   app.add_flag("--hex", line.common.hex, "keys and values on the command line are hex digits");
   app.add_flag("--read-only", line.common.read_only, "refuse verbs that would change the database");
   AddNumber(app, "--wait", 0,
             "seconds that a verb which writes waits for another process to close the database",
             line.common.wait);
-  AddRecordVerbs(app, line);
-  AddTransferVerbs(app, line);
-  AddInsideVerbs(app, line);
-  AddFileVerbs(app, line);
+  AddRecordCommands(app, line);
+  AddTransferCommands(app, line);
+  AddInsideCommands(app, line);
+  AddFileCommands(app, line);
   AddPlain(
       app, line, "repl", "a session: commands, one a line, from a terminal or a pipe",
       "  beach --db shells repl\n"
@@ -152,18 +152,18 @@ bool TakesNextWord(const CLI::App* at, const std::string& word) {
   return false;
 }
 
-// Returns the verb that the user probably meant by a Redis command or a misspelling.
-std::string_view NearestVerb(std::string_view word, const std::vector<std::string>& verbs) {
+// Returns the command that the user probably meant by a Redis command or a misspelling.
+std::string_view NearestCommand(std::string_view word, const std::vector<std::string>& commands) {
   if (word == "set") return "put";
   if (word == "del") return "delete";
   if (word == "keys") return "scan";
   if (word == "import") return "load";
-  return NearestWord(word, verbs);
+  return NearestWord(word, commands);
 }
 
-// Puts the verb that the words name into `path`, "backup create", as far as they do. Throws if one
-// of them should be a verb and is none: the parser would only say that one is missing.
-void FindVerb(const CLI::App& app, const std::vector<std::string>& words, std::string& path) {
+// Puts the command that the words name into `path`, "backup create", as far as they do. Throws if
+// one of them should be a command and is none: the parser would only say that one is missing.
+void FindCommand(const CLI::App& app, const std::vector<std::string>& words, std::string& path) {
   const CLI::App* at = &app;
   for (std::size_t i = 0; i < words.size() && words[i] != "--"; ++i) {
     if (words[i].size() > 1 && words[i].starts_with('-')) {
@@ -179,7 +179,7 @@ void FindVerb(const CLI::App& app, const std::vector<std::string>& words, std::s
     if (known.empty()) break;  // arguments follow
     if (found == nullptr) {
       const std::string_view nearest =
-          at == &app ? NearestVerb(words[i], known) : NearestWord(words[i], known);
+          at == &app ? NearestCommand(words[i], known) : NearestWord(words[i], known);
       throw CLI::ValidationError(
           "no such verb", EscapeBytes(words[i]) +
                               (nearest.empty() ? "" : fmt::format(" (did you mean {}?)", nearest)));
@@ -204,9 +204,9 @@ Status CheckInSession(const Common& session, const CommandLine& line) {
 // `session`: whose command it is; nullptr: it stands alone.
 ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string>& words,
                  const Common* session, Console& console) {
-  std::string verb;
+  std::string command;
   try {
-    FindVerb(app, words, verb);
+    FindCommand(app, words, command);
     app.parse(std::vector<std::string>(words.rbegin(), words.rend()));  // the order that it wants
     if (session == nullptr && !line.common.server.empty()) {
       const auto is_db = [](const std::string& word) {
@@ -222,7 +222,7 @@ ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string
   } catch (const CLI::ParseError& e) {
     return Fail("beach",
                 Error(Code::kInvalidArgument, fmt::format("{}; see beach {}{}--help", e.what(),
-                                                          verb, verb.empty() ? "" : " ")));
+                                                          command, command.empty() ? "" : " ")));
   }
   const Status allowed = session != nullptr ? CheckInSession(*session, line) : OkStatus();
   if (!allowed.ok()) return Fail("beach", allowed.error());
@@ -241,29 +241,29 @@ ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string
 
 }  // namespace
 
-CLI::App* AddVerb(CLI::App& app, const char* name, const char* what, const char* examples) {
-  CLI::App* verb = app.add_subcommand(name, what);
-  verb->footer(std::string("Examples:\n") + examples);
-  return verb;
+CLI::App* AddCommand(CLI::App& app, const char* name, const char* what, const char* examples) {
+  CLI::App* command = app.add_subcommand(name, what);
+  command->footer(std::string("Examples:\n") + examples);
+  return command;
 }
 
 void AddPlain(CLI::App& app, CommandLine& line, const char* name, const char* what,
               const char* examples, Outcome (*run)(const Common&, Console&)) {
-  AddVerb(app, name, what, examples)->callback([&line, run] {
+  AddCommand(app, name, what, examples)->callback([&line, run] {
     line.run = [&line, run](Console& c) { return run(line.common, c); };
   });
 }
 
-void AddBounds(CLI::App& verb, std::string& from, std::string& to, std::string& prefix) {
-  verb.add_option("--from", from, "the first key");
-  verb.add_option("--to", to, "the key to stop before");
-  verb.add_option("--prefix", prefix, "only keys that begin with this");
+void AddBounds(CLI::App& command, std::string& from, std::string& to, std::string& prefix) {
+  command.add_option("--from", from, "the first key");
+  command.add_option("--to", to, "the key to stop before");
+  command.add_option("--prefix", prefix, "only keys that begin with this");
 }
 
-void AddRange(CLI::App& verb, ScanArguments& scan) {
-  AddBounds(verb, scan.from, scan.to, scan.prefix);
-  verb.add_flag("--reverse", scan.reverse, "the last key first");
-  AddNumber(verb, "--limit", 1, "at most so many records", scan.limit);
+void AddRange(CLI::App& command, ScanArguments& scan) {
+  AddBounds(command, scan.from, scan.to, scan.prefix);
+  command.add_flag("--reverse", scan.reverse, "the last key first");
+  AddNumber(command, "--limit", 1, "at most so many records", scan.limit);
 }
 
 int RunBeach(int argc, char** argv, const char* version) {

@@ -1,4 +1,4 @@
-// The command line of `beach`: reads it, runs the verb, prints what went wrong.
+// The command line of `beach`: reads it, runs the command, prints what went wrong.
 #pragma once
 
 #include <functional>

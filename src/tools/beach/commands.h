@@ -1,7 +1,7 @@
-// The verbs of `beach`: what each is given, and the function that does it. One file per verb.
+// The commands of `beach`: what each is given, and the function that does it. One file per command.
 //
-// A verb writes its result to the console, and returns an exit code or the error that stopped it;
-// errors are printed in one place (command_line.cc).
+// A command writes its result to the console, and returns an exit code or the error that stopped
+// it; errors are printed in one place (command_line.cc).
 #pragma once
 
 #include <cstdint>
@@ -22,14 +22,14 @@ namespace beachdb::tools {
 struct KeptDatabase;  // database.h
 class Remote;         // remote.h
 
-// What every verb is given.
+// What every command is given.
 struct Common {
   std::string directory;
   bool json = false;             // machine-readable results
   bool hex = false;              // keys and values on the command line are hex digits
   bool read_only = false;        // refuse what would change the database
   std::uint64_t wait = 0;        // seconds that another process has to let go of the database
-  KeptDatabase* kept = nullptr;  // the repl's; nullptr: each verb opens its own
+  KeptDatabase* kept = nullptr;  // the repl's; nullptr: each command opens its own
   std::string server;            // --connect; `directory` then is the same, for messages
   ClientOptions client;
   Remote* remote = nullptr;  // the connection to it

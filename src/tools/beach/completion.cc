@@ -32,7 +32,7 @@ std::vector<Place> PlacesOf(const CommandModel& program) {
   return places;
 }
 
-// What may stand at a place: verbs first, then its options, then those of the program.
+// What may stand at a place: commands first, then its options, then those of the program.
 std::vector<std::string> WordsAt(const CommandModel& program, const CommandModel& command) {
   std::vector<std::string> words;
   for (const CommandModel& below : command.commands) words.push_back(below.name);
@@ -76,7 +76,7 @@ void VisitValues(const CommandModel& program, Visit visit) {
   }
 }
 
-// What bash and zsh have in common: a loop that finds the verb and passes over values.
+// What bash and zsh have in common: a loop that finds the command and passes over values.
 std::string FindPath(const CommandModel& program, std::string_view indent) {
   std::string values;
   VisitValues(program, [&](const std::string& pattern, const OptionModel&) {
@@ -269,7 +269,7 @@ std::vector<std::string> CompletionsOf(const std::vector<std::string>& words,
       candidates = option.choices;
     }
   }
-  // A word without dashes may be a verb; a key is for the caller.
+  // A word without dashes may be a command; a key is for the caller.
   if (candidates.empty() && (word.starts_with('-') || !command->commands.empty())) {
     candidates = WordsAt(program, *command);
   }

@@ -15,7 +15,7 @@ enum class Shell : std::uint8_t { kBash, kZsh, kFish };
 // A script that makes the shell complete `program`.
 std::string CompletionScript(Shell shell, const CommandModel& program);
 
-// The verbs, options or choices that begin with `word`, behind `words` of a session.
+// The commands, options or choices that begin with `word`, behind `words` of a session.
 std::vector<std::string> CompletionsOf(const std::vector<std::string>& words,
                                        std::string_view word);
 

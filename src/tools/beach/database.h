@@ -1,4 +1,4 @@
-// What the verbs share: opening the database, and reading keys and values off the command line.
+// What the commands share: opening the database, and reading keys and values off the command line.
 #pragma once
 
 #include <chrono>
@@ -14,13 +14,13 @@ namespace beachdb::tools {
 
 enum class IfMissing : std::uint8_t {
   kCreate,
-  kRefuse,  // a verb that only looks must not leave a database behind: kInvalidArgument
+  kRefuse,  // a command that only looks must not leave a database behind: kInvalidArgument
 };
 
 // What the repl keeps open.
 struct KeptDatabase {
-  std::optional<Db> db;  // to write, from the first verb on that does
-  // Until then: one state, for verbs that read. It is not kept for long, as others may write.
+  std::optional<Db> db;  // to write, from the first command on that does
+  // Until then: one state, for commands that read. It is not kept for long, as others may write.
   std::optional<Db> view;
   std::chrono::steady_clock::time_point viewed;
 };

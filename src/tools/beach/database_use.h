@@ -1,5 +1,5 @@
-// What a verb works on: a database that it has opened, the one that the repl keeps open, or that of
-// a server. The calls are those of Db.
+// What a command works on: a database that it has opened, the one that the repl keeps open, or that
+// of a server. The calls are those of Db.
 #pragma once
 
 #include <cstdint>
@@ -67,7 +67,7 @@ class DatabaseUse {
 
   // REQUIRES: it is no server's.
   Db& local() { return own_ ? *own_ : *kept_; }
-  // The end of the verb: one of its own is closed.
+  // The end of the command: one of its own is closed.
   Status Close() { return own_ ? own_->Close() : OkStatus(); }
 
  private:

@@ -1,4 +1,4 @@
-// The command line of `beach` as CLI11 has it: one function a group of verbs declares them, and
+// The command line of `beach` as CLI11 has it: one function a group of commands declares them, and
 // what is given lands in CommandLine. Only command_line.cc and those functions need this.
 #pragma once
 
@@ -39,25 +39,25 @@ struct CommandLine {
   DumpArguments dump;
   CompletionArguments completion;
   bool needs_database = true;
-  std::function<Outcome(Console&)> run;  // set by the verb that was given
+  std::function<Outcome(Console&)> run;  // set by the command that was given
 };
 
-CLI::App* AddVerb(CLI::App& app, const char* name, const char* what, const char* examples);
-// A verb without arguments of its own.
+CLI::App* AddCommand(CLI::App& app, const char* name, const char* what, const char* examples);
+// A command without arguments of its own.
 void AddPlain(CLI::App& app, CommandLine& line, const char* name, const char* what,
               const char* examples, Outcome (*run)(const Common&, Console&));
 // --from, --to and --prefix.
-void AddBounds(CLI::App& verb, std::string& from, std::string& to, std::string& prefix);
+void AddBounds(CLI::App& command, std::string& from, std::string& to, std::string& prefix);
 // Those, --reverse and --limit.
-void AddRange(CLI::App& verb, ScanArguments& scan);
+void AddRange(CLI::App& command, ScanArguments& scan);
 
 // put, get, delete, delete-range, scan, count, diff.
-void AddRecordVerbs(CLI::App& app, CommandLine& line);
+void AddRecordCommands(CLI::App& app, CommandLine& line);
 // export, load.
-void AddTransferVerbs(CLI::App& app, CommandLine& line);
+void AddTransferCommands(CLI::App& app, CommandLine& line);
 // explain, history, stats, tree, events, why, dump.
-void AddInsideVerbs(CLI::App& app, CommandLine& line);
+void AddInsideCommands(CLI::App& app, CommandLine& line);
 // compact, flush, checkpoint, backup, verify, salvage.
-void AddFileVerbs(CLI::App& app, CommandLine& line);
+void AddFileCommands(CLI::App& app, CommandLine& line);
 
 }  // namespace beachdb::tools

@@ -1,4 +1,4 @@
-// What the verbs that print records have in common: which ones, and how each becomes a line.
+// What the commands that print records have in common: which ones, and how each becomes a line.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
-// The server of --connect: its verbs, and the files of its database for those verbs of `beach` that
-// read files.
+// The server of --connect: its commands, and the files of its database for those commands of
+// `beach` that read files.
 #pragma once
 
 #include <memory>

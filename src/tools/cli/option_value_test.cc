@@ -54,13 +54,13 @@ TEST(OptionValueTest, AWordIsOneOfThoseOrTheyAreNamed) {
 }
 
 TEST(OptionValueTest, TheNearestWordIsTheOneThatWasMeant) {
-  const std::vector<std::string> verbs = {"put", "get", "delete", "scan", "stats", "compact"};
-  EXPECT_EQ(NearestWord("gett", verbs), "get");
-  EXPECT_EQ(NearestWord("dleete", verbs), "delete");
-  EXPECT_EQ(NearestWord("sacn", verbs), "scan");
-  EXPECT_EQ(NearestWord("party", verbs), "");
-  EXPECT_EQ(NearestWord("", verbs), "");
-  EXPECT_EQ(NearestWord(std::string(100'000, 'g'), verbs), "");
+  const std::vector<std::string> commands = {"put", "get", "delete", "scan", "stats", "compact"};
+  EXPECT_EQ(NearestWord("gett", commands), "get");
+  EXPECT_EQ(NearestWord("dleete", commands), "delete");
+  EXPECT_EQ(NearestWord("sacn", commands), "scan");
+  EXPECT_EQ(NearestWord("party", commands), "");
+  EXPECT_EQ(NearestWord("", commands), "");
+  EXPECT_EQ(NearestWord(std::string(100'000, 'g'), commands), "");
 }
 
 }  // namespace

@@ -208,44 +208,50 @@ void AddRun(CLI::App& app, Arguments& arguments) {
   static const std::map<std::string, Profile> kProfiles = {{"ci", Profile::kCi},
                                                            {"full", Profile::kFull}};
   CampaignOptions& campaign = arguments.campaign;
-  CLI::App* verb = app.add_subcommand("run", "run a campaign");
-  verb->add_option("--seed", campaign.seed, "decides the workloads and the moments; default 1");
-  verb->add_option("--profile", campaign.profile, "ci (default) or full")
+  CLI::App* command = app.add_subcommand("run", "run a campaign");
+  command->add_option("--seed", campaign.seed, "decides the workloads and the moments; default 1");
+  command->add_option("--profile", campaign.profile, "ci (default) or full")
       ->transform(CLI::CheckedTransformer(kProfiles))
       ->option_text("ci|full");
-  verb->add_option("--crash-point", campaign.crash_points,
+  command
+      ->add_option("--crash-point", campaign.crash_points,
                    "only this failpoint, as a crash; may be repeated")
       ->check(CLI::IsMember(CrashPoints()))
       ->option_text("NAME");
-  verb->add_option("--fault-point", campaign.fault_points,
+  command
+      ->add_option("--fault-point", campaign.fault_points,
                    "only this failpoint, as an error; may be repeated")
       ->check(CLI::IsMember(FaultPoints()))
       ->option_text("NAME");
-  verb->add_option("--threads", campaign.threads, "of every worker; default: 1 or 3, by the seed")
+  command
+      ->add_option("--threads", campaign.threads, "of every worker; default: 1 or 3, by the seed")
       ->check(CLI::Range(1, 64));
-  verb->add_option("--ops", campaign.ops, "operations of one cycle; default 200")
+  command->add_option("--ops", campaign.ops, "operations of one cycle; default 200")
       ->check(CLI::PositiveNumber);
-  verb->add_option("--random-kills", campaign.random_kills, "cycles with SIGKILL")
+  command->add_option("--random-kills", campaign.random_kills, "cycles with SIGKILL")
       ->check(CLI::PositiveNumber);
-  verb->add_option("--seconds", arguments.seconds,
+  command
+      ->add_option("--seconds", arguments.seconds,
                    "go on with the next seeds until so much time has passed")
       ->check(CLI::PositiveNumber);
-  verb->add_option("--dir", arguments.directory,
+  command
+      ->add_option("--dir", arguments.directory,
                    "a folder for the databases; emptied before each scenario")
       ->option_text("DIR");
-  verb->add_option("--artifact", arguments.artifact,
+  command
+      ->add_option("--artifact", arguments.artifact,
                    "where a failure is written; default crash-failure.json")
       ->option_text("FILE");
-  verb->add_flag("--always", arguments.keep_artifact,
-                 "write the artifact also when all is well (of the last scenario)");
+  command->add_flag("--always", arguments.keep_artifact,
+                    "write the artifact also when all is well (of the last scenario)");
 }
 
 void AddReplay(CLI::App& app, Arguments& arguments) {
-  CLI::App* verb = app.add_subcommand("replay", "live a recorded scenario again");
-  verb->add_option("ARTIFACT", arguments.artifact)->required();
-  verb->add_option("--attempts", arguments.attempts, "until it fails, at most; default 1")
+  CLI::App* command = app.add_subcommand("replay", "live a recorded scenario again");
+  command->add_option("ARTIFACT", arguments.artifact)->required();
+  command->add_option("--attempts", arguments.attempts, "until it fails, at most; default 1")
       ->check(CLI::PositiveNumber);
-  verb->add_option("--dir", arguments.directory)->option_text("DIR");
+  command->add_option("--dir", arguments.directory)->option_text("DIR");
 }
 
 }  // namespace

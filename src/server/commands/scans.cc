@@ -1,4 +1,4 @@
-// The verbs of Redis that walk over keys. They go in the keys' order, read only the range that a
+// The commands of Redis that walk over keys. They go in the keys' order, read only the range that a
 // pattern begins with, and leave out what their user may not read.
 #include <algorithm>
 #include <memory>
@@ -40,7 +40,7 @@ class MatchKeys final : public KeyScan {
  public:
   static Status Start(Call& call, std::string_view pattern, const std::string& from,
                       std::optional<std::int64_t> count) {
-    if (pattern.size() > kPatternMax) return Wrong("a pattern may have 4096 bytes");
+    if (pattern.size() > kPatternMax) return InvalidArgument("a pattern may have 4096 bytes");
     KeyRange range = KeyRange::OfPrefix(protocol::GlobPrefix(pattern));
     range.NarrowTo({from});
     return call.RunInSlices(std::make_unique<MatchKeys>(call, range, pattern, count));
@@ -54,7 +54,7 @@ class MatchKeys final : public KeyScan {
         mark_(call.reply.mark()) {}
 
  private:
-  Result<Step> Visit(Call& call, const KeyWalk& at) override {
+  Result<Step> Visit(Call& call, const KeyIterator& at) override {
     if (left_ == 0) return Step::kStop;
     const std::optional<bool> matches = glob_.Matches(call, at.key());
     if (!matches) return Step::kYield;
@@ -89,7 +89,7 @@ Status Scan(Call& call) {
   std::string_view digits = call.args[1].substr(call.args[1].starts_with('+') ? 1 : 0);
   while (digits.size() > 1 && digits.front() == '0') digits.remove_prefix(1);
   const std::int64_t cursor = protocol::ParseInteger(digits).value_or(-1);
-  if (cursor < 0) return Wrong("invalid cursor");
+  if (cursor < 0) return InvalidArgument("invalid cursor");
   std::string_view pattern = "*";
   std::int64_t count = 10;
   bool strings = true;
@@ -107,7 +107,8 @@ Status Scan(Call& call) {
   if (!strings) return Call::Replied(call.reply.Array(2).Bytes("0").Array(0));
   const std::optional<std::string> from = cursor == 0 ? "" : call.service.cursors.Recall(cursor);
   if (!from)
-    return Wrong("invalid cursor: it is too old, or from before a restart; scan again from 0");
+    return InvalidArgument(
+        "invalid cursor: it is too old, or from before a restart; scan again from 0");
   return MatchKeys::Start(call, pattern, *from, count);
 }
 
@@ -118,7 +119,7 @@ class CountKeys final : public KeyScan {
       : KeyScan(call.db(), call.command.database, {KeyRange()}, ScanOrder::kForward) {}
 
  private:
-  Result<Step> Visit(Call& /*call*/, const KeyWalk& at) override {
+  Result<Step> Visit(Call& /*call*/, const KeyIterator& at) override {
     if (keys_ >= KeyCounts::kKeysCountedMax || (keys_ >= 10'000 && bytes_ >= 256u << 20))
       return Step::kStop;
     ++keys_;
@@ -149,9 +150,9 @@ Status RandomKey(Call& call) {
   for (std::string prefix; call.work() < work_end;) {
     const KeyRange range = KeyRange::OfPrefix(prefix);
     const auto open = [&](ScanOrder order) {
-      return KeyWalk(*call.db(), state, call.command.database, range, order, call.work());
+      return KeyIterator(*call.db(), state, call.command.database, range, order, call.work());
     };
-    KeyWalk few = open(ScanOrder::kForward);
+    KeyIterator few = open(ScanOrder::kForward);
     for (std::uint64_t seen = 0;
          few.Valid() && (seen == 0 || (seen < kCandidates && call.work() < work_end)); few.Next()) {
       if (random.OneIn(++seen)) chosen = few.key();
@@ -159,8 +160,8 @@ Status RandomKey(Call& call) {
     RETURN_IF_ERROR(few.status());
     if (!few.Valid() || call.work() >= work_end) break;
 
-    KeyWalk branch = open(ScanOrder::kForward);
-    const KeyWalk last = open(ScanOrder::kReverse);
+    KeyIterator branch = open(ScanOrder::kForward);
+    const KeyIterator last = open(ScanOrder::kReverse);
     if (!branch.Valid() || !last.Valid() || branch.key() == last.key()) break;
     const std::string_view first = branch.key();
     const auto depth = static_cast<std::size_t>(
@@ -180,15 +181,15 @@ Status RandomKey(Call& call) {
 
 }  // namespace
 
-std::span<const Verb> WalkVerbs() {
+std::span<const CommandSpec> ScanCommands() {
   using enum Route;
-  static constexpr Verb kVerbs[] = {
-      {"keys", 2, kWalk, kNoKey, Keys, "pattern"},
-      {"scan", -2, kWalk, kNoKey, Scan, "cursor [MATCH pattern] [COUNT count] [TYPE type]"},
-      {"dbsize", 1, kWalk, kNoKey, DbSize, "", kSeesAll},
-      {"randomkey", 1, kWalk, kNoKey, RandomKey, "", kSeesAll},
+  static constexpr CommandSpec kCommands[] = {
+      {"keys", 2, kScan, kNoKey, Keys, "pattern"},
+      {"scan", -2, kScan, kNoKey, Scan, "cursor [MATCH pattern] [COUNT count] [TYPE type]"},
+      {"dbsize", 1, kScan, kNoKey, DbSize, "", kSeesAll},
+      {"randomkey", 1, kScan, kNoKey, RandomKey, "", kSeesAll},
   };
-  return kVerbs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

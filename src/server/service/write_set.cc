@@ -1,4 +1,4 @@
-#include "service/turn.h"
+#include "service/write_set.h"
 
 #include <utility>
 
@@ -11,20 +11,20 @@ bool IsOfOneKey(const Change& change) { return change.what <= Change::What::kDel
 
 }  // namespace
 
-Status Turn::Reserve(std::size_t bytes) {
+Status WriteSet::Reserve(std::size_t bytes) {
   const std::size_t needed = reserved_ + bytes;
   if (needed > kFreeBytes) RETURN_IF_ERROR(charge_.Grow(needed - kFreeBytes - charge_.bytes()));
   reserved_ = needed;
   return OkStatus();
 }
 
-void Turn::RunCommitHooks() {
+void WriteSet::RunCommitHooks() {
   for (const Hook& hook : hooks_) {
     if (hook.on_commit) hook.on_commit();
   }
 }
 
-void Turn::Add(const Change& change) {
+void WriteSet::Add(const Change& change) {
   changes_.push_back(change);
   bytes_ += sizeof change + change.key.size() + change.value.size();
   if (IsOfOneKey(change)) watches_.Touch(change.key, watch_log_);
@@ -32,7 +32,7 @@ void Turn::Add(const Change& change) {
     watches_.Touch(change.key, change.value, watch_log_);
 }
 
-void Turn::Index() {
+void WriteSet::Index() {
   for (std::size_t i = replaced_.size(); i < changes_.size(); ++i) {
     const Change& change = changes_[i];
     if (change.what == Change::What::kDeleteRange) ranges_.Add(change.key, change.value, i);
@@ -42,7 +42,7 @@ void Turn::Index() {
   }
 }
 
-const Change* Turn::Find(std::string_view key) {
+const Change* WriteSet::Find(std::string_view key) {
   Index();
   const auto found = latest_.find(key);
   const std::size_t latest = found == latest_.end() ? kNone : found->second;
@@ -52,7 +52,7 @@ const Change* Turn::Find(std::string_view key) {
   return below != nullptr ? below->Find(key) : nullptr;
 }
 
-void Turn::Rewind(Mark mark) {
+void WriteSet::Rewind(Mark mark) {
   for (; replaced_.size() > mark.changes; replaced_.pop_back()) {
     const Change& change = changes_[replaced_.size() - 1];
     if (IsOfOneKey(change)) latest_[change.key] = replaced_.back();
@@ -67,15 +67,15 @@ void Turn::Rewind(Mark mark) {
 }
 
 // Nobody sees a part of the batch, so a hot counter goes into it once or twice.
-Status Turn::WriteTo(WriteBatch& batch) const {
+Status WriteSet::WriteTo(WriteBatch& batch) const {
   std::vector<bool> replaced(changes_.size());
   for (const std::size_t i : replaced_) {
     if (i != kNone) replaced[i] = true;
   }
   for (std::size_t i = 0; i < changes_.size(); ++i) {
-    const auto& [what, key, value, ends_ms] = changes_[i];
+    const auto& [what, key, value, expires_at_ms] = changes_[i];
     if (replaced[i]) continue;
-    if (what == Change::What::kPut) RETURN_IF_ERROR(batch.PutExpiringMs(key, value, ends_ms));
+    if (what == Change::What::kPut) RETURN_IF_ERROR(batch.PutExpiringMs(key, value, expires_at_ms));
     if (what == Change::What::kDelete) RETURN_IF_ERROR(batch.Delete(key));
     if (what == Change::What::kDeleteRange) RETURN_IF_ERROR(batch.DeleteRange(key, value));
   }

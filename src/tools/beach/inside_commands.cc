@@ -1,4 +1,4 @@
-// The verbs that look into a database.
+// The commands that look into a database.
 #include <string>
 #include <vector>
 
@@ -21,23 +21,24 @@ std::vector<std::string> EventKinds() {
 }
 
 void AddExplain(CLI::App& app, CommandLine& line) {
-  CLI::App* verb = AddVerb(app, "explain", "how a read comes to its answer, step by step",
-                           "  beach --db shells explain get conch\n"
-                           "  beach --db shells explain scan --prefix user/ --limit 100");
-  verb->require_subcommand(1);
-  CLI::App* get = AddVerb(
-      *verb, "get", "every memtable and table: why it was skipped, or which block was searched",
+  CLI::App* command = AddCommand(app, "explain", "how a read comes to its answer, step by step",
+                                 "  beach --db shells explain get conch\n"
+                                 "  beach --db shells explain scan --prefix user/ --limit 100");
+  command->require_subcommand(1);
+  CLI::App* get = AddCommand(
+      *command, "get", "every memtable and table: why it was skipped, or which block was searched",
       "  beach --db shells explain get conch\n"
       "  beach --db shells explain get conch --json | jq .levels");
   get->add_option("KEY", line.explain_get.key)->required();
   get->callback([&line] {
     line.run = [&line](Console& c) { return ExplainGet(line.common, line.explain_get, c); };
   });
-  CLI::App* scan = AddVerb(*verb, "scan",
-                           "the runs that were merged, the files and blocks that were touched, and "
-                           "the dead entries that were passed",
-                           "  beach --db shells explain scan --from a --to b\n"
-                           "  beach --db shells explain scan --reverse --limit 10");
+  CLI::App* scan =
+      AddCommand(*command, "scan",
+                 "the runs that were merged, the files and blocks that were touched, and "
+                 "the dead entries that were passed",
+                 "  beach --db shells explain scan --from a --to b\n"
+                 "  beach --db shells explain scan --reverse --limit 10");
   AddRange(*scan, line.explain_scan);
   scan->callback([&line] {
     line.run = [&line](Console& c) { return ExplainScan(line.common, line.explain_scan, c); };
@@ -45,54 +46,56 @@ void AddExplain(CLI::App& app, CommandLine& line) {
 }
 
 void AddHistory(CLI::App& app, CommandLine& line) {
-  CLI::App* verb = AddVerb(app, "history", "every version of a key that is still held, and where",
-                           "  beach --db shells history conch\n"
-                           "  beach --db shells history conch --json");
-  verb->add_option("KEY", line.history.key)->required();
-  verb->callback([&line] {
+  CLI::App* command =
+      AddCommand(app, "history", "every version of a key that is still held, and where",
+                 "  beach --db shells history conch\n"
+                 "  beach --db shells history conch --json");
+  command->add_option("KEY", line.history.key)->required();
+  command->callback([&line] {
     line.run = [&line](Console& c) { return History(line.common, line.history, c); };
   });
 }
 
 void AddTree(CLI::App& app, CommandLine& line) {
-  CLI::App* verb = AddVerb(app, "tree", "a picture of the levels, also while a program writes",
-                           "  beach --db shells tree\n"
-                           "  beach --db shells tree --watch\n"
-                           "  beach --db shells tree --json | jq '.levels[].bytes'");
-  verb->add_flag("--watch", line.tree.watch, "once a second, until you end it");
-  verb->callback(
+  CLI::App* command =
+      AddCommand(app, "tree", "a picture of the levels, also while a program writes",
+                 "  beach --db shells tree\n"
+                 "  beach --db shells tree --watch\n"
+                 "  beach --db shells tree --json | jq '.levels[].bytes'");
+  command->add_flag("--watch", line.tree.watch, "once a second, until you end it");
+  command->callback(
       [&line] { line.run = [&line](Console& c) { return PrintTree(line.common, line.tree, c); }; });
 }
 
 void AddEvents(CLI::App& app, CommandLine& line) {
-  CLI::App* verb =
-      AddVerb(app, "events", "what the database did by itself: flushes, compactions, stalls, ...",
-              "  beach --db shells events --last 20\n"
-              "  beach --db shells events --follow --kind compaction\n"
-              "  beach --db shells events --json | jq 'select(.event == \"stall\")'");
+  CLI::App* command = AddCommand(
+      app, "events", "what the database did by itself: flushes, compactions, stalls, ...",
+      "  beach --db shells events --last 20\n"
+      "  beach --db shells events --follow --kind compaction\n"
+      "  beach --db shells events --json | jq 'select(.event == \"stall\")'");
   EventsArguments& events = line.events;
-  verb->add_flag("--follow", events.follow, "go on as they happen, until you end it");
-  AddNumber(*verb, "--last", 1, "only the latest so many of those that are there", events.last);
+  command->add_flag("--follow", events.follow, "go on as they happen, until you end it");
+  AddNumber(*command, "--last", 1, "only the latest so many of those that are there", events.last);
   const std::vector<std::string> kinds = EventKinds();
-  AddWord(*verb, "--kind", kinds, "only these",
+  AddWord(*command, "--kind", kinds, "only these",
           [&events, kinds](std::size_t i) { events.kind = kinds[i]; });
-  verb->callback([&line] {
+  command->callback([&line] {
     line.run = [&line](Console& c) { return PrintEvents(line.common, line.events, c); };
   });
 }
 
 void AddWhy(CLI::App& app, CommandLine& line) {
-  CLI::App* verb = AddVerb(
+  CLI::App* command = AddCommand(
       app, "why", "where a table file comes from, and what became of it",
       "  beach --db shells why 000007.sst\n"
       "  beach --db shells why 000003.sst      one that is gone: as long as EVENTS.log knows");
-  verb->add_option("FILE", line.why.file, "its name, such as 000007.sst")->required();
-  verb->callback(
+  command->add_option("FILE", line.why.file, "its name, such as 000007.sst")->required();
+  command->callback(
       [&line] { line.run = [&line](Console& c) { return Why(line.common, line.why, c); }; });
 }
 
 void AddDump(CLI::App& app, CommandLine& line) {
-  CLI::App* verb = AddVerb(
+  CLI::App* command = AddCommand(
       app, "dump", "what a single file holds: a log, a table or a MANIFEST",
       "  beach dump shells/000012.sst\n"
       "  beach dump --entries shells/*.wal | tail\n"
@@ -101,9 +104,9 @@ void AddDump(CLI::App& app, CommandLine& line) {
       "it shows what can be read, and where it stops. wal_dump, sst_dump and manifest_dump show\n"
       "the same, and each part byte by byte.\n"
       "Exit codes: 0 whole; 1 damaged; 2 wrong command line, or no such file; 4 I/O error.");
-  line.dump.request.Declare(*verb);
-  verb->add_flag("--entries", line.dump.entries, "a line for each put and delete, too");
-  verb->callback([&line] {
+  line.dump.request.Declare(*command);
+  command->add_flag("--entries", line.dump.entries, "a line for each put and delete, too");
+  command->callback([&line] {
     line.needs_database = false;
     line.run = [&line](Console& c) { return Dump(line.common, line.dump, c); };
   });
@@ -111,7 +114,7 @@ void AddDump(CLI::App& app, CommandLine& line) {
 
 }  // namespace
 
-void AddInsideVerbs(CLI::App& app, CommandLine& line) {
+void AddInsideCommands(CLI::App& app, CommandLine& line) {
   AddExplain(app, line);
   AddHistory(app, line);
   AddPlain(app, line, "stats", "what the database knows of itself",

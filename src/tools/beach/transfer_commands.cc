@@ -1,4 +1,4 @@
-// The verbs that take records out and in.
+// The commands that take records out and in.
 #include <cctype>
 #include <string>
 #include <string_view>
@@ -64,7 +64,7 @@ Format ByName(const Choices<Format>& formats, std::string_view path) {
 }
 
 void AddExport(CLI::App& app, CommandLine& line) {
-  CLI::App* verb = AddVerb(
+  CLI::App* command = AddCommand(
       app, "export", "write records for other programs, or for load",
       "  beach --db shells export shells.batches\n"
       "  beach --db shells export --format batches | ssh host beach --db copy load - --format "
@@ -75,13 +75,13 @@ void AddExport(CLI::App& app, CommandLine& line) {
       "are text, batches has checksums and an end. FILE must not exist; it is on stable storage\n"
       "when beach says so. An export that was interrupted goes on with --from and the last whole\n"
       "key. It holds what a reader sees, and when a value ends, which tsv and csv cannot say.");
-  verb->add_option("FILE", line.export_.file, "'-', the default: standard output");
-  const CLI::Option* format = AddChoice(*verb, "--format", ExportFormats(),
+  command->add_option("FILE", line.export_.file, "'-', the default: standard output");
+  const CLI::Option* format = AddChoice(*command, "--format", ExportFormats(),
                                         "tsv, jsonl, csv (for spreadsheets), or batches (compact, "
                                         "checksummed); default: as FILE ends",
                                         line.export_.format);
-  AddBounds(*verb, line.export_.from, line.export_.to, line.export_.prefix);
-  verb->callback([&line, format] {
+  AddBounds(*command, line.export_.from, line.export_.to, line.export_.prefix);
+  command->callback([&line, format] {
     if (format->count() == 0 && ContentByName(line.export_.file).compressed) {
       throw CLI::ValidationError("export does not compress: give --format in place of " +
                                  line.export_.file + ", and pipe it into the program that does");
@@ -91,26 +91,30 @@ void AddExport(CLI::App& app, CommandLine& line) {
   });
 }
 
-void AddColumns(CLI::App& verb, LoadSource& source) {
-  verb.add_option("--key", source.key,
+void AddColumns(CLI::App& command, LoadSource& source) {
+  command
+      .add_option("--key", source.key,
                   "the column of csv, or the field of jsonl, that is the key; default: key")
       ->option_text("NAME");
-  verb.add_option(
+  command
+      .add_option(
           "--value", source.value,
           "the same for the value; default: value, and beside --key the whole row or JSON object")
       ->option_text("NAME");
-  verb.add_flag("--no-header", source.no_header,
-                "the first line of csv is a record: of a key and a value, without names above; "
-                "--key and --value are then column numbers");
-  verb.add_option(
+  command.add_flag("--no-header", source.no_header,
+                   "the first line of csv is a record: of a key and a value, without names above; "
+                   "--key and --value are then column numbers");
+  command
+      .add_option(
           "--separator", source.separator,
           "the character between the columns of csv; default: a comma, semicolon, tab or bar")
       ->option_text("CHAR");
-  verb.add_flag("--skip-empty-keys", source.skip_empty_keys, "leave out rows whose key is empty");
+  command.add_flag("--skip-empty-keys", source.skip_empty_keys,
+                   "leave out rows whose key is empty");
 }
 
 void AddLoad(CLI::App& app, CommandLine& line) {
-  CLI::App* verb = AddVerb(
+  CLI::App* command = AddCommand(
       app, "load", "store the records of a file",
       "  beach --db shells load records.tsv\n"
       "  beach --db shells load shells.csv --key name --value shape\n"
@@ -128,7 +132,7 @@ void AddLoad(CLI::App& app, CommandLine& line) {
       "With --connect the position is kept in the working directory, and --sorted is one\n"
       "transaction, within the server's max-request-size.");
   LoadSource& source = line.load.source;
-  verb->add_option("FILE", source.path, "'-': standard input")->required();
+  command->add_option("FILE", source.path, "'-': standard input")->required();
   const Choices<InputFormat> formats = LoadFormats();
   std::vector<std::string> words;
   for (const auto& [word, format] : formats) words.push_back(word);
@@ -137,19 +141,22 @@ void AddLoad(CLI::App& app, CommandLine& line) {
     source.hex = given.hex;
   };
   const CLI::Option* format = AddWord(
-      *verb, "--format", std::move(words),
+      *command, "--format", std::move(words),
       "tsv: KEY<tab>VALUE; jsonl: {\"key\":..,\"value\":..}, \"expires_at\":second if it ends; "
       "csv: a table with names above its columns; hex: as scan --format hex; batches: what export "
       "writes; default: by the name of FILE, or by its first line",
       [take, formats](std::size_t i) { take(formats[i].second); });
-  AddColumns(*verb, source);
-  verb->add_flag("--resume", line.load.resume, "go on where an interrupted load --resume stopped");
-  verb->add_flag("--sorted", line.load.sorted,
-                 "the keys ascend: write tables at once, at the speed of the disk; all or nothing");
-  verb->add_option("--ack-log", line.load.ack_log,
+  AddColumns(*command, source);
+  command->add_flag("--resume", line.load.resume,
+                    "go on where an interrupted load --resume stopped");
+  command->add_flag(
+      "--sorted", line.load.sorted,
+      "the keys ascend: write tables at once, at the speed of the disk; all or nothing");
+  command
+      ->add_option("--ack-log", line.load.ack_log,
                    "append to this file, for every batch that is durable, its last line's number")
       ->option_text("FILE");
-  verb->callback([&line, format, take] {
+  command->callback([&line, format, take] {
     const bool guess = format->count() == 0 && ContentByName(line.load.source.path).format.empty();
     if (format->count() == 0 && !guess) take(ByName(LoadFormats(), line.load.source.path));
     line.load.source.hex = line.load.source.hex || line.common.hex;
@@ -166,7 +173,7 @@ void AddLoad(CLI::App& app, CommandLine& line) {
 
 }  // namespace
 
-void AddTransferVerbs(CLI::App& app, CommandLine& line) {
+void AddTransferCommands(CLI::App& app, CommandLine& line) {
   AddExport(app, line);
   AddLoad(app, line);
 }

@@ -16,29 +16,29 @@ std::string TextOf(const char* path) {
   return {std::istreambuf_iterator<char>(file), {}};
 }
 
-SIM_TEST(VerbsTest, EachAnswersAsTheScriptSays) {
+SIM_TEST(CommandsTest, EachAnswersAsTheScriptSays) {
   RespClient client = Connect();
-  std::istringstream script(TextOf("tests/server/verbs.txt"));
-  std::set<const service::Verb*> used;
+  std::istringstream script(TextOf("tests/server/commands.txt"));
+  std::set<const service::CommandSpec*> used;
   for (std::string line; std::getline(script, line);) {
     if (line.starts_with('@')) Pass(std::stoul(line.substr(1)));
     const std::size_t arrow = line.find(" => ");
     if (arrow == std::string::npos || line.starts_with('#')) continue;
-    used.insert(service::BuiltinVerbs().Find(line.substr(0, line.find(' '))));
+    used.insert(service::BuiltinCommands().Find(line.substr(0, line.find(' '))));
     const std::string reply = client.Ask(line.substr(0, arrow));
     const std::string want = line.substr(arrow + 4);
     EXPECT_TRUE(want.ends_with("...") ? reply.starts_with(want.substr(0, want.size() - 3))
                                       : reply == want)
         << line << "\nbut " << reply;
   }
-  for (const service::Verb& verb : service::BuiltinVerbs().all())
-    EXPECT_TRUE(used.contains(&verb)) << verb.name;
+  for (const service::CommandSpec& spec : service::BuiltinCommands().all())
+    EXPECT_TRUE(used.contains(&spec)) << spec.name;
 }
 
-TEST(VerbsTest, TheManualHasEveryVerbAndEveryOption) {
-  const std::string verbs = protocol::Lower(TextOf("docs/reference/resp.md"));
-  for (const service::Verb& verb : service::BuiltinVerbs().all()) {
-    EXPECT_NE(verbs.find("`" + std::string(verb.name)), std::string::npos) << verb.name;
+TEST(CommandsTest, TheManualHasEveryCommandAndEveryOption) {
+  const std::string commands = protocol::Lower(TextOf("docs/reference/resp.md"));
+  for (const service::CommandSpec& spec : service::BuiltinCommands().all()) {
+    EXPECT_NE(commands.find("`" + std::string(spec.name)), std::string::npos) << spec.name;
   }
   const std::string options = TextOf("docs/operations/server.md");
   for (const service::Setting& setting : service::AllSettings()) {
@@ -47,7 +47,7 @@ TEST(VerbsTest, TheManualHasEveryVerbAndEveryOption) {
   }
 }
 
-SIM_TEST(VerbsTest, KeysStandInTheEngineAsTheyWereSentAndTheClustersAreOutOfReach) {
+SIM_TEST(CommandsTest, KeysStandInTheEngineAsTheyWereSentAndTheClustersAreOutOfReach) {
   ASSERT_TRUE(db().Put("\xff\xff"
                        "cluster",
                        "members")
@@ -63,7 +63,7 @@ SIM_TEST(VerbsTest, KeysStandInTheEngineAsTheyWereSentAndTheClustersAreOutOfReac
   EXPECT_TRUE(lookups[1].value);
 }
 
-SIM_TEST(VerbsTest, ACursorGoesOnFromAnyConnectionAndOneThatWasDroppedIsNoEnd) {
+SIM_TEST(CommandsTest, ACursorGoesOnFromAnyConnectionAndOneThatWasDroppedIsNoEnd) {
   const auto cursor_of = [](const std::string& reply) {
     return reply.substr(2, reply.find('"', 2) - 2);
   };
@@ -78,7 +78,7 @@ SIM_TEST(VerbsTest, ACursorGoesOnFromAnyConnectionAndOneThatWasDroppedIsNoEnd) {
   EXPECT_THAT(Ask("SCAN " + unused), StartsWith("-ERR invalid cursor"));
 }
 
-SIM_TEST(VerbsTest, ManyKeysAreEstimatedWhateverWasOverwritten) {
+SIM_TEST(CommandsTest, ManyKeysAreEstimatedWhateverWasOverwritten) {
   for (int round = 0; round < 3; ++round) {
     WriteBatch batch;
     for (int i = 0; i < 3000; ++i) ASSERT_TRUE(batch.Put(std::to_string(i), "x").ok());
@@ -88,7 +88,7 @@ SIM_TEST(VerbsTest, ManyKeysAreEstimatedWhateverWasOverwritten) {
   EXPECT_EQ(Ask("DBSIZE"), "3000");
 }
 
-SIM_TEST(VerbsTest, AMessageComesWhenWhatWasWrittenBeforeItIsThere) {
+SIM_TEST(CommandsTest, AMessageComesWhenWhatWasWrittenBeforeItIsThere) {
   RespClient listener = Connect(), speaker = Connect();
   listener.Ask("HELLO 3\nSUBSCRIBE tide\nPSUBSCRIBE t?de");
   log.HoldTurns();
@@ -102,7 +102,7 @@ SIM_TEST(VerbsTest, AMessageComesWhenWhatWasWrittenBeforeItIsThere) {
   EXPECT_EQ(speaker.Read(4), "OK, QUEUED, QUEUED, [OK 2]");
 }
 
-SIM_TEST(VerbsTest, PatternsThatWouldHoldUpWritersAreRefused) {
+SIM_TEST(CommandsTest, PatternsThatWouldHoldUpWritersAreRefused) {
   RespClient client = Connect();
   const std::string tail(1000, 'a');
   for (const char* head : {"a*", "b*", "c*", "d*"}) client.Ask("PSUBSCRIBE " + (head + tail));
@@ -112,7 +112,7 @@ SIM_TEST(VerbsTest, PatternsThatWouldHoldUpWritersAreRefused) {
   EXPECT_THAT(client.Ask("PSUBSCRIBE e*" + tail), testing::EndsWith(" 5]"));
 }
 
-SIM_TEST(VerbsTest, AScanHoldsNoValueBetweenItsPages) {
+SIM_TEST(CommandsTest, AScanHoldsNoValueBetweenItsPages) {
   RespClient client = Connect();
   client.Ask("MSET \"\" 0 a 1 b 2\nBEACH.OPEN \"\" \"\"\nBEACH.OPEN \"\" \"\" REV\nFLUSHDB");
   const std::string pages[] = {R"([["" "0" 0]])", R"([["a" "1" 0]])", R"([["b" "2" 0]])"};
@@ -125,7 +125,7 @@ SIM_TEST(VerbsTest, AScanHoldsNoValueBetweenItsPages) {
   EXPECT_EQ(db().GetStats().snapshots, 0u);
 }
 
-SIM_TEST(VerbsTest, AColdReadGoesToThePoolAndTheSlowLogExplainsIt) {
+SIM_TEST(CommandsTest, AColdReadGoesToThePoolAndTheSlowLogExplainsIt) {
   Ask("SET conch spiral\nBEACH.FLUSH");
   CutPower();
   Ask("SET warm 1\nCONFIG SET slow-request 0");
@@ -137,7 +137,7 @@ SIM_TEST(VerbsTest, AColdReadGoesToThePoolAndTheSlowLogExplainsIt) {
                                    testing::Not(HasSubstr("secret"))));
 }
 
-SIM_TEST(VerbsTest, ReadsThatWaitForTheDeviceTogetherGetEachItsOwn) {
+SIM_TEST(CommandsTest, ReadsThatWaitForTheDeviceTogetherGetEachItsOwn) {
   std::vector<RespClient> clients;
   for (int i = 0; i < 24; ++i)
     clients.emplace_back(Connect()).Ask(fmt::format("SETRANGE k{} {} x", i, 4999 + i));

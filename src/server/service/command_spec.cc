@@ -1,4 +1,4 @@
-#include "service/verb.h"
+#include "service/command_spec.h"
 
 #include <algorithm>
 #include <unordered_map>
@@ -11,18 +11,18 @@
 
 namespace beachdb::service {
 
-VerbTable::VerbTable(std::vector<Verb> verbs) : verbs_(std::move(verbs)) {
-  for (const Verb& verb : verbs_) by_name_[verb.name] = &verb;
+CommandTable::CommandTable(std::vector<CommandSpec> commands) : commands_(std::move(commands)) {
+  for (const CommandSpec& spec : commands_) by_name_[spec.name] = &spec;
 }
 
-const Verb* VerbTable::Find(std::string_view name) const {
+const CommandSpec* CommandTable::Find(std::string_view name) const {
   constexpr std::size_t kLongerThanAny = 32;
   const auto found = by_name_.find(protocol::Lower(name.substr(0, kLongerThanAny)));
   return found == by_name_.end() ? nullptr : found->second;
 }
 
-Error WrongArity(std::string_view verb) {
-  return Wrong(fmt::format("wrong number of arguments for '{}' command", verb));
+Error WrongArity(std::string_view spec) {
+  return InvalidArgument(fmt::format("wrong number of arguments for '{}' command", spec));
 }
 
 bool FitsArity(int arity, Arguments args) {
@@ -30,11 +30,11 @@ bool FitsArity(int arity, Arguments args) {
                    : std::cmp_greater_equal(args.size(), -arity);
 }
 
-Status Verb::CheckArity(Arguments args) const {
+Status CommandSpec::CheckArity(Arguments args) const {
   return FitsArity(arity, args) ? OkStatus() : WrongArity(name);
 }
 
-std::size_t Verb::KeysEnd(Arguments args) const {
+std::size_t CommandSpec::KeysEnd(Arguments args) const {
   if (keys.first == 0) return 0;
   if (keys.last == KeySpec::kToTheEnd) return args.size();
   if (keys.last != KeySpec::kCounted) return std::min<std::size_t>(keys.last + 1, args.size());
@@ -44,7 +44,7 @@ std::size_t Verb::KeysEnd(Arguments args) const {
   return possible ? keys.first + count * keys.step : 0;
 }
 
-bool Verb::LooksUp(Arguments args) const {
+bool CommandSpec::LooksUp(Arguments args) const {
   if (name != "set") return !has(kBlind);
   return args.size() != 3 &&
          !(args.size() == 5 && (protocol::Is(args[3], "ex") || protocol::Is(args[3], "px")));

@@ -22,8 +22,8 @@
 #include "base/shared_atomic.h"
 #include "protocol/reply.h"
 #include "service/budget.h"
+#include "service/command_spec.h"
 #include "service/login.h"
-#include "service/verb.h"
 #include "service/work.h"
 
 namespace beachdb::service {
@@ -33,36 +33,37 @@ struct Suspension;
 struct Watch;
 
 struct Command {
-  const Verb* verb = nullptr;  // nullptr: it is answered already, and its one argument is the reply
-  std::uint32_t id = 0;        // of its frame
+  const CommandSpec* spec =
+      nullptr;           // nullptr: it is answered already, and its one argument is the reply
+  std::uint32_t id = 0;  // of its frame
   std::uint8_t database = 0;
   bool buffered = false;
   bool looks_up = false;
   std::uint32_t members = 0;          // EXEC: so many commands behind it are its transaction
   std::shared_ptr<Watch> watch = {};  // WATCH, EXEC
-  // Its place in the parcel.
+  // Its place in the pipeline.
   std::uint32_t first_arg = 0;
   std::uint32_t arg_count = 0;
   std::uint32_t first_lookup = 0;
 };
 
-class Parcel {
+class Pipeline {
  public:
   // A fair share of a turn.
   static constexpr std::size_t kCommandsMax = 1024;
   static constexpr std::size_t kBytesMax = 256u << 10;  // of arguments; of replies on one trip
 
-  Parcel(std::uint64_t connection_id, Budget& budget,
-         std::shared_ptr<ConnectionMemory> owner = nullptr,
-         Charge::Kind kind = Charge::Kind::kTransient)
+  Pipeline(std::uint64_t connection_id, Budget& budget,
+           std::shared_ptr<ConnectionMemory> owner = nullptr,
+           Charge::Kind kind = Charge::Kind::kTransient)
       : connection(connection_id), charge_(budget, std::move(owner), kind) {}
 
   // Charges and allocates the memory that Add or AddAllOf needs, or returns TRYAGAIN.
   Status Reserve(Arguments args);
-  Status ReserveFor(const Parcel& other);
+  Status ReserveFor(const Pipeline& other);
   // Copies the arguments, keys as they are stored (keyspace.h).
   void Add(Command command, Arguments args);
-  void AddAllOf(const Parcel& other);
+  void AddAllOf(const Pipeline& other);
   // Empty again, with the memory that it had, unless that is much.
   void Clear();
   void Account();  // tells the budget
@@ -85,7 +86,7 @@ class Parcel {
   bool done() const { return next == commands_.size(); }
 
   void Send() { state_.store(State::kWaiting); }
-  // Returns a taken parcel to a queue. Returns false if it was abandoned.
+  // Returns a taken pipeline to a queue. Returns false if it was abandoned.
   bool Requeue();
   bool Take();  // false: it was abandoned
   // True: nobody has taken it, or ever will.
@@ -103,8 +104,8 @@ class Parcel {
   std::shared_ptr<OpenScans> scans;
   Route route = Route::kRead;
   bool unordered = false;
-  bool closed = false;         // takes no more commands
-  std::uint64_t patience = 0;  // nanoseconds for a trip
+  bool closed = false;        // takes no more commands
+  std::uint64_t timeout = 0;  // nanoseconds for a trip
 
   // What running it has left.
   std::size_t next = 0;  // the first command without a reply
@@ -141,6 +142,6 @@ class Parcel {
   SharedAtomic<State> state_{State::kTaken};
   Charge charge_;
 };
-using ParcelRef = std::shared_ptr<Parcel>;
+using PipelineRef = std::shared_ptr<Pipeline>;
 
 }  // namespace beachdb::service

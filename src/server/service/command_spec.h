@@ -1,5 +1,5 @@
-// The table of verbs: what each is called, where it runs, and which of its arguments are keys. The
-// sequencer's lookups, COMMAND and the rights of users all go by it.
+// The table of commands: what each is called, where it runs, and which of its arguments are keys.
+// The sequencer's lookups, COMMAND and the rights of users all go by it.
 #pragma once
 
 #include <cstddef>
@@ -20,16 +20,16 @@ class Call;
 
 // Where a command runs.
 enum class Route : std::uint8_t {
-  kRead,      // on the reactor; in a pool if it needs the device; behind a write, in its turn
-  kWrite,     // in a turn of the sequencer
-  kWalk,      // over many keys: in a pool
-  kChore,     // for minutes, without a default deadline: in a pool of its own
-  kPassword,  // first hashed in a pool, then as kSession
-  kSession,   // on the reactor, when all before it is answered: it changes its connection
+  kRead,         // on the reactor; in a pool if it needs the device; behind a write, in its turn
+  kWrite,        // in a turn of the sequencer
+  kScan,         // over many keys: in a pool
+  kMaintenance,  // for minutes, without a default deadline: in a pool of its own
+  kPassword,     // first hashed in a pool, then as kSession
+  kSession,      // on the reactor, when all before it is answered: it changes its connection
 };
 inline constexpr std::size_t kRoutes = 6;
 
-enum VerbFlag : std::uint16_t {
+enum CommandFlag : std::uint16_t {
   kBlind = 1,      // looks no key up
   kAdmin = 2,      // for admins alone
   kSeesAll = 4,    // for who may read every key
@@ -51,7 +51,7 @@ struct KeySpec {
 };
 inline constexpr KeySpec kNoKey, kOneKey{1, 1}, kTwoKeys{1, 2}, kAllKeys{1, KeySpec::kToTheEnd};
 
-struct Verb {
+struct CommandSpec {
   std::string_view name;  // in lower case
   int arity;              // arguments, the name among them; -n: n or more
   Route route;
@@ -61,7 +61,7 @@ struct Verb {
   const char* syntax;  // of its arguments, for COMMAND DOCS
   unsigned flags = 0;
 
-  bool has(VerbFlag flag) const { return (flags & flag) != 0; }
+  bool has(CommandFlag flag) const { return (flags & flag) != 0; }
   bool writes() const { return route == Route::kWrite && !has(kOnlyReads); }
   Status CheckArity(Arguments args) const;
   // Behind the last argument that is a key.
@@ -70,36 +70,38 @@ struct Verb {
   bool LooksUp(Arguments args) const;
 };
 
-// Returns whether the number of arguments fits an arity as Verb defines it.
+// Returns whether the number of arguments fits an arity as CommandSpec defines it.
 bool FitsArity(int arity, Arguments args);
 
 // The commands that a server knows. Thread safety: a table is immutable.
-class VerbTable {
+class CommandTable {
  public:
-  explicit VerbTable(std::vector<Verb> verbs);
-  VerbTable(const VerbTable&) = delete;
-  VerbTable& operator=(const VerbTable&) = delete;
+  explicit CommandTable(std::vector<CommandSpec> commands);
+  CommandTable(const CommandTable&) = delete;
+  CommandTable& operator=(const CommandTable&) = delete;
 
-  std::span<const Verb> all() const { return verbs_; }
+  std::span<const CommandSpec> all() const { return commands_; }
   // Returns the position of a command of this table in all().
-  std::size_t IndexOf(const Verb& verb) const {
-    return static_cast<std::size_t>(&verb - verbs_.data());
+  std::size_t IndexOf(const CommandSpec& spec) const {
+    return static_cast<std::size_t>(&spec - commands_.data());
   }
   // Returns the command with this name, ignoring case, or nullptr if there is none.
-  const Verb* Find(std::string_view name) const;
+  const CommandSpec* Find(std::string_view name) const;
 
  private:
-  const std::vector<Verb> verbs_;
-  std::unordered_map<std::string_view, const Verb*> by_name_;
+  const std::vector<CommandSpec> commands_;
+  std::unordered_map<std::string_view, const CommandSpec*> by_name_;
 };
 
-// The errors of verbs. A client may send again what was refused, and it has not been applied.
-inline Error Wrong(std::string message) { return {Code::kInvalidArgument, std::move(message)}; }
+// The errors of commands. A client may send again what was refused, and it has not been applied.
+inline Error InvalidArgument(std::string message) {
+  return {Code::kInvalidArgument, std::move(message)};
+}
 inline Error Refused(const std::string& why) { return {Code::kBusy, "TRYAGAIN " + why}; }
 inline Error Unknown(const std::string& why) {
   return {Code::kIoError, "UNKNOWN the write may or may not have been applied: " + why};
 }
-inline Error SyntaxError() { return Wrong("syntax error"); }
-Error WrongArity(std::string_view verb);
+inline Error SyntaxError() { return InvalidArgument("syntax error"); }
+Error WrongArity(std::string_view spec);
 
 }  // namespace beachdb::service

@@ -1,4 +1,4 @@
-#include "service/parcel.h"
+#include "service/pipeline.h"
 
 #include <algorithm>
 #include <functional>
@@ -12,7 +12,7 @@
 
 namespace beachdb::service {
 
-void Parcel::MakeRoom(std::size_t bytes) {
+void Pipeline::MakeRoom(std::size_t bytes) {
   if (bytes_.size() + bytes <= bytes_.capacity()) return;
   std::vector<char> larger;
   larger.reserve(std::max(bytes_.size() + bytes, 2 * bytes_.size()));
@@ -22,7 +22,7 @@ void Parcel::MakeRoom(std::size_t bytes) {
   bytes_.swap(larger);
 }
 
-Status Parcel::Reserve(std::size_t commands, std::size_t args, std::size_t bytes) {
+Status Pipeline::Reserve(std::size_t commands, std::size_t args, std::size_t bytes) {
   const auto new_capacity = [](const auto& vector, std::size_t more) -> std::size_t {
     return vector.size() + more <= vector.capacity()
                ? 0
@@ -43,32 +43,32 @@ Status Parcel::Reserve(std::size_t commands, std::size_t args, std::size_t bytes
   return OkStatus();
 }
 
-Status Parcel::Reserve(Arguments args) {
+Status Pipeline::Reserve(Arguments args) {
   std::size_t bytes = args.size() * PrefixOf(0, "").size();
   for (const std::string_view arg : args) bytes += arg.size();
   return Reserve(1, args.size(), bytes);
 }
 
-Status Parcel::ReserveFor(const Parcel& other) {
+Status Pipeline::ReserveFor(const Pipeline& other) {
   constexpr std::size_t kExecBytes = 8;
   return Reserve(1 + other.commands_.size(), 1 + other.args_.size(),
                  kExecBytes + other.bytes_.size() + other.args_.size() * PrefixOf(0, "").size());
 }
 
-void Parcel::Append(Command command, Arguments args, Keys keys) {
+void Pipeline::Append(Command command, Arguments args, Keys keys) {
   std::size_t bytes = args.size() * PrefixOf(0, "").size();
   for (const std::string_view arg : args) bytes += arg.size();
   MakeRoom(bytes);
-  const Verb* const verb = command.verb;
+  const CommandSpec* const spec = command.spec;
   command.first_arg = static_cast<std::uint32_t>(args_.size());
   command.arg_count = static_cast<std::uint32_t>(args.size());
   command.first_lookup = static_cast<std::uint32_t>(lookups_.size());
-  command.looks_up = verb != nullptr && verb->LooksUp(args);
-  const std::size_t keys_end = verb != nullptr ? verb->KeysEnd(args) : 0;
-  for (std::size_t i = 0, key = keys_end > 0 ? verb->keys.first : 0; i < args.size(); ++i) {
+  command.looks_up = spec != nullptr && spec->LooksUp(args);
+  const std::size_t keys_end = spec != nullptr ? spec->KeysEnd(args) : 0;
+  for (std::size_t i = 0, key = keys_end > 0 ? spec->keys.first : 0; i < args.size(); ++i) {
     const std::size_t begin = bytes_.size();
     if (i == key && i < keys_end) {
-      key += verb->keys.step;
+      key += spec->keys.step;
       if (command.looks_up) lookups_.push_back(static_cast<std::uint32_t>(args_.size()));
       const std::string_view prefix = PrefixOf(command.database, args[i]);
       if (keys == Keys::kAsSent) bytes_.insert(bytes_.end(), prefix.begin(), prefix.end());
@@ -79,16 +79,16 @@ void Parcel::Append(Command command, Arguments args, Keys keys) {
   commands_.push_back(std::move(command));
 }
 
-void Parcel::Add(Command command, Arguments args) {
+void Pipeline::Add(Command command, Arguments args) {
   Append(std::move(command), args, Keys::kAsSent);
 }
 
-void Parcel::AddAllOf(const Parcel& other) {
+void Pipeline::AddAllOf(const Pipeline& other) {
   for (const Command& command : other.commands_)
     Append(command, other.ArgsOf(command), Keys::kAsStored);
 }
 
-void Parcel::Clear() {
+void Pipeline::Clear() {
   const auto empty = [much = charge_.bytes() > 4 * Budget::kSmall](auto& container) {
     container.clear();
     if (much) container.shrink_to_fit();
@@ -106,38 +106,38 @@ void Parcel::Clear() {
   Account();
 }
 
-void Parcel::Account() {
+void Pipeline::Account() {
   charge_.Set(sizeof *this + bytes_.capacity() + replies.capacity() +
               commands_.capacity() * sizeof(Command) +
               args_.capacity() * (sizeof(std::string_view) + sizeof lookups_[0]));
 }
 
-bool Parcel::Holds(std::string_view bytes) const {
+bool Pipeline::Holds(std::string_view bytes) const {
   return std::less_equal()(bytes_.data(), bytes.data()) &&
          std::less()(bytes.data(), bytes_.data() + bytes_.size());
 }
 
-bool Parcel::Requeue() {
+bool Pipeline::Requeue() {
   State taken = State::kTaken;
   return state_.compare_exchange_strong(taken, State::kWaiting);
 }
 
-bool Parcel::Take() {
+bool Pipeline::Take() {
   State waiting = State::kWaiting;
   return state_.compare_exchange_strong(waiting, State::kTaken);
 }
 
-void Parcel::Refuse(std::size_t i, const Error& why, std::string& out) const {
+void Pipeline::Refuse(std::size_t i, const Error& why, std::string& out) const {
   const Command& command = commands_[i];
   // An EXEC may be on its way behind a WATCH, and must not go through unwatched.
   if (command.watch != nullptr) command.watch->broken = true;
   // A page may have been read for nobody, and its scan must not go on behind the hole.
-  if (scans != nullptr && command.verb != nullptr && command.verb->name == "beach.next") {
+  if (scans != nullptr && command.spec != nullptr && command.spec->name == "beach.next") {
     scans->Close(protocol::ParseInteger(ArgsOf(command)[1]).value_or(0));
   }
   protocol::Reply reply(out, dialect);
   reply.Begin();
-  command.verb == nullptr ? reply.Raw(ArgsOf(command)[0]) : reply.Failure(why);
+  command.spec == nullptr ? reply.Raw(ArgsOf(command)[0]) : reply.Failure(why);
   reply.End(command.id);
 }
 

@@ -1,4 +1,4 @@
-#include "background/worn_tables.h"
+#include "background/range_deleted_tables.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -34,7 +34,7 @@ class Finder {
         snapshots_(snapshots),
         deleted_(DeletedRanges::Open(state, kMaxSeqno, DeletedRanges::Of::kTables)) {}
 
-  WornTables Find() {
+  RangeDeletedTables Find() {
     if (deleted_ == nullptr) return {};
     for (std::size_t level = 0; level < state_.levels.size(); ++level) {
       for (const TableRef& slot : state_.levels[level].tables()) {
@@ -59,12 +59,12 @@ class Finder {
       part = DeletedForAll(slot);
       if (!IsHalf(part.bytes, file)) return;
     }
-    WornTable worn{.level = level, .file = slot.file_ref(), .deleted = {}};
+    RangeDeletedTable range_deleted{.level = level, .file = slot.file_ref(), .deleted = {}};
     if (part.all) {
-      found_.gone.push_back(std::move(worn));
+      found_.gone.push_back(std::move(range_deleted));
     } else {
-      worn.deleted = std::move(part.ranges);
-      found_.worn.push_back(std::move(worn));
+      range_deleted.deleted = std::move(part.ranges);
+      found_.range_deleted.push_back(std::move(range_deleted));
     }
   }
 
@@ -128,7 +128,7 @@ class Finder {
   const std::vector<Seqno>& snapshots_;
   const std::unique_ptr<DeletedRanges> deleted_;                // whatever snapshots there are
   std::map<Seqno, std::unique_ptr<DeletedRanges>> deleted_at_;  // for the readers of one
-  WornTables found_;
+  RangeDeletedTables found_;
 };
 
 // Whether a deletion covers a part of the table's keys.
@@ -166,7 +166,7 @@ std::uint64_t CountDeleted(const ReadState& state, std::string_view begin, std::
   return counted;
 }
 
-WornTables FindWorn(const ReadState& state, const std::vector<Seqno>& snapshots) {
+RangeDeletedTables FindRangeDeleted(const ReadState& state, const std::vector<Seqno>& snapshots) {
   return Finder(state, snapshots).Find();
 }
 

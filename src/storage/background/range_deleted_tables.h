@@ -30,22 +30,22 @@ namespace beachdb {
 // counted once in the life of its table, however often it is deleted. REQUIRES: an EpochGuard.
 std::uint64_t CountDeleted(const ReadState& state, std::string_view begin, std::string_view end);
 
-struct WornTable {
+struct RangeDeletedTable {
   int level = 0;
   FileRef file;
   std::vector<DeletedRange> deleted;  // of a table that keeps a part
 };
 
-struct WornTables {
-  std::vector<WornTable> gone;  // nobody sees anything of them
-  std::vector<WornTable> worn;  // nobody sees at least half of them
+struct RangeDeletedTables {
+  std::vector<RangeDeletedTable> gone;           // nobody sees anything of them
+  std::vector<RangeDeletedTable> range_deleted;  // nobody sees at least half of them
   // There would be more, were it not for snapshots: before one up to this has gone there will not
   // be. 0: there would not.
   Seqno held_by = 0;
 };
 // Deletions count once they are in tables. `snapshots`: the live ones, ascending, taken after the
 // state.
-WornTables FindWorn(const ReadState& state, const std::vector<Seqno>& snapshots);
+RangeDeletedTables FindRangeDeleted(const ReadState& state, const std::vector<Seqno>& snapshots);
 
 // To be called after FindWorn, with the state of `now`: the tables that may have lost more than it
 // has seen will be looked at again.

@@ -35,10 +35,10 @@ struct Change {
   What what = What::kPut;
   std::string_view key = {};
   std::string_view value = {};
-  std::uint64_t ends_ms = 0;  // 0: never
+  std::uint64_t expires_at_ms = 0;  // 0: never
 };
 
-class Turn {
+class WriteSet {
  public:
   struct Mark {
     std::size_t changes = 0;
@@ -52,7 +52,7 @@ class Turn {
     std::function<void()> on_rollback = {};
   };
 
-  Turn(Watches& watches, Budget& budget) : watches_(watches), charge_(budget) {}
+  WriteSet(Watches& watches, Budget& budget) : watches_(watches), charge_(budget) {}
 
   // Charges memory that the turn is about to allocate. The first kFreeBytes are never refused.
   Status Reserve(std::size_t bytes);
@@ -79,7 +79,7 @@ class Turn {
   // Adds its changes to the batch.
   Status WriteTo(WriteBatch& batch) const;
 
-  Turn* below = nullptr;  // the turn before it, until that is applied
+  WriteSet* below = nullptr;  // the turn before it, until that is applied
 
  private:
   static constexpr std::size_t kNone = SIZE_MAX;
