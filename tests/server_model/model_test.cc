@@ -27,7 +27,7 @@ struct ModelLog final : LocalCommitLog {
   std::optional<ProposalResult> TakeResult() override {
     if (held) return std::nullopt;
     if (!std::exchange(replaces, false)) return ProposalResult();
-    return ProposalResult{.end = ProposalOutcome::kReplaced,
+    return ProposalResult{.outcome = ProposalOutcome::kReplaced,
                           .why = Error(Code::kBusy, "another leader")};
   }
 
