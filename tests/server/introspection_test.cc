@@ -9,7 +9,7 @@
 
 #include "commands/table.h"
 #include "service/command_docs.h"
-#include "service/figures.h"
+#include "service/metric_export.h"
 #include "tests/server/sim_server.h"
 
 namespace beachdb::server_test {

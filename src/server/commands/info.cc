@@ -9,7 +9,7 @@
 #include "base/try.h"
 #include "commands/table.h"
 #include "service/call.h"
-#include "service/figures.h"
+#include "service/metric_export.h"
 
 namespace beachdb::service {
 namespace {
@@ -71,15 +71,15 @@ std::string HumanSize(double bytes) {
   return fmt::format("{:.{}f}{}", bytes, unit == 0 ? 0 : 2, kUnits[unit]);
 }
 
-std::string FigureLines(const Figure& figure, const StatsBaseline& baseline) {
-  const std::string_view name = figure.name;
-  if (figure.is_reset_by_resetstat()) {
+std::string MetricLines(const ExportedMetric& metric, const StatsBaseline& baseline) {
+  const std::string_view name = metric.name;
+  if (metric.is_reset_by_resetstat()) {
     return fmt::format("{}:{}\r\n", name,
-                       baseline.Since(figure.name, static_cast<std::uint64_t>(figure.value)));
+                       baseline.Since(metric.name, static_cast<std::uint64_t>(metric.value)));
   }
-  std::string lines = fmt::format("{}:{}\r\n", name, figure.value);
+  std::string lines = fmt::format("{}:{}\r\n", name, metric.value);
   if (name.starts_with("used_memory"))
-    lines += fmt::format("{}_human:{}\r\n", name, HumanSize(figure.value));
+    lines += fmt::format("{}_human:{}\r\n", name, HumanSize(metric.value));
   return lines;
 }
 
@@ -105,7 +105,7 @@ std::string RateLines(const Service& service) {
       rates.commands, rates.bytes_received / 1024, rates.bytes_sent / 1024);
 }
 
-// What a section has beside its figures.
+// What a section has beside its metrics.
 std::string LinesOf(std::string_view section, const Call& call, const Stats& stats) {
   Service& service = call.service;
   if (section == "Server") {
@@ -137,7 +137,7 @@ Status Info(Call& call) {
                        [&](std::string_view arg) { return protocol::Is(arg, word); });
   };
   const Stats stats = call.db()->GetStats();
-  const std::vector<Figure> figures = FiguresOf(call.service, stats);
+  const std::vector<ExportedMetric> metrics = CollectMetrics(call.service, stats);
   std::string text;
   for (const std::string_view section :
        {"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Engine",
@@ -147,8 +147,8 @@ Status Info(Call& call) {
       continue;
     text += fmt::format("{}# {}\r\n{}", text.empty() ? "" : "\r\n", section,
                         LinesOf(section, call, stats));
-    for (const Figure& figure : figures) {
-      if (figure.section == section) text += FigureLines(figure, call.service.metrics.baseline);
+    for (const ExportedMetric& metric : metrics) {
+      if (metric.section == section) text += MetricLines(metric, call.service.metrics.baseline);
     }
   }
   return Call::Replied(call.reply.Text(text));

@@ -11,7 +11,7 @@
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
-#include "service/figures.h"
+#include "service/metric_export.h"
 #include "service/session.h"
 
 namespace beachdb::service {

@@ -14,7 +14,7 @@
 #include "protocol/frame.h"
 #include "protocol/words.h"
 #include "service/evaluator.h"
-#include "service/figures.h"
+#include "service/metric_export.h"
 #include "service/session.h"
 
 namespace beachdb::server {

@@ -1,4 +1,4 @@
-// What the server counts; figures.cc says what each means. Thread safety: all of it.
+// What the server counts; metric_export.cc says what each means. Thread safety: all of it.
 #pragma once
 
 #include <algorithm>

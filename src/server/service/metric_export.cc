@@ -1,4 +1,4 @@
-#include "service/figures.h"
+#include "service/metric_export.h"
 
 #include <iterator>
 #include <string_view>
@@ -64,7 +64,7 @@ CommandCounts AdjustedCommandCounts(const Metrics& metrics, const CommandSpec& s
 
 }  // namespace
 
-std::vector<Figure> FiguresOf(Service& service, const Stats& stats) {
+std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats) {
   const Metrics& m = service.metrics;
   const ProcessUsage process = service.host.Usage();
   std::uint64_t commands = 0;
@@ -76,7 +76,7 @@ std::vector<Figure> FiguresOf(Service& service, const Stats& stats) {
   const std::uint64_t used_memory = engine_memory + service.memory.used();
   const auto seconds = [](std::uint64_t micros) { return static_cast<double>(micros) / 1e6; };
 
-  std::vector<Figure> all;
+  std::vector<ExportedMetric> all;
   const char* section = "Server";
   const auto add = [&](const char* name, const char* metric, auto value, const char* help) {
     all.push_back({section, name, metric, static_cast<double>(value), help});
@@ -160,9 +160,9 @@ CommandCounts CommandCountsSinceReset(const Metrics& metrics, const CommandSpec&
 void ResetInfoCounters(Service& service) {
   StatsBaseline::Counters counters;
   // No counter that is reset comes from Stats, which would take too long to collect on a reactor.
-  for (const Figure& figure : FiguresOf(service, Stats())) {
-    if (figure.is_reset_by_resetstat())
-      counters[figure.name] = static_cast<std::uint64_t>(figure.value);
+  for (const ExportedMetric& metric : CollectMetrics(service, Stats())) {
+    if (metric.is_reset_by_resetstat())
+      counters[metric.name] = static_cast<std::uint64_t>(metric.value);
   }
   for (const CommandSpec& spec : service.commands.all()) {
     AdjustedCommandCounts(service.metrics, spec, [&](const std::string& name, std::uint64_t value) {
@@ -175,9 +175,9 @@ void ResetInfoCounters(Service& service) {
 std::string MetricsText(Service& service) {
   const Stats stats = service.db.Current()->GetStats();
   Exposition out;
-  for (const Figure& figure : FiguresOf(service, stats)) {
-    out.Begin(figure.metric, figure.help);
-    out.Add("", figure.value);
+  for (const ExportedMetric& metric : CollectMetrics(service, stats)) {
+    out.Begin(metric.prometheus_name, metric.help);
+    out.Add("", metric.value);
   }
   const auto by_command = [&](const char* metric, const char* help, auto count) {
     out.Begin(metric, help);
@@ -205,14 +205,14 @@ std::string StatusJson(Service& service) {
   std::vector<std::string> messages = MessagesOf(service, stats);
   if (messages.empty()) messages.emplace_back("all is well");
   for (std::string& message : messages) message = JsonText(message);
-  JsonObject figures;
-  for (const Figure& figure : FiguresOf(service, stats))
-    figures.Raw(figure.name, fmt::format("{}", figure.value));
+  JsonObject metrics;
+  for (const ExportedMetric& metric : CollectMetrics(service, stats))
+    metrics.Raw(metric.name, fmt::format("{}", metric.value));
   return JsonObject()
       .Add("ready", service.health.ready())
       .Raw("messages", JsonArray(messages))
       .Add("version", Version())
-      .Raw("figures", figures.Text())
+      .Raw("figures", metrics.Text())
       .Text();
 }
 

@@ -11,19 +11,20 @@
 
 namespace beachdb::service {
 
-struct Figure {
-  const char* section;  // of INFO
-  const char* name;     // there and in the status: Redis's, where it has one
-  const char* metric;   // behind "beachd_"; a counter's ends in _total
+struct ExportedMetric {
+  const char* section;          // of INFO
+  const char* name;             // there and in the status: Redis's, where it has one
+  const char* prometheus_name;  // behind "beachd_"; a counter's ends in _total
   double value;
   const char* help;
 
   bool is_reset_by_resetstat() const {
-    return std::string_view(section) == "Stats" && std::string_view(metric).ends_with("_total");
+    return std::string_view(section) == "Stats" &&
+           std::string_view(prometheus_name).ends_with("_total");
   }
 };
 
-std::vector<Figure> FiguresOf(Service& service, const Stats& stats);
+std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats);
 // What an operator should know, of the server and of its engine; none: all is well.
 std::vector<std::string> MessagesOf(const Service& service, const Stats& stats);
 
