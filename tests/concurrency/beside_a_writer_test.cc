@@ -260,7 +260,7 @@ TEST_F(InterleavedTest, AReaderThatIsNeverLeftAloneGivesUpAndSaysWhy) {
   const auto calls = Read(Burst::kCompaction, [](std::uint64_t /*call*/) { return true; });
   ASSERT_FALSE(calls.ok());
   EXPECT_EQ(calls.error().code(), Code::kBusy) << calls.error().ToString();
-  EXPECT_NE(calls.error().message().find("try again when the writer has less to do"),
+  EXPECT_NE(calls.error().message().find("try again when the writer is less busy"),
             std::string::npos)
       << calls.error().message();
 }

@@ -68,7 +68,7 @@ TEST_F(BeachTest, DeleteRangeTakesEveryKeyOfARangeAtOnce) {
   LoadThree();
   EXPECT_EQ(Out({"delete-range", "a", "c"}), "");
   EXPECT_EQ(Out({"scan"}), "c  3\n");
-  ExpectFailure(2, "does not end above its begin", {"delete-range", "c", "a"});
+  ExpectFailure(2, "key greater than its begin", {"delete-range", "c", "a"});
   EXPECT_EQ(Out({"scan"}), "c  3\n");
   EXPECT_EQ(Json::parse(Out({"--json", "delete-range", "c", "d"}))["ranges_deleted"], 1);
   EXPECT_EQ(Out({"scan"}), "");

@@ -160,7 +160,7 @@ TEST_F(DeepVerifyTest, AFilterThatDeniesAKeyIsFound) {
   };
   EXPECT_THAT(Problems([&](HandmadeDatabase& db) { db.ChangeBlock(5, BlockType::kFilter, empty); }),
               ElementsAre(AllOf(HasSubstr(Table(5)), HasSubstr("data block 0 at offset 64"),
-                                HasSubstr("the filter denies conch"))));
+                                HasSubstr("the filter wrongly excludes conch"))));
 }
 
 TEST_F(DeepVerifyTest, AnIndexThatLooksElsewhereIsFound) {
@@ -203,7 +203,7 @@ TEST_F(DeepVerifyTest, OnePairOfFilesGivesOneLine) {
   const auto problems = Problems([](HandmadeDatabase& db) {
     db.AddTable(2, 4, {{"conch", 6, "too new"}, {"kelp", 6, "too"}, {"limpet", 3, "fine"}});
   });
-  EXPECT_THAT(problems, ElementsAre(HasSubstr("; and so for 1 more entries of the two")));
+  EXPECT_THAT(problems, ElementsAre(HasSubstr("; the same applies to 1 more entries of these two tables")));
 }
 
 TEST_F(DeepVerifyTest, ARangeTombstoneBelowAnOlderVersionIsFound) {
@@ -216,7 +216,7 @@ TEST_F(DeepVerifyTest, ARangeTombstoneBelowAnOlderVersionIsFound) {
       ElementsAre(Table(5) +
                   ": data block 0 at offset 64: level 1 holds conch @ 3: expected every range "
                   "tombstone below it to be older, found @ 6 in level 2, " +
-                  Table(4) + "; and so for 1 more entries of the two"));
+                  Table(4) + "; the same applies to 1 more entries of these two tables"));
 }
 
 TEST_F(DeepVerifyTest, ARangeTombstoneAboveANewerVersionIsFound) {
@@ -257,8 +257,8 @@ TEST_F(DeepVerifyTest, AKeyInTwoFilesOfALevelIsFound) {
   EXPECT_THAT(problems,
               ElementsAre(AllOf(HasSubstr(Table(4)),
                                 HasSubstr("the smallest key is limpet, the manifest says x")),
-                          Table(4) + ": data block 0 at offset 64: level 1 has this file behind " +
-                              Table(6) + ": expected keys behind whelk, found limpet"));
+                          Table(4) + ": data block 0 at offset 64: level 1 has this file after " +
+                              Table(6) + ": expected keys after whelk, found limpet"));
 }
 
 TEST_F(DeepVerifyTest, ATableThatCannotBeReadDoesNotStopTheRest) {

@@ -39,7 +39,7 @@ Registry& TheRegistry() {
 
 Error Refuse(std::string_view what) {
   return {Code::kInvalidArgument,
-          "failpoints: " + std::string(what) + " (`beach failpoints --help` tells the grammar)"};
+          "failpoints: " + std::string(what) + " (`beach failpoints --help` describes the syntax)"};
 }
 
 Result<Failpoint> Find(std::string_view name) {
@@ -79,7 +79,7 @@ Result<std::uint64_t> ParseNumber(std::string_view text) {
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size()) {
-    return Refuse("\"" + std::string(text) + "\" is no number");
+    return Refuse("\"" + std::string(text) + "\" is not a number");
   }
   return number;
 }
@@ -91,7 +91,7 @@ Result<FailpointOrder> ParseOrder(std::string_view text) {
   if (parts[0] == "crash" || parts[0] == "crash_after") {
     order.action = parts[0] == "crash" ? FailpointAction::kCrash : FailpointAction::kCrashAfter;
     order.times = 1;
-    if (parts.size() > 2) return Refuse("too much in \"" + std::string(text) + "\"");
+    if (parts.size() > 2) return Refuse("too many arguments in \"" + std::string(text) + "\"");
     if (parts.size() == 2) {
       ASSIGN_OR_RETURN(const std::uint64_t pass, ParseNumber(parts[1]));
       if (pass == 0) return Refuse("passes are counted from 1");
@@ -101,7 +101,7 @@ Result<FailpointOrder> ParseOrder(std::string_view text) {
   }
   if (parts[0] == "error") {
     order.action = FailpointAction::kError;
-    if (parts.size() > 4) return Refuse("too much in \"" + std::string(text) + "\"");
+    if (parts.size() > 4) return Refuse("too many arguments in \"" + std::string(text) + "\"");
     if (parts.size() > 1 && parts[1] != "eio" && parts[1] != "enospc") {
       return Refuse("an error is eio or enospc, not \"" + std::string(parts[1]) + "\"");
     }
@@ -127,7 +127,7 @@ Result<Failpoint> FindFor(std::string_view name, FailpointAction action) {
   ASSIGN_OR_RETURN(const Failpoint point, Find(name));
   if (!Fits(point.info().kind, action)) {
     return Refuse(std::string(name) + " is of the kind " +
-                  std::string(FailpointKindName(point.info().kind)) + ", which cannot do that");
+                  std::string(FailpointKindName(point.info().kind)) + ", which does not support that action");
   }
   return point;
 }

@@ -21,7 +21,7 @@ Result<NameKind> FileSystem::KindOf(const std::string& path) {
 Result<bool> FileSystem::HasOtherNames(const std::string& /*path*/) { return false; }
 
 Status FileSystem::RemoveDirectory(const std::string& path) {
-  return Error(Code::kNotSupported, path + ": directories stay here");
+  return Error(Code::kNotSupported, path + ": this file system cannot remove directories");
 }
 
 Status FileSystem::LinkInto(FileSystem& /*there*/, const std::string& from, const std::string& to) {

@@ -19,7 +19,7 @@ Result<std::size_t> MappedFile::ReadAt(std::uint64_t offset, std::span<char> out
   return Error(Code::kIoError,
                "read " + path() + " at offset " + std::to_string(offset) + " (" +
                    std::to_string(size) +
-                   " bytes): the disk cannot deliver all of it, or the file was cut short");
+                   " bytes): the disk could not read all of it, or the file was cut short");
 }
 
 void MappedFile::Prefetch(std::uint64_t offset, std::uint64_t size) {

@@ -75,7 +75,7 @@ Result<std::unique_ptr<FileLock>> PosixFileLock::Acquire(const PosixPath& path) 
       return PosixError("lock " + path.whole, error_number);
     }
     return Error(Code::kBusy, path.whole + ": the database is in use by " + holder +
-                                  ": close it there first; reading goes on beside it");
+                                  ": close it there first, or open it read-only");
   }
   std::unique_ptr<FileLock> lock(new PosixFileLock(fd));
   if (!TakesNames(fd)) return lock;

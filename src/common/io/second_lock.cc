@@ -70,8 +70,7 @@ Result<std::unique_ptr<FileLock>> LockDirectoryBeside(const PosixPath& path) {
   const std::string holder =
       told ? "pid " + std::to_string(range.l_len - 1) : std::string("another process");
   return Error(Code::kBusy, ParentOf(path.whole) + ": the database is in use by " + holder +
-                                ", although its file LOCK was removed: close it there first, or "
-                                "read it beside that process");
+                                ", although its file LOCK was removed: close it there first, or open it read-only");
 }
 
 }  // namespace beachdb

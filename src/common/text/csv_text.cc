@@ -38,8 +38,7 @@ Result<std::string> ToField(std::string_view text) {
   });
   if (has_controls || !IsUtf8(text)) {
     return Error(Code::kInvalidArgument,
-                 fmt::format("'{}' is no text, which CSV cannot hold: --format jsonl, tsv and hex "
-                             "can",
+                 fmt::format("'{}' is binary data, which CSV cannot hold: use --format jsonl, tsv or hex",
                              EscapeBytes(text)));
   }
   std::string field = IsComputed(text) ? "'" : "";
@@ -158,9 +157,7 @@ Result<CsvColumns> ColumnsByName(std::string_view header, std::string_view key,
   std::string shown;
   for (const std::string& name : most) shown += (shown.empty() ? "" : ", ") + EscapeBytes(name, 40);
   return Error(Code::kInvalidArgument,
-               fmt::format("expected the names of the columns, one '{}' and one '{}' among them, "
-                           "found {}: --key and --value say which, --no-header takes a first line "
-                           "that is a record",
+               fmt::format("expected a header line with one column '{}' and one column '{}', found {}: choose the columns with --key and --value, or pass --no-header if the first line is a record",
                            EscapeBytes(key), EscapeBytes(value), shown.substr(0, 400)));
 }
 

@@ -78,7 +78,7 @@ TEST(CsvTextTest, WhatIsWrittenIsReadAndNeverComputed) {
                 std::string("=+-@").find(shown[0]) == std::string::npos)
         << shown;
   }
-  EXPECT_THAT(ToCsvLine("\xff", "v").error().message(), HasSubstr("'\\xff' is no text"));
+  EXPECT_THAT(ToCsvLine("\xff", "v").error().message(), HasSubstr("'\\xff' is binary data"));
   EXPECT_FALSE(ToCsvLine("k", std::string(1, '\0')).ok());
 }
 

@@ -162,7 +162,7 @@ Result<BackupRecord> DecodeBackupRecord(std::string_view text) {
   if (version != kVersion) {
     return Error(
         Code::kNotSupported,
-        fmt::format("the record is of version {}, this build reads {}", version, kVersion));
+        fmt::format("the backup record has version {}, but this build reads {}", version, kVersion));
   }
   BackupRecord record;
   RETURN_IF_ERROR(lines.TakeNumber("id", record.id));
@@ -178,7 +178,7 @@ Result<BackupRecord> DecodeBackupRecord(std::string_view text) {
     StoredFile table;
     RETURN_IF_ERROR(lines.TakeFile("table", table));
     if (!record.tables.empty() && table.number <= record.tables.back().number) {
-      return lines.Wrong(fmt::format("want a table above {}", record.tables.back().number),
+      return lines.Wrong(fmt::format("want a table number greater than {}", record.tables.back().number),
                          std::to_string(table.number));
     }
     record.tables.push_back(table);

@@ -85,7 +85,7 @@ TEST(BackupRecordTest, WhatHasARightChecksumAndMakesNoSenseIsRefused) {
       {"number too large", begin + "manifest 99999999999999999999 1 00000000\n", "<number>"},
       {"tables out of order",
        begin + "manifest 9 1 00000000\ntable 8 1 00000000\ntable 7 1 00000000\n",
-       "want a table above 8"},
+       "want a table number greater than 8"},
       {"last line joined to another", begin + "manifest 9 1 00000000", "want a newline"},
       {"unknown line", begin + "manifest 9 1 00000000\nchair 8 1 00000000\n", "want \"table ...\""},
   };

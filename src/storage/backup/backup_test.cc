@@ -312,16 +312,16 @@ TEST_F(BackupTest, ADamagedSourceMakesNoBackup) {
 
 TEST_F(BackupTest, WrongArgumentsAreNamed) {
   ExpectError(StatusOf(ListBackups(Path("nowhere"))), Code::kInvalidArgument,
-              "is no repository of backups");
+              "is not a backup repository");
   ExpectError(RestoreBackup(Path("nowhere"), 0, Path("target")), Code::kInvalidArgument,
-              "is no repository of backups");
+              "is not a backup repository");
   ExpectError(StatusOf(PruneBackups(Path("nowhere"), 1)), Code::kInvalidArgument,
-              "is no repository of backups");
+              "is not a backup repository");
   EXPECT_FALSE(fs::exists(Path("nowhere")));
   Db db = Open(Path("db"));
   Put(db, "conch");
   ExpectError(StatusOf(CreateBackup(db, Path("db"))), Code::kInvalidArgument,
-              "nor a repository of backups");
+              "nor a backup repository");
   Create(db);
   Create(db);
   ExpectError(RestoreBackup(Path("backups"), 7, Path("target")), Code::kInvalidArgument,
@@ -369,7 +369,7 @@ TEST_F(BackupTest, HalfARestoreIsNoDatabaseAndSaysSo) {
               std::string::npos)
         << opened.error().message();
     ExpectError(RestoreBackup(Path("backups"), 1, target), Code::kInvalidArgument,
-                "holds the beginning of a restore that did not end");
+                "holds an incomplete restore");
   }
   EXPECT_GE(half, 5);
 }
@@ -421,7 +421,7 @@ TEST_F(BackupTest, AFullDiskIsToldBeforeAnythingIsCopied) {
   FaultEnvironment world;
   world.faults().LimitSpace(10'000);
   ExpectError(StatusOf(CreateBackup(db, Path("backups"), {.progress = {}, .environment = &world})),
-              Code::kNoSpace, "do not fit");
+              Code::kNoSpace, "not enough free space");
   EXPECT_TRUE(fs::is_empty(Path("backups/files")));
 }
 
@@ -433,9 +433,9 @@ TEST_F(BackupTest, OneAtATimeMayChangeARepositoryAndOthersLook) {
     const auto held = Repository::OpenToPrune(SystemEnvironment(), Path("backups"));
     ASSERT_TRUE(held.ok());
     ExpectError(StatusOf(CreateBackup(db, Path("backups"))), Code::kBusy,
-                "somebody else is creating or pruning");
+                "another process or thread is creating or pruning");
     ExpectError(StatusOf(PruneBackups(Path("backups"), 1)), Code::kBusy,
-                "somebody else is creating or pruning");
+                "another process or thread is creating or pruning");
     EXPECT_TRUE(ListBackups(Path("backups")).ok());
     EXPECT_TRUE(VerifyBackups(Path("backups"))->problems.empty());
     EXPECT_EQ(Restored(1, "conch"), "value");

@@ -25,14 +25,12 @@ Result<PruneReport> PruneBackups(const std::string& repository, std::uint64_t ke
                                  const BackupOptions& options) {
   if (keep == 0) {
     return Error(Code::kInvalidArgument,
-                 "pruning backups: keep at least 1; to be rid of all, remove " + repository);
+                 "pruning backups: keep at least 1; to delete all backups, remove " + repository);
   }
   ASSIGN_OR_RETURN(Repository opened, Repository::OpenToPrune(WorldOf(options), repository));
   if (!opened.problems().empty()) {
     return Error(Code::kCorruption,
-                 fmt::format("pruning backups: {}; which files that backup needs is not known, so "
-                             "nothing is removed: restore the record, or remove it to give that "
-                             "backup up",
+                 fmt::format("pruning backups: {}; nothing is removed, because the files that this backup needs are unknown: restore its record, or remove the record to discard the backup",
                              opened.problems().front()));
   }
   PruneReport report;

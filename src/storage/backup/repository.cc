@@ -41,8 +41,7 @@ std::optional<std::uint64_t> ParseHalfRecordName(std::string_view name) {
 
 Error NoRepository(const std::string& directory) {
   return {Code::kInvalidArgument,
-          fmt::format("{} is no repository of backups (no file {}): the first backup that is "
-                      "created there makes it one",
+          fmt::format("{} is not a backup repository (it has no file {}): check the path, or create a backup there first",
                       directory, kRepositoryName)};
 }
 
@@ -114,8 +113,7 @@ Status Repository::CheckIsOne() const {
 Status Repository::Lock() {
   auto lock = fs_->Lock(JoinPath(directory_, kLockName));
   if (!lock.ok() && lock.error().code() == Code::kBusy) {
-    return Error(Code::kBusy, fmt::format("{}: somebody else is creating or pruning backups here: "
-                                          "try again when that has ended ({})",
+    return Error(Code::kBusy, fmt::format("{}: another process or thread is creating or pruning backups here: try again when it has finished ({})",
                                           directory_, lock.error().message()));
   }
   if (!lock.ok()) return lock.error();
@@ -141,8 +139,7 @@ Status Repository::Make() {
         if (ours) continue;
       }
       return Error(Code::kInvalidArgument,
-                   fmt::format("{} is neither empty ({}) nor a repository of backups (no file {}): "
-                               "name a directory that does not exist yet",
+                   fmt::format("{} is neither empty ({}) nor a backup repository (it has no file {}): name a directory that does not exist yet",
                                directory_, name, kRepositoryName));
     }
   }
@@ -185,7 +182,7 @@ Status Repository::ReadRecords() {
     ASSIGN_OR_RETURN(const std::string text, fs_->ReadFile(path, kRecordBytesMax));
     auto record = DecodeBackupRecord(text);
     if (record.ok() && record->id != *id) {
-      problems_.push_back(fmt::format("{}: it is the record of backup {}: name it {} again", path,
+      problems_.push_back(fmt::format("{}: this file is the record of backup {}: rename it to {}", path,
                                       record->id, RecordName(record->id)));
     } else if (record.ok()) {
       records_.push_back(std::move(*record));

@@ -78,7 +78,7 @@ Status Restore::RefuseUsed() {
   };
   if (has(kRestoringName) && !has(kCurrentName)) {
     return Error(Code::kInvalidArgument,
-                 directory_ + " holds the beginning of a restore that did not end (" +
+                 directory_ + " holds an incomplete restore (" +
                      std::string(kRestoringName) +
                      "): remove the directory, or name one that does not exist yet");
   }
@@ -89,7 +89,7 @@ Status Restore::RefuseUsed() {
 Error Restore::Damaged(const StoredFile& file, StoredKind kind, const std::string& wrong) const {
   return {Code::kCorruption,
           fmt::format("{}: {}: damaged, and needed by {}: restore a backup that does not need it; "
-                      "verify tells of all damage",
+                      "verify the repository to list all damaged files",
                       repository_.PathOf(record_, file, kind), wrong,
                       repository_.NeededBy(StoredName(record_.database, file, kind)))};
 }
@@ -113,7 +113,7 @@ Result<LoadedManifest> Restore::ReadManifest(CopyMeter& meter) const {
             [](const StoredFile& a, const StoredFile& b) { return a.number < b.number; });
   if (tables != record_.tables) {
     return Damaged(stored, StoredKind::kManifest,
-                   fmt::format("it names {} tables, and not those that {} names", tables.size(),
+                   fmt::format("it names {} tables, which differ from the tables listed in {}", tables.size(),
                                repository_.RecordPath(record_.id)));
   }
   meter.AddFile();

@@ -49,7 +49,7 @@ std::string AnswerOf(const GetExplanation& get) {
     case Finding::kExpired:
       return fmt::format("not found: the value of seqno {} has expired", get.seqno);
     default:
-      return "not found: nowhere";
+      return "not found: no entry for the key";
   }
 }
 
@@ -87,7 +87,7 @@ Branch BranchOf(const ExplainedMemTable& memtable) {
 Branch BranchOf(const ExplainedLevel& level) {
   Branch branch;
   branch.text = fmt::format("level {}, {}", level.level, Counted(level.files, "file", "files"));
-  if (level.tables.empty()) branch.text += ": none reaches the key";
+  if (level.tables.empty()) branch.text += ": no table covers the key";
   for (const ExplainedTable& table : level.tables) branch.below.push_back(BranchOf(table));
   return branch;
 }

@@ -123,8 +123,7 @@ Result<std::unique_ptr<Engine>> Engine::OpenReadOnly(const std::string& director
     if (believed) return error;
     if (tries == kTriesMax) {
       return Error(Code::kBusy,
-                   fmt::format("{} tries met a state that was gone before it was read: "
-                               "try again when the writer has less to do; the last: {}",
+                   fmt::format("the writer changed the database during each of {} attempts to open it: try again when the writer is less busy; last error: {}",
                                tries, error.message()));
     }
     before = error.message();

@@ -168,7 +168,7 @@ class TreeCheck {
     for (const auto& [files, complaint] : complaints_) {
       report.problems.push_back(complaint.more == 0
                                     ? complaint.text
-                                    : fmt::format("{}; and so for {} more entries of the two",
+                                    : fmt::format("{}; the same applies to {} more entries of these two tables",
                                                   complaint.text, complaint.more));
     }
   }
@@ -223,7 +223,7 @@ class TreeCheck {
   void CheckLevel(Run& run, Seen& last) {
     if (last.table != nullptr && last.number != run.number() && run.user_key() <= last.key) {
       Complain(run, last.number, [&] {
-        return fmt::format("level {} has this file behind {}: expected keys behind {}, found {}",
+        return fmt::format("level {} has this file after {}: expected keys after {}, found {}",
                            run.level(), last.table->path(), EscapeBytes(last.key),
                            EscapeBytes(run.user_key()));
       });

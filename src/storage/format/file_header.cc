@@ -160,7 +160,7 @@ Result<FileHeader> DecodeFileHeader(std::string_view bytes, std::string_view wan
   }
   if (LoadFixed32(p + kFirstZeroAt) != 0 || LoadFixed32(p + kSecondZeroAt) != 0) {
     return Corruption(
-        fmt::format("file header: bytes {} and {} want to be zero, found {:08x} and "
+        fmt::format("file header: bytes {} and {} must be zero, found {:08x} and "
                     "{:08x}",
                     kFirstZeroAt, kSecondZeroAt, LoadFixed32(p + kFirstZeroAt),
                     LoadFixed32(p + kSecondZeroAt)));

@@ -124,8 +124,8 @@ TEST(FileHeaderTest, EachRefusalSaysWhatWasWantedAndWhatWasFound) {
       {"version zero", WithField(good, 8, 0), Code::kCorruption, "format version 0"},
       {"unknown feature", WithField(good, 12, 0x40), Code::kNotSupported,
        "unknown incompatible features 0x00000040"},
-      {"first gap used", WithField(good, 20, 1), Code::kCorruption, "want to be zero"},
-      {"second gap used", WithField(good, 56, 1), Code::kCorruption, "want to be zero"},
+      {"first gap used", WithField(good, 20, 1), Code::kCorruption, "must be zero"},
+      {"second gap used", WithField(good, 56, 1), Code::kCorruption, "must be zero"},
   };
   for (const auto& c : kCases) {
     SCOPED_TRACE(c.damage);

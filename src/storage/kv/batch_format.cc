@@ -28,10 +28,10 @@ const char* ValueFault(Kind kind, std::string_view key, std::string_view value) 
   };
   switch (kind) {
     case Kind::kDeleteRange:
-      return is_key(value) && key < value ? nullptr : "the range does not end above its begin";
+      return is_key(value) && key < value ? nullptr : "the end of the range must be a valid key greater than its begin";
     case Kind::kPutExpiring:
     case Kind::kPutExpiringMs:
-      return value.size() >= kExpirySize ? nullptr : "the value has no room for its expiry";
+      return value.size() >= kExpirySize ? nullptr : "the value is too short to hold its expiry time";
     case Kind::kGuard:
       break;
     case Kind::kDelete:
@@ -42,7 +42,7 @@ const char* ValueFault(Kind kind, std::string_view key, std::string_view value) 
       value.empty() ? Guard::Condition{} : static_cast<Guard::Condition>(value.front());
   switch (condition) {
     case Guard::Condition::kAbsent:
-      return value.size() == 1 ? nullptr : "the guard has an operand, and needs none";
+      return value.size() == 1 ? nullptr : "the guard has an unexpected operand";
     case Guard::Condition::kEqual:
       return nullptr;
     case Guard::Condition::kUnchanged:
@@ -75,7 +75,7 @@ class BatchChecker {
     if (kind != Kind::kGuard) {
       behind_guards_ = true;
     } else if (behind_guards_) {
-      return Damage(op_offset_, "a guard behind an operation that is none");
+      return Damage(op_offset_, "a guard follows a write, but guards must come first");
     }
     rest_.remove_prefix(1);
     std::string_view key;
@@ -97,7 +97,7 @@ class BatchChecker {
     const std::size_t offset = Offset();
     std::uint32_t size = 0;
     if (!GetVarint32(rest_, size)) {
-      return Damage(offset, fmt::format("its {} size is cut short or no varint", what));
+      return Damage(offset, fmt::format("its {} size is cut short or is not a valid varint", what));
     }
     if (size < min || size > max) {
       return Damage(offset,

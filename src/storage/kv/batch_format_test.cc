@@ -121,7 +121,7 @@ TEST(BatchFormatTest, DamageIsReportedWithOperationAndOffset) {
       {"kind zero",            Raw(1, std::string("\0\3key", 5)), "unknown kind 0"},
       {"kind unknown",         Raw(1, "\x2a\3key"),    "operation 0 at offset 4: unknown kind 42"},
       {"no key size",          Raw(1, "\1"),           "key size is cut short"},
-      {"endless key size",     Raw(1, "\1\xff\xff\xff\xff\xff\xff"), "cut short or no varint"},
+      {"endless key size",     Raw(1, "\1\xff\xff\xff\xff\xff\xff"), "is not a valid varint"},
       {"empty key",            Raw(1, std::string("\1\0", 2)), "key size: expected 1 to 65536, found 0"},
       {"key beyond the limit", Raw(1, long_key),       "key size: expected 1 to 65536, found 65537"},
       {"key cut short",        Raw(1, "\1\5key"),      "key of 5 bytes, but only 3 bytes are left"},
@@ -143,17 +143,17 @@ TEST(BatchFormatTest, WhatAKindMayNotCarryIsDamage) {
   const std::string guard_absent("\4\1k\1\1", 5);
   // clang-format off
   const struct { const char* damage; std::string bytes; const char* want; } kCases[] = {
-      {"range without an end",   Raw(1, std::string("\3\1b\0", 4)), "does not end above its begin"},
-      {"range that is empty",    Raw(1, "\3\1b\1b"),    "does not end above its begin"},
-      {"range that goes back",   Raw(1, "\3\1b\1a"),    "does not end above its begin (offset 7)"},
-      {"no room for the expiry", Raw(1, "\5\1k\7expires"), "has no room for its expiry"},
+      {"range without an end",   Raw(1, std::string("\3\1b\0", 4)), "key greater than its begin"},
+      {"range that is empty",    Raw(1, "\3\1b\1b"),    "key greater than its begin"},
+      {"range that goes back",   Raw(1, "\3\1b\1a"),    "key greater than its begin (offset 7)"},
+      {"no room for the expiry", Raw(1, "\5\1k\7expires"), "too short to hold its expiry"},
       {"guard without one",      Raw(1, std::string("\4\1k\0", 4)), "no known condition"},
       {"unknown condition",      Raw(1, "\4\1k\1\5"),   "no known condition"},
-      {"absent with operand",    Raw(1, "\4\1k\2\1x"),  "has an operand, and needs none"},
+      {"absent with operand",    Raw(1, "\4\1k\2\1x"),  "has an unexpected operand"},
       {"unchanged since when",   Raw(1, "\4\1k\3\3xx"), "needs a seqno"},
       {"version of what",        Raw(1, "\4\1k\1\4"),   "needs a seqno"},
       {"seqno of 57 bits",       Raw(1, "\4\1k\t\3zzzzzzzz"), "needs a seqno"},
-      {"guard behind a put",     Raw(2, "\2\1k\1v" + guard_absent), "a guard behind an operation"},
+      {"guard behind a put",     Raw(2, "\2\1k\1v" + guard_absent), "a guard follows a write"},
   };
   // clang-format on
   for (const auto& c : kCases) {

@@ -145,7 +145,7 @@ Result<std::vector<RangeTombstone>> DecodeRangeTombstones(std::string_view bytes
   if (!GetFixed32(bytes, count)) return bad("the count before it is cut short");
   constexpr std::size_t kSizeMin = 1 + kMinKeySize + 1 + kMinKeySize + 8;
   if (count == 0 || count > bytes.size() / kSizeMin) {
-    return bad("the count before it is none that fits");
+    return bad("the tombstone count is zero or too large for the block");
   }
   tombstones.reserve(count);
   for (std::uint32_t i = 0; i < count; ++i) {

@@ -134,7 +134,7 @@ TEST(RangeTombstonesTest, WhatNoWriterMakesIsRefusedByName) {
     std::vector<RangeTombstone> tombstones;
     const char* want;
   } kCases[] = {
-      {{}, "none that fits"},
+      {{}, "zero or too large"},
       {{{"b", "a", 1}}, "ends before it begins"},
       {{{"a", "a", 1}}, "ends before it begins"},
       {{{"", "ab", 1}}, "beyond the limits"},

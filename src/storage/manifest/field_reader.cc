@@ -24,8 +24,8 @@ Status FieldReader::Next() {
     return Error(Code::kCorruption, "offset " + std::to_string(offset_) + ": no valid field tag");
   }
   if (tag_ < previous) {
-    return Damage("stands behind a field of tag " + std::to_string(previous) +
-                  "; tags never descend");
+    return Damage("follows a field of tag " + std::to_string(previous) +
+                  "; tags must be in ascending order");
   }
   const std::string_view from_length = rest_;
   if (!GetLengthPrefixed(rest_, contents_)) {

@@ -42,7 +42,7 @@ Result<std::uint64_t> FindLive(FileSystem& fs, const std::string& directory,
   };
   if (!there(kCurrentName)) {
     return Error(Code::kCorruption,
-                 path + " is missing, so nothing says which MANIFEST is alive (there are: " +
+                 path + " is missing, so the live MANIFEST is unknown (there are: " +
                      ManifestsAmong(names) + "): restore it from a backup");
   }
   ASSIGN_OR_RETURN(const std::string line, fs.ReadFile(path, kTextLineSizeMax));
@@ -124,7 +124,7 @@ Status Manifest::GoOn(const Logger& logger) {
   const Status ready = MakeAppendable();
   if (ready.ok() && rotate_at_ == 0) {
     logger.Warning(JoinPath(directory_, ManifestName(number_)) +
-                   ": no room for another one: it is used further");
+                   ": not enough free space for a new MANIFEST; appending to this one instead");
   }
   return ready;
 }

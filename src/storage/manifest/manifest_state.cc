@@ -33,7 +33,7 @@ Status StateBuilder::Apply(const VersionEdit& edit) {
   for (const auto& [level, file] : edit.added) {
     if (file.number >= next_file_number_) {
       return Error(Code::kCorruption, "table " + std::to_string(file.number) +
-                                          " is added, but numbers are handed out only below " +
+                                          " is added, but its number must be below the next file number " +
                                           std::to_string(next_file_number_));
     }
     if (file.largest_seqno > numbers_.last_seqno) {

@@ -54,7 +54,7 @@ TEST(StateBuilderTest, AnEditThatContradictsTheStateIsCorruption) {
        "table 13 reaches seqno 51, but last seqno is 50"},
       {"a number never handed out",
        {.added = {{1, MakeFile(100, "a", "b", 45, 46)}}},
-       "numbers are handed out only below 100"},
+       "must be below the next file number 100"},
       {"log number back", {.log_number = 2}, "log number goes back from 3 to 2"},
       {"file numbers back", {.next_file_number = 99}, "next file number goes back from 100 to 99"},
       {"seqno back", {.last_seqno = 49}, "last seqno goes back from 50 to 49"},

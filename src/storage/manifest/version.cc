@@ -58,7 +58,7 @@ Status CheckNeighbours(int level, const FileMetadata& first, const FileMetadata&
   if (level == 0) {
     what += " overlap in seqnos: " + std::to_string(first.smallest_seqno) + ".." +
             std::to_string(first.largest_seqno) + " and " + std::to_string(second.smallest_seqno) +
-            ".." + std::to_string(second.largest_seqno) + "; the newest run stands first";
+            ".." + std::to_string(second.largest_seqno) + "; the newest run must come first";
   } else {
     what += " overlap: the first ends at \"" + EscapeBytes(first.largest) +
             "\", the second begins at \"" + EscapeBytes(second.smallest) + "\"";

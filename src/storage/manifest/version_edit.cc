@@ -162,14 +162,14 @@ Status TakeAdded(FieldReader& in, std::vector<VersionEdit::Added>& out) {
 }
 
 Status TakeEndings(FieldReader& in, const FileMetadata& file, Endings& endings) {
-  RETURN_IF_ERROR(in.TakeVarint("entries with an end", endings.count));
+  RETURN_IF_ERROR(in.TakeVarint("expiring entries", endings.count));
   if (endings.count == 0) return OkStatus();
-  RETURN_IF_ERROR(in.TakeVarint("first end", endings.first));
-  RETURN_IF_ERROR(in.TakeVarint("middle end", endings.middle));
-  RETURN_IF_ERROR(in.TakeVarint("last end", endings.last));
+  RETURN_IF_ERROR(in.TakeVarint("first expiry time", endings.first));
+  RETURN_IF_ERROR(in.TakeVarint("median expiry time", endings.middle));
+  RETURN_IF_ERROR(in.TakeVarint("last expiry time", endings.last));
   if (endings.count > file.entries - file.tombstones || endings.first > endings.middle ||
       endings.middle > endings.last) {
-    return in.Damage("impossible ends of entries: " + std::to_string(endings.count) + " from " +
+    return in.Damage("impossible expiry times of entries: " + std::to_string(endings.count) + " from " +
                      std::to_string(endings.first) + " to " + std::to_string(endings.last));
   }
   return OkStatus();
@@ -180,7 +180,7 @@ Status TakeDeadNote(FieldReader& in, std::vector<VersionEdit::Added>& added) {
   RETURN_IF_ERROR(in.TakeVarint("added table", i));
   if (i >= added.size() || HasDeadNote(added[i].file)) {
     return in.Damage("a note on added table " + std::to_string(i) + " of " +
-                     std::to_string(added.size()) + ", or its second one");
+                     std::to_string(added.size()) + ": there is no such table, or it already has a note");
   }
   FileMetadata& file = added[i].file;
   RETURN_IF_ERROR(in.TakeVarint("range-deleted entries", file.range_deleted));
@@ -191,7 +191,7 @@ Status TakeDeadNote(FieldReader& in, std::vector<VersionEdit::Added>& added) {
   if (!in.contents().empty()) {
     RETURN_IF_ERROR(TakeEndings(in, file, file.endings.emplace()));
   } else if (file.range_deleted == 0) {
-    return in.Damage("it says nothing");
+    return in.Damage("the note on dead entries is empty");
   }
   return in.Finish();
 }

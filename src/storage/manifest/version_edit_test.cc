@@ -119,7 +119,7 @@ TEST(VersionEditTest, EveryLimitIsChecked) {
       {"more tombstones than entries", Encoded(Adding(1, Changed([](FileMetadata& f) { f.tombstones = f.entries + 1; }))), "tombstones among"},
       {"last seqno of 57 bits", Encoded({.last_seqno = kMaxSeqno + 1}), "beyond 56 bits"},
       {"a number twice", number + number, "is there twice"},
-      {"tags that descend", Encoded({.last_seqno = 1}) + number, "tags never descend"},
+      {"tags that descend", Encoded({.last_seqno = 1}) + number, "in ascending order"},
       {"tag 0", std::string(2, '\0'), "no valid field tag"},
       {"endless tag", std::string(6, '\xff'), "no valid field tag"},
       {"no length", "\x08", "no valid length"},

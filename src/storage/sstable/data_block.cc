@@ -42,7 +42,7 @@ Result<Shape> ReadShape(std::string_view raw) {
   shape.prefix_size = LoadFixed32(raw.data() + 4);
   shape.width = static_cast<unsigned char>(raw[8]);
   if ((shape.width != 2 && shape.width != 4) || raw.substr(9, 3) != std::string_view("\0\0\0", 3)) {
-    return Bad(fmt::format("offset width {} or the zeros behind it", shape.width));
+    return Bad(fmt::format("offset width {} is invalid, or the padding after it is not zero", shape.width));
   }
   if (shape.entries == 0 || shape.prefix_size > kMaxKeySize) {
     return Bad(fmt::format("{} entries, prefix of {} bytes", shape.entries, shape.prefix_size));
@@ -69,7 +69,7 @@ const char* EntryFault(std::string_view entry, std::uint32_t head, std::uint32_t
   const Kind kind = TrailerKind(LoadFixed64(entry.data() + tail));
   if (kind == Kind::kPut || kind == Kind::kDelete) return nullptr;
   if (!IsExpiring(kind)) return "has a kind that this build cannot read";
-  if (entry.size() - tail - 8 < kExpirySize) return "has no room for its expiry";
+  if (entry.size() - tail - 8 < kExpirySize) return "is too short to hold its expiry time";
   return nullptr;
 }
 

@@ -82,7 +82,7 @@ class TableVerifier {
     std::string key;
     block.CopyKey(j, &key);
     if (result_.entries > 0 && CompareInternal(key_, trailer_, key, entry.trailer) >= 0) {
-      return Error(Code::kCorruption, fmt::format("out of order: {} @ {} behind {} @ {}",
+      return Error(Code::kCorruption, fmt::format("out of order: {} @ {} after {} @ {}",
                                                   EscapeBytes(key), TrailerSeqno(entry.trailer),
                                                   EscapeBytes(key_), TrailerSeqno(trailer_)));
     }
@@ -91,7 +91,7 @@ class TableVerifier {
                    fmt::format("the index looks for {} in block {}", EscapeBytes(key), found));
     }
     if (!table_.filter_.MayContain(Hash64(key))) {
-      return Error(Code::kCorruption, fmt::format("the filter denies {}", EscapeBytes(key)));
+      return Error(Code::kCorruption, fmt::format("the filter wrongly excludes {}", EscapeBytes(key)));
     }
     Count(key, entry);
     key_ = std::move(key);
@@ -168,7 +168,7 @@ class TableVerifier {
     // Tables of older versions do not say.
     if (p.endings.count > 0 && p.endings != result_.endings) {
       ReportHere(
-          fmt::format("properties block: {} entries that end from {} to {}, found {}, {}, {}",
+          fmt::format("properties block: {} entries that expire from {} to {}, found {}, {}, {}",
                       p.endings.count, p.endings.first, p.endings.last, result_.endings.count,
                       result_.endings.first, result_.endings.last));
     }

@@ -114,7 +114,7 @@ void LogFiles::Remove(std::uint64_t number) const {
   // FAILPOINT: wal_remove
   const Status removed = Step("wal_remove", [&] { return fs_.RemoveFile(PathOf(number)); });
   if (!removed.ok()) {
-    logger_.Warning(fmt::format("retired log stays: {}", removed.error().message()));
+    logger_.Warning(fmt::format("could not remove an obsolete log: {}", removed.error().message()));
   }
 }
 

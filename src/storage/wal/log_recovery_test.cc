@@ -289,15 +289,15 @@ TEST_F(LogRecoveryTest, ALogThatWasUsedIsNeverIgnored) {
                                                HasSubstr("its header is damaged")));
 
   fs_.Bytes(name) = std::string(70'000, 'J');
-  EXPECT_THAT(Recover(fs_, {3}).error(), HasSubstr("neither empty nor the former life"));
+  EXPECT_THAT(Recover(fs_, {3}).error(), HasSubstr("neither empty nor the old contents"));
 
   // Another name: recovery would otherwise take it for a log that is being recycled.
   ASSERT_TRUE(fs_.WriteFileSynced(TestLogPath(7), sound).ok());
-  EXPECT_THAT(Recover(fs_, {7}).error(), HasSubstr("name it 000003.wal again"));
+  EXPECT_THAT(Recover(fs_, {7}).error(), HasSubstr("rename it back to 000003.wal"));
   ASSERT_TRUE(fs_.WriteFileSynced(TestLogPath(2), sound).ok());
-  EXPECT_THAT(Recover(fs_, {2}).error(), HasSubstr("name it 000003.wal again"));
+  EXPECT_THAT(Recover(fs_, {2}).error(), HasSubstr("rename it back to 000003.wal"));
   fs_.Bytes(TestLogPath(2))[kLogDataStart + 20] ^= 1;  // its second record is still there
-  EXPECT_THAT(Recover(fs_, {2}).error(), HasSubstr("name it 000003.wal again"));
+  EXPECT_THAT(Recover(fs_, {2}).error(), HasSubstr("rename it back to 000003.wal"));
 }
 
 TEST_F(LogRecoveryTest, ALogOfAnotherDatabaseIsRefused) {

@@ -61,8 +61,7 @@ Result<std::unique_ptr<UnstagedLog>> UnstagedLog::Open(std::unique_ptr<File> log
   if (ValidRecordBytes(identity, kLogStageStart, stage) > 0) {
     return Error(Code::kNotSupported,
                  unstaged->path() +
-                     ": a log without a stage, as older builds wrote them: open and close the "
-                     "database with such a build first");
+                     ": the log has an older format without a staging area: open and close the database with the build that wrote it first");
   }
   const std::uint64_t place = LoadFixed64(stage.data());
   ASSIGN_OR_RETURN(const std::uint64_t size, unstaged->log_->Size());

@@ -111,7 +111,7 @@ TEST_F(LogStageTest, ALogFromBeforeThereWereStagesIsRefused) {
   const RecoveryRun run = Recover(fs_, {3});
   ASSERT_FALSE(run.report.ok());
   EXPECT_EQ(run.report.error().code(), Code::kNotSupported);
-  EXPECT_THAT(run.error(), HasSubstr("000003.wal: a log without a stage"));
+  EXPECT_THAT(run.error(), HasSubstr("000003.wal: the log has an older format"));
 }
 
 // A log that is synced holds all of it, whether or not the last records have left the stage.
