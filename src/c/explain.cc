@@ -54,7 +54,8 @@ beachdb_error_t* beachdb_explain_scan(const beachdb_t* db,
   return Guarded([&]() -> Status {
     if (order != BEACHDB_SCAN_FORWARD && order != BEACHDB_SCAN_REVERSE) {
       return beachdb::Error(beachdb::Code::kInvalidArgument,
-                            "order is " + std::to_string(order) + ", expected BEACHDB_SCAN_FORWARD or BEACHDB_SCAN_REVERSE");
+                            "order is " + std::to_string(order) +
+                                ", expected BEACHDB_SCAN_FORWARD or BEACHDB_SCAN_REVERSE");
     }
     ASSIGN_OR_RETURN(const beachdb::ScanExplanation explanation,
                      db->db.ExplainScan(beachdb::ToIteratorOptions(options),

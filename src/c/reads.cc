@@ -133,7 +133,8 @@ beachdb_error_t* beachdb_lookup_bounded(const beachdb_t* db, const beachdb_read_
 beachdb_error_t* beachdb_lookups_status(const beachdb_lookups_t* lookups, size_t i) {
   return Guarded([&]() -> Status {
     if (i < lookups->lookups.size()) return lookups->lookups[i].status;
-    return beachdb::Error(beachdb::Code::kInvalidArgument, "the index is out of range: it must be less than the number of keys");
+    return beachdb::Error(beachdb::Code::kInvalidArgument,
+                          "the index is out of range: it must be less than the number of keys");
   });
 }
 

@@ -83,7 +83,8 @@ TEST_F(LoadKindsTest, TablesAreTakenByTheNamesOfTheirColumns) {
   ExpectLoaded("no names", "\"conch\",\"spiral\"\nwhelk,left-handed\n",
                {"--format", "csv", "--no-header"}, kShells);
   ExpectRefused("no names, and none denied", "conch,spiral\nwhelk,left-handed\n", kCsv,
-                "file:1: expected a header line with one column 'key' and one column 'value', found conch, spiral");
+                "file:1: expected a header line with one column 'key' and one column 'value', "
+                "found conch, spiral");
   ExpectRefused("a comma without quotes", "key,value\nconch,spiral\nwhelk,left, handed\n", kCsv,
                 "file:3: expected 2 columns, as in the first line, found 3");
   ExpectRefused("a quote without an end", "key,value\nconch,\"spiral\n", kCsv,

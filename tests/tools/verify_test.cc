@@ -203,7 +203,8 @@ TEST_F(DeepVerifyTest, OnePairOfFilesGivesOneLine) {
   const auto problems = Problems([](HandmadeDatabase& db) {
     db.AddTable(2, 4, {{"conch", 6, "too new"}, {"kelp", 6, "too"}, {"limpet", 3, "fine"}});
   });
-  EXPECT_THAT(problems, ElementsAre(HasSubstr("; the same applies to 1 more entries of these two tables")));
+  EXPECT_THAT(problems,
+              ElementsAre(HasSubstr("; the same applies to 1 more entries of these two tables")));
 }
 
 TEST_F(DeepVerifyTest, ARangeTombstoneBelowAnOlderVersionIsFound) {

@@ -127,7 +127,8 @@ Result<Failpoint> FindFor(std::string_view name, FailpointAction action) {
   ASSIGN_OR_RETURN(const Failpoint point, Find(name));
   if (!Fits(point.info().kind, action)) {
     return Refuse(std::string(name) + " is of the kind " +
-                  std::string(FailpointKindName(point.info().kind)) + ", which does not support that action");
+                  std::string(FailpointKindName(point.info().kind)) +
+                  ", which does not support that action");
   }
   return point;
 }

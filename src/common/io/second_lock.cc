@@ -69,8 +69,10 @@ Result<std::unique_ptr<FileLock>> LockDirectoryBeside(const PosixPath& path) {
   if (!held) return std::unique_ptr<FileLock>();  // a file system without such locks
   const std::string holder =
       told ? "pid " + std::to_string(range.l_len - 1) : std::string("another process");
-  return Error(Code::kBusy, ParentOf(path.whole) + ": the database is in use by " + holder +
-                                ", although its file LOCK was removed: close it there first, or open it read-only");
+  return Error(
+      Code::kBusy,
+      ParentOf(path.whole) + ": the database is in use by " + holder +
+          ", although its file LOCK was removed: close it there first, or open it read-only");
 }
 
 }  // namespace beachdb

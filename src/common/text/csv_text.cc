@@ -37,9 +37,10 @@ Result<std::string> ToField(std::string_view text) {
     return static_cast<unsigned char>(c) < 0x20 && c != '\t' && c != '\n' && c != '\r';
   });
   if (has_controls || !IsUtf8(text)) {
-    return Error(Code::kInvalidArgument,
-                 fmt::format("'{}' is binary data, which CSV cannot hold: use --format jsonl, tsv or hex",
-                             EscapeBytes(text)));
+    return Error(
+        Code::kInvalidArgument,
+        fmt::format("'{}' is binary data, which CSV cannot hold: use --format jsonl, tsv or hex",
+                    EscapeBytes(text)));
   }
   std::string field = IsComputed(text) ? "'" : "";
   field += text;
@@ -156,9 +157,12 @@ Result<CsvColumns> ColumnsByName(std::string_view header, std::string_view key,
   }
   std::string shown;
   for (const std::string& name : most) shown += (shown.empty() ? "" : ", ") + EscapeBytes(name, 40);
-  return Error(Code::kInvalidArgument,
-               fmt::format("expected a header line with one column '{}' and one column '{}', found {}: choose the columns with --key and --value, or pass --no-header if the first line is a record",
-                           EscapeBytes(key), EscapeBytes(value), shown.substr(0, 400)));
+  return Error(
+      Code::kInvalidArgument,
+      fmt::format(
+          "expected a header line with one column '{}' and one column '{}', found {}: choose the "
+          "columns with --key and --value, or pass --no-header if the first line is a record",
+          EscapeBytes(key), EscapeBytes(value), shown.substr(0, 400)));
 }
 
 Result<CsvColumns> FirstTwoColumns(std::string_view line, std::string_view separators) {

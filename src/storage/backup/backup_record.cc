@@ -160,9 +160,9 @@ Result<BackupRecord> DecodeBackupRecord(std::string_view text) {
   std::uint64_t version = 0;
   RETURN_IF_ERROR(lines.TakeNumber(kRecordLabel.substr(0, kRecordLabel.size() - 1), version));
   if (version != kVersion) {
-    return Error(
-        Code::kNotSupported,
-        fmt::format("the backup record has version {}, but this build reads {}", version, kVersion));
+    return Error(Code::kNotSupported,
+                 fmt::format("the backup record has version {}, but this build reads {}", version,
+                             kVersion));
   }
   BackupRecord record;
   RETURN_IF_ERROR(lines.TakeNumber("id", record.id));
@@ -178,8 +178,9 @@ Result<BackupRecord> DecodeBackupRecord(std::string_view text) {
     StoredFile table;
     RETURN_IF_ERROR(lines.TakeFile("table", table));
     if (!record.tables.empty() && table.number <= record.tables.back().number) {
-      return lines.Wrong(fmt::format("want a table number greater than {}", record.tables.back().number),
-                         std::to_string(table.number));
+      return lines.Wrong(
+          fmt::format("want a table number greater than {}", record.tables.back().number),
+          std::to_string(table.number));
     }
     record.tables.push_back(table);
   }

@@ -109,10 +109,10 @@ Result<std::vector<Creation::Missing>> Creation::FindMissing() {
 Status Creation::CheckSpace(const std::vector<Missing>& missing) const {
   ASSIGN_OR_RETURN(const std::uint64_t free, fs_.FreeSpace(repository_.directory()));
   if (free >= record_.new_bytes) return OkStatus();
-  return Error(Code::kNoSpace,
-               fmt::format("{}: not enough free space for {} new files of {}: only {} are free; prune old backups, or free space",
-                           repository_.directory(), missing.size() + 1,
-                           FormatBytes(record_.new_bytes), FormatBytes(free)));
+  return Error(Code::kNoSpace, fmt::format("{}: not enough free space for {} new files of {}: only "
+                                           "{} are free; prune old backups, or free space",
+                                           repository_.directory(), missing.size() + 1,
+                                           FormatBytes(record_.new_bytes), FormatBytes(free)));
 }
 
 template <typename Fill>
@@ -144,7 +144,8 @@ Status Creation::CopyTable(const Missing& table, CopyMeter& meter) {
     const std::string wrong = Difference(sum, {table.file.size, table.file.checksum});
     if (wrong.empty()) return OkStatus();
     return Error(Code::kCorruption,
-                 fmt::format("{}: {} according to the manifest: the database itself is damaged, so no backup was created; older backups are untouched",
+                 fmt::format("{}: {} according to the manifest: the database itself is damaged, so "
+                             "no backup was created; older backups are untouched",
                              source, wrong));
   });
 }

@@ -29,9 +29,12 @@ Result<PruneReport> PruneBackups(const std::string& repository, std::uint64_t ke
   }
   ASSIGN_OR_RETURN(Repository opened, Repository::OpenToPrune(WorldOf(options), repository));
   if (!opened.problems().empty()) {
-    return Error(Code::kCorruption,
-                 fmt::format("pruning backups: {}; nothing is removed, because the files that this backup needs are unknown: restore its record, or remove the record to discard the backup",
-                             opened.problems().front()));
+    return Error(
+        Code::kCorruption,
+        fmt::format(
+            "pruning backups: {}; nothing is removed, because the files that this backup needs are "
+            "unknown: restore its record, or remove the record to discard the backup",
+            opened.problems().front()));
   }
   PruneReport report;
   while (opened.records().size() > keep) {

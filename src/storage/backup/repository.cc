@@ -40,9 +40,9 @@ std::optional<std::uint64_t> ParseHalfRecordName(std::string_view name) {
 }
 
 Error NoRepository(const std::string& directory) {
-  return {Code::kInvalidArgument,
-          fmt::format("{} is not a backup repository (it has no file {}): check the path, or create a backup there first",
-                      directory, kRepositoryName)};
+  return {Code::kInvalidArgument, fmt::format("{} is not a backup repository (it has no file {}): "
+                                              "check the path, or create a backup there first",
+                                              directory, kRepositoryName)};
 }
 
 }  // namespace
@@ -113,7 +113,8 @@ Status Repository::CheckIsOne() const {
 Status Repository::Lock() {
   auto lock = fs_->Lock(JoinPath(directory_, kLockName));
   if (!lock.ok() && lock.error().code() == Code::kBusy) {
-    return Error(Code::kBusy, fmt::format("{}: another process or thread is creating or pruning backups here: try again when it has finished ({})",
+    return Error(Code::kBusy, fmt::format("{}: another process or thread is creating or pruning "
+                                          "backups here: try again when it has finished ({})",
                                           directory_, lock.error().message()));
   }
   if (!lock.ok()) return lock.error();
@@ -139,7 +140,8 @@ Status Repository::Make() {
         if (ours) continue;
       }
       return Error(Code::kInvalidArgument,
-                   fmt::format("{} is neither empty ({}) nor a backup repository (it has no file {}): name a directory that does not exist yet",
+                   fmt::format("{} is neither empty ({}) nor a backup repository (it has no file "
+                               "{}): name a directory that does not exist yet",
                                directory_, name, kRepositoryName));
     }
   }
@@ -182,8 +184,8 @@ Status Repository::ReadRecords() {
     ASSIGN_OR_RETURN(const std::string text, fs_->ReadFile(path, kRecordBytesMax));
     auto record = DecodeBackupRecord(text);
     if (record.ok() && record->id != *id) {
-      problems_.push_back(fmt::format("{}: this file is the record of backup {}: rename it to {}", path,
-                                      record->id, RecordName(record->id)));
+      problems_.push_back(fmt::format("{}: this file is the record of backup {}: rename it to {}",
+                                      path, record->id, RecordName(record->id)));
     } else if (record.ok()) {
       records_.push_back(std::move(*record));
     } else {

@@ -78,8 +78,7 @@ Status Restore::RefuseUsed() {
   };
   if (has(kRestoringName) && !has(kCurrentName)) {
     return Error(Code::kInvalidArgument,
-                 directory_ + " holds an incomplete restore (" +
-                     std::string(kRestoringName) +
+                 directory_ + " holds an incomplete restore (" + std::string(kRestoringName) +
                      "): remove the directory, or name one that does not exist yet");
   }
   return Error(Code::kInvalidArgument, directory_ + " is not empty (" + names.front() +
@@ -113,8 +112,8 @@ Result<LoadedManifest> Restore::ReadManifest(CopyMeter& meter) const {
             [](const StoredFile& a, const StoredFile& b) { return a.number < b.number; });
   if (tables != record_.tables) {
     return Damaged(stored, StoredKind::kManifest,
-                   fmt::format("it names {} tables, which differ from the tables listed in {}", tables.size(),
-                               repository_.RecordPath(record_.id)));
+                   fmt::format("it names {} tables, which differ from the tables listed in {}",
+                               tables.size(), repository_.RecordPath(record_.id)));
   }
   meter.AddFile();
   return loaded;

@@ -55,7 +55,9 @@ class Checkpoint {
     if (linked.ok()) linked_.push_back(name);
     if (linked.ok() || linked.error().code() != Code::kNotSupported) return linked;
     return Error(Code::kIoError, linked.error().message() +
-                                     ": a checkpoint shares the files of its database, so it must be on the same file system, which must support hard links: to copy the database elsewhere, make a backup instead");
+                                     ": a checkpoint shares the files of its database, so it must "
+                                     "be on the same file system, which must support hard links: "
+                                     "to copy the database elsewhere, make a backup instead");
   }
   // After it CURRENT is there, or whether it is is unknown: nothing may be taken away.
   Status Finish(const ManifestState& state, std::uint64_t next_file_number) {

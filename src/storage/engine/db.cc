@@ -328,7 +328,8 @@ std::uint64_t Iterator::expires_at_ms() const { return impl_->expires_at().Ms();
 Status Iterator::status() const {
   if (impl_ != nullptr) return impl_->status();
   return Error(Code::kShutDown,
-               "the database was closed, or this process was forked after opening it: open it again in this process");
+               "the database was closed, or this process was forked after opening it: open it "
+               "again in this process");
 }
 
 }  // namespace beachdb

@@ -123,7 +123,8 @@ Result<std::unique_ptr<Engine>> Engine::OpenReadOnly(const std::string& director
     if (believed) return error;
     if (tries == kTriesMax) {
       return Error(Code::kBusy,
-                   fmt::format("the writer changed the database during each of {} attempts to open it: try again when the writer is less busy; last error: {}",
+                   fmt::format("the writer changed the database during each of {} attempts to open "
+                               "it: try again when the writer is less busy; last error: {}",
                                tries, error.message()));
     }
     before = error.message();

@@ -166,10 +166,11 @@ class TreeCheck {
       }
     }
     for (const auto& [files, complaint] : complaints_) {
-      report.problems.push_back(complaint.more == 0
-                                    ? complaint.text
-                                    : fmt::format("{}; the same applies to {} more entries of these two tables",
-                                                  complaint.text, complaint.more));
+      report.problems.push_back(
+          complaint.more == 0
+              ? complaint.text
+              : fmt::format("{}; the same applies to {} more entries of these two tables",
+                            complaint.text, complaint.more));
     }
   }
 

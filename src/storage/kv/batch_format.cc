@@ -28,10 +28,13 @@ const char* ValueFault(Kind kind, std::string_view key, std::string_view value) 
   };
   switch (kind) {
     case Kind::kDeleteRange:
-      return is_key(value) && key < value ? nullptr : "the end of the range must be a valid key greater than its begin";
+      return is_key(value) && key < value
+                 ? nullptr
+                 : "the end of the range must be a valid key greater than its begin";
     case Kind::kPutExpiring:
     case Kind::kPutExpiringMs:
-      return value.size() >= kExpirySize ? nullptr : "the value is too short to hold its expiry time";
+      return value.size() >= kExpirySize ? nullptr
+                                         : "the value is too short to hold its expiry time";
     case Kind::kGuard:
       break;
     case Kind::kDelete:

@@ -32,9 +32,10 @@ Status StateBuilder::Apply(const VersionEdit& edit) {
   RETURN_IF_ERROR(ApplyNumbers(edit));
   for (const auto& [level, file] : edit.added) {
     if (file.number >= next_file_number_) {
-      return Error(Code::kCorruption, "table " + std::to_string(file.number) +
-                                          " is added, but its number must be below the next file number " +
-                                          std::to_string(next_file_number_));
+      return Error(Code::kCorruption,
+                   "table " + std::to_string(file.number) +
+                       " is added, but its number must be below the next file number " +
+                       std::to_string(next_file_number_));
     }
     if (file.largest_seqno > numbers_.last_seqno) {
       return Error(Code::kCorruption, "table " + std::to_string(file.number) + " reaches seqno " +

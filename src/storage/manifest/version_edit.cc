@@ -169,8 +169,9 @@ Status TakeEndings(FieldReader& in, const FileMetadata& file, Endings& endings) 
   RETURN_IF_ERROR(in.TakeVarint("last expiry time", endings.last));
   if (endings.count > file.entries - file.tombstones || endings.first > endings.middle ||
       endings.middle > endings.last) {
-    return in.Damage("impossible expiry times of entries: " + std::to_string(endings.count) + " from " +
-                     std::to_string(endings.first) + " to " + std::to_string(endings.last));
+    return in.Damage("impossible expiry times of entries: " + std::to_string(endings.count) +
+                     " from " + std::to_string(endings.first) + " to " +
+                     std::to_string(endings.last));
   }
   return OkStatus();
 }
@@ -180,7 +181,8 @@ Status TakeDeadNote(FieldReader& in, std::vector<VersionEdit::Added>& added) {
   RETURN_IF_ERROR(in.TakeVarint("added table", i));
   if (i >= added.size() || HasDeadNote(added[i].file)) {
     return in.Damage("a note on added table " + std::to_string(i) + " of " +
-                     std::to_string(added.size()) + ": there is no such table, or it already has a note");
+                     std::to_string(added.size()) +
+                     ": there is no such table, or it already has a note");
   }
   FileMetadata& file = added[i].file;
   RETURN_IF_ERROR(in.TakeVarint("range-deleted entries", file.range_deleted));

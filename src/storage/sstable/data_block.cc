@@ -42,7 +42,8 @@ Result<Shape> ReadShape(std::string_view raw) {
   shape.prefix_size = LoadFixed32(raw.data() + 4);
   shape.width = static_cast<unsigned char>(raw[8]);
   if ((shape.width != 2 && shape.width != 4) || raw.substr(9, 3) != std::string_view("\0\0\0", 3)) {
-    return Bad(fmt::format("offset width {} is invalid, or the padding after it is not zero", shape.width));
+    return Bad(fmt::format("offset width {} is invalid, or the padding after it is not zero",
+                           shape.width));
   }
   if (shape.entries == 0 || shape.prefix_size > kMaxKeySize) {
     return Bad(fmt::format("{} entries, prefix of {} bytes", shape.entries, shape.prefix_size));

@@ -95,7 +95,8 @@ Result<IndexEntry> IndexBlockReader::Next() {
 Status IndexBlockReader::Finish() const {
   if (rest_.empty()) return OkStatus();
   return Error(Code::kCorruption,
-               fmt::format("index block: {} bytes are left over after the {} entries", rest_.size(), position_));
+               fmt::format("index block: {} bytes are left over after the {} entries", rest_.size(),
+                           position_));
 }
 
 }  // namespace beachdb

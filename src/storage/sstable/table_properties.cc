@@ -224,7 +224,8 @@ Result<TableProperties> DecodeTableProperties(std::string_view contents) {
     if (!GetVarint32(contents, tag) || !GetLengthPrefixed(contents, value)) {
       return BadProperties(previous, "is followed by a malformed one");
     }
-    if (tag <= previous) return BadProperties(tag, fmt::format("is out of order after tag {}", previous));
+    if (tag <= previous)
+      return BadProperties(tag, fmt::format("is out of order after tag {}", previous));
     previous = tag;
     if (tag <= kLastTag) RETURN_IF_ERROR(SetProperty(properties, static_cast<Tag>(tag), value));
   }

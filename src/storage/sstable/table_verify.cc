@@ -91,7 +91,8 @@ class TableVerifier {
                    fmt::format("the index looks for {} in block {}", EscapeBytes(key), found));
     }
     if (!table_.filter_.MayContain(Hash64(key))) {
-      return Error(Code::kCorruption, fmt::format("the filter wrongly excludes {}", EscapeBytes(key)));
+      return Error(Code::kCorruption,
+                   fmt::format("the filter wrongly excludes {}", EscapeBytes(key)));
     }
     Count(key, entry);
     key_ = std::move(key);

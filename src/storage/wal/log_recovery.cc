@@ -149,8 +149,11 @@ Result<bool> Recovery::IsUnused(LogReader& log, std::uint64_t number, FirstRecor
   ASSIGN_OR_RETURN(const bool any, log.Next(record));
   const bool garbage = may_be == FirstRecord::kAnyGarbage;
   if (any || (!garbage && !MayBeUnused(log.stop(), number))) {
-    return Error(Code::kCorruption, fmt::format("{}; and what follows is neither empty nor the old contents of a recycled log: {}",
-                                                why, log.stop().message));
+    return Error(
+        Code::kCorruption,
+        fmt::format(
+            "{}; and what follows is neither empty nor the old contents of a recycled log: {}", why,
+            log.stop().message));
   }
   logger_.Info(fmt::format("{}: no record in it: never used, ignored", LogName(number)));
   RARE_BRANCH("log_never_used");
@@ -174,18 +177,18 @@ Status Recovery::CheckNotMisnamed(const FileIdentity& found, std::uint64_t numbe
     if (!misnamed) RARE_BRANCH("log_recycled_name_lost");
   }
   if (!misnamed) return OkStatus();
-  return Error(Code::kCorruption,
-               fmt::format("{}: its header names file {}: the file was renamed; rename it back to {}",
-                           path, found.number, LogName(found.number)));
+  return Error(
+      Code::kCorruption,
+      fmt::format("{}: its header names file {}: the file was renamed; rename it back to {}", path,
+                  found.number, LogName(found.number)));
 }
 
 Status Recovery::TakeFirst(const LogRecord& record, std::uint64_t number) {
   if (Continues(record.first_seqno)) {
     if (hole_.has_value()) {
       RARE_BRANCH("log_hole_of_earlier_recovery");
-      logger_.Info(
-          fmt::format("{}: {} records after offset {} were dropped by an earlier recovery",
-                      hole_->file, dropped_, hole_->offset));
+      logger_.Info(fmt::format("{}: {} records after offset {} were dropped by an earlier recovery",
+                               hole_->file, dropped_, hole_->offset));
       hole_.reset();
       dropped_ = 0;
     }

@@ -61,7 +61,8 @@ Result<std::unique_ptr<UnstagedLog>> UnstagedLog::Open(std::unique_ptr<File> log
   if (ValidRecordBytes(identity, kLogStageStart, stage) > 0) {
     return Error(Code::kNotSupported,
                  unstaged->path() +
-                     ": the log has an older format without a staging area: open and close the database with the build that wrote it first");
+                     ": the log has an older format without a staging area: open and close the "
+                     "database with the build that wrote it first");
   }
   const std::uint64_t place = LoadFixed64(stage.data());
   ASSIGN_OR_RETURN(const std::uint64_t size, unstaged->log_->Size());
