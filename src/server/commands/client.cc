@@ -15,6 +15,8 @@
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
+#include "service/errors.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 namespace {

@@ -13,6 +13,7 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/command_docs.h"
+#include "service/errors.h"
 
 namespace beachdb::service {
 namespace {

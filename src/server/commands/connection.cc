@@ -7,7 +7,9 @@
 #include "commands/client.h"
 #include "commands/table.h"
 #include "service/call.h"
+#include "service/errors.h"
 #include "service/session.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 namespace {

@@ -9,6 +9,7 @@
 #include "commands/ranges.h"
 #include "commands/table.h"
 #include "service/call.h"
+#include "service/errors.h"
 
 namespace beachdb::service {
 namespace {

@@ -9,6 +9,8 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "commands/table.h"
+#include "service/errors.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 namespace {

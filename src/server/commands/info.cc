@@ -10,6 +10,7 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/metric_export.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 namespace {

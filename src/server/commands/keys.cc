@@ -9,6 +9,7 @@
 #include "commands/table.h"
 #include "protocol/dump_payload.h"
 #include "service/call.h"
+#include "service/errors.h"
 
 namespace beachdb::service {
 namespace {

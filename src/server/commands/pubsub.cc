@@ -10,6 +10,7 @@
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
+#include "service/errors.h"
 #include "service/session.h"
 
 namespace beachdb::service {

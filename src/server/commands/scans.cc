@@ -11,6 +11,7 @@
 #include "commands/sliced_glob.h"
 #include "commands/table.h"
 #include "service/call.h"
+#include "service/errors.h"
 
 namespace beachdb::service {
 namespace {

@@ -11,8 +11,11 @@
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
+#include "service/errors.h"
 #include "service/metric_export.h"
+#include "service/relaxed.h"
 #include "service/session.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 namespace {

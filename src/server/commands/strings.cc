@@ -6,6 +6,7 @@
 #include "commands/expiry.h"
 #include "commands/table.h"
 #include "service/call.h"
+#include "service/errors.h"
 
 namespace beachdb::service {
 namespace {

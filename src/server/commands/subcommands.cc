@@ -8,6 +8,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "service/command_docs.h"
+#include "service/errors.h"
 
 namespace beachdb::service {
 namespace {

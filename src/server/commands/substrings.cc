@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "commands/table.h"
 #include "service/call.h"
+#include "service/errors.h"
 
 namespace beachdb::service {
 namespace {

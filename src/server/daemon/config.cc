@@ -12,6 +12,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "service/errors.h"
 
 namespace beachdb::server {
 namespace {

@@ -5,7 +5,9 @@
 
 #include "base/try.h"
 #include "protocol/frame.h"
+#include "service/errors.h"
 #include "service/evaluator.h"
+#include "service/time_units.h"
 
 namespace beachdb::server {
 namespace {

@@ -18,6 +18,8 @@
 #include "daemon/log_writer.h"
 #include "daemon/process.h"
 #include "daemon/usage.h"
+#include "service/errors.h"
+#include "service/time_units.h"
 #include "text/encodings.h"
 
 namespace beachdb::server {

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "service/time_units.h"
+
 namespace beachdb::server {
 namespace {
 

@@ -9,6 +9,8 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
+#include "service/time_units.h"
+
 namespace beachdb::server {
 namespace {
 

@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "base/utf8.h"
+#include "service/errors.h"
 
 namespace beachdb::server {
 

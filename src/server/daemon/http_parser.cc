@@ -8,6 +8,7 @@
 #include <boost/beast/http/basic_parser.hpp>
 
 #include "base/strings.h"
+#include "service/errors.h"
 #include "text/encodings.h"
 
 namespace beachdb::server {

@@ -13,9 +13,11 @@
 #include "protocol/answer.h"
 #include "protocol/frame.h"
 #include "protocol/words.h"
+#include "service/errors.h"
 #include "service/evaluator.h"
 #include "service/metric_export.h"
 #include "service/session.h"
+#include "service/time_units.h"
 
 namespace beachdb::server {
 namespace {

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/try.h"
+#include "service/errors.h"
+#include "service/time_units.h"
 
 namespace beachdb::server {
 namespace {

@@ -16,6 +16,7 @@
 #include <iostream>
 
 #include "io/posix_error.h"
+#include "service/time_units.h"
 
 namespace beachdb::server {
 namespace {

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/try.h"
+#include "service/time_units.h"
 
 namespace beachdb::server {
 namespace {

@@ -7,6 +7,7 @@
 
 #include "base/try.h"
 #include "commands/table.h"
+#include "service/relaxed.h"
 
 namespace beachdb::server {
 

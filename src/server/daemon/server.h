@@ -21,6 +21,7 @@
 #include "daemon/workers.h"
 #include "net/network.h"
 #include "net/tls.h"
+#include "service/relaxed.h"
 #include "service/service.h"
 
 namespace beachdb::server {

@@ -13,6 +13,7 @@
 #include "net/network.h"
 #include "service/fair_queue.h"
 #include "service/pipeline.h"
+#include "service/relaxed.h"
 #include "service/service.h"
 
 namespace beachdb::server {

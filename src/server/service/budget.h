@@ -15,8 +15,9 @@
 #include <memory>
 #include <utility>
 
-#include "service/command_spec.h"
-#include "service/settings.h"
+#include "beachdb/result.h"
+#include "service/errors.h"
+#include "service/relaxed.h"
 
 namespace beachdb::service {
 

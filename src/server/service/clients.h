@@ -13,7 +13,7 @@
 
 #include "base/mutex.h"
 #include "service/command_spec.h"
-#include "service/settings.h"
+#include "service/relaxed.h"
 
 namespace beachdb::service {
 

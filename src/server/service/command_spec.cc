@@ -5,9 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/format.h>
-
 #include "protocol/words.h"
+#include "service/errors.h"
 
 namespace beachdb::service {
 
@@ -19,10 +18,6 @@ const CommandSpec* CommandTable::Find(std::string_view name) const {
   constexpr std::size_t kLongerThanAny = 32;
   const auto found = by_name_.find(protocol::Lower(name.substr(0, kLongerThanAny)));
   return found == by_name_.end() ? nullptr : found->second;
-}
-
-Error WrongArity(std::string_view spec) {
-  return InvalidArgument(fmt::format("wrong number of arguments for '{}' command", spec));
 }
 
 bool FitsArity(int arity, Arguments args) {

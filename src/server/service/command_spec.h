@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <span>
-#include <string>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -92,16 +91,5 @@ class CommandTable {
   const std::vector<CommandSpec> commands_;
   std::unordered_map<std::string_view, const CommandSpec*> by_name_;
 };
-
-// The errors of commands. A client may send again what was refused, and it has not been applied.
-inline Error InvalidArgument(std::string message) {
-  return {Code::kInvalidArgument, std::move(message)};
-}
-inline Error Refused(const std::string& why) { return {Code::kBusy, "TRYAGAIN " + why}; }
-inline Error Unknown(const std::string& why) {
-  return {Code::kIoError, "UNKNOWN the write may or may not have been applied: " + why};
-}
-inline Error SyntaxError() { return InvalidArgument("syntax error"); }
-Error WrongArity(std::string_view spec);
 
 }  // namespace beachdb::service

@@ -1,5 +1,7 @@
 #include "service/cursors.h"
 
+#include "service/errors.h"
+
 namespace beachdb::service {
 
 std::uint64_t ScanCursors::Remember(std::string key, std::size_t bytes_max) {

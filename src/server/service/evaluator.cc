@@ -6,6 +6,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "service/call.h"
+#include "service/errors.h"
 
 namespace beachdb::service {
 

@@ -22,6 +22,7 @@
 
 #include "beachdb/db.h"
 #include "service/pipeline.h"
+#include "service/relaxed.h"
 #include "service/service.h"
 #include "service/work.h"
 #include "service/write_set.h"

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/try.h"
+#include "service/time_units.h"
 #include "service/work.h"
 
 namespace beachdb::service {

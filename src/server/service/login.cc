@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "protocol/words.h"
+#include "service/errors.h"
 #include "service/service.h"
 
 namespace beachdb::service {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "service/command_spec.h"
+#include "service/relaxed.h"
 #include "service/users.h"
 
 namespace beachdb::service {

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/json_object.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "service/command_spec.h"
 #include "service/rates.h"
-#include "service/settings.h"
+#include "service/relaxed.h"
 #include "service/stats_baseline.h"
 
 namespace beachdb::service {

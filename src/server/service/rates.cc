@@ -1,6 +1,6 @@
 #include "service/rates.h"
 
-#include "service/settings.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "service/errors.h"
 
 namespace beachdb::service {
 namespace {

@@ -17,6 +17,7 @@
 #include "service/health.h"
 #include "service/key_counts.h"
 #include "service/metrics.h"
+#include "service/relaxed.h"
 #include "service/settings.h"
 #include "service/slow_log.h"
 #include "service/users.h"

@@ -8,6 +8,8 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "protocol/words.h"
+#include "service/errors.h"
+#include "service/time_units.h"
 #include "service/watches.h"
 
 namespace beachdb::service {

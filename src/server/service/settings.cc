@@ -10,6 +10,8 @@
 
 #include "base/strings.h"
 #include "protocol/words.h"
+#include "service/relaxed.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 namespace {

@@ -4,39 +4,17 @@
 // Thread safety: numbers may be read and set by any thread; texts stay as they were at the start.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include "beachdb/result.h"
+#include "service/relaxed.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 
-// A number that threads share, and by which they order nothing.
-class Relaxed {
- public:
-  Relaxed(std::uint64_t value = 0) : value_(value) {}  // NOLINT(*-explicit-*)
-  Relaxed(const Relaxed& other) : value_(other) {}
-  Relaxed& operator=(const Relaxed& other) {
-    value_.store(other, std::memory_order_relaxed);
-    return *this;
-  }
-  // NOLINTNEXTLINE(*-explicit-*)
-  operator std::uint64_t() const { return value_.load(std::memory_order_relaxed); }
-  std::uint64_t Add(std::uint64_t n = 1) {
-    return value_.fetch_add(n, std::memory_order_relaxed) + n;
-  }
-  void Subtract() { Add(UINT64_MAX); }
-
- private:
-  std::atomic<std::uint64_t> value_;
-};
-
-inline constexpr std::uint64_t kMillisecond = 1'000'000;  // nanoseconds, as all durations here
-inline constexpr std::uint64_t kSecond = 1000 * kMillisecond;
-inline constexpr std::uint64_t kForEver = UINT64_MAX;
 inline constexpr std::uint64_t kPortOff = 65536;
 
 // settings.cc says what each is for.

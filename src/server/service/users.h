@@ -15,7 +15,7 @@
 #include "base/mutex.h"
 #include "beachdb/result.h"
 #include "service/keyspace.h"
-#include "service/settings.h"
+#include "service/relaxed.h"
 
 namespace beachdb::service {
 

@@ -19,6 +19,8 @@
 
 #include "base/mutex.h"
 #include "service/budget.h"
+#include "service/relaxed.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 

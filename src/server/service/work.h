@@ -9,6 +9,7 @@
 #include <cstdint>
 
 #include "service/settings.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 
