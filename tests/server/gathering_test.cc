@@ -34,7 +34,7 @@ TEST_F(GatheringTest, WritesLeaveTogetherAtALullWhichIsLongerAmongReaders) {
   EXPECT_EQ(Serve(8, 8), 0u);
   EXPECT_GT(gathering.timeout(), 0u);
   EXPECT_EQ(Serve(0), 2u);
-  EXPECT_EQ(gathering.timeout(), service::kForEver);
+  EXPECT_EQ(gathering.timeout(), service::kForever);
 }
 
 TEST_F(GatheringTest, WithoutALullTimeOrWorkEndsTheWait) {

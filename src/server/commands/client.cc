@@ -195,7 +195,7 @@ Status SetOwnField(Call& call, Field ClientInfo::*field, const Field& value) {
                     field](const Field& to) {
     clients.Update(id, [&](ClientInfo& info) { info.*field = to; });
   };
-  call.OnRollback([set, before = call.service.clients.CardOf(call.pipeline.connection).*field] {
+  call.OnRollback([set, before = call.service.clients.InfoOf(call.pipeline.connection).*field] {
     set(before);
   });
   set(value);
@@ -231,7 +231,7 @@ Status RunClientCommand(Call& call) {
     return Call::Replied(call.reply.Bytes("prefixes").Array(0));
   }
   if (subcommand == "info" || subcommand == "getname") {
-    const ClientInfo own = call.service.clients.CardOf(call.pipeline.connection);
+    const ClientInfo own = call.service.clients.InfoOf(call.pipeline.connection);
     if (subcommand == "getname")
       return call.ReplyValue(own.name.empty() ? Found() : Value{own.name});
     return Call::Replied(call.reply.Text(ClientLine(own, call.service.clock.MonotonicNanos())));

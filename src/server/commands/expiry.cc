@@ -50,8 +50,8 @@ Status Expire(Call& call) {
   ASSIGN_OR_RETURN(const std::uint64_t end, ParseAnyExpiry(call, 2, kForm));
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   if (!value) return call.ReplyInteger(0);
-  const std::uint64_t before = value->expires_at_ms != 0 ? value->expires_at_ms : kForEver;
-  if ((nx && before != kForEver) || (xx && before == kForEver) || (gt && end <= before) ||
+  const std::uint64_t before = value->expires_at_ms != 0 ? value->expires_at_ms : kForever;
+  if ((nx && before != kForever) || (xx && before == kForever) || (gt && end <= before) ||
       (lt && end >= before)) {
     return call.ReplyInteger(0);
   }

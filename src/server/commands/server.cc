@@ -193,7 +193,7 @@ Status Shutdown(Call& call) {
   }
   if (save && no_save) return SyntaxError();
   call.service.logger.Info("SHUTDOWN from " +
-                           call.service.clients.CardOf(call.pipeline.connection).address);
+                           call.service.clients.InfoOf(call.pipeline.connection).address);
   call.service.host.AskToStop();
   call.session().over = true;
   return call.pipeline.dialect == protocol::Dialect::kNative ? call.ReplyOk() : OkStatus();

@@ -18,7 +18,7 @@ Status WatchKey(Call& call, std::size_t i) {
   RETURN_IF_ERROR(call.Spend(4 * kEntryWork));  // the insertions into the table
   Watch& watch = *call.command.watch;
   if (value && value->expires_at_ms != 0)
-    watch.first_end_ms = std::min(watch.first_end_ms, value->expires_at_ms);
+    watch.first_expiry_ms = std::min(watch.first_expiry_ms, value->expires_at_ms);
   return call.writes().WatchKey(watch, call.args[i],
                                 value ? Watches::KeyState::kPresent : Watches::KeyState::kAbsent);
 }
@@ -32,7 +32,7 @@ Status WatchKeys(Call& call) {
 Status Exec(Call& call) {
   const Watch* const watch = call.command.watch.get();
   if (watch != nullptr && (watch->touches > 0 || watch->broken ||
-                           std::cmp_less_equal(watch->first_end_ms, call.now_ms()))) {
+                           std::cmp_less_equal(watch->first_expiry_ms, call.now_ms()))) {
     return Call::Replied(call.reply.NullArray());
   }
   call.reply.Array(call.command.members);

@@ -14,7 +14,7 @@ namespace {
 
 using protocol::Dialect;
 using service::Budget;
-using service::kForEver;
+using service::kForever;
 using service::kMillisecond;
 using service::kSecond;
 using service::Pipeline;
@@ -37,7 +37,7 @@ void Consume(std::string& buffer, std::size_t& used) {
 }
 
 std::uint64_t Later(std::uint64_t now, std::uint64_t nanos) {
-  return now + std::min(nanos, kForEver - now);
+  return now + std::min(nanos, kForever - now);
 }
 
 }  // namespace
@@ -76,7 +76,7 @@ void Connection::Receive() {
     if (got.error().code() == Code::kShutDown) return;
     if (shaking_hands_) service_.metrics.protocol_errors.Add();
     service_.logger.Log(LogLevel::kDebug,
-                        service_.clients.CardOf(id()).address + ": " + got.error().message());
+                        service_.clients.InfoOf(id()).address + ": " + got.error().message());
     return LosePeer();
   }
   if (shaking_hands_ && !stream_->shaking_hands()) {
@@ -210,13 +210,13 @@ bool Connection::Dispatch() {
     pipeline.next = pipeline.commands().size();
     return true;
   }
-  if (loop_.stopping_since) return refuse(service::Refused("the server is stopping"));
+  if (loop_.stopping_since) return refuse(service::TryAgain("the server is stopping"));
   if (pipeline.route == Route::kScan ||
       (pipeline.route == Route::kRead && pipeline.lookups() > 0)) {
     if (!loop_.barrier && !barrier_) loop_.barrier = service_.log.AskBarrier();
     if (!barrier_) barrier_ = {*loop_.barrier, Later(loop_.now, pipeline.timeout)};
     if (!service_.log.HasPassed(barrier_->number)) {
-      return loop_.now >= barrier_->deadline && refuse(service::Refused("the deadline has passed"));
+      return loop_.now >= barrier_->deadline && refuse(service::TryAgain("the deadline has passed"));
     }
     barrier_.reset();
   }
@@ -351,7 +351,7 @@ void Connection::Account() {
 
 std::uint64_t Connection::due() const {
   std::uint64_t due =
-      barrier_ && !paused_ && phase_ == Phase::kOpen ? barrier_->deadline : kForEver;
+      barrier_ && !paused_ && phase_ == Phase::kOpen ? barrier_->deadline : kForever;
   for (const InFlight& trip : in_flight_) due = std::min(due, trip.deadline);
   return due;
 }
@@ -359,8 +359,8 @@ std::uint64_t Connection::due() const {
 bool Connection::AnswerTimedOut() {
   const auto answer_if_late = [this](const InFlight& trip) {
     if (trip.deadline > loop_.now) return false;
-    const Error refused = service::Refused("the deadline has passed");
-    const Error unknown = service::Unknown("its deadline has passed while it was under way");
+    const Error refused = service::TryAgain("the deadline has passed");
+    const Error unknown = service::UnknownOutcome("its deadline has passed while it was under way");
     RefuseFrom(*trip.pipeline, trip.from, refused, trip.pipeline->Abandon() ? refused : unknown);
     session_.NoteLate(*trip.pipeline, trip.from, trip.sent, loop_.now);
     service_.metrics.deadlines_passed.Add(trip.pipeline->commands().size() - trip.from);
@@ -386,7 +386,7 @@ bool Connection::DropIfStalled() {
   }
   if (why == nullptr) return false;
   service_.metrics.dropped_stalled.Add();
-  service_.logger.Info("dropping " + service_.clients.CardOf(id()).address + ", which " + why +
+  service_.logger.Info("dropping " + service_.clients.InfoOf(id()).address + ", which " + why +
                        " within stall-timeout");
   Drop();
   return true;

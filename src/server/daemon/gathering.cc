@@ -43,7 +43,7 @@ void Gathering::Sift(LoopState& loop, std::size_t served) {
 }
 
 std::uint64_t Gathering::timeout() const {
-  if (kept_.empty()) return service::kForEver;
+  if (kept_.empty()) return service::kForever;
   return readers_queue_ ? kLullAmongReaders : 0;
 }
 

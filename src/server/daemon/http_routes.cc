@@ -175,7 +175,7 @@ bool IsPublicPath(std::string_view path) {
 }
 
 Status CheckDeadline(const service::Service& service, std::uint64_t deadline) {
-  return service.clock.MonotonicNanos() > deadline ? service::Refused("the deadline has passed")
+  return service.clock.MonotonicNanos() > deadline ? service::TryAgain("the deadline has passed")
                                                    : OkStatus();
 }
 

@@ -168,7 +168,7 @@ void HttpServer::Sweep(std::uint64_t now) {
       PoolFor(job->request).Cancel(job);
       --waiting_jobs_;
       service_.metrics.deadlines_passed.Add();
-      connection.Answer(HttpError(503, service::Refused("the deadline has passed").ToString()));
+      connection.Answer(HttpError(503, service::TryAgain("the deadline has passed").ToString()));
       Settle(current->first);
     } else {
       connections_.erase(current);

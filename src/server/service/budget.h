@@ -39,7 +39,7 @@ class Budget {
     return RefusalError();
   }
   static Error RefusalError() {
-    return Refused(
+    return TryAgain(
         "clients hold too much of client-memory for this request; retry, send less at once, or "
         "raise that option");
   }

@@ -114,7 +114,7 @@ Status Call::ForEachKey(Result<bool> (*visit)(Call&, std::size_t),
 Status Call::RequireUnboundedPool() {
   evaluator_.needs_ = WorkClass::kUnbounded;
   return pipeline.work_class == WorkClass::kUnbounded ? OkStatus()
-                                                      : Refused("the command must wait");
+                                                      : TryAgain("the command must wait");
 }
 
 Result<std::string*> Call::NewBuffer(std::size_t bytes) {

@@ -91,7 +91,7 @@ class Clients {
     cards_.erase(id);
   }
   // Returns an empty card if the connection is closed.
-  ClientInfo CardOf(std::uint64_t id) const EXCLUDES(mu_) {
+  ClientInfo InfoOf(std::uint64_t id) const EXCLUDES(mu_) {
     MutexLock lock(mu_);
     return cards_.contains(id) ? cards_.at(id) : ClientInfo{id};
   }

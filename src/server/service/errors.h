@@ -14,9 +14,9 @@ inline Error InvalidArgument(std::string message) {
   return {Code::kInvalidArgument, std::move(message)};
 }
 // Returns a TRYAGAIN error. It promises that the request was not applied, so it is safe to retry.
-inline Error Refused(const std::string& why) { return {Code::kBusy, "TRYAGAIN " + why}; }
+inline Error TryAgain(const std::string& why) { return {Code::kBusy, "TRYAGAIN " + why}; }
 // Returns an UNKNOWN error, for a write that may or may not have been applied.
-inline Error Unknown(const std::string& why) {
+inline Error UnknownOutcome(const std::string& why) {
   return {Code::kIoError, "UNKNOWN the write may or may not have been applied: " + why};
 }
 inline Error SyntaxError() { return InvalidArgument("syntax error"); }

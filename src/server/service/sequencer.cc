@@ -14,7 +14,7 @@ namespace {
 // Whatever has caused it, it says that the command was not applied.
 Error RefusalFor(const Error& cause) {
   const bool lasting = cause.code() == Code::kNoSpace || cause.code() == Code::kShutDown;
-  return lasting ? cause : Refused(cause.ToString());
+  return lasting ? cause : TryAgain(cause.ToString());
 }
 
 }  // namespace
@@ -209,7 +209,7 @@ bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {
       }
       const Error& why = result.why.error();
       pipeline.Refuse(pipeline.next,
-                      *effect == Effect::kUnknown ? Unknown(why.ToString()) : RefusalFor(why),
+                      *effect == Effect::kUnknown ? UnknownOutcome(why.ToString()) : RefusalFor(why),
                       pipeline.replies);
       pipeline.next = pipeline.After(pipeline.next);
     }

@@ -93,7 +93,7 @@ void Session::Certify(std::string name) {
 const std::shared_ptr<FailedLogins>& Session::failed_logins() {
   if (failed_logins_ == nullptr)
     failed_logins_ =
-        std::make_shared<FailedLogins>(FailedLogins{service_.clients.CardOf(id_).address});
+        std::make_shared<FailedLogins>(FailedLogins{service_.clients.InfoOf(id_).address});
   return failed_logins_;
 }
 
@@ -185,7 +185,7 @@ Status Session::ReserveMemory(const CommandSpec& spec, Arguments args, Pipeline&
 bool Session::Fit(Pipeline& pipeline, Route route, const protocol::Request& request) {
   std::uint64_t timeout = request.deadline_ms != 0 ? request.deadline_ms * kMillisecond : deadline;
   if (timeout == 0)
-    timeout = route == Route::kMaintenance ? kForEver : std::uint64_t{service_.settings.deadline};
+    timeout = route == Route::kMaintenance ? kForever : std::uint64_t{service_.settings.deadline};
   const bool unordered = request.unordered && route < Route::kPassword && transaction_ == nullptr;
   if (!pipeline.commands().empty()) {
     return route <= pipeline.route && timeout == pipeline.timeout && !unordered &&
@@ -311,7 +311,7 @@ void Session::NoteAnswered(Pipeline& pipeline, std::uint64_t now) {
   service_.metrics.latencies[static_cast<std::size_t>(pipeline.route)].Add(nanos);
   if (nanos <= service_.settings.slow_request) return;
   service_.slow_log.Add(pipeline, pipeline.timing.slowest, TimeBreakdown(pipeline, now),
-                        service_.clients.CardOf(id_), nanos,
+                        service_.clients.InfoOf(id_), nanos,
                         static_cast<std::int64_t>(service_.log.NowMs() / 1000));
 }
 
@@ -320,7 +320,7 @@ void Session::NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t
   service_.metrics.latencies[static_cast<std::size_t>(pipeline.route)].Add(now - sent);
   if (now - sent <= service_.settings.slow_request) return;
   service_.slow_log.Add(pipeline, from, "The request passed its deadline.\n",
-                        service_.clients.CardOf(id_), now - sent,
+                        service_.clients.InfoOf(id_), now - sent,
                         static_cast<std::int64_t>(service_.log.NowMs() / 1000));
 }
 

@@ -28,7 +28,7 @@ constexpr Setting Text(const char* name, const char* form, std::string Settings:
 }
 constexpr Setting Choice(const char* name, const char* words, Relaxed Settings::*number,
                          Setting::Changes changes, const char* help) {
-  return {name, words, Type::kChoice, changes, nullptr, number, 0, kForEver, help};
+  return {name, words, Type::kChoice, changes, nullptr, number, 0, kForever, help};
 }
 constexpr Setting Port(const char* name, Relaxed Settings::*number, const char* help) {
   return {name, "PORT", Type::kPort, kAtStart, nullptr, number, 0, kPortOff, help};

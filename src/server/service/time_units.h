@@ -8,6 +8,6 @@ namespace beachdb::service {
 inline constexpr std::uint64_t kMillisecond = 1'000'000;
 inline constexpr std::uint64_t kSecond = 1000 * kMillisecond;
 // A timeout that never expires, or a point in time that is never reached.
-inline constexpr std::uint64_t kForEver = UINT64_MAX;
+inline constexpr std::uint64_t kForever = UINT64_MAX;
 
 }  // namespace beachdb::service

@@ -30,7 +30,7 @@ struct Watch : std::enable_shared_from_this<Watch> {
       : charge(budget, owner, Charge::Kind::kRetained) {}
 
   std::size_t touches = 0;                // writes to its keys
-  std::uint64_t first_end_ms = kForEver;  // the earliest expiry of the values that its keys had
+  std::uint64_t first_expiry_ms = kForever;  // the earliest expiry of the values that its keys had
   std::atomic<bool> broken{false};        // Any thread sets this if a key could not be watched.
   Charge charge;
   // The mutex of Watches guards these.
