@@ -21,7 +21,7 @@ TEST(TimeTest, ItStandsStillWhileATurnIsEvaluatedAndLagsDuringItsSync) {
   EXPECT_EQ(log.NowMs(), began);
   log.Propose({});
   EXPECT_EQ(log.NowMs(), began + 4900);
-  log.Rest();
+  log.NoteIdle();
   EXPECT_EQ(log.NowMs(), began + 5000);
 }
 

@@ -42,11 +42,11 @@ class CommitLog {
   // Of the oldest turn. One that is not committed is that of all later turns, too.
   virtual std::optional<ProposalResult> TakeResult() = 0;
   // No turn is under way any more.
-  virtual void Rest() = 0;
+  virtual void NoteIdle() = 0;
 
   // Once a barrier has passed, the database holds all that was acknowledged before it was asked
   // for.
-  virtual std::uint64_t AskBarrier() = 0;
+  virtual std::uint64_t RequestBarrier() = 0;
   virtual bool HasPassed(std::uint64_t barrier) const = 0;
 
   // Milliseconds since 1970, by which keys end. Never goes back.

@@ -33,12 +33,12 @@ class LocalCommitLog : public CommitLog {
   }
   void Propose(const WriteBatch& /*batch*/) override { latest_ms_.fetch_and(~kFrozen); }
   std::optional<ProposalResult> TakeResult() override { return ProposalResult(); }
-  void Rest() override {
+  void NoteIdle() override {
     lag_ms_.store(0);
     latest_ms_.fetch_and(~kFrozen);
   }
 
-  std::uint64_t AskBarrier() override { return 0; }
+  std::uint64_t RequestBarrier() override { return 0; }
   bool HasPassed(std::uint64_t /*barrier*/) const override { return true; }
 
   std::uint64_t NowMs() override {

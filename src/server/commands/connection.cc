@@ -81,7 +81,7 @@ Status Select(Call& call) {
 }
 
 Status Quit(Call& call) {
-  call.session().over = true;
+  call.session().closing = true;
   return call.ReplyOk();
 }
 

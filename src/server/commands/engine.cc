@@ -91,7 +91,7 @@ Status Checkpoint(Call& call) {
 Status Backup(Call& call) {
   ASSIGN_OR_RETURN(const std::string repository, PathIn(call));
   ASSIGN_OR_RETURN(const BackupInfo made,
-                   CreateBackup(*call.db(), repository, {.environment = &call.service.world}));
+                   CreateBackup(*call.db(), repository, {.environment = &call.service.environment}));
   return Call::Replied(call.reply.Text(made.ToJson()));
 }
 
@@ -147,9 +147,9 @@ std::span<const CommandSpec> EngineCommands() {
   using enum Route;
   static constexpr CommandSpec kCommands[] = {
       {"beach.explain", -2, kScan, kNoKey, Explain,
-       "[JSON] GET key|RANGE from to [PREFIX prefix] [REV] [LIMIT count]", kSeesAll},
+       "[JSON] GET key|RANGE from to [PREFIX prefix] [REV] [LIMIT count]", kReadsAllKeys},
       {"beach.history", 2, kScan, kOneKey, History, "key", kBlind},
-      {"beach.stats", -1, kScan, kNoKey, TellStats, "[JSON]", kSeesAll},
+      {"beach.stats", -1, kScan, kNoKey, TellStats, "[JSON]", kReadsAllKeys},
       {"beach.files", -1, kScan, kNoKey, Files, "[name [offset size]]", kAdmin},
       {"beach.flush", 1, kMaintenance, kNoKey, FlushMemTable, "", kAdmin},
       {"beach.compact", -1, kMaintenance, kNoKey, Compact, "[from to]", kAdmin},

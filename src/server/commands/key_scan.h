@@ -20,7 +20,7 @@ class KeyScan : public Task {
       KeyRange& rest = ranges_[next_range_];
       KeyIterator walk(db(), snapshot(), database_, rest, order_, call.work());
       // The first key of a slice is always visited, however much its seek has cost.
-      for (bool first = true; walk.Valid() && !call.in_vain(); walk.Next(), first = false) {
+      for (bool first = true; walk.Valid() && !call.reply_unwanted(); walk.Next(), first = false) {
         ASSIGN_OR_RETURN(const Step step,
                          !first && call.ShouldYield() ? Step::kYield : Visit(call, walk));
         if (step == Step::kStop) return End(call, walk.key());

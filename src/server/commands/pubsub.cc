@@ -99,7 +99,7 @@ class ListChannels final : public Task {
 
   Result<bool> Run(Call& call) override {
     const Channels& channels = call.service.channels;
-    for (auto at = channels.From(next_); at && !at->is_pattern && !call.in_vain();
+    for (auto at = channels.From(next_); at && !at->is_pattern && !call.reply_unwanted();
          at = channels.From(next_)) {
       call.work() += kEntryWork + at->name.size();
       const std::optional<bool> matches = glob_.Matches(call, at->name);

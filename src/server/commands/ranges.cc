@@ -117,7 +117,7 @@ class ReadPage final : public KeyScan {
     KeyRange& rest = scan_->rest;
     RETURN_IF_ERROR(call.user().Check(Right::kRead, rest));
     call.reply.EncloseSince(mark_, count_);
-    if (count_ == 0 || call.in_vain()) return OkStatus();
+    if (count_ == 0 || call.reply_unwanted()) return OkStatus();
     if (!scan_->exhausted && scan_->order == ScanOrder::kForward) rest.from = last_ + '\0';
     if (!scan_->exhausted && scan_->order == ScanOrder::kReverse) rest.to = last_;
     scan_->charge.Set(sizeof *scan_ + rest.from.size() + rest.to.size());

@@ -146,7 +146,7 @@ Status RandomKey(Call& call) {
   constexpr std::uint64_t kCandidates = 128;
   const std::uint64_t work_end = call.work() + 16 * kSliceWork;
   const Snapshot state = call.db()->GetSnapshot();
-  Random random(call.service.world.Seed());
+  Random random(call.service.environment.Seed());
   std::optional<std::string> chosen;
   for (std::string prefix; call.work() < work_end;) {
     const KeyRange range = KeyRange::OfPrefix(prefix);
@@ -187,8 +187,8 @@ std::span<const CommandSpec> ScanCommands() {
   static constexpr CommandSpec kCommands[] = {
       {"keys", 2, kScan, kNoKey, Keys, "pattern"},
       {"scan", -2, kScan, kNoKey, Scan, "cursor [MATCH pattern] [COUNT count] [TYPE type]"},
-      {"dbsize", 1, kScan, kNoKey, DbSize, "", kSeesAll},
-      {"randomkey", 1, kScan, kNoKey, RandomKey, "", kSeesAll},
+      {"dbsize", 1, kScan, kNoKey, DbSize, "", kReadsAllKeys},
+      {"randomkey", 1, kScan, kNoKey, RandomKey, "", kReadsAllKeys},
   };
   return kCommands;
 }

@@ -195,7 +195,7 @@ Status Shutdown(Call& call) {
   call.service.logger.Info("SHUTDOWN from " +
                            call.service.clients.InfoOf(call.pipeline.connection).address);
   call.service.host.AskToStop();
-  call.session().over = true;
+  call.session().closing = true;
   return call.pipeline.dialect == protocol::Dialect::kNative ? call.ReplyOk() : OkStatus();
 }
 

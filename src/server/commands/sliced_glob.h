@@ -31,7 +31,7 @@ class SlicedGlob {
       if (!matches) continue;
       matcher_.reset();
       return matches;
-    } while (!call.ShouldYield() && !call.in_vain());
+    } while (!call.ShouldYield() && !call.reply_unwanted());
     return std::nullopt;
   }
 

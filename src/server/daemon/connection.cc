@@ -81,7 +81,7 @@ void Connection::Receive() {
   }
   if (shaking_hands_ && !stream_->shaking_hands()) {
     shaking_hands_ = false;
-    session_.Certify(stream_->certified_name());
+    session_.SetCertifiedName(stream_->certified_name());
   }
   if (*got > 0) received_at_ = loop_.now;
   if (*got == 0 || phase_ != Phase::kOpen) return;
@@ -149,7 +149,7 @@ bool Connection::FillPipeline() {
       protocol::Reply reply(out_.tail(), session_.dialect);
       reply.Begin();
       reply.Failure(size.error()).End(0);
-      session_.over = true;
+      session_.closing = true;
       return false;
     }
     if (*size > 0 && !loop_.request.args.empty() && !session_.Admit(loop_.request, *pipeline_))
@@ -189,8 +189,8 @@ Connection::Wants Connection::Serve() {
     paused_ = full;
     if (full) break;
     if (pipelines == kPipelinesPerTurn) return Wants::kAnotherTurn;
-    if (session_.over || ((pipeline_ == nullptr || pipeline_->done()) && !FillPipeline())) {
-      if (session_.over || finished_) phase_ = Phase::kClosing;
+    if (session_.closing || ((pipeline_ == nullptr || pipeline_->done()) && !FillPipeline())) {
+      if (session_.closing || finished_) phase_ = Phase::kClosing;
       break;
     }
     if (!Dispatch()) return Wants::kBarrier;
@@ -213,7 +213,7 @@ bool Connection::Dispatch() {
   if (loop_.stopping_since) return refuse(service::TryAgain("the server is stopping"));
   if (pipeline.route == Route::kScan ||
       (pipeline.route == Route::kRead && pipeline.lookups() > 0)) {
-    if (!loop_.barrier && !barrier_) loop_.barrier = service_.log.AskBarrier();
+    if (!loop_.barrier && !barrier_) loop_.barrier = service_.log.RequestBarrier();
     if (!barrier_) barrier_ = {*loop_.barrier, Later(loop_.now, pipeline.timeout)};
     if (!service_.log.HasPassed(barrier_->number)) {
       return loop_.now >= barrier_->deadline && refuse(service::TryAgain("the deadline has passed"));

@@ -40,7 +40,7 @@ class HttpReader {
                       : service.clock.MonotonicNanos() + service.settings.deadline),
         session_(service, service.last_connection.Add(), request.peer) {
     session_.dialect = protocol::Dialect::kNative;
-    session_.Certify(request.certified_name);
+    session_.SetCertifiedName(request.certified_name);
   }
 
   bool LogIn() {
@@ -114,7 +114,7 @@ class HttpReader {
       if (std::count(parameters.begin(), parameters.end(), name) == 0)
         return service::InvalidArgument("no such parameter: " + name);
     }
-    for (const std::uint64_t barrier = service_.log.AskBarrier();
+    for (const std::uint64_t barrier = service_.log.RequestBarrier();
          !service_.log.HasPassed(barrier);) {
       RETURN_IF_ERROR(CheckDeadline(service_, deadline_));
       service_.clock.SleepNanos(service::kMillisecond);

@@ -96,7 +96,7 @@ void Workers::TakeCompanions(std::vector<service::PipelineRef>& taken) {
     for (std::size_t keys = taken.front()->lookups(); shares && !others.empty();
          others.pop_front()) {
       keys += others.front()->lookups();
-      if (keys > service::Evaluator::kAhead) break;
+      if (keys > service::Evaluator::kLookahead) break;
       taken.push_back(std::move(others.front()));
     }
     waiting_count_ = waiting_.size();

@@ -18,7 +18,7 @@ class EachKey final : public Task {
   EachKey(Visit visit, Finish finish) : visit_(visit), finish_(finish) {}
 
   Result<bool> Run(Call& call) override {
-    while (next_ < call.args.size() && !call.in_vain()) {
+    while (next_ < call.args.size() && !call.reply_unwanted()) {
       ASSIGN_OR_RETURN(const bool counts, visit_(call, next_++));
       count_ += counts ? 1 : 0;
       if (next_ < call.args.size() && call.ShouldYield()) return false;
@@ -48,7 +48,7 @@ Call::Call(Evaluator& evaluator, Pipeline& its_pipeline, std::size_t index, std:
       planned_(planned),
       reply_mark_(reply_mark),
       write_set_mark_(evaluator.place_.writes != nullptr ? writes().mark() : WriteSet::Mark()),
-      turn_bytes_(evaluator.place_.writes != nullptr ? writes().bytes() : 0) {}
+      write_set_bytes_at_start_(evaluator.place_.writes != nullptr ? writes().bytes() : 0) {}
 
 Status Call::Run() {
   if (command.spec == nullptr) return Replied(reply.Raw(args[0]));
@@ -75,7 +75,7 @@ void Call::Fail(const Error& error) {
 
 Status Call::RunMember(std::size_t i) {
   Call member(evaluator_, pipeline, index_ + 1 + i, planned_, reply, reply.mark());
-  member.turn_bytes_ = turn_bytes_;
+  member.write_set_bytes_at_start_ = write_set_bytes_at_start_;
   const std::uint64_t work_before = work();
   const std::uint64_t loaded_before = evaluator_.bytes_loaded_;
   const std::uint64_t began = service.clock.MonotonicNanos();
@@ -212,7 +212,7 @@ Status Call::DeleteRange(int database, const KeyRange& range) {
 
 Status Call::Write(Change change) {
   const std::uint64_t max = service.settings.max_request_size;
-  if (writes().bytes() - turn_bytes_ + change.value.size() > max) {
+  if (writes().bytes() - write_set_bytes_at_start_ + change.value.size() > max) {
     service.metrics.too_large.Add();
     return Error(Code::kNotSupported, "ERR a transaction may write " + FormatBytes(max) +
                                           " (max-request-size), and a change to a part of a value "

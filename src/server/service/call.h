@@ -97,7 +97,7 @@ class Call {
   }
   static Status Replied(const protocol::Reply& /*reply*/) { return OkStatus(); }
   // Whether a long walk should end: nobody will get its reply.
-  bool in_vain() const { return reply.overflowed() || pipeline.abandoned(); }
+  bool reply_unwanted() const { return reply.overflowed() || pipeline.abandoned(); }
 
   const std::shared_ptr<Db>& db() const { return evaluator_.db_; }
   std::int64_t now_ms() const { return static_cast<std::int64_t>(evaluator_.now_ms_); }
@@ -126,7 +126,7 @@ class Call {
     std::string bytes;
   };
   std::unique_ptr<Buffer> buffer_;  // outside a turn
-  std::size_t turn_bytes_ = 0;      // when it began, or its transaction did
+  std::size_t write_set_bytes_at_start_ = 0;      // when it began, or its transaction did
 };
 
 }  // namespace beachdb::service

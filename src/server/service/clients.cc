@@ -47,13 +47,13 @@ std::vector<ClientInfo> Clients::All() const {
 
 void Clients::Visit(std::uint64_t first, std::uint64_t last,
                     const std::function<bool(const ClientInfo&)>& visit) const {
-  constexpr int kCardsPerLock = 64;
+  constexpr int kClientsPerLock = 64;
   while (true) {
     MutexLock lock(mu_);
-    auto next = cards_.lower_bound(first);
+    auto next = clients_.lower_bound(first);
     for (int visited = 0;; ++visited, ++next) {
-      if (next == cards_.end() || next->first > last) return;
-      if (visited == kCardsPerLock) break;
+      if (next == clients_.end() || next->first > last) return;
+      if (visited == kClientsPerLock) break;
       if (!visit(next->second)) return;
     }
     first = next->first;

@@ -78,22 +78,22 @@ class Clients {
  public:
   void Add(const ClientInfo& info) EXCLUDES(mu_) {
     MutexLock lock(mu_);
-    cards_.insert_or_assign(info.id, info);
+    clients_.insert_or_assign(info.id, info);
   }
   // Does nothing if the connection is closed, because a transaction may outlive its connection.
   template <typename Edit>
   void Update(std::uint64_t id, Edit edit) EXCLUDES(mu_) {
     MutexLock lock(mu_);
-    if (const auto found = cards_.find(id); found != cards_.end()) edit(found->second);
+    if (const auto found = clients_.find(id); found != clients_.end()) edit(found->second);
   }
   void Remove(std::uint64_t id) EXCLUDES(mu_) {
     MutexLock lock(mu_);
-    cards_.erase(id);
+    clients_.erase(id);
   }
   // Returns an empty card if the connection is closed.
   ClientInfo InfoOf(std::uint64_t id) const EXCLUDES(mu_) {
     MutexLock lock(mu_);
-    return cards_.contains(id) ? cards_.at(id) : ClientInfo{id};
+    return clients_.contains(id) ? clients_.at(id) : ClientInfo{id};
   }
   std::vector<ClientInfo> All() const EXCLUDES(mu_);
   // Visits the cards with IDs from `first` to `last` in order, until `visit` returns false. The
@@ -103,7 +103,7 @@ class Clients {
 
  private:
   mutable Mutex mu_;
-  std::map<std::uint64_t, ClientInfo> cards_ GUARDED_BY(mu_);
+  std::map<std::uint64_t, ClientInfo> clients_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb::service

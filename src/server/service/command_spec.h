@@ -31,7 +31,7 @@ inline constexpr std::size_t kRoutes = 6;
 enum CommandFlag : std::uint16_t {
   kBlind = 1,      // looks no key up
   kAdmin = 2,      // for admins alone
-  kSeesAll = 4,    // for who may read every key
+  kReadsAllKeys = 4,    // for who may read every key
   kOnlyReads = 8,  // although it goes to the sequencer
   kBeforeLogin = 16,
   kInMulti = 32,       // may be part of a transaction, whatever its route

@@ -10,22 +10,22 @@ std::uint64_t ScanCursors::Remember(std::string key, std::size_t bytes_max) {
   while (charge_.bytes() > bytes_max) {
     Entries& victims = used_.size() > unused_.size() ? used_ : unused_;
     charge_.Set(charge_.bytes() - victims.front().key.size() - kEntryBytes);
-    places_.erase(victims.front().cursor);
+    by_cursor_.erase(victims.front().cursor);
     victims.pop_front();
   }
   charge_.Set(charge_.bytes() + key.size() + kEntryBytes);
   ++last_;
-  places_[last_] = unused_.insert(unused_.end(), {last_, std::move(key)});
+  by_cursor_[last_] = unused_.insert(unused_.end(), {last_, std::move(key)});
   return last_;
 }
 
 std::optional<std::string> ScanCursors::Recall(std::uint64_t cursor) {
   MutexLock lock(mu_);
-  const auto place = places_.find(cursor);
-  if (place == places_.end()) return std::nullopt;
-  used_.splice(used_.end(), std::exchange(place->second->used, true) ? used_ : unused_,
-               place->second);
-  return place->second->key;
+  const auto found = by_cursor_.find(cursor);
+  if (found == by_cursor_.end()) return std::nullopt;
+  used_.splice(used_.end(), std::exchange(found->second->used, true) ? used_ : unused_,
+               found->second);
+  return found->second->key;
 }
 
 Result<std::int64_t> OpenScans::Add(std::unique_ptr<Scan> scan) {

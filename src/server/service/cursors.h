@@ -41,7 +41,7 @@ class ScanCursors {
   std::uint64_t last_ GUARDED_BY(mu_);
   Entries unused_ GUARDED_BY(mu_);  // the oldest first
   Entries used_ GUARDED_BY(mu_);
-  std::unordered_map<std::uint64_t, Entries::iterator> places_ GUARDED_BY(mu_);
+  std::unordered_map<std::uint64_t, Entries::iterator> by_cursor_ GUARDED_BY(mu_);
   Charge charge_ GUARDED_BY(mu_);
 };
 

@@ -40,8 +40,8 @@ bool Evaluator::Allows(std::size_t reply_bytes, std::size_t capacity) {
 
 void Evaluator::LookUp(std::string_view key, std::size_t planned, std::uint64_t load_bytes_max) {
   held_from_ = planned;
-  const bool alone = planned == kUnplanned || load_bytes_max != kAheadBytes;
-  held_[0].resize(alone ? 1 : std::min(kAhead, plan_.size() - planned));
+  const bool alone = planned == kUnplanned || load_bytes_max != kLookaheadBytes;
+  held_[0].resize(alone ? 1 : std::min(kLookahead, plan_.size() - planned));
   for (std::size_t i = 0; i < held_[0].size(); ++i)
     held_[0][i].key = i == 0 ? key : plan_[planned + i];
   const std::uint64_t loaded = db_->LookupBounded(
@@ -55,22 +55,22 @@ void Evaluator::LookUp(std::string_view key, std::size_t planned, std::uint64_t 
 Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
   RETURN_IF_ERROR(Spend(kEntryWork));
   if (const Change* change = place_.writes != nullptr ? place_.writes->Find(key) : nullptr) {
-    const bool lives = change->what == Change::What::kPut &&
+    const bool is_live = change->what == Change::What::kPut &&
                        (change->expires_at_ms == 0 || change->expires_at_ms > now_ms_);
-    return lives ? Found({change->value, change->expires_at_ms}) : Found();
+    return is_live ? Found({change->value, change->expires_at_ms}) : Found();
   }
   const bool is_held =
       planned != kUnplanned && planned >= held_from_ && planned - held_from_ < held_[0].size();
   if (!is_held) {
     std::swap(held_[0], held_[1]);
-    LookUp(key, planned, kAheadBytes);
+    LookUp(key, planned, kLookaheadBytes);
   }
   const auto was_refused = [&] {
     const Status& status = held_[0][planned - held_from_].status;
     return !status.ok() && status.error().code() == Code::kBusy;
   };
   if (was_refused() && place_.session != nullptr) {
-    needs_device_ = true;
+    needs_disk_ = true;
   } else if (was_refused()) {
     // Other keys may have used up the limit of the lookup ahead, so this key is tried alone.
     const bool is_short = pipeline_->work_class == WorkClass::kShort;
@@ -139,7 +139,7 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
     return false;
   }
   unfinished_.reset();
-  if (needs_device_ || needs_ > pipeline.work_class) {
+  if (needs_disk_ || needs_ > pipeline.work_class) {
     key_reads_ = reads_before;  // The command runs again, and counts its reads then.
     call.Undo();
     out.resize(begin);
@@ -189,7 +189,7 @@ bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& ou
     db_ = pipeline.suspension->db;
     snapshot_ = std::move(pipeline.suspension->snapshot);
     now_ms_ = pipeline.suspension->now_ms;
-  } else if (is_long || (pipeline.lookups() > kAhead &&
+  } else if (is_long || (pipeline.lookups() > kLookahead &&
                          std::any_of(pipeline.commands().begin(), pipeline.commands().end(),
                                      has_several_keys))) {
     snapshot_ = db_->GetSnapshot();

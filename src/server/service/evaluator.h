@@ -5,8 +5,8 @@
 // marked as long, and the caller queues it behind other connections. A long command runs in slices
 // if it is a Task outside a turn. Otherwise it runs to its end, or fails at LongCommandWork.
 //
-// Keys are looked up ahead, kAhead at a time and across commands and pipelines, so that their cache
-// misses overlap. A lookup ahead loads at most kAheadBytes, so large values are read one by one.
+// Keys are looked up ahead, kLookahead at a time and across commands and pipelines, so that their cache
+// misses overlap. A lookup ahead loads at most kLookaheadBytes, so large values are read one by one.
 //
 // Thread safety: none. Lifetime: one slice or turn; it pins values, and the pipelines outlive it.
 #pragma once
@@ -57,7 +57,7 @@ struct Suspension {
 
 class Evaluator final : private protocol::ReplyMemory {
  public:
-  static constexpr std::size_t kAhead = 16;  // as many as the engine has in flight
+  static constexpr std::size_t kLookahead = 16;  // as many as the engine has in flight
 
   // The thread that runs a command decides which state it may use. A pool has no session or turn.
   struct Place {
@@ -79,7 +79,7 @@ class Evaluator final : private protocol::ReplyMemory {
   // or it is suspended.
   bool Run(Pipeline& pipeline, std::size_t planned, std::string& out);
   // Calls Run for one slice. Returns false if Run does.
-  // REQUIRES: it is planned alone, or all that is planned has kAhead keys at most.
+  // REQUIRES: it is planned alone, or all that is planned has kLookahead keys at most.
   bool RunSome(Pipeline& pipeline, std::size_t planned, std::string& out);
   bool RunSome(Pipeline& pipeline, std::string& out) {
     return RunSome(pipeline, Plan(pipeline), out);
@@ -94,7 +94,7 @@ class Evaluator final : private protocol::ReplyMemory {
  private:
   friend class Call;
   static constexpr std::size_t kUnplanned = SIZE_MAX;
-  static constexpr std::uint64_t kAheadBytes = kShortCommandWork / 2;
+  static constexpr std::uint64_t kLookaheadBytes = kShortCommandWork / 2;
 
   bool Allows(std::size_t reply_bytes, std::size_t capacity) override;
   // Adds work to the running command. Returns an error instead if that exceeds its budget.
@@ -130,7 +130,7 @@ class Evaluator final : private protocol::ReplyMemory {
   std::uint64_t command_work_end_ = 0;
   WorkClass needs_ = WorkClass::kShort;
   bool over_budget_ = false;
-  bool needs_device_ = false;
+  bool needs_disk_ = false;
   bool reply_memory_refused_ = false;
   std::unique_ptr<Task> unfinished_;
 };

@@ -30,14 +30,14 @@ void Health::NoteClockLead(std::uint64_t lead_ms) {
 }
 
 void Health::Halt(const Error& cause) {
-  const Error told(
+  const Error halt_error(
       Code::kShutDown,
       "beachd needs a restart to write again; look at its disk first: " + cause.message());
   {
     MutexLock lock(mu_);
-    if (!std::exchange(halted_, told).ok()) return;
+    if (!std::exchange(halted_, halt_error).ok()) return;
   }
-  logger_.Log(LogLevel::kError, told.message());
+  logger_.Log(LogLevel::kError, halt_error.message());
 }
 
 Status Health::halted() const {

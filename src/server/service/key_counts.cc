@@ -18,21 +18,21 @@ Result<KeyCount> CountWithin(const Db& db, int database, std::uint64_t work_max,
                              std::uint64_t now_ms, std::uint64_t& work) {
   const std::uint64_t work_end = work + work_max;
   KeyCount count;
-  KeyIterator walk(db, db.GetSnapshot(), database, {}, ScanOrder::kForward, work);
-  for (; walk.Valid() && (count.keys == 0 || work < work_end); walk.Next())
-    count.Add(walk.at(), now_ms);
-  RETURN_IF_ERROR(walk.status());
-  count.exact = !walk.Valid();
+  KeyIterator keys(db, db.GetSnapshot(), database, {}, ScanOrder::kForward, work);
+  for (; keys.Valid() && (count.keys == 0 || work < work_end); keys.Next())
+    count.Add(keys.at(), now_ms);
+  RETURN_IF_ERROR(keys.status());
+  count.exact = !keys.Valid();
   return count;
 }
 
 // Returns the share of the puts that are alive, measured at the starts of some tables. Puts that
 // tombstones hide are left out, because the caller subtracts them.
-Result<double> LiveShare(const Db& db, const KeyRange& stored,
+Result<double> LiveFraction(const Db& db, const KeyRange& stored,
                          const std::vector<const TableStats*>& tables) {
-  constexpr std::size_t kPlacesMax = 8;
-  std::vector<double> shares;
-  for (std::size_t i = 0; i < tables.size(); i += tables.size() / kPlacesMax + 1) {
+  constexpr std::size_t kSamplesMax = 8;
+  std::vector<double> fractions;
+  for (std::size_t i = 0; i < tables.size(); i += tables.size() / kSamplesMax + 1) {
     const TableStats& table = *tables[i];
     const std::uint64_t entry_bytes =
         kEntryWork + table.bytes / std::max<std::uint64_t>(table.entries, 1);
@@ -45,11 +45,11 @@ Result<double> LiveShare(const Db& db, const KeyRange& stored,
                                std::min(seen.older_versions, seen.tombstones) + seen.range_deleted +
                                seen.expired;
     if (seen.records > 0)
-      shares.push_back(static_cast<double>(seen.records) /
+      fractions.push_back(static_cast<double>(seen.records) /
                        static_cast<double>(seen.records + dead));
   }
-  std::sort(shares.begin(), shares.end());
-  return shares.empty() ? 1.0 : shares[shares.size() / 2];
+  std::sort(fractions.begin(), fractions.end());
+  return fractions.empty() ? 1.0 : fractions[fractions.size() / 2];
 }
 
 }  // namespace
@@ -68,8 +68,8 @@ Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint6
   // The memtables and the tables that reach beyond the range are shared with other databases.
   double own = 0;
   double shared = 0;
-  ASSIGN_OR_RETURN(const GetExplanation places, db.Explain(kOwnPrefix));
-  for (const ExplainedMemTable& memtable : places.memtables)
+  ASSIGN_OR_RETURN(const GetExplanation explanation, db.Explain(kReservedPrefix));
+  for (const ExplainedMemTable& memtable : explanation.memtables)
     shared += static_cast<double>(memtable.entries);
   std::vector<const TableStats*> tables;
   for (const TableStats& table : stats.tables) {
@@ -83,16 +83,16 @@ Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint6
   {
     MutexLock lock(mu_);
     for (int other = 0; other < kDatabases; ++other) {
-      if (other == database || !known_[other]) continue;
-      if (known_[other]->count.exact) {
-        shared = std::max(shared - static_cast<double>(known_[other]->count.keys),
+      if (other == database || !cached_[other]) continue;
+      if (cached_[other]->count.exact) {
+        shared = std::max(shared - static_cast<double>(cached_[other]->count.keys),
                           std::min(shared, 0.0));
       } else {
         ++sharers;
       }
     }
   }
-  ASSIGN_OR_RETURN(const double live, LiveShare(db, stored, tables));
+  ASSIGN_OR_RETURN(const double live, LiveFraction(db, stored, tables));
   return std::max(static_cast<std::uint64_t>(std::max((own + shared / sharers) * live, 0.0)),
                   counted + 1);
 }
@@ -101,21 +101,21 @@ Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock&
                                std::uint64_t now_ms, std::uint64_t& work) {
   Result<KeyCount> count = CountWithin(db, database, kQuickCountWork, now_ms, work);
   RETURN_IF_ERROR(count);
-  std::optional<Known> known;
+  std::optional<CachedCount> cached;
   {
     MutexLock lock(mu_);
     if (count->exact) {
-      known_[database].reset();
+      cached_[database].reset();
       return count;
     }
-    known = known_[database];
+    cached = cached_[database];
   }
   const std::uint64_t began = clock.MonotonicNanos();
   const std::uint64_t seqno = db.GetSnapshot().seqno();
-  if (known && began < known->good_until && seqno - known->seqno < known->count.keys / 8)
-    return known->count;
+  if (cached && began < cached->valid_until && seqno - cached->seqno < cached->count.keys / 8)
+    return cached->count;
   const bool thorough = effort == Effort::kThorough && !counting_.exchange(true);
-  if (!thorough && known) return known->count;
+  if (!thorough && cached) return cached->count;
   if (thorough) {
     // One thread at a time counts, so this work is not charged to the command.
     std::uint64_t shared_work = 0;
@@ -132,7 +132,7 @@ Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock&
   }
   const std::uint64_t ended = clock.MonotonicNanos();
   MutexLock lock(mu_);
-  known_[database] = {*count, seqno,
+  cached_[database] = {*count, seqno,
                       thorough ? ended + std::max(kSecond, 20 * (ended - began)) : 0};
   return count;
 }

@@ -38,15 +38,15 @@ class KeyCounts {
   Result<std::uint64_t> Estimate(const Db& db, int database, std::uint64_t counted) EXCLUDES(mu_);
 
  private:
-  struct Known {
+  struct CachedCount {
     KeyCount count;
     std::uint64_t seqno = 0;
-    std::uint64_t good_until = 0;  // monotonic nanoseconds
+    std::uint64_t valid_until = 0;  // monotonic nanoseconds
   };
 
   std::atomic<bool> counting_{false};
   Mutex mu_;
-  std::array<std::optional<Known>, kDatabases> known_ GUARDED_BY(mu_);
+  std::array<std::optional<CachedCount>, kDatabases> cached_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb::service

@@ -26,7 +26,7 @@ std::string_view PrefixOf(int database, std::string_view key) {
 }
 
 std::string_view ClientKey(std::string_view stored) {
-  return stored.starts_with(kOwnPrefix) ? stored.substr(kPrefixSize) : stored;
+  return stored.starts_with(kReservedPrefix) ? stored.substr(kPrefixSize) : stored;
 }
 
 Status CheckKey(int database, std::string_view key) {
@@ -34,7 +34,7 @@ Status CheckKey(int database, std::string_view key) {
     return Error(Code::kInvalidArgument,
                  fmt::format("key of {} bytes: it may have {}", key.size(), max));
   }
-  if (database == 0 && key.starts_with(kOwnPrefix)) {
+  if (database == 0 && key.starts_with(kReservedPrefix)) {
     return Error(Code::kInvalidArgument,
                  R"(in database 0 keys that begin with \xff\xff are the server's own)");
   }
@@ -54,15 +54,15 @@ void KeyRange::NarrowTo(const KeyRange& other) {
 }
 
 std::vector<KeyRange> StoredRanges(int database, const KeyRange& range) {
-  const KeyRange behind_prefix = KeyRange::OfPrefix(PrefixOf(database, ""));
+  const KeyRange under_prefix = KeyRange::OfPrefix(PrefixOf(database, ""));
   std::vector<KeyRange> stored;
   if (database == 0) {
-    if (range.from.empty()) stored.push_back(behind_prefix);
-    stored.push_back({std::string(1, '\0'), std::string(kOwnPrefix)});
+    if (range.from.empty()) stored.push_back(under_prefix);
+    stored.push_back({std::string(1, '\0'), std::string(kReservedPrefix)});
     stored.back().NarrowTo(range);
   } else {
     stored.push_back({StoredKey(database, range.from),
-                      range.to.empty() ? behind_prefix.to : StoredKey(database, range.to)});
+                      range.to.empty() ? under_prefix.to : StoredKey(database, range.to)});
   }
   if (stored.back().from >= stored.back().to) stored.pop_back();
   return stored;

@@ -16,7 +16,7 @@
 namespace beachdb::service {
 
 inline constexpr int kDatabases = 16;
-inline constexpr std::string_view kOwnPrefix = "\xff\xff";
+inline constexpr std::string_view kReservedPrefix = "\xff\xff";
 
 // What stands before the key in the engine.
 std::string_view PrefixOf(int database, std::string_view key);

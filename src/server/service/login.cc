@@ -36,7 +36,7 @@ UserRef VerifyPassword(Service& service, const Credentials& given, FailedLogins&
 Status CheckCommandRight(const User* user, const CommandSpec& spec) {
   if (user == nullptr)
     return spec.has(kBeforeLogin) ? OkStatus() : InvalidArgument("NOAUTH Authentication required.");
-  if ((spec.has(kAdmin) && !user->admin) || (spec.has(kSeesAll) && !user->May(Right::kRead, ""))) {
+  if ((spec.has(kAdmin) && !user->admin) || (spec.has(kReadsAllKeys) && !user->May(Right::kRead, ""))) {
     return InvalidArgument(fmt::format("NOPERM User {} has no permissions to run the '{}' command",
                                        user->name, spec.name));
   }

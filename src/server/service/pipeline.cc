@@ -12,7 +12,7 @@
 
 namespace beachdb::service {
 
-void Pipeline::MakeRoom(std::size_t bytes) {
+void Pipeline::EnsureByteCapacity(std::size_t bytes) {
   if (bytes_.size() + bytes <= bytes_.capacity()) return;
   std::vector<char> larger;
   larger.reserve(std::max(bytes_.size() + bytes, 2 * bytes_.size()));
@@ -36,7 +36,7 @@ Status Pipeline::Reserve(std::size_t commands, std::size_t args, std::size_t byt
   // The buffers that Clear has kept must not cause the refusal of a small request.
   if (!commands_.empty() || bytes + args * sizeof(std::string_view) > Budget::kSmall)
     RETURN_IF_ERROR(charge_.Grow(allocated));
-  MakeRoom(bytes);
+  EnsureByteCapacity(bytes);
   commands_.reserve(command_capacity);
   args_.reserve(arg_capacity);
   Account();
@@ -58,7 +58,7 @@ Status Pipeline::ReserveFor(const Pipeline& other) {
 void Pipeline::Append(Command command, Arguments args, Keys keys) {
   std::size_t bytes = args.size() * PrefixOf(0, "").size();
   for (const std::string_view arg : args) bytes += arg.size();
-  MakeRoom(bytes);
+  EnsureByteCapacity(bytes);
   const CommandSpec* const spec = command.spec;
   command.first_arg = static_cast<std::uint32_t>(args_.size());
   command.arg_count = static_cast<std::uint32_t>(args.size());
@@ -89,15 +89,15 @@ void Pipeline::AddAllOf(const Pipeline& other) {
 }
 
 void Pipeline::Clear() {
-  const auto empty = [much = charge_.bytes() > 4 * Budget::kSmall](auto& container) {
+  const auto clear = [is_large = charge_.bytes() > 4 * Budget::kSmall](auto& container) {
     container.clear();
-    if (much) container.shrink_to_fit();
+    if (is_large) container.shrink_to_fit();
   };
-  empty(commands_);
-  empty(bytes_);
-  empty(args_);
-  empty(lookups_);
-  empty(replies);
+  clear(commands_);
+  clear(bytes_);
+  clear(args_);
+  clear(lookups_);
+  clear(replies);
   next = 0;
   closed = rights_changed = false;
   work_class = WorkClass::kShort;

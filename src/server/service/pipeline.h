@@ -132,7 +132,7 @@ class Pipeline {
   enum class State : std::uint32_t { kWaiting, kTaken, kAbandoned };
   enum class Keys : std::uint8_t { kAsSent, kAsStored };
   void Append(Command command, Arguments args, Keys keys);
-  void MakeRoom(std::size_t bytes);
+  void EnsureByteCapacity(std::size_t bytes);
   Status Reserve(std::size_t commands, std::size_t args, std::size_t bytes);
 
   std::vector<Command> commands_;

@@ -13,8 +13,8 @@ namespace {
 
 // Whatever has caused it, it says that the command was not applied.
 Error RefusalFor(const Error& cause) {
-  const bool lasting = cause.code() == Code::kNoSpace || cause.code() == Code::kShutDown;
-  return lasting ? cause : TryAgain(cause.ToString());
+  const bool persistent = cause.code() == Code::kNoSpace || cause.code() == Code::kShutDown;
+  return persistent ? cause : TryAgain(cause.ToString());
 }
 
 }  // namespace
@@ -26,7 +26,7 @@ bool Sequencer::Step(FairQueue& waiting, std::vector<PipelineRef>& answered) {
       proposals_.empty() ? std::nullopt : service_.log.TakeResult();
   if (!result) return begins;
   Finish(*std::move(result), answered);
-  if (proposals_.empty()) service_.log.Rest();
+  if (proposals_.empty()) service_.log.NoteIdle();
   return true;
 }
 
@@ -34,12 +34,12 @@ void Sequencer::Begin(FairQueue& waiting) {
   WriteSet* const below = proposals_.empty() ? nullptr : &proposals_.back().writes;
   Proposal& proposal = proposals_.emplace_back(service_);
   proposal.writes.below = below;
-  proposal.loss = service_.health.halted();
-  if (!proposal.loss.ok()) proposal.may_write = MayWrite::kNothing;
+  proposal.failure = service_.health.halted();
+  if (!proposal.failure.ok()) proposal.may_write = MayWrite::kNothing;
 
   Evaluator evaluator(service_, {.writes = &proposal.writes}, service_.log.BeginTurn());
   const std::uint64_t began = service_.clock.MonotonicNanos();
-  const auto has_room = [&] {
+  const auto has_capacity = [&] {
     return evaluator.work() < kTurnWorkMax &&
            (proposal.slices.empty() ||
             proposal.slices.back().pipeline->timing.run - began < 5 * kSliceNanos);
@@ -51,12 +51,12 @@ void Sequencer::Begin(FairQueue& waiting) {
     commands += short_work[planned.size()]->commands().size();
     planned.push_back(evaluator.Plan(*short_work[planned.size()]));
   }
-  for (std::size_t i = 0; i < planned.size() && has_room(); ++i) {
+  for (std::size_t i = 0; i < planned.size() && has_capacity(); ++i) {
     PipelineRef pipeline = std::move(short_work.front());
     short_work.pop_front();
     RunSlice(evaluator, proposal, std::move(pipeline), planned[i], waiting);
   }
-  for (bool first = true; waiting.has_long() && (first || has_room()); first = false) {
+  for (bool first = true; waiting.has_long() && (first || has_capacity()); first = false) {
     PipelineRef pipeline = waiting.PopLong();
     const std::size_t its_plan = evaluator.Plan(*pipeline);
     RunSlice(evaluator, proposal, std::move(pipeline), its_plan, waiting);
@@ -118,7 +118,7 @@ std::optional<Sequencer::Effect> Sequencer::RunNext(Evaluator& evaluator, Propos
   }
   proposal.writes.Rewind(mark);
   pipeline.replies.resize(replied);
-  pipeline.Refuse(index, RefusalFor(proposal.loss.error()), pipeline.replies);
+  pipeline.Refuse(index, RefusalFor(proposal.failure.error()), pipeline.replies);
   service_.metrics.writes_refused.Add();
   return Effect::kNone;
 }
@@ -173,21 +173,21 @@ void Sequencer::Finish(ProposalResult result, std::vector<PipelineRef>& answered
   WriteSet* below = nullptr;
   proposals_.remove_if([&](Proposal& proposal) {
     proposal.writes.below = below;
-    const bool goes_on = Redo(proposal, result);
-    if (goes_on) below = &proposal.writes;
-    if (!goes_on) Complete(proposal, answered);
-    return !goes_on;
+    const bool reproposed = Redo(proposal, result);
+    if (reproposed) below = &proposal.writes;
+    if (!reproposed) Complete(proposal, answered);
+    return !reproposed;
   });
 }
 
 bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {
   const bool gives_up = proposal.may_write == MayWrite::kNothing;
-  if (result.outcome == ProposalOutcome::kUnknown || !proposal.loss.ok()) {
+  if (result.outcome == ProposalOutcome::kUnknown || !proposal.failure.ok()) {
     proposal.may_write = MayWrite::kNothing;
   } else if (result.why.error().code() == Code::kNoSpace) {
     proposal.may_write = MayWrite::kDeletions;
   }
-  proposal.loss = result.why;
+  proposal.failure = result.why;
   proposal.batch.Clear();
   proposal.sync = proposal.puts = false;
 

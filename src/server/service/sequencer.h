@@ -71,7 +71,7 @@ class Sequencer {
     bool sync = false;
     bool puts = false;
     MayWrite may_write = MayWrite::kAll;
-    Status loss;  // the latest
+    Status failure;  // the latest
   };
 
   void Begin(FairQueue& waiting);

@@ -9,13 +9,13 @@
 namespace beachdb::service {
 namespace {
 
-Options EngineOptions(const Settings& settings, Environment& world, const Logger::Sink& sink) {
+Options EngineOptions(const Settings& settings, Environment& environment, const Logger::Sink& sink) {
   return {.memory_budget = settings.memory,
           .write_buffer = settings.write_buffer,
           .compaction_threads = static_cast<int>(settings.compaction_threads),
           .direct_reads = settings.direct_reads != 0,
           .log = sink,
-          .environment = &world};
+          .environment = &environment};
 }
 
 Status Attach(Service& service, Db& db) {
@@ -29,30 +29,30 @@ Status Attach(Service& service, Db& db) {
 
 std::string_view Version() { return BEACHDB_VERSION; }
 
-Service::Service(const CommandTable& its_commands, Settings& its_settings, Environment& its_world,
+Service::Service(const CommandTable& its_commands, Settings& its_settings, Environment& its_environment,
                  CommitLog& its_log, Host& its_host, const Logger::Sink& sink)
     : commands(its_commands),
       settings(its_settings),
-      world(its_world),
-      clock(world.clock()),
+      environment(its_environment),
+      clock(environment.clock()),
       log(its_log),
       host(its_host),
       logger(sink),
-      db(world.file_system(), settings.dir, EngineOptions(settings, world, sink),
+      db(environment.file_system(), settings.dir, EngineOptions(settings, environment, sink),
          [this](Db& opened) { return Attach(*this, opened); }) {
   users.Replace({});
 }
 
 std::uint64_t Service::ConnectionsMax() const {
   constexpr std::uint64_t kSpareMin = 32;
-  const std::uint64_t files = world.file_system().OpenFilesMax();
+  const std::uint64_t files = environment.file_system().OpenFilesMax();
   const std::uint64_t reserved = std::max(files / 4, kSpareMin) + HttpConnectionsMax();
   return std::min<std::uint64_t>(settings.max_connections, files > reserved ? files - reserved : 1);
 }
 
 std::uint64_t Service::HttpConnectionsMax() const {
   if (settings.http_port == kPortOff) return 0;
-  return std::clamp<std::uint64_t>(world.file_system().OpenFilesMax() / 8, 4, 1024);
+  return std::clamp<std::uint64_t>(environment.file_system().OpenFilesMax() / 8, 4, 1024);
 }
 
 }  // namespace beachdb::service

@@ -48,7 +48,7 @@ class Host {
 
 struct Service {
   // The database is opened by db.Open().
-  Service(const CommandTable& its_commands, Settings& its_settings, Environment& its_world,
+  Service(const CommandTable& its_commands, Settings& its_settings, Environment& its_environment,
           CommitLog& its_log, Host& its_host, const Logger::Sink& sink);
 
   // Return the connection limits of the main port and of HTTP. Together they leave a quarter of
@@ -58,13 +58,13 @@ struct Service {
 
   const CommandTable& commands;
   Settings& settings;
-  Environment& world;
+  Environment& environment;
   Clock& clock;
   CommitLog& log;
   Host& host;
   const Logger logger;
   const std::uint64_t started = clock.MonotonicNanos();
-  const std::uint64_t run_id = world.Seed();
+  const std::uint64_t run_id = environment.Seed();
   Relaxed last_save = clock.WallMicros() / 1'000'000;  // the second
   Relaxed last_connection;
 
@@ -77,7 +77,7 @@ struct Service {
   Relaxed broadcasts_pending;
   Watches watches;
   KeyCounts key_counts;
-  ScanCursors cursors{world.Seed(), memory};
+  ScanCursors cursors{environment.Seed(), memory};
   SlowLog slow_log;
   ServedDb db;
 };

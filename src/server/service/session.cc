@@ -35,8 +35,8 @@ Error NoSuchCommand(Arguments args) {
 std::size_t BytesOf(const Subscription& subscription) { return 2 * subscription.name.size() + 384; }
 
 // Each of them may be tried at every byte of a channel, by the sequencer, while writers wait.
-constexpr std::size_t kSearchingBytesMax = 4096;
-std::size_t SearchingBytesOf(const Subscription& subscription) {
+constexpr std::size_t kWildcardBytesMax = 4096;
+std::size_t WildcardBytesOf(const Subscription& subscription) {
   const std::size_t star = subscription.name.find('*');
   return subscription.is_pattern && star != std::string::npos ? subscription.name.size() - star - 1
                                                               : 0;
@@ -84,7 +84,7 @@ const UserRef& Session::CurrentUser() {
   return user;
 }
 
-void Session::Certify(std::string name) {
+void Session::SetCertifiedName(std::string name) {
   login_.certified_name = std::move(name);
   login_.generation = 0;
   CurrentUser();
@@ -99,7 +99,7 @@ const std::shared_ptr<FailedLogins>& Session::failed_logins() {
 
 Status Session::LogIn(UserRef user) {
   if (user == nullptr) {
-    over = failed_logins()->too_many();
+    closing = failed_logins()->too_many();
     return InvalidArgument("WRONGPASS invalid username-password pair or user is disabled.");
   }
   login_.user = std::move(user);
@@ -120,7 +120,7 @@ Status Session::Check(const CommandSpec* spec, Arguments args) {
                            arity.error().message());
   }
   RETURN_IF_ERROR(CheckCommandRight(user, *spec));
-  if (only_listens() && !spec->has(kSubscribed)) {
+  if (in_subscribed_mode() && !spec->has(kSubscribed)) {
     return InvalidArgument(
         fmt::format("Can't execute '{}': only (P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT / RESET "
                     "are allowed in this context",
@@ -159,7 +159,7 @@ Status Session::CheckInTransaction(const CommandSpec& spec, Arguments args) {
 bool Session::IsAnsweredHere(const CommandSpec& spec) const {
   if (transaction_ != nullptr) return !spec.has(kNotQueued) || spec.name == "discard";
   return spec.name == "multi" || spec.name == "unwatch" || spec.name == "select" ||
-         (only_listens() && spec.name == "ping");
+         (in_subscribed_mode() && spec.name == "ping");
 }
 
 void Session::SetDatabase(std::uint8_t database) {
@@ -227,7 +227,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
     pipeline.route = Route::kRead;
     if (spec->name == "watch") CurrentWatch()->broken = true;
   }
-  if (route == Route::kPassword) over = over || failed_logins()->too_many();
+  if (route == Route::kPassword) closing = closing || failed_logins()->too_many();
 
   activity_->NoteCommand(service_.commands, spec, args);
   if (spec != nullptr)
@@ -334,11 +334,11 @@ void Session::CloseUnusedScans(std::uint64_t now) {
 
 Status Session::Subscribe(const Subscription& subscription) {
   if (subscriptions_.contains(subscription)) return OkStatus();
-  if (searching_bytes_ + SearchingBytesOf(subscription) > kSearchingBytesMax)
+  if (wildcard_bytes_ + WildcardBytesOf(subscription) > kWildcardBytesMax)
     return InvalidArgument(
         "the patterns of a connection may have 4 KiB behind their first *, together");
   RETURN_IF_ERROR(subscriptions_charge_.Grow(BytesOf(subscription)));
-  searching_bytes_ += SearchingBytesOf(subscription);
+  wildcard_bytes_ += WildcardBytesOf(subscription);
   subscriptions_.insert(subscription);
   activity_->Subscriptions(subscription.is_pattern).Add();
   service_.channels.Add(subscription, id_);
@@ -348,7 +348,7 @@ Status Session::Subscribe(const Subscription& subscription) {
 void Session::Unsubscribe(const Subscription& subscription) {
   if (subscriptions_.erase(subscription) == 0) return;
   activity_->Subscriptions(subscription.is_pattern).Subtract();
-  searching_bytes_ -= SearchingBytesOf(subscription);
+  wildcard_bytes_ -= WildcardBytesOf(subscription);
   subscriptions_charge_.Set(subscriptions_charge_.bytes() - BytesOf(subscription));
   service_.channels.Remove(subscription, id_);
 }

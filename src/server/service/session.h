@@ -40,7 +40,7 @@ class Session {
   void CloseUnusedScans(std::uint64_t now);
 
   // Whom the peer's certificate names.
-  void Certify(std::string name);
+  void SetCertifiedName(std::string name);
   // Takes the result of VerifyPassword. Returns WRONGPASS for nullptr.
   Status LogIn(UserRef user);
   const std::shared_ptr<FailedLogins>& failed_logins();
@@ -58,7 +58,7 @@ class Session {
   protocol::Dialect dialect = protocol::Dialect::kResp2;
   bool buffered = false;
   std::uint64_t deadline = 0;  // nanoseconds; 0: the server's
-  bool over = false;           // to be closed once its replies are sent
+  bool closing = false;           // to be closed once its replies are sent
 
  private:
   // Between MULTI and EXEC.
@@ -74,7 +74,7 @@ class Session {
   const UserRef& CurrentUser();
   Status Check(const CommandSpec* spec, Arguments args);
   Status CheckInTransaction(const CommandSpec& spec, Arguments args);
-  bool only_listens() const {
+  bool in_subscribed_mode() const {
     return dialect == protocol::Dialect::kResp2 && !subscriptions_.empty();
   }
   std::uint8_t NextDatabase() const {
@@ -110,7 +110,7 @@ class Session {
   std::shared_ptr<Watch> watch_;
   std::shared_ptr<OpenScans> scans_;
   std::set<Subscription> subscriptions_;
-  std::size_t searching_bytes_ = 0;  // of its patterns
+  std::size_t wildcard_bytes_ = 0;  // of its patterns
   Charge subscriptions_charge_;
 };
 

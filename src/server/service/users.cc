@@ -19,12 +19,12 @@ constexpr std::size_t kSaltSize = 16;
 constexpr std::size_t kHashSize = 32;
 constexpr int kCostMax = 18;
 
-struct Recipe {
+struct ScryptParams {
   int cost = kPasswordCost;
   std::string salt = std::string(kSaltSize, '\0');
 };
 
-std::optional<Recipe> RecipeOf(std::string_view hash) {
+std::optional<ScryptParams> ParseScryptParams(std::string_view hash) {
   constexpr std::string_view kName = "scrypt:";
   constexpr std::size_t kTail = 2 + 2 * (kSaltSize + kHashSize);
   if (!hash.starts_with(kName) || hash.size() <= kName.size() + kTail) return std::nullopt;
@@ -32,18 +32,18 @@ std::optional<Recipe> RecipeOf(std::string_view hash) {
       protocol::ParseInteger(hash.substr(kName.size(), hash.size() - kName.size() - kTail));
   const auto salt = HexDecode(hash.substr(hash.size() - kTail + 1, 2 * kSaltSize));
   if (!cost || *cost < 1 || *cost > kCostMax || !salt) return std::nullopt;
-  return Recipe{static_cast<int>(*cost), *salt};
+  return ScryptParams{static_cast<int>(*cost), *salt};
 }
 
-Result<std::string> Scrypt(std::string_view password, const Recipe& recipe) {
+Result<std::string> Scrypt(std::string_view password, const ScryptParams& params) {
   std::string hash(kHashSize, '\0');
   if (EVP_PBE_scrypt(password.data(), password.size(),
-                     reinterpret_cast<const unsigned char*>(recipe.salt.data()), recipe.salt.size(),
-                     std::uint64_t{1} << recipe.cost, 8, 1, std::uint64_t{2048} << kCostMax,
+                     reinterpret_cast<const unsigned char*>(params.salt.data()), params.salt.size(),
+                     std::uint64_t{1} << params.cost, 8, 1, std::uint64_t{2048} << kCostMax,
                      reinterpret_cast<unsigned char*>(hash.data()), hash.size()) != 1) {
     return Error(Code::kIoError, "scrypt has failed");
   }
-  return fmt::format("scrypt:{}:{}:{}", recipe.cost, HexEncode(recipe.salt), HexEncode(hash));
+  return fmt::format("scrypt:{}:{}:{}", params.cost, HexEncode(params.salt), HexEncode(hash));
 }
 
 // In the same time wherever they differ.
@@ -57,7 +57,7 @@ bool HasRight(const User& user, Right right, Covers covers) {
          (right == Right::kRead && std::any_of(user.reads.begin(), user.reads.end(), covers));
 }
 
-Error NoRight(const User& user, Right right, const std::string& what) {
+Error NoPermission(const User& user, Right right, const std::string& what) {
   return {Code::kInvalidArgument,
           fmt::format("NOPERM User {} has no permissions to {} {}", user.name,
                       right == Right::kRead ? "read" : "write", what)};
@@ -71,28 +71,28 @@ bool User::May(Right right, std::string_view key) const {
 }
 
 Status User::Check(Right right, std::string_view key) const {
-  return May(right, key) ? OkStatus() : NoRight(*this, right, "'" + EscapeBytes(key) + "'");
+  return May(right, key) ? OkStatus() : NoPermission(*this, right, "'" + EscapeBytes(key) + "'");
 }
 
 Status User::Check(Right right, const KeyRange& range) const {
   const auto covers = [&](const std::string& prefix) {
     return KeyRange::OfPrefix(prefix).Contains(range);
   };
-  return HasRight(*this, right, covers) ? OkStatus() : NoRight(*this, right, "all of these keys");
+  return HasRight(*this, right, covers) ? OkStatus() : NoPermission(*this, right, "all of these keys");
 }
 
 Result<std::string> HashPassword(std::string_view password, int cost) {
   if (password.find('\0') != std::string_view::npos)
     return Error(Code::kInvalidArgument, "a password must not contain a zero byte");
-  Recipe recipe{cost};
-  if (RAND_bytes(reinterpret_cast<unsigned char*>(recipe.salt.data()), kSaltSize) != 1) {
+  ScryptParams params{cost};
+  if (RAND_bytes(reinterpret_cast<unsigned char*>(params.salt.data()), kSaltSize) != 1) {
     return Error(Code::kIoError, "the system gives no random bytes");
   }
-  return Scrypt(password, recipe);
+  return Scrypt(password, params);
 }
 
 Status CheckPasswordHash(std::string_view hash) {
-  if (RecipeOf(hash)) return OkStatus();
+  if (ParseScryptParams(hash)) return OkStatus();
   return Error(Code::kInvalidArgument,
                "password-hash: expected what beachd --hash-password prints, not the password");
 }
@@ -102,7 +102,7 @@ void Users::Replace(const std::vector<User>& users) {
   users_.clear();
   verified_.clear();
   for (const User& user : users) users_[user.name] = std::make_shared<User>(user);
-  everybody_ =
+  anonymous_ =
       users.empty() ? std::make_shared<User>(User{.name = "default", .admin = true}) : nullptr;
   generation_.Add();
 }
@@ -116,23 +116,23 @@ UserRef Users::Find(std::string_view name) const {
 UserRef Users::WithoutPassword(std::string_view certified_name) const {
   if (UserRef user = certified_name.empty() ? nullptr : Find(certified_name)) return user;
   MutexLock lock(mu_);
-  return everybody_;
+  return anonymous_;
 }
 
 UserRef Users::Verify(std::string_view name, std::string_view password) {
-  if (UserRef everybody = WithoutPassword("")) return name == everybody->name ? everybody : nullptr;
+  if (UserRef anonymous = WithoutPassword("")) return name == anonymous->name ? anonymous : nullptr;
   // HMAC pads its key with zero bytes, so scrypt would accept the password with any appended.
   if (password.ends_with('\0')) return nullptr;
   // A name that nobody has takes as long as a wrong password.
   UserRef user = Find(name);
   const std::string hash = user != nullptr ? user->password_hash : "";
-  const Recipe recipe = RecipeOf(hash).value_or(Recipe());
-  const Result<std::string> quick = Scrypt(password, {1, recipe.salt});
+  const ScryptParams params = ParseScryptParams(hash).value_or(ScryptParams());
+  const Result<std::string> quick = Scrypt(password, {1, params.salt});
   {
     MutexLock lock(mu_);
     if (IsSameSecret(quick, verified_[hash])) return user;
   }
-  if (!IsSameSecret(Scrypt(password, recipe), hash)) return nullptr;
+  if (!IsSameSecret(Scrypt(password, params), hash)) return nullptr;
   MutexLock lock(mu_);
   if (quick.ok()) verified_[hash] = *quick;
   return user;

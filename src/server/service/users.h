@@ -59,7 +59,7 @@ class Users {
   Relaxed generation_;
   mutable Mutex mu_;
   std::map<std::string, UserRef, std::less<>> users_ GUARDED_BY(mu_);
-  UserRef everybody_ GUARDED_BY(mu_);
+  UserRef anonymous_ GUARDED_BY(mu_);
   std::map<std::string, std::string> verified_ GUARDED_BY(mu_);  // by hash: a quick one of the same
 };
 

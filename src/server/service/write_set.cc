@@ -7,7 +7,7 @@
 namespace beachdb::service {
 namespace {
 
-bool IsOfOneKey(const Change& change) { return change.what <= Change::What::kDelete; }
+bool IsPointChange(const Change& change) { return change.what <= Change::What::kDelete; }
 
 }  // namespace
 
@@ -27,7 +27,7 @@ void WriteSet::RunCommitHooks() {
 void WriteSet::Add(const Change& change) {
   changes_.push_back(change);
   bytes_ += sizeof change + change.key.size() + change.value.size();
-  if (IsOfOneKey(change)) watches_.Touch(change.key, watch_log_);
+  if (IsPointChange(change)) watches_.Touch(change.key, watch_log_);
   if (change.what == Change::What::kDeleteRange)
     watches_.Touch(change.key, change.value, watch_log_);
 }
@@ -36,7 +36,7 @@ void WriteSet::Index() {
   for (std::size_t i = replaced_.size(); i < changes_.size(); ++i) {
     const Change& change = changes_[i];
     if (change.what == Change::What::kDeleteRange) ranges_.Add(change.key, change.value, i);
-    replaced_.push_back(IsOfOneKey(change)
+    replaced_.push_back(IsPointChange(change)
                             ? std::exchange(latest_.try_emplace(change.key, kNone).first->second, i)
                             : kNone);
   }
@@ -55,7 +55,7 @@ const Change* WriteSet::Find(std::string_view key) {
 void WriteSet::Rewind(Mark mark) {
   for (; replaced_.size() > mark.changes; replaced_.pop_back()) {
     const Change& change = changes_[replaced_.size() - 1];
-    if (IsOfOneKey(change)) latest_[change.key] = replaced_.back();
+    if (IsPointChange(change)) latest_[change.key] = replaced_.back();
   }
   changes_.resize(mark.changes);
   ranges_.RemoveFrom(mark.changes);
