@@ -113,12 +113,12 @@ std::span<const CommandSpec> ConnectionCommands() {
   using enum Route;
   constexpr unsigned kAlways = kBeforeLogin | kSubscribed | kNotQueued;
   static constexpr CommandSpec kCommands[] = {
-      {"ping", -1, kRead, kNoKey, Ping, "[message]", kSubscribed},
+      {"ping", -1, kRead, kNoKey, Ping, "[message]", kSubscribed, Special::kPing},
       {"echo", 2, kRead, kNoKey, Echo, "message"},
-      {"auth", -2, kPassword, kNoKey, Auth, "[user] password", kBeforeLogin},
+      {"auth", -2, kPassword, kNoKey, Auth, "[user] password", kBeforeLogin, Special::kAuth},
       {"hello", -1, kPassword, kNoKey, Hello, "[2|3 [AUTH user password] [SETNAME name]]",
        kBeforeLogin},
-      {"select", 2, kSession, kNoKey, Select, "index", kInMulti},
+      {"select", 2, kSession, kNoKey, Select, "index", kInMulti, Special::kSelect},
       {"quit", -1, kSession, kNoKey, Quit, "", kAlways},
       {"reset", 1, kSession, kNoKey, ResetSession, "", kAlways},
       {"beach.durability", -1, kSession, kNoKey, SetDurability, "[SYNC|BUFFERED]"},

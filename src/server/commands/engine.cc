@@ -90,8 +90,8 @@ Status Checkpoint(Call& call) {
 
 Status Backup(Call& call) {
   ASSIGN_OR_RETURN(const std::string repository, PathIn(call));
-  ASSIGN_OR_RETURN(const BackupInfo made,
-                   CreateBackup(*call.db(), repository, {.environment = &call.service.environment}));
+  ASSIGN_OR_RETURN(const BackupInfo made, CreateBackup(*call.db(), repository,
+                                                       {.environment = &call.service.environment}));
   return Call::Replied(call.reply.Text(made.ToJson()));
 }
 

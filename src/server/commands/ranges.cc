@@ -186,7 +186,7 @@ std::span<const CommandSpec> RangeCommands() {
        "[from to [PREFIX prefix] [LIMIT count]]"},
       {"beach.delrange", -3, kWrite, kNoKey, DelRange, "from to [PREFIX prefix]"},
       {"beach.open", -3, kScan, kNoKey, OpenScan, "from to [PREFIX prefix] [REV]"},
-      {"beach.next", 3, kScan, kNoKey, NextPage, "scan count"},
+      {"beach.next", 3, kScan, kNoKey, NextPage, "scan count", kNoFlags, Special::kScanNext},
       {"beach.close", 2, kScan, kNoKey, CloseScan, "scan"},
   };
   return kCommands;

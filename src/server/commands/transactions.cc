@@ -68,11 +68,11 @@ Status WriteBatchBytes(Call& call) {
 std::span<const CommandSpec> TransactionCommands() {
   using enum Route;
   static constexpr CommandSpec kCommands[] = {
-      {"multi", 1, kRead, kNoKey, SayOk, ""},
-      {"exec", 1, kWrite, kNoKey, Exec, "", kNotQueued},
-      {"discard", 1, kRead, kNoKey, SayOk, "", kNotQueued},
-      {"watch", -2, kWrite, kAllKeys, WatchKeys, "key [key ...]", kOnlyReads},
-      {"unwatch", 1, kRead, kNoKey, SayOk, ""},
+      {"multi", 1, kRead, kNoKey, SayOk, "", kNoFlags, Special::kMulti},
+      {"exec", 1, kWrite, kNoKey, Exec, "", kNotQueued, Special::kExec},
+      {"discard", 1, kRead, kNoKey, SayOk, "", kNotQueued, Special::kDiscard},
+      {"watch", -2, kWrite, kAllKeys, WatchKeys, "key [key ...]", kOnlyReads, Special::kWatch},
+      {"unwatch", 1, kRead, kNoKey, SayOk, "", kNoFlags, Special::kUnwatch},
       {"beach.write", 2, kWrite, kNoKey, WriteBatchBytes, "batch"},
   };
   return kCommands;

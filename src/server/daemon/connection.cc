@@ -216,7 +216,8 @@ bool Connection::Dispatch() {
     if (!loop_.barrier && !barrier_) loop_.barrier = service_.log.RequestBarrier();
     if (!barrier_) barrier_ = {*loop_.barrier, Later(loop_.now, pipeline.timeout)};
     if (!service_.log.HasPassed(barrier_->number)) {
-      return loop_.now >= barrier_->deadline && refuse(service::TryAgain("the deadline has passed"));
+      return loop_.now >= barrier_->deadline &&
+             refuse(service::TryAgain("the deadline has passed"));
     }
     barrier_.reset();
   }

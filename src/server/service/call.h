@@ -125,8 +125,8 @@ class Call {
     Charge charge;
     std::string bytes;
   };
-  std::unique_ptr<Buffer> buffer_;  // outside a turn
-  std::size_t write_set_bytes_at_start_ = 0;      // when it began, or its transaction did
+  std::unique_ptr<Buffer> buffer_;            // outside a turn
+  std::size_t write_set_bytes_at_start_ = 0;  // when it began, or its transaction did
 };
 
 }  // namespace beachdb::service

@@ -40,7 +40,7 @@ std::size_t CommandSpec::KeysEnd(Arguments args) const {
 }
 
 bool CommandSpec::LooksUp(Arguments args) const {
-  if (name != "set") return !has(kBlind);
+  if (!is(Special::kSet)) return !has(kBlind);
   return args.size() != 3 &&
          !(args.size() == 5 && (protocol::Is(args[3], "ex") || protocol::Is(args[3], "px")));
 }

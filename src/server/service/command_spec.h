@@ -28,11 +28,45 @@ enum class Route : std::uint8_t {
 };
 inline constexpr std::size_t kRoutes = 6;
 
+// Returns whether commands of this route may share a pipeline with later commands, and may be
+// queued in a transaction. A command of any other route ends its pipeline.
+constexpr bool IsBatchable(Route route) { return route == Route::kRead || route == Route::kWrite; }
+// Returns whether a command of route `next` may be appended to a pipeline of route `pipeline`.
+// REQUIRES: IsBatchable(pipeline).
+constexpr bool CanJoin(Route next, Route pipeline) {
+  return next == Route::kRead || next == pipeline;
+}
+// Returns whether commands of this route may change the state of their session.
+constexpr bool ChangesSession(Route route) {
+  return route == Route::kPassword || route == Route::kSession;
+}
+// Returns whether commands of this route first run with the work budget of a short command
+// (work.h). Commands of the other routes cannot be undone and run again with a larger budget.
+constexpr bool StartsAsShortWork(Route route) {
+  return IsBatchable(route) || route == Route::kScan;
+}
+
+// Identifies the commands that the service layer itself must recognize.
+enum class Special : std::uint8_t {
+  kNone,
+  kAuth,
+  kDiscard,
+  kExec,
+  kMulti,
+  kPing,
+  kScanNext,  // BEACH.NEXT
+  kSelect,
+  kSet,
+  kUnwatch,
+  kWatch,
+};
+
 enum CommandFlag : std::uint16_t {
-  kBlind = 1,      // looks no key up
-  kAdmin = 2,      // for admins alone
-  kReadsAllKeys = 4,    // for who may read every key
-  kOnlyReads = 8,  // although it goes to the sequencer
+  kNoFlags = 0,
+  kBlind = 1,         // looks no key up
+  kAdmin = 2,         // for admins alone
+  kReadsAllKeys = 4,  // for who may read every key
+  kOnlyReads = 8,     // although it goes to the sequencer
   kBeforeLogin = 16,
   kInMulti = 32,       // may be part of a transaction, whatever its route
   kSubscribed = 64,    // may be sent by a subscriber in RESP2
@@ -58,8 +92,10 @@ struct CommandSpec {
   // Writes the reply. After an error nothing that it has written counts, to keys or as a reply.
   Status (*run)(Call& call);
   const char* syntax;  // of its arguments, for COMMAND DOCS
-  unsigned flags = 0;
+  unsigned flags = kNoFlags;
+  Special special = Special::kNone;
 
+  bool is(Special command) const { return special == command; }
   bool has(CommandFlag flag) const { return (flags & flag) != 0; }
   bool writes() const { return route == Route::kWrite && !has(kOnlyReads); }
   Status CheckArity(Arguments args) const;

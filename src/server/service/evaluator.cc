@@ -56,7 +56,7 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
   RETURN_IF_ERROR(Spend(kEntryWork));
   if (const Change* change = place_.writes != nullptr ? place_.writes->Find(key) : nullptr) {
     const bool is_live = change->what == Change::What::kPut &&
-                       (change->expires_at_ms == 0 || change->expires_at_ms > now_ms_);
+                         (change->expires_at_ms == 0 || change->expires_at_ms > now_ms_);
     return is_live ? Found({change->value, change->expires_at_ms}) : Found();
   }
   const bool is_held =
@@ -119,7 +119,7 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   pipeline_ = &pipeline;
   needs_ = pipeline.work_class;
   over_budget_ = reply_memory_refused_ = false;
-  const bool is_short = needs_ == WorkClass::kShort && pipeline.route < Route::kMaintenance;
+  const bool is_short = needs_ == WorkClass::kShort && StartsAsShortWork(pipeline.route);
   command_work_end_ = work_ + (is_short ? kShortCommandWork : LongCommandWork(service_.settings));
   if (pipeline.login.Refresh(service_.users)) pipeline.rights_changed = true;
 

@@ -5,8 +5,9 @@
 // marked as long, and the caller queues it behind other connections. A long command runs in slices
 // if it is a Task outside a turn. Otherwise it runs to its end, or fails at LongCommandWork.
 //
-// Keys are looked up ahead, kLookahead at a time and across commands and pipelines, so that their cache
-// misses overlap. A lookup ahead loads at most kLookaheadBytes, so large values are read one by one.
+// Keys are looked up ahead, kLookahead at a time and across commands and pipelines, so that their
+// cache misses overlap. A lookup ahead loads at most kLookaheadBytes, so large values are read one
+// by one.
 //
 // Thread safety: none. Lifetime: one slice or turn; it pins values, and the pipelines outlive it.
 #pragma once

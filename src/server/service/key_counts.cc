@@ -29,7 +29,7 @@ Result<KeyCount> CountWithin(const Db& db, int database, std::uint64_t work_max,
 // Returns the share of the puts that are alive, measured at the starts of some tables. Puts that
 // tombstones hide are left out, because the caller subtracts them.
 Result<double> LiveFraction(const Db& db, const KeyRange& stored,
-                         const std::vector<const TableStats*>& tables) {
+                            const std::vector<const TableStats*>& tables) {
   constexpr std::size_t kSamplesMax = 8;
   std::vector<double> fractions;
   for (std::size_t i = 0; i < tables.size(); i += tables.size() / kSamplesMax + 1) {
@@ -46,7 +46,7 @@ Result<double> LiveFraction(const Db& db, const KeyRange& stored,
                                seen.expired;
     if (seen.records > 0)
       fractions.push_back(static_cast<double>(seen.records) /
-                       static_cast<double>(seen.records + dead));
+                          static_cast<double>(seen.records + dead));
   }
   std::sort(fractions.begin(), fractions.end());
   return fractions.empty() ? 1.0 : fractions[fractions.size() / 2];
@@ -133,7 +133,7 @@ Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock&
   const std::uint64_t ended = clock.MonotonicNanos();
   MutexLock lock(mu_);
   cached_[database] = {*count, seqno,
-                      thorough ? ended + std::max(kSecond, 20 * (ended - began)) : 0};
+                       thorough ? ended + std::max(kSecond, 20 * (ended - began)) : 0};
   return count;
 }
 

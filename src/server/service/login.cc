@@ -17,7 +17,8 @@ void Login::Resolve(const Users& users) {
 }
 
 std::optional<Credentials> CredentialsIn(const CommandSpec& spec, Arguments args) {
-  if (spec.name == "auth") return Credentials{args.size() > 2 ? args[1] : "default", args.back()};
+  if (spec.is(Special::kAuth))
+    return Credentials{args.size() > 2 ? args[1] : "default", args.back()};
   for (std::size_t i = 2; i + 2 < args.size(); i += 2) {
     if (protocol::Is(args[i], "auth")) return Credentials{args[i + 1], args[i + 2]};
   }
@@ -36,7 +37,8 @@ UserRef VerifyPassword(Service& service, const Credentials& given, FailedLogins&
 Status CheckCommandRight(const User* user, const CommandSpec& spec) {
   if (user == nullptr)
     return spec.has(kBeforeLogin) ? OkStatus() : InvalidArgument("NOAUTH Authentication required.");
-  if ((spec.has(kAdmin) && !user->admin) || (spec.has(kReadsAllKeys) && !user->May(Right::kRead, ""))) {
+  if ((spec.has(kAdmin) && !user->admin) ||
+      (spec.has(kReadsAllKeys) && !user->May(Right::kRead, ""))) {
     return InvalidArgument(fmt::format("NOPERM User {} has no permissions to run the '{}' command",
                                        user->name, spec.name));
   }

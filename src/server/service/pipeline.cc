@@ -132,7 +132,7 @@ void Pipeline::Refuse(std::size_t i, const Error& why, std::string& out) const {
   // An EXEC may be on its way behind a WATCH, and must not go through unwatched.
   if (command.watch != nullptr) command.watch->broken = true;
   // A page may have been read for nobody, and its scan must not go on behind the hole.
-  if (scans != nullptr && command.spec != nullptr && command.spec->name == "beach.next") {
+  if (scans != nullptr && command.spec != nullptr && command.spec->is(Special::kScanNext)) {
     scans->Close(protocol::ParseInteger(ArgsOf(command)[1]).value_or(0));
   }
   protocol::Reply reply(out, dialect);

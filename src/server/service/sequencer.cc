@@ -208,9 +208,10 @@ bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {
         continue;
       }
       const Error& why = result.why.error();
-      pipeline.Refuse(pipeline.next,
-                      *effect == Effect::kUnknown ? UnknownOutcome(why.ToString()) : RefusalFor(why),
-                      pipeline.replies);
+      pipeline.Refuse(
+          pipeline.next,
+          *effect == Effect::kUnknown ? UnknownOutcome(why.ToString()) : RefusalFor(why),
+          pipeline.replies);
       pipeline.next = pipeline.After(pipeline.next);
     }
   }

@@ -9,7 +9,8 @@
 namespace beachdb::service {
 namespace {
 
-Options EngineOptions(const Settings& settings, Environment& environment, const Logger::Sink& sink) {
+Options EngineOptions(const Settings& settings, Environment& environment,
+                      const Logger::Sink& sink) {
   return {.memory_budget = settings.memory,
           .write_buffer = settings.write_buffer,
           .compaction_threads = static_cast<int>(settings.compaction_threads),
@@ -29,8 +30,9 @@ Status Attach(Service& service, Db& db) {
 
 std::string_view Version() { return BEACHDB_VERSION; }
 
-Service::Service(const CommandTable& its_commands, Settings& its_settings, Environment& its_environment,
-                 CommitLog& its_log, Host& its_host, const Logger::Sink& sink)
+Service::Service(const CommandTable& its_commands, Settings& its_settings,
+                 Environment& its_environment, CommitLog& its_log, Host& its_host,
+                 const Logger::Sink& sink)
     : commands(its_commands),
       settings(its_settings),
       environment(its_environment),

@@ -115,7 +115,7 @@ Status Session::Check(const CommandSpec* spec, Arguments args) {
   const User* const user = CurrentUser().get();
   if (spec == nullptr) return NoSuchCommand(args);
   if (const Status arity = spec->CheckArity(args); !arity.ok()) {
-    if (spec->name != "exec") return arity;
+    if (!spec->is(Special::kExec)) return arity;
     return InvalidArgument("EXECABORT Transaction discarded because of: " +
                            arity.error().message());
   }
@@ -131,19 +131,19 @@ Status Session::Check(const CommandSpec* spec, Arguments args) {
     RETURN_IF_ERROR(CheckKeyRight(*user, *spec, i, args[i]));
   }
   if (transaction_ != nullptr) return CheckInTransaction(*spec, args);
-  if (spec->name == "select") RETURN_IF_ERROR(SelectedBy(args));
-  if (spec->name == "exec") return InvalidArgument("EXEC without MULTI");
-  if (spec->name == "discard") return InvalidArgument("DISCARD without MULTI");
+  if (spec->is(Special::kSelect)) RETURN_IF_ERROR(SelectedBy(args));
+  if (spec->is(Special::kExec)) return InvalidArgument("EXEC without MULTI");
+  if (spec->is(Special::kDiscard)) return InvalidArgument("DISCARD without MULTI");
   return OkStatus();
 }
 
 Status Session::CheckInTransaction(const CommandSpec& spec, Arguments args) {
-  if (spec.name == "exec" && transaction_->failed) {
+  if (spec.is(Special::kExec) && transaction_->failed) {
     return InvalidArgument("EXECABORT Transaction discarded because of previous errors.");
   }
   if (spec.has(kNotQueued)) return OkStatus();
-  if (spec.name == "multi" || spec.name == "watch" ||
-      (spec.route > Route::kWrite && !spec.has(kInMulti))) {
+  if (spec.is(Special::kMulti) || spec.is(Special::kWatch) ||
+      (!IsBatchable(spec.route) && !spec.has(kInMulti))) {
     return InvalidArgument(
         fmt::format("Command not allowed inside a transaction: '{}'", spec.name));
   }
@@ -157,9 +157,9 @@ Status Session::CheckInTransaction(const CommandSpec& spec, Arguments args) {
 
 // These depend on no key, so they need not wait for the writes before them.
 bool Session::IsAnsweredHere(const CommandSpec& spec) const {
-  if (transaction_ != nullptr) return !spec.has(kNotQueued) || spec.name == "discard";
-  return spec.name == "multi" || spec.name == "unwatch" || spec.name == "select" ||
-         (in_subscribed_mode() && spec.name == "ping");
+  if (transaction_ != nullptr) return !spec.has(kNotQueued) || spec.is(Special::kDiscard);
+  return spec.is(Special::kMulti) || spec.is(Special::kUnwatch) || spec.is(Special::kSelect) ||
+         (in_subscribed_mode() && spec.is(Special::kPing));
 }
 
 void Session::SetDatabase(std::uint8_t database) {
@@ -169,7 +169,8 @@ void Session::SetDatabase(std::uint8_t database) {
 
 bool Session::DependsOnDatabase(const CommandSpec* spec, Arguments args) const {
   if (spec == nullptr || !spec->CheckArity(args).ok()) return false;
-  if (spec->name == "multi" || spec->name == "select" || spec->name == "exec") return false;
+  if (spec->is(Special::kMulti) || spec->is(Special::kSelect) || spec->is(Special::kExec))
+    return false;
   return transaction_ == nullptr || !transaction_->database;
 }
 
@@ -177,7 +178,7 @@ Status Session::ReserveMemory(const CommandSpec& spec, Arguments args, Pipeline&
   // The commands after a SELECT, MULTI or DISCARD depend on it, so it is never refused.
   if (IsAnsweredHere(spec) && (transaction_ == nullptr || spec.has(kNotQueued))) return OkStatus();
   if (transaction_ == nullptr) return pipeline.Reserve(args);
-  if (spec.name == "exec") return pipeline.ReserveFor(transaction_->members);
+  if (spec.is(Special::kExec)) return pipeline.ReserveFor(transaction_->members);
   if (spec.has(kNotQueued)) return pipeline.Reserve(args);
   return transaction_->failed ? OkStatus() : transaction_->members.Reserve(args);
 }
@@ -186,9 +187,9 @@ bool Session::Fit(Pipeline& pipeline, Route route, const protocol::Request& requ
   std::uint64_t timeout = request.deadline_ms != 0 ? request.deadline_ms * kMillisecond : deadline;
   if (timeout == 0)
     timeout = route == Route::kMaintenance ? kForever : std::uint64_t{service_.settings.deadline};
-  const bool unordered = request.unordered && route < Route::kPassword && transaction_ == nullptr;
+  const bool unordered = request.unordered && !ChangesSession(route) && transaction_ == nullptr;
   if (!pipeline.commands().empty()) {
-    return route <= pipeline.route && timeout == pipeline.timeout && !unordered &&
+    return CanJoin(route, pipeline.route) && timeout == pipeline.timeout && !unordered &&
            pipeline.login.user == login_.user;
   }
   if (route == Route::kScan && scans_ == nullptr) scans_ = std::make_shared<OpenScans>();
@@ -201,7 +202,7 @@ bool Session::Fit(Pipeline& pipeline, Route route, const protocol::Request& requ
   pipeline.route = route;
   pipeline.timeout = timeout;
   pipeline.unordered = unordered;
-  pipeline.closed = unordered || route > Route::kWrite;
+  pipeline.closed = unordered || !IsBatchable(route);
   return true;
 }
 
@@ -225,7 +226,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
     // A small request is refused only because of the others in its pipeline.
     if (!pipeline.commands().empty()) return false;
     pipeline.route = Route::kRead;
-    if (spec->name == "watch") CurrentWatch()->broken = true;
+    if (spec->is(Special::kWatch)) CurrentWatch()->broken = true;
   }
   if (route == Route::kPassword) closing = closing || failed_logins()->too_many();
 
@@ -252,7 +253,7 @@ void Session::Reject(const CommandSpec* spec, const Error& why, protocol::Reply&
   if (transaction_ == nullptr) return;
   transaction_->failed = true;
   transaction_->members.Clear();
-  if (spec == nullptr || spec->name != "exec") return;
+  if (spec == nullptr || !spec->is(Special::kExec)) return;
   transaction_.reset();
   watch_.reset();
 }
@@ -263,16 +264,17 @@ void Session::AnswerHere(const CommandSpec& spec, Arguments args, std::size_t in
     if (!transaction_->failed)
       transaction_->members.Add({.spec = &spec, .database = NextDatabase()}, args);
     transaction_->members.Account();
-    if (spec.name == "select" && SelectedBy(args).ok()) transaction_->database = *SelectedBy(args);
+    if (spec.is(Special::kSelect) && SelectedBy(args).ok())
+      transaction_->database = *SelectedBy(args);
     reply.Word("QUEUED");
-  } else if (spec.name == "select") {
+  } else if (spec.is(Special::kSelect)) {
     SetDatabase(*SelectedBy(args));
     database_undecided_ = false;
     selected_at_ = index;
     reply.Ok();
-  } else if (spec.name == "ping") {
+  } else if (spec.is(Special::kPing)) {
     reply.Array(2).Bytes("pong").Bytes(args.size() > 1 ? args[1] : "");
-  } else if (spec.name == "multi") {
+  } else if (spec.is(Special::kMulti)) {
     transaction_ = std::make_unique<Transaction>(service_.memory, memory_, login_.user);
     reply.Ok();
   } else {  // DISCARD, UNWATCH
@@ -289,8 +291,8 @@ const std::shared_ptr<Watch>& Session::CurrentWatch() {
 
 void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pipeline& pipeline) {
   Command command{&spec, request.id, database_, buffered || request.buffered};
-  if (spec.name == "watch") command.watch = CurrentWatch();
-  if (spec.name != "exec") return pipeline.Add(std::move(command), request.args);
+  if (spec.is(Special::kWatch)) command.watch = CurrentWatch();
+  if (!spec.is(Special::kExec)) return pipeline.Add(std::move(command), request.args);
   const std::unique_ptr<Transaction> transaction = std::move(transaction_);
   command.watch = std::move(watch_);
   command.members = static_cast<std::uint32_t>(transaction->members.commands().size());

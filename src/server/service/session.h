@@ -58,7 +58,7 @@ class Session {
   protocol::Dialect dialect = protocol::Dialect::kResp2;
   bool buffered = false;
   std::uint64_t deadline = 0;  // nanoseconds; 0: the server's
-  bool closing = false;           // to be closed once its replies are sent
+  bool closing = false;        // to be closed once its replies are sent
 
  private:
   // Between MULTI and EXEC.

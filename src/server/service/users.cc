@@ -78,7 +78,8 @@ Status User::Check(Right right, const KeyRange& range) const {
   const auto covers = [&](const std::string& prefix) {
     return KeyRange::OfPrefix(prefix).Contains(range);
   };
-  return HasRight(*this, right, covers) ? OkStatus() : NoPermission(*this, right, "all of these keys");
+  return HasRight(*this, right, covers) ? OkStatus()
+                                        : NoPermission(*this, right, "all of these keys");
 }
 
 Result<std::string> HashPassword(std::string_view password, int cost) {

@@ -29,9 +29,9 @@ struct Watch : std::enable_shared_from_this<Watch> {
   Watch(Budget& budget, const std::shared_ptr<ConnectionMemory>& owner)
       : charge(budget, owner, Charge::Kind::kRetained) {}
 
-  std::size_t touches = 0;                // writes to its keys
+  std::size_t touches = 0;                   // writes to its keys
   std::uint64_t first_expiry_ms = kForever;  // the earliest expiry of the values that its keys had
-  std::atomic<bool> broken{false};        // Any thread sets this if a key could not be watched.
+  std::atomic<bool> broken{false};           // Any thread sets this if a key could not be watched.
   Charge charge;
   // The mutex of Watches guards these.
   std::set<std::string, std::less<>> keys;
