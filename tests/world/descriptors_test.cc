@@ -16,6 +16,8 @@
 
 #include "beachdb/backup.h"
 #include "beachdb/db.h"
+#include "io/file_system.h"
+#include "sim/sim_world.h"
 #include "tests/world/own_folder.h"
 
 namespace beachdb::descriptors_test {
@@ -87,16 +89,22 @@ std::string RemovedFilesInUse(const std::filesystem::path& folder) {
 }
 
 TEST_F(DescriptorsTest, NoRemovedFileStaysOpen) {
-  auto db = Db::Open("db", SmallOptions());
+  // A running background task may hold a removed table for a moment, so tasks run inline here.
+  SimWorld world(PosixFileSystem(), 1, SimWorld::Threads::kInline);
+  Options options = SmallOptions();
+  options.environment = &world;
+  auto db = Db::Open("db", options);
   ASSERT_TRUE(db.ok()) << db.error().ToString();
   for (const Durability durability : {Durability::kSync, Durability::kBuffered}) {
     // The log of such a value is too large to be recycled, so the flush removes it.
     ASSERT_TRUE(db->Put("large", std::string(1u << 20, 'x'), {durability}).ok());
     ASSERT_TRUE(db->Flush().ok());
+    world.Pause();
     EXPECT_EQ(RemovedFilesInUse(folder()), "");
     ASSERT_TRUE(db->Get("large").ok());
   }
   ASSERT_TRUE(db->CompactRange().ok());
+  world.Pause();
   EXPECT_EQ(RemovedFilesInUse(folder()), "");
 }
 

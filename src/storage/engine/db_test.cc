@@ -11,6 +11,8 @@
 #include <gtest/gtest.h>
 
 #include "engine/db_test_util.h"
+#include "io/file_system.h"
+#include "sim/sim_world.h"
 
 namespace beachdb::db_test {
 namespace {
@@ -117,7 +119,11 @@ TEST_F(DbTest, CompactRangeLeavesNoDeadVersionAndNoTombstone) {
 }
 
 TEST_F(DbTest, WhatWasCachedStaysCachedThroughCompactionAndWhatWasReadThroughAFlush) {
-  Db db = Open();
+  // With the real clock, a slow run counts as idle and starts compactions beside the reads.
+  SimWorld world(PosixFileSystem(), 1, SimWorld::Threads::kInline);
+  Options options = Quiet();
+  options.environment = &world;
+  Db db = Open(options);
   const auto key = [](int i) { return "key" + std::to_string(100'000 + i); };
   const auto write = [&] {
     for (int i = 0; i < 20'000; ++i) {
