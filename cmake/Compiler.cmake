@@ -113,6 +113,23 @@ function(beachdb_compile_fast target)
   endif()
 endfunction()
 
+# With GCC, these checks of pointers are half of the time that it takes to compile sanitized code.
+# Code that casts no bytes does without them: the address sanitizer still finds its bad accesses.
+function(beachdb_without_pointer_checks target)
+  if(BEACHDB_SANITIZE MATCHES "undefined" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    target_compile_options(${target} PRIVATE
+                           -fno-sanitize=vptr,null,alignment,pointer-overflow,object-size)
+  endif()
+endfunction()
+
+# mold links the large sanitized programs many times as fast as the default linker.
+if(BEACHDB_QUICK AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT BEACHDB_LTO)
+  find_program(BEACHDB_MOLD mold)
+  if(BEACHDB_MOLD AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 12.1)
+    add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-fuse-ld=mold>)
+  endif()
+endif()
+
 # Two links at most at once: a sanitized link takes about a gigabyte.
 if(PROJECT_IS_TOP_LEVEL)
   set_property(GLOBAL PROPERTY JOB_POOLS link_pool=2)

@@ -21,9 +21,40 @@ set(BEACHDB_TEST_ENVIRONMENT
     "UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
     "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1")
 
+# These suites repeat the same calls many thousand times, and the search for uses of returned stack
+# frames would be a third of their time. The other suites make those calls with the search.
+set(BEACHDB_ENUMERATING_SUITES
+    "^(concurrency|crash|damage|errors|failpoints|metamorphic|model|mutation|power_cut|scale)$")
+
+# Unoptimised tests share one precompiled header. A test that lacks an #include of one of these
+# headers still compiles, but not in the preset dev.
+set(BEACHDB_TESTS_SHARE_HEADERS OFF)
+if(BEACHDB_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  set(BEACHDB_TESTS_SHARE_HEADERS ON)
+  file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/test_headers.cc" CONTENT "")
+  add_executable(beachdb_test_headers EXCLUDE_FROM_ALL "${PROJECT_BINARY_DIR}/test_headers.cc")
+  target_link_libraries(beachdb_test_headers PRIVATE GTest::gtest_main)
+  target_precompile_headers(beachdb_test_headers PRIVATE <filesystem> <fstream> <thread>
+                            <fmt/format.h> <gmock/gmock.h> <gtest/gtest.h>)
+  beachdb_compile_fast(beachdb_test_headers)
+  beachdb_without_pointer_checks(beachdb_test_headers)
+endif()
+
+function(beachdb_compile_test_fast target)
+  beachdb_compile_fast(${target})
+  if(BEACHDB_TESTS_SHARE_HEADERS)
+    target_precompile_headers(${target} REUSE_FROM beachdb_test_headers)
+  endif()
+endfunction()
+
 function(beachdb_test name label)
   add_executable(${name} ${ARGN})
   beachdb_compile_together(${name})
+  beachdb_without_pointer_checks(${name})
+  set(environment ${BEACHDB_TEST_ENVIRONMENT})
+  if(label MATCHES "${BEACHDB_ENUMERATING_SUITES}")
+    string(REPLACE "after_return=1" "after_return=0" environment "${environment}")
+  endif()
   target_include_directories(${name} PRIVATE "${PROJECT_SOURCE_DIR}")
   target_link_libraries(${name} PRIVATE GTest::gmock GTest::gtest_main)
   # Programs and data that a test may want, without any absolute path in the sources.
@@ -32,7 +63,7 @@ function(beachdb_test name label)
   gtest_discover_tests(${name} TEST_PREFIX "${label}/" DISCOVERY_MODE PRE_TEST
     DISCOVERY_TIMEOUT 120
     PROPERTIES LABELS "${label}" TIMEOUT ${BEACHDB_TEST_TIMEOUT_S}
-               ENVIRONMENT "${BEACHDB_TEST_ENVIRONMENT}")
+               ENVIRONMENT "${environment}")
 endfunction()
 
 # Adds the test `name`: `program` in a directory of its own, emptied first.
@@ -49,6 +80,7 @@ file(GLOB support_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/tests/support
 if(support_sources)
   add_library(beachdb_test_support STATIC ${support_sources})
   beachdb_compile_together(beachdb_test_support)
+  beachdb_without_pointer_checks(beachdb_test_support)
   target_include_directories(beachdb_test_support PUBLIC "${PROJECT_SOURCE_DIR}")
   target_link_libraries(beachdb_test_support PUBLIC beachdb_backup beachdb_sim GTest::gtest)
 endif()
@@ -72,7 +104,7 @@ foreach(layer IN LISTS tested_layers)
   if(BEACHDB_UNIT_TESTS_${layer})
     beachdb_test(${layer}_test ${layer} ${BEACHDB_UNIT_TESTS_${layer}})
     target_link_libraries(${layer}_test PRIVATE beachdb_${layer} beachdb_sim)
-    beachdb_compile_fast(${layer}_test)
+    beachdb_compile_test_fast(${layer}_test)
   endif()
 endforeach()
 
@@ -110,7 +142,7 @@ foreach(folder IN LISTS test_folders)
       target_link_libraries(tests_${name} PRIVATE beachdb_tools)
     endif()
     if(name MATCHES "^(c_api|crash|docs|failpoints|golden|kaitai|layering|real_disk|server|server_model|tools|world)$")
-      beachdb_compile_fast(tests_${name})
+      beachdb_compile_test_fast(tests_${name})
     endif()
     if(name MATCHES "^(docs|golden|kaitai|tools)$")
       add_dependencies(tests_${name} ${BEACHDB_TOOL_PROGRAMS})  # it runs them
@@ -153,7 +185,7 @@ if(TARGET beachdb_bench)
   if(bench_tests)
     beachdb_test(bench_test bench ${bench_tests})
     target_link_libraries(bench_test PRIVATE beachdb_bench)
-    beachdb_compile_fast(bench_test)
+    beachdb_compile_test_fast(bench_test)
     add_dependencies(bench_test bench)  # one of them runs it
   endif()
 endif()
@@ -166,6 +198,7 @@ foreach(source IN LISTS examples)
   add_executable(${target} "${source}")
   target_link_libraries(${target} PRIVATE beachdb::beachdb)
   beachdb_compile_fast(${target})
+  beachdb_without_pointer_checks(${target})
   beachdb_program_test(examples/${file} examples ${target})
 endforeach()
 # It needs a server: tests/server/clients_test.sh runs it.
@@ -206,6 +239,7 @@ foreach(source IN LISTS fuzz_sources)
   else()
     target_link_libraries(${target} PRIVATE beachdb_fuzz_replay)
     beachdb_compile_fast(${target})
+    beachdb_without_pointer_checks(${target})
     set(replay "")
   endif()
   add_test(NAME fuzz/${name}
