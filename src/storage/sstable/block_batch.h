@@ -1,5 +1,5 @@
-// Data blocks that are missing from the cache, of any number of tables, read at once: on a device
-// that works on many requests together, sixteen take little longer than one.
+// Reads several uncached data blocks, from any number of tables, in one batch. On a device that
+// serves many requests in parallel, sixteen reads take little longer than one.
 //
 //   BlockBatch batch(fs, true);
 //   const std::size_t place = batch.Add(table.blocks(), i);
@@ -7,11 +7,14 @@
 //   batch.Read();
 //   ASSIGN_OR_RETURN(const BlockRef block, batch.Take(place));
 //
-// Every block is checked, counted and cached as if Table::Get had read it.
+// Each block is verified, counted and cached just as if Table::Get had read it.
 //
-// Thread safety: none. REQUIRES: an EpochGuard around all of it, or else the tables stay open.
-// Limits: kBlocksMax blocks. Memory: at most kReadBufferSize beside the blocks themselves.
-// Errors: each block has its own, which names file, block and offset.
+// Thread safety: not thread-safe.
+// REQUIRES: the caller holds an EpochGuard for the life of the batch, or keeps the tables open in
+// some other way.
+// Limits: a batch holds at most kBlocksMax blocks.
+// Memory: at most kReadBufferSize bytes in addition to the blocks themselves.
+// Errors: each block succeeds or fails on its own. An error names the file, block and offset.
 #pragma once
 
 #include <array>
@@ -30,30 +33,35 @@ class BlockBatch {
  public:
   static constexpr std::size_t kBlocksMax = 16;
 
-  // `fs` is where the tables' files were opened. fill_cache: as ReadOptions::fill_cache.
+  // `fs` is the file system that opened the tables' files. `fill_cache` has the same meaning as
+  // ReadOptions::fill_cache.
   BlockBatch(FileSystem& fs, bool fill_cache, LoadLimit* limit = nullptr)
       : fs_(fs), fill_cache_(fill_cache), limit_(limit) {}
 
-  // Block i of `table`. Returns its place, which is the same for one that is there already.
+  // Adds block i of `table` and returns its position in the batch. Adding a block a second time
+  // returns the same position.
   std::size_t Add(BlockLoader& table, std::uint32_t i);
-  // All that were added.
+  // Reads all blocks that were added.
   void Read();
-  // May be called several times for one place: the block was missing for the first and is a hit for
-  // the others, as if they had come one after the other.
+  // Returns the block at position `place`, or the error from reading it. It may be called several
+  // times for one position. The first call counts as a cache miss and the others as hits, as if the
+  // lookups had run one after another.
   Result<BlockRef> Take(std::size_t place);
 
  private:
   struct Item {
     BlockLoader* table = nullptr;
     std::uint32_t number = 0;
-    char* memory = nullptr;  // where its covering range is read; nullptr: into `block` itself
+    // The buffer that receives the aligned range around the block, or nullptr if the read goes
+    // straight into `block`.
+    char* memory = nullptr;
     Result<BlockRef> block = BlockRef();
     bool taken = false;
   };
-  // Items that are read by one call.
+  // The items that one FileSystem::ReadMany call reads.
   struct Round {
     std::size_t count = 0;
-    std::size_t used = 0;  // bytes of the buffer
+    std::size_t used = 0;  // bytes of the read buffer in use
     std::array<ReadRequest, kBlocksMax> requests;
     std::array<Item*, kBlocksMax> items;
   };

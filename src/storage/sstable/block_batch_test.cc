@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::size_t kValueSize = 100;
 
-// Two tables on a disk in memory, opened anew with an empty cache by Open.
+// Provides two tables on an in-memory disk. Open reopens them with an empty cache.
 class BlockBatchTest : public testing::TestWithParam<IoMode> {
  protected:
   void Build(const TableOptions& options, std::size_t value_size = kValueSize, int count = 1000) {
@@ -47,7 +47,7 @@ class BlockBatchTest : public testing::TestWithParam<IoMode> {
   }
   static std::string PathOf(const std::string& name) { return "/" + name + ".sst"; }
 
-  // Calls of the file system since the last time.
+  // Returns the number of file reads since the previous call.
   std::uint64_t ReadsSince() {
     const std::uint64_t now = fs_.Count(FileOp::kRead);
     return now - std::exchange(reads_, now);
@@ -56,7 +56,8 @@ class BlockBatchTest : public testing::TestWithParam<IoMode> {
     return static_cast<std::uint32_t>(tables_[table]->properties().data_blocks);
   }
 
-  // Whether it is the i-th block of the table: the one in which a lookup of its first key ends.
+  // Checks that `block` belongs to the given table, by looking up the block's first key in that
+  // table.
   void ExpectBlock(std::size_t table, const BlockRef& block) {
     const DataBlock data(block.block()->data());
     ASSERT_GT(data.size(), 0u);
@@ -192,7 +193,8 @@ TEST_P(BlockBatchTest, AFileThatEndsBeforeTheBlockIsCorruption) {
       << cut.error().message();
 }
 
-// Sixteen at once do not fit into the buffer, and one of them alone does not either.
+// With the smaller values, sixteen blocks do not fit in the read buffer together. With the larger
+// values, not even one block fits.
 TEST_P(BlockBatchTest, LargeBlocksAreReadInAsManyRoundsAsTheyNeed) {
   for (const std::size_t value_size : {std::size_t{100'000}, 2 * kReadBufferSize}) {
     SCOPED_TRACE(value_size);

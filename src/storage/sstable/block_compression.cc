@@ -13,7 +13,7 @@
 namespace beachdb {
 namespace {
 
-// The fastest level of the zstd family that still beats LZ4 in size.
+// This is the fastest Zstandard level that still compresses better than LZ4.
 constexpr int kZstdLevel = 1;
 
 constexpr unsigned kTriesInVain = 16;
@@ -23,7 +23,8 @@ struct FreeDecompressor {
   void operator()(ZSTD_DCtx* context) const { ZSTD_freeDCtx(context); }
 };
 
-// One per thread, because making one costs more than expanding a block.
+// Returns this thread's decompression context. It is reused, because creating one costs more than
+// decompressing a block.
 ZSTD_DCtx* ThreadDecompressor() {
   thread_local std::unique_ptr<ZSTD_DCtx, FreeDecompressor> context;
   if (context == nullptr) {
@@ -79,7 +80,7 @@ bool BlockCompressor::WorthATry() {
 std::string_view BlockCompressor::Compress(std::string_view raw) {
   CHECK(compression_ != Compression::kNone);
   const std::size_t limit = raw.size() - raw.size() / 8;
-  // An output that does not fit is one that is not wanted: no larger buffer is needed.
+  // The buffer needs only `limit` bytes, because a larger result would be discarded anyway.
   if (out_.size() < limit) out_.resize(limit);
   std::size_t size = 0;
   if (compression_ == Compression::kLz4) {

@@ -1,8 +1,8 @@
-// LZ4 and Zstandard around whole blocks.
+// Compresses and decompresses whole blocks with LZ4 or Zstandard.
 //
-// Thread safety: a BlockCompressor belongs to one thread; UncompressBlock is free of state.
-// Errors: hostile input is kCorruption; it never reads or writes outside the buffers given.
-// std::bad_alloc where there is no memory for what the libraries keep beside the block.
+// Thread safety: a BlockCompressor is not thread-safe. Any thread may call UncompressBlock.
+// Errors: malformed input returns kCorruption and never causes a read or write outside the given
+// buffers. Throws std::bad_alloc if a compression library cannot allocate its working memory.
 #pragma once
 
 #include <cstdint>
@@ -23,11 +23,11 @@ class BlockCompressor {
   BlockCompressor(const BlockCompressor&) = delete;
   BlockCompressor& operator=(const BlockCompressor&) = delete;
 
-  // Whether the next block is worth a try. Where many blocks in a row did not shrink, the next ones
-  // rarely do: then only some are tried.
+  // Returns whether the caller should try to compress the next block. After many blocks in a row
+  // have failed to shrink, the next ones rarely do, so only a sample of them is tried.
   bool WorthATry();
-  // The compressed bytes, good until the next call; empty when they would save less than an eighth:
-  // then the time to expand them is not worth it.
+  // Returns the compressed bytes, which stay valid until the next call. Returns an empty view if
+  // compression would save less than an eighth, which is not worth the time to decompress.
   std::string_view Compress(std::string_view raw);
 
  private:
@@ -36,11 +36,11 @@ class BlockCompressor {
   const Compression compression_;
   std::unique_ptr<ZstdContext> zstd_;
   std::string out_;
-  unsigned in_vain_ = 0;  // tries in a row
-  unsigned passed_ = 0;   // blocks that were not tried
+  unsigned in_vain_ = 0;  // consecutive attempts that did not shrink the block
+  unsigned passed_ = 0;   // blocks seen while sampling; selects which ones are tried
 };
 
-// Fills `out` with the block's raw_size bytes.
+// Decompresses `block` into `out`, which must hold block.raw_size bytes.
 Status UncompressBlock(const StoredBlock& block, char* out);
 
 }  // namespace beachdb

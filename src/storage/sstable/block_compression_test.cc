@@ -50,7 +50,7 @@ TEST(BlockCompressionTest, NoneIsNeverTried) {
   EXPECT_FALSE(compressor.WorthATry());
 }
 
-// Takes all that malloc has left to give under a limit of addresses.
+// Limits the process's address space and then allocates until malloc fails.
 void UseUpMemory() {
   long pages = 0;
   std::ifstream("/proc/self/statm") >> pages;
@@ -75,7 +75,7 @@ TEST(BlockCompressionTest, WithoutMemoryForWhatZstdKeepsItThrowsAndLaterExpandsT
   const pid_t child = ::fork();
   if (child == 0) {
     int outcome = 1;
-    std::thread([&] {  // which has expanded nothing yet
+    std::thread([&] {  // a new thread has no decompression context yet
       std::string out(raw.size(), '\0');
       UseUpMemory();
       try {

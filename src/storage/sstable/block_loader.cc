@@ -12,7 +12,7 @@
 namespace beachdb {
 namespace {
 
-// Up to here the cache has room for blocks that nobody has asked for yet.
+// Neighbouring blocks are loaded speculatively only while the cache has this much free space.
 constexpr std::size_t kRoom = 128u << 10;
 
 }  // namespace
@@ -27,7 +27,8 @@ void BlockLoader::SetIndex(TableIndex index) {
 }
 
 void BlockLoader::OnManyReads(std::function<void()> tell) {
-  // A device gives a MiB in the time of some eight single reads; but nobody waits for that.
+  // A device reads 1 MiB in about the time of eight single-block reads. The threshold is only one
+  // read per MiB, because the prefetch runs in the background and no reader waits for it.
   constexpr std::uint64_t kBytesForARead = 1u << 20;
   constexpr std::uint64_t kReadsMin = 16;
   if (size() == 0) return;
@@ -42,13 +43,15 @@ void BlockLoader::CountSingleRead() const {
   }
 }
 
-// One that cost a read of the device is always worth a place.
+// A block read with direct I/O is always admitted, because reading it again would cost another
+// device read.
 BlockRef BlockLoader::Offer(std::uint32_t i, BlockRef block, CachePriority priority) {
   if (file_->alignment() == 1 && !cache_.Admits(handle(i).size)) return block;
   return cache_.Insert(slots_[i], std::move(block), priority);
 }
 
-// Groups of eight that begin at a multiple of eight, so that misses side by side want the same one.
+// The run stays within an aligned group of eight blocks, so that misses on adjacent blocks choose
+// the same group.
 std::pair<std::uint32_t, std::uint32_t> BlockLoader::LackingAround(std::uint32_t i) const {
   constexpr std::uint32_t kGroup = 8;
   constexpr std::size_t kBytesMax = 64u << 10;
@@ -61,8 +64,8 @@ std::pair<std::uint32_t, std::uint32_t> BlockLoader::LackingAround(std::uint32_t
   return {first, last};
 }
 
-// A device gives 32 KiB nearly as soon as 4, so a cache that has room, after a start or a merge, is
-// warm after an eighth of the reads.
+// A device reads 32 KiB almost as fast as 4 KiB. Loading the neighbours therefore warms up a cache
+// with free space, after startup or a compaction, with an eighth of the reads.
 void BlockLoader::LoadAround(std::uint32_t i, LoadLimit* limit) {
   const auto [first, last] = LackingAround(i);
   if (first == last) return;
@@ -76,7 +79,7 @@ void BlockLoader::LoadAround(std::uint32_t i, LoadLimit* limit) {
     const CoveringRange range(*file_, handle(j).offset, handle(j).size);
     const std::size_t before = range.begin - all.begin;
     auto block = Copy(j, range, buffer.data() + before, *got - std::min(*got, before), limit);
-    // A damaged one is for whoever asks for it: the read that it then takes says why.
+    // Skip a corrupt block. A reader that needs it will read it again and get the error.
     if (block.ok()) Warm(j, *std::move(block));
   }
 }

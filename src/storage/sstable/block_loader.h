@@ -1,18 +1,20 @@
-// Where the data blocks of an open table come from: the block cache, in which each has a slot, or
-// the file. Every byte of the file is checked on the way; a bad block is kCorruption with file,
-// offset, expected and found, is not cached, and leaves the others readable.
+// Loads the data blocks of an open table, either from the block cache, where each block has a slot,
+// or from the file. Every byte read from the file is verified. A corrupt block returns kCorruption
+// with the file, the offset, and the expected and actual values. It is not cached, and the other
+// blocks remain readable.
 //
-//   Lookup, Peek   from the cache alone
-//   Load           for a lookup: read if need be, and then cached, if it is worth that; while the
-//                  cache has room the neighbours come with it
-//   Read           past the cache
-//   ReadCached     past the cache, unless the device would have to be asked
+//   Lookup, Peek   Use only the block cache.
+//   Load           Serves a point lookup. Reads the block if necessary and offers it to the cache.
+//                  While the cache has free space, it also loads the neighbouring blocks.
+//   Read           Reads from the file and bypasses the block cache.
+//   ReadCached     Works like Read, but succeeds only if the block is in the page cache.
 //
-// Who reads many at once does that by itself, and has the blocks made here: block_batch.h, for
-// blocks of any number of tables; block_scanner.h, for those of a walk.
+// Two classes read many blocks at once. They do their own I/O and use this class to verify and
+// decode the bytes: BlockBatch for blocks of any number of tables, and BlockScanner for scans.
 //
-// Thread safety: all of it, from any thread, once SetIndex has been called.
-// Lifetime: the cache and the counters outlive it; it outlives whoever reads from it.
+// Thread safety: thread-safe once SetIndex has been called.
+// Lifetime: the cache and the counters must outlive the loader, and the loader must outlive its
+// readers.
 #pragma once
 
 #include <atomic>
@@ -34,7 +36,7 @@
 
 namespace beachdb {
 
-// Counters of what reads did; each adds with relaxed atomics only off the cached path.
+// Counts reads from table files. The counters are relaxed atomics, and cache hits never touch them.
 struct TableCounters {
   std::atomic<std::uint64_t> blocks_read{0};
   std::atomic<std::uint64_t> bytes_read{0};
@@ -42,17 +44,18 @@ struct TableCounters {
 
 class BlockLoader {
  public:
-  // `seed`: IdentityChecksum of the file. `counters` may be nullptr.
+  // `seed` is the file's IdentityChecksum. `counters` may be nullptr.
   BlockLoader(std::unique_ptr<File> file, std::uint32_t seed, BlockCache& cache,
               TableCounters* counters)
       : file_(std::move(file)), seed_(seed), cache_(cache), counters_(counters) {}
-  ~BlockLoader();  // evicts its blocks
+  ~BlockLoader();  // evicts this table's blocks from the cache
   BlockLoader(const BlockLoader&) = delete;
   BlockLoader& operator=(const BlockLoader&) = delete;
 
-  // Before anything below.
+  // Sets the table's index. Call it before any of the functions below.
   void SetIndex(TableIndex index);
-  // Who is told, once, when single reads are so many that all of the file is worth fetching.
+  // Registers a callback that runs once, when the table has had so many single-block reads that
+  // prefetching the whole file is worthwhile.
   void OnManyReads(std::function<void()> tell);
 
   File& file() const { return *file_; }
@@ -62,62 +65,69 @@ class BlockLoader {
   const TableIndex& index() const { return index_; }
   std::uint32_t size() const { return index_.blocks(); }
   BlockHandle handle(std::uint32_t i) const { return index_.block(i); }
-  // Of the index and the slots.
+  // Returns the bytes used by the index and the cache slots.
   std::size_t memory_usage() const {
     return index_.memory_usage() + size() * sizeof(BlockCache::Slot);
   }
 
-  // The block that holds (key, trailer) if any does. Prefetches its slot.
+  // Returns the number of the only block that can hold (key, trailer), and prefetches its cache
+  // slot.
   std::uint32_t Find(std::string_view key, std::uint64_t trailer) const {
     return index_.Find(key, trailer, slots_.get());
   }
   void PrefetchSlot(std::uint32_t i) const { __builtin_prefetch(&slots_[i]); }
 
-  // Block i, if it is cached. REQUIRES: an EpochGuard, for as long as it is used.
+  // Returns block i if it is cached, or else nullptr.
+  // REQUIRES: the caller holds an EpochGuard for as long as it uses the block.
   CachedBlock* Lookup(std::uint32_t i) const { return cache_.Lookup(slots_[i]); }
-  // The same, but nobody counts it as asked for.
+  // Works like Lookup, but does not count as an access to the block.
   CachedBlock* Peek(std::uint32_t i) const { return BlockCache::Peek(slots_[i]); }
 
-  // REQUIRES, from here on: no EpochGuard, as they may block. A `limit` bounds the bytes that
-  // they decompress; the caller counts the stored bytes.
+  // The next functions return block i as described at the top of this file. If `limit` is given,
+  // they charge the decompressed bytes to it, and the caller charges the stored bytes.
+  // REQUIRES: the caller holds no EpochGuard, because they may block.
   Result<BlockRef> Load(std::uint32_t i, LoadLimit* limit = nullptr);
   Result<BlockRef> Read(std::uint32_t i, LoadLimit* limit = nullptr) const;
-  BlockRef ReadCached(std::uint32_t i,
-                      LoadLimit* limit = nullptr) const;  // none: only Read can tell
-  // This is ReadCached, but it never asks the device.
+  // Returns an empty reference on any failure. Call Read to get the block or the error.
+  BlockRef ReadCached(std::uint32_t i, LoadLimit* limit = nullptr) const;
+  // Works like ReadCached, but may use a system call that never waits for the device.
   BlockRef ReadWithoutWaiting(std::uint32_t i, LoadLimit* limit = nullptr) const;
 
-  // Block i as the builder has made it, for whoever asks next. It is the first to go until somebody
-  // does.
+  // Inserts block i into the cache before any reader has asked for it. The block is among the first
+  // to be evicted until a reader uses it.
   void Warm(std::uint32_t i, BlockRef block) {
     cache_.Insert(slots_[i], std::move(block), CachePriority::kScan);
   }
-  // Block i, that has been read, into the cache if it is worth a place there. Returns the one that
-  // is there, or else itself.
+  // Offers block i, which was just read, to the cache. Returns the cached block if the cache admits
+  // it, and otherwise `block` itself.
   BlockRef Offer(std::uint32_t i, BlockRef block, CachePriority priority);
 
-  // ---- for whoever reads the file by himself ----------------------------------------------------
+  // ---- For callers that read the file themselves -----------------------------------------------
 
-  // Whether it could be a block, by its size: before any memory is taken for it.
+  // Returns kCorruption if the stored size of block i exceeds the limit. Call it before allocating
+  // memory for the block.
   Status CheckSize(std::uint32_t i) const;
-  // Memory for its stored bytes, which becomes the block itself if they are not compressed;
+  // Allocates memory for the stored bytes of block i. If the block is not compressed, this memory
+  // becomes the block itself.
   BlockRef AllocateStored(std::uint32_t i) const;
-  // the block, when a read into that memory has returned `got`.
+  // Verifies and returns block i after a read into `stored` (from AllocateStored) returned `got`.
   Result<BlockRef> Adopt(std::uint32_t i, BlockRef stored, const Result<std::size_t>& got,
                          LoadLimit* limit = nullptr) const;
-  // The block, when a read of `range`, which covers it, into `memory` has returned `got`.
+  // Verifies block i and returns a copy of it. The caller has read `range`, which contains the
+  // block, into `memory`, and that read returned `got`.
   Result<BlockRef> Copy(std::uint32_t i, const CoveringRange& range, const char* memory,
                         const Result<std::size_t>& got, LoadLimit* limit = nullptr) const;
-  // The block from its stored bytes.
+  // Verifies and decompresses the stored bytes of block i, and returns the block.
   Result<BlockRef> Make(std::uint32_t i, std::string_view stored, LoadLimit* limit = nullptr) const;
-  // The same step by step, for memory of the caller's own: the stored bytes, taken apart;
+  // Verifies the checksum of the stored bytes and returns their parts. Open, Expand and Validate
+  // are the three steps of Make, for callers that supply their own memory.
   Result<StoredBlock> Open(std::uint32_t i, std::string_view stored) const;
-  // expanded into `raw`, which has room for them and kBlockSlack;
+  // Decompresses the block into `raw`, which must hold its raw size plus kBlockSlack bytes.
   Status Expand(std::uint32_t i, const StoredBlock& stored, char* raw) const;
-  // validated.
+  // Checks the structure of the decompressed contents (DataBlock::Validate).
   Status Validate(std::uint32_t i, std::string_view contents) const;
 
-  // Before a system call that is made for one block.
+  // Counts a read for OnManyReads. Call it before each system call that is made for a single block.
   void CountSingleRead() const;
   void CountRead(std::uint64_t bytes) const;
   Error BlockError(std::uint32_t i, const Error& error) const;
@@ -125,9 +135,11 @@ class BlockLoader {
  private:
   BlockRef ReadBy(bool (File::*read)(std::uint64_t, std::span<char>), std::uint32_t i,
                   LoadLimit* limit) const;
-  // While the cache has room, block i and its neighbours by one read, if that works;
+  // Tries to load block i and its neighbours into the cache with one read. It does so only while
+  // the cache has free space, and it ignores errors.
   void LoadAround(std::uint32_t i, LoadLimit* limit);
-  // from the first of them to the last, which belongs to them. Only i: not worth it.
+  // Returns the first and last block (inclusive) of the uncached run around block i. Returns {i, i}
+  // if loading the neighbours is not worthwhile.
   std::pair<std::uint32_t, std::uint32_t> LackingAround(std::uint32_t i) const;
 
   const std::unique_ptr<File> file_;

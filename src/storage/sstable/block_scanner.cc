@@ -16,8 +16,8 @@ constexpr int kRunBeforePieces = 2;
 constexpr std::size_t kFirstPiece = 16u << 10;
 constexpr std::size_t kLargestPiece = 256u << 10;
 constexpr std::size_t kCompactPiece = 512u << 10;
-// Cached blocks between two that are not: up to here it costs less to read them, too, than to ask
-// the device once more.
+// The longest run of cached blocks that a piece may include. Up to this size, reading them again is
+// cheaper than a second request to the device.
 constexpr std::size_t kLargestGap = 64u << 10;
 
 }  // namespace
@@ -28,10 +28,10 @@ BlockScanner::~BlockScanner() {
 }
 
 void BlockScanner::Resize(BlockCache& cache, AlignedBuffer& buffer, std::size_t size) {
-  // Grown when too small; given back when a giant block has passed.
+  // Reallocate if the buffer is too small, or if a very large block has left it far too big.
   const std::size_t before = buffer.size();
   if (before >= size && before <= std::max(4 * size, 4 * kCompactPiece)) return;
-  buffer = AlignedBuffer();  // before the next one is made: never both
+  buffer = AlignedBuffer();  // free the old buffer first, so that both never exist at once
   cache.Charge(-static_cast<std::int64_t>(before));
   buffer = AlignedBuffer(size);
   cache.Charge(static_cast<std::int64_t>(buffer.size()));
@@ -93,8 +93,9 @@ Result<DataBlock> BlockScanner::FetchFromPiece(std::uint32_t i, ScanStep step) {
   return Hold(i, std::move(block));
 }
 
-// The block that a piece ends with, which begins with block i: the last one in the direction of the
-// walk that is not cached, within `wanted` bytes and without a large gap before it.
+// Returns the last block of the piece that begins at block i. This is the furthest uncached block
+// in the direction of the scan that is within `wanted` bytes and does not follow a long run of
+// cached blocks.
 std::uint32_t BlockScanner::EndOfPiece(std::uint32_t i, ScanStep step, std::size_t wanted) const {
   const BlockHandle first = blocks_->handle(i);
   const bool back = step == ScanStep::kBackward;
@@ -112,7 +113,8 @@ std::uint32_t BlockScanner::EndOfPiece(std::uint32_t i, ScanStep step, std::size
   return end;
 }
 
-// Reads block i and as many of those that follow in the direction of the walk as a piece holds.
+// Reads block i, and as many of the following blocks in the direction of the scan as fit in a
+// piece.
 Status BlockScanner::ReadPiece(std::uint32_t i, ScanStep step) {
   const BlockHandle handle = blocks_->handle(i);
   File& file = blocks_->file();
@@ -123,7 +125,7 @@ Status BlockScanner::ReadPiece(std::uint32_t i, ScanStep step) {
   const std::uint64_t end = std::max(handle.end(), last.end());
   const std::uint64_t from = begin / file.alignment() * file.alignment();
   const std::size_t size = RoundUp(end - from, file.alignment());
-  piece_end_ = 0;  // nothing is there until the read has succeeded
+  piece_end_ = 0;  // the piece is empty until the read succeeds
   piece_begin_ = 0;
   Resize(blocks_->cache(), piece_, size + kBlockSlack);
   ASSIGN_OR_RETURN(const std::size_t got, file.ReadAt(from, {piece_.data(), size}));
@@ -143,7 +145,8 @@ Status BlockScanner::ReadPiece(std::uint32_t i, ScanStep step) {
 
 Result<DataBlock> BlockScanner::OpenInPlace(std::uint32_t i, std::string_view stored) {
   ASSIGN_OR_RETURN(const StoredBlock opened, blocks_->Open(i, stored));
-  // Its trailer and the buffer's end are the slack behind a block that is not compressed.
+  // An uncompressed block is used in place. Its trailer and the spare bytes at the end of the
+  // buffer provide the kBlockSlack bytes after it.
   const char* raw = opened.contents.data();
   if (opened.compression != Compression::kNone) {
     Resize(blocks_->cache(), raw_, opened.raw_size + kBlockSlack);

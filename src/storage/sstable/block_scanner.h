@@ -1,15 +1,16 @@
-// Fetches the data blocks of one table for an iterator, one after another.
+// Fetches the data blocks of one table, one after another, for an iterator.
 //
-// A block that is cached is used where it is. Others are read alone at first; from the third block
-// of a walk on they are read in pieces that grow from 16 KiB to 256 KiB (compactions: 512 KiB from
-// the start), so that long walks, in either direction, cost few reads. A piece ends with a block
-// that is not cached, and spans those between that are: a nearly full cache must not mean a read a
-// block.
+// A cached block is used in place. After a seek, uncached blocks are first read one at a time. From
+// the third block after the seek's own, the scanner reads ahead in "pieces" that grow from 16 KiB
+// to 256 KiB, so a long scan in either direction needs few reads. Compactions read 512 KiB pieces
+// from the start. A piece ends at an uncached block and includes the cached blocks in between.
+// Otherwise a scan of a mostly cached table would need one read for each missing block.
 //
-// Thread safety: none.
-// Lifetime: what Fetch returns stays good until the next Fetch, or see KeepsBehind.
-// Memory: the current block, on the way back the one behind it, and at most one piece, which is
-// charged to the cache's budget.
+// Thread safety: not thread-safe.
+// Lifetime: the block that Fetch returns is valid until the next Fetch, or longer if KeepsBehind is
+// true.
+// Memory: holds the current block, the previously fetched block during a reverse scan, and at most
+// one piece. The piece is charged to the cache's budget.
 #pragma once
 
 #include <cstddef>
@@ -25,21 +26,22 @@
 namespace beachdb {
 
 enum class ScanKind : std::uint8_t {
-  kRead,     // a user's iterator: fills the cache with CachePriority::kScan
-  kNoFill,   // ReadOptions::fill_cache off
-  kCompact,  // background: own large reads past the cache, never fills it
+  kRead,     // a user's iterator; fills the cache with CachePriority::kScan
+  kNoFill,   // a user's iterator with ReadOptions::fill_cache off
+  kCompact,  // a background job; makes large reads and never fills the cache
 };
 
-// How the iterator came to ask for a block.
+// The iterator operation that needs the block.
 enum class ScanStep : std::uint8_t { kSeek, kForward, kBackward };
 
-// What a walk has cost so far. Counted once a block, so it is always on.
+// The cost of a scan so far. It is updated only once per block, so it is cheap enough to be always
+// on.
 struct ScanCost {
-  std::uint64_t tables = 0;  // entered; counted by whoever walks several
+  std::uint64_t tables = 0;  // tables entered; counted by the caller that iterates over several
   std::uint64_t blocks_cached = 0;
   std::uint64_t blocks_read = 0;
-  std::uint64_t reads = 0;       // of the file
-  std::uint64_t bytes_read = 0;  // by those
+  std::uint64_t reads = 0;       // read calls on the file
+  std::uint64_t bytes_read = 0;  // bytes that those calls returned
 
   ScanCost& operator+=(const ScanCost& other) {
     tables += other.tables;
@@ -55,21 +57,24 @@ class BlockScanner {
  public:
   BlockScanner(BlockLoader& blocks, ScanKind kind) : blocks_(&blocks), kind_(kind) {}
   ~BlockScanner();
-  BlockScanner(BlockScanner&&) noexcept = default;  // the buffers take their charge along
+  BlockScanner(BlockScanner&&) noexcept = default;  // the cache charge moves with the buffers
 
   std::uint32_t blocks() const { return blocks_->size(); }
   std::uint32_t Find(std::string_view key, std::uint64_t trailer) const {
     return blocks_->Find(key, trailer);
   }
 
-  // Where block i lies, if it is cached. Only good for prefetching: it may be gone by now.
+  // Returns the address of block i if it is cached, or else nullptr. Use the address only for
+  // prefetching, because the block may be evicted at any time.
   const char* Peek(std::uint32_t i) const;
-  // Whether the block that was fetched last was in the cache. REQUIRES: ScanKind::kCompact.
+  // Returns whether the last fetched block came from the cache. REQUIRES: ScanKind::kCompact.
   bool from_cache() const { return static_cast<bool>(block_); }
   const ScanCost& cost() const { return cost_; }
-  // Whether the block that was fetched last stays good through one Fetch on the way back.
+  // Returns whether the last fetched block stays valid through one more Fetch with
+  // ScanStep::kBackward.
   bool KeepsBehind() const { return static_cast<bool>(block_); }
-  // Data block i, verified. An error keeps nothing but the block behind.
+  // Returns data block i, verified. After an error, the only block still valid is the one that
+  // KeepsBehind promised to keep.
   Result<DataBlock> Fetch(std::uint32_t i, ScanStep step);
 
  private:
@@ -80,22 +85,24 @@ class BlockScanner {
   Status ReadPiece(std::uint32_t i, ScanStep step);
   Result<DataBlock> OpenInPlace(std::uint32_t i, std::string_view stored);
   DataBlock Hold(std::uint32_t i, BlockRef block);
-  // A buffer of at least `size` bytes and the slack, charged.
+  // Makes `buffer` hold at least `size` bytes, and updates the charge to the cache.
   static void Resize(BlockCache& cache, AlignedBuffer& buffer, std::size_t size);
 
   BlockLoader* blocks_;
   ScanKind kind_;
-  int run_ = 0;  // blocks that were fetched since the last seek
+  int run_ = 0;  // blocks fetched since the last seek
   ScanCost cost_;
   BlockRef block_;
-  BlockRef behind_;  // on the way back: the one before that, whose value may be on show
+  // In a reverse scan, the previously fetched block. The caller may still be using one of its
+  // values.
+  BlockRef behind_;
 
-  AlignedBuffer piece_;  // file bytes [piece_begin_, piece_end_)
+  AlignedBuffer piece_;  // holds the file's bytes [piece_begin_, piece_end_)
   std::uint64_t piece_begin_ = 0;
   std::uint64_t piece_end_ = 0;
-  std::size_t piece_size_ = 0;  // of the next read
+  std::size_t piece_size_ = 0;  // bytes to request in the next read
 
-  AlignedBuffer raw_;  // a block of a piece, expanded
+  AlignedBuffer raw_;  // one decompressed block of the piece
 };
 
 }  // namespace beachdb

@@ -12,17 +12,18 @@
 namespace beachdb {
 namespace {
 
-// How far the end of a block is looked for at first.
+// The size of the first search window. The window grows if the block does not end within it.
 constexpr std::uint64_t kFirstWindow = 16u << 10;
 
-// The stored size of the block that begins `bytes`; 0: it does not end there.
+// Returns the stored size of the block at the start of `bytes`, or 0 if no block ends within
+// `bytes`.
 std::size_t FindBlockEnd(std::string_view bytes, std::uint32_t seed, std::uint64_t offset) {
   char position[8];
   StoreFixed64(position, offset);
   std::uint32_t crc = crc32c::Extend(seed, {position, sizeof position});
   std::size_t summed = 0;
   for (std::size_t at = 1; at + kBlockTrailerSize <= bytes.size(); ++at) {
-    // What no trailer can be costs no checksum.
+    // Compute the checksum only where the bytes look like a trailer.
     if (!MayBeBlockTrailer(bytes.data() + at)) continue;
     const std::size_t covered = at + 8;
     crc = crc32c::Extend(crc, bytes.substr(summed, covered - summed));

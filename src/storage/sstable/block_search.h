@@ -1,7 +1,8 @@
-// Finds the end of a block without an index: blocks stand back to back, and one ends where its
-// checksum holds.
+// Finds the end of a block without using the index. Blocks are stored contiguously, so a block ends
+// at the first position where a trailer's checksum matches the bytes before it.
 //
-// Thread safety: none. Memory: a window of at most `window_max` bytes; a larger block is not found.
+// Thread safety: not thread-safe.
+// Memory: reads a window of about `window_max` bytes at most. A larger block is not found.
 #pragma once
 
 #include <cstdint>
@@ -16,18 +17,18 @@ namespace beachdb {
 inline constexpr std::uint64_t kBlockSearchWindow = 8u << 20;  // bytes
 
 struct FoundBlock {
-  BlockHandle handle;  // size 0: no block that ends within the window begins there
+  BlockHandle handle;  // size is 0 if no block was found within the window
   BlockType type = BlockType::kData;
 };
 
-// The block that begins at `offset` of a file of `file_size` bytes. `seed`: the file's
-// IdentityChecksum; `buffer` is scratch space that a row of calls shares.
+// Returns the block that begins at `offset` in a file of `file_size` bytes. `seed` is the file's
+// IdentityChecksum. `buffer` is scratch space that successive calls can reuse.
 Result<FoundBlock> SearchBlock(File& file, std::uint64_t file_size, std::uint32_t seed,
                                std::uint64_t offset, std::string& buffer,
                                std::uint64_t window_max = kBlockSearchWindow);
 
-// Whether the kBlockTrailerSize bytes at `p` may close a block, but for the checksum: a few in a
-// billion others may.
+// Returns whether the kBlockTrailerSize bytes at `p` look like a block trailer, ignoring the
+// checksum. Random bytes pass this test a few times in a billion.
 bool MayBeBlockTrailer(const char* p);
 
 }  // namespace beachdb

@@ -8,7 +8,7 @@ void BlockNotes::Search(const BlockHandle& handle, const DataBlock& block, std::
   trace_->entries = block.size();
   trace_->compared = block.HeadsCompared();
   trace_->newer = 0;
-  // Versions stand side by side, the newest first.
+  // The versions of a key are adjacent, newest first.
   for (std::uint32_t i = block.LowerBound(key, ~std::uint64_t{0}); i < block.size(); ++i) {
     if (!block.KeyEquals(i, key) || block.At(i).trailer <= trailer) break;
     ++trace_->newer;

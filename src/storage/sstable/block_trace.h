@@ -1,7 +1,7 @@
-// What a point lookup notes of the block that it searched, when somebody wants to know.
+// Records which block a point lookup searched and how much work that took, for lookup traces.
 //
-// Table::Get is made twice, with and without notes, from the same lines; without, nothing is left
-// of them.
+// Table::Get is a template that is instantiated twice from the same code, with BlockNotes and with
+// NoBlockNotes. With NoBlockNotes, the tracing compiles to nothing.
 #pragma once
 
 #include <cstdint>
@@ -14,15 +14,15 @@ namespace beachdb {
 
 struct BlockTrace {
   std::uint32_t number = 0;
-  std::uint32_t blocks = 0;  // of the table
+  std::uint32_t blocks = 0;  // data blocks in the table
   BlockHandle handle;
   bool cached = false;
   std::uint32_t entries = 0;
-  std::uint32_t compared = 0;  // heads
-  std::uint32_t newer = 0;     // versions of the key that the snapshot does not see
+  std::uint32_t compared = 0;  // key heads compared
+  std::uint32_t newer = 0;     // versions of the key that are newer than the snapshot
 };
 
-// Where a block was found.
+// The place where a lookup found the block.
 enum class BlockSource : std::uint8_t { kCache, kFile };
 
 struct NoBlockNotes {

@@ -48,7 +48,7 @@ Result<Shape> ReadShape(std::string_view raw) {
   if (shape.entries == 0 || shape.prefix_size > kMaxKeySize) {
     return Bad(fmt::format("{} entries, prefix of {} bytes", shape.entries, shape.prefix_size));
   }
-  // In 64 bits: neither sum can overflow.
+  // Both sums are computed in 64 bits, so they cannot overflow.
   shape.offsets_at = kDataBlockHeaderSize + shape.prefix_size + std::size_t{4} * shape.entries;
   shape.entries_at = shape.offsets_at + std::size_t{shape.width} * (std::size_t{shape.entries} + 1);
   if (shape.entries_at > raw.size()) {
@@ -57,7 +57,8 @@ Result<Shape> ReadShape(std::string_view raw) {
   return shape;
 }
 
-// nullptr: entry i, which takes up `entry` and has `head`, is well formed.
+// Checks the encoded `entry`, whose key head is `head`. Returns a description of the fault, or
+// nullptr if the entry is well formed.
 const char* EntryFault(std::string_view entry, std::uint32_t head, std::uint32_t prefix_size) {
   std::uint32_t remainder = 0;
   if (!GetVarint32(entry, remainder)) return "has a malformed key size";
@@ -122,18 +123,21 @@ void DataBlock::CopyKey(std::uint32_t i, std::string* key) const {
   key->append(entry.tail, entry.tail_size());
 }
 
-// Entry i against the target whose head equals its own and whose key behind the prefix is `rest`.
+// Compares entry i with a target that has the same head. `rest` is the target's key after the
+// prefix. Returns a negative number, zero or a positive number if the entry sorts before, at or
+// after the target.
 int DataBlock::Compare(std::uint32_t i, std::string_view rest, std::uint64_t trailer) const {
   const Entry entry = At(i);
   const int order = std::string_view(entry.tail, entry.tail_size()).compare(Tail(rest));
   if (order != 0) return order;
-  // Equal so far; a shorter key (its head padded with zeros) is a prefix of the longer one.
+  // The heads and tails are equal. If the lengths differ, the shorter key's head was padded with
+  // zeros, so that key is a prefix of the longer one.
   if (entry.remainder_size != rest.size()) return entry.remainder_size < rest.size() ? -1 : 1;
   return entry.trailer > trailer ? -1 : entry.trailer < trailer ? 1 : 0;
 }
 
-// The first entry whose head is not less than this one. Without branches: the answer of a
-// comparison becomes a mask, as compilers make a branch of a conditional addend.
+// Returns the first entry whose head is not less than `head`. The search is branch-free. It turns
+// each comparison into a mask, because compilers would emit a branch for a conditional addition.
 std::uint32_t DataBlock::FirstByHead(std::uint32_t head) const {
   std::uint32_t first = 0;
   for (std::uint32_t length = size_; length > 1;) {
@@ -165,7 +169,7 @@ bool DataBlock::Find(std::uint32_t aim, std::string_view key, std::uint64_t trai
   };
   const std::uint32_t head = KeyHead32(rest);
   if (Head(aim) != head) return false;
-  // Nearly always the first of the heads is it.
+  // The first entry with a matching head is almost always the one we want.
   if (is_at(aim) && entry->trailer <= trailer) return true;
   const std::uint32_t i = LowerBoundAmongEqualHeads(aim, rest, trailer);
   return i < size_ && Head(i) == head && is_at(i);
@@ -185,8 +189,9 @@ std::uint32_t DataBlock::LowerBound(std::uint32_t aim, std::string_view key,
   return Head(aim) == KeyHead32(rest) ? LowerBoundAmongEqualHeads(aim, rest, trailer) : aim;
 }
 
-// `first` is the first entry with the target's head. Most often it decides; else there may be
-// thousands of them (versions of one key), so they are halved too.
+// Returns the first entry at or after the target, given that `first` is the first entry with the
+// target's head. Usually `first` is the answer. Otherwise thousands of entries may share the head
+// (versions of one key), so this uses a binary search too.
 std::uint32_t DataBlock::LowerBoundAmongEqualHeads(std::uint32_t first, std::string_view rest,
                                                    std::uint64_t trailer) const {
   if (Compare(first, rest, trailer) >= 0) return first;

@@ -1,24 +1,28 @@
-// The contents of a data block, searched where they lie: nothing is decoded to find an entry.
-// Specified in docs/reference/formats/sstable.md.
+// Reads a data block. The block is searched in place, without decoding it first. The format is
+// specified in docs/reference/formats/sstable.md.
 //
-//   offset  size  field
-//        0     4  entry count         n, at least 1
-//        4     4  prefix length       p: bytes that all user keys of the block begin with
-//        8     1  offset width        w: 2, or 4 when the block has 64 KiB or more
-//        9     3  zero
-//       12     p  prefix
-//     12+p    4n  heads               of every key, the 4 bytes behind the prefix as one number,
-//                                     first byte highest, zeros for bytes that are missing
-//   12+p+4n w(n+1) offsets            of every entry, from the start of the block; then the end
-//      ...        entries             back to back, to the end of the block:
-//                   varint  r         bytes of the key behind the prefix, the head's included
-//                   max(0, r-4)       the key bytes that are neither in the prefix nor in the head
-//                   8       trailer   seqno << 8 | kind
-//                   rest    value
+//   offset    size    field
+//        0    4       entry count    n, at least 1
+//        4    4       prefix length  p, the length of the prefix that all user keys share
+//        8    1       offset width   w, which is 2, or 4 if the block has 64 KiB or more
+//        9    3       zero
+//       12    p       prefix
+//     12+p    4n      heads          for each key, the 4 bytes after the prefix as one number with
+//                                    the first byte highest; missing bytes are zero
+//  12+p+4n    w(n+1)  offsets        the start of each entry in the block, then the block's end
+//      ...            entries        contiguous, up to the end of the block
 //
-// A search compares the prefix once, then 4-byte numbers in an array: for a block of 4 KiB these
-// are two or three cache lines. Only entries whose head equals the target's are looked at. The
-// technique: key heads ("poor man's normalized keys", Graefe and Larson 2001) in a slotted page.
+// Each entry has these fields:
+//
+//   varint       remainder size  r, the key's length after the prefix, including the head
+//   max(0, r-4)  tail            the key bytes that are in neither the prefix nor the head
+//   8            trailer         seqno << 8 | kind
+//   rest         value
+//
+// A search compares the prefix once and then does a binary search in the array of heads, which
+// takes two or three cache lines in a 4 KiB block. It reads only the entries whose head equals the
+// target's. The layout is a slotted page with key heads ("poor man's normalized keys", Graefe and
+// Larson 2001).
 #pragma once
 
 #include <bit>
@@ -34,16 +38,17 @@
 namespace beachdb {
 
 inline constexpr std::size_t kDataBlockHeaderSize = 12;
-// Readers copy key bytes in steps of 16, so they may read (never use) this much past the end.
+// Readers copy key bytes 16 at a time, so they may read this many bytes past the end of a block.
+// They never use those bytes.
 inline constexpr std::size_t kBlockSlack = 16;
 
-// A view of a block that was validated or that we made. Copies are cheap; the bytes, and
-// kBlockSlack more, must outlive it.
+// A view of a data block that has passed Validate or that this process built. It is cheap to copy.
+// The block's bytes, and kBlockSlack bytes after them, must outlive the view.
 class DataBlock {
  public:
   struct Entry {
-    std::uint32_t remainder_size;  // bytes of the key behind the prefix
-    const char* tail;              // those of them that are not in the head
+    std::uint32_t remainder_size;  // length of the key after the prefix
+    const char* tail;              // the key bytes after the head
     std::uint64_t trailer;
     std::string_view value;
 
@@ -59,12 +64,13 @@ class DataBlock {
         heads_(base + kDataBlockHeaderSize + prefix_size_),
         offsets_(heads_ + std::size_t{4} * size_) {}
 
-  // Everything that the functions below rely on, in one pass: sizes, offsets, keys within their
-  // limits, kinds. After this no search can leave the block. Not the order of the keys: a wrong one
-  // (which the checksum makes a bug) gives wrong answers, and Table::Verify finds it.
+  // Checks, in one pass, everything that the functions below rely on: sizes, offsets, key limits
+  // and entry kinds. If it succeeds, no search can read outside the block. It does not check the
+  // order of the keys. Since the checksum has matched, a wrong order can only come from a bug. It
+  // would cause wrong results, and Table::Verify detects it.
   static Status Validate(std::string_view raw);
 
-  std::uint32_t size() const { return size_; }  // entries
+  std::uint32_t size() const { return size_; }  // number of entries
   std::string_view prefix() const { return {base_ + kDataBlockHeaderSize, prefix_size_}; }
   std::uint32_t Head(std::uint32_t i) const { return LoadFixed32(heads_ + std::size_t{4} * i); }
 
@@ -73,7 +79,7 @@ class DataBlock {
     const char* end = base_ + Offset(i + 1);
     std::uint32_t remainder_size = static_cast<unsigned char>(*p++);
     if (remainder_size >= 0x80) [[unlikely]] {
-      std::uint32_t long_size = 0;  // only this one has an address: all else may stay in registers
+      std::uint32_t long_size = 0;  // separate, so that remainder_size can stay in a register
       p = LoadLongSize(p, &long_size);
       remainder_size = long_size;
     }
@@ -83,35 +89,36 @@ class DataBlock {
   }
 
   const char* base() const { return base_; }
-  // Where the entries begin.
+  // Returns the address of the first entry.
   const char* entries() const { return base_ + Offset(0); }
 
-  // Asks for the lines of a block at `base` that a search touches first: the header, the heads and
-  // the offsets. Nothing needs to be valid there.
+  // Prefetches the cache lines that a search of the block at `base` reads first: the header, the
+  // heads and the offsets. `base` need not point to valid memory.
   static void Prefetch(const char* base) {
     constexpr int kLines = 4;
     for (int line = 0; line < kLines; ++line) __builtin_prefetch(base + 64 * line);
   }
 
-  // Asks for the lines from entry i on, where a walk forward begins: processors see that it is one
-  // only after some misses.
+  // Prefetches the entries from i on, at the start of a forward scan. The hardware prefetcher
+  // recognises a scan only after several cache misses.
   void PrefetchFrom(std::uint32_t i) const {
     constexpr std::ptrdiff_t kLines = 8;
     const char* entry = base_ + Offset(i);
     for (std::ptrdiff_t line = 0; line < kLines; ++line) __builtin_prefetch(entry + 64 * line);
   }
 
-  // Asks for the lines in front of entry i (or of the end), where a walk back goes: processors see
-  // by themselves only where one forward goes.
+  // Prefetches the cache lines before entry i (or before the block's end if i is size()), for a
+  // reverse scan. The hardware prefetcher predicts only forward scans.
   void PrefetchBefore(std::uint32_t i) const {
     constexpr std::ptrdiff_t kLines = 16;
     const char* entry = base_ + Offset(i);
     for (std::ptrdiff_t line = 1; line <= kLines; ++line) __builtin_prefetch(entry - 64 * line);
   }
 
-  // Of few large entries: each begins in a line that no processor expects to be next.
+  // Returns whether the block has only a few large entries. The hardware prefetcher cannot predict
+  // where the next one begins.
   bool sparse() const { return size_ <= kSparse; }
-  // Asks for the lines in which the entries begin. REQUIRES: sparse().
+  // Prefetches the beginning of every entry. REQUIRES: sparse().
   void PrefetchEntries() const {
     for (std::uint32_t i = 0; i < size_; ++i) {
       const char* entry = base_ + Offset(i);
@@ -120,28 +127,33 @@ class DataBlock {
     }
   }
 
-  // The whole user key of entry i, put together: for tools; iterators keep the prefix.
+  // Copies the complete user key of entry i into `key`. This is meant for tools. Iterators avoid
+  // copying the prefix for every entry.
   void CopyKey(std::uint32_t i, std::string* key) const;
 
-  // A lookup in two steps, so that a caller may do others meanwhile. Aim: the first entry that may
-  // be of `key`, or size(); asks for its lines. Find: the newest version of `key` at or after
-  // `trailer`; false: none is here.
+  // Aim and Find split a lookup into two steps, so that the caller can do other work while the
+  // prefetch completes.
+  //
+  // Aim returns the first entry that could have `key`, or size() if there is none, and prefetches
+  // it. Find takes that result and sets `entry` to the newest version of `key` at or after
+  // `trailer` in internal key order. It returns false if the block has no such version.
   std::uint32_t Aim(std::string_view key) const;
   bool Find(std::uint32_t aim, std::string_view key, std::uint64_t trailer, Entry* entry) const;
 
-  // The first entry at or after (key, trailer) in internal key order; size() if there is none.
+  // Returns the first entry at or after (key, trailer) in internal key order, or size() if there is
+  // none.
   std::uint32_t LowerBound(std::string_view key, std::uint64_t trailer) const;
-  // The same after Aim(key).
+  // Works like the overload above, but continues from `aim`, the result of Aim(key).
   std::uint32_t LowerBound(std::uint32_t aim, std::string_view key, std::uint64_t trailer) const;
-  // How many heads a search looks at: a halving of all of them, and the last one.
+  // Returns how many heads a search compares: those of the binary search plus one final comparison.
   std::uint32_t HeadsCompared() const {
     return static_cast<std::uint32_t>(std::bit_width(size_ - 1)) + 1;
   }
-  // Whether entries i and i + 1 are versions of one key.
+  // Returns whether entries i and i + 1 are versions of the same user key.
   bool NextHasSameKey(std::uint32_t i) const {
     return Head(i) == Head(i + 1) && NextHasSameTail(i);
   }
-  // Whether the user key of entry i is `key`.
+  // Returns whether the user key of entry i equals `key`.
   bool KeyEquals(std::uint32_t i, std::string_view key) const;
 
  private:
@@ -153,7 +165,8 @@ class DataBlock {
     return wide_ ? LoadFixed32(offsets_ + std::size_t{4} * i)
                  : LoadFixed16(offsets_ + std::size_t{2} * i);
   }
-  // The rest of a varint whose first byte, at p[-1], had its high bit set.
+  // Decodes a multi-byte varint whose first byte is p[-1] into `size`. Returns the address after
+  // it.
   static const char* LoadLongSize(const char* p, std::uint32_t* size);
   std::uint32_t FirstByHead(std::uint32_t head) const;
   int Compare(std::uint32_t i, std::string_view rest, std::uint64_t trailer) const;

@@ -14,7 +14,7 @@ constexpr std::size_t kNarrowLimit = 1u << 16;  // bytes that 2-byte offsets can
 
 struct Layout {
   std::size_t prefix_size = 0;
-  std::size_t entry_bytes = 0;  // of the entries alone
+  std::size_t entry_bytes = 0;  // total size of the entries only
 
   std::size_t TotalSize(std::size_t entries, std::size_t width) const {
     return kDataBlockHeaderSize + prefix_size + 4 * entries + width * (entries + 1) + entry_bytes;
@@ -104,7 +104,8 @@ bool DataBlockBuilder::Add(const EntryView& entry, std::size_t target) {
   if (!empty() && size > target) return false;
   const std::string_view user_key = Copy(entry.user_key);
   const std::string_view value = Copy(entry.value);
-  // Field by field: a view that was made on the stack would be read back before it is written.
+  // Assign field by field. Copying a temporary EntryView would stall, because the CPU would load it
+  // from the stack before the stores to it have completed.
   EntryView& added = entries_.emplace_back();
   added.user_key = user_key;
   added.trailer = entry.trailer;
@@ -121,9 +122,9 @@ std::string_view DataBlockBuilder::Copy(std::string_view bytes) {
   return {copy, bytes.size()};
 }
 
-// Entries are never moved: those that are there stay in the chunks before.
+// Starts a new chunk. Existing entries are never moved, so they stay in the earlier chunks.
 void DataBlockBuilder::NewChunk(std::size_t at_least) {
-  constexpr std::size_t kFirst = 8192;  // a block of the default size, and what its keys share
+  constexpr std::size_t kFirst = 8192;  // fits a default-size block with its key prefixes repeated
   const std::size_t size = std::max({at_least, 2 * chunk_size_, kFirst});
   chunks_.push_back(std::make_unique_for_overwrite<char[]>(size));
   chunk_size_ = size;
@@ -140,7 +141,8 @@ void DataBlockBuilder::Clear() {
   free_ = chunks_.back().get();
 }
 
-// Keys come in order, so what the first and the last share, all share.
+// Returns the totals as they would be after adding `entry`. Keys arrive in order, so a prefix
+// shared by the first and last keys is shared by all.
 DataBlockBuilder::Totals DataBlockBuilder::TotalsWith(const EntryView& entry) const {
   Totals sum = totals_;
   const std::size_t key_size = entry.user_key.size();

@@ -1,6 +1,8 @@
-// Gathers the entries of one data block and lays them out (data_block.h).
+// Collects the entries of one data block and encodes them in the format of data_block.h.
 //
-// Thread safety: none. Memory: the keys and values of the block, kept and reused.
+// Thread safety: not thread-safe.
+// Memory: holds a copy of the block's keys and values, in a buffer that is reused for the next
+// block.
 #pragma once
 
 #include <cstddef>
@@ -18,24 +20,28 @@ struct EntryView {
   std::string_view value;
 };
 
-// The exact bytes that EncodeDataBlock writes. REQUIRES: in internal key order, at least one.
+// Returns the exact number of bytes that EncodeDataBlock writes.
+// REQUIRES: `entries` is not empty and is in internal key order.
 std::size_t DataBlockSize(std::span<const EntryView> entries);
-// Lays the block out at `out`, which has room for DataBlockSize(entries) = `size` bytes.
+// Encodes the block at `out`, which must hold `size` bytes. `size` must equal
+// DataBlockSize(entries).
 void EncodeDataBlock(std::span<const EntryView> entries, std::size_t size, char* out);
 
 class DataBlockBuilder {
  public:
-  // Adds a copy of an entry unless the block would then pass `target` bytes; the first one always
-  // fits. REQUIRES: after every entry added since Clear.
+  // Adds a copy of `entry` and returns true, or returns false if the block would then exceed
+  // `target` bytes. The first entry is always accepted.
+  // REQUIRES: `entry` sorts after every entry added since Clear.
   bool Add(const EntryView& entry, std::size_t target);
   void Clear();
 
   bool empty() const { return entries_.empty(); }
-  // Bytes of the block if it ended now: exact for keys of one size, else too high by up to 4 bytes
-  // an entry.
+  // Returns the size of the block if it were finished now. The result is exact if all keys have the
+  // same length. Otherwise it may be up to 4 bytes per entry too high.
   std::size_t EstimatedSize() const { return size_; }
 
-  // What was added, in order. What they show is good until Clear, the span until the next Add.
+  // Returns the added entries in order. The span is valid until the next Add, and the keys and
+  // values that it points to are valid until Clear.
   std::span<const EntryView> Entries() const { return entries_; }
 
  private:
@@ -53,16 +59,16 @@ class DataBlockBuilder {
   std::string_view Copy(std::string_view bytes);
   void NewChunk(std::size_t at_least);
 
-  std::vector<EntryView> entries_;               // what they show lies in chunks_
-  std::vector<std::unique_ptr<char[]>> chunks_;  // each larger than the one before
-  std::size_t chunk_size_ = 0;                   // of the last
-  char* free_ = nullptr;                         // in it, from here
-  char* end_ = nullptr;                          // to here
+  std::vector<EntryView> entries_;               // keys and values point into chunks_
+  std::vector<std::unique_ptr<char[]>> chunks_;  // each larger than the previous one
+  std::size_t chunk_size_ = 0;                   // size of the last chunk
+  char* free_ = nullptr;                         // start of the last chunk's free space
+  char* end_ = nullptr;                          // end of the last chunk
   Totals totals_;
   std::size_t size_ = 0;
 };
 
-// How many bytes a and b begin with in common.
+// Returns the length of the common prefix of `a` and `b`.
 std::size_t SharedPrefix(std::string_view a, std::string_view b);
 
 }  // namespace beachdb

@@ -13,14 +13,14 @@ namespace beachdb {
 namespace {
 
 constexpr std::size_t kBitsPerLine = kFilterLineSize * 8;
-// A filter stays within the limit of a block; beyond that many keys it gets less precise.
+// A filter must fit in one block. With more keys than that allows, its false positive rate rises.
 constexpr std::size_t kMaxLines = (kMaxBlockSize - kFilterHeaderSize) / kFilterLineSize;
 
 }  // namespace
 
-// ln 2 bits a key is the optimum of a plain Bloom filter; within one line, which is sometimes
-// fuller than the average, it is a little less (measured:
-// docs/internals/decisions/0004-block-layout.md).
+// A plain Bloom filter is best with ln 2 * bits_per_key probes. The best number for a blocked
+// filter is a little lower, because some lines are fuller than average. The measurements are in
+// docs/internals/decisions/0004-block-layout.md.
 int FilterProbes(int bits_per_key) {
   return std::clamp(bits_per_key * 6 / 10, 1, kMaxFilterProbes);
 }

@@ -1,19 +1,19 @@
-// A filter answers "certainly not here" for most absent keys at the price of one cache line.
-// Specified in docs/reference/formats/filter.md.
+// A table's Bloom filter. It rules out most absent keys by reading a single cache line. The format
+// is specified in docs/reference/formats/filter.md.
 //
 //   offset  size  field
 //        0     4  filter kind         1: blocked Bloom
-//        4     4  probes              k, 1 to 14: bits set for each key
+//        4     4  probes              k, the number of bits set per key, from 1 to 14
 //        8     4  line count          n, at least 1
 //       12     4  zero
 //       16   64n  lines               512 bits each; bit b of a line is bit b%8 of its byte b/8
 //
-// A key with hash h = Hash64(user key) lives in line (h * n) >> 64. Its bits are the top 9-bit
-// fields of h * kProbeMultiplier mod 2^64: field i is (product >> (55 - 9i)) & 511 for i = 0 to 6.
-// Fields 7 to 13 come from product * kProbeMultiplier in the same way.
-// The technique: blocked Bloom filters (Putze, Sanders, Singler 2007).
+// This is a blocked Bloom filter (Putze, Sanders and Singler 2007). A key with the hash h =
+// Hash64(user key) uses line (h * n) >> 64. Its bit positions are the top 9-bit fields of product =
+// h * kProbeMultiplier mod 2^64. Field i is (product >> (55 - 9i)) & 511 for i = 0 to 6. Fields 7
+// to 13 come from product * kProbeMultiplier in the same way.
 //
-// Thread safety: a Filter is immutable; a FilterBuilder belongs to one thread.
+// Thread safety: a Filter is immutable and thread-safe. A FilterBuilder is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -35,10 +35,11 @@ inline constexpr std::uint64_t kProbeMultiplier = 0x9e3779b97f4a7c15;  // 2^64 /
 
 __extension__ using Uint128 = unsigned __int128;
 
-// How many probes make the fewest false positives at so many bits a key.
+// Returns the number of probes that minimises false positives for the given bits per key.
 int FilterProbes(int bits_per_key);
 
-// Calls `visit(bit)` for the k bits of a key within its line, as long as it returns true.
+// Calls `visit(bit)` for each of a key's bit positions within its line. Stops and returns false as
+// soon as `visit` returns false, and otherwise returns true.
 template <typename Visit>
 inline bool VisitFilterBits(std::uint64_t hash, int probes, Visit visit) {
   std::uint64_t product = hash * kProbeMultiplier;
@@ -54,24 +55,25 @@ class FilterBuilder {
  public:
   explicit FilterBuilder(int bits_per_key) : bits_per_key_(bits_per_key) {}
 
-  // Once for every distinct user key.
+  // Adds a key's hash. Call it once for each distinct user key.
   void AddHash(std::uint64_t hash) { hashes_.push_back(hash); }
   std::size_t EstimatedSize() const;
-  // The filter block's contents. REQUIRES: at least one key.
+  // Returns the contents of the filter block. REQUIRES: at least one key was added.
   std::string Finish() const;
 
  private:
   std::size_t Lines() const;
 
   int bits_per_key_;
-  std::deque<std::uint64_t> hashes_;  // grows without being copied, in small pieces
+  std::deque<std::uint64_t> hashes_;  // a deque grows in small steps without copying
 };
 
 class Filter {
  public:
-  // An empty filter lets every key through.
+  // Creates an empty filter, for which MayContain is always true.
   Filter() = default;
-  // Copies the lines into memory aligned to cache lines.
+  // Checks a filter block and returns the filter, with its bits copied into cache-line-aligned
+  // memory.
   static Result<Filter> Decode(std::string_view contents);
 
   void Prefetch(std::uint64_t hash) const {

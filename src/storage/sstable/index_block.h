@@ -1,20 +1,26 @@
-// The index block: for every data block its stored size and the separator in front of it.
-// Specified in docs/reference/formats/sstable.md.
+// Writes and reads the index block, which holds the stored size and the separator key of every data
+// block. The format is specified in docs/reference/formats/sstable.md.
 //
 //   offset  size  field
-//        0     4  block count         n, at least 1
+//        0     4  block count  n, at least 1
 //        4     4  zero
-//        8   ...  for each data block, in file order:
-//                   4       stored size   trailer included; blocks stand back to back from offset
-//                   64 varint  separator     key bytes << 1 | continues k       separator key 8
-//                   trailer       only if continues is 1
+//        8   ...  entries      one for each data block, in file order
 //
-// A separator is the smallest internal key that belongs to its block: greater than the last entry
-// of the block before, at most the first of its own. Where the two user keys differ it is the
-// shortest prefix of the first key that does so, in front of every version of it. Where one user
-// key continues from block to block it is that key with the last trailer minus one, and continues
-// is 1. The first block has the empty separator. So a lookup needs exactly one block, whatever the
-// number of versions.
+// Each entry has these fields:
+//
+//   4       stored size     includes the block trailer; data blocks are contiguous from offset 64
+//   varint  separator size  k << 1 | continues
+//   k       separator key
+//   8       trailer         present only if continues is 1
+//
+// A separator is the smallest internal key that belongs to its block. It is greater than the last
+// entry of the previous block, and not greater than the first entry of its own block.
+//
+// If those two entries have different user keys, the separator is the shortest prefix of the second
+// key that is greater than the first, and it sorts before all versions of that prefix. If the
+// versions of one user key continue across the block boundary, the separator is that key with the
+// previous entry's trailer minus one, and `continues` is 1. The first block has an empty separator.
+// As a result, a lookup reads exactly one block, however many versions the key has.
 #pragma once
 
 #include <cstdint>
@@ -28,9 +34,10 @@ namespace beachdb {
 inline constexpr std::size_t kIndexHeaderSize = 8;
 
 struct IndexEntry {
-  std::uint32_t stored_size = 0;  // of the data block
+  std::uint32_t stored_size = 0;  // size of the data block in the file
   std::string_view separator;
-  // A separator with a trailer lies between two versions of its key; without one, before them all.
+  // If true, the separator has a trailer and sorts between two versions of its key. If false, it
+  // sorts before all versions.
   bool continues = false;
   std::uint64_t trailer = UINT64_MAX;
 };
@@ -38,32 +45,35 @@ struct IndexEntry {
 class IndexBlockBuilder {
  public:
   IndexBlockBuilder();
-  // Announces a data block by the last key of the block before and the first of its own.
-  // The first block: both user keys empty.
+  // Starts the index entry of a data block. `last_key` and `last_trailer` are the last entry of the
+  // previous block, and `first_key` is the first user key of this block. For the table's first
+  // block, both keys must be empty.
   void AddSeparator(std::string_view last_key, std::uint64_t last_trailer,
                     std::string_view first_key);
-  // Completes it with its size, once it is stored.
+  // Completes the entry that AddSeparator started, once the block's stored size is known.
   void AddSize(std::uint32_t stored_size);
 
   std::uint32_t blocks() const { return blocks_; }
-  // Grows with every block; the count in it is right after Finish.
+  // Returns the size of the index block so far, in bytes.
   std::size_t size() const { return block_.size(); }
   std::string Finish();
 
  private:
   std::string block_;
-  std::string separator_;  // encoded, of the block that was announced
+  std::string separator_;  // the encoded separator that is waiting for AddSize
   std::uint32_t blocks_ = 0;
 };
 
-// Walks an index block from a file. Everything is checked: counts, sizes, order of the separators.
+// Iterates over an index block that was read from a file. It checks the count, the sizes and the
+// order of the separators.
 class IndexBlockReader {
  public:
   explicit IndexBlockReader(std::string_view contents) : rest_(contents) {}
-  // Reads the header; kCorruption when the count cannot be true for the bytes there are.
+  // Reads the header and returns the number of entries. Returns kCorruption if that many entries
+  // cannot fit in the block.
   Result<std::uint32_t> ReadCount();
   Result<IndexEntry> Next();
-  // kCorruption when bytes are left over behind the last entry.
+  // Returns kCorruption if bytes are left over after the last entry.
   Status Finish() const;
 
  private:

@@ -1,6 +1,6 @@
-// A limit on the bytes that the lookups of one call read from files and decompress.
+// Limits the bytes that the lookups of one call may read from files and decompress.
 //
-// Thread safety: none.
+// Thread safety: not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -10,8 +10,8 @@
 namespace beachdb {
 
 struct LoadLimit {
-  // Counts `bytes` before their memory is allocated, or returns kBusy if they exceed the limit. A
-  // null limit admits everything.
+  // Charges `bytes` to the limit, or returns kBusy if that would exceed it. Call it before
+  // allocating the memory. Always succeeds if `limit` is nullptr.
   static Status Take(LoadLimit* limit, std::uint64_t bytes) {
     if (limit == nullptr) return OkStatus();
     if (bytes > limit->bytes_max - limit->bytes_loaded)

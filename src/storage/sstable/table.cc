@@ -14,7 +14,8 @@
 namespace beachdb {
 namespace {
 
-// The contents of a block behind the data blocks: never compressed, so no larger than the file.
+// Verifies a metadata block (any block after the data blocks) and returns its contents. Such blocks
+// are never compressed, so the contents cannot be larger than the file.
 Result<std::string_view> OpenMetaBlock(std::string_view stored, BlockType type, std::uint32_t seed,
                                        std::uint64_t offset) {
   ASSIGN_OR_RETURN(const StoredBlock block, OpenBlock(stored, type, seed, offset));
@@ -76,7 +77,8 @@ Status Table::Load(const FileIdentity& identity, std::uint64_t file_size) {
   return OkStatus();
 }
 
-// Filter, index, range tombstones and properties stand together: one read.
+// Loads the filter, index, range tombstones and properties. They are adjacent, so one read fetches
+// them all.
 Status Table::LoadMeta(const Footer& footer) {
   data_end_ = footer.filter.size != 0 ? footer.filter.offset : footer.index.offset;
   std::string meta(file_size_ - kFooterSize - data_end_, '\0');
@@ -107,7 +109,7 @@ Status Table::LoadMeta(const Footer& footer) {
   return OkStatus();
 }
 
-// What the properties say of the file's shape is what it is.
+// Checks that the counts and sizes in the properties match the actual layout of the file.
 Status Table::CheckProperties(const Footer& footer) const {
   const struct {
     const char* name;
@@ -151,7 +153,8 @@ Result<bool> Table::GetFromFile(std::uint32_t number, std::string_view key, Seqn
                    fill_cache ? blocks_.Load(number, limit) : blocks_.Read(number, limit));
   notes.Search(blocks_.handle(number), DataBlock(block.block()->data()), key, trailer);
   const bool found = Search(block.block(), key, trailer, hit);
-  // Only then: a pin that a miss leaves behind would pass for that of another table's block.
+  // Set the pin only on a hit. The caller reuses `hit` for the next table, and would mistake a
+  // leftover pin for the pin of that table's block.
   if (found) hit->pin = std::move(block);
   if (!found) RARE_BRANCH("get_reads_block_in_vain");
   return found;
@@ -192,8 +195,8 @@ template Result<bool> Table::GetFromFile(std::uint32_t, std::string_view, Seqno,
 template Result<bool> Table::GetFromFile(std::uint32_t, std::string_view, Seqno, bool, TableHit*,
                                          BlockNotes, LoadLimit*);
 
-// The separators see to it that an entry of `key` at or after the trailer is in this block or
-// nowhere (index_block.h).
+// Searches one block. The separators guarantee that if the table has a version of `key` at or after
+// `trailer`, the first such version is in this block (index_block.h).
 bool Table::Search(CachedBlock* block, std::string_view key, std::uint64_t trailer,
                    TableHit* hit) const {
   const DataBlock data(block->data());

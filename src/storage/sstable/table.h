@@ -1,10 +1,12 @@
-// An open table file: point lookups and iterators.
+// An open table file (SSTable), which serves point lookups and iterators.
 //
-// Index, filter and properties are in memory (charged to the cache's budget) while it is open; data
-// blocks come from a BlockLoader, whose errors are those of all reads.
+// While the table is open, its index, filter and properties stay in memory and are charged to the
+// cache's budget. Data blocks come from a BlockLoader, and block_loader.h describes the errors that
+// reads can return.
 //
-// Thread safety: all of it, from any thread.
-// Lifetime: the cache and the counters outlive it; it outlives its iterators and every lookup.
+// Thread safety: thread-safe.
+// Lifetime: the cache and the counters must outlive the table. The table must outlive its iterators
+// and lookups.
 #pragma once
 
 #include <cstdint>
@@ -28,57 +30,65 @@
 
 namespace beachdb {
 
-// The answer of a point lookup. `value` is good while the EpochGuard of the lookup is held if the
-// block was cached, and while `pin` lives if it was not (pin is then set).
+// The result of a point lookup. If the block was cached, `value` is valid while the caller holds
+// the lookup's EpochGuard. Otherwise `pin` is set, and `value` is valid as long as `pin` exists.
 struct TableHit {
   std::uint64_t trailer = 0;
   std::string_view value;
-  CachedBlock* block = nullptr;  // where value lies: BlockRef(block) keeps it beyond the guard
+  // The block that contains `value`. Construct BlockRef(block) to keep it after releasing the
+  // guard.
+  CachedBlock* block = nullptr;
   BlockRef pin;
 };
 
 class Table : public std::enable_shared_from_this<Table> {
  public:
-  // Opens and checks header, footer, index, filter and properties. `file_size` is what the manifest
-  // says (0: unknown, take the file's). kCorruption when the file is not exactly that. `counters`
-  // may be nullptr. `base_seqno`: of a table that was made before it had a place in the order of
-  // writes (FileMetadata::origin): added to the seqno of every entry as it is read.
+  // Opens the table and verifies its header, footer, index, filter and properties.
+  //
+  // `file_size` is the size recorded in the manifest, or 0 if it is unknown. Open returns
+  // kCorruption if the file has a different size. `counters` may be nullptr. `base_seqno` is added
+  // to the seqno of every entry as it is read. It is nonzero for ingested tables, which were
+  // written before their sequence number was assigned (see FileMetadata::origin).
   static Result<std::unique_ptr<Table>> Open(std::unique_ptr<File> file,
                                              const FileIdentity& identity, std::uint64_t file_size,
                                              BlockCache& cache, TableCounters* counters,
                                              Seqno base_seqno = 0);
-  ~Table();  // evicts its blocks
+  ~Table();  // evicts this table's blocks from the cache
   Table(const Table&) = delete;
   Table& operator=(const Table&) = delete;
 
-  // Asks for the filter's one cache line of the key: for all tables, before the first is tested.
+  // Prefetches the key's cache line of the filter. Call it for all tables before testing the first,
+  // so that the cache misses overlap.
   void PrefetchFilter(std::uint64_t key_hash) const { filter_.Prefetch(key_hash); }
-  // False: the key is certainly absent. Always true without a filter.
+  // Returns false if the key is certainly absent. Always returns true if the table has no filter.
   bool MayContain(std::uint64_t key_hash) const { return filter_.MayContain(key_hash); }
 
-  // The newest version of `key` with seqno <= snapshot, tombstones included; false: none here. Does
-  // not ask the filter. `notes`: NoBlockNotes, or BlockNotes of whoever wants to know the way
-  // (block_trace.h). REQUIRES: a reference to the table.
+  // Looks up the newest version of `key` with seqno <= snapshot, which may be a tombstone. Returns
+  // true and fills `hit` if there is one. It does not consult the filter. Pass BlockNotes as
+  // `notes` to trace the lookup (block_trace.h).
+  // REQUIRES: the caller holds a reference to the table.
   template <typename Notes = NoBlockNotes>
   Result<bool> Get(std::string_view key, Seqno snapshot, bool fill_cache, TableHit* hit,
                    Notes notes = {});
-  // The half of Get that reads no file. kNotCached: GetFromFile has to read block *number.
-  // REQUIRES: an EpochGuard.
+  // GetCached is the first half of Get, which never reads the file. If it returns kNotCached, pass
+  // *number to GetFromFile.
+  // REQUIRES: the caller holds an EpochGuard.
   enum class Answer : std::uint8_t { kFound, kAbsent, kNotCached };
   template <typename Notes = NoBlockNotes>
   Answer GetCached(std::string_view key, Seqno snapshot, TableHit* hit, std::uint32_t* number,
                    Notes notes = {});
-  // The half of Get that reads block `number` and searches it.
-  // REQUIRES: a reference to the table, and no guard, as it may block.
+  // Reads block `number` and searches it. This is the second half of Get, and has the same result.
+  // REQUIRES: the caller holds a reference to the table but no EpochGuard, because it may block.
   template <typename Notes = NoBlockNotes>
   Result<bool> GetFromFile(std::uint32_t number, std::string_view key, Seqno snapshot,
                            bool fill_cache, TableHit* hit, Notes notes = {},
                            LoadLimit* limit = nullptr);
-  // The same if the kernel has the block in memory; kNotCached if not.
+  // Works like GetFromFile if the block is in the kernel's page cache. Otherwise returns
+  // kNotCached.
   Answer GetFromPageCache(std::uint32_t number, std::string_view key, Seqno snapshot,
                           bool fill_cache, TableHit* hit, LoadLimit* limit = nullptr);
 
-  // About how many bytes hold the entries of [begin, end), by the index alone.
+  // Estimates how many bytes of the file hold the keys in [begin, end), using only the index.
   std::uint64_t BytesBetween(std::string_view begin, std::string_view end) const {
     const auto offset = [this](std::string_view key) {
       if (key > properties_.largest_key) return data_end_;
@@ -88,36 +98,39 @@ class Table : public std::enable_shared_from_this<Table> {
   }
 
   bool has_ranges() const { return has_ranges_; }
-  // The range tombstones, good as long as the table is open.
+  // Returns the range tombstones, which are valid as long as the table is open.
   const RangeTombstones& ranges() const { return ranges_; }
 
-  // The properties as the file has them: seqnos without the base.
+  // Returns the properties as stored in the file. Their seqnos do not include the base seqno.
   const TableProperties& properties() const { return properties_; }
-  // Bytes of index, filter, properties and slots, as charged to the cache.
+  // Returns the bytes charged to the cache for the index, filter, properties and cache slots.
   std::size_t memory_usage() const { return memory_usage_; }
   const std::string& path() const { return blocks_.path(); }
   std::uint64_t file_size() const { return file_size_; }
   BlockLoader& blocks() { return blocks_; }
-  // What a trailer has more than the file says: the base seqno, where a trailer has its seqno.
+  // Returns the amount that is added to every stored trailer, which is the base seqno shifted left
+  // by 8.
   std::uint64_t base_trailer() const { return base_trailer_; }
 
-  // Reads and checks every byte: all blocks, order of entries, filter without false negatives,
-  // properties true. Adds one line per problem; goes on behind a bad block.
+  // Verify reads and checks every byte of the file. It checks all blocks, the order of the entries,
+  // that the filter has no false negatives, and that the properties are correct. It adds one line
+  // to `problems` for each problem, and continues after a corrupt block.
   struct VerifyResult {
     std::uint64_t bytes = 0, blocks = 0, entries = 0;
-    std::uint32_t file_checksum = 0;  // CRC-32C of the whole file, to hold against the manifest's
-    Endings endings;                  // whether the properties tell of them or not
+    std::uint32_t file_checksum = 0;  // CRC-32C of the whole file, to compare with the manifest's
+    Endings endings;                  // computed from the entries, not taken from the properties
     std::vector<std::string> problems;
   };
   VerifyResult Verify();
 
-  // When the values with an end in it end, read from the entries themselves, past the cache. A
-  // table in which the first looks find none is taken to have none.
+  // Returns a summary of the expiry times of the table's entries. It reads the entries themselves
+  // and bypasses the cache. It first samples some blocks, and if they contain no entry with a TTL,
+  // it assumes that the table has none.
   Result<Endings> FindEndings();
 
  private:
-  friend class TableProbe;     // Get, step by step
-  friend class TableVerifier;  // Verify
+  friend class TableProbe;     // performs Get in separate steps
+  friend class TableVerifier;  // implements Verify
 
   Table(std::unique_ptr<File> file, const FileIdentity& identity, BlockCache& cache,
         TableCounters* counters, Seqno base_seqno);
@@ -128,16 +141,17 @@ class Table : public std::enable_shared_from_this<Table> {
   bool Search(CachedBlock* block, std::string_view key, std::uint64_t trailer, TableHit* hit) const;
   bool FindIn(const DataBlock& data, std::uint32_t aim, std::string_view key, std::uint64_t trailer,
               CachedBlock* block, TableHit* hit) const;
-  // A trailer to seek to, as the blocks have it. What is older than the base is behind everything.
+  // Converts a seek trailer to the form stored in the blocks by subtracting the base. A trailer
+  // older than the base becomes 0, which sorts after all versions of a key.
   std::uint64_t StoredTrailer(std::uint64_t trailer) const {
     return trailer >= base_trailer_ ? trailer - base_trailer_ : 0;
   }
 
   const std::uint64_t base_trailer_;
-  bool has_ranges_ = false;  // in the line that every lookup touches
+  bool has_ranges_ = false;  // placed in the cache line that every lookup reads
   BlockLoader blocks_;
   Filter filter_;
-  std::string range_bytes_;  // that ranges_ points into
+  std::string range_bytes_;  // the bytes that ranges_ points into
   RangeTombstones ranges_;
   TableProperties properties_;
   std::uint64_t file_size_ = 0;

@@ -15,13 +15,15 @@
 namespace beachdb {
 namespace {
 
-// Larger targets than this would only cost memory.
+// A larger target block size would only waste memory.
 constexpr std::size_t kMaxBlockTarget = 64u << 20;
-// What is kept for the next block; a giant's buffer is not.
+// The scratch buffer is reused for the next block unless a very large block has grown it beyond
+// this size.
 constexpr std::size_t kMaxScratch = 4u << 20;
 
-// How large a block may become. In memory something stands beside it: from a page on, both are to
-// fill the target, so that a lookup in a block of one page misses the TLB once.
+// Returns the maximum size of a block's contents. In memory, a block also has a CachedBlock header
+// and kBlockSlack bytes. If `target` is a page or more, it must include this overhead, so that a
+// one-page block really fits in one page and a lookup in it causes only one TLB miss.
 std::size_t LargestBlock(std::size_t target) {
   constexpr std::size_t kPage = 4096;
   constexpr std::size_t kBeside = sizeof(CachedBlock) + kBlockSlack;
@@ -87,7 +89,7 @@ Status TableBuilder::Add(std::string_view user_key, std::uint64_t trailer, std::
                          bool warm) {
   if (!status_.ok()) return status_;
   const EntryView entry{user_key, trailer, value};
-  // Negative for the first entry of all: it comes after nothing.
+  // For the table's first entry, LastKey() is empty, so `order` is negative.
   const int order = LastKey().compare(user_key);
   if (!MayFollow(entry, order)) [[unlikely]] {
     status_ = WhyNot(entry);
@@ -125,7 +127,8 @@ Error TableBuilder::WhyNot(const EntryView& entry) const {
 
 Status TableBuilder::AddToNextBlock(const EntryView& entry, bool warm) {
   RETURN_IF_ERROR(FlushBlock());
-  // An entry that fills a block alone is laid out from where it lies, without a copy between.
+  // An entry that fills a block by itself is encoded straight from the caller's memory, which saves
+  // a copy.
   if (entry.value.size() >= largest_block_) {
     warm_balance_ = warm ? 1 : 0;
     return WriteDataBlock({&entry, 1});
@@ -262,7 +265,7 @@ void TableBuilder::CountRanges(std::span<const RangeTombstone> ranges, std::stri
   }
 }
 
-// Everything behind the data blocks.
+// Writes everything that follows the data blocks: the metadata blocks and the footer.
 Status TableBuilder::WriteTail(std::span<const RangeTombstone> ranges) {
   Footer footer;
   if (options_.filter_bits_per_key > 0) {

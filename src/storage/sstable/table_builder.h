@@ -1,14 +1,14 @@
-// Writes one table file from entries in internal key order.
+// Writes one table file from entries that arrive in internal key order.
 //
-// The file is written in large chunks (past the page cache if the File is direct), synced by
-// Finish, and not yet named by anyone: the caller syncs the directory and puts it into the
-// manifest. Deterministic: the same entries, options and identity give the same bytes but for the
-// creation time in the header and the job in the properties.
+// The file is written in large chunks, which bypass the page cache if the File uses direct I/O.
+// Finish syncs the file. The caller must then sync the directory and add the table to the manifest.
+// The output is deterministic: the same entries, options and identity produce the same bytes,
+// except for the creation time in the header and the job in the properties.
 //
-// Thread safety: none.
-// Memory: about 1.5 MiB, and 8 bytes for every key and every value with an end; an entry larger
-// than a block passes through the write buffer alone. Errors: the first one sticks; every later
-// call returns it.
+// Thread safety: not thread-safe.
+// Memory: about 1.5 MiB, plus 8 bytes for each key and 8 for each value with a TTL. An entry that
+// is larger than a block goes straight to the write buffer.
+// Errors: after the first error, every later call returns that error.
 #pragma once
 
 #include <cstdint>
@@ -43,41 +43,49 @@ struct TableOptions {
 
 class TableBuilder {
  public:
-  // `job` says who writes it and from what (table_properties.h).
-  // `cache`: for the warm blocks; nullptr: none are kept.
+  // `job` records which job writes the table and from which inputs (table_properties.h). Warm
+  // blocks (warm_blocks.h) are charged to `cache`. If `cache` is nullptr, none are kept.
   TableBuilder(std::unique_ptr<File> file, const FileIdentity& identity,
                const TableOptions& options, TableJob job, std::uint64_t created_micros,
                BlockCache* cache = nullptr);
-  ~TableBuilder();  // an unfinished file is left for the caller to remove
+  ~TableBuilder();  // the caller must remove an unfinished file
 
   TableBuilder(const TableBuilder&) = delete;
   TableBuilder& operator=(const TableBuilder&) = delete;
 
-  // kInvalidArgument: not after every entry added before in internal key order, or beyond the
-  // limits of the data model (sources that are damaged in spite of their checksums; never written
-  // on). `warm`: the entry comes from a cached block; a block that is made of more such entries
-  // than others is kept.
+  // Adds an entry. Returns kInvalidArgument if the entry does not sort after all earlier entries,
+  // or if it exceeds the limits of the data model. This keeps corrupt input that passed its
+  // checksums from spreading to new tables.
+  //
+  // `warm` says that the entry came from a cached block. A block in which most entries are warm is
+  // kept for the cache.
   Status Add(std::string_view user_key, std::uint64_t trailer, std::string_view value,
              bool warm = false);
 
-  // Bytes the file would have if it were finished now (an estimate, at most a block off).
+  // Estimates the size of the file if it were finished now. The estimate is off by at most one
+  // block.
   std::uint64_t EstimatedSize() const { return estimated_size_ + block_.EstimatedSize(); }
   std::uint64_t entries() const { return properties_.entries; }
 
-  // Writes what is left, syncs, closes. `ranges`: the range tombstones of the table, in stored
-  // order (kv/range_tombstones.h). `reach`: they cover no key behind it, wherever they end; empty:
-  // not known. REQUIRES: an entry or a range. A table has an entry: where there are only ranges,
-  // that is a tombstone for the first key of the first one, which says nothing new.
+  // Writes the rest of the table, syncs and closes the file, and returns the table's summary.
+  //
+  // `ranges` are the table's range tombstones in stored order (kv/range_tombstones.h). `reach` is
+  // the largest key that they may cover, whatever their end keys say, or empty if it is unknown.
+  // Every table needs at least one entry. If there are only range tombstones, Finish adds a
+  // redundant point tombstone for the first key of the first range.
+  // REQUIRES: an entry was added, or `ranges` is not empty.
   Result<TableSummary> Finish(std::span<const RangeTombstone> ranges = {},
                               std::string_view reach = {});
-  // After Finish.
+  // Returns the blocks that were kept for the cache. Call it after Finish.
   WarmBlocks TakeWarmBlocks() { return std::move(warm_blocks_); }
 
  private:
-  // The last entry that was added; before the first one: what comes before all.
+  // Returns the user key of the last added entry. Before the first entry it returns the empty key,
+  // which sorts before all others.
   std::string_view LastKey() const;
   std::uint64_t LastTrailer() const;
-  // `order`: the last key against the entry's.
+  // Returns whether `entry` is valid and may be added next. `order` is the result of comparing
+  // LastKey() with the entry's key.
   bool MayFollow(const EntryView& entry, int order) const;
   Error WhyNot(const EntryView& entry) const;
   Status AddToNextBlock(const EntryView& entry, bool warm);
@@ -98,14 +106,14 @@ class TableBuilder {
   IndexBlockBuilder index_;
   FilterBuilder filter_;
   TableProperties properties_;
-  std::vector<std::uint64_t> ends_;   // of the values that have one
-  std::uint64_t estimated_size_ = 0;  // of the file, without the current block
-  // The last entry of the block before the current one: what its separator must be greater than.
+  std::vector<std::uint64_t> ends_;   // expiry times of the values with a TTL, in seconds
+  std::uint64_t estimated_size_ = 0;  // file size without the current block
+  // The last entry of the previous block. The current block's separator must be greater than it.
   std::string previous_block_key_;
   std::uint64_t previous_block_trailer_ = 0;
   std::string scratch_;  // a block before compression
   WarmBlocks warm_blocks_;
-  int warm_balance_ = 0;  // warm entries of the current block less the others
+  int warm_balance_ = 0;  // warm entries minus cold entries in the current block
   bool has_millisecond_ttl_ = false;
   Status status_;
 };

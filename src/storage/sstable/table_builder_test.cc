@@ -76,7 +76,7 @@ TEST(TableBuilderTest, BlocksFillTheirTargetAndDoNotPassIt) {
 }
 
 TEST(TableBuilderTest, AFullBlockTakesOnePageOfTheCache) {
-  const auto built = BuildTable(Sequence(50'000, 1));  // so small that every block is full
+  const auto built = BuildTable(Sequence(50'000, 1));  // tiny entries fill every block completely
   ASSERT_TRUE(built.ok());
   const TableProperties& p = built->summary.properties;
   const std::uint64_t average = p.data_bytes / p.data_blocks - kBlockTrailerSize;
@@ -209,7 +209,7 @@ TEST(TableBuilderTest, LargestKeysAndLargeValuesPassThrough) {
   }
 }
 
-// A file that fails from the n-th write on.
+// A file that fails after the given numbers of successful writes and syncs.
 class FailingFile : public test::MemoryFile {
  public:
   FailingFile(int writes, int syncs)

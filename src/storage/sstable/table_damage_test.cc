@@ -1,4 +1,4 @@
-// Damage: whatever happens to the bytes of a table, it is named, or it changes nothing.
+// Tests that any corruption of a table's bytes is either reported or has no effect on the results.
 #include <memory>
 #include <string>
 #include <vector>
@@ -44,8 +44,8 @@ TableOptions SmallBlocks(Compression compression = Compression::kNone) {
   return options;
 }
 
-// Reads everything that still can be read and checks it against what was written. Returns whether
-// any damage was reported.
+// Reads everything that is still readable and compares it with `entries`. Returns whether any
+// corruption was reported.
 bool DamageIsReported(const std::shared_ptr<std::string>& bytes,
                       const std::vector<TestEntry>& entries) {
   BlockCache cache(1u << 20);
@@ -143,7 +143,7 @@ TEST(TableDamageTest, AFileOfAnotherDatabaseOrNumberIsRefusedByName) {
   EXPECT_THAT(table.error().message(), HasSubstr(FormatDatabaseId(test::TestIdentity().database)));
 }
 
-// Keys and values of one size make blocks of one size: they can change places.
+// All keys and values have the same size, so the blocks have the same size and can be swapped.
 TEST(TableDamageTest, ABlockAtTheWrongPlaceOrOfAnotherFileIsRefused) {
   std::vector<TestEntry> entries;
   for (int i = 100; i < 200; ++i) {
@@ -209,7 +209,7 @@ TEST(TableDamageTest, ABadBlockIsNotCachedAndLeavesTheRestReadable) {
     ASSERT_TRUE(good.ok());
     EXPECT_TRUE(*good);
   }
-  (*built->bytes)[100] = original;  // the device has come to its senses
+  (*built->bytes)[100] = original;  // the read error was transient
   const EpochGuard guard;
   TableHit hit;
   const auto again = (*table)->Get(entries.front().key, kMaxSeqno, true, &hit);
@@ -237,7 +237,7 @@ TEST(TableDamageTest, AnIteratorStopsAtABadBlockAndCanSeekPastIt) {
   }
 }
 
-// Blocks that never had a checksum: what Validate must refuse or make safe to search.
+// Bypasses the checksum. Validate must reject every corrupt block that is unsafe to search.
 TEST(TableDamageTest, RandomBytesAsADataBlockNeverLeadOutsideIt) {
   const std::uint64_t seed = test::TestSeed(99);
   SCOPED_TRACE(testing::Message() << "BEACHDB_SEED=" << seed);
@@ -253,15 +253,15 @@ TEST(TableDamageTest, RandomBytesAsADataBlockNeverLeadOutsideIt) {
     std::string block = good;
     const std::uint64_t changes = 1 + random.Uniform(3);
     for (std::uint64_t c = 0; c < changes; ++c) {
-      // Mostly in the header and the arrays, where sizes and offsets are.
+      // Change mostly the header and the arrays, which hold the sizes and offsets.
       const std::size_t at = random.Uniform(random.OneIn(3) ? block.size() : 300);
       block[at] = static_cast<char>(random.Next());
     }
     if (random.OneIn(10)) block.resize(random.Uniform(block.size()));
     if (!DataBlock::Validate(block).ok()) continue;
     ++accepted;
-    // An allocation of its own, with only the slack behind it: the sanitizer sees every step too
-    // far.
+    // Copy the block into its own allocation with only kBlockSlack bytes after it, so that the
+    // sanitizer detects any read beyond that.
     std::vector<char> exact(block.begin(), block.end());
     exact.resize(block.size() + kBlockSlack);
     const DataBlock view(exact.data());

@@ -1,4 +1,4 @@
-// docs/reference/formats/sstable.md and filter.md are what the code does.
+// Checks that docs/reference/formats/sstable.md and filter.md match the code.
 #include <memory>
 #include <string>
 
@@ -71,7 +71,7 @@ TEST(TableDocTest, TheFooterTableNamesTheFieldsOfTheFooter) {
   EXPECT_EQ(checksum.offset + checksum.size, kFooterSize);
   EXPECT_EQ(LoadFixed32(&bytes[checksum.offset]),
             BoundChecksum(1, 200, std::string_view(bytes).substr(0, checksum.offset)));
-  // The rows follow one another without a gap.
+  // The footer's fields must be contiguous.
   std::size_t next = 0;
   bool in_footer = false;
   for (const auto& row : page.Rows()) {
@@ -116,7 +116,8 @@ TEST(TableDocTest, TheFilterExampleIsWhatTheBuilderMakesAndTheFilterReads) {
   EXPECT_EQ(LoadFixed32(&bytes[page.Row("line count").offset]), 1u);
 }
 
-// The page's arithmetic, done as it is written there, more than seven probes included.
+// Computes the filter bits with the formula from the documentation, including the case of more than
+// seven probes.
 TEST(TableDocTest, TheBitsOfAKeyAreTheFieldsThatThePageNames) {
   FilterBuilder builder(24);
   const std::uint64_t hash = Hash64("key");

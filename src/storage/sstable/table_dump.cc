@@ -84,7 +84,7 @@ class TableDumper {
                         file_.path(), PartName(*options_.hex), blocks_)};
   }
 
-  // Damage; a failing disk is told once more, as the error of the dump.
+  // Reports a problem. An I/O error is also saved, so that the dump returns it at the end.
   void Problem(std::string_view where, std::uint64_t offset, const Error& error) {
     out_.Problem(where, offset, error.message());
     if (error.code() == Code::kIoError) io_error_ = error;
@@ -112,8 +112,9 @@ class TableDumper {
     if (footer->ranges.size != 0) DumpRanges(footer->ranges);
   }
 
-  // The identity comes from the caller; else from the header, even from a damaged one: if it is
-  // wrong, no checksum of the file will hold, and that will show.
+  // Prints the header and takes the checksum seed from the identity in it, even if the header is
+  // corrupt. If that identity is wrong, every checksum in the file fails and is reported. An
+  // identity given by the caller is only compared with the header's.
   void DumpHeader() {
     char bytes[kFileHeaderSize];
     if (const Status read = ReadExactly(file_, 0, bytes); !read.ok()) {
@@ -169,7 +170,7 @@ class TableDumper {
     out_.Tell(line);
   }
 
-  // The stored block at `handle`, in buffer_.
+  // Reads the stored block at `handle` into buffer_.
   Status ReadStored(const BlockHandle& handle) {
     buffer_.clear();
     if (handle.size > kMaxBlockSize + kBlockTrailerSize || handle.end() > file_size_) {
@@ -180,7 +181,8 @@ class TableDumper {
     return ReadExactly(file_, handle.offset, buffer_);
   }
 
-  // The same, checked; views into buffer_, good until the next call.
+  // Reads and verifies the block at `handle`. The result points into buffer_ and is valid until the
+  // next read.
   Result<StoredBlock> ReadBlock(const BlockHandle& handle, const TablePart& part) {
     RETURN_IF_ERROR(ReadStored(handle));
     return OpenBlock(buffer_, TypeOf(part.kind), seed_, handle.offset);
@@ -202,7 +204,8 @@ class TableDumper {
     hex_shown_ = true;
     return true;
   }
-  // Behind the part's own lines. Whatever stands there is shown.
+  // Prints the hex dump of `part` if it was requested, even if the part is corrupt. Call it after
+  // printing the part's other lines.
   void DumpHex(const BlockHandle& handle, const TablePart& part) {
     if (!WantsHex(part) || !ReadStored(handle).ok()) return;
     LabelStoredBlock(out_.sink(), handle.offset, buffer_, TypeOf(part.kind), seed_);
@@ -221,7 +224,7 @@ class TableDumper {
     TellFilterBits(*contents);
   }
 
-  // REQUIRES: contents that Filter::Decode has accepted.
+  // REQUIRES: Filter::Decode has accepted `contents`.
   void TellFilterBits(std::string_view contents) {
     const std::uint32_t lines = LoadFixed32(contents.data() + 8);
     const auto bits_of = [&](std::uint32_t line) {
@@ -308,7 +311,7 @@ class TableDumper {
     }
   }
 
-  // Every data block, by the index.
+  // Dumps every data block that the index lists.
   void DumpIndexed(const Footer& footer) {
     const auto contents = ReadMeta(footer.index, Part::kIndex);
     if (!contents.ok()) {
@@ -316,7 +319,7 @@ class TableDumper {
       DumpHex(footer.index, {Part::kIndex});
       return SearchBlocks();
     }
-    const std::string kept(*contents);  // the data blocks need the buffer
+    const std::string kept(*contents);  // copied, because the data blocks reuse the buffer
     DumpHex(footer.index, {Part::kIndex});
     IndexBlockReader reader(kept);
     const auto count = reader.ReadCount();
@@ -395,7 +398,7 @@ class TableDumper {
     }
   }
 
-  // Without an index.
+  // Finds and dumps the data blocks by their checksums, for files without a usable index.
   void SearchBlocks() {
     out_.Tell(
         DumpLine("search").Number("offset", kFileHeaderSize).Words("what", "for data blocks"));
@@ -420,7 +423,7 @@ class TableDumper {
   DumpReport out_;
   std::uint64_t file_size_ = 0;
   std::uint32_t seed_ = 0;
-  std::uint64_t blocks_ = 0;  // that are readable
+  std::uint64_t blocks_ = 0;  // readable data blocks
   std::uint64_t entries_ = 0;
   bool hex_shown_ = false;
   Status io_error_;

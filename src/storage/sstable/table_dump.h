@@ -1,28 +1,32 @@
-// Shows a table file, damaged or not, without an engine and without its database: the core of
-// sst_dump.
+// Prints the contents of a table file, even a corrupt one, without opening its database. This is
+// the core of sst_dump.
 //
-// Everything that can be read is shown. What cannot is named with offset, expected and found, and
-// the dump goes on behind it: behind a bad block with the next one that the index names; without a
-// usable footer or index by looking for the blocks themselves, whose checksums tell where they end.
+// The dump shows everything that is readable. It reports each unreadable part with its offset and
+// the expected and actual values, and then continues. After a corrupt block, it continues with the
+// next block in the index. If the footer or the index is unusable, it finds the blocks by their
+// checksums (block_search.h).
 //
-// The lines (format/dump_line.h), in this order:
-//   file      path, bytes
-//   header    whose table it is
-//   footer    offset, and where filter, index and properties lie
-//   property  one named value a line
-//   filter    kind, probes, lines, bits, bits_set; with `filter_lines` a line "bits" for each line
-//   separator block, offset, stored_bytes, key, and seqno where a key goes on from block to block
-//   block     index from 0, offset, stored_bytes, raw_bytes, compression, checksum, entries, prefix
+// The dump has these kinds of lines (format/dump_line.h), in this order:
+//
+//   file       the path and size
+//   header     the database and file number that the table belongs to
+//   footer     its offset, and the locations of the filter, index and properties
+//   property   one named value
+//   filter     kind, probes, lines, bits, bits_set; `filter_lines` adds "bits" per filter line
+//   separator  block, offset, stored_bytes, key, and seqno if the key continues across blocks
+//   block      index, offset, stored_bytes, raw_bytes, compression, checksum, entries, prefix
 //     put, delete   block, seqno, key, value
-//   hex       the bytes of one part with their meaning
-//   problem   damage: where, offset, what was expected and what was found
-//   search    blocks are looked for by their checksums from `offset` on
-//   total     blocks, entries, problems
-// Of these the options choose; file, header, footer, problems and total are always there, and
-// everything is read and checked whatever is shown.
+//   hex        the annotated bytes of one part
+//   problem    the corrupt part, its offset, and the expected and actual values
+//   search     the offset from which blocks are located by their checksums
+//   total      the numbers of blocks, entries and problems
 //
-// Thread safety: none. Memory: the index block and the largest other block of the file, stored and
-// expanded; each of them at most 1 GiB + 1 MiB, whatever the file says.
+// The file, header, footer, problem and total lines always appear, and the options select the
+// others. The whole file is read and verified regardless of the options.
+//
+// Thread safety: not thread-safe.
+// Memory: holds the index block and the largest other block, both stored and decompressed. Each is
+// limited to 1 GiB + 1 MiB, whatever sizes the file claims.
 #pragma once
 
 #include <cstdint>
@@ -37,15 +41,16 @@
 
 namespace beachdb {
 
-// A part of a table whose bytes are shown.
+// Identifies the part of a table to show as a hex dump.
 struct TablePart {
   enum class Kind : std::uint8_t { kHeader, kData, kFilter, kIndex, kRanges, kProperties, kFooter };
   Kind kind = Kind::kData;
-  std::uint32_t block = 0;  // kData: which, from 0
+  std::uint32_t block = 0;  // for kData, the block number, counted from 0
 
   friend bool operator==(const TablePart&, const TablePart&) = default;
 };
-// "12": data block 12; else "header", "filter", "index", "ranges", "properties" or "footer".
+// Parses a data block number such as "12", or one of "header", "filter", "index", "ranges",
+// "properties" and "footer". Returns kInvalidArgument for any other text.
 Result<TablePart> ParseTablePart(std::string_view text);
 
 struct TableDumpOptions {
@@ -56,12 +61,13 @@ struct TableDumpOptions {
   bool index = false;
   bool entries = false;
   std::optional<TablePart> hex;
-  // Whose file it should be; without it the file's own header is believed.
+  // The expected identity of the file. If it is not set, the dump trusts the file's header.
   std::optional<FileIdentity> identity;
 };
 
-// Returns how many lines tell of damage. An error: the file cannot be read; kInvalidArgument: it is
-// whole, and has no part `hex`.
+// Dumps the table to `out` and returns the number of problems found. Returns an error if the file
+// cannot be read, or kInvalidArgument if the file is intact but does not have the part that
+// `options.hex` names.
 Result<std::uint64_t> DumpTable(File& file, const TableDumpOptions& options, const DumpSink& out);
 
 }  // namespace beachdb

@@ -61,7 +61,7 @@ class TableDumpTest : public testing::Test {
     blocks_ = static_cast<int>(built->summary.properties.data_blocks);
   }
 
-  // Stored bytes, by the index.
+  // Returns the stored size of the first data block, as listed in the index.
   std::size_t FirstBlockSize() const {
     for (const std::string& line : DumpOf(bytes_).lines) {
       const std::size_t at = line.find("stored bytes ");
@@ -116,7 +116,7 @@ TEST_F(TableDumpTest, WithoutAFooterItFindsTheBlocksByTheirChecksums) {
 }
 
 TEST_F(TableDumpTest, ADamagedHeaderDoesNotHideTheRest) {
-  Flip(50);  // creation time
+  Flip(50);  // in the header's creation time
   const Dump dump = DumpOf(bytes_);
   EXPECT_EQ(dump.problems, 1u);
   EXPECT_EQ(dump.Count("block    index "), blocks_);

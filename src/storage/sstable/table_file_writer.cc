@@ -13,11 +13,12 @@
 namespace beachdb {
 namespace {
 
-constexpr std::size_t kPiece = 1u << 20;  // bytes of one write
+constexpr std::size_t kPiece = 1u << 20;  // bytes per write
 
 }  // namespace
 
-// A quarter more than a piece: the block that fills it up rarely needs another buffer.
+// The buffer is a quarter larger than kPiece, so the block that crosses that boundary rarely needs
+// a bigger buffer.
 TableFileWriter::TableFileWriter(std::unique_ptr<File> file)
     : file_(std::move(file)), buffer_(kPiece + kPiece / 4) {
   CHECK(AlignedBuffer::kAlignment % file_->alignment() == 0);
@@ -25,7 +26,7 @@ TableFileWriter::TableFileWriter(std::unique_ptr<File> file)
 
 char* TableFileWriter::Reserve(std::size_t size) {
   if (used_ + size > buffer_.size()) {
-    // Whole pages, so that the padding of the last write always fits.
+    // AlignedBuffer rounds up to whole pages, so the padding of the last write always fits.
     AlignedBuffer buffer(used_ + size);
     std::memcpy(buffer.data(), buffer_.data(), used_);
     buffer_ = std::move(buffer);
@@ -37,7 +38,7 @@ Status TableFileWriter::Commit(std::size_t size) {
   checksum_ = crc32c::Extend(checksum_, {buffer_.data() + used_, size});
   used_ += size;
   if (used_ < kPiece) return OkStatus();
-  // Whole pieces: the page cache keeps each as one (a large folio).
+  // Write only multiples of kPiece, so that the page cache can keep each piece as one large folio.
   return WriteFront(used_ / kPiece * kPiece);
 }
 
@@ -46,7 +47,8 @@ Status TableFileWriter::Append(std::string_view bytes) {
   return Commit(bytes.size());
 }
 
-// checksum_ stays valid: a header ends with its own CRC, so all headers have the same CRC.
+// checksum_ stays valid. A header ends with its own CRC, so the CRC over a whole header is the same
+// for all headers.
 Status TableFileWriter::AddFeature(std::uint32_t feature) {
   const auto patch = [feature](char* bytes) -> Status {
     ASSIGN_OR_RETURN(FileHeader header, DecodeFileHeader({bytes, kFileHeaderSize}, kTableMagic));
@@ -62,20 +64,21 @@ Status TableFileWriter::AddFeature(std::uint32_t feature) {
   return file_->WriteAt(0, {page.data(), page.size()});
 }
 
-// The first `size` bytes of the buffer.
+// Writes the first `size` bytes of the buffer to the file.
 Status TableFileWriter::WritePiece(std::size_t size) {
   RETURN_IF_ERROR(ErrorPoint("sst_write_error"));  // FAILPOINT: sst_write_error
   return file_->WriteAt(written_, {buffer_.data(), size});
 }
 
-// Writes the first `size` bytes of the buffer and moves the rest, less than a piece, to the front.
+// Writes the first `size` bytes of the buffer, and moves the remainder (less than kPiece) to the
+// front.
 Status TableFileWriter::WriteFront(std::size_t size) {
   RETURN_IF_ERROR(WritePiece(size));
   RETURN_IF_ERROR(file_->StartWriteback(written_, size));
   written_ += size;
   used_ -= size;
   std::memmove(buffer_.data(), buffer_.data() + size, used_);
-  if (buffer_.size() > 4 * kPiece) {  // a giant passed through: do not hold its memory
+  if (buffer_.size() > 4 * kPiece) {  // release the memory that a very large block needed
     AlignedBuffer buffer(kPiece + kPiece / 4);
     std::memcpy(buffer.data(), buffer_.data(), used_);
     buffer_ = std::move(buffer);

@@ -1,9 +1,11 @@
-// Writes a file from front to back in large aligned pieces, and sums its bytes up on the way.
+// Writes a file sequentially in large aligned chunks, and computes its checksum along the way.
 //
-// Blocks are made in its buffer, where they are written from: no copy between. With a direct File
-// every write is a multiple of the alignment; the last one is padded and the file cut afterwards.
+// The caller builds blocks directly in the write buffer, which avoids a copy. With direct I/O,
+// every write is a multiple of the file's alignment. The last write is padded, and the file is then
+// truncated to its real size.
 //
-// Thread safety: none. Memory: 1 MiB, more while a larger block is in it.
+// Thread safety: not thread-safe.
+// Memory: about 1 MiB, or more while the buffer holds a larger block.
 #pragma once
 
 #include <cstddef>
@@ -21,20 +23,22 @@ class TableFileWriter {
  public:
   explicit TableFileWriter(std::unique_ptr<File> file);
 
-  // Room for `size` bytes at offset(), good until Commit.
+  // Returns buffer space for the `size` bytes at file position offset(). The pointer is valid until
+  // Commit.
   char* Reserve(std::size_t size);
-  // Takes the first `size` of them into the file, and writes if enough has gathered.
+  // Appends the first `size` reserved bytes to the file. It issues a write once enough data is
+  // buffered.
   Status Commit(std::size_t size);
   Status Append(std::string_view bytes);
 
   // Sets an incompatible feature bit in the file header. REQUIRES: a table's header was appended.
   Status AddFeature(std::uint32_t feature);
 
-  // Writes what is left, cuts the file to its size, syncs and closes it.
+  // Writes the remaining data, truncates the file to its real size, and syncs and closes it.
   Status Finish();
 
   std::uint64_t offset() const { return written_ + used_; }
-  std::uint32_t checksum() const { return checksum_; }  // CRC-32C of everything committed
+  std::uint32_t checksum() const { return checksum_; }  // CRC-32C of all committed bytes
 
  private:
   Status WriteFront(std::size_t size);

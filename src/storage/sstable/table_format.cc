@@ -25,7 +25,8 @@ bool AllZero(std::string_view bytes) {
   return bytes.find_first_not_of('\0') == std::string_view::npos;
 }
 
-// Filter, index, range tombstones and properties stand in this order, right before the footer.
+// Checks that the filter, index, range tombstones and properties are contiguous, in this order, and
+// end at the footer.
 Status CheckPlaces(const Footer& footer, std::uint64_t footer_offset) {
   const std::uint64_t meta = footer.filter.size != 0 ? footer.filter.offset : footer.index.offset;
   if (meta <= kFileHeaderSize || meta > footer_offset) {
@@ -54,8 +55,9 @@ Status CheckPlaces(const Footer& footer, std::uint64_t footer_offset) {
   return OkStatus();
 }
 
-// How many bytes one stored byte can stand for at most: LZ4 spends a byte on 255, Zstandard four on
-// a block of 128 KiB. More is a lie, found before memory is spent on it.
+// Returns the highest possible compression ratio. LZ4 needs at least one byte per 255 bytes, and
+// Zstandard at least four per 128 KiB. A block that claims more is corrupt, and is rejected before
+// memory is allocated for it.
 std::uint64_t MaxRatio(Compression compression) {
   switch (compression) {
     case Compression::kNone:
@@ -187,7 +189,8 @@ Result<Footer> DecodeFooter(std::string_view bytes, std::uint32_t seed, std::uin
     return Error(Code::kNotSupported, fmt::format("footer: format version {}, this build reads {}",
                                                   version, kFormatVersion));
   }
-  // Version 1 leaves these out; a later one that needs them says so in its version.
+  // Version 1 does not use these bytes. A later format that uses them must have a higher version
+  // number.
   const bool clean = AllZero(bytes.substr(12, 4)) && AllZero(bytes.substr(28, 4)) &&
                      AllZero(bytes.substr(44, 4)) && AllZero(bytes.substr(60, 4)) &&
                      AllZero(bytes.substr(76, 4)) && AllZero(bytes.substr(88, 36));

@@ -1,37 +1,38 @@
-// The frame of a table file: where each part lies, and how every block is closed.
-// Specified in docs/reference/formats/sstable.md; its tables are checked by table_doc_test.cc.
+// Defines the overall layout of a table file: the order of its parts, the trailer of every block,
+// and the footer. The format is specified in docs/reference/formats/sstable.md, and
+// table_doc_test.cc checks that page against the code.
 //
-//   file    header (format/file_header.h, magic BEACHSST), data blocks, filter block, index block,
-//           range tombstones block (if there are any), properties block, footer: back to back,
-//           no byte between them, none behind them.
+// A file consists of the header (format/file_header.h, magic BEACHSST), the data blocks, the filter
+// block, the index block, the range tombstones block (if there are any), the properties block and
+// the footer. There are no gaps between the parts and no bytes after the footer.
 //
-// A stored block:
+// A stored block has this layout:
 //   offset  size  field
-//        0     n  contents            as the compression left them
+//        0     n  contents            possibly compressed
 //        n     1  type                BlockType
 //      n+1     1  compression         0 none, 1 lz4, 2 zstd
 //      n+2     2  zero
-//      n+4     4  raw size            bytes of the contents before compression
-//      n+8     4  checksum            BoundChecksum at the block's offset of the n+8 bytes before
+//      n+4     4  raw size            size of the contents before compression
+//      n+8     4  checksum            BoundChecksum of the first n+8 bytes, at the block's offset
 //
-// A handle:
+// A block handle has this layout:
 //   offset  size  field
-//        0     8  offset              in the file
-//        8     4  size                stored bytes, trailer included
+//        0     8  offset              position of the block in the file
+//        8     4  size                stored size, including the trailer
 //       12     4  zero
 //
-// The footer, the last 128 bytes:
+// The footer is the last 128 bytes of the file:
 //   offset  size  field
 //        0     8  magic               BEACHSST
 //        8     4  format version      1
 //       12     4  zero
 //       16    16  index               handle
-//       32    16  filter              handle; all zero: there is none
+//       32    16  filter              handle; all zero if there is no filter
 //       48    16  properties          handle
-//       64    16  range tombstones    handle; all zero: there are none
-//       80     8  file size           bytes, footer included
+//       64    16  range tombstones    handle; all zero if there are none
+//       80     8  file size           in bytes, including the footer
 //       88    36  zero
-//      124     4  checksum            BoundChecksum at the footer's offset of the 124 bytes before
+//      124     4  checksum            BoundChecksum of the first 124 bytes, at the footer's offset
 #pragma once
 
 #include <cstddef>
@@ -53,58 +54,61 @@ enum class BlockType : std::uint8_t {
   kRangeTombstones = 5,
 };
 
-// "data", "index"...
+// Returns a name for messages, such as "data" or "index".
 std::string_view BlockTypeName(BlockType type);
-// "none", "lz4", "zstd".
+// Returns "none", "lz4" or "zstd".
 std::string_view CompressionName(Compression compression);
 
 inline constexpr std::size_t kBlockTrailerSize = 12;  // bytes
 inline constexpr std::size_t kHandleSize = 16;
 inline constexpr std::size_t kFooterSize = 128;
-// Raw bytes of one block: room for the largest entry. Checked before anything is allocated.
+// The maximum uncompressed size of a block, which is enough for the largest entry. Readers check it
+// before they allocate memory.
 inline constexpr std::size_t kMaxBlockSize = kMaxValueSize + (1u << 20);
 
 struct BlockHandle {
   std::uint64_t offset = 0;
-  std::uint32_t size = 0;  // stored, trailer included
+  std::uint32_t size = 0;  // stored size, including the trailer
 
   std::uint64_t end() const { return offset + size; }
   friend bool operator==(const BlockHandle&, const BlockHandle&) = default;
 };
 
-// A stored block whose checksum held.
+// A stored block whose checksum has been verified.
 struct StoredBlock {
   std::string_view contents;
   Compression compression = Compression::kNone;
   std::uint32_t raw_size = 0;
 };
 
-// Writes the trailer behind contents[0, size), which stand at `offset` of the file. `contents` must
-// have room for kBlockTrailerSize more bytes.
+// Writes the block trailer after contents[0, size). `offset` is the block's position in the file.
+// `contents` must have space for kBlockTrailerSize more bytes.
 void SealBlock(char* contents, std::size_t size, BlockType type, Compression compression,
                std::uint32_t raw_size, std::uint32_t seed, std::uint64_t offset);
 
-// Takes a stored block apart. kCorruption: too short, checksum mismatch (damaged, or a block of
-// another file or place), wrong type, impossible sizes. kNotSupported: unknown compression.
+// Verifies a stored block and returns its parts. Returns kCorruption if the block is too short, has
+// the wrong type or impossible sizes, or fails its checksum. The checksum also fails for an intact
+// block from another file or offset. Returns kNotSupported for an unknown compression type.
 Result<StoredBlock> OpenBlock(std::string_view stored, BlockType want, std::uint32_t seed,
                               std::uint64_t offset);
 
 struct Footer {
   BlockHandle index;
-  BlockHandle filter;  // size 0: none
+  BlockHandle filter;  // size is 0 if there is no filter
   BlockHandle properties;
-  BlockHandle ranges;  // size 0: none
+  BlockHandle ranges;  // size is 0 if there are no range tombstones
   std::uint64_t file_size = 0;
 
   friend bool operator==(const Footer&, const Footer&) = default;
 };
 
-// `seed` is the file's IdentityChecksum; the footer's offset follows from file_size.
+// Returns the encoded footer. `seed` is the file's IdentityChecksum. The footer's offset is derived
+// from footer.file_size.
 std::string EncodeFooter(const Footer& footer, std::uint32_t seed);
 
-// `bytes` are the last kFooterSize of a file of `file_size` bytes. Checks that the parts follow one
-// another without gap or overlap. kCorruption says what was wanted and found; kNotSupported: a
-// newer version.
+// Decodes `bytes`, the last kFooterSize bytes of a file of `file_size` bytes, and checks that the
+// table's parts are contiguous. Returns kCorruption with the expected and actual values if a check
+// fails, or kNotSupported for a newer format version.
 Result<Footer> DecodeFooter(std::string_view bytes, std::uint32_t seed, std::uint64_t file_size);
 
 }  // namespace beachdb

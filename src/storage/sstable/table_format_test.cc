@@ -68,7 +68,8 @@ class FooterTest : public testing::Test {
     footer_.properties = {650, 50};
     footer_.file_size = 700 + kFooterSize;
   }
-  // The footer with a change, its checksum right again.
+  // Encodes the footer, applies `change`, repairs the checksum, and returns the result of decoding
+  // it.
   Result<Footer> Changed(const std::function<void(std::string&)>& change) {
     std::string bytes = EncodeFooter(footer_, kSeed);
     change(bytes);
@@ -142,7 +143,8 @@ TEST(TablePropertiesTest, UnknownTagsAreSkippedAndDamagedOnesNamed) {
     return !decoded.ok() && decoded.error().code() == code;
   };
   for (std::size_t size = 1; size < bytes.size(); ++size) {
-    // Cut between two tags, the rest keeps its defaults; Table::Open holds them against the file.
+    // If the cut falls between two tags, the missing properties keep their defaults. Table::Open
+    // catches that when it compares them with the file.
     const auto cut = DecodeTableProperties(bytes.substr(0, size));
     if (!cut.ok()) continue;
     EXPECT_EQ(EncodeTableProperties(*cut).substr(0, size), bytes.substr(0, size));

@@ -39,7 +39,7 @@ Result<TableIndex> TableIndex::Decode(std::string_view contents, std::uint64_t d
                                                 index.offsets_.back(), data_end));
   }
   if (entries.empty()) return index;
-  // In order, so what the first and the last share, all share.
+  // The separators are sorted, so a prefix shared by the first and the last is shared by all.
   const std::string_view first = entries.front().separator;
   index.prefix_ = first.substr(0, SharedPrefix(first, entries.back().separator));
   std::vector<std::uint64_t> heads;
@@ -68,7 +68,8 @@ void TableIndex::BuildLevels(const std::vector<std::uint64_t>& heads) {
     std::vector<Node> nodes((level.size() + kFanout - 1) / kFanout);
     std::vector<std::uint64_t> greatest;
     for (std::size_t i = 0; i < nodes.size() * kFanout; ++i) {
-      // A filler is not less than any target, so it is never counted.
+      // Pad the last node with UINT64_MAX, which is never less than a target and so is never
+      // counted.
       nodes[i / kFanout].heads[i % kFanout] = i < level.size() ? level[i] : UINT64_MAX;
     }
     for (std::size_t i = 0; i < nodes.size(); ++i) {
@@ -81,8 +82,8 @@ void TableIndex::BuildLevels(const std::vector<std::uint64_t>& heads) {
   }
 }
 
-// How many heads are less than `head`: down the tree, one line a level. The slots that a leaf leads
-// to take as many bytes as the leaf, so they lie in a line or two.
+// Returns how many heads are less than `head`. It descends the tree and reads one cache line per
+// level. The cache slots for one leaf are as large as the leaf, so two prefetches cover them.
 std::uint32_t TableIndex::CountLess(std::uint64_t head, const BlockCache::Slot* slots) const {
   static_assert(sizeof(BlockCache::Slot) * kFanout == sizeof(Node));
   std::size_t node = 0;
@@ -97,7 +98,8 @@ std::uint32_t TableIndex::CountLess(std::uint64_t head, const BlockCache::Slot* 
   return static_cast<std::uint32_t>(node * kFanout + levels_[0][node].CountLess(head));
 }
 
-// Whether separator i, whose head equals the target's, is at or before the target.
+// Returns whether separator i, which has the same head as the target, sorts at or before the
+// target.
 bool TableIndex::AtOrBefore(std::uint32_t i, std::string_view rest, std::uint64_t trailer) const {
   std::string_view in = std::string_view(tails_).substr(tail_at_[i]);
   std::uint32_t packed = 0;
@@ -107,7 +109,7 @@ bool TableIndex::AtOrBefore(std::uint32_t i, std::string_view rest, std::uint64_
   if (const int order = in.substr(0, tail).compare(SeparatorTail(rest)); order != 0)
     return order < 0;
   if (size != rest.size()) return size < rest.size();
-  // The same user key. Without a trailer the separator is in front of all its versions.
+  // The user keys are equal. A separator without a trailer sorts before all versions of its key.
   return (packed & 1) == 0 || LoadFixed64(in.data() + tail) >= trailer;
 }
 
@@ -124,7 +126,8 @@ std::uint32_t TableIndex::Find(std::string_view key, std::uint64_t trailer,
   const std::uint64_t head = KeyHead64(rest);
   std::uint32_t low = CountLess(head, slots);
   if (low == separators || Head(low) != head) return low;
-  // Separators with the target's own head: halve them by the whole key.
+  // Some separators have the same head as the target. Do a binary search among them by the full
+  // key.
   std::uint32_t high = head == UINT64_MAX ? separators : CountLess(head + 1, nullptr);
   while (low < high) {
     const std::uint32_t middle = low + (high - low) / 2;

@@ -1,13 +1,14 @@
-// The index of an open table, laid out for searching.
+// The in-memory index of an open table, laid out for fast searches.
 //
-// The separators' common prefix stands once; behind it every separator has a head, its next 8 bytes
-// as a number. The heads are the leaves of a static B-tree whose nodes are one cache line of 8
-// heads, without pointers (the layout of Khuong and Morin 2017): a search over 8000 blocks touches
-// five lines, of which the upper three are nearly always cached. The rest of a separator is looked
-// at only when its head equals the target's.
+// The common prefix of the separators is stored once. The 8 bytes of each separator after that
+// prefix, read as a number, are its "head". The heads are the leaves of a static B-tree without
+// pointers, in which each node is one cache line of 8 heads (the layout of Khuong and Morin 2017).
+// A search over 8000 blocks reads five cache lines, and the upper three are almost always in the
+// CPU cache. The rest of a separator is read only if its head equals the target's.
 //
-// Thread safety: immutable after Decode.
-// Limits: what the index block holds; memory is at most a small multiple of its bytes.
+// Thread safety: immutable after Decode, and therefore thread-safe.
+// Limits: accepts any valid index block, and uses at most a small multiple of that block's size in
+// memory.
 #pragma once
 
 #include <cstddef>
@@ -26,7 +27,8 @@ namespace beachdb {
 
 class TableIndex {
  public:
-  // `contents` of the index block; the data blocks must fill [kFileHeaderSize, data_end) exactly.
+  // Builds the index from the `contents` of the index block. Returns kCorruption if they are
+  // malformed, or if the data blocks do not exactly fill [kFileHeaderSize, data_end).
   static Result<TableIndex> Decode(std::string_view contents, std::uint64_t data_end);
 
   std::uint32_t blocks() const { return static_cast<std::uint32_t>(offsets_.size() - 1); }
@@ -34,10 +36,12 @@ class TableIndex {
     return {offsets_[i], static_cast<std::uint32_t>(offsets_[i + 1] - offsets_[i])};
   }
 
-  // The block that holds (key, trailer) if any does. The first entry at or after it is in that
-  // block, or is the first of the next one; in the latter case no version of `key` at or after it
-  // exists. `slots`: those of the blocks, if the caller will look into that of the answer next. The
-  // search asks for their line together with the last one of its own.
+  // Returns the number of the only block that can hold (key, trailer). The first entry at or after
+  // the target is either in that block or is the first entry of the next block. In the second case,
+  // the table has no version of `key` at or after the target.
+  //
+  // Pass the table's cache slots as `slots` if you will read the resulting block's slot next. The
+  // search then prefetches the slot while it reads its own last cache line.
   std::uint32_t Find(std::string_view key, std::uint64_t trailer,
                      const BlockCache::Slot* slots = nullptr) const;
 
@@ -63,13 +67,17 @@ class TableIndex {
   std::uint32_t CountLess(std::uint64_t head, const BlockCache::Slot* slots) const;
   bool AtOrBefore(std::uint32_t i, std::string_view rest, std::uint64_t trailer) const;
 
-  std::vector<std::uint64_t> offsets_;  // of the blocks, then the end of the last
-  // The separators of all blocks but the first, whose separator is before everything.
+  std::vector<std::uint64_t> offsets_;  // start of each block, then the end of the last
+  // The fields below hold the separators of all blocks except the first, whose separator sorts
+  // before every key.
   std::string prefix_;
-  std::vector<std::vector<Node>> levels_;  // leaves first, then the greatest head of each node
-  std::vector<std::uint32_t> tail_at_;     // where each begins in tails_
-  std::string tails_;                      // varint size behind the prefix << 1 | continues,
-                                           // the bytes behind the head, the trailer if continues
+  // The levels of the B-tree, leaves first. Each higher level holds the greatest head of every node
+  // in the level below.
+  std::vector<std::vector<Node>> levels_;
+  std::vector<std::uint32_t> tail_at_;  // start of each separator in tails_
+  // Holds, for each separator, a varint (length after the prefix << 1 | continues), the bytes after
+  // the head, and the trailer if `continues` is set.
+  std::string tails_;
 };
 
 }  // namespace beachdb

@@ -18,7 +18,7 @@ namespace {
 
 using testing::HasSubstr;
 
-constexpr std::uint32_t kStored = 100;  // bytes of every block here
+constexpr std::uint32_t kStored = 100;  // stored size of every block in these tests
 
 struct Block {
   std::string first_key;
@@ -49,13 +49,14 @@ TEST(TableIndexTest, EveryBlockIsFoundByItsFirstAndLastEntry) {
   SCOPED_TRACE(testing::Message() << "BEACHDB_SEED=" << seed);
   Random random(seed);
   for (const std::size_t count : {1u, 2u, 8u, 9u, 64u, 65u, 500u, 5000u}) {
-    // Two entries a block, from sorted keys; sometimes a key goes on into the next block.
+    // Each block has two entries from a sorted list. Sometimes a key's versions continue into the
+    // next block.
     std::vector<std::pair<std::string, std::uint64_t>> entries;
     while (entries.size() < 2 * count) {
       std::string key(1 + random.Uniform(14), 'k');
       for (char& c : key) c = "\x00\x01kz\xff"[random.Uniform(5)];
       std::uint64_t trailer = PackTrailer(50, Kind::kPut);
-      // Neighbouring trailers too: the separator between them is the second one itself.
+      // Include trailers that differ by one, where the separator equals the second entry.
       for (std::uint64_t v = random.OneIn(4) ? 5 : 1; v > 0; --v) {
         entries.emplace_back(key, trailer);
         trailer -= random.OneIn(2) ? 1 : 256;

@@ -1,4 +1,4 @@
-// Which reads reach the file, and what they leave in the cache.
+// Tests which operations read from the file, and which blocks they leave in the cache.
 #include <atomic>
 #include <memory>
 #include <string>
@@ -86,7 +86,7 @@ TEST_F(TableIoTest, ACacheWithRoomTakesTheNeighboursOfAMissToo) {
   const std::uint64_t blocks = table_->properties().data_blocks;
   EXPECT_LE(reads_of_all(), blocks / 8 + 1);
   EXPECT_EQ(counters_.blocks_read, blocks);
-  Open(1u << 18);  // no room
+  Open(1u << 18);  // too small to load neighbouring blocks
   EXPECT_GE(reads_of_all(), blocks);
 }
 
@@ -126,7 +126,7 @@ TEST_F(TableIoTest, LongWalksReadInLargePiecesBothWays) {
 TEST_F(TableIoTest, ALongWalkReadsWhatTheCacheLacksTogetherUnlessItLiesFarApart) {
   const struct {
     const char* lacks;
-    std::size_t one_in;  // blocks, of 40 entries each, more or less
+    std::size_t one_in;  // one in this many blocks (of about 40 entries) is uncached
     std::uint64_t most_reads;
     std::uint64_t most_bytes;
   } kCases[] = {{"every fifth block", 5, 4 * (bytes_->size() >> 20) + 12, bytes_->size()},
@@ -135,7 +135,7 @@ TEST_F(TableIoTest, ALongWalkReadsWhatTheCacheLacksTogetherUnlessItLiesFarApart)
     for (const bool forward : {true, false}) {
       SCOPED_TRACE(c.lacks + std::string(forward ? ", forward" : ", backward"));
       Open(64u << 20);
-      TableIterator seeks(*table_, ScanKind::kRead);  // each reads and caches the block it is in
+      TableIterator seeks(*table_, ScanKind::kRead);  // each seek reads and caches one block
       for (std::size_t i = 0; i < entries_.size(); ++i) {
         if (i / 40 % c.one_in != 0) seeks.Seek(entries_[i].key, UINT64_MAX);
       }
@@ -150,7 +150,7 @@ TEST_F(TableIoTest, ALongWalkReadsWhatTheCacheLacksTogetherUnlessItLiesFarApart)
 }
 
 TEST_F(TableIoTest, AFullCacheTakesFewOfTheBlocksThatThePageCacheHoldsAnyway) {
-  Open(1u << 20);  // half of the table
+  Open(1u << 20);  // holds half of the table
   const auto key = [](int block) { return "k" + std::to_string(100'000 + 40 * block); };
   for (int block = 0; block < 300; ++block) EXPECT_TRUE(Get(key(block), true));
   int taken = 0;
@@ -172,7 +172,7 @@ TEST_F(TableIoTest, AFullCacheTakesWhatThePageCacheHoldsWithoutACall) {
   file_->page_cache = std::make_shared<std::string>(*bytes_);
   EXPECT_TRUE(get(0));
   EXPECT_EQ(file_->reads, 1u) << "a cache with room takes the neighbours, too";
-  Open(1u << 18);  // no room
+  Open(1u << 18);  // too small to load neighbouring blocks
   file_->page_cache = std::make_shared<std::string>(*bytes_);
   for (int i = 0; i < 10'000; i += 1000) EXPECT_TRUE(get(i));
   Walk(ScanKind::kRead, true);

@@ -62,7 +62,7 @@ void TableIterator::SeekForPrev(std::string_view key, std::uint64_t trailer) {
   if (block_.sparse()) {
     LookAhead(ScanStep::kBackward);
   } else {
-    ahead_ = 0 - 2 * kWithinBlock;  // processors expect the next line, not the one before
+    ahead_ = 0 - 2 * kWithinBlock;  // prefetch backward, which the hardware does not do
   }
   position_ = block_.LowerBound(std::exchange(aim_, size_), key, trailer);
   const bool exact = position_ < size_ && block_.KeyEquals(position_, key) &&
@@ -70,7 +70,7 @@ void TableIterator::SeekForPrev(std::string_view key, std::uint64_t trailer) {
   if (exact) {
     LoadEntry();
   } else {
-    Prev();  // from the first entry behind the target
+    Prev();  // position_ is at the first entry after the target
   }
 }
 
@@ -88,7 +88,7 @@ bool TableIterator::EnterBlock(std::uint32_t i, ScanStep step) {
     if (block_.sparse()) block_.PrefetchEntries();
     const std::string_view prefix = block_.prefix();
     prefix_size_ = static_cast<std::uint32_t>(prefix.size());
-    key_size_ = 0;  // nothing of the old key is worth keeping
+    key_size_ = 0;  // the old key is no longer needed
     GrowKey(prefix.size() + kShortRemainder);
     if (!prefix.empty()) std::memcpy(key_.get(), prefix.data(), prefix.size());
     LookAhead(step);
@@ -105,8 +105,9 @@ void TableIterator::LookAhead(ScanStep step) {
   if (back ? block_index_ == 0 : block_index_ + 1 == scanner_.blocks()) return;
   const char* next = scanner_.Peek(back ? block_index_ - 1 : block_index_ + 1);
   if (next == nullptr) return;
-  // Forward, the lines in front of the entries are asked for beside the first entries of this
-  // block; backward they would come last, so that is done now. A sparse one has too few entries.
+  // In a forward scan, the next block's header, heads and offsets are prefetched while the first
+  // entries of this block are read. In a reverse scan they would come last, and a sparse block has
+  // too few entries to cover them, so in those cases prefetch them now.
   if (back || block_.sparse()) DataBlock::Prefetch(next);
   ahead_ = reinterpret_cast<std::uintptr_t>(next) -
            reinterpret_cast<std::uintptr_t>(back ? block_.base() : block_.entries());
@@ -135,7 +136,8 @@ void TableIterator::Invalidate() {
   size_ = position_ = 0;
 }
 
-// Room for a key of `size` bytes and the words that are copied past its end.
+// Grows the key buffer to hold a key of `size` bytes, plus the words that LoadEntry copies past its
+// end.
 void TableIterator::GrowKey(std::size_t size) {
   const std::size_t wanted = size + 2 * kBlockSlack;
   if (wanted <= key_capacity_) return;

@@ -1,13 +1,14 @@
-// Walks the entries of one table, both ways. An EntryIterator (kv/iterator.h), concrete.
+// Iterates over the entries of one table in both directions. It satisfies the EntryIterator concept
+// (kv/iterator.h) without virtual calls.
 //
-// Within a block a step is a handful of instructions: the offset, the size of the key's remainder,
-// 4 bytes of head and the rest of the key copied behind the prefix, which stands in the key buffer
-// since the block was entered.
+// A step within a block takes only a few instructions. The block's key prefix is copied into the
+// key buffer once, when the block is entered. Each step then reads the entry's offset and key size,
+// and copies the 4-byte head and the rest of the key after that prefix. Long scans read ahead in
+// growing chunks (block_scanner.h).
 //
-// Thread safety: none; movable, not copyable.
-// Lifetime: the Table must outlive it. Holds one block (a BlockRef) at a time.
-// Long walks read ahead in growing steps (block_scanner.h).
-// Errors: make it invalid, and stay in status() until the next seek.
+// Thread safety: not thread-safe. The iterator can be moved but not copied.
+// Lifetime: the Table must outlive the iterator, which pins its current block with a BlockRef.
+// Errors: an error makes the iterator invalid, and status() returns it until the next seek.
 #pragma once
 
 #include <cstdint>
@@ -29,26 +30,28 @@ class TableIterator {
       : scanner_(table.blocks(), kind), base_trailer_(table.base_trailer()) {}
 
   bool Valid() const { return position_ < size_; }
-  // REQUIRES: Valid(), here and below.
+  // REQUIRES: Valid() is true for user_key, trailer, value and PrevKeepsValue.
   std::string_view user_key() const { return {key_.get(), key_size_}; }
   std::uint64_t trailer() const { return trailer_; }
   std::string_view value() const { return value_; }
-  // Whether value() stays good through the next Prev().
+  // Returns whether the current value() stays valid after the next Prev().
   bool PrevKeepsValue() const {
     return position_ > 0 || (block_index_ > 0 && scanner_.KeepsBehind());
   }
   Status status() const { return status_; }
-  // Whether the entry's block was in the cache. REQUIRES: ScanKind::kCompact.
+  // Returns whether the current block came from the cache. REQUIRES: ScanKind::kCompact.
   bool from_cache() const { return scanner_.from_cache(); }
   const ScanCost& cost() const { return scanner_.cost(); }
 
-  // Steps that may come before a seek, so that the misses of several sources overlap. First: this
-  // will be its target, either way; finds the block.
+  // Locate, Approach and Aim are optional steps that prepare a seek. A caller with several
+  // iterators runs each step on all of them, so that their CPU cache misses overlap.
+  //
+  // Locate finds the block for the target of the next Seek or SeekForPrev.
   void Locate(std::string_view key, std::uint64_t trailer);
-  // Then asks for the lines of the block that a search touches first.
+  // Prefetches the cache lines of the located block that a search reads first.
   void Approach();
-  // Then enters the block and asks for the lines of the entry and of those that follow it, either
-  // way.
+  // Enters the located block, and prefetches the target entry and the entries that follow it in the
+  // direction of the scan.
   void Aim(std::string_view key);
   void AimForPrev(std::string_view key);
 
@@ -73,13 +76,14 @@ class TableIterator {
     }
   }
 
-  // How many steps forward there are to entries of this block whose keys come before `end`; empty:
-  // to all. REQUIRES: Valid().
+  // Returns how many entries after the current one are in this block and have a key less than
+  // `end`. An empty `end` means no upper bound. REQUIRES: Valid().
   std::uint32_t StepsBefore(std::string_view end) const {
     const std::uint32_t first = end.empty() ? size_ : block_.LowerBound(end, ~std::uint64_t{0});
     return first > position_ ? first - position_ - 1 : 0;
   }
-  // Takes one of those steps, if it leads to another key. False: it does not, and was not taken.
+  // Advances to the next entry and returns true if that entry has a different user key. Otherwise
+  // returns false without moving. REQUIRES: StepsBefore has shown that the block has a next entry.
   bool StepToNewKey() {
     if (block_.NextHasSameKey(position_)) [[unlikely]]
       return false;
@@ -91,17 +95,19 @@ class TableIterator {
  private:
   static constexpr std::uint32_t kNoBlock = UINT32_MAX;
   static constexpr std::uint32_t kShortRemainder = 128;
-  static constexpr std::uintptr_t kWithinBlock = 512;  // bytes
+  static constexpr std::uintptr_t kWithinBlock = 512;  // prefetch distance, in bytes
 
   std::uint32_t BlockOf(std::string_view key, std::uint64_t trailer) {
     return located_ != kNoBlock ? std::exchange(located_, kNoBlock) : scanner_.Find(key, trailer);
   }
-  // An error is for the seek to meet again, and to tell.
+  // Enters the located block and returns whether that succeeded. After a failure, the seek that
+  // follows reads the block again and reports the error.
   bool EnterLocated() { return located_ != kNoBlock && EnterBlock(located_, ScanStep::kSeek); }
-  // Makes block i the current one; false: an error, and the iterator is invalid.
+  // Makes block i the current block. On an error, it invalidates the iterator and returns false.
   bool EnterBlock(std::uint32_t i, ScanStep step);
-  // The block has been entered by this step: where will the walk go on? After a seek in this block,
-  // most likely; of a sparse one the seek itself guesses that it goes on beyond it.
+  // Chooses what to prefetch after `step` has entered a block. After a seek, the scan most likely
+  // continues within this block. If the block is sparse, the seek functions call this again with a
+  // direction, because the scan will probably leave the block.
   void LookAhead(ScanStep step);
   void NextBlock();
   void PrevBlock();
@@ -113,7 +119,8 @@ class TableIterator {
     if (entry.remainder_size >= kShortRemainder) [[unlikely]] {
       GrowKey(prefix_size_ + entry.remainder_size);
     }
-    // Whole words, past the end of the key if need be: the buffer and the block have room.
+    // Copy whole words, even past the end of the key. Both the key buffer and the block have enough
+    // slack.
     char* key = key_.get() + prefix_size_;
     const std::uint32_t head = __builtin_bswap32(block_.Head(position_));
     std::memcpy(key, &head, 4);
@@ -126,10 +133,11 @@ class TableIterator {
     __builtin_prefetch(next + 64);
     key_size_ = prefix_size_ + entry.remainder_size;
     trailer_ = entry.trailer + base_trailer_;
-    // By halves: copied as a whole it would wait for the two halves that have just been written.
+    // Copy the pointer and the size separately. A single 16-byte load would stall on the two 8-byte
+    // stores that have just written them.
     value_ = {entry.value.data(), entry.value.size()};
   }
-  // Table::StoredTrailer
+  // Does the same as Table::StoredTrailer.
   std::uint64_t Stored(std::uint64_t trailer) const {
     return trailer >= base_trailer_ ? trailer - base_trailer_ : 0;
   }
@@ -139,15 +147,16 @@ class TableIterator {
   DataBlock block_;
   std::uint32_t block_index_ = kNoBlock;
   std::uint32_t located_ = kNoBlock;
-  std::uint32_t aim_ = 0;  // what DataBlock::Aim has found for the next seek; size_: nothing
+  std::uint32_t aim_ = 0;  // result of DataBlock::Aim for the next seek; size_ if there is none
   std::uint32_t position_ = 0;
-  std::uint32_t size_ = 0;  // entries of the block; 0: invalid
+  std::uint32_t size_ = 0;  // entries in the current block; 0 if the iterator is invalid
   std::uint32_t prefix_size_ = 0;
-  // From here to what is asked for meanwhile: the same place in the block that comes next, if that
-  // is cached, as hardware stops at the end of a page; else what comes next in this one.
+  // The distance from the current entry to the address that each step prefetches. If the next block
+  // is cached, that address is the same position in the next block, because the hardware prefetcher
+  // stops at the end of a page. Otherwise it is a little further on in this block.
   std::uintptr_t ahead_ = 0;
 
-  std::unique_ptr<char[]> key_;  // prefix, then the current remainder
+  std::unique_ptr<char[]> key_;  // the block's prefix, then the rest of the current key
   std::size_t key_capacity_ = 0;
   std::size_t key_size_ = 0;
   std::uint64_t trailer_ = 0;

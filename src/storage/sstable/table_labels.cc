@@ -30,7 +30,8 @@ void LabelEntry(ByteLabels& bytes, std::uint32_t i, const DataBlock::Entry& entr
   if (!entry.value.empty()) bytes.TakeText(entry.value.size(), name + ": value");
 }
 
-// A valid block; a bad one is shown in one piece.
+// Labels each field of a data block. An invalid block is printed as a single unreadable run of
+// bytes.
 void LabelDataBlock(ByteLabels& bytes) {
   const std::string_view raw = bytes.rest();
   if (const Status valid = DataBlock::Validate(raw); !valid.ok()) {
@@ -110,7 +111,8 @@ void LabelPropertiesBlock(ByteLabels& bytes) {
     const std::string_view name = TablePropertyName(tag);
     bytes.Take(static_cast<std::size_t>(VarintLength(tag)), fmt::format("tag {}: {}", tag, name));
     bytes.TakeVarint("size");
-    // A value that does not fill its size ends before it.
+    // Note where the value should end, to detect one that is shorter or longer than its declared
+    // size.
     const std::size_t behind = in.size();
     LabelPropertyValue(bytes, name, value.size());
     if (bytes.rest().size() < behind) break;
@@ -148,7 +150,8 @@ void LabelContents(ByteLabels& bytes, BlockType type) {
   }
 }
 
-// A checksum that is bound to the place: right, or what it should be.
+// Labels the checksum of `covered` at file position `offset`. On a mismatch, it also prints the
+// expected value.
 void LabelChecksum(ByteLabels& bytes, std::string_view covered, std::uint64_t offset,
                    std::uint32_t seed) {
   const std::uint32_t found = LoadFixed32(bytes.rest().data());
@@ -200,7 +203,7 @@ void LabelStoredBlock(const DumpSink& out, std::uint64_t offset, std::string_vie
   if (compression == Compression::kNone) return;
 
   const auto raw = ExpandedContents(stored, type, seed, offset);
-  if (!raw.ok()) return;  // the block's own line says why
+  if (!raw.ok()) return;  // the dump has already reported this error
   out(DumpLine("contents")
           .Text("compression", CompressionName(compression))
           .Number("raw_bytes", raw->size()));

@@ -1,8 +1,10 @@
-// The bytes of a table's parts with their meaning, for people: sst_dump --hex.
-// As specified in docs/reference/formats/sstable.md and filter.md.
+// Prints the bytes of a table's parts with an explanation of each field, for `sst_dump --hex`. It
+// follows docs/reference/formats/sstable.md and filter.md.
 //
-// Nothing is trusted: what does not read as the format says is shown as such, to the last byte.
-// Memory: a compressed block is expanded once, if its checksum holds.
+// The input may be corrupt. Every byte is printed, and bytes that do not match the format are
+// labelled as unreadable.
+//
+// Memory: a compressed block is decompressed once, if its checksum matches.
 #pragma once
 
 #include <cstdint>
@@ -13,12 +15,13 @@
 
 namespace beachdb {
 
-// A block as it is stored at `offset`, with its trailer. `seed`: the file's IdentityChecksum. The
-// contents of a compressed one follow expanded, counted from 0, behind a line "contents".
+// Prints the block that is stored at `offset`, including its trailer. `seed` is the file's
+// IdentityChecksum. For a compressed block, a "contents" line and the decompressed bytes follow,
+// with offsets counted from 0.
 void LabelStoredBlock(const DumpSink& out, std::uint64_t offset, std::string_view stored,
                       BlockType type, std::uint32_t seed);
 
-// The last kFooterSize bytes of a file, at `offset`.
+// Prints `footer`, the last kFooterSize bytes of a file, which begin at `offset`.
 void LabelFooter(const DumpSink& out, std::uint64_t offset, std::string_view footer,
                  std::uint32_t seed);
 

@@ -1,13 +1,14 @@
-// A lookup of one key in one table, cut into steps where it would wait for memory. A caller with
-// many keys takes each step with all of them, and their cache misses overlap.
+// Looks up one key in one table, in steps that each end where the lookup would wait for memory. A
+// caller with many keys runs each step for all of them, so that their CPU cache misses overlap.
 //
-//   Aim          the index says which block
-//   AskForBlock  the slot says where that lies, or that it must be read (Miss, Take)
-//   AskForEntry  its heads say which entry
-//   Finish       the entry says what it is
+//   Aim          Searches the index for the block number.
+//   AskForBlock  Finds the block in the cache. If it is not there, the caller uses Miss and Take.
+//   AskForEntry  Searches the block's key heads for the entry.
+//   Finish       Reads the entry and returns the result.
 //
-// Thread safety: none. REQUIRES: one EpochGuard around all steps, but for what Pin allows. The
-// table and the key outlive it.
+// Thread safety: not thread-safe.
+// REQUIRES: the caller holds one EpochGuard across all steps, unless it calls Pin. The table and
+// the key must outlive the probe.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +34,7 @@ class TableProbe {
     pin_ = BlockRef();
     table.blocks_.PrefetchSlot(number_);
   }
-  // False: it is not cached.
+  // Prefetches the block and returns true if it is cached. Otherwise returns false.
   bool AskForBlock() {
     block_ = table_->blocks_.Peek(number_);
     if (block_ == nullptr) return false;
@@ -41,7 +42,8 @@ class TableProbe {
     return true;
   }
   bool missing() const { return block_ == nullptr; }
-  // The guard may be left, and another one taken. REQUIRES: for as long as the table is held.
+  // Pins the block, if it is cached, and returns a reference to the table. As long as the caller
+  // holds that reference, it may release its EpochGuard and take a new one.
   std::shared_ptr<Table> Pin() {
     if (!missing()) {
       table_->blocks_.cache().CountHit(*block_);
@@ -49,20 +51,21 @@ class TableProbe {
     }
     return table_->shared_from_this();
   }
-  // Puts the missing block into a batch; once that is read, takes it from there.
+  // Miss adds the uncached block to `batch`. After the batch has been read, Take fetches the block
+  // from it.
   void Miss(BlockBatch& batch) { place_ = batch.Add(table_->blocks_, number_); }
   Status Take(BlockBatch& batch) {
     ASSIGN_OR_RETURN(pin_, batch.Take(place_));
     block_ = pin_.block();
     return OkStatus();
   }
-  // REQUIRES: a block.
+  // Finds and prefetches the entry. REQUIRES: AskForBlock or Take has provided the block.
   void AskForEntry() {
     if (!pin_) table_->blocks_.cache().CountHit(*block_);
     data_ = DataBlock(block_->data());
     entry_ = data_.Aim(key_);
   }
-  // As Table::Get.
+  // Returns true and fills `hit` if the key was found, like Table::Get.
   bool Finish(TableHit* hit) {
     if (!table_->FindIn(data_, entry_, key_, trailer_, block_, hit)) return false;
     hit->pin = std::move(pin_);
@@ -75,8 +78,8 @@ class TableProbe {
   std::uint64_t trailer_ = 0;
   std::uint32_t number_ = 0;
   CachedBlock* block_ = nullptr;
-  BlockRef pin_;           // of a block that was missing, or is kept
-  std::size_t place_ = 0;  // of that block in its batch
+  BlockRef pin_;           // set by Take or Pin
+  std::size_t place_ = 0;  // position of the missing block in its batch
   DataBlock data_;
   std::uint32_t entry_ = 0;
 };

@@ -10,7 +10,7 @@
 namespace beachdb {
 namespace {
 
-// Stored: never reuse a number.
+// These numbers are stored on disk. Never reuse one.
 enum class Tag : std::uint32_t {
   kEntries = 1,
   kTombstones = 2,
@@ -39,7 +39,7 @@ enum class Tag : std::uint32_t {
   kLastEnd = 25,
 };
 constexpr auto kLastTag = static_cast<std::uint32_t>(Tag::kLastEnd);
-constexpr std::uint64_t kMaxSmallNumber = 1u << 20;  // bits a key, level
+constexpr std::uint64_t kMaxSmallNumber = 1u << 20;  // limit for bits per key, level and enums
 
 Error BadProperties(std::uint32_t tag, const std::string& message) {
   return Error(Code::kCorruption, fmt::format("properties block: tag {} {}", tag, message));
@@ -56,7 +56,8 @@ void PutNumber(std::string& out, Tag tag, std::uint64_t value) {
   PutTag(out, tag, {buffer, static_cast<std::size_t>(end - buffer)});
 }
 
-// Where a plain number goes, or nullptr for a tag of another type.
+// Returns the field that holds the 64-bit property `tag`, or nullptr if the property has another
+// type.
 std::uint64_t* NumberOf(TableProperties& p, Tag tag) {
   switch (tag) {
     case Tag::kEntries:

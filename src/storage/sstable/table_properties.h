@@ -1,11 +1,11 @@
-// What a table says of itself: enough to explain why it exists. Stored in its properties block;
-// specified in docs/reference/formats/sstable.md.
+// The properties of a table: its statistics, its key range and the job that wrote it. They are
+// stored in the properties block, which is specified in docs/reference/formats/sstable.md. Each
+// property has these fields:
 //
-//   offset    size  field
-//        0  varint  tag               ascending; each at most once; an unknown one is skipped
-//      ...  varint  size              bytes of the value
-//      ...    size  value             a number: a varint that fills it; a key: its bytes; the
-//                                     job's inputs: varints back to back
+//   varint  tag    Tags ascend and do not repeat. Readers skip unknown tags.
+//   varint  size   The length of the value in bytes.
+//   size    value  A number is one varint, a key is its bytes, and the job's inputs are a
+//                  sequence of varints.
 #pragma once
 
 #include <cstdint>
@@ -22,12 +22,12 @@ namespace beachdb {
 
 enum class TableOrigin : std::uint8_t { kFlush = 1, kCompaction = 2, kIngest = 3 };
 
-// The work that wrote the table.
+// Describes the job that wrote the table.
 struct TableJob {
   TableOrigin origin = TableOrigin::kFlush;
-  std::uint64_t id = 0;  // numbers the jobs of one opening
+  std::uint64_t id = 0;  // unique only until the database is reopened
   int output_level = 0;
-  std::vector<std::uint64_t> inputs;  // compaction: table numbers; flush: log numbers
+  std::vector<std::uint64_t> inputs;  // table numbers for a compaction, WAL numbers for a flush
 };
 
 struct TableProperties {
@@ -38,11 +38,11 @@ struct TableProperties {
   std::uint64_t raw_key_bytes = 0;
   std::uint64_t raw_value_bytes = 0;
   std::uint64_t data_blocks = 0;
-  std::uint64_t data_bytes = 0;  // stored
+  std::uint64_t data_bytes = 0;  // as stored, after compression
   std::uint64_t index_bytes = 0;
   std::uint64_t filter_bytes = 0;
-  // User keys, both inclusive: entries and what range tombstones cover lie between them. The
-  // largest may be the end of a range, which is neither.
+  // Inclusive bounds on the user keys of all entries and of all keys that the range tombstones
+  // cover. largest_key may be the exclusive end of a range, which is neither an entry nor covered.
   std::string smallest_key;
   std::string largest_key;
   Seqno smallest_seqno = 0;
@@ -51,20 +51,21 @@ struct TableProperties {
   Compression compression = Compression::kNone;
   std::uint64_t block_size = 0;
   TableJob job;
-  Endings endings;  // not stored where there are none
+  Endings endings;  // expiry times; not stored if no entry has a TTL
 };
 
-// "flush", "compaction", "ingest".
+// Returns "flush", "compaction" or "ingest".
 std::string_view TableOriginName(TableOrigin origin);
 
-// "entries": what a tag of the properties block stands for; "unknown".
+// Returns the name of a tag of the properties block, such as "entries", or "unknown".
 std::string_view TablePropertyName(std::uint32_t tag);
 
 std::string EncodeTableProperties(const TableProperties& properties);
-// kCorruption names the tag; kNotSupported: an unknown origin or compression.
+// Decodes a properties block. Returns kCorruption, naming the tag, if the block is malformed, or
+// kNotSupported for an unknown origin or compression type.
 Result<TableProperties> DecodeTableProperties(std::string_view contents);
 
-// What the manifest records of a finished table.
+// The facts about a finished table that the manifest records.
 struct TableSummary {
   TableProperties properties;
   std::uint64_t file_size = 0;

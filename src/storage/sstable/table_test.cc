@@ -55,7 +55,8 @@ TestEntry Current(const TableIterator& it) {
   return {std::string(it.user_key()), it.trailer(), std::string(it.value())};
 }
 
-// The model: positions in the sorted vector.
+// Returns the index at which a seek should land in the sorted vector that serves as the reference
+// model.
 std::size_t ModelSeek(const std::vector<TestEntry>& entries, const std::string& key,
                       std::uint64_t trailer) {
   const TestEntry target{key, trailer, ""};
@@ -114,8 +115,8 @@ TEST_P(TableModelTest, WalksGiveEveryEntryInOrderBothWays) {
   }
 }
 
-// A value on show stays where it is while the walk back goes on, through the ends of blocks, too,
-// and though the cache has no room for the block that it left.
+// If PrevKeepsValue is true, the current value must stay valid after Prev. This must also hold at
+// block boundaries, even when the cache is too small to keep the block that the iterator left.
 TEST_P(TableModelTest, AStepBackKeepsTheValueThatItLeavesWhereItSaysSo) {
   SCOPED_TRACE(testing::Message() << "BEACHDB_SEED=" << seed_);
   for (const std::size_t budget : {std::size_t{1} << 10, std::size_t{1} << 20}) {
@@ -137,7 +138,8 @@ TEST_P(TableModelTest, AStepBackKeepsTheValueThatItLeavesWhereItSaysSo) {
           ASSERT_EQ(value, entries_[i].value) << i;
         }
       }
-      // The first block has no other in front of it.
+      // With kRead, every step keeps the value. The loop never steps back from the table's first
+      // entry, which is the only exception.
       if (kind == ScanKind::kRead) {
         EXPECT_EQ(moved, 0u);
       }
@@ -216,12 +218,12 @@ TEST_P(TableModelTest, VerifyOfAGoodTableFindsNothingAndReadsEveryByte) {
 INSTANTIATE_TEST_SUITE_P(
     Shapes, TableModelTest,
     testing::Values(Shape{4096, Compression::kNone, 1, 12, 100},
-                    Shape{1, Compression::kNone, 1, 12, 10},  // every entry a block of its own
+                    Shape{1, Compression::kNone, 1, 12, 10},  // one entry per block
                     Shape{64, Compression::kLz4, 1, 6, 30},
                     Shape{300, Compression::kZstd, 1, 40, 200},
                     Shape{4096, Compression::kLz4, 4096, 12, 300},
                     Shape{4096, Compression::kNone, 4096, 200, 300},
-                    Shape{200000, Compression::kNone, 1, 12, 200},  // offsets of 4 bytes
+                    Shape{200000, Compression::kNone, 1, 12, 200},  // needs 4-byte offsets
                     Shape{1000, Compression::kZstd, 1, 3000, 5000}));
 
 }  // namespace

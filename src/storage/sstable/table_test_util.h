@@ -1,4 +1,4 @@
-// What the tests of this layer share: files in memory, and tables made from lists of entries.
+// Helpers for this layer's tests: in-memory files, and tables built from lists of entries.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@
 
 namespace beachdb::test {
 
-// A file that is a string, shared with the test, which may damage it.
+// A file backed by a string. The test shares the string and may corrupt it.
 class MemoryFile : public File {
  public:
   explicit MemoryFile(std::shared_ptr<std::string> bytes, std::size_t alignment = 1,
@@ -55,7 +55,7 @@ class MemoryFile : public File {
   std::size_t alignment() const override { return alignment_; }
 
   std::atomic<std::uint64_t> reads = 0;
-  std::shared_ptr<std::string> page_cache;  // nullptr: holds nothing of the file
+  std::shared_ptr<std::string> page_cache;  // nullptr if the file is not in the page cache
 
  private:
   bool Aligned(std::uint64_t offset, std::size_t size, const void* data) const {
@@ -87,7 +87,7 @@ inline FileIdentity TestIdentity() {
   return identity;
 }
 
-// The seed of a randomised test: BEACHDB_SEED replays one.
+// Returns the seed for a randomised test. Set BEACHDB_SEED to replay a run.
 inline std::uint64_t TestSeed(std::uint64_t fallback) {
   const char* text = std::getenv("BEACHDB_SEED");
   return text != nullptr ? std::strtoull(text, nullptr, 10) : fallback;
@@ -98,7 +98,8 @@ struct BuiltTable {
   TableSummary summary;
 };
 
-// REQUIRES: entries in internal key order. Throws nothing; a failure shows in the result.
+// Builds a table in memory and returns it, or the builder's error.
+// REQUIRES: `entries` is in internal key order.
 inline Result<BuiltTable> BuildTable(const std::vector<TestEntry>& entries,
                                      const TableOptions& options = {},
                                      const FileIdentity& identity = TestIdentity(),

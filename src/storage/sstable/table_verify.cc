@@ -1,4 +1,5 @@
-// Table::Verify: reads the file from front to back, past the cache, and believes nothing.
+// Implements Table::Verify. It reads the whole file in order, bypasses the block cache, and checks
+// everything.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -27,7 +28,7 @@ class TableVerifier {
       if (!status.ok()) Report(table_.blocks_.BlockError(i, status.error()));
     }
     if (const Status meta = CheckMeta(); !meta.ok()) ReportHere(meta.error().message());
-    // With a block missing the sums cannot be right, and that is told already.
+    // If a block was unreadable, the totals cannot match, and that block has already been reported.
     if (complete_) CheckSums();
     return std::move(result_);
   }
@@ -117,7 +118,8 @@ class TableVerifier {
     sums_.largest_seqno = std::max(sums_.largest_seqno, seqno);
   }
 
-  // What was read at open is still what is there.
+  // Checks that the footer and the metadata blocks, which Open read earlier, are still intact on
+  // disk.
   Status CheckMeta() {
     RETURN_IF_ERROR(Read(table_.data_end_, table_.file_size_ - table_.data_end_));
     const std::string_view meta(buffer_);
@@ -139,7 +141,7 @@ class TableVerifier {
     return OkStatus();
   }
 
-  // What the ranges add to what the entries are summed up to.
+  // Extends the key and seqno bounds in sums_ to include the range tombstones.
   void CountRanges() {
     for (std::size_t i = 0; i < table_.ranges_.size(); ++i) {
       const RangeTombstone& range = table_.ranges_[i];
@@ -151,9 +153,9 @@ class TableVerifier {
     }
   }
 
-  // Whether it may be the largest key of the table: nothing that the table holds or deletes lies
-  // behind it, nor it behind all of that. sums_ has the last entry, or the end of a range if that
-  // is further.
+  // Returns whether `key` is a valid value for the largest_key property. The table must not hold or
+  // delete any key after it, and it must not be beyond everything that the table holds or deletes.
+  // sums_.largest_key is the last entry's key, or the end of a range if that is greater.
   bool MayBeLargest(std::string_view key) const {
     if (key < key_ || key > sums_.largest_key) return false;
     if (sums_.largest_key == key_) return true;
@@ -166,7 +168,7 @@ class TableVerifier {
     sums_.largest_key = key_;
     CountRanges();
     result_.endings = EndingsOf(ends_);
-    // Tables of older versions do not say.
+    // Tables written by older versions have no expiry properties.
     if (p.endings.count > 0 && p.endings != result_.endings) {
       ReportHere(
           fmt::format("properties block: {} entries that expire from {} to {}, found {}, {}, {}",
@@ -197,10 +199,10 @@ class TableVerifier {
 
   Table& table_;
   Table::VerifyResult result_;
-  bool complete_ = true;  // every entry so far was counted
+  bool complete_ = true;  // false once a block could not be checked completely
   TableProperties sums_;
   std::vector<std::uint64_t> ends_;
-  std::string key_;  // of the entry before
+  std::string key_;  // user key of the previous entry
   std::uint64_t trailer_ = 0;
   std::string buffer_;
   std::string raw_;

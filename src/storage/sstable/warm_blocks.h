@@ -1,14 +1,16 @@
-// Data blocks of a table that is being written, held back to be in the cache when it goes live.
+// Keeps data blocks of a table that is being written, so that they can be put into the block cache
+// when the table goes live.
 //
-// A compaction replaces tables whose blocks are cached by tables whose blocks are not, and every
-// reader of that range would have to read them again, each with a read of its own from a file that
-// has not passed through the page cache. So what was hot is carried over: a block that is made
-// mostly of entries of cached blocks is kept as it is written, and published when its table can be
-// opened. (The problem: Leaper, Yang et al. 2020.)
+// A compaction replaces tables whose blocks are cached with tables whose blocks are not. Readers of
+// that key range would then have to load every block again, one read at a time, from a file that
+// may not be in the page cache either. To avoid this, the builder keeps each new block whose
+// entries mostly came from cached blocks. The kept blocks enter the cache once the table can be
+// opened. Yang et al. describe the problem in "Leaper" (2020).
 //
-// Thread safety: none. Lifetime: the cache outlives it.
-// Memory: charged to the cache's budget; it takes what is free there, and beyond that an eighth of
-// the budget. What does not fit is simply not kept.
+// Thread safety: not thread-safe.
+// Lifetime: the cache must outlive this object.
+// Memory: the blocks are charged to the cache's budget. They may use the cache's free space, or up
+// to an eighth of the budget if the cache is full. Blocks that do not fit are not kept.
 #pragma once
 
 #include <cstddef>
@@ -24,7 +26,7 @@ namespace beachdb {
 
 class WarmBlocks {
  public:
-  explicit WarmBlocks(BlockCache* cache) : cache_(cache) {}  // nullptr: keeps nothing
+  explicit WarmBlocks(BlockCache* cache) : cache_(cache) {}  // keeps nothing if `cache` is nullptr
   ~WarmBlocks() { Uncharge(); }
   WarmBlocks(WarmBlocks&& other) noexcept
       : cache_(other.cache_),
@@ -34,9 +36,9 @@ class WarmBlocks {
   WarmBlocks(const WarmBlocks&) = delete;
   WarmBlocks& operator=(const WarmBlocks&) = delete;
 
-  // Copies the contents of data block i.
+  // Keeps a copy of the contents of data block i, if the budget allows.
   void Keep(std::uint32_t i, std::string_view contents);
-  // Puts them into the slots of their table, and is empty.
+  // Moves the kept blocks into the cache slots of `table`, which leaves this object empty.
   void Publish(Table& table);
   bool empty() const { return blocks_.empty(); }
 
@@ -50,7 +52,7 @@ class WarmBlocks {
 
   BlockCache* cache_;
   std::vector<Block> blocks_;
-  std::size_t bytes_ = 0;  // charged
+  std::size_t bytes_ = 0;  // bytes charged to the cache
 };
 
 }  // namespace beachdb

@@ -11,7 +11,7 @@ namespace {
 
 using test::TestEntry;
 
-constexpr int kEntries = 400;  // of 100 bytes: ten blocks or so
+constexpr int kEntries = 400;  // 100 bytes each, about ten blocks in total
 
 std::vector<TestEntry> Entries() {
   std::vector<TestEntry> entries;
@@ -24,7 +24,8 @@ std::vector<TestEntry> Entries() {
 
 class WarmBlocksTest : public ::testing::TestWithParam<Compression> {
  protected:
-  // A table whose entries from `first` on are warm, opened; the cache is empty before it is.
+  // Builds and opens a table whose entries from `first` on are warm, and publishes its warm blocks.
+  // The cache holds no blocks before that.
   std::unique_ptr<Table> Build(BlockCache& cache, int first) {
     auto bytes = std::make_shared<std::string>();
     TableOptions options;
@@ -45,7 +46,7 @@ class WarmBlocksTest : public ::testing::TestWithParam<Compression> {
     EXPECT_EQ(cache.charged_bytes(), (*table)->memory_usage()) << "a charge was left behind";
     return *std::move(table);
   }
-  // All entries are right, and how many reads of blocks that took.
+  // Looks up and checks every entry, and returns the number of cache misses.
   static std::uint64_t Misses(BlockCache& cache, Table& table) {
     const std::uint64_t before = cache.misses();
     for (const TestEntry& e : Entries()) {
@@ -70,7 +71,7 @@ TEST_P(WarmBlocksTest, WarmOnesAreFoundWithoutAReadTheOthersAsEver) {
 
 TEST_P(WarmBlocksTest, AFullCacheGivesUpAnEighthAtMost) {
   BlockCache cache(64u << 10);
-  // All that is free is charged to somebody else.
+  // Charge almost the whole budget to something else, so that the cache is nearly full.
   cache.Charge(60 << 10);
   WarmBlocks warm(&cache);
   const std::string contents(1000, 'x');
