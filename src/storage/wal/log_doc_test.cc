@@ -1,4 +1,4 @@
-// docs/reference/formats/wal.md is what the code does.
+// Checks that docs/reference/formats/wal.md matches the code.
 #include <gtest/gtest.h>
 
 #include "tests/support/doc_example.h"

@@ -24,11 +24,11 @@
 namespace beachdb {
 namespace {
 
-// Where a file header holds whose file it is (docs/reference/formats/file_header.md), for headers
-// that are damaged elsewhere.
+// The offsets of the identity fields in a file header (docs/reference/formats/file_header.md). They
+// are used to read the identity from a header that is corrupt elsewhere.
 constexpr std::size_t kDatabaseAt = 24;
 constexpr std::size_t kNumberAt = 40;
-// Of a record that cannot be believed, this many bytes are shown: its length is no guide.
+// The number of bytes to print of a corrupt record, whose length field cannot be trusted.
 constexpr std::size_t kDamageShown = 256;
 
 class LogDumper {
@@ -51,19 +51,21 @@ class LogDumper {
  private:
   Result<std::optional<FileIdentity>> DumpHeader();
   Result<std::optional<FileIdentity>> GuessIdentity(std::string_view block);
-  // All that stands before the first record.
+  // Prints the annotated bytes that precede the first record: the header block and the stage.
   Status LabelFront() const;
-  // From here on the file shows the staged records of `identity` in their place.
+  // Replaces file_ with a view in which the staged records of `identity` appear at their final
+  // offset.
   Status Unstage(const FileIdentity& identity);
   Status DumpRecords(const FileIdentity& identity);
-  // What stands where no record could be read. True: a valid one follows, and the reader is there.
+  // Reports why the reader stopped. Returns true if a valid record follows, and leaves the reader
+  // positioned at that record.
   Result<bool> DumpStop(RecordReader& reader);
   Status DumpRecord(const Record& frame, const RecordHeader& header);
   void DumpEntry(const LogRecord& record, const RecordHeader& header);
   void DumpOperations(const LogRecord& record) const;
   static void AddOperation(DumpLine& line, const BatchOp& op);
   Status LabelRecord(const Record& frame) const;
-  // Of [offset, end) the first bytes.
+  // Prints the first bytes of the corrupt range [offset, end).
   Status LabelDamage(std::uint64_t offset, std::uint64_t end) const;
   void DumpEnd(const RecordStop& stop, std::uint64_t file_size) const;
 
@@ -74,7 +76,7 @@ class LogDumper {
   DumpReport out_;
   std::uint64_t records_ = 0;
   std::uint64_t operations_ = 0;
-  std::optional<Seqno> next_;  // what the next record should begin with
+  std::optional<Seqno> next_;  // expected first seqno of the next record
 };
 
 Result<std::optional<FileIdentity>> LogDumper::DumpHeader() {
@@ -107,7 +109,8 @@ Result<std::optional<FileIdentity>> LogDumper::DumpHeader() {
   return std::optional(header->identity);
 }
 
-// Believed only if a record's checksum bears it out.
+// Returns the identity from a corrupt header if a record's checksum confirms it, and otherwise
+// nullopt.
 Result<std::optional<FileIdentity>> LogDumper::GuessIdentity(std::string_view block) {
   if (block.size() < kFileHeaderSize) return std::optional<FileIdentity>();
   FileIdentity identity;
@@ -118,7 +121,7 @@ Result<std::optional<FileIdentity>> LogDumper::GuessIdentity(std::string_view bl
         "what", "whose records these were is not known, so none can be checked"));
     return std::optional<FileIdentity>();
   };
-  if (identity.number == 0) return unknown();  // names no file
+  if (identity.number == 0) return unknown();  // 0 is not a valid file number
   RETURN_IF_ERROR(Unstage(identity));
   ASSIGN_OR_RETURN(RecordReader reader, RecordReader::Open(*file_, identity, kLogDataStart));
   const auto found = reader.FindNextValid(kLogDataStart);
@@ -292,7 +295,7 @@ Status LogDumper::LabelRecord(const Record& frame) const {
   LabelRecordHeader(header);
   ByteLabels payload(out_.sink(), frame.offset + kRecordHeaderSize, frame.payload);
   LabelLogEntry(payload);
-  // The reader has seen that they are zero.
+  // The reader has already checked that the padding is zero.
   const std::string padding(
       RecordSize(frame.payload.size()) - kRecordHeaderSize - frame.payload.size(), '\0');
   ByteLabels(out_.sink(), payload.offset(), padding).TakeRest("padding");

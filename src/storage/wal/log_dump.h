@@ -1,24 +1,27 @@
-// Shows a log file, damaged or not, without an engine and without its database: the core of
-// wal_dump.
+// Prints the contents of a WAL file, even a corrupt one, without opening its database. This is the
+// core of wal_dump.
 //
-// The lines (format/dump_line.h), in the order of the file:
-//   file      path, bytes
-//   header    whose log it is
-//   stage     staged_bytes, place: records that are still in the stage (wal/log_stage.h), and where
-//             they belong; they are shown there. Left out if there are none
-//   record    index among the readable from 0, offset, payload_bytes, log, checksum, first_seqno,
-//             last_seqno (if it has operations), operations, durable_seqno, applied_index
-//     put, delete   seqno, key, value: with `operations`
-//   hex       every byte with its meaning: with `hex`
-//   problem   damage: where, offset, what was expected and what was found
-//   next      offset of the next valid record behind a problem, and how many bytes are lost
-//   end       offset, unused_bytes, and what they are: zeros, or the file's former life
-//   total     records, operations, problems
+// The dump has these kinds of lines (format/dump_line.h), in file order:
 //
-// Where no record can be read it says why, and goes on with the next valid one, if there is any. A
-// header that is damaged is not trusted, but its identity is tried.
+//   file     the path and size
+//   header   the database and file number that the log belongs to
+//   stage    the size and final offset of the records that are still staged (wal/log_stage.h), if
+//            there are any; those records are printed at their final offset
+//   record   index (counts readable records from 0), offset, payload_bytes, log, checksum,
+//            first_seqno, last_seqno (if not empty), operations, durable_seqno, applied_index
+//     put, delete   seqno, key, value; only with the `operations` option
+//   hex      every byte with an explanation; only with the `hex` option
+//   problem  the corrupt part, its offset, and the expected and actual values
+//   next     the offset of the next valid record after a problem, and the number of bytes lost
+//   end      offset, unused_bytes, and whether those bytes are zeros or left from before recycling
+//   total    the numbers of records, operations and problems
 //
-// Thread safety: none. Memory: the largest record.
+// If a record is unreadable, the dump reports why and continues with the next valid record, if
+// there is one. If the header is corrupt, the dump uses the identity in it only if a record's
+// checksum confirms that identity.
+//
+// Thread safety: not thread-safe.
+// Memory: holds the largest record.
 #pragma once
 
 #include <cstdint>
@@ -31,12 +34,13 @@
 namespace beachdb {
 
 struct LogDumpOptions {
-  bool operations = false;  // one line per operation
-  bool hex = false;         // the bytes of header and records
+  bool operations = false;  // print one line per operation
+  bool hex = false;         // print the bytes of the header and the records
 };
 
-// Returns how many lines tell of damage. A bad record with nothing valid behind it counts too: the
-// file alone does not tell a torn tail from damage. An error: the file cannot be read.
+// Dumps the log to `out` and returns the number of problems found, or an error if the file cannot
+// be read. A bad record with no valid record after it also counts as a problem, because one file is
+// not enough to distinguish a torn tail from corruption.
 Result<std::uint64_t> DumpLog(FileSystem& fs, const std::string& path,
                               const LogDumpOptions& options, const DumpSink& out);
 

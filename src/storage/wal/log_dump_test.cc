@@ -16,7 +16,7 @@ using ::testing::AllOf;
 using ::testing::Contains;
 using ::testing::HasSubstr;
 
-constexpr std::size_t kShown = 64;  // bytes of a key or value
+constexpr std::size_t kShown = 64;  // bytes printed of each key or value
 
 class LogDumpTest : public ::testing::Test {
  protected:
@@ -117,7 +117,7 @@ TEST_F(LogDumpTest, TheFormerLifeOfARecycledLogIsNoProblem) {
 TEST_F(LogDumpTest, ADamagedHeaderDoesNotHideTheRecords) {
   TestLog log(fs_, 8, 1);
   log.Append(0);
-  fs_.Bytes(TestLogPath(8))[50] ^= 1;  // creation time
+  fs_.Bytes(TestLogPath(8))[50] ^= 1;  // in the header's creation time
   const Dump dump = DumpOf(8);
   EXPECT_EQ(dump.problems, 1u);
   EXPECT_THAT(dump.lines, Contains(HasSubstr("fits the records")));

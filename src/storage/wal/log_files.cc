@@ -34,7 +34,8 @@ Result<std::unique_ptr<LogWriter>> LogFiles::Next(std::uint64_t capacity_min) {
   auto log = [&]() -> Result<std::unique_ptr<LogWriter>> {
     MutexLock lock(mu_);
     if (prepared_ != nullptr && prepared_->capacity() >= capacity_min) return std::move(prepared_);
-    // A prepared one is too small for this entry; its number will be below the one made now.
+    // Any prepared log is too small for this entry. It cannot be used later either, because its
+    // number is lower than that of the log made now.
     overtaken = std::move(prepared_);
     return Make({std::max(capacity_, capacity_min), SizeOfNext(capacity_min)});
   }();
@@ -89,7 +90,8 @@ Result<std::unique_ptr<LogWriter>> LogFiles::CreateOrRecycle(const FileIdentity&
   if (size.capacity != capacity_ || reusable_.empty()) {
     return LogWriter::Create(fs_, path, identity, size, now, features_);
   }
-  // Taken off the list first: after an error nobody knows under which name it stands.
+  // Remove the file from the list first, because after an error we would not know which name it
+  // has.
   const Reusable old = reusable_.back();
   reusable_.pop_back();
   return LogWriter::Recycle(fs_, PathOf(old.number), path, identity, size, old.log, now, features_);
@@ -109,8 +111,9 @@ bool LogFiles::KeepForReuse(const Reusable& log) {
 }
 
 void LogFiles::Remove(std::uint64_t number) const {
-  // Not durable until somebody syncs the directory. Should the name come back after a crash, its
-  // number is below the MANIFEST's log number, or it holds no record.
+  // The removal is not durable until the directory is next synced. It is harmless if the file
+  // reappears after a crash, because either its number is below the MANIFEST's log number or it
+  // holds no records.
   // FAILPOINT: wal_remove
   const Status removed = Step("wal_remove", [&] { return fs_.RemoveFile(PathOf(number)); });
   if (!removed.ok()) {

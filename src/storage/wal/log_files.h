@@ -1,15 +1,19 @@
-// The supply of log files: hands out the next one, prepares one ahead, recycles obsolete ones.
+// Manages the supply of WAL files. It hands out the next log, prepares one in advance, and recycles
+// obsolete ones.
 //
-// A log is handed out only when its name is durable: file synced, then the directory. Numbers rise
-// in the order of handing out, so that recovery may read logs by number; a prepared file whose
-// number has been overtaken is put back to be recycled under a new one.
+// A log is handed out only after its name is durable, which means that the file and then the
+// directory have been synced. Logs are handed out in increasing order of file number, so that
+// recovery can read them in that order. If a log with a higher number is handed out before the
+// prepared one, the prepared file is recycled under a new number.
 //
-// A log is made as long as the last ones were needed, and grows when more is written: who writes
-// little has small ones.
+// The initial size of a log depends on how much of the previous log was used, and the file grows as
+// it fills. A database with few writes therefore has small logs.
 //
-// Thread safety: all of it. A call may wait for another one's disk work.
-// Limits: one prepared and at most kReusableMax obsolete files besides those handed out.
-// Errors: those of the file system; kNoSpace leaves nothing behind, and the call may be repeated.
+// Thread safety: thread-safe. A call may have to wait for another call's disk I/O.
+// Limits: keeps one prepared file and at most kReusableMax obsolete files, in addition to the logs
+// that were handed out.
+// Errors: returns the file system's errors. After kNoSpace, no file is left behind and the call can
+// be retried.
 #pragma once
 
 #include <algorithm>
@@ -32,18 +36,20 @@ namespace beachdb {
 
 class LogFiles {
  public:
-  // `new_number` gives a number above every one before, for files of any kind; called under this
-  // object's lock. `capacity`: bytes of a file that is full.
+  // `new_number` must return a file number that is higher than all earlier ones, for files of any
+  // kind. It is called with this object's lock held. `capacity` is the size of a full log in bytes.
   LogFiles(FileSystem& fs, Clock& clock, const Logger& logger, std::string directory,
            const DatabaseId& database, std::uint64_t capacity,
            std::function<std::uint64_t()> new_number);
 
-  // A log with room for at least `capacity_min` bytes (LogWriter::CapacityFor; 0: any), ready to be
-  // appended to: the prepared one, else one made on the spot.
+  // Returns a log that is ready for appends and has a capacity of at least `capacity_min` bytes
+  // (see LogWriter::CapacityFor; 0 accepts any log). It uses the prepared log if that is large
+  // enough, and otherwise makes one now.
   Result<std::unique_ptr<LogWriter>> Next(std::uint64_t capacity_min = 0);
-  // So many bytes were used of the last log: the next ones are made for twice as many.
+  // Records that `bytes` of the last log were used. Later logs start at twice that size, up to the
+  // capacity.
   void Expect(std::uint64_t bytes);
-  // How long Next would make one.
+  // Returns the initial file size of a log that Next would make now.
   std::uint64_t SizeOfNext(std::uint64_t capacity_min) const {
     return std::max(expected_.load(std::memory_order_relaxed), std::max(kBytesMin, capacity_min));
   }
@@ -51,24 +57,26 @@ class LogFiles {
   // Sets the incompatible features in the header of every log that Next returns from now on.
   void SetFeatures(std::uint32_t features);
 
-  // Makes the log that Next will hand out; nothing to do if it is there. For a background thread.
+  // Makes the log that Next will return, unless it already exists. A background thread calls this.
   Status Prepare();
   bool prepared() const;
 
-  // Takes back a log and closes its file, which is kept to be recycled, or removed if there are
-  // enough. The writer may live on (a late Sync or PrewriteAhead does no harm), but must not
-  // append. REQUIRES: everything in it is durable in tables, and the MANIFEST's log number is above
-  // it.
+  // Takes back an obsolete log and closes its file. The file is kept for recycling, or removed if
+  // there are enough spares. The LogWriter may continue to exist, and a late Sync or PrewriteAhead
+  // is harmless, but the caller must not append to it.
+  // REQUIRES: all of the log's records are durable in tables, and the MANIFEST's log number is
+  // higher than this log's.
   void TakeBack(LogWriter& log);
 
-  // Removes every file that is not handed out. For Close.
+  // Removes the prepared file and the files kept for recycling. Call it when the database closes.
   void RemoveSpares();
 
-  // The numbers of the files that are kept here, for whoever removes what nobody needs.
+  // Returns the numbers of the prepared file and of the files kept for recycling, so that the
+  // cleanup of unused files can skip them.
   std::vector<std::uint64_t> Spares() const;
 
   static constexpr std::size_t kReusableMax = 2;
-  static constexpr std::uint64_t kBytesMin = 128u << 10;  // of a log when it is made
+  static constexpr std::uint64_t kBytesMin = 128u << 10;  // minimum initial size of a log
 
  private:
   struct Reusable {
@@ -76,11 +84,12 @@ class LogFiles {
     ReusableLog log;
   };
 
-  // With a durable name.
+  // Creates or recycles a log, and syncs the directory so that its name is durable.
   Result<std::unique_ptr<LogWriter>> Make(LogSize size) REQUIRES(mu_);
   Result<std::unique_ptr<LogWriter>> CreateOrRecycle(const FileIdentity& identity, LogSize size)
       REQUIRES(mu_);
-  // Keeps it unless it is a giant, or there are enough; false: the caller removes the file.
+  // Keeps `log` for recycling and returns true, unless it is oversized or there are enough spares.
+  // If it returns false, the caller must remove the file.
   bool KeepForReuse(const Reusable& log) EXCLUDES(mu_);
   void Remove(std::uint64_t number) const;
   std::string PathOf(std::uint64_t number) const;
@@ -93,9 +102,10 @@ class LogFiles {
   const std::uint64_t capacity_;
   const std::function<std::uint64_t()> new_number_;
 
-  std::atomic<std::uint64_t> expected_{kBytesMin};  // bytes that the next log is made with
+  std::atomic<std::uint64_t> expected_{kBytesMin};  // initial size of the next log, in bytes
 
-  mutable Mutex mu_;  // held while files are made: whoever wants one must wait for it anyway
+  // Held while a file is being made. A thread that needs a log would have to wait for that anyway.
+  mutable Mutex mu_;
   std::unique_ptr<LogWriter> prepared_ GUARDED_BY(mu_);
   std::uint32_t features_ GUARDED_BY(mu_) = 0;
   std::vector<Reusable> reusable_ GUARDED_BY(mu_);

@@ -81,7 +81,8 @@ TEST_F(LogFilesTest, RetiredLogsAreRecycledUnderHigherNumbers) {
   EXPECT_EQ(run.applied[0].batch, TestBatch(2));
 }
 
-// The engine's background may still hold the writer of a log that has been recycled meanwhile.
+// A background thread of the engine may still hold the writer of a log that has since been
+// recycled.
 TEST_F(LogFilesTest, ALatePrewriteOfARetiredLogNeverTouchesItsNextLife) {
   LogFiles files = MakeFiles(4u << 20);
   auto old = files.Next().value();
@@ -127,7 +128,8 @@ TEST_F(LogFilesTest, ALogIsMadeAsLongAsTheLastOneWasNeeded) {
   EXPECT_EQ(files.Next().value()->allocated(), 2 * kMiB) << "recycled as it is";
 }
 
-// Recovery reads logs by number, so a log handed out later must have a higher one.
+// Recovery reads logs in order of file number, so a log that is handed out later must have a higher
+// number.
 TEST_F(LogFilesTest, AnOversizedLogOvertakesThePreparedOneWhichGetsANewNumber) {
   LogFiles files = MakeFiles();
   ASSERT_TRUE(files.Prepare().ok());
@@ -157,8 +159,8 @@ TEST_F(LogFilesTest, AFullDiskLeavesNothingBehindAndTheCallMayBeRepeated) {
   EXPECT_TRUE(files.Next().ok());
 }
 
-// The process dies at every step of making, recycling and handing out logs, and the power fails
-// with it: what was acknowledged comes back, and nothing of a former life does.
+// Simulates a power failure at every step of creating, recycling and handing out logs. Recovery
+// must return every acknowledged write, and no record from before a file was recycled.
 TEST_F(LogFilesTest, ACrashAtAnyStepLosesNothingAndReplaysNothingOld) {
   for (const auto fate : {MemoryFileSystem::Unsynced::kLost, MemoryFileSystem::Unsynced::kKept,
                           MemoryFileSystem::Unsynced::kTorn}) {
@@ -166,8 +168,8 @@ TEST_F(LogFilesTest, ACrashAtAnyStepLosesNothingAndReplaysNothingOld) {
       SCOPED_TRACE(fmt::format("fate {} step {}", static_cast<int>(fate), step));
       MemoryFileSystem disk;
       FaultFileSystem faults(disk);
-      Seqno in_tables = 0;           // of a MANIFEST: what a flush has made durable,
-      std::uint64_t log_number = 0;  // and below which number logs are obsolete
+      Seqno in_tables = 0;           // stands in for the MANIFEST's last flushed seqno
+      std::uint64_t log_number = 0;  // logs with a lower number are obsolete
       Seqno durable = 0;
       Seqno next = 1;
       {

@@ -1,23 +1,24 @@
-// A log file (000008.wal): a header, then records that each hold one batch.
-// Specified in docs/reference/formats/wal.md, with the rule that tells a torn tail from damage.
+// Defines the format of a WAL file (such as 000008.wal), which is a header followed by records that
+// each hold one batch. The specification, including the rule that distinguishes a torn tail from
+// corruption, is in docs/reference/formats/wal.md.
 //
 //   offset  size  field
-//        0    64  file header          format/file_header.h, magic BEACHWAL
+//        0    64  file header    format/file_header.h, magic BEACHWAL
 //       64  4032  zero
-//     4096 61440  stage                records on their way to their place: wal/log_stage.h
-//    65536     n  records              record/record_format.h, type kBatch, back to back
-//        -     -  unused               zeros, what is left of the file's former life, or both
+//     4096 61440  stage          records not yet written to their final offset (wal/log_stage.h)
+//    65536     n  records        contiguous records of type kBatch (record/record_format.h)
+//        -     -  unused         zeros, or old contents from before the file was recycled
 //
-// The payload of a record:
+// The payload of a record has this layout:
 //
 //   offset  size  field
-//        0     8  first seqno          of the batch's first operation; the others follow densely
-//        8     8  durable seqno        every seqno up to and including it was known to be on stable
-//                                      storage when this record was written; below first seqno
-//       16     8  applied index        position in an outside log; 0: none
-//       24     n  batch                kv/batch_format.h
+//        0     8  first seqno    seqno of the batch's first operation; the rest are consecutive
+//        8     8  durable seqno  all seqnos up to this one were known to be on stable storage when
+//                                the record was written; always less than the first seqno
+//       16     8  applied index  position in an external log, such as Raft's; 0 if there is none
+//       24     n  batch          kv/batch_format.h
 //
-// The header has a block of its own, so that no write of a record ever touches it again.
+// The header has a 4 KiB block to itself, so that writing a record never rewrites the header.
 #pragma once
 
 #include <cstddef>
@@ -39,30 +40,31 @@ constexpr std::uint64_t RoundUpToLogPage(std::uint64_t n) {
   return (n + kLogPage - 1) / kLogPage * kLogPage;
 }
 
-// One batch in a log.
+// A decoded log record, which holds one batch.
 struct LogRecord {
-  std::uint64_t offset = 0;  // of the record in its file
+  std::uint64_t offset = 0;  // position of the record in its file
   Seqno first_seqno = 0;
   Seqno durable_seqno = 0;
   std::uint64_t applied_index = 0;
-  std::uint32_t count = 0;  // operations; an empty batch carries just its applied index
+  std::uint32_t count = 0;  // number of operations; an empty batch carries only its applied index
   std::string_view batch;
 
-  // The seqno after the last of this batch.
+  // Returns the seqno that follows the last operation of this batch.
   Seqno next_seqno() const { return first_seqno + count; }
 };
 
-// Writes the 24 bytes before a batch.
+// Writes the 24-byte header that precedes the batch in a record's payload.
 void StoreLogEntryHeader(char* out, Seqno first_seqno, Seqno durable_seqno,
                          std::uint64_t applied_index);
 
-// Takes the payload of a record apart and checks what does not need the operations: sizes, that
-// the claim lies below the batch, that the seqnos exist. kCorruption says which is wrong. (The
-// checksum was right, so this is no torn write: a bug, or bytes made by somebody else.)
+// Decodes a record's payload. It checks the size, that the seqnos are in range, and that the
+// durable seqno is less than the first seqno, but it does not check the operations. Returns
+// kCorruption if a check fails. The record's checksum has already matched, so such a failure is not
+// a torn write. It means a bug, or bytes that another program wrote.
 Result<LogRecord> ParseLogRecord(std::uint64_t offset, std::string_view payload);
 
-// The header out of the first kLogStageStart bytes of a log, as DecodeFileHeader, and what is
-// behind it must be zeros.
+// Decodes the file header from `block`, the first kLogStageStart bytes of a log. It works like
+// DecodeFileHeader, and also checks that the rest of the block is zero.
 Result<FileHeader> DecodeLogHeader(std::string_view block);
 
 }  // namespace beachdb

@@ -1,7 +1,8 @@
-// The bytes of a log record with their meaning, for people: wal_dump --hex.
-// As specified in docs/reference/formats/record.md, wal.md and batch.md.
+// Prints the bytes of a log record with an explanation of each field, for `wal_dump --hex`. It
+// follows docs/reference/formats/record.md, wal.md and batch.md.
 //
-// Nothing is trusted: what does not read as the format says is shown as such, to the last byte.
+// The input may be corrupt. Every byte is printed, and bytes that do not match the format are
+// labelled as unreadable.
 #pragma once
 
 #include <string_view>
@@ -10,9 +11,9 @@
 
 namespace beachdb {
 
-// The 16 bytes before a payload.
+// Labels the 16-byte header that precedes a record's payload.
 void LabelRecordHeader(ByteLabels& bytes);
-// A payload: the seqnos, the applied index, the batch.
+// Labels a record's payload: the seqnos, the applied index and the batch.
 void LabelLogEntry(ByteLabels& bytes);
 
 }  // namespace beachdb

@@ -1,10 +1,14 @@
-// Reads one log file: the header, then batch after batch, staged ones in their place. Knows nothing
-// of other logs, so it does not judge what a stop means; wal/log_recovery.h does.
+// Reads one WAL file: first the header, then the batches in order. Staged records are returned as
+// if they were at their final offset. The reader knows nothing about other logs, so it does not
+// decide whether it stopped at a torn tail or at corruption. RecoverLogs (wal/log_recovery.h)
+// decides that.
 //
-// Thread safety: none. Lifetime: batches are views that stay good until the next call.
-// Limits: memory as RecordReader.
-// Errors: damage of a record is a stop, not an error; an error is a file that cannot be read, or a
-// record whose checksum is right but whose contents are impossible (kCorruption).
+// Thread safety: not thread-safe.
+// Lifetime: a returned batch is a view that is valid until the next call.
+// Memory: uses as much as a RecordReader.
+// Errors: a corrupt record makes the reader stop (see stop()) and is not an error. The reader
+// returns an error if the file cannot be read, or kCorruption if a record has a correct checksum
+// but invalid contents.
 #pragma once
 
 #include <cstdint>
@@ -22,23 +26,24 @@ namespace beachdb {
 
 class LogReader {
  public:
-  // Opens the file and reads its header, whatever that says: see header(). Records are expected to
-  // be those of `identity`.
+  // Opens the file and reads its header. An invalid header does not make Open fail, so check
+  // header(). The reader accepts only records that belong to `identity`.
   static Result<std::unique_ptr<LogReader>> Open(FileSystem& fs, const std::string& path,
                                                  const FileIdentity& identity);
 
-  // The header as it stands in the file, or what is wrong with it.
+  // Returns the file's header, or an error that says why it is invalid.
   const Result<FileHeader>& header() const { return header_; }
-  // Its block was never written.
+  // Returns whether the header block is all zeros, which means that it was never written.
   bool header_is_zeros() const { return header_is_zeros_; }
 
-  // True: `record` is the next one. False: see stop().
+  // Reads the next record into `record` and returns true. Returns false if there is no valid record
+  // at this offset, and stop() then gives the reason.
   Result<bool> Next(LogRecord& record);
   const RecordStop& stop() const { return records_.stop(); }
-  // Moves to the first valid record at or after `from`; false: there is none.
+  // Moves to the first valid record at or after offset `from`. Returns false if there is none.
   Result<bool> SeekValid(std::uint64_t from);
 
-  // Where the next record is read.
+  // Returns the offset from which the next record will be read.
   std::uint64_t offset() const { return records_.offset(); }
   void Seek(std::uint64_t offset) { records_.Seek(offset); }
 

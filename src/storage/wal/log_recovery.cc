@@ -15,16 +15,17 @@
 namespace beachdb {
 namespace {
 
-// Where a log ends, or where the sequence of batches cannot be continued.
+// A position at which a log ends, or at which the sequence of batches is interrupted.
 struct Place {
   std::string file;
   std::uint64_t offset = 0;
   std::string reason;
-  bool clean = true;  // as an undamaged log ends
+  bool clean = true;  // true if this is a normal end of a log
 };
 
-// Whether this is what the first record's place in a log that was never used looks like: zeros, or
-// a log of a smaller number, which is now being recycled.
+// Returns whether `stop`, at the offset of the first record, is consistent with a log that was
+// never used. Such a log has zeros there, or a record of the lower-numbered log that was being
+// recycled.
 bool MayBeUnused(const RecordStop& stop, std::uint64_t number) {
   if (stop.fault != RecordFault::kStale) return IsCleanEnd(stop.fault);
   RARE_BRANCH("log_recycled_before_its_first_record");
@@ -46,11 +47,12 @@ class Recovery {
         next_(last_seqno_in_tables + 1) {}
 
   Status ReadLog(std::uint64_t number);
-  // After the last log.
+  // Returns the report. Call it after reading the last log.
   RecoveryReport Finish();
 
  private:
-  // False: the file was never used. An error: it was, and cannot be read.
+  // Returns true if the log has a valid header, and false if the log was never used. Returns an
+  // error if the log was used but cannot be read.
   Result<bool> IsUsable(LogReader& log, std::uint64_t number);
   enum class FirstRecord : std::uint8_t { kAnyGarbage, kEmptyOrStale };
   Result<bool> IsUnused(LogReader& log, std::uint64_t number, FirstRecord may_be,
@@ -64,8 +66,8 @@ class Recovery {
   std::string NothingBefore() const;
   void EndLog(const RecordStop& stop, std::uint64_t number, std::uint64_t records);
 
-  // Whether a log may go on with `first` although the one before ended at next_: nothing between is
-  // missing, or tables have it.
+  // Returns whether a log may begin with seqno `first`, given that next_ is expected. It may if no
+  // seqnos are missing in between, or if the missing ones are already in tables.
   bool Continues(Seqno first) const {
     if (first == next_) return true;
     return first <= in_tables_ + 1 && (first > next_ || !positioned_);
@@ -79,11 +81,13 @@ class Recovery {
   const ApplyBatch& apply_;
 
   RecoveryReport report_;
-  Seqno next_;                 // what the next record must begin with
-  bool positioned_ = false;    // next_ comes from a record; before, logs may begin inside tables
-  std::optional<Place> end_;   // of the last log that said anything
-  std::optional<Place> hole_;  // next_ is missing there, and records follow
-  std::uint64_t dropped_ = 0;  // valid records behind the hole
+  Seqno next_;  // expected first seqno of the next record
+  // Whether next_ comes from a record. Until then, a log may begin with seqnos that are already in
+  // tables.
+  bool positioned_ = false;
+  std::optional<Place> end_;   // end of the last log that was not empty
+  std::optional<Place> hole_;  // where next_ is missing although more records follow
+  std::uint64_t dropped_ = 0;  // valid records after the hole
 };
 
 Status Recovery::ReadLog(std::uint64_t number) {
@@ -108,7 +112,7 @@ Status Recovery::ReadLog(std::uint64_t number) {
       return OkStatus();
     }
     if (!hole_.has_value()) hole_ = Place{LogName(number), stop.offset, stop.message, false};
-    ++records;  // what follows is not the log's first record, whatever stood here
+    ++records;  // count the bad record, so that the next one is not taken for the first
   }
 }
 
@@ -133,9 +137,13 @@ Result<bool> Recovery::IsUsable(LogReader& log, std::uint64_t number) {
                   fmt::format("{}: its header names file {}", log.path(), found.number));
 }
 
-// A crash while a file was made or recycled leaves zeros or the records of a former life, and no
-// record of its own. Anything else was a log once. But with a header that was not yet written, or
-// is still the former life's, the records may be torn: no sync had covered those either.
+// Handles a log whose header is invalid or names another file. Returns false if the log was never
+// used, and otherwise kCorruption.
+//
+// A crash while a file is being created or recycled leaves zeros or the previous log's records, but
+// no record with the new number. Any other contents mean that the log was used. The exception is a
+// header that is unwritten or still belongs to the previous log. The old records may then be torn
+// too, because no sync had covered them either.
 Result<bool> Recovery::IsUnused(LogReader& log, std::uint64_t number, FirstRecord may_be,
                                 const std::string& why) {
   ASSIGN_OR_RETURN(const bool found, log.SeekValid(kLogDataStart));
@@ -161,9 +169,10 @@ Result<bool> Recovery::IsUnused(LogReader& log, std::uint64_t number, FirstRecor
   return false;
 }
 
-// A file that was being recycled and has its new name already holds a log that is in tables. One
-// that has its new header, but lost its new name to a crash, holds no record of that log: nobody
-// may append before the name is durable. Anything else has been given a wrong name.
+// Returns kCorruption if a log whose header names another file was renamed by a user. A crash
+// during recycling can also cause this mismatch, in two harmless ways. A file with the new name and
+// the old header holds only records that are already in tables. A file with the new header and the
+// old name holds no records of the new log, because appends start only after the name is durable.
 Status Recovery::CheckNotMisnamed(const FileIdentity& found, std::uint64_t number) {
   const std::string path = JoinPath(directory_, LogName(number));
   ASSIGN_OR_RETURN(auto log, LogReader::Open(fs_, path, found));
@@ -171,7 +180,7 @@ Status Recovery::CheckNotMisnamed(const FileIdentity& found, std::uint64_t numbe
   if (found.number < number) {
     LogRecord record;
     ASSIGN_OR_RETURN(const bool any, log->Next(record));
-    misnamed = any && record.first_seqno == next_;  // it goes on where the logs before it end
+    misnamed = any && record.first_seqno == next_;  // it continues the earlier logs
   } else {
     ASSIGN_OR_RETURN(misnamed, log->SeekValid(kLogDataStart));
     if (!misnamed) RARE_BRANCH("log_recycled_name_lost");
@@ -195,7 +204,8 @@ Status Recovery::TakeFirst(const LogRecord& record, std::uint64_t number) {
     return Replay(record, number);
   }
   if (!hole_.has_value() && record.first_seqno > next_) {
-    // The logs before it end too early: what is missing stood there, or in a log that is gone.
+    // The earlier logs end too soon. The missing records were at their end, or in a log that no
+    // longer exists.
     hole_ = end_.has_value() ? *end_ : Place{LogName(number), record.offset, NothingBefore()};
     hole_->reason = fmt::format("{}; {} begins with seqno {}", hole_->reason, LogName(number),
                                 record.first_seqno);
@@ -203,7 +213,8 @@ Status Recovery::TakeFirst(const LogRecord& record, std::uint64_t number) {
   return TakeNext(record, number);
 }
 
-// A log that was emptied looks like one that was never used.
+// Returns the reason to report when no earlier log has records. It lists the unused logs, because a
+// log whose contents were lost looks the same as one that was never used.
 std::string Recovery::NothingBefore() const {
   std::string why = "no log before it";
   for (const std::string& name : report_.never_used) {
@@ -215,7 +226,7 @@ std::string Recovery::NothingBefore() const {
 Status Recovery::TakeNext(const LogRecord& record, std::uint64_t number) {
   if (hole_.has_value()) return TakeBehindHole(record, number);
   if (record.first_seqno == next_) return Replay(record, number);
-  // Both neighbours are sound, so no crash explains it.
+  // This record and the previous one are both valid, so a crash cannot explain the gap.
   return Error(Code::kCorruption,
                fmt::format("{}: offset {}: first seqno: expected {}, found {}", LogName(number),
                            record.offset, next_, record.first_seqno));
@@ -223,8 +234,8 @@ Status Recovery::TakeNext(const LogRecord& record, std::uint64_t number) {
 
 Status Recovery::TakeBehindHole(const LogRecord& record, std::uint64_t number) {
   if (!positioned_) {
-    // The hole is the first thing read, among records that are in tables: all that is known of its
-    // seqnos is that they end before this one.
+    // The hole comes before any valid record, among seqnos that may already be in tables. All we
+    // know is that the missing seqnos end before this record.
     next_ = std::min(next_, std::max<Seqno>(record.first_seqno, 2) - 1);
     positioned_ = true;
   }
@@ -264,7 +275,8 @@ Status Recovery::Replay(const LogRecord& record, std::uint64_t number) {
 
 void Recovery::EndLog(const RecordStop& stop, std::uint64_t number, std::uint64_t records) {
   const bool clean = IsCleanEnd(stop.fault);
-  // An empty log says nothing new, unless its first record is a bad one.
+  // An empty log does not change the recorded end of the logs, unless its first record is bad and
+  // the previous log ended cleanly.
   const bool silent = records == 0 && end_.has_value() && (clean || !end_->clean);
   if (!hole_.has_value() && !silent) {
     end_ = Place{LogName(number), stop.offset, stop.message, clean};

@@ -1,20 +1,24 @@
-// Replays the logs of a database after a crash or a clean close, and tells a torn tail from damage.
+// Replays a database's WAL files after a crash or a clean shutdown, and distinguishes a torn tail
+// from corruption.
 //
-// Logs are read in number order, and seqnos must follow each other without a gap, within a log and
-// from log to log. At the first hole (a bad record, or seqnos that are missing) the question is
-// whether anything acknowledged stood there. Every record says which seqno was known to be on
-// stable storage when it was written (wal/log_format.h). So, with S the first missing seqno:
+// Logs are read in order of file number. Seqnos must be consecutive, both within a log and from one
+// log to the next. A "hole" is a bad record or a gap in the seqnos. At the first hole, recovery
+// must decide whether any acknowledged write is missing. For this purpose, every record stores the
+// seqno that was known to be durable when the record was written (wal/log_format.h). Let S be the
+// first missing seqno. There are three cases:
 //
-//   - A later log whose first record begins at S: nothing is missing. Whatever stands between was
-//     dropped by an earlier recovery, after which S was given out again. Reading goes on there.
-//   - Any valid later record, in this log or a later one, that claims a durable seqno >= S is a
-//     witness: S had been on stable storage. kCorruption, which names the hole and the witness.
-//   - Neither: nothing behind the hole was ever promised. It is a torn tail, or the lost suffix of
-//     buffered writes: the log is cut there, and everything behind it dropped and reported.
+//   - The first record of a later log begins at S. Nothing is missing, because an earlier recovery
+//     dropped the records in between and S was then assigned again. Replay continues in that log.
+//   - A valid later record, in this log or a later one, has a durable seqno >= S. This record is a
+//     "witness" that S was on stable storage. Recovery returns kCorruption, naming the hole and
+//     the witness.
+//   - Otherwise, nothing after the hole was acknowledged as durable. The hole is a torn tail or a
+//     lost suffix of unsynced writes. Recovery drops everything after it and reports that.
 //
-// docs/reference/formats/wal.md says why this is right, and which one kind of damage it cannot see.
+// docs/reference/formats/wal.md explains why this rule is correct, and describes the one kind of
+// corruption that it cannot detect.
 //
-// Thread safety: none. One call, before anything is written.
+// Thread safety: not thread-safe. Call RecoverLogs once, before anything is written.
 #pragma once
 
 #include <cstdint>
@@ -33,37 +37,40 @@
 
 namespace beachdb {
 
-// Where the logs were cut.
+// Describes the point at which recovery stopped replaying and dropped the rest of the logs.
 struct TornTail {
-  std::string file;  // name, not path
+  std::string file;  // file name without the directory
   std::uint64_t offset = 0;
   Seqno first_missing = 0;
   std::string reason;
-  std::uint64_t dropped_records = 0;  // valid ones behind the cut, none of them ever promised
+  // valid records after that point; none was known to be durable
+  std::uint64_t dropped_records = 0;
 };
 
 struct RecoveryReport {
-  // The last seqno of all, at least that of the tables: the next write gets the one after.
+  // The highest seqno in the logs or the tables. The next write gets last_seqno + 1.
   Seqno last_seqno = 0;
-  std::uint64_t applied_index = 0;    // the highest of the batches applied; 0: none
-  std::uint64_t records = 0;          // applied
-  std::uint64_t skipped_records = 0;  // already in tables
-  std::uint64_t bytes = 0;            // of records read
+  std::uint64_t applied_index = 0;    // highest applied index of the replayed batches; 0 if none
+  std::uint64_t records = 0;          // records replayed
+  std::uint64_t skipped_records = 0;  // records skipped because they are already in tables
+  std::uint64_t bytes = 0;            // total size of the replayed and skipped records
   std::optional<TornTail> torn;
-  std::vector<std::string> never_used;  // files whose preparation a crash interrupted
+  std::vector<std::string> never_used;  // logs ignored because a crash interrupted their creation
 };
 
 using ApplyBatch =
     std::function<Status(Seqno first, std::uint64_t applied_index, std::string_view batch)>;
 
-// Gives every batch above `last_seqno_in_tables` to `apply`, in order, each validated
-// (ValidateBatch) and whole. `log_numbers_ascending`: every log that the MANIFEST does not call
-// obsolete. kCorruption: damage, with file and offset. kNotSupported: a log of a newer version. An
-// error of `apply` is returned as it is. Nothing is written.
+// Calls `apply` for every batch after `last_seqno_in_tables`, in order, and returns a report. Each
+// batch is complete and has passed ValidateBatch. `log_numbers_ascending` must list every log that
+// the MANIFEST does not mark as obsolete. This function writes nothing.
 //
-// What was applied may be in the page cache alone, even in pages that the kernel calls clean,
-// because an earlier process had a sync fail: it must be in tables before anything that follows it
-// is acknowledged.
+// Returns kCorruption, with the file and offset, if a log is corrupt, and kNotSupported if a log
+// has a newer format. An error from `apply` is returned unchanged.
+//
+// The caller must flush the replayed data to tables before it acknowledges any later write. The
+// data may exist only in the page cache, even in pages that the kernel considers clean, if a sync
+// failed in an earlier process.
 Result<RecoveryReport> RecoverLogs(FileSystem& fs, const std::string& directory,
                                    const DatabaseId& database,
                                    std::span<const std::uint64_t> log_numbers_ascending,

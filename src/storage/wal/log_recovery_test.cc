@@ -18,11 +18,11 @@ using ::testing::SizeIs;
 
 class LogRecoveryTest : public ::testing::Test {
  protected:
-  // Turns one byte of a log into another.
+  // Corrupts one byte of a log.
   void Damage(std::uint64_t number, std::uint64_t offset) {
     fs_.Bytes(TestLogPath(number)).at(offset) ^= 0x5a;
   }
-  // What was never written, or was lost: zeros.
+  // Fills a range of a log with zeros, as if it had been lost or never written.
   void Erase(std::uint64_t number, std::uint64_t from, std::uint64_t to) {
     std::string& bytes = fs_.Bytes(TestLogPath(number));
     std::fill(bytes.begin() + static_cast<std::ptrdiff_t>(from),
@@ -105,7 +105,7 @@ TEST_F(LogRecoveryTest, TornLastRecordIsCutWhereverItIsTorn) {
       ASSERT_TRUE(run.report.ok()) << run.error();
       EXPECT_EQ(run.last(), same ? 7u : 4u);
       EXPECT_THAT(run.applied, SizeIs(same ? 3 : 2));
-      // Whether anything was there is only known when the record's beginning is.
+      // Recovery can report a torn tail only if the beginning of the record survived.
       if (!same && cut > last + 16) {
         ASSERT_TRUE(run.report->torn.has_value());
         EXPECT_EQ(run.report->torn->offset, last);
@@ -151,7 +151,7 @@ TEST_F(LogRecoveryTest, ALostSuffixOfBufferedWritesIsCutNotReportedAsDamage) {
   TestLog next(fs_, 5, log.next());
   next.Append(1);
   next.Append(1);
-  Erase(3, lost, lost + 64);  // and what is behind it was written back, out of order
+  Erase(3, lost, lost + 64);  // the later pages reached the disk, but this one did not
   const RecoveryRun run = Recover(fs_, {3, 5});
   ASSERT_TRUE(run.report.ok()) << run.error();
   EXPECT_EQ(run.last(), 1u);
@@ -171,7 +171,7 @@ TEST_F(LogRecoveryTest, AGapBetweenLogsIsAHole) {
   EXPECT_EQ(run.last(), 4u);
   EXPECT_EQ(run.report->torn->dropped_records, 1u);
 
-  next.Append(5);  // somebody knew that 5 was durable
+  next.Append(5);  // this record is a witness that seqno 5 was durable
   EXPECT_THAT(Recover(fs_, {3, 5}).error(), HasSubstr("seqno 5 is missing"));
 }
 
@@ -199,8 +199,9 @@ TEST_F(LogRecoveryTest, ASeqnoThatIsGivenTwiceIsCorruption) {
   EXPECT_THAT(Recover(fs_, {3, 5}).error(), HasSubstr("expected 6, found 3"));
 }
 
-// Life 1 loses a suffix; life 2 starts again at the cut in a new log, and is acknowledged there;
-// life 3 meets the old remains and must not take life 2's claims for witnesses of them.
+// The first run loses a suffix of its logs. The second run reuses the lost seqnos in a new log and
+// acknowledges them. The third run still sees the first run's leftover records, and must not treat
+// the second run's records as witnesses that those were durable.
 TEST_F(LogRecoveryTest, AnEarlierRecoverysCutIsNoDamage) {
   TestLog log(fs_, 3, 1);
   log.Append(0);
@@ -236,8 +237,8 @@ TEST_F(LogRecoveryTest, AFileWhosePreparationWasInterruptedIsIgnored) {
   }();
   std::string torn_header = retired;
   torn_header[30] ^= 1;
-  // The sector of the first record was being written when the power went, in the former life or
-  // while the new file was filled with zeros.
+  // Simulates a power failure while the first record's sector was being written, either before the
+  // file was recycled or while the new file was being filled with zeros.
   const auto torn_at_first_record = [](std::string bytes) {
     return bytes.replace(kLogDataStart, 100, std::string(100, 'J'));
   };
@@ -264,8 +265,8 @@ TEST_F(LogRecoveryTest, AFileWhosePreparationWasInterruptedIsIgnored) {
   }
 }
 
-// A log that was prepared but never used is recycled like a used one. Its new header is synced
-// before the directory is, so a power cut can leave that header under the old name.
+// A log that was prepared but never used is recycled like any other. Its new header is synced
+// before the directory, so a power failure can leave the new header under the old name.
 TEST_F(LogRecoveryTest, AnUnusedLogWhoseNewNameWasLostIsIgnored) {
   TestLog log(fs_, 3, 1);
   log.Append(0);
@@ -291,12 +292,12 @@ TEST_F(LogRecoveryTest, ALogThatWasUsedIsNeverIgnored) {
   fs_.Bytes(name) = std::string(70'000, 'J');
   EXPECT_THAT(Recover(fs_, {3}).error(), HasSubstr("neither empty nor the old contents"));
 
-  // Another name: recovery would otherwise take it for a log that is being recycled.
+  // Give the log a wrong name. Recovery must not mistake it for a log that was being recycled.
   ASSERT_TRUE(fs_.WriteFileSynced(TestLogPath(7), sound).ok());
   EXPECT_THAT(Recover(fs_, {7}).error(), HasSubstr("rename it back to 000003.wal"));
   ASSERT_TRUE(fs_.WriteFileSynced(TestLogPath(2), sound).ok());
   EXPECT_THAT(Recover(fs_, {2}).error(), HasSubstr("rename it back to 000003.wal"));
-  fs_.Bytes(TestLogPath(2))[kLogDataStart + 20] ^= 1;  // its second record is still there
+  fs_.Bytes(TestLogPath(2))[kLogDataStart + 20] ^= 1;  // the second record stays valid
   EXPECT_THAT(Recover(fs_, {2}).error(), HasSubstr("rename it back to 000003.wal"));
 }
 
@@ -354,14 +355,15 @@ TEST_F(LogRecoveryTest, ALengthBeyondTheFileAllocatesNothing) {
   }
 }
 
-// Every record but the last has a witness behind it, so every flip is seen, wherever it is.
+// Every record except the last is followed by a witness, so recovery must detect corruption
+// anywhere before the last record.
 TEST_F(LogRecoveryTest, NoFlippedByteEverYieldsWrongDataOrASilentLoss) {
   TestLog log(fs_, 3, 1);
   std::uint64_t last = 0;
   for (Seqno durable = 0; durable < 4; ++durable) last = log.Append(durable);
   const std::string whole = fs_.Bytes(TestLogPath(3));
   for (std::uint64_t at = 0; at < log.end(); ++at) {
-    if (at == kLogStageStart) at = kLogDataStart;  // in the stage there is nothing
+    if (at == kLogStageStart) at = kLogDataStart;  // skip the stage, which is empty
     for (const int mask : {0x01, 0x80, 0xff}) {
       SCOPED_TRACE(fmt::format("byte {} xor {:#x}", at, mask));
       fs_.Bytes(TestLogPath(3)) = whole;
@@ -461,11 +463,12 @@ TEST_F(LogRecoveryTest, EmptyBatchesCarryTheirAppliedIndex) {
   EXPECT_EQ(run.last(), 3u);
   EXPECT_EQ(run.report->applied_index, 8u);
   EXPECT_THAT(run.applied, SizeIs(4));
-  // In tables up to 2: the empty ones may not be, so they are applied (again).
+  // Seqnos up to 2 are in tables. The empty batches may not be, so recovery applies them again.
   EXPECT_THAT(Recover(fs_, {3}, 2).applied, SizeIs(3));
 }
 
-// Power cuts at random, over several lives: every promise is kept, and what comes back is a prefix.
+// Runs several rounds that each end in a random power failure. Recovery must return a prefix of the
+// writes that includes every synced write.
 TEST_F(LogRecoveryTest, PowerCutsLoseNothingThatWasSyncedAndMakeNoHoles) {
   const std::uint64_t first_seed = SeedFromEnvironment(1);
   for (std::uint64_t seed = first_seed; seed < first_seed + 60; ++seed) {
@@ -473,7 +476,7 @@ TEST_F(LogRecoveryTest, PowerCutsLoseNothingThatWasSyncedAndMakeNoHoles) {
     Random random(seed);
     MemoryFileSystem fs;
     std::vector<std::uint64_t> numbers;
-    std::vector<std::string> batches = {""};  // by first seqno; batches of one operation
+    std::vector<std::string> batches = {""};  // indexed by seqno; one operation per batch
     Seqno durable = 0;
     Seqno in_tables = 0;
     std::uint64_t number = 1;
@@ -485,7 +488,7 @@ TEST_F(LogRecoveryTest, PowerCutsLoseNothingThatWasSyncedAndMakeNoHoles) {
       for (const Applied& a : run.applied) ASSERT_EQ(a.batch, batches[a.first]);
       ASSERT_THAT(run.applied, SizeIs(run.last() - in_tables));
       batches.resize(run.last() + 1);
-      // A database would have put all of it into tables, and told the manifest.
+      // A real database would now flush the recovered data to tables and update the manifest.
       durable = in_tables = run.last();
       numbers.clear();
       Seqno promised = durable;
@@ -494,14 +497,14 @@ TEST_F(LogRecoveryTest, PowerCutsLoseNothingThatWasSyncedAndMakeNoHoles) {
         numbers.push_back(++number);
         logs.push_back(std::make_unique<TestLog>(fs, number, batches.size(), 80 << 10));
         for (std::uint64_t appends = random.Uniform(20); appends > 0; --appends) {
-          // Of all sizes, so that they tear at sectors.
+          // Vary the record sizes, so that records cross sector boundaries and can be torn.
           const Seqno seqno = batches.size();
           batches.push_back(TestBatch(random.Uniform(1000000), 1, random.Uniform(600)));
           const LogEntry entry{seqno, 0, batches.back()};
           const LogPath how = random.OneIn(2) ? LogPath::kStaged : LogPath::kWritten;
           ASSERT_TRUE(logs.back()->log().Append(std::span(&entry, 1), promised, how).ok());
           if (!random.OneIn(6)) continue;
-          ASSERT_TRUE(logs.back()->log().WriteStaged().ok());  // the others get no more records
+          ASSERT_TRUE(logs.back()->log().WriteStaged().ok());  // the older logs get no more records
           for (const auto& log : logs) ASSERT_TRUE(log->log().Sync().ok());
           promised = seqno;
         }

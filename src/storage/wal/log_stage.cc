@@ -43,8 +43,8 @@ std::string_view LogStage::WholePages() {
   return {records, whole};
 }
 
-// Should the old place stay, it does no harm: the records of that filling stand there as well, and
-// those of the next one are bound to another.
+// It is harmless if clearing the stored offset fails. The old staged records have also been written
+// at that offset, and the checksums of later ones cover a different offset.
 void LogStage::Clear() {
   size_ = 0;
   if (memory_ == nullptr) return StoreFixed64(mapped_, 0);

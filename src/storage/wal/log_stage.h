@@ -1,23 +1,25 @@
-// The stage of a log: where small records wait for the write that takes many of them to their
-// place.
+// The stage is a memory-mapped area at the start of a WAL file. Small records collect there until a
+// single write copies them all to their final offset in the file, which the code calls their
+// "place".
 //
-// A system call for each of them would cost more than all the rest of a put, and new pages of a
-// mapping cost as much (docs/internals/decisions/0005-wal.md). So one small part of the file stays
-// mapped, and records are stored there, exactly as they will stand at their place. They are in the
-// page cache like everything that is written, and survive the death of the process as well.
+// One system call per record would cost more than all the rest of a put, and so would faulting in
+// new pages of a mapping (docs/internals/decisions/0005-wal.md). So one small part of the file
+// stays mapped, and records are stored there in exactly their final encoding. Staged records are in
+// the page cache, like any written data, so they also survive a process crash.
 //
 //   offset  size  field
-//     4096     8  place    where in this file the first staged record belongs; 0: none is staged
-//     4104 61432  staged   records (record/record_format.h), back to back
+//     4096     8  place    final offset of the first staged record; 0 if nothing is staged
+//     4104 61432  staged   contiguous records (record/record_format.h)
 //
-// Nothing says how many there are. The checksum of a record is bound to its file and to its place,
-// so what is left of an earlier filling, or of the file's former life, is never taken for one; and
-// the stores that make a record need no order.
+// The number of staged records is not stored. A record's checksum covers its file's identity and
+// its final offset, so leftovers from earlier staged records, or from before the file was recycled,
+// never pass as valid. For the same reason, a record's bytes may be stored in any order.
 //
-// A store into a mapped page may fail, although the file has its blocks: where they are copied on
-// write (io/mapped_stores.h), a full disk has no room for the copy. There records are made in
-// memory and go through io/guarded_copy.h; where that refuses, a system call does the same, or says
-// why not.
+// On a copy-on-write file system (io/mapped_stores.h), a store to a mapped page can fail even
+// though the file's blocks are allocated, because a full disk has no space for the copy. On such
+// file systems, records are built in ordinary memory and copied with io/guarded_copy.h. If that
+// copy fails, the stage falls back to a write system call, which either succeeds or returns the
+// error.
 #pragma once
 
 #include <cstddef>
@@ -34,56 +36,64 @@
 
 namespace beachdb {
 
-// The writer's side. Thread safety: none. Lifetime: the log outlives it.
+// Adds records to the stage on behalf of a LogWriter.
+//
+// Thread safety: not thread-safe.
+// Lifetime: the log file must outlive the stage.
 class LogStage {
  public:
-  LogStage() = default;  // nothing can be staged
+  LogStage() = default;  // creates a stage that is not usable()
   enum class Stores : std::uint8_t { kPlain, kGuarded };
-  // `mapped`: the beginning of `log`, kLogDataStart bytes.
+  // `mapped` is a mapping of the first kLogDataStart bytes of `log`.
   LogStage(File& log, std::span<char> mapped, Stores stores);
 
   static constexpr std::size_t kFieldSize = kLogDataStart - kLogStageStart - 8;  // bytes
-  static constexpr std::size_t kCapacity = kFieldSize - kLogPage;  // the rest is for WholePages
+  // leaves a page for the padding of WholePages
+  static constexpr std::size_t kCapacity = kFieldSize - kLogPage;
 
   bool usable() const { return log_ != nullptr; }
   bool HasRoom(std::uint64_t size) const { return size <= kCapacity - size_; }
-  // Where to make the next records, for Add. REQUIRES: usable.
+  // Returns the address at which to encode the next records before calling Add. REQUIRES: usable().
   char* Next() { return stage_ + kPlaceSize + size_; }
-  // Stages the records of `size` bytes that were made there, and that belong at `place` of the
-  // file. An error: some of them may be in the file all the same. REQUIRES: room, and a place right
-  // behind what is staged.
+  // Stages the `size` bytes of records that were encoded at Next(). `place` is their final offset
+  // in the file. After an error, some of the records may still have reached the file.
+  // REQUIRES: HasRoom(size), and `place` directly follows the records that are already staged.
   Status Add(std::uint64_t place, std::uint64_t size);
 
-  // What is staged, for the caller to write to its place.
+  // The next functions describe the staged records, so that the caller can write them to their
+  // final offset.
   bool empty() const { return size_ == 0; }
   std::uint64_t place() const { return place_; }
-  // With zeros behind it, up to the end of the page.
+  // Returns the staged records, padded with zeros so that writing them at place() ends on a page
+  // boundary.
   std::string_view WholePages();
-  // REQUIRES: what was staged has been written.
+  // Empties the stage. REQUIRES: the staged records have been written to their final offset.
   void Clear();
 
  private:
   static constexpr std::size_t kPlaceSize = 8;
-  // The bytes [begin, end) of the stage, from memory_ into the file.
+  // Copies the bytes [begin, end) of the stage from memory_ to the file.
   Status Store(std::size_t begin, std::size_t end);
 
   File* log_ = nullptr;
-  char* mapped_ = nullptr;          // the stage in the file
-  std::unique_ptr<char[]> memory_;  // what it is to be; nullptr: stores are plain
-  char* stage_ = nullptr;           // where records are made: one of the two
+  char* mapped_ = nullptr;          // the stage in the mapped file
+  std::unique_ptr<char[]> memory_;  // private copy of the stage; nullptr with Stores::kPlain
+  char* stage_ = nullptr;           // where records are encoded, either mapped_ or memory_
   std::uint64_t place_ = 0;
   std::size_t size_ = 0;
 };
 
-// The reader's side: a log as it will be when what is staged has been written to its place.
+// A read-only view of a log in which the staged records appear at their final offset.
 class UnstagedLog final : public ReadOnlyFile {
  public:
-  // Staged records of `identity` count. kNotSupported: it has records where the stage should be, as
-  // logs had before there were stages. Other errors: the file cannot be read.
+  // Returns a view that includes the staged records that belong to `identity`. Returns
+  // kNotSupported if the log has the older format, with ordinary records where the stage should be.
+  // Any other error means that the file cannot be read.
   static Result<std::unique_ptr<UnstagedLog>> Open(std::unique_ptr<File> log,
                                                    const FileIdentity& identity);
 
-  // Where the staged records belong, and their bytes, none of them damaged. 0: there are none.
+  // These return the final offset and the bytes of the valid staged records. place() is 0 if there
+  // are none.
   std::uint64_t place() const { return place_; }
   std::string_view staged() const { return staged_; }
 

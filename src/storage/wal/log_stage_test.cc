@@ -17,7 +17,7 @@ constexpr FileIdentity kIdentity{kTestDatabase, 3};
 
 class LogStageTest : public ::testing::Test {
  protected:
-  // Appends `count` batches to the log, the last `staged` of which are left in the stage.
+  // Appends `count` batches to the log, and leaves the last `staged` of them in the stage.
   void AppendStaged(TestLog& log, int count, int staged) {
     for (int i = 0; i < count - staged; ++i) log.Append(0, 1, 0, LogPath::kStaged);
     ASSERT_TRUE(log.log().WriteStaged().ok());
@@ -64,14 +64,15 @@ TEST_F(LogStageTest, WhatIsStagedIsNotSkippedAsUnwritten) {
 
 TEST_F(LogStageTest, NothingOfAnotherFillingOrAnotherLogCounts) {
   TestLog log(fs_, 3, 1);
-  AppendStaged(log, 9, 1);  // behind the one record stand those of the first filling
+  AppendStaged(log, 9, 1);  // older staged records remain after the one new record
   EXPECT_EQ(Open()->staged().size(), log.end() - Open()->place());
   FileIdentity former = kIdentity;
   former.number = 2;
   EXPECT_THAT(Open(former)->staged(), SizeIs(0));
 }
 
-// A process that dies while it stores, or a power cut between two pages.
+// A stage is torn if the process crashes while storing a record, or if the power fails between
+// writing two of its pages.
 TEST_F(LogStageTest, OfATornStageTheWholeRecordsInFrontCount) {
   TestLog log(fs_, 3, 1);
   AppendStaged(log, 4, 4);
@@ -99,7 +100,7 @@ TEST_F(LogStageTest, APlaceThatCannotBeIsNone) {
   EXPECT_THAT(Open()->staged(), SizeIs(0));
 }
 
-// They would be lost in silence.
+// If such a log were accepted, its records would be lost silently.
 TEST_F(LogStageTest, ALogFromBeforeThereWereStagesIsRefused) {
   const TestLog log(fs_, 3, 1);
   std::string record(kLogEntryHeaderSize, '\0');
@@ -114,7 +115,7 @@ TEST_F(LogStageTest, ALogFromBeforeThereWereStagesIsRefused) {
   EXPECT_THAT(run.error(), HasSubstr("000003.wal: the log has an older format"));
 }
 
-// A log that is synced holds all of it, whether or not the last records have left the stage.
+// A sync makes all records of a log durable, even if the last ones are still in the stage.
 TEST_F(LogStageTest, ASyncMakesTheStageOfARetiredLogDurable) {
   const std::uint64_t seed = SeedFromEnvironment(1);
   SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", seed));

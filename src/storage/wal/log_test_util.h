@@ -1,4 +1,5 @@
-// What the tests of this layer share: batches, logs on the disk in memory, and their recovery.
+// Helpers for this layer's tests. They build batches, write logs to an in-memory disk, and recover
+// them.
 #pragma once
 
 #include <memory>
@@ -27,7 +28,8 @@ inline std::string TestLogPath(std::uint64_t number) {
   return JoinPath(kTestDirectory, LogName(number));
 }
 
-// A batch of `count` puts with a value of `value_size` bytes, told apart by `seed`.
+// Returns a batch of `count` puts with values of `value_size` bytes. The keys and values depend on
+// `seed`.
 inline std::string TestBatch(std::uint64_t seed, std::uint32_t count = 1,
                              std::size_t value_size = 10) {
   WriteBatch batch;
@@ -38,7 +40,8 @@ inline std::string TestBatch(std::uint64_t seed, std::uint32_t count = 1,
   return std::string(batch.bytes());
 }
 
-// Writes logs as an engine would: seqnos that follow each other, claims that the test chooses.
+// Writes a log with consecutive seqnos, as the engine does. The test chooses each record's durable
+// seqno.
 class TestLog {
  public:
   TestLog(FileSystem& fs, std::uint64_t number, Seqno next, std::uint64_t capacity = 128 << 10)
@@ -49,7 +52,7 @@ class TestLog {
     log_ = std::move(made).value();
   }
 
-  // Appends one batch; returns the offset of its record.
+  // Appends one batch and returns the offset of its record.
   std::uint64_t Append(Seqno durable, std::uint32_t count = 1, std::uint64_t applied_index = 0,
                        LogPath how = LogPath::kWritten) {
     const std::uint64_t offset = log_->end_offset();
@@ -78,7 +81,7 @@ struct Applied {
 struct RecoveryRun {
   Result<RecoveryReport> report = RecoveryReport{};
   std::vector<Applied> applied;
-  std::vector<std::string> warnings;  // that it logged
+  std::vector<std::string> warnings;  // warnings that recovery logged
 
   Seqno last() const { return report.ok() ? report->last_seqno : 0; }
   std::string error() const { return report.ok() ? "ok" : report.error().ToString(); }

@@ -11,18 +11,21 @@
 namespace beachdb {
 namespace {
 
-// Claimed by an append that has run into unwritten blocks; small, so that PrewriteAhead soon takes
-// over again.
+// How much an append claims at a time when it reaches blocks that were not prewritten. The step is
+// small so that PrewriteAhead can soon take over again.
 constexpr std::uint64_t kClaimStep = 64u << 10;
-// Zeros written and synced at a time: what a commit that syncs beside it may have to wait for.
+// How many bytes of zeros are written and synced at a time. A concurrent synced commit may have to
+// wait for that much I/O.
 constexpr std::uint64_t kZeroStep = 256u << 10;
-// The bytes of a group up to which it is staged. A larger one would soon fill the stage, and be
-// copied twice for little.
+// The largest group that is staged, in bytes. A larger group would fill the stage quickly, and
+// would be copied twice for little gain.
 constexpr std::uint64_t kStagedMax = 16u << 10;
-// The bytes of a group from which on it is not copied: no second one of a huge value in memory.
+// Groups of at least this size are written without being copied, so that memory never holds a
+// second copy of a huge value.
 constexpr std::uint64_t kHugeMin = 4u << 20;
 
-// Best effort, on the way out with an error that matters more.
+// Removes a file and ignores any failure, because the caller is already returning a more important
+// error.
 void RemoveQuietly(FileSystem& fs, const std::string& path) {
   if (const Status removed = fs.RemoveFile(path); !removed.ok()) return;
 }
@@ -75,7 +78,7 @@ Result<std::unique_ptr<LogWriter>> LogWriter::Recycle(FileSystem& fs, const std:
   const auto prepare = [&]() -> Status {
     RETURN_IF_ERROR(log->OpenLanes(fs, OpenMode::kReadWrite, new_path));
     {
-      MutexLock lock(log->claim_mu_);  // costs nothing where the blocks are there already
+      MutexLock lock(log->claim_mu_);  // allocating blocks that already exist is cheap
       RETURN_IF_ERROR(log->Allocate(*log->appends_.file,
                                     std::max(old.allocated, RoundUpToLogPage(size.at_first))));
     }
@@ -98,21 +101,21 @@ Status LogWriter::OpenLanes(FileSystem& fs, OpenMode mode, const std::string& pa
   return OkStatus();
 }
 
-// A failed lookup proves nothing, so it counts as no.
+// If the existence check fails, this returns false, because the failure proves nothing.
 bool LogWriter::HasLostName(FileSystem& fs) const {
   if (counts_links_ && appends_.file->IsUnlinked()) return true;
   const Result<bool> exists = fs.Exists(path_);
   return exists.ok() && !*exists;
 }
 
-// Where the file cannot be mapped there is no stage, and every append is written.
+// If the file cannot be mapped, the log has no stage and every append uses a write call.
 void LogWriter::SetUpStage() {
   const auto mapping = appends_.file->Map(kLogDataStart);
   if (!mapping.ok()) return;
   stage_ =
       LogStage(*appends_.file, *mapping,
                StoresMayNeedRoom(path()) ? LogStage::Stores::kGuarded : LogStage::Stores::kPlain);
-  stage_.Clear();  // of what its former life has left there
+  stage_.Clear();  // a recycled file may have old staged records
 }
 
 Status LogWriter::WriteHeaderBlock(std::uint64_t created_micros, std::uint32_t features) {
@@ -156,7 +159,8 @@ Status LogWriter::Allocate(File& file, std::uint64_t size, const Consent& consen
   if (allocated.ok()) {
     allocated_.store(size, std::memory_order_release);
   } else if (const std::uint64_t before = allocated_.load(std::memory_order_relaxed); before > 0) {
-    // A part may have been granted: all that was left, which others need.
+    // The allocation may have partly succeeded and taken all the free space. Release it, because
+    // other files need it.
     static_cast<void>(file.Truncate(before));
   }
   return allocated;
@@ -261,19 +265,20 @@ Status LogWriter::Sync() {
 
 Status LogWriter::SyncLane(Lane& lane) {
   MutexLock lane_lock(lane.mu);
-  if (lane.file == nullptr) return OkStatus();  // closed: its records are durable in tables
+  if (lane.file == nullptr) return OkStatus();  // closed; its records are already in tables
   // FAILPOINT: wal_sync
   Status synced = SyncStep("wal_sync", [&] { return lane.file->Sync(); });
   if (synced.ok()) synced = ErrorPoint("wal_sync_error");  // FAILPOINT: wal_sync_error
   CrashPoint("wal_after_sync");                            // FAILPOINT: wal_after_sync
   if (!synced.ok()) {
     MutexLock lock(failure_mu_);
-    // Not the cause's own code: kNoSpace, as a thin volume says, would promise that the log is as
-    // it was and that room is all it takes.
+    // Always report kIoError. A sync can fail with kNoSpace, for example on a thin-provisioned
+    // volume, but that code would tell the caller that the log is intact and only needs free space.
     if (sync_failure_.ok()) sync_failure_ = Error(Code::kIoError, synced.error().message());
     sync_failed_.store(true, std::memory_order_release);
   }
-  // Another lane's failure counts here too: what it lost may be ours.
+  // A failed sync on the other descriptor fails this sync too, because the lost data may have been
+  // written through this one.
   return sync_failed_.load(std::memory_order_acquire) ? SyncFailure() : OkStatus();
 }
 
@@ -297,7 +302,7 @@ Status LogWriter::PrewriteAhead(const Consent& consent) {
       if (written.ok()) {
         written = Step("wal_prewrite", [&] { return zeros_.file->WriteZeros(begin, size); });
       }
-      // After an error the rest of the file is left as it is, for the appends to try.
+      // After an error, stop prewriting and leave the rest of the file to the appends.
       claimed_.store(written.ok() ? begin + size : capacity_, std::memory_order_release);
       RETURN_IF_ERROR(std::move(written));
     }

@@ -1,24 +1,26 @@
-// Appends batches to one log file.
+// Appends batches to one WAL file.
 //
-// The file grows in large steps, and its blocks are allocated before anything is appended to them
-// (Reserve), so that a full disk is met between two appends and leaves the log as it was. Its
-// blocks are also written before they are needed, since a sync that must also turn unwritten
-// extents into written ones takes half as long again: a recycled file is written all over, a new
-// one is kept some zeros ahead by PrewriteAhead, the more the longer it is, up to a few MiB.
+// The file grows in large steps, and Reserve allocates its blocks before anything is appended to
+// them. A full disk is therefore detected between appends and leaves the log unchanged. Blocks are
+// also written once before they are needed ("prewritten"), because a sync takes about 50% longer if
+// it must also convert unwritten extents. A recycled file has already been written. In a new file,
+// PrewriteAhead writes zeros ahead of the appends, by a distance that grows with the log up to a
+// few MiB.
 //
-// The first write into a page takes all of it, with zeros behind the records. A page that a
-// recycled file has, and the page cache has not (any more), would be read from the device before a
-// part of it is written. (Groups of several MiB may cause such a read or two.)
+// The first write to a page covers the whole page, with zeros after the records. Otherwise, a
+// partial write to a page of a recycled file that is not in the page cache would make the kernel
+// read that page from the device first. Groups of several MiB may still cause one or two such
+// reads.
 //
-// Thread safety: Reserve, Append and WriteStaged by one thread at a time. Sync, PrewriteAhead and
-// the readers of numbers from any thread, beside it and beside each other.
-// Lifetime: the file is closed by Close, or with the writer.
-// Limits: capacity() bytes, header included; ask HasRoom, then Reserve.
-// Errors: after a failed write nobody knows what stands behind the last append, so that error is
-// the answer of every later Append; what was appended before may still be synced. After a failed
-// sync nobody knows what the file holds at all: that error answers every later Append and Sync. In
-// both cases recovery may find records of the failed append, so their seqnos must not go to another
-// log before this one is obsolete.
+// Thread safety: only one thread at a time may call Reserve, Append and WriteStaged. Any thread may
+// call Sync, PrewriteAhead and the accessors, concurrently with appends and with each other.
+// Lifetime: Close or the destructor closes the file.
+// Limits: the log holds capacity() bytes, including the header. Check HasRoom, then call Reserve.
+// Errors: after a failed write, the bytes after the last successful append are unknown, so every
+// later Append returns that error. Earlier appends can still be synced. After a failed sync, the
+// contents of the whole file are unknown, so every later Append and Sync returns that error. In
+// both cases, recovery may find records of the failed append. Their seqnos must therefore not be
+// reused in another log until this log is obsolete.
 #pragma once
 
 #include <algorithm>
@@ -42,56 +44,64 @@ namespace beachdb {
 
 struct LogEntry {
   Seqno first_seqno = 0;
-  std::uint64_t applied_index = 0;  // 0: none
-  std::string_view batch;           // kv/batch_format.h, valid
+  std::uint64_t applied_index = 0;  // 0 if there is none
+  std::string_view batch;           // a valid encoded batch (kv/batch_format.h)
 };
 
-// How bytes get into the file. The two may be mixed: both go to the page cache and survive the
-// death of the process as soon as Append returns.
+// Selects how Append gets bytes into the file. The two methods can be mixed. With both, the data is
+// in the page cache, and so survives a process crash, as soon as Append returns.
 enum class LogPath : std::uint8_t {
-  kStaged,   // stores into the stage (wal/log_stage.h), and now and then a pwrite of all that is
-             // there: for commits that are not synced. Large ones, and all of them where files
-             // cannot be mapped, go the other way
-  kWritten,  // a pwrite: for commits that are
+  // For unsynced commits. Records are stored in the stage (wal/log_stage.h), and an occasional
+  // pwrite writes them out together. Large groups, and files that cannot be mapped, fall back to
+  // kWritten.
+  kStaged,
+  // For synced commits. Each append is one pwrite.
+  kWritten,
 };
 
-// Bytes, header included; rounded up to whole pages.
+// The sizes of a log in bytes, including the header. They are rounded up to whole pages.
 struct LogSize {
-  std::uint64_t capacity;             // where the log is full
-  std::uint64_t at_first = capacity;  // what is allocated when it is made
+  std::uint64_t capacity;             // size at which the log is full
+  std::uint64_t at_first = capacity;  // size allocated when the log is made
 };
 
-// What is known of a log that may become another one.
+// The facts about an obsolete log that Recycle needs.
 struct ReusableLog {
-  std::uint64_t written_through =
-      kLogDataStart;            // up to there its blocks were written on the device
-  bool synced = true;           // ever; or nobody knows
-  std::uint64_t allocated = 0;  // bytes of the file
+  // The blocks before this offset have been written on the device.
+  std::uint64_t written_through = kLogDataStart;
+  bool synced = true;           // true if the log was ever synced, or if that is unknown
+  std::uint64_t allocated = 0;  // size of the file in bytes
 };
 
 class LogWriter {
  public:
-  // Makes the file: allocated, header and the first kPrewriteBytes written, synced. Its name needs
-  // SyncDirectory. On an error no file is left behind. `features` are the incompatible features of
-  // its header.
+  // Creates a log and returns its writer. It allocates the file, writes zeros to the first
+  // kPrewriteBytes, writes the header and syncs. The caller must call SyncDirectory to make the
+  // name durable. After an error, no file is left behind. `features` are the incompatible feature
+  // bits for the header.
   static Result<std::unique_ptr<LogWriter>> Create(FileSystem& fs, const std::string& path,
                                                    const FileIdentity& identity, LogSize size,
                                                    std::uint64_t created_micros,
                                                    std::uint32_t features = 0);
 
-  // Turns the obsolete log `old_path` into the new log `new_path`; the names need SyncDirectory.
-  // Synced is the new header, and what the old log holds only if that was ever synced, so that the
-  // first sync of this one will not have to write it: nobody reads it again.
-  // REQUIRES: everything in the old log is durable in tables, and the MANIFEST says so.
+  // Turns the obsolete log `old_path` into the new log `new_path` and returns its writer. The
+  // caller must call SyncDirectory to make the rename durable.
+  //
+  // The new header is always synced. If the old log was ever synced, the rest of the file is synced
+  // too, so that the new log's first sync does not have to write the old data. Otherwise the old
+  // data is left unsynced, because it will never be read again.
   //
   // A crash at any step is harmless:
-  //   before the rename    the old name is below the MANIFEST's log number: obsolete
-  //   after it             a log whose header names another file and that holds no record of its
-  //                        own number: recovery sees that it was never used
-  //   header half written  the same: its checksum is wrong
-  //   rename not durable   the old name again, under a new header: still obsolete
-  //   old pages not synced older ones in their place, of whatever number: just as foreign
-  // The old records never pass for new ones: their checksums are bound to the old number.
+  //   - Before the rename, the file's number is below the MANIFEST's log number, so it is obsolete.
+  //   - After the rename, the header names another file and no record has the new number, so
+  //     recovery sees that the log was never used.
+  //   - If the header is half written, its checksum is wrong, and recovery concludes the same.
+  //   - If the rename is lost, the file has its old name and a new header, and is still obsolete.
+  //   - If old pages were never synced, even older ones may appear, which also belong to other
+  //   logs.
+  // Old records are never mistaken for new ones, because their checksums cover the old file number.
+  //
+  // REQUIRES: all of the old log's records are durable in tables, and the MANIFEST records that.
   static Result<std::unique_ptr<LogWriter>> Recycle(FileSystem& fs, const std::string& old_path,
                                                     const std::string& new_path,
                                                     const FileIdentity& identity, LogSize size,
@@ -102,87 +112,97 @@ class LogWriter {
   LogWriter(const LogWriter&) = delete;
   LogWriter& operator=(const LogWriter&) = delete;
 
-  // Whether batches of so many bytes in so many entries surely fit.
+  // Returns whether `entries` batches with a total of `batch_bytes_total` bytes are certain to fit
+  // within the log's capacity.
   bool HasRoom(std::size_t batch_bytes_total, std::size_t entries) const {
     return BytesNeeded(batch_bytes_total, entries) <= capacity_ - end_offset();
   }
-  // The capacity of a log that has room for them, and nothing else.
+  // Returns the capacity of a log that is just large enough for the given batches.
   static std::uint64_t CapacityFor(std::size_t batch_bytes_total, std::size_t entries) {
     return RoundUpToLogPage(kLogDataStart + BytesNeeded(batch_bytes_total, entries));
   }
 
-  // Whether the file is long enough for them; if not, Reserve will make it so long.
+  // Returns whether the file is already long enough for the given batches. If it is not, call
+  // Reserve.
   bool IsReserved(std::size_t batch_bytes_total, std::size_t entries) const {
     return end_offset() + BytesNeeded(batch_bytes_total, entries) <= allocated();
   }
-  // Asked when the file has become so long, whether it may stay so; an error undoes the step. Asked
-  // before, the answer might be out of date by the time the room is taken.
+  // A callback that decides whether the file may keep its new size. It is called after the file has
+  // grown, and an error shrinks the file again. If it were called before, its answer could be out
+  // of date by the time the space is allocated.
   using Consent = std::function<Status(std::uint64_t file_bytes)>;
-  // On a disk that is nearly full it becomes no longer than it must. kNoSpace: nothing has changed,
-  // and the call may be repeated. REQUIRES: HasRoom.
+  // Grows the file, if necessary, so that the given batches fit. On a nearly full disk, the file
+  // grows only as much as required. After kNoSpace, nothing has changed and the call can be
+  // retried.
+  // REQUIRES: HasRoom is true for these batches.
   Status Reserve(std::size_t batch_bytes_total, std::size_t entries, const Consent& consent = {})
       EXCLUDES(claim_mu_);
 
-  // Appends the entries, in order, as one record each. `durable_seqno`: every seqno up to it is
-  // known to be on stable storage now; recovery relies on it (docs/reference/formats/wal.md).
-  // REQUIRES: Reserve, if not all of the capacity was allocated at first; first seqnos are dense
-  // and above durable_seqno.
+  // Appends the entries in order, one record for each. The caller asserts that all seqnos up to
+  // `durable_seqno` are now on stable storage, and recovery relies on that
+  // (docs/reference/formats/wal.md).
+  // REQUIRES: Reserve was called, unless the whole capacity was allocated at the start. The
+  // entries' seqnos are consecutive and greater than `durable_seqno`.
   Status Append(std::span<const LogEntry> group, Seqno durable_seqno, LogPath how);
 
-  // Writes what is staged to its place, and makes room in the stage.
+  // Writes the staged records to their final offset and empties the stage.
   Status WriteStaged();
 
-  // Puts every append that returned before this call on stable storage. REQUIRES: the last one was
-  // written, or WriteStaged was called since, or there will be no other: what a sync finds in the
-  // stage is safe only until the stage is filled again.
+  // Makes every append that returned before this call durable.
+  // REQUIRES: the last append used LogPath::kWritten, or WriteStaged was called after it, or there
+  // will be no more appends. Records that are synced while in the stage stay durable only until new
+  // records overwrite the stage.
   Status Sync();
 
   // Returns true if the file is known to have been removed, renamed or replaced, so that recovery
-  // would not find it. For the appending thread.
+  // would not find it. Only the appending thread may call it.
   bool HasLostName(FileSystem& fs) const;
 
-  // Whether PrewriteAhead has work: synced commits are coming close to blocks never written.
+  // Returns whether PrewriteAhead should run, which is when synced commits are getting close to
+  // blocks that have never been written.
   bool needs_prewrite() const {
     const std::uint64_t claimed = claimed_.load(std::memory_order_relaxed);
     return claimed < capacity_ && synced_.load(std::memory_order_relaxed) &&
            claimed < end_offset() + PrewriteGoal() / 2;
   }
-  // Writes and syncs zeros ahead of the appends: as much as was appended, kPrewriteAhead bytes at
-  // most. For a background thread. An error of its own (not of a sync) only means that later syncs
-  // are slower.
+  // Writes and syncs zeros ahead of the appends. The distance equals the bytes appended so far, up
+  // to kPrewriteAhead. A background thread calls this. Unless the error comes from a sync, a
+  // failure only makes later syncs slower.
   Status PrewriteAhead(const Consent& consent = {});
 
-  // No zeros are written any more, also not by a PrewriteAhead that is still to come: the file may
-  // become another log. Returns what Recycle asks for.
+  // Stops all prewriting, including by later calls to PrewriteAhead, so that the file can be
+  // recycled. Returns the information that Recycle needs.
   ReusableLog Finish();
-  // Closes the file of an obsolete log, so that its removal frees its space at once. Waits for a
-  // running sync. Later syncs do nothing. REQUIRES: Finish, and no further append.
+  // Closes the file of an obsolete log, so that removing it frees its space immediately. It waits
+  // for a running sync, and later syncs do nothing.
+  // REQUIRES: Finish was called, and there will be no more appends.
   void Close();
 
   std::uint64_t number() const { return identity_.number; }
   const std::string& path() const { return path_; }
   std::uint64_t capacity() const { return capacity_; }
-  // Bytes of the file.
+  // Returns the current size of the file in bytes.
   std::uint64_t allocated() const { return allocated_.load(std::memory_order_acquire); }
-  // Where the next record goes.
+  // Returns the offset at which the next record will be written.
   std::uint64_t end_offset() const { return end_.load(std::memory_order_acquire); }
   std::uint64_t bytes_appended() const { return end_offset() - kLogDataStart; }
 
-  static constexpr std::uint64_t kPrewriteBytes = 1u << 20;  // by Create
+  static constexpr std::uint64_t kPrewriteBytes = 1u << 20;  // prewritten by Create
   static constexpr std::uint64_t kPrewriteAhead = 4u << 20;
 
  private:
-  // Appends and zeros are written beside each other, and synced so. Each of the two has an open
-  // file of its own, and who writes through one syncs through the same: the kernel reports a write
-  // error once per open file, and a network file system (NFS) perhaps to the one that wrote alone.
+  // An open descriptor of the log. Appends and prewriting run concurrently, and each writes and
+  // syncs through its own descriptor. The kernel reports a write error only once per open file, and
+  // NFS may report it only on the descriptor that did the write.
   struct Lane {
-    Mutex mu;  // held while it is synced, or two syncs would share one report
+    Mutex mu;  // held during a sync, because only one of two concurrent syncs would see an error
     std::unique_ptr<File> file;
   };
 
   LogWriter(const FileIdentity& identity, LogSize size, std::uint64_t written);
   void SetUpStage();
-  // Opens both, now: one that is opened after an error was reported elsewhere would not see it.
+  // Opens both descriptors up front. A descriptor that is opened after an error has been reported
+  // on another one would not see that error.
   Status OpenLanes(FileSystem& fs, OpenMode mode, const std::string& path);
   Status WriteHeaderBlock(std::uint64_t created_micros, std::uint32_t features);
   Status SyncHeader(bool alone) const;
@@ -192,7 +212,8 @@ class LogWriter {
            entries * (kRecordHeaderSize + kLogEntryHeaderSize + kRecordAlignment - 1);
   }
   std::uint64_t PrewriteGoal() const { return std::min(bytes_appended(), kPrewriteAhead); }
-  // Twice as long as now, so that the steps are few.
+  // Returns the size to grow to in order to reach `end`. The size normally doubles, so that the
+  // file grows in few steps.
   std::uint64_t GrownSize(std::uint64_t end) const {
     return std::max(RoundUpToLogPage(end), std::min(2 * allocated(), capacity_));
   }
@@ -213,27 +234,28 @@ class LogWriter {
   // OpenLanes sets these two.
   std::string path_;
   bool counts_links_ = false;  // some file systems report no links for any file
-  Lane appends_;               // its file is the appending thread's, but for syncs
+  Lane appends_;               // used only by the appending thread, except for syncs
   Lane zeros_;
 
-  // Owned by the appending thread.
+  // Only the appending thread uses these three fields.
   LogStage stage_;
   std::string scratch_;
   Status append_failure_;
 
-  // The end of the last append. Written by the appending thread.
+  // The offset after the last append. Only the appending thread writes it.
   std::atomic<std::uint64_t> end_{kLogDataStart};
 
-  // Below it the file belongs to appends; PrewriteAhead writes zeros only from it on, and moves it
-  // up behind them. It moves under claim_mu_, so an append that has caught up waits for the piece
-  // of zeros that is just being written, and no zeros are ever written over it.
+  // The bytes below claimed_ belong to appends. PrewriteAhead writes zeros only from claimed_ on,
+  // and then advances it past them. It changes only under claim_mu_. An append that catches up with
+  // the prewriting therefore waits for the current chunk of zeros, and zeros never overwrite a
+  // record.
   Mutex claim_mu_;
   std::atomic<std::uint64_t> claimed_;
-  std::atomic<std::uint64_t> allocated_{0};  // moves under claim_mu_, too
+  std::atomic<std::uint64_t> allocated_{0};  // also changes only under claim_mu_
 
-  const std::uint64_t written_at_first_;  // as ReusableLog::written_through
+  const std::uint64_t written_at_first_;  // initial value of ReusableLog::written_through
   std::atomic<bool> ever_synced_{false};
-  std::atomic<bool> synced_{false};  // since the last PrewriteAhead
+  std::atomic<bool> synced_{false};  // whether Sync was called since the last PrewriteAhead
 
   mutable Mutex failure_mu_;
   Status sync_failure_ GUARDED_BY(failure_mu_);

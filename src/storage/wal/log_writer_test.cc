@@ -18,7 +18,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// On the real file system, since that is where mappings and threads meet.
+// These tests use the real file system, because they exercise memory mappings and threads.
 class LogWriterTest : public ::testing::Test {
  protected:
   LogWriterTest() {
@@ -46,7 +46,8 @@ class LogWriterTest : public ::testing::Test {
     return log.Append(std::span(&entry, 1), durable, how);
   }
 
-  // Reads through another descriptor: what the kernel shows, whoever stored it.
+  // Returns the log's batches, read through a separate descriptor. This shows what the kernel has,
+  // whether it was written or stored through the mapping.
   std::vector<std::string> Batches(std::uint64_t number) {
     auto reader = LogReader::Open(faults_, Path(number), {kTestDatabase, number}).value();
     std::vector<std::string> batches;
@@ -112,7 +113,7 @@ TEST_F(LogWriterTest, StagedAppendsMakeOneWriteOfManyWhenTheStageIsFull) {
   EXPECT_EQ(Batches(3), want);
 }
 
-// What the page cache has lost of a recycled log must not be read for the sake of what is written.
+// A partial write to an uncached page of a recycled log would make the kernel read that page first.
 TEST_F(LogWriterTest, TheFirstWriteIntoAPageTakesAllOfIt) {
   auto log = Make(3);
   faults_.StartRecording();
@@ -193,7 +194,8 @@ TEST_F(LogWriterTest, ARecycledLogShowsNothingOfItsFormerLife) {
   EXPECT_TRUE(Batches(9).empty());
   std::vector<std::string> want;
   for (Seqno seqno = 101; seqno <= 150; ++seqno) {
-    // At the same offsets as the old records, so that a stale one follows every new one.
+    // The new records have the same offsets as the old ones, so each new record is directly
+    // followed by a stale one.
     want.push_back(TestBatch(seqno));
     ASSERT_TRUE(AppendOne(**again, seqno, 100, LogPath::kStaged).ok());
     ASSERT_EQ((*again)->bytes_appended(), want.size() * record);
@@ -300,7 +302,7 @@ TEST_F(LogWriterTest, AFullDiskIsMetBeforeAnAppendAndLeavesTheLogAsItWas) {
   EXPECT_EQ(Batches(3), want);
 }
 
-// The stage of a file that has two pages, and fails where it would need a third.
+// Provides a stage with guarded stores, on a file for which the test can make stores fail.
 class GuardedStageTest : public LogWriterTest {
  protected:
   GuardedStageTest() {
@@ -308,7 +310,7 @@ class GuardedStageTest : public LogWriterTest {
     EXPECT_TRUE(file_->Allocate(kLogDataStart).ok());
     stage_.emplace(*file_, file_->Map(kLogDataStart).value(), LogStage::Stores::kGuarded);
   }
-  // So many bytes behind those that are staged.
+  // Stages `size` more bytes.
   Status Add(std::uint64_t size) {
     std::fill_n(stage_->Next(), size, 'r');
     const std::uint64_t place = kLogDataStart + added_;
@@ -324,7 +326,8 @@ class GuardedStageTest : public LogWriterTest {
   std::uint64_t added_ = 0;
 };
 
-// As on a full file system that copies on write: the file has its blocks, and a page of it none.
+// Truncating the file makes stores to the mapping fail, as they do on a full copy-on-write file
+// system.
 TEST_F(GuardedStageTest, AStoreThatFindsNoRoomIsAnErrorAndNoSignal) {
   std::filesystem::resize_file(Path(3), kLogStageStart + 4096);
   faults_.Inject({.ops = {FileOp::kWrite}, .code = Code::kNoSpace});
@@ -332,7 +335,8 @@ TEST_F(GuardedStageTest, AStoreThatFindsNoRoomIsAnErrorAndNoSignal) {
   EXPECT_EQ(Add(4000).error().code(), Code::kNoSpace);
 }
 
-// A thread that blocks the signal of a store that fails must not store (io/guarded_copy.h).
+// A failed store raises a signal, so a thread that blocks that signal must not store to the mapping
+// (io/guarded_copy.h).
 TEST_F(GuardedStageTest, WhereAStoreIsRefusedACallDoesTheSame) {
   std::thread([&] {
     sigset_t all;
@@ -404,9 +408,9 @@ TEST_F(LogWriterTest, AFailedCreationLeavesNoFile) {
   }
 }
 
-// One thread appends by both paths, two sync, one prewrites: nothing appended is ever overwritten
-// with zeros, and every record is whole. The batches are made beforehand, so that the appends run
-// into the prewriter again and again. (TSan watches the rest.)
+// One thread appends by both methods, two threads sync, and one prewrites. Zeros must never
+// overwrite appended data, and every record must be intact. The batches are built in advance, so
+// that the appends repeatedly catch up with the prewriting. ThreadSanitizer checks for data races.
 TEST_F(LogWriterTest, AppendSyncAndPrewriteRunBesideEachOther) {
   constexpr std::size_t kValue = 12000;
   std::vector<std::string> batches;
