@@ -1,4 +1,5 @@
-// Sorted input straight into the tables of a database: no log, no memtable, no merging.
+// Bulk loading. A BulkLoad writes sorted input directly to table files, bypassing the write-ahead
+// log, the memtable and compaction.
 //
 //   auto load = db.NewBulkLoad();
 //   if (!load.ok()) return load.error();
@@ -7,16 +8,18 @@
 //   }
 //   return load->Commit();
 //
-// It is one write: until Commit nobody sees any of it, afterwards all of it, and it is durable. Its
-// place in the order of writes is that of Commit. The tables go as deep as nothing overlaps them:
-// where the range was empty, to the bottom, where they are never rewritten unless newer writes come
-// down to them.
+// The whole load is one atomic write that takes effect at Commit. Before that, readers see none of
+// it. Afterwards, all of it is visible and durable. The new tables are placed as deep in the LSM
+// tree as they can go without overlapping existing data. If the key range was empty, they go to the
+// bottom level, where they are rewritten only when newer writes are compacted into them.
 //
-// The tables are built on three threads, the caller's among them. Memory: five times the size of a
-// table, but at most five eighths of Options::memory_budget, beyond that budget.
+// The tables are built on three threads, including the caller's. A load uses memory in addition to
+// Options::memory_budget: five times the table size, but at most five eighths of that budget.
 //
-// Thread safety: none; loads of several threads run side by side, and beside readers and writers.
-// Lifetime: must be gone before its Db is closed (Db::Close: kBusy).
+// Thread safety: a BulkLoad is not thread-safe. Different threads may run separate loads at the
+// same time, concurrently with reads and writes.
+//
+// Lifetime: destroy a BulkLoad before you close its database, or Db::Close returns kBusy.
 #pragma once
 
 #include <cstdint>
@@ -30,20 +33,26 @@ namespace beachdb {
 class BulkLoadWriter;
 class Engine;
 
+// A bulk load in progress. Create one with Db::NewBulkLoad.
 class BulkLoad {
  public:
   BulkLoad(BulkLoad&&) noexcept;
   BulkLoad& operator=(BulkLoad&&) noexcept;
   BulkLoad(const BulkLoad&) = delete;
   BulkLoad& operator=(const BulkLoad&) = delete;
-  ~BulkLoad();  // without Commit: drops everything
+  ~BulkLoad();  // Discards all added entries unless Commit has succeeded.
 
-  // Copies both. kInvalidArgument: the key is not above the one before, or beyond the limits. Those
-  // of the file system may come some calls late. After an error every later call returns it.
+  // Adds an entry, copying the key and the value. Returns kInvalidArgument if the key is not
+  // greater than the previous key, or if the key or the value exceeds the size limits. Tables are
+  // written in the background, so a file system error may be reported by a later call. After an
+  // error, every later call returns the same error.
   Status Add(std::string_view key, std::string_view value);
-  // Once. Without entries it does nothing.
+
+  // Makes all added entries visible and durable. Call it only once. It does nothing if no entries
+  // were added.
   Status Commit();
 
+  // Returns the number of entries added so far.
   std::uint64_t entries() const;
 
  private:

@@ -1,16 +1,20 @@
-// A connection to `beachd`, in its native protocol. A library of its own: beachdb::client.
+// A C++ client for the `beachd` server, using the server's native protocol. It is a separate
+// library, with the CMake target beachdb::client.
 //
 //   auto client = Client::Connect("localhost:6379");
 //   if (!client.ok()) return client.error();
 //   if (auto put = client->Put("conch", "spiral"); !put.ok()) return put;
 //   auto value = client->Get("conch");  // Result<std::optional<std::string>>
 //
-// A write has one of three outcomes: ok, and it is durable; kIoError, and nobody knows whether it
-// was applied (IsUnknown); any other error, and it was not. The client connects again by itself,
-// and repeats only what is safe: reads, and what was refused or never sent.
+// A write has one of three outcomes. If it returns ok, it was applied, and is durable unless you
+// passed Durability::kBuffered. If it returns kIoError, it may or may not have been applied (see
+// Client::IsUnknown). If it returns any other error, it was not applied. The client reconnects
+// automatically. It retries only requests that are safe to repeat: reads, requests that the server
+// rejected, and requests that were never sent.
 //
-// Thread safety: none; one client for each thread. Lifetime: outlives its scans, and is not moved
-// while one lives.
+// Thread safety: a Client is not thread-safe. Use one client per thread.
+//
+// Lifetime: a Client must outlive its scans, and must not be moved while one of them exists.
 #pragma once
 
 #include <cstddef>
@@ -33,33 +37,41 @@ class Network;
 }
 class ClientLink;
 
+// Options for Client::Connect.
 struct ClientOptions {
   std::string user = "default";
-  std::string password = {};  // empty: no login
-  int database = 0;           // 0 to 15
-  // How long a request may take. 0: as long as the server lets it, which has no end for
-  // compactions, backups and the like.
+  std::string password = {};  // if empty, the client does not authenticate
+  int database = 0;           // the number of the logical database, from 0 to 15
+  // The timeout of a request, in milliseconds. If it is 0, the server's own limit applies, and
+  // long-running commands such as compactions and backups have no timeout.
   std::uint32_t deadline_ms = 30'000;
-  // How often what is safe is tried again, after pauses that double from 20 ms.
+  // The maximum number of retries of a request that is safe to repeat. The delay between attempts
+  // starts at 20 ms and doubles each time.
   int retries = 5;
 
+  // If true, the connection is encrypted with TLS.
   bool tls = false;
-  std::string tls_ca = {};  // PEM: who has signed the server's certificate; empty: the system knows
-  std::string tls_cert = {};  // PEM, with tls_key: for a server that asks for one
+  // The PEM file of the certificate authority that signed the server's certificate. If it is empty,
+  // the system's trusted certificates are used.
+  std::string tls_ca = {};
+  // The PEM files of the client's certificate and private key, for servers that require them.
+  std::string tls_cert = {};
   std::string tls_key = {};
 
-  net::Network* network = nullptr;  // for the project's own tests, as Options::environment
+  net::Network* network = nullptr;  // This field is for BeachDB's own tests. Leave it as nullptr.
 };
 
-// What the server says to a request: an error, a number, bytes, a list, or none of them (null).
+// The server's reply to a request. It is an error, an integer, a byte string or a list. If it is
+// none of these, the reply is null.
 struct Answer {
   Status status;
   std::optional<std::int64_t> integer;
   std::optional<std::string> bytes;
-  std::vector<Answer> items;  // of a map: names and values in turn
+  std::vector<Answer> items;  // the elements of a list; for a map, alternating names and values
 };
 
-// The records of a range at one state, fetched a page at a time as they are asked for.
+// Iterates over a range of keys in one consistent state of the database. The records are fetched
+// from the server one page at a time, as they are needed.
 //
 //   auto scan = client.Scan({.prefix = "co"});
 //   for (; scan.Valid(); scan.Next()) use(scan.key(), scan.value());
@@ -69,7 +81,8 @@ class ClientScan {
   ClientScan(ClientScan&& other) noexcept;
   ~ClientScan();
 
-  // As those of Iterator. It does not outlast its connection: status() says so then.
+  // These methods work like those of Iterator. If the connection is lost, the scan becomes invalid
+  // and status() returns an error.
   bool Valid() const { return at_ < page_.size(); }
   void Next();
   std::string_view key() const;
@@ -83,7 +96,7 @@ class ClientScan {
   void Fetch();
 
   ClientLink& link_;
-  std::string id_;  // empty: the server has closed it
+  std::string id_;  // the server's id for this scan; empty after the server has closed it
   std::uint64_t connection_;
   std::size_t page_size_ = 64;
   std::vector<Answer> page_;
@@ -91,8 +104,9 @@ class ClientScan {
   Status status_;
 };
 
+// Options for Client::Scan. The bounds have the same meaning as in ScanOptions.
 struct ClientScanOptions {
-  std::string_view lower = {};  // as in ScanOptions
+  std::string_view lower = {};
   std::string_view upper = {};
   std::string_view prefix = {};
   bool reverse = false;
@@ -100,16 +114,18 @@ struct ClientScanOptions {
 
 class Client {
  public:
+  // A list of keys, or a command name followed by its arguments.
   using Words = std::vector<std::string_view>;
 
-  // `address`: HOST:PORT, or the path of a Unix socket. Returns kBusy if no server answers, and
-  // kNotSupported if the peer is a Redis or an HTTP server.
+  // Connects to the server at `address`, which is HOST:PORT or the path of a Unix socket. Returns
+  // kBusy if no server answers, and kNotSupported if the peer is a Redis server or an HTTP server.
   static Result<Client> Connect(const std::string& address, const ClientOptions& options = {});
   Client(Client&&) noexcept;
   Client& operator=(Client&&) noexcept;
   ~Client();
 
-  // As those of Db. A batch may have RequireAbsent and RequireEqual.
+  // These methods work like the Db methods with the same names. A batch may contain the
+  // preconditions RequireAbsent and RequireEqual.
   Result<std::optional<std::string>> Get(std::string_view key);
   Result<std::vector<std::optional<std::string>>> MultiGet(const Words& keys);
   Status Put(std::string_view key, std::string_view value,
@@ -118,23 +134,30 @@ class Client {
   Status DeleteRange(std::string_view begin, std::string_view end,
                      Durability durability = Durability::kSync);
   Status Write(const WriteBatch& batch, Durability durability = Durability::kSync);
+
+  // Starts a scan, positioned at the first record of the range, or at the last one if
+  // options.reverse is set. Errors are reported by ClientScan::status().
   ClientScan Scan(const ClientScanOptions& options = {});
 
-  // An optimistic transaction: watch, read, commit. kConflict: a watched key was written or has
-  // ended meanwhile, or the connection was lost; nothing was written. Commit ends the watch.
+  // Watch and Commit implement optimistic transactions. Call Watch on the keys, read them, and then
+  // call Commit with the writes. Commit returns kConflict and writes nothing if a watched key was
+  // modified or has expired, or if the connection was lost after Watch. Commit clears all watches.
   Status Watch(const Words& keys);
   Status Commit(const WriteBatch& batch, Durability durability = Durability::kSync);
 
-  // Any verb of docs/reference/resp.md: {"INCR", "visits"}, {"BEACH.EXPLAIN", "GET", "conch"}. What
-  // a verb changes of the connection (SELECT, MULTI) is lost with it: use ClientOptions, and
-  // Pipeline.
+  // Sends any command listed in docs/reference/resp.md, such as {"INCR", "visits"} or
+  // {"BEACH.EXPLAIN", "GET", "conch"}, and returns the reply. Connection state is lost when the
+  // client reconnects, so use ClientOptions::database instead of SELECT, and send MULTI and EXEC in
+  // one Pipeline call.
   Answer Call(const Words& words, Durability durability = Durability::kSync);
-  // All are sent before an answer is awaited, and run in their order: writes share their syncs.
-  // None is repeated.
+
+  // Sends all `requests` before waiting for any reply, and returns the replies in the same order.
+  // The server executes the requests in order, and their writes share syncs. The requests are never
+  // retried.
   std::vector<Answer> Pipeline(std::span<const Words> requests,
                                Durability durability = Durability::kSync);
 
-  // Whether a write that ended so may have been applied.
+  // Returns true if a write that failed with `status` may have been applied anyway.
   static bool IsUnknown(const Status& status) {
     return !status.ok() && status.error().code() == Code::kIoError;
   }
@@ -143,7 +166,8 @@ class Client {
   explicit Client(std::unique_ptr<ClientLink> link);
 
   std::unique_ptr<ClientLink> link_;
-  std::optional<std::uint64_t> watching_on_;  // the number of a connection
+  // the number of the connection on which Watch was called
+  std::optional<std::uint64_t> watching_on_;
 };
 
 }  // namespace beachdb

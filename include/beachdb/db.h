@@ -1,28 +1,35 @@
-// An ordered, durable key-value store in one directory.
+// The main header of BeachDB: an ordered, durable key-value store that lives in one directory.
 //
 //   auto db = Db::Open("/data/shells");
 //   if (!db.ok()) return db.error();
 //   if (auto put = db->Put("conch", "spiral"); !put.ok()) return put;
 //   auto value = db->Get("conch");  // Result<std::optional<std::string>>
 //
-// Keys and values are byte strings; order is lexicographic by unsigned byte.
+// Keys and values are arbitrary byte strings. Keys are sorted lexicographically by unsigned byte.
+// The size limits are at the end of options.h. In these headers, a "table" is an SSTable (a sorted,
+// immutable file), and a "seqno" is the sequence number that every written operation gets.
 //
-// Thread safety: every method may be called from any thread, at any time between Open and Close.
-// Writes are a total order, the same for readers, the log and recovery. Readers never wait for
-// writers.
-// Lifetime: one process per directory (a second one gets kBusy, which names the holder, and may
-// still OpenReadOnly). Iterators, snapshots, bulk loads and pinned values must be gone before
-// Close.
-// Forks: a database belongs to the process that opened it. In a child process made by fork(2) every
-// call on an inherited handle, read-only ones included, returns kShutDown; closing or destroying
-// one there does nothing to the database. So fork first and open then: a child opens databases of
-// its own, or what the parent has open by OpenReadOnly. POSIX promises to the child of a process
-// with threads no more than async-signal-safe calls; BeachDB and glibc work there nevertheless,
-// other libraries may not (docs/reference/requirements.md). A function of yours that the database
-// calls (listener, log, clock, progress) may fork, but must not return in the child. Errors: values
-// (result.h). After a failed sync the database is read-only until it is reopened: writes return
-// kShutDown with the cause, reads go on. With a full disk writes return kNoSpace and resume by
-// themselves when there is space again.
+// Thread safety: a Db is thread-safe. Any thread may call any method between Open and Close. All
+// writes are committed in one total order, which is the same for readers, the write-ahead log (WAL)
+// and recovery. Readers never wait for writers.
+//
+// Lifetime: only one Db at a time can open a directory for writing. A second Open fails with kBusy
+// and names the process that holds the lock, but OpenReadOnly still works. Destroy all iterators,
+// snapshots, bulk loads and pinned values before you close the database.
+//
+// Errors: methods return errors as values (see result.h). After a failed sync, the database is
+// read-only until it is reopened: reads continue to work, and writes return kShutDown with the
+// original cause. When the disk is full, writes return kNoSpace. They succeed again as soon as
+// there is free space, without reopening.
+//
+// Forking: a database belongs to the process that opened it. In a child created by fork(2), every
+// call on an inherited handle returns kShutDown, even if the handle is read-only. Closing or
+// destroying the handle in the child does not affect the database. So fork first and open
+// afterwards: a child may open its own databases, and may use OpenReadOnly on a database that its
+// parent has open. POSIX allows the child of a multithreaded process to make only async-signal-safe
+// calls. BeachDB and glibc work in such a child anyway, but other libraries may not (see
+// docs/reference/requirements.md). A callback that the database invokes (listener, log, clock or
+// progress) may fork, but must not return in the child.
 #pragma once
 
 #include <cstdint>
@@ -52,12 +59,15 @@ namespace beachdb {
 class Engine;
 class PinnedTables;
 
-// A value read without a copy or an allocation: a view of the engine's own memory, which stays put
-// as long as this handle lives. Move-only. Must be gone before the Db is closed (Db::Close: kBusy).
+// A value that was read without copying or allocating. It points into the database's own memory,
+// which stays valid for as long as this object exists. The class is move-only. Destroy it before
+// you close the database, or Db::Close returns kBusy.
 class PinnedValue {
  public:
   using Release = void (*)(void* owner);
-  // For the engine: `release(owner)` unpins; nullptr where there is nothing to unpin.
+
+  // Only the engine calls this constructor. The destructor calls `release(owner)` to unpin the
+  // memory. `release` is nullptr if there is nothing to unpin.
   PinnedValue(std::string_view view, void* owner, Release release)
       : view_(view), owner_(owner), release_(release) {}
   PinnedValue(PinnedValue&& other) noexcept
@@ -72,7 +82,9 @@ class PinnedValue {
   }
   PinnedValue(const PinnedValue&) = delete;
   PinnedValue& operator=(const PinnedValue&) = delete;
-// An optional one that is empty has no members: GCC 12 warns its user of them.
+
+// GCC 12 wrongly warns about uninitialized members when an empty std::optional<PinnedValue> is
+// destroyed.
 #if defined(__GNUC__) && !defined(__clang__)
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
@@ -84,6 +96,7 @@ class PinnedValue {
 #pragma GCC diagnostic pop
 #endif
 
+  // Returns the value. The view is valid until this object is destroyed or moved from.
   std::string_view view() const { return view_; }
 
  private:
@@ -92,141 +105,205 @@ class PinnedValue {
   Release release_;
 };
 
-// One batch of Db::WriteMany.
+// The input and the result of one batch in a call to Db::WriteMany.
 struct BatchWrite {
-  const WriteBatch* batch = nullptr;  // unchanged; may be reused afterwards
-  WriteOptions options = {};          // durability and applied index of this one
-  Status result = {};                 // set by the call
+  const WriteBatch* batch = nullptr;  // not modified, so it can be reused after the call
+  WriteOptions options = {};          // durability and applied index of this batch
+  Status result = {};                 // set by WriteMany
 };
 
-// One key of Db::LookupMany. All but the key is set by the call.
+// The input and the result of one key in a call to Db::LookupMany. The caller sets `key`, and the
+// call sets the other fields.
 struct KeyLookup {
   std::string_view key;
-  Status status = {};                     // not ok: nothing is known of this key
-  std::optional<PinnedValue> value = {};  // empty: it has none
-  std::uint64_t expires_at_ms = 0;        // as Iterator::expires_at_ms
+  Status status = {};                     // an error if this key could not be read
+  std::optional<PinnedValue> value = {};  // empty if the key does not exist
+  std::uint64_t expires_at_ms = 0;        // expiry time in milliseconds; 0 if there is no TTL
 };
 
-// How thoroughly Db::Verify looks.
+// Selects how thoroughly Db::Verify checks the database.
 enum class VerifyDepth : std::uint8_t {
-  kFiles,  // every file by itself, and against what the manifest says of it
-  kTree,   // the tables against each other, too: reads each of them a second time
+  kFiles,  // Checks each file on its own, and compares it with its entry in the manifest.
+  // Also checks that the tables are consistent with each other. This reads every table twice.
+  kTree,
 };
 
 struct VerifyOptions {
   VerifyDepth depth = VerifyDepth::kFiles;
-  // Hears, a table at a time, how many bytes are done and how many there are; called by the thread
-  // that called Verify. Empty: nobody wants to know.
+
+  // An optional progress callback. Verify calls it on the calling thread, once per table, with the
+  // bytes checked so far (`done`) and the total bytes to check (`whole`).
   std::function<void(std::uint64_t done, std::uint64_t whole)> progress = {};
 };
 
+// The result of Db::Verify. The counters say how much data was checked.
 struct VerifyReport {
   std::uint64_t files = 0;
   std::uint64_t bytes = 0;
   std::uint64_t blocks = 0;
   std::uint64_t entries = 0;
-  std::vector<std::string> problems;  // file, offset, expected, found; empty: all is well
+
+  // One message per problem, with the file, the offset, and the expected and actual values. The
+  // list is empty if the database is intact.
+  std::vector<std::string> problems;
 };
 
-// What becomes of a file that is taken in.
+// Selects what Db::Ingest does with the source files.
 enum class IngestMode : std::uint8_t {
-  kCopy,  // it stays as it is
-  // It loses its name. It is not copied where the database can give it one of its own, and nobody
-  // has it under a third.
+  kCopy,  // Copies each file, and leaves the source unchanged.
+  // Removes each source file after it is ingested. The file is hard-linked into the database
+  // instead of copied if that is possible and the file has no other hard links.
   kMove,
 };
 
+// A handle to an open database. The class is move-only.
 class Db {
  public:
-  // Opens the database in `directory`, which is created if it is missing (Options). Recovers
-  // whatever a crash left; the same bytes always recover to the same state. The database stays in
-  // that directory, whatever becomes of its name and of the working directory. Files of others
-  // there are left alone.
+  // Opens the database in `directory` for reading and writing. By default, a missing directory or
+  // database is created (see Options::create_if_missing).
+  //
+  // If the database was not closed cleanly, Open recovers it. Recovery is deterministic: the same
+  // files always recover to the same state. The database keeps using the same directory even if the
+  // directory is renamed or the working directory changes. Unrelated files in the directory are
+  // left alone.
+  //
+  // Returns kBusy if the database is already open for writing, kInvalidArgument if an option is out
+  // of range, kCorruption if its files are damaged, and kNotSupported if they have a newer format.
   static Result<Db> Open(const std::string& directory, const Options& options = {});
-  // Opens what is in `directory` at this moment for reading, beside a process that writes to it or
-  // without one: takes no lock, changes nothing there, recovers in memory what is only in logs.
-  // Shows one state for as long as it lives: at least every write that the writer's own log had
-  // acknowledged before this call, and of the later ones none, or the first so many. Of
-  // LogOwner::kCaller: what is in tables. Keeps the files of all its tables open, and so their
-  // space in use. Calls that would change something return kInvalidArgument.
-  // create_if_missing and error_if_exists mean nothing here. kInvalidArgument: no database.
+
+  // Opens a read-only view of the current state of the database in `directory`. Another process may
+  // be writing to the database at the same time. This call takes no lock and modifies no files; it
+  // replays the WAL in memory.
+  //
+  // The view never changes. It contains every write that was acknowledged before this call, and
+  // possibly a prefix of the later writes. If the writer uses LogOwner::kCaller, there is no WAL,
+  // so the view contains only the data that has been flushed to tables. The handle keeps all of its
+  // table files open, so their disk space is not freed until it is closed.
+  //
+  // Methods that would modify the database return kInvalidArgument on this handle. The options
+  // create_if_missing and error_if_exists are ignored. Returns kInvalidArgument if the directory
+  // holds no database, and kBusy if a concurrent writer kept replacing the files during every
+  // attempt to read them.
   static Result<Db> OpenReadOnly(const std::string& directory, const Options& options = {});
 
   Db(Db&&) noexcept;
   Db& operator=(Db&&) noexcept;
   Db(const Db&) = delete;
   Db& operator=(const Db&) = delete;
-  ~Db();  // closes; call Close() to learn whether that went well
 
-  // Writes. Each returns once the write is as durable as `options` asks and visible to every later
-  // read of every thread.
+  // Closes the database if it is still open, and prints any error to stderr. Call Close() first if
+  // you need to handle that error.
+  ~Db();
+
+  // Sets `key` to `value`, replacing any earlier value. Returns kInvalidArgument if the key is
+  // empty, or if the key or the value is too large.
+  //
+  // Like every write method, Put returns after the write is as durable as `options` requests and is
+  // visible to all later reads on every thread.
   Status Put(std::string_view key, std::string_view value, const WriteOptions& options = {});
+
+  // Deletes `key`. It is not an error if the key does not exist.
   Status Delete(std::string_view key, const WriteOptions& options = {});
-  // Deletes every key in [begin, end): one write, whatever they are. kInvalidArgument: begin is not
-  // below end. Space comes back as compactions meet it; tables that lie in the range as a whole are
-  // dropped without being read.
+
+  // Deletes every key in [begin, end). This writes a single record, however many keys the range
+  // holds. Returns kInvalidArgument unless both bounds are valid keys and `begin` is less than
+  // `end`. Later compactions reclaim the disk space. They drop tables that are entirely inside the
+  // range without reading them.
   Status DeleteRange(std::string_view begin, std::string_view end,
                      const WriteOptions& options = {});
-  // A put that ends by itself: see WriteBatch::PutExpiring.
+
+  // Sets `key` to `value` with a TTL. `expires_at` is an absolute time in seconds on the database's
+  // clock, or 0 for no expiry. See WriteBatch::PutExpiring.
   Status PutExpiring(std::string_view key, std::string_view value, std::uint64_t expires_at,
                      const WriteOptions& options = {});
+
+  // Works like PutExpiring, but takes the expiry time in milliseconds.
   Status PutExpiringMs(std::string_view key, std::string_view value, std::uint64_t expires_at_ms,
                        const WriteOptions& options = {});
-  // All of the batch or none of it. The batch is unchanged and may be reused. kConflict: one of its
-  // preconditions does not hold; nothing was written.
+
+  // Applies `batch` atomically. The batch is not modified and can be reused. Returns kConflict and
+  // writes nothing if one of the batch's preconditions does not hold.
   Status Write(const WriteBatch& batch, const WriteOptions& options = {});
-  // Commits the batches in this order, as if each had a thread of its own that called Write: atomic
-  // for itself, with preconditions that see the ones before it. One log write, and one sync if any
-  // asks for it, for which all of them wait.
+
+  // Commits several batches in the given order, and stores the outcome of each in its `result`
+  // field. Each batch is atomic on its own, as if it were passed to Write, and its preconditions
+  // see the effects of the batches before it. The batches share one WAL write. If any batch asks
+  // for a sync, they also share one sync, and all of them wait for it.
   //
-  // After kIoError or kShutDown a batch may be there when the database is opened again. After any
-  // other error it is not applied. An I/O error before the batch reached the log, such as a lack of
-  // file descriptors, is reported as kBusy, and the batch may be retried.
+  // If a batch fails with kIoError or kShutDown, its outcome is unknown: it may be present after
+  // the database is reopened. After any other error, the batch was not applied. An I/O error that
+  // occurs before the batch reaches the WAL, such as running out of file descriptors, is reported
+  // as kBusy, and the batch may be retried.
   //
-  // A refused batch stops no other, with one exception: if it has an applied index and its error is
-  // neither kConflict nor kInvalidArgument, every later batch with an index fails, too.
+  // A failed batch does not affect the others, with one exception. If it has an applied index and
+  // its error is neither kConflict nor kInvalidArgument, every later batch that has an applied
+  // index also fails.
   void WriteMany(std::span<BatchWrite> writes);
 
-  // Reads. Absent: an empty optional (false for the copying form).
+  // Returns a copy of the value of `key`, or an empty optional if the key does not exist or has
+  // expired. A read sees every write that was acknowledged before the read began, unless `options`
+  // names an older snapshot. Returns kInvalidArgument if the key is empty or too long, and
+  // kCorruption or kIoError if a table cannot be read.
   Result<std::optional<std::string>> Get(std::string_view key,
                                          const ReadOptions& options = {}) const;
-  // Copies into the caller's buffer: no allocation once it is large enough.
+
+  // Copies the value of `key` into `*value` and returns true. Returns false and leaves `*value`
+  // unchanged if the key does not exist. Reusing one string for many calls avoids allocations.
   Result<bool> Get(std::string_view key, std::string* value, const ReadOptions& options = {}) const;
-  // A view instead of a copy.
+
+  // Works like Get, but returns a PinnedValue that points into the database's memory instead of a
+  // copy.
   Result<std::optional<PinnedValue>> GetPinned(std::string_view key,
                                                const ReadOptions& options = {}) const;
-  // All keys at one state; the answers stand in the order of the keys. Faster than as many gets:
-  // their cache misses overlap, and so do their reads from the device. A key that cannot be read
-  // fails the call.
+
+  // Reads all `keys` from one consistent state, and returns their values in the same order. A key
+  // that does not exist yields an empty optional. This is faster than calling Get for each key,
+  // because the CPU cache misses and the disk reads of different keys overlap. If any key cannot be
+  // read, the whole call fails.
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
                                                            const ReadOptions& options = {}) const;
   Result<std::vector<std::optional<std::string>>> MultiGet(
       std::initializer_list<std::string_view> keys, const ReadOptions& options = {}) const {
     return MultiGet(std::span(keys.begin(), keys.size()), options);
   }
-  // MultiGet for servers: the values pinned and with their ends, a status for each key, and, if it
-  // is asked to, without a wait for the device.
+
+  // Reads many keys from one consistent state, like MultiGet, but is designed for servers. It pins
+  // the values instead of copying them, and reports an expiry time and a separate status for each
+  // key. With LookupOptions::memory_only, it never waits for the disk.
   void LookupMany(std::span<KeyLookup> lookups, const LookupOptions& options = {}) const;
-  // Runs LookupMany with a limit on its cost, and returns the bytes that it read from files plus
-  // the bytes that it decompressed. A key whose block would take that sum above `load_bytes_max`
-  // gets kBusy. TTLs are judged by `now_ms`, or by the database's clock if `now_ms` is 0. A value
-  // that has expired by the database's clock may be gone whatever `now_ms` is.
+
+  // Runs LookupMany with a limit on its cost. Returns that cost, which is the number of bytes read
+  // from files plus the number of bytes decompressed. A key gets the status kBusy if loading its
+  // block would raise the cost above `load_bytes_max`.
+  //
+  // Expiry times are compared with `now_ms`, or with the database's clock if `now_ms` is 0. A value
+  // that has expired according to the database's clock may already have been removed, even if
+  // `now_ms` is earlier.
   std::uint64_t LookupBounded(std::span<KeyLookup> lookups, const LookupOptions& options,
                               std::uint64_t load_bytes_max, std::uint64_t now_ms) const;
 
-  // Never fails: an error while reading shows in the iterator's status().
+  // Returns an iterator over the keys within the bounds in `options`. The iterator is not
+  // positioned yet, so call one of its seek methods first. This call never fails; errors are
+  // reported by Iterator::status().
   Iterator NewIterator(const ScanOptions& options = {}) const;
-  // The same with IteratorOptions, or with a list of their values.
+
+  // This overload accepts IteratorOptions, or a braced list of the fields of IteratorOptions.
   template <typename Values = IteratorOptions>
   Iterator NewIterator(const Values& options) const {
     return NewIterator(ScanOptions(options));
   }
+
+  // Returns a snapshot of the current state. Pass it in ReadOptions or ScanOptions to read that
+  // state later. See snapshot.h.
   Snapshot GetSnapshot() const;
 
-  // A get, and how it came to its answer (explain.h): every place that it asked or had no need to
-  // ask, the block that it searched, and the time that each took. Counts as a get.
+  // Reads `key` like Get, and returns a trace of the lookup (see explain.h). The trace lists every
+  // memtable and table that was searched or skipped, the block that was searched, and the time of
+  // each step. The call counts as a get in Stats.
   Result<GetExplanation> Explain(std::string_view key, const ReadOptions& options = {}) const;
-  // A scan of what `options` show, and what it had to touch: at most `limit` records (0: all).
+
+  // Scans the keys within the bounds in `options`, and returns a trace of the work that the scan
+  // did. The scan stops after `limit` records, or at the end of the range if `limit` is 0.
   Result<ScanExplanation> ExplainScan(const ScanOptions& options = {},
                                       ScanOrder order = ScanOrder::kForward,
                                       std::uint64_t limit = 0) const;
@@ -235,74 +312,113 @@ class Db {
                                       std::uint64_t limit = 0) const {
     return ExplainScan(ScanOptions(options), order, limit);
   }
-  // Every version of the key that is still held, in memory and in each table, newest place first:
-  // also those that no reader can see any more and no merge has dropped yet.
+
+  // Returns every version of `key` that is still stored, starting with the memtables and ending
+  // with the deepest level. This includes versions that no reader can see any more but that
+  // compaction has not removed yet.
   Result<std::vector<KeyVersion>> History(std::string_view key) const;
 
-  // The clock by which puts with an end are judged: seconds, in any era; it must not go back. Empty
-  // (the default): wall time, seconds since 1970. Replicas that must agree set one that goes by
-  // their log, right after Open, and moves on between two writes. Readers go by it at once,
-  // snapshots too; an iterator reads it once. Compactions remove what has ended by it for good,
-  // once anybody has used it. Called from any thread; must not call back into this database.
+  // Replaces the clock that decides when values with a TTL expire. The function returns seconds
+  // since any epoch you choose, and its result must never decrease. An empty function selects the
+  // default, which is the system time in seconds since 1970.
+  //
+  // Reads use the new clock immediately, including reads from snapshots. An iterator reads the
+  // clock only once. Compactions remove expired values permanently, but only after the clock has
+  // first been used, which means that it was set, or that a value with a TTL was written or read.
+  //
+  // Replicas that must agree with each other should set a clock immediately after Open, derive its
+  // time from the replicated log, and advance it only between two writes.
+  //
+  // The database may call the function from any thread. The function must not call back into this
+  // database.
   Status SetClock(std::function<std::uint64_t()> seconds);
-  // The same with a clock that says milliseconds. One that says seconds stands at their beginning.
+
+  // Works like SetClock, but the function returns milliseconds. With a clock in seconds, TTLs in
+  // milliseconds are compared with the start of the current second.
   Status SetClockMs(std::function<std::uint64_t()> milliseconds);
 
-  // Makes every write that was acknowledged before this call durable: with LogOwner::kCaller, where
-  // there is no log to sync, as Flush does.
+  // Syncs the WAL, which makes every write that was acknowledged before this call durable. With
+  // LogOwner::kCaller there is no WAL, so this method calls Flush instead.
   Status SyncWal();
-  // Writes the memtable into a table; returns when it and every earlier one are there.
+
+  // Writes the active memtable to a table. Returns after that memtable and all older ones have been
+  // flushed.
   Status Flush();
-  // Merges everything in [from, to] down to the deepest level that holds any of it: tombstones, old
-  // versions that no snapshot needs and values that have ended are gone afterwards. Empty: no bound
-  // on that side. What others write meanwhile is not waited for.
+
+  // Compacts all keys in [from, to] down to the deepest level that holds any of them, and returns
+  // when that is done. This removes tombstones, expired values, and old versions that no snapshot
+  // needs. An empty `from` or `to` means that the range is unbounded on that side. The call does
+  // not wait to compact data that other threads write in the meantime. Returns kInvalidArgument if
+  // `to` is less than `from`.
   Status CompactRange(std::string_view from = {}, std::string_view to = {});
 
-  // A second database in `directory` (which does not exist yet, or is empty), holding at least
-  // everything that was acknowledged before this call; durable when it returns. Its tables are hard
-  // links, so it costs a flush and hardly any space, and must be on the same file system. Writers
-  // and readers go on meanwhile. It opens like any database; neither of the two ever touches the
-  // other. kInvalidArgument: the directory holds something.
+  // Creates a checkpoint, which is an independent copy of the database, in `directory`. The copy
+  // holds at least every write that was acknowledged before this call, and is durable when the call
+  // returns. Reads and writes may continue during the call.
+  //
+  // The checkpoint's tables are hard links, so it costs one flush and almost no disk space, but
+  // `directory` must be on the same file system. Open the checkpoint like any other database.
+  // Changes to either database never affect the other. Returns kInvalidArgument if `directory`
+  // exists and is not empty.
   Status Checkpoint(const std::string& directory);
 
-  // Sorted input straight into tables (bulk_load.h).
+  // Starts a bulk load, which writes sorted input directly to tables. See bulk_load.h.
   Result<BulkLoad> NewBulkLoad();
-  // Takes in tables that TableFileBuilder has made (table_file.h), all of them as one write; their
-  // key ranges must not overlap each other. Every byte of them is checked first. kInvalidArgument,
-  // kCorruption: names the file and what is wrong with it; nothing has changed.
+
+  // Adds table files that were created with TableFileBuilder (see table_file.h) to the database, as
+  // one atomic and durable write. The key ranges of the files must not overlap each other. Every
+  // file is verified completely first. If a file is unsuitable or damaged, the call returns
+  // kInvalidArgument or kCorruption with the file's name and the problem, and the database is
+  // unchanged.
   Status Ingest(std::span<const std::string> paths, IngestMode mode = IngestMode::kCopy);
   Status Ingest(std::initializer_list<std::string> paths, IngestMode mode = IngestMode::kCopy) {
     return Ingest(std::span(paths.begin(), paths.size()), mode);
   }
 
-  // The highest applied_index of any committed batch; 0: none.
+  // Returns the highest WriteOptions::applied_index of any committed batch, or 0 if there is none.
   std::uint64_t AppliedIndex() const;
-  // The highest applied_index such that it and every batch before it are in synced tables: what a
-  // caller's log may forget.
+
+  // Returns the highest applied index for which that batch and all earlier batches are stored in
+  // synced tables. A caller that keeps its own log (LogOwner::kCaller) may discard the log entries
+  // up to this index.
   std::uint64_t DurableIndex() const;
 
+  // Returns the current statistics (see stats.h). They are all zero if the database is closed.
   Stats GetStats() const;
 
-  // Calls `listener` for each of RecentEvents, and then for every event (events.h): in order, one
-  // call at a time, before the call returns that brought it about; what happens in the background
-  // is told on a thread of the database. It may read and write this database and others, but not
-  // close this one; what it throws ends in the log. Empty: nobody listens any more.
+  // Registers `listener` to be notified of events such as flushes and compactions (see events.h).
+  // It replaces any earlier listener, and an empty function removes the listener.
+  //
+  // The listener first receives the events in RecentEvents, and then every new event. Events are
+  // delivered in order, one at a time. An event that a method call causes is delivered before that
+  // call returns. Events of background work are delivered on one of the database's threads.
+  //
+  // The listener may read and write this database and others, but must not close this database. If
+  // it throws an exception, the exception is caught and logged.
   Status SetEventListener(std::function<void(const Event&)> listener);
-  // The latest events since Open, at most 256, the newest last.
+
+  // Returns the most recent events since Open, up to 256, with the newest last.
   std::vector<Event> RecentEvents() const;
 
-  // Reads every byte of every live file and checks it against its checksum, order and metadata.
-  // Problems found are in the report; an error means that the check itself could not run.
+  // Reads every live file completely, and checks its checksums, key order and metadata. Any
+  // corruption that is found is listed in the returned report. An error result means that the check
+  // itself could not run.
   Result<VerifyReport> Verify(const VerifyOptions& options = {}) const;
 
-  // Flushes, waits for background work, releases the directory. kBusy while iterators, snapshots,
-  // bulk loads or pinned values live. Later calls on this handle return kShutDown. A full disk, or
-  // one that failed before, is no error here: what could not be flushed is in the log, for the next
-  // opening. (In a caller's log it is not, and is one: DurableIndex.)
+  // Flushes the memtables, waits for background work, and releases the lock on the directory. Later
+  // calls on this handle return kShutDown. No other thread may use the handle during this call.
+  //
+  // Returns kBusy and leaves the database open if any iterator, snapshot, bulk load or pinned value
+  // still exists.
+  //
+  // Close succeeds even if the disk is full or an earlier sync failed, because the next Open
+  // recovers the unflushed data from the WAL. With LogOwner::kCaller there is no WAL, so a flush
+  // that fails on a full disk is returned as an error, and only the batches up to DurableIndex are
+  // kept.
   Status Close();
 
  private:
-  friend class PinnedTables;  // backups take their files from it
+  friend class PinnedTables;  // gives backups access to the engine's table files
   explicit Db(std::unique_ptr<Engine> engine);
   std::unique_ptr<Engine> engine_;
 };

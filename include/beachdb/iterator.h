@@ -1,13 +1,18 @@
-// Walks the keys of a database in order, both ways, at one fixed state.
+// An Iterator returns the keys of a database in sorted order, forward or backward. Create one with
+// Db::NewIterator.
 //
-// An iterator pins the state of its creation (or of the snapshot it was given): neither writes nor
-// flushes nor compactions change what it shows. It starts nowhere: seek first.
+// It sees the database as it was when the iterator was created, or as of the snapshot in its
+// options. Later writes, flushes and compactions do not change what it returns. A new iterator is
+// not positioned on any key, so call one of the seek methods first.
 //
 //   for (it.SeekToFirst(); it.Valid(); it.Next()) use(it.key(), it.value());
-//   return it.status();  // a loop that ends early may have ended on an error
+//   return it.status();  // The loop also ends if there is an error.
 //
-// Thread safety: none; one thread at a time. Lifetime: must be destroyed before its Db is closed.
-// Errors: an iterator that meets one becomes invalid, and status() tells which.
+// Thread safety: an Iterator is not thread-safe. Only one thread at a time may use it.
+//
+// Lifetime: destroy an Iterator before you close its database, or Db::Close returns kBusy.
+//
+// Errors: if a read fails, the iterator becomes invalid and status() returns the error.
 #pragma once
 
 #include <cstdint>
@@ -27,26 +32,33 @@ class Iterator {
   Iterator& operator=(Iterator&&) noexcept;
   ~Iterator();
 
-  // Each moves to a key within the bounds, or makes the iterator invalid if there is none.
-  // The target may be a part of key() or value().
+  // Each of these methods moves to a key within the iterator's bounds, or makes the iterator
+  // invalid if there is no such key. `target` may point into the current key() or value().
   void SeekToFirst();
   void SeekToLast();
-  void Seek(std::string_view target);         // the first key at or after target
-  void SeekForPrev(std::string_view target);  // the last key at or before target
+  void Seek(std::string_view target);         // moves to the first key >= target
+  void SeekForPrev(std::string_view target);  // moves to the last key <= target
   void Next();                                // REQUIRES: Valid()
   void Prev();                                // REQUIRES: Valid()
 
+  // Returns true if the iterator is positioned on a key.
   bool Valid() const;
-  // REQUIRES: Valid(). Views that stay good until the iterator moves or dies.
+
+  // These methods return the current key and value. The views are valid until the iterator moves or
+  // is destroyed. REQUIRES: Valid().
   std::string_view key() const;
   std::string_view value() const;
-  // REQUIRES: Valid(). The second, by the clock of the database, at which this value ends,
-  // rounded up; 0: never.
+
+  // Returns the time at which the current value expires, in seconds on the database's clock,
+  // rounded up. Returns 0 if the value has no TTL. REQUIRES: Valid().
   std::uint64_t expires_at() const;
-  // The millisecond; the largest number there is for an end beyond that.
+
+  // Works like expires_at, but returns milliseconds. Returns UINT64_MAX if the time is too large to
+  // express in milliseconds.
   std::uint64_t expires_at_ms() const;
 
-  // Ok, or the error that made the iterator invalid.
+  // Returns the error that made the iterator invalid, or ok if there was none. Reaching the end of
+  // the range is not an error.
   Status status() const;
 
  private:

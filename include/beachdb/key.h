@@ -1,7 +1,8 @@
-// Keys of several parts, which sort as their parts do: by the first, then by the second, and so on.
+// Order-preserving encoding of composite keys. An encoded key sorts by its first part, then by its
+// second part, and so on.
 //
 //   if (auto put = db.Put(EncodeKey("user", 17, "inbox"), "shells"); !put.ok()) return put;
-//   auto it = db.NewIterator({.prefix = EncodeKey("user", 17)});  // every key that begins so
+//   auto it = db.NewIterator({.prefix = EncodeKey("user", 17)});  // all keys of this user
 //   for (it.SeekToFirst(); it.Valid(); it.Next()) {
 //     const auto parts = DecodeKey<std::string, std::uint64_t, std::string>(it.key());
 //     if (!parts.ok()) return parts.error();
@@ -9,16 +10,19 @@
 //     std::printf("%s %s\n", kind.c_str(), box.c_str());
 //   }
 //
-// A part is a whole number, signed or not, or a string of any bytes. Numbers sort by their value,
-// whatever types they have, and before strings; strings by unsigned byte, "ab" before "abc". Equal
-// parts make equal keys, and EncodeKey(a) + EncodeKey(b) is EncodeKey(a, b). Every key that begins
-// with the parts of `key` lies from `key` up to, and not at, key + '\xff'.
+// Each part is a signed or unsigned integer, or a string of arbitrary bytes. Integers sort by value
+// regardless of their type, and sort before strings. Strings sort by unsigned byte, so "ab" comes
+// before "abc". Equal parts produce equal keys, and EncodeKey(a) + EncodeKey(b) equals EncodeKey(a,
+// b). All keys that start with the parts of `key` are in the range [key, key + '\xff').
 //
-// The bytes are a format that stays as it is: docs/reference/formats/key.md.
+// The encoding is stable across releases. It is specified in docs/reference/formats/key.md.
 //
-// Limits: Put takes keys of kMinKeySize to kMaxKeySize bytes. A number has 1 to 9, a string 3 more
-// than its own, and one for each zero byte in it.
-// Errors: kInvalidArgument names the part, its offset, what was expected and what was found.
+// The encoded key must be between kMinKeySize and kMaxKeySize bytes long to be stored. An integer
+// takes 1 to 9 bytes. A string takes its own length plus 3 bytes, plus one for each zero byte in
+// it.
+//
+// Errors: decoding returns kInvalidArgument if the key does not match the requested types. The
+// message names the part, its offset, what was expected and what was found.
 #pragma once
 
 #include <concepts>
@@ -34,23 +38,28 @@
 
 namespace beachdb {
 
-// Neither a truth value nor a letter, which somebody may have meant as a string.
+// The integer types that can be key parts. It excludes bool and char, because the caller may have
+// meant a char as a string.
 template <typename T>
 concept KeyNumber = std::integral<T> && !std::same_as<T, bool> && !std::same_as<T, char>;
 
-// Puts a key together part by part, where their number is known at run time only.
+// Builds a key one part at a time. Use it instead of EncodeKey when the number of parts is known
+// only at run time.
 class KeyWriter {
  public:
+  // Appends an integer part.
   void Write(KeyNumber auto number) {
     const bool negative = std::cmp_less(number, 0);
     const auto bits = static_cast<std::uint64_t>(number);
     int size = 0;
     for (std::uint64_t left = negative ? 0 - bits : bits; left != 0; left >>= 8) ++size;
     key_.push_back(static_cast<char>(kZero + (negative ? -size : size)));
-    // Of a negative number one less than its bits, so that the magnitude is stored inverted.
+    // For a negative number, bits - 1 is the inverted magnitude, so larger magnitudes sort first.
     const std::uint64_t stored = negative ? bits - 1 : bits;
     while (size-- > 0) key_.push_back(static_cast<char>(stored >> (8 * size)));
   }
+
+  // Appends a string part.
   void Write(std::string_view bytes) {
     key_.push_back(kString);
     for (const char byte : bytes) {
@@ -59,26 +68,32 @@ class KeyWriter {
     }
     key_.append(2, '\0');
   }
+
+  // Returns the key built so far.
   const std::string& key() const { return key_; }
 
  private:
   friend class KeyReader;
-  // What a part begins with.
-  static constexpr int kZero = 0x18;  // 0x18 + n: a number of n bytes; 0x18 - n: a negative one
+  // The first byte of each part is one of these type tags.
+  // 0x18 + n starts a positive n-byte integer; 0x18 - n a negative one
+  static constexpr int kZero = 0x18;
   static constexpr char kString = '\x30';
 
   std::string key_;
 };
 
-// Takes a key apart, part by part. The key must outlive it; after an error nothing is taken.
+// Decodes a key one part at a time. The key's bytes must outlive the reader. A Read that fails does
+// not advance the reader.
 class KeyReader {
  public:
   explicit KeyReader(std::string_view key) : key_(key) {}
 
+  // Reads the next part into `number`. Fails if the part is not an integer or does not fit in the
+  // type.
   template <KeyNumber Number>
   Status Read(Number& number) {
     if (!IsNumber()) return Wrong("a number", Found());
-    const int size = Byte(at_) - KeyWriter::kZero;  // below 0: the number is
+    const int size = Byte(at_) - KeyWriter::kZero;  // negative if the number is negative
     const std::size_t end = at_ + 1 + static_cast<std::size_t>(size < 0 ? -size : size);
     if (end > key_.size()) return Wrong("a number", "one that is cut short");
     std::uint64_t magnitude = 0;
@@ -99,6 +114,7 @@ class KeyReader {
     return Taken(end);
   }
 
+  // Reads the next part into `bytes`. Fails if the part is not a string.
   Status Read(std::string& bytes) {
     if (!IsString()) return Wrong("a string", Found());
     std::string read;
@@ -118,14 +134,16 @@ class KeyReader {
     return Wrong("a string", "one that is cut short");
   }
 
+  // Returns true if all parts have been read.
   bool AtEnd() const { return at_ == key_.size(); }
-  // Which kind of part is next, if any.
+
+  // These methods return true if there is a next part and it has the given type.
   bool IsNumber() const {
     return !AtEnd() && Byte(at_) >= KeyWriter::kZero - 8 && Byte(at_) <= KeyWriter::kZero + 8;
   }
   bool IsString() const { return !AtEnd() && key_[at_] == KeyWriter::kString; }
 
-  // Ok at the end of the key.
+  // Returns ok if all parts have been read, and kInvalidArgument otherwise.
   Status End() const { return AtEnd() ? OkStatus() : Wrong("the end of the key", Found()); }
 
  private:
@@ -152,6 +170,7 @@ class KeyReader {
   int part_ = 1;
 };
 
+// Returns the key that consists of `parts`. Each part is an integer or a string.
 template <typename... Parts>
 inline std::string EncodeKey(const Parts&... parts) {
   KeyWriter writer;
@@ -159,7 +178,8 @@ inline std::string EncodeKey(const Parts&... parts) {
   return writer.key();
 }
 
-// Parts: std::string and types of numbers, as many as the key has.
+// Decodes `key`, and returns its parts as a tuple. `Parts` must list one type for every part of the
+// key, either std::string or an integer type.
 template <typename... Parts>
 inline Result<std::tuple<Parts...>> DecodeKey(std::string_view key) {
   KeyReader reader(key);

@@ -1,4 +1,5 @@
-// Every knob there is: 16. Each states its unit, its default, and what turning it does.
+// The options for opening, reading and writing a database, and the size limits of keys and values.
+// The defaults suit most applications. See docs/operations/tuning.md for advice on changing them.
 #pragma once
 
 #include <concepts>
@@ -12,110 +13,153 @@ namespace beachdb {
 class Environment;  // see Options::environment
 class Snapshot;
 
-// What an acknowledged write has survived.
+// Selects which failures a write survives once it has been acknowledged.
 enum class Durability : std::uint8_t {
-  kSync,      // stable storage: survives power loss
-  kBuffered,  // the kernel: survives the death of the process; power loss may take a suffix
+  kSync,  // The write is synced to stable storage, so it survives a power failure.
+  // The write is handed to the kernel, so it survives a crash of the process. A power failure may
+  // lose the most recent writes, but never an earlier write while keeping a later one.
+  kBuffered,
 };
 
+// The compression algorithm for the data blocks of tables.
 enum class Compression : std::uint8_t { kNone = 0, kLz4 = 1, kZstd = 2 };
 
-// Who makes writes durable before a flush puts them into tables.
+// Selects which log makes writes durable until they are flushed to tables.
 enum class LogOwner : std::uint8_t {
-  kDatabase,  // the database's own write-ahead log
-  kCaller,    // an outside log (Raft): the database writes none, whatever Durability asks for.
-              // After a crash it holds exactly the batches up to Db::DurableIndex(); the caller
-              // applies the later ones again, and each ends as it did: written, or kConflict. After
-              // any other error the batch was not applied: it must be, before the next one is
+  kDatabase,  // The database writes its own write-ahead log (WAL).
+  // The caller keeps an external log, such as a Raft log. The database writes no WAL and ignores
+  // Durability. After a crash, it holds exactly the batches up to Db::DurableIndex(). The caller
+  // then applies the later batches again, and each has the same outcome as the first time: it is
+  // written, or it fails with kConflict. If a batch fails with any other error, it was not applied,
+  // and the caller must apply it successfully before the next batch.
+  kCaller,
 };
 
-// The skip list is there for comparison: it does the same, slower.
+// The data structure of the memtables. Both kinds behave identically. The skip list is slower, and
+// exists only for comparison.
 enum class MemTableKind : std::uint8_t { kSkipList, kRadixTree };
 
+// The severity of a message passed to Options::log.
 enum class LogLevel : std::uint8_t { kDebug, kInfo, kWarning, kError };
 
+// Options for Db::Open and Db::OpenReadOnly. Opening fails with kInvalidArgument if a value is out
+// of range.
 struct Options {
-  // Make the directory's database if there is none. Without it Open fails on an empty directory.
+  // If true, Open creates the database if it does not exist. If false, Open fails in that case.
   bool create_if_missing = true;
-  // Fail if there already is a database: for tools that must not touch an old one.
+
+  // If true, Open fails if the database already exists. This is useful for tools that must not
+  // modify existing data.
   bool error_if_exists = false;
 
-  // Bytes of memory in all: memtables, block cache, indexes and filters of open tables, iterators.
-  // What the memtables and the open tables do not use caches blocks. At least 4 MiB.
+  // The total memory, in bytes, for memtables, the block cache, the indexes and filters of open
+  // tables, and iterators. The block cache gets whatever the memtables and open tables do not use.
+  // The minimum is 4 MiB.
   std::size_t memory_budget = 256u << 20;
-  // Bytes of new writes in memory. They fill memtables of half the size (of 64 KiB at least); each
-  // full one is flushed to a table of level 0 while the next one fills. Larger: fewer, larger
-  // flushes and less write amplification, longer recovery. 64 KiB to a quarter of the budget
-  // (a larger value is clamped to it).
+
+  // The memory, in bytes, for writes that have not been flushed yet. Each memtable gets half of
+  // this size, but at least 64 KiB. A full memtable is flushed to a level 0 table while the next
+  // one fills. A larger value gives fewer and larger flushes and less write amplification, but
+  // recovery takes longer. The minimum is 64 KiB. A value above a quarter of memory_budget is
+  // reduced to that limit.
   std::size_t write_buffer = 32u << 20;
-  // Threads that compact. One more flushes. At least 1.
+
+  // The number of compaction threads, from 1 to 64. Flushes run on one additional thread.
   int compaction_threads = 1;
 
-  // Target bytes of an uncompressed data block: the unit of reading and caching. From 4 KiB on they
-  // include the 48 that stand beside it in the cache.
+  // The target size, in bytes, of an uncompressed data block, from 256 bytes to 16 MiB. Blocks are
+  // the unit of reading and caching. For sizes of 4 KiB or more, the target includes the 48 bytes
+  // of overhead that a block has in the cache.
   std::size_t block_size = 4096;
-  // Target bytes of one table file: the unit of compaction.
+
+  // The target size, in bytes, of a table file. Tables are the unit of compaction. The minimum is
+  // 64 KiB.
   std::size_t table_size = 32u << 20;
-  // Bloom filter bits per key; 10 lets about 1% of absent keys through to a block. 0: no filters.
+
+  // The number of Bloom filter bits per key, from 0 to 64. With 10 bits, the false positive rate is
+  // about 1%. A value of 0 disables the filters.
   int filter_bits_per_key = 10;
-  // How data blocks of level 1 and deeper are stored. Level 0 is never compressed.
+
+  // The compression of data blocks in level 1 and deeper. Level 0 is never compressed.
   Compression compression = Compression::kLz4;
-  // The same for the deepest level, which holds nine tenths of the data.
+
+  // The compression of data blocks in the deepest level, which holds about 90% of the data.
   Compression bottom_compression = Compression::kLz4;
-  // Write tables that nobody is about to read past the page cache (O_DIRECT), where the file system
-  // can: reads keep their cached pages. Unless `direct_reads` is on, these go through it: the upper
-  // levels (docs/operations/tuning.md says how much), and what is made beside readers or when idle.
+
+  // If true, tables that are unlikely to be read soon are written with direct I/O (O_DIRECT), if
+  // the file system supports it. This keeps compactions from evicting pages that readers need from
+  // the page cache. Unless `direct_reads` is also set, some tables are still written through the
+  // page cache: those in the upper levels (see docs/operations/tuning.md), and those written while
+  // readers are active or the database is idle.
   bool direct_writes = true;
-  // Read tables past the page cache (O_DIRECT) where the file system can: for data far larger than
-  // memory, of which the page cache would hold the hot blocks a second time. All memory that reads
-  // take is then within memory_budget, but for a buffer of at most 512 KiB a thread. The price: a
-  // block that is not in memory_budget costs a read from the device, and scans and compactions have
-  // no read-ahead but their own. MultiGet reads all its blocks at once. Where the file system
-  // cannot, reads are buffered, and the log says so once.
+
+  // If true, tables are read with direct I/O (O_DIRECT), bypassing the page cache. Use this when
+  // the data is much larger than memory, so that hot blocks are not cached twice. All memory used
+  // for reads then counts against memory_budget, except for a buffer of up to 512 KiB per thread.
+  //
+  // The drawback is that every block cache miss reads from the disk, and that scans and compactions
+  // get no read-ahead from the kernel, only their own. MultiGet requests all of its blocks at once.
+  // If the file system does not support direct I/O, the database uses buffered reads and logs this
+  // once.
   bool direct_reads = false;
 
+  // Selects whether the database writes its own WAL. See LogOwner.
   LogOwner log_owner = LogOwner::kDatabase;
+
+  // Selects the data structure of the memtables. See MemTableKind.
   MemTableKind memtable = MemTableKind::kRadixTree;
 
-  // Receives the engine's log lines, one call per line, from any thread; must not call back into
-  // the database. Empty: lines of kWarning and above go to stderr.
+  // Receives the database's diagnostic messages, one line per call. It may be called from any
+  // thread, and must not call back into the database. If it is empty, warnings and errors are
+  // printed to stderr.
   std::function<void(LogLevel, std::string_view)> log = {};
 
-  // For the project's own tests, which replace files, clock and threads by simulated ones. What
-  // that takes is no part of this API: leave it nullptr, the real world.
+  // BeachDB's own tests use this field to simulate the file system, the clock and threads. The
+  // Environment class is not part of the public API, so leave this as nullptr.
   Environment* environment = nullptr;
 };
 
+// Options for a single write.
 struct WriteOptions {
+  // Selects whether the write waits for a sync of the WAL.
   Durability durability = Durability::kSync;
-  // Position of this batch in an outside log, stored atomically with it. 0: none. Otherwise larger
-  // than that of every batch before. See Db::AppliedIndex and Db::DurableIndex.
+
+  // The position of this batch in an external log, such as a Raft log, or 0 for none. It is stored
+  // atomically with the batch. A nonzero index must be greater than that of every earlier batch, or
+  // the write fails with kInvalidArgument. See Db::AppliedIndex and Db::DurableIndex.
   std::uint64_t applied_index = 0;
 };
 
+// Options for a single read.
 struct ReadOptions {
-  // Read this state; nullptr: the newest committed one. Must be of the same database, and alive for
-  // the length of the call (for an iterator: of its creation).
+  // The snapshot to read from, or nullptr to read the latest committed state. The snapshot must
+  // belong to the same database, and must exist until the call returns. An iterator needs the
+  // snapshot only while the iterator is being created.
   const Snapshot* snapshot = nullptr;
-  // Keep the blocks that this read loads. Turn off for bulk scans.
+
+  // If true, the blocks that this read loads are added to the block cache. Set it to false for
+  // large scans, so that they do not evict frequently used blocks.
   bool fill_cache = true;
 };
 
-// Of Db::LookupMany.
+// Options for Db::LookupMany and Db::LookupBounded.
 struct LookupOptions {
-  const Snapshot* snapshot = nullptr;  // as in ReadOptions
-  bool fill_cache = true;              // the same
-  // A key whose answer needs the device gets kBusy. The page cache counts as memory.
+  const Snapshot* snapshot = nullptr;  // see ReadOptions::snapshot
+  bool fill_cache = true;              // see ReadOptions::fill_cache
+
+  // If true, a key that would require a disk read gets the status kBusy instead. Data in the
+  // kernel's page cache counts as being in memory.
   bool memory_only = false;
 };
 
-// What an iterator shows: the keys that satisfy all of the bounds given. An empty bound is none.
-// The bytes are copied at creation.
+// Options for an iterator. The iterator returns only the keys that satisfy all of `lower`, `upper`
+// and `prefix`. An empty bound is ignored. The bounds are copied when the iterator is created.
 //
 //   auto it = db.NewIterator({.snapshot = &snapshot, .prefix = "tide/"});
 struct ScanOptions {
-  // A bool, and nothing that merely turns into one: so the values of IteratorOptions, given one
-  // after the other, are never taken for these.
+  // A bool that rejects implicit conversions from other types. Without it, a braced list of
+  // IteratorOptions fields could be mistaken for ScanOptions, because a string literal converts to
+  // bool.
   class Flag {
    public:
     constexpr Flag(std::same_as<bool> auto value) : value_(value) {}  // NOLINT(*-explicit-*)
@@ -125,14 +169,15 @@ struct ScanOptions {
     bool value_;
   };
 
-  const Snapshot* snapshot = nullptr;  // as in ReadOptions
-  Flag fill_cache = true;              // the same
-  std::string_view lower = {};         // inclusive
-  std::string_view upper = {};         // exclusive
-  std::string_view prefix = {};        // keys that begin with it
+  const Snapshot* snapshot = nullptr;  // see ReadOptions::snapshot
+  Flag fill_cache = true;              // see ReadOptions::fill_cache
+  std::string_view lower = {};         // inclusive lower bound
+  std::string_view upper = {};         // exclusive upper bound
+  std::string_view prefix = {};        // only keys that start with this prefix
 };
 
-// The same as ReadOptions with bounds, for options that are put together step by step.
+// An alternative to ScanOptions that extends ReadOptions with the bounds. It is convenient when you
+// set the fields one at a time. The fields have the same meaning as in ScanOptions.
 struct IteratorOptions : ReadOptions {
   std::string_view lower = {};
   std::string_view upper = {};
@@ -143,10 +188,11 @@ struct IteratorOptions : ReadOptions {
   }
 };
 
-// Limits of the data model; a call beyond them is kInvalidArgument.
+// The size limits of keys, values and batches. A call that exceeds one of them returns
+// kInvalidArgument.
 inline constexpr std::size_t kMinKeySize = 1;
 inline constexpr std::size_t kMaxKeySize = 64u << 10;                   // bytes
 inline constexpr std::size_t kMaxValueSize = 1u << 30;                  // bytes
-inline constexpr std::size_t kMaxBatchSize = (1u << 30) + (64u << 20);  // bytes, encoded
+inline constexpr std::size_t kMaxBatchSize = (1u << 30) + (64u << 20);  // bytes, after encoding
 
 }  // namespace beachdb

@@ -1,10 +1,11 @@
-// Errors are values. A call that can fail returns Result<T>, or Status when it has nothing to give.
+// Error handling. BeachDB returns errors as values. A call that can fail returns Result<T>, or
+// Status if it has no value to return.
 //
-// Codes are few: one per reaction of the caller. The message says the rest: which file, at which
-// offset, what was expected, what was found, and what to do. Absence is no error: a lookup that
-// finds nothing returns an empty optional.
+// There are only a few error codes, one for each way in which a caller should react. The message
+// gives the details, such as the file, the offset, the expected and actual values, and the remedy.
+// A missing key is not an error: the lookup returns an empty optional.
 //
-// Thread safety: values are immutable once made; copies may be read from any thread.
+// Thread safety: an Error is immutable, so it and its copies may be read from any thread.
 #pragma once
 
 #include <cassert>
@@ -17,20 +18,21 @@
 namespace beachdb {
 
 enum class Code : unsigned char {
-  kInvalidArgument = 1,  // the call is wrong: fix the caller
-  kCorruption,           // bytes on disk are not what was written: restore, or salvage
-  kIoError,              // the operating system failed: see the message; reopen
-  kNoSpace,              // the disk is full: free space, then retry; writes resume by themselves
-  kBusy,                 // somebody else holds it (the directory's lock): retry later
-  kConflict,             // a precondition of the write no longer holds: re-read, then retry
-  kNotSupported,         // a newer format or a feature that this build lacks
-  kShutDown,             // the database is closed, or went read-only after a failed sync: reopen
+  kInvalidArgument = 1,  // The call or one of its arguments is invalid. Fix the calling code.
+  kCorruption,           // Stored data is damaged. Restore a backup, or run `beach salvage`.
+  kIoError,              // A system call failed. Read the message, then reopen the database.
+  // The disk is full. Free some space and retry. There is no need to reopen the database.
+  kNoSpace,
+  kBusy,          // A resource, such as the directory lock, is in use. Retry later.
+  kConflict,      // A precondition of the write does not hold. Read the data again, then retry.
+  kNotSupported,  // The data has a newer format, or needs a feature that this build lacks.
+  kShutDown,      // The database is closed, or became read-only after a failed sync. Reopen it.
 };
 
-// "corruption", "I/O error": the code in words, for messages and tools.
+// Returns a readable name for `code`, such as "corruption" or "I/O error".
 [[nodiscard]] std::string_view CodeName(Code code);
 
-// Why a call failed. Cheap to move, cheap to copy (the message is shared).
+// An error code with a message. It is cheap to move and to copy, because copies share the message.
 class [[nodiscard]] Error {
  public:
   Error(Code code, std::string message)
@@ -38,9 +40,12 @@ class [[nodiscard]] Error {
 
   Code code() const { return code_; }
   const std::string& message() const { return *message_; }
-  // "corruption: 000007.sst: footer: bad magic"
+
+  // Returns the code's name and the message, as in "corruption: 000007.sst: footer: bad magic".
   std::string ToString() const;
-  // The same error, told from one step further up: "opening 000007.sst: " + message.
+
+  // Returns a copy of this error with `context`, such as "opening 000007.sst: ", prepended to the
+  // message.
   Error WithContext(std::string_view context) const;
 
  private:
@@ -48,17 +53,19 @@ class [[nodiscard]] Error {
   std::shared_ptr<const std::string> message_;
 };
 
+// Holds either a value of type T or an Error. Check ok() before you access either one.
 template <typename T>
 class [[nodiscard]] Result {
  public:
-  // Implicit, so that `return value;` and `return Error(...);` both read naturally.
+  // The constructors are implicit so that a function can write `return value;` or `return
+  // Error(...);`.
   Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}      // NOLINT(*-explicit-*)
   Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}  // NOLINT(*-explicit-*)
 
   bool ok() const { return state_.index() == 0; }
-  explicit operator bool() const = delete;  // ambiguous for Result<bool>; say ok()
+  explicit operator bool() const = delete;  // would be ambiguous for Result<bool>; use ok()
 
-  // REQUIRES: ok().
+  // These accessors return the value. REQUIRES: ok().
   T& value() & { return *Checked(std::get_if<0>(&state_)); }
   const T& value() const& { return *Checked(std::get_if<0>(&state_)); }
   T&& value() && { return std::move(*Checked(std::get_if<0>(&state_))); }
@@ -68,9 +75,10 @@ class [[nodiscard]] Result {
   T* operator->() { return &value(); }
   const T* operator->() const { return &value(); }
 
-  // REQUIRES: !ok().
+  // Returns the error. REQUIRES: !ok().
   const Error& error() const { return *Checked(std::get_if<1>(&state_)); }
 
+  // Returns this result. If it holds an error, `context` is prepended to the message.
   Result WithContext(std::string_view context) && {
     if (ok()) return std::move(*this);
     return error().WithContext(context);
@@ -86,7 +94,8 @@ class [[nodiscard]] Result {
   std::variant<T, Error> state_;
 };
 
-// Success, or why not. One pointer wide when all is well.
+// The result of a call that returns no value: either success or an Error. Success needs no
+// allocation. Use it through the alias Status.
 template <>
 class [[nodiscard]] Result<void> {
  public:
@@ -97,14 +106,16 @@ class [[nodiscard]] Result<void> {
   bool ok() const { return error_ == nullptr; }
   explicit operator bool() const = delete;
 
-  // REQUIRES: !ok().
+  // Returns the error. REQUIRES: !ok().
   const Error& error() const {
     assert(error_ != nullptr);
     return *error_;
   }
-  // "ok", or the error in words.
+
+  // Returns "ok", or the error's ToString().
   std::string ToString() const { return ok() ? "ok" : error_->ToString(); }
 
+  // Returns this status. If it holds an error, `context` is prepended to the message.
   Result WithContext(std::string_view context) && {
     if (ok()) return std::move(*this);
     return error_->WithContext(context);
@@ -116,6 +127,7 @@ class [[nodiscard]] Result<void> {
 
 using Status = Result<void>;
 
+// Returns a Status that means success.
 inline Status OkStatus() { return {}; }
 
 }  // namespace beachdb

@@ -1,11 +1,14 @@
-// A pinned state of the database: reads through it see exactly the writes that were committed when
-// it was taken, whatever is written, flushed or compacted afterwards.
+// A Snapshot is a consistent, read-only view of the database at one point in time. Create one with
+// Db::GetSnapshot, and pass it in ReadOptions or ScanOptions. Such reads see exactly the writes
+// that were committed when the snapshot was taken, regardless of later writes, flushes and
+// compactions. The exception is that values with a TTL still expire.
 //
-// Cost: versions that only a snapshot sees stay on disk until it is gone (Stats says how many
-// snapshots there are, and how old the oldest is).
+// Compaction cannot remove old versions that a snapshot can see, so a long-lived snapshot costs
+// disk space. Stats reports the number of snapshots and the sequence number of the oldest one.
 //
-// Thread safety: may be read from any thread. Lifetime: must be destroyed before its Db is closed;
-// Db::Close fails with kBusy while one lives.
+// Thread safety: several threads may read from the same snapshot at the same time.
+//
+// Lifetime: destroy a Snapshot before you close its database, or Db::Close returns kBusy.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +27,7 @@ class Snapshot {
   Snapshot& operator=(const Snapshot&) = delete;
   ~Snapshot();
 
-  // The seqno of the last operation that this snapshot sees.
+  // Returns the sequence number of the last operation that is visible in this snapshot.
   std::uint64_t seqno() const { return seqno_; }
 
  private:

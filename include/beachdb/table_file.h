@@ -1,5 +1,5 @@
-// A table file made outside of any database, for Db::Ingest: sorted input becomes a file that a
-// database takes in as it is, without sorting or merging anything.
+// TableFileBuilder writes sorted input to a table file (SSTable) outside of any database.
+// Db::Ingest can then add the file to a database as it is, without sorting or rewriting it.
 //
 //   auto table = TableFileBuilder::Create("/data/shells.sst");
 //   if (!table.ok()) return table.error();
@@ -9,10 +9,12 @@
 //   if (auto finished = table->Finish(); !finished.ok()) return finished;
 //   return db.Ingest({"/data/shells.sst"});
 //
-// Any number of them can be made at the same time, by other processes and on other machines: they
-// have identities of their own (docs/reference/formats/sstable.md).
+// You can build any number of files in parallel, even in other processes or on other machines,
+// because each file gets its own unique identity (see docs/reference/formats/sstable.md).
 //
-// Thread safety: none. Memory: about 1.5 MiB and 8 bytes for every key.
+// A builder uses about 1.5 MiB of memory, plus 8 bytes per key.
+//
+// Thread safety: a TableFileBuilder is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -28,7 +30,8 @@ namespace beachdb {
 
 class TableFile;
 
-// As the fields of Options by these names, which a database that ingests the file cannot change.
+// These fields have the same meaning as the fields of Options with the same names. The file keeps
+// these settings when it is ingested, whatever the database's options are.
 struct TableFileOptions {
   std::size_t block_size = 4096;
   int filter_bits_per_key = 10;
@@ -39,23 +42,29 @@ struct TableFileOptions {
 
 class TableFileBuilder {
  public:
-  // kInvalidArgument: there already is a file of this name, or an option is out of range.
+  // Creates a new table file at `path`, and returns a builder for it. Returns kInvalidArgument if
+  // the file already exists or an option is out of range.
   static Result<TableFileBuilder> Create(const std::string& path,
                                          const TableFileOptions& options = {});
   TableFileBuilder(TableFileBuilder&&) noexcept;
   TableFileBuilder& operator=(TableFileBuilder&&) noexcept;
   TableFileBuilder(const TableFileBuilder&) = delete;
   TableFileBuilder& operator=(const TableFileBuilder&) = delete;
-  ~TableFileBuilder();  // removes the file unless Finish succeeded
+  ~TableFileBuilder();  // Removes the file unless Finish has succeeded.
 
-  // kInvalidArgument: the key is not above the one before, or beyond the limits. After an error
-  // every later call returns it.
+  // Adds an entry. Returns kInvalidArgument if the key is not greater than the previous key, or if
+  // the key or the value exceeds the size limits. After an error, every later call returns the same
+  // error.
   Status Add(std::string_view key, std::string_view value);
-  // Writes the rest; the file and its name are durable. kInvalidArgument: nothing was added.
+
+  // Completes the file, and syncs both the file and its directory. Returns kInvalidArgument if no
+  // entries were added.
   Status Finish();
 
+  // Returns the number of entries added so far.
   std::uint64_t entries() const;
-  // Of the file so far.
+
+  // Returns the size of the file so far, in bytes.
   std::uint64_t bytes() const;
 
  private:

@@ -1,24 +1,29 @@
-// A batch of operations that commits as one.
+// A WriteBatch is a list of operations that Db::Write commits atomically.
 //
-// The batch is the unit of atomicity, of durability and of replication: readers, a crash and a
-// replica see all of it or nothing. The operations apply in order: the last one on a key wins.
+// The batch is the unit of atomicity, durability and replication. Readers, crash recovery and
+// replicas see either all of it or none of it. The operations are applied in order, so the last
+// operation on a key wins.
 //
-// Each operation has a status of its own; BatchBuilder remembers the first error for you:
+// Each method of WriteBatch returns its own status. BatchBuilder lets you chain the calls instead,
+// and keeps the first error:
 //
 //   Status moved = BatchBuilder().Delete("conch").Put("whelk", "spiral").WriteTo(db);
 //
-// Preconditions (the Require functions) make it conditional: it commits whole if all of them hold
-// at its place in the commit order, and otherwise not at all (kConflict). That is compare-and-set,
-// and the base of optimistic transactions: read at a Snapshot, note what was read with
-// RequireUnchanged, write. Whatever the order of the calls, preconditions look at the state before
-// the batch.
+// The Require methods add preconditions, which make the batch conditional. The preconditions are
+// checked atomically with the commit. If all of them hold, the whole batch is written. Otherwise
+// nothing is written, and the write returns kConflict. Preconditions always test the state before
+// the batch, regardless of the order in which you added them.
 //
-// Its bytes are the same in memory, in the write-ahead log and on the wire
-// (docs/reference/formats/batch.md).
+// Use RequireEqual for compare-and-set. For an optimistic transaction, read from a Snapshot, call
+// RequireUnchanged for every key that you read, and then write the batch.
 //
-// Thread safety: none; a batch and a builder belong to one thread at a time.
-// Errors: every operation checks the limits of the data model; a refused one (kInvalidArgument)
-// leaves the batch as it was.
+// A batch has the same encoding in memory, in the write-ahead log and on the network. See
+// docs/reference/formats/batch.md.
+//
+// Thread safety: WriteBatch and BatchBuilder are not thread-safe.
+//
+// Errors: every method that adds an operation checks the size limits in options.h. If it returns an
+// error, the batch is unchanged.
 #pragma once
 
 #include <cstddef>
@@ -38,39 +43,55 @@ class WriteBatch {
  public:
   WriteBatch();
 
-  // Takes over the bytes of a batch that came from a log or a network. Everything is validated
-  // before it is accepted: kCorruption names the operation and the offset.
+  // Returns a batch that takes ownership of `bytes`, an encoded batch from a log or the network
+  // (see bytes()). The encoding is fully validated. If it is malformed, the call returns
+  // kCorruption with the number and the offset of the bad operation.
   static Result<WriteBatch> FromBytes(std::string bytes);
 
-  // kInvalidArgument: key empty or beyond kMaxKeySize, value beyond kMaxValueSize, or the batch
-  // would exceed kMaxBatchSize.
+  // Adds an operation that sets `key` to `value`. Both are copied. Returns kInvalidArgument if the
+  // key is empty or longer than kMaxKeySize, if the value is longer than kMaxValueSize, or if the
+  // batch would exceed kMaxBatchSize.
   Status Put(std::string_view key, std::string_view value);
+
+  // Adds an operation that deletes `key`.
   Status Delete(std::string_view key);
-  // Deletes every key in [begin, end). kInvalidArgument: either is no key, or begin >= end.
+
+  // Adds an operation that deletes every key in [begin, end). Returns kInvalidArgument if either
+  // bound is not a valid key, or if begin >= end.
   Status DeleteRange(std::string_view begin, std::string_view end);
-  // A put that ends: from second `expires_at` of the database's clock on (Db::SetClock) nobody sees
-  // it any more, nor an older value of the key. 0: never, a plain put, as Iterator::expires_at
-  // says it. The value may have kMaxValueSize - 8 bytes.
+
+  // Adds a put with a TTL. `expires_at` is an absolute time in seconds on the database's clock (see
+  // Db::SetClock). From that time on, the key behaves as if it had been deleted; its older values
+  // do not reappear. If `expires_at` is 0, the value never expires, and this is a plain Put. The
+  // value may be at most kMaxValueSize - 8 bytes long.
   Status PutExpiring(std::string_view key, std::string_view value, std::uint64_t expires_at);
-  // The same to the millisecond.
+
+  // Works like PutExpiring, but takes the expiry time in milliseconds.
   Status PutExpiringMs(std::string_view key, std::string_view value, std::uint64_t expires_at_ms);
 
-  // The key has no value.
+  // Adds the precondition that `key` does not exist.
   Status RequireAbsent(std::string_view key);
-  // The key has this value.
+
+  // Adds the precondition that `key` exists and has exactly this value.
   Status RequireEqual(std::string_view key, std::string_view value);
-  // The key has the value that it had at the snapshot, not even the same one written again, or has
-  // none, as it had none. What that was is read here and now: errors of reading it, kShutDown if
-  // the database is closed. The snapshot may be gone when the batch commits.
+
+  // Adds the precondition that `key` has not changed since `snapshot`. If the key existed in the
+  // snapshot, any later write to it is a conflict, even a write of the same value. If the key did
+  // not exist, the precondition holds as long as it does not exist at commit time.
+  //
+  // This call reads the key from the snapshot immediately, so it can return read errors, or
+  // kShutDown if the database is closed. The snapshot may be destroyed before the batch is written.
   Status RequireUnchanged(std::string_view key, const Snapshot& snapshot);
 
-  // Appends the operations of `other`, its preconditions to those of this one.
+  // Appends the operations and the preconditions of `other` to this batch.
   Status Append(const WriteBatch& other);
 
+  // Removes all operations and preconditions.
   void Clear();
-  std::uint32_t count() const;  // operations, preconditions among them
+  std::uint32_t count() const;  // Returns the number of operations, including preconditions.
   bool empty() const { return count() == 0; }
-  // The encoded batch; valid until the batch changes.
+
+  // Returns the encoded batch. The view is valid until the batch is modified or destroyed.
   std::string_view bytes() const { return rep_; }
 
  private:
@@ -82,13 +103,15 @@ class WriteBatch {
   static constexpr std::size_t kMillisecondTtl = ~(~std::size_t{0} >> 1);
 
   std::string rep_;
-  // The offset at which the preconditions end, which come first. The top bit is kMillisecondTtl if
-  // the batch has such a put. They share a word because the size of this class is part of the ABI.
+  // The offset in rep_ at which the preconditions end; they are stored before all other operations.
+  // The top bit (kMillisecondTtl) is set if the batch has a put with a TTL in milliseconds. Both
+  // share one word because the size of this class is part of the ABI.
   std::size_t notes_;
 };
 
-// Makes a batch in one go. The operations are those of WriteBatch, by the same names; behind the
-// first one that is refused nothing more is added, and nothing will be written.
+// Builds a WriteBatch with chained calls. The methods work like the WriteBatch methods with the
+// same names. After the first error, the builder ignores further operations, and WriteTo returns
+// that error without writing anything.
 class BatchBuilder {
  public:
   BatchBuilder& Put(std::string_view key, std::string_view value) {
@@ -121,11 +144,14 @@ class BatchBuilder {
     return Add([&] { return batch_.Append(other); });
   }
 
-  // Ok, or the first error.
+  // Returns the first error, or ok if there was none.
   const Status& status() const { return status_; }
-  // The batch so far. REQUIRES: status() is ok.
+
+  // Returns the batch built so far. REQUIRES: status() is ok.
   const WriteBatch& batch() const { return batch_; }
-  // Db::Write, or the first error.
+
+  // Writes the batch with Db::Write and returns the result. If an earlier call failed, it returns
+  // that error instead.
   Status WriteTo(Db& db, const WriteOptions& options = {}) const;
 
  private:
