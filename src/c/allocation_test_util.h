@@ -1,24 +1,26 @@
-// An operator new that fails on request, for the whole test program of this layer.
+// Replaces operator new in this layer's test program with one that fails on request.
 //
-// In a file of its own, so that the compiler does not inline it into its callers, where it would
-// find that memory from new is given to free.
+// The operator is defined in a separate file so that the compiler cannot inline it. Otherwise the
+// compiler would warn that memory from new is passed to free.
 //
-// Thread safety: each thread asks for its own failures; one at a time for those of all others.
+// Thread safety: each thread schedules failures of its own allocations. Only one thread at a time
+// may schedule a failure for the other threads.
 #pragma once
 
 namespace beachdb {
 
 inline constexpr int kAllSucceed = -1;
 
-// How many allocations of this thread succeed before one fails, and then all succeed again.
+// Returns this thread's countdown of allocations that succeed before one fails. After that failure,
+// all allocations succeed again.
 int& AllocationsLeft();
 
-// The allocation of this thread that comes after `n` others fails.
+// Lets the next `n` allocations of this thread succeed, and makes the one after them fail.
 void FailAllocation(int n);
-// Whether it came to that; takes the request back if not.
+// Returns true if the scheduled failure has happened. Otherwise it cancels the failure.
 bool AllocationFailed();
 
-// The same for the allocations of all threads but this one, taken together.
+// These functions work like the two above, but count the allocations of all other threads together.
 void FailAllocationElsewhere(int n);
 bool AllocationFailedElsewhere();
 

@@ -1,4 +1,4 @@
-// Backups: the calls of beachdb/backup.h, their reports told in JSON.
+// The C functions for backups. They wrap beachdb/backup.h, and return its reports as JSON.
 #include "beachdb/backup.h"
 
 #include <string>
@@ -31,7 +31,7 @@ BackupOptions ToBackupOptions(const beachdb_backup_options_t* handle) {
   return options;
 }
 
-// What `call` reports, as the caller's JSON.
+// Runs `call`, and stores its report as JSON in `*json` unless `json` is nullptr.
 template <typename Call>
 beachdb_error_t* Report(char** json, Call call) {
   if (json != nullptr) *json = nullptr;

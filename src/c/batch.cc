@@ -79,7 +79,7 @@ beachdb_error_t* beachdb_batch_append(beachdb_batch_t* batch, const beachdb_batc
   return Guarded([&] { return batch->batch.Append(other->batch); });
 }
 
-// Shortens a string: takes no memory.
+// This needs no guard, because shrinking a string does not allocate.
 void beachdb_batch_clear(beachdb_batch_t* batch) { batch->batch.Clear(); }
 
 uint32_t beachdb_batch_count(const beachdb_batch_t* batch) { return batch->batch.count(); }

@@ -1,4 +1,5 @@
-// What the C tests of this layer share: a check that says where it failed, and databases of theirs.
+// Helpers for the C tests: checks that print the location of a failure, and functions that open and
+// query a test database.
 #pragma once
 
 #include <stdio.h>
@@ -15,7 +16,7 @@
     }                                                                         \
   } while (0)
 
-// The call must succeed.
+// Checks that `call` succeeds.
 #define CHECK_OK(call)                                              \
   do {                                                              \
     beachdb_error_t* check_error = (call);                          \
@@ -26,7 +27,7 @@
     }                                                               \
   } while (0)
 
-// The call must fail, with this code and with `part` in its message.
+// Checks that `call` fails with `want_code`, and that the message contains `part`.
 #define CHECK_FAILS(call, want_code, part)                                                         \
   do {                                                                                             \
     beachdb_error_t* check_error = (call);                                                         \
@@ -46,7 +47,7 @@ static inline void IgnoreLine(void* context, int level, const char* line, size_t
   (void)size;
 }
 
-// Opens ./NAME with no word on stderr.
+// Opens the database in the directory `name`, and discards its log messages.
 static inline beachdb_t* OpenQuietly(const char* name) {
   beachdb_options_t* options = beachdb_options_create();
   beachdb_t* db = NULL;
@@ -61,7 +62,7 @@ static inline void Put(beachdb_t* db, const char* key, const char* value) {
   CHECK_OK(beachdb_put(db, NULL, key, strlen(key), value, strlen(value)));
 }
 
-// The value of the key is `want`; NULL: there is none.
+// Checks that `key` has the value `want`, or that it does not exist if `want` is NULL.
 static inline void ExpectValue(const beachdb_t* db, const beachdb_read_options_t* options,
                                const char* key, const char* want) {
   char* value = NULL;

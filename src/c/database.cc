@@ -1,4 +1,4 @@
-// Opening, closing, writing and looking after a database; reads are in reads.cc.
+// The C functions that open, close, write to and maintain a database. Reads are in reads.cc.
 #include <string>
 #include <utility>
 

@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::size_t kSeparatorSize = 2;  // ": "
 
-// Takes no memory when there is none.
+// This error is static, so that it can be returned when no memory is available.
 constinit beachdb_error_t out_of_memory = {
     BEACHDB_OUT_OF_MEMORY, "an allocation failed: free memory, then retry",
     "out of memory: an allocation failed: free memory, then retry", nullptr};
@@ -36,7 +36,7 @@ beachdb_error_t* NewError(int code, std::string_view message) noexcept {
   return error;
 }
 
-// The codes are the same numbers in both languages.
+// The C and C++ error codes must have the same values.
 static_assert(BEACHDB_INVALID_ARGUMENT == static_cast<int>(Code::kInvalidArgument));
 static_assert(BEACHDB_CORRUPTION == static_cast<int>(Code::kCorruption));
 static_assert(BEACHDB_IO_ERROR == static_cast<int>(Code::kIoError));
@@ -93,5 +93,5 @@ const char* beachdb_code_name(int code) {
   if (code == BEACHDB_OUT_OF_MEMORY) return "out of memory";
   if (code == BEACHDB_INTERNAL) return "internal error";
   if (code < BEACHDB_INVALID_ARGUMENT || code > BEACHDB_SHUT_DOWN) return "unknown error";
-  return CodeName(static_cast<Code>(code)).data();  // a literal: it ends with NUL
+  return CodeName(static_cast<Code>(code)).data();  // a string literal, so it is NUL-terminated
 }

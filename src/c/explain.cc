@@ -1,5 +1,5 @@
-// How reads came to their answers, and what the database does by itself: told in JSON, since C has
-// no vectors of vectors, and as text for people.
+// The C functions for explanations and events. Their results are nested structures that would be
+// awkward in C, so they are returned as JSON or as text.
 #include <string>
 
 #include "base/try.h"
@@ -15,7 +15,8 @@ using beachdb::View;
 
 namespace {
 
-// Each form that was asked for; both or none.
+// Stores the explanation in each format whose pointer is not nullptr. If an allocation fails,
+// neither string is returned.
 template <typename Explanation>
 void Tell(const Explanation& explanation, char** text, char** json) {
   if (text != nullptr) *text = CopyText(explanation.ToString());

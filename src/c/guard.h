@@ -1,13 +1,14 @@
-// The boundary that no exception crosses.
+// Keeps C++ exceptions from crossing the C API. Wrap the body of each C function in Guarded:
 //
 //   return Guarded([&]() -> Status {
 //     RETURN_IF_ERROR(db->db.Flush());
 //     ...
 //   });
 //
-// Errors: what `call` returns or throws, as a handle of the caller's. std::bad_alloc is
-// BEACHDB_OUT_OF_MEMORY, whose handle takes no memory; anything else is BEACHDB_INTERNAL.
-// Lifetime: an exception leaves the C++ objects as their destructors leave them.
+// Guarded returns nullptr if `call` succeeds. Otherwise it returns an error handle that the C
+// caller owns. A std::bad_alloc becomes BEACHDB_OUT_OF_MEMORY, whose handle is static and needs no
+// allocation. Any other exception becomes BEACHDB_INTERNAL. The guard does no cleanup beyond normal
+// stack unwinding.
 #pragma once
 
 #include <new>
@@ -18,9 +19,9 @@
 
 namespace beachdb {
 
-// nullptr for a status that is ok.
+// Returns a new error handle for `status`, or nullptr if the status is ok.
 beachdb_error_t* ToHandle(const Status& status) noexcept;
-// REQUIRES: called while an exception is handled.
+// Returns an error handle for the current exception. REQUIRES: called from a catch block.
 beachdb_error_t* HandleOfException() noexcept;
 beachdb_error_t* OutOfMemory() noexcept;
 
@@ -33,7 +34,7 @@ beachdb_error_t* Guarded(Call&& call) noexcept {
   }
 }
 
-// A new handle, or nullptr when memory is exhausted.
+// Returns a new handle, or nullptr if memory is exhausted.
 template <typename Handle>
 Handle* NewHandle() noexcept {
   try {

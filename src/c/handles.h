@@ -1,6 +1,5 @@
-// What the opaque types of beachdb/c.h are: each holds the C++ object that it stands for.
-//
-// Thread safety, lifetime, errors: beachdb/c.h.
+// Defines the opaque types of beachdb/c.h. Each one wraps the corresponding C++ object. See
+// beachdb/c.h for the rules on thread safety, lifetime and errors.
 #pragma once
 
 #include <cstdint>
@@ -20,14 +19,15 @@ struct beachdb_t {
 
 struct beachdb_error_t {
   int code;
-  const char* message;            // the end of `text`
-  const char* text;               // "corruption: " and the message
-  std::unique_ptr<char[]> bytes;  // of `text`; nullptr: constants
+  const char* message;            // points into `text`, after the name of the code
+  const char* text;               // the name of the code, ": ", and the message
+  std::unique_ptr<char[]> bytes;  // owns `text`; nullptr if the strings are static
 };
 
-// Enumerations stay what the caller gave until the options are used, when they are checked.
+// Enumerations are stored as the int that the caller passed, and are validated when the options are
+// used.
 struct beachdb_options_t {
-  beachdb::Options options;  // but for those below
+  beachdb::Options options;  // all options except those stored in the fields below
   int compression = static_cast<int>(options.compression);
   int bottom_compression = static_cast<int>(options.bottom_compression);
   int log_owner = static_cast<int>(options.log_owner);
@@ -37,7 +37,7 @@ struct beachdb_options_t {
 };
 
 struct beachdb_write_options_t {
-  beachdb::WriteOptions options;  // but for the one below
+  beachdb::WriteOptions options;  // all options except durability
   int durability = static_cast<int>(options.durability);
 };
 
@@ -62,7 +62,7 @@ struct beachdb_snapshot_t {
 
 struct beachdb_iterator_t {
   beachdb::Iterator iterator;
-  // Memory ran out while it moved: it is invalid for good.
+  // True if an allocation failed during a move. The iterator then stays invalid.
   bool out_of_memory = false;
 };
 
@@ -75,7 +75,7 @@ struct beachdb_values_t {
 };
 
 struct beachdb_lookups_t {
-  std::vector<beachdb::KeyLookup> lookups;  // their keys are gone
+  std::vector<beachdb::KeyLookup> lookups;  // the `key` fields are dangling; do not use them
 };
 
 struct beachdb_bulk_load_t {
@@ -87,7 +87,7 @@ struct beachdb_table_file_t {
 };
 
 struct beachdb_table_file_options_t {
-  beachdb::TableFileOptions options;  // but for the one below
+  beachdb::TableFileOptions options;  // all options except compression
   int compression = static_cast<int>(options.compression);
 };
 
@@ -101,10 +101,11 @@ inline std::string_view View(const char* bytes, std::size_t size) {
   return size == 0 ? std::string_view() : std::string_view(bytes, size);
 }
 
-// A text of the caller's, for beachdb_bytes_free.
+// Returns a NUL-terminated copy of `text`, which the C caller frees with beachdb_bytes_free.
 char* CopyText(const std::string& text);
 
-// `value` as an enumerator: all of ours count from 0 to `last`.
+// Converts `value` to an enumerator, or returns kInvalidArgument if it is out of range. The
+// enumerators must be numbered from 0 to `last`.
 template <typename Enum>
 Result<Enum> ToEnum(int value, Enum last, const char* option) {
   if (value >= 0 && value <= static_cast<int>(last)) return static_cast<Enum>(value);
@@ -113,13 +114,14 @@ Result<Enum> ToEnum(int value, Enum last, const char* option) {
                                            std::to_string(value));
 }
 
-// The C++ options that a handle stands for; kInvalidArgument: an enumerator that does not exist.
+// These functions convert an options handle, which may be nullptr, to the C++ options. They return
+// kInvalidArgument if the handle holds an invalid enumerator.
 Result<Options> ToOptions(const beachdb_options_t* handle);
 Result<WriteOptions> ToWriteOptions(const beachdb_write_options_t* handle);
 inline ReadOptions ToReadOptions(const beachdb_read_options_t* handle) {
   return handle == nullptr ? ReadOptions() : handle->options;
 }
-// The bounds are views of the handle.
+// Converts an iterator options handle. The bounds in the result point into the handle.
 IteratorOptions ToIteratorOptions(const beachdb_iterator_options_t* handle);
 
 }  // namespace beachdb

@@ -12,14 +12,14 @@ using beachdb::View;
 
 namespace {
 
-// Moves it. An exception leaves the parts of the merge where they happen to be, so it moves no
-// more.
+// Applies `move` to the iterator. An exception can leave the merged iterators in an inconsistent
+// state, so after one the iterator is marked as failed and never moves again.
 template <typename Move>
 void Moved(beachdb_iterator_t* iterator, Move&& move) noexcept {
   if (iterator->out_of_memory) return;
   try {
     move(iterator->iterator);
-  } catch (...) {  // std::bad_alloc: a move throws nothing else
+  } catch (...) {  // std::bad_alloc is the only exception that a move throws
     iterator->out_of_memory = true;
   }
 }

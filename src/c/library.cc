@@ -1,4 +1,4 @@
-// What belongs to no handle.
+// The C functions that do not belong to any handle type.
 #include <cstdlib>
 #include <cstring>
 #include <new>

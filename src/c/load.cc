@@ -1,4 +1,4 @@
-// Bulk loads, table files and what takes them in.
+// The C functions for bulk loads, table files and ingestion.
 #include <string>
 #include <utility>
 #include <vector>

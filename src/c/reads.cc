@@ -1,4 +1,4 @@
-// Reads of single keys, and the snapshots that they may read.
+// The C functions for point lookups and snapshots.
 #include <cstdlib>
 #include <cstring>
 #include <new>
@@ -20,7 +20,8 @@ using beachdb::View;
 
 namespace {
 
-// A view of bytes that may be none: in C, NULL means absent, so an empty value needs an address.
+// Returns a non-NULL pointer to `bytes`, and stores the size. In the C API, NULL means that the key
+// does not exist, so even an empty value needs an address.
 const char* Present(std::string_view bytes, size_t* size) {
   *size = bytes.size();
   return bytes.data() == nullptr ? "" : bytes.data();
@@ -37,7 +38,7 @@ beachdb_error_t* beachdb_get(const beachdb_t* db, const beachdb_read_options_t* 
                      db->db.GetPinned(View(key, key_size), ToReadOptions(options)));
     if (!found.has_value()) return OkStatus();
     const std::string_view view = found->view();
-    // One more: malloc(0) may be NULL, which means absent.
+    // Allocate one extra byte, because malloc(0) may return NULL, which would mean a missing key.
     auto* copy = static_cast<char*>(std::malloc(view.size() + 1));
     if (copy == nullptr) throw std::bad_alloc();
     if (!view.empty()) std::memcpy(copy, view.data(), view.size());

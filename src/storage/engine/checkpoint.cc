@@ -26,10 +26,10 @@ Status RefuseUsed(FileSystem& fs, const std::string& directory) {
 
 class Checkpoint {
  public:
-  // `outside`: where `directory` is to be.
+  // `outside` is the file system in which the path `directory` is resolved.
   Checkpoint(EngineContext& context, FileSystem& outside, std::string directory)
       : context_(context), outside_(outside), directory_(std::move(directory)) {}
-  // What it made, unless it was kept.
+  // Removes the links and directories that were created, unless Finish has been called.
   ~Checkpoint() {
     for (const std::string& name : linked_) {
       // FAILPOINT: checkpoint_discard
@@ -59,7 +59,8 @@ class Checkpoint {
                                      "be on the same file system, which must support hard links: "
                                      "to copy the database elsewhere, make a backup instead");
   }
-  // After it CURRENT is there, or whether it is is unknown: nothing may be taken away.
+  // Writes the MANIFEST and CURRENT. Even if this fails, CURRENT may exist, so the destructor must
+  // not remove any files from now on.
   Status Finish(const ManifestState& state, std::uint64_t next_file_number) {
     linked_.clear();
     made_.clear();
@@ -71,7 +72,7 @@ class Checkpoint {
   EngineContext& context_;
   FileSystem& outside_;
   const std::string directory_;
-  std::vector<std::string> made_;  // directories
+  std::vector<std::string> made_;  // the directories that Begin created
   std::shared_ptr<FileSystem> target_;
   std::vector<std::string> linked_;
 };

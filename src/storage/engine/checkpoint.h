@@ -1,14 +1,15 @@
-// Db::Checkpoint: a second database that shares the first one's table files.
+// Implements Db::Checkpoint, which creates a second database that shares table files with the
+// first.
 //
-// Steps, each durable before the next that relies on it:
-//   1. the directory and its name (MakeDirectory)
-//   2. a hard link for every table of one version, and for IDENTITY; the files are pinned meanwhile
-//   3. a MANIFEST that begins with that version; with its name those of the links become durable
-//   4. CURRENT: from here on it is a database
-// A crash before the last step leaves a directory that no open takes for a database.
+// Each step is durable before a later step relies on it:
+//   1. Create the directory (MakeDirectory).
+//   2. Hard-link IDENTITY and every table of one version. The tables are pinned during this step.
+//   3. Write a MANIFEST for that version. Its directory sync also makes the links durable.
+//   4. Write CURRENT, which makes the directory a database.
+// A crash before the last step leaves a directory that Open does not accept as a database.
 //
-// Both databases have one identity, and number new files alike: a table of the one is never to be
-// put into the other.
+// Both databases have the same identity, and will assign the same numbers to different new files.
+// Never copy a table from one into the other.
 #pragma once
 
 #include <string>
@@ -19,9 +20,10 @@
 
 namespace beachdb {
 
-// What is in tables; the caller flushes what else must be in it. kInvalidArgument: the directory
-// holds something. On an error everything that was made is gone again. `outside`: what the
-// directory's name means something to.
+// Creates a checkpoint of the data that is in tables. The caller must first flush any other data
+// that should be included. `outside` is the file system in which the path `directory` is resolved.
+// Returns kInvalidArgument if the directory is not empty. If an error occurs before the MANIFEST is
+// written, everything that was created is removed.
 Status MakeCheckpoint(EngineContext& context, LsmTree& tree, FileSystem& outside,
                       const std::string& directory);
 

@@ -1,4 +1,4 @@
-// The public handles: thin shells around the engine.
+// Implements the public classes Db, Snapshot and Iterator, which forward their calls to the engine.
 #include "beachdb/db.h"
 
 #include <cstdio>
@@ -14,7 +14,7 @@
 namespace beachdb {
 namespace {
 
-// What every call asks first, and the error if it is no.
+// Every public method first checks IsOpen, and returns the error from WhyClosed if it is false.
 bool IsOpen(const std::unique_ptr<Engine>& engine) { return Engine::IsOpen(engine.get()); }
 Error WhyClosed(const std::unique_ptr<Engine>& engine) { return Engine::WhyClosed(engine.get()); }
 
@@ -25,8 +25,9 @@ IteratorOptions ToIteratorOptions(const ScanOptions& options) {
           options.prefix};
 }
 
-// One operation as a batch, in a buffer that the thread keeps. While it is in use, a listener or a
-// log function may write to another database: that write gets a buffer of its own.
+// Writes a single operation as a batch. The batch is encoded in a thread-local buffer to avoid an
+// allocation. A listener or a log callback may write to another database while that buffer is in
+// use, so such a nested write uses a buffer of its own.
 Status WriteOne(Engine& engine, const BatchOp& op, const WriteOptions& options) {
   struct Kept {
     std::string batch;
@@ -72,7 +73,8 @@ Db::~Db() {
   if (const Status closed = Close(); !closed.ok()) {
     std::fprintf(stderr, "beachdb: closing: %s\n", closed.ToString().c_str());
   }
-  // Readers still hold on to it: a leak is the lesser evil (engine.h, invariant 2).
+  // If readers still use the engine, leak it instead of leaving them with dangling pointers (see
+  // invariant 2 in engine.h).
   if (engine_ != nullptr && engine_->in_use()) static_cast<void>(engine_.release());
 }
 
@@ -292,7 +294,7 @@ Snapshot::~Snapshot() {
 }
 
 // ---- Iterator -----------------------------------------------------------------------------------
-// Without an implementation it is the iterator of a database that is not open.
+// impl_ is nullptr if the iterator was created from a database that is not open.
 
 Iterator::Iterator(std::unique_ptr<DbIterator> impl) : impl_(std::move(impl)) {}
 Iterator::Iterator(Iterator&&) noexcept = default;

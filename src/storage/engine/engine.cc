@@ -43,7 +43,8 @@ Options Clamped(Options options) {
   return options;
 }
 
-// What recovery found corrupt may be the consequence of an edit that the manifest has lost.
+// Adds a hint to a corruption error if the manifest ended in a torn edit, because losing that edit
+// may be the real cause.
 Error WithSuspect(const Error& error, const std::string& torn_manifest) {
   if (torn_manifest.empty() || error.code() != Code::kCorruption) return error;
   return {error.code(),
@@ -106,7 +107,8 @@ Status Engine::Start() {
   const std::uint64_t started = context_.clock.MonotonicNanos();
   const Options& options = context_.options;
   ASSIGN_OR_RETURN(lock_, fs.Lock(JoinPath(context_.directory, kLockName)));
-  // Before anything changes, or, in a new database, once there is something to lock.
+  // Take the second lock, which is on IDENTITY, before anything is modified. A new database has no
+  // IDENTITY yet, so it takes the lock right after creating that file.
   const std::string identity = JoinPath(context_.directory, kIdentityName);
   ASSIGN_OR_RETURN(const bool identified, fs.Exists(identity));
   if (identified) {
@@ -128,7 +130,7 @@ Status Engine::Start() {
         // FAILPOINT: sst_remove
         return Step("sst_remove", [&] { return context_.fs.RemoveFile(path); });
       });
-      // Not lost: the next open removes it as an orphan.
+      // A warning is enough, because the next Open removes the file as an orphan.
       if (!removed.ok()) {
         context_.logger.Warning("removing " + TableName(number) + ": " + removed.ToString());
       }
@@ -150,7 +152,7 @@ Status Engine::Start() {
   background_ = std::make_unique<Background>(context_, *executor_, *tree_, *tables_, logs_.get());
   write_path_ = std::make_unique<WritePath>(context_, *executor_, *tree_, *background_, logs_.get(),
                                             std::move(*recovered));
-  // Only now: an open that is refused changes nothing.
+  // Open the event log last, so that a failed Open does not write to it.
   context_.events.OpenFile(*executor_);
   context_.events.Note(
       {.kind = EventKind::kOpen, .micros = (context_.clock.MonotonicNanos() - started) / 1000});
@@ -183,11 +185,12 @@ Status Engine::Close() {
   }
   if (read_only_ != nullptr) return OkStatus();
   context_.idle.Stop();
-  // What a poisoned engine holds unflushed is in its log, for recovery to judge.
+  // A poisoned engine (read-only after a failed sync) does not flush. Its unflushed writes are in
+  // the WAL, and recovery decides which of them survived.
   Status flushed = background_->poisoned() ? OkStatus() : Flush();
   background_->Stop();
   CrashPoint("close_after_flush");  // FAILPOINT: close_after_flush
-  // After a clean flush no log holds anything that is not in tables, the active one least of all.
+  // After a successful flush, all data is in tables, so the remaining WAL files can be removed.
   if (flushed.ok() && !background_->poisoned()) {
     const MemTableRun& active = tree_->active();
     if (active.table->empty() && active.log != nullptr) logs_->TakeBack(*active.log);
@@ -195,7 +198,7 @@ Status Engine::Close() {
     context_.reserve.Trim();
   }
   if (!flushed.ok() && flushed.error().code() == Code::kNoSpace && logs_ != nullptr) {
-    // What a full disk has no room to flush is in the logs, as durable as it was promised.
+    // The disk is too full to flush, but the data is in the WAL and is as durable as was promised.
     context_.logger.Warning("closing without a flush: " + flushed.ToString());
     flushed = OkStatus();
   }
@@ -209,10 +212,11 @@ Engine::~Engine() {
   if (background_ != nullptr) background_->Stop();
   write_path_.reset();
   background_.reset();
-  // Whoever closes tables to make room for others holds them for a moment: from here on not ours.
+  // Another database may briefly hold one of our tables while evicting it to free a file
+  // descriptor. Unregister the table cache first, so that this can no longer happen.
   if (tables_ != nullptr) OpenTables::OfProcess().Remove(*tables_);
   tree_.reset();
-  // What readers have let go of still holds tables, and their removal needs the executor.
+  // Retired read states still hold tables, and deleting those tables needs the executor.
   DrainRetired();
   logs_.reset();
   executor_.reset();
@@ -221,7 +225,8 @@ Engine::~Engine() {
 
 Result<VerifyReport> Engine::Verify(const VerifyOptions& options) {
   if (read_only_ == nullptr) return CheckIntegrity(context_, *tree_, options);
-  // The rest was read as a whole while opening, and may be gone by now.
+  // A read-only engine checks only the tables. It read the other files completely while opening,
+  // and the writer may have deleted them since.
   VerifyReport report = CheckTableContents(*tree_, options);
   report.files += found_.files;
   return report;
@@ -234,7 +239,7 @@ inline void Engine::Fill(Writer& writer, std::string_view batch, std::uint32_t c
   writer.batch = batch;
   writer.count = count;
   writer.durability =
-      logs_ != nullptr ? options.durability : Durability::kBuffered;  // the caller's log syncs
+      logs_ != nullptr ? options.durability : Durability::kBuffered;  // no WAL to sync
   writer.applied_index = options.applied_index;
 }
 
@@ -269,8 +274,9 @@ void Engine::WriteMany(std::span<BatchWrite> writes) {
     Writer& writer = writers[count++];
     write.result = std::move(writer.result);
     if (write.result.ok()) continue;
-    // kNoSpace and kBusy promise that the batch is not applied. Only a batch with a sequence number
-    // can have reached the log. A database that has become read-only is not worth a retry.
+    // kNoSpace and kBusy promise that the batch was not applied. A batch that got a sequence number
+    // may have reached the WAL, so report kIoError for it. For any other batch, report an I/O error
+    // as kBusy, unless the database has become read-only and a retry cannot succeed.
     const Error& error = write.result.error();
     if (writer.first_seqno != 0) {
       if (error.code() == Code::kNoSpace) write.result = Error(Code::kIoError, error.message());
@@ -282,7 +288,7 @@ void Engine::WriteMany(std::span<BatchWrite> writes) {
 
 Status Engine::SyncWal() {
   RETURN_IF_ERROR(CheckWritable());
-  if (logs_ == nullptr) return Flush();  // the caller's log: only tables make anything durable here
+  if (logs_ == nullptr) return Flush();  // without a WAL, only a flush makes writes durable
   Writer writer;
   writer.kind = WriterKind::kSync;
   return write_path_->Write(writer);
@@ -322,7 +328,8 @@ Status Engine::Ingest(std::span<const std::string> paths, IngestMode mode) {
   for (const std::string& path : paths) {
     // FAILPOINT: ingest_remove_source
     const Status removed = Step("ingest_remove_source", [&] { return outside->RemoveFile(path); });
-    // The entries are in. A second name of a table does no harm as long as nobody writes to it.
+    // The ingestion has succeeded. A leftover hard link to the table is harmless as long as the
+    // file is not modified.
     if (!removed.ok()) context_.logger.Warning("removing " + path + ": " + removed.ToString());
   }
   return OkStatus();

@@ -1,24 +1,21 @@
-// The database behind a Db: owns every part, opens and closes them in order, and answers reads.
+// Engine is the implementation behind Db. It owns all components of a database, opens and closes
+// them in the right order, and serves reads.
 //
-//   state     opened by            left by
-//   opening   Open                 Open returns: every part runs, the logs are replayed
-//   open      -                    Close
-//   closed    Close, ~Engine       -
-//
-// One that was opened read-only goes the same way, but has neither lock nor logs, nor anybody who
-// changes anything: those members stay nullptr.
+// When Open returns, the WAL has been replayed and every component is running. The engine stays
+// open until Close succeeds or it is destroyed. A read-only engine has no directory lock, WAL,
+// write path or background work, so those members are nullptr.
 //
 // Invariants:
-//   1. Parts are made lowest first, and end in the order of ~Engine: whatever others still let go
-//      of, or have to remove, is there until they have.
-//   2. While an iterator, a pinned value, a bulk load or a snapshot lives, the engine is not
-//      closed: Close fails with kBusy, and a Db destroyed nevertheless leaves its engine in memory
-//      (and says so) rather than pull the ground from under them.
-//   3. In a child process nothing of it is called or destroyed: its threads are not there, its
-//      locks may be held by them, and its files are those of the parent (base/home_process.h). The
-//      handles see to that.
+//   1. Components are created from the lowest layer up, and destroyed in the order given in
+//      ~Engine. Each one stays alive until the others have released and deleted what they need to.
+//   2. The engine is not closed while an iterator, pinned value, bulk load or snapshot exists.
+//      Close returns kBusy. If the Db is destroyed anyway, it prints an error and leaks the engine,
+//      so that those objects are not left with dangling pointers.
+//   3. A forked child process never calls or destroys the engine. Its threads do not exist in the
+//      child, its mutexes may be locked, and its files belong to the parent (see
+//      base/home_process.h). The public classes enforce this.
 //
-// Thread safety: all of it between Open and Close.
+// Thread safety: all methods are thread-safe between Open and Close.
 #pragma once
 
 #include <cstdint>
@@ -47,17 +44,18 @@ namespace beachdb {
 class Engine {
  public:
   static Result<std::unique_ptr<Engine>> Open(const std::string& directory, const Options& options);
-  // Without a write path, a background and logs of its own (open_read_only.cc).
+  // Opens an engine without a write path, background work or WAL. See open_read_only.cc.
   static Result<std::unique_ptr<Engine>> OpenReadOnly(const std::string& directory,
                                                       const Options& options);
   ~Engine();
 
-  // What a handle asks before every call, and the error if it is no.
+  // The public classes check IsOpen before every call, and return the error from WhyClosed if it is
+  // false. IsHere returns false in a forked child process.
   bool IsHere() const { return context_.home.IsHere(); }
   static bool IsOpen(const Engine* engine) { return engine != nullptr && engine->IsHere(); }
   static Error WhyClosed(const Engine* engine);
 
-  // REQUIRES: the batch has no TTL in milliseconds.
+  // Commits an encoded batch of `count` operations. REQUIRES: the batch has no TTL in milliseconds.
   Status Write(std::string_view batch, std::uint32_t count, const WriteOptions& options);
   Status Write(const WriteBatch& batch, const WriteOptions& options) {
     if (batch.has_millisecond_ttl() && write_path_ != nullptr) write_path_->ExpectMillisecondTtl();
@@ -79,12 +77,13 @@ class Engine {
   std::uint64_t LookupBounded(std::span<KeyLookup> lookups, const LookupOptions& options,
                               std::uint64_t load_bytes_max, std::uint64_t now_ms);
   Iterator NewIterator(const IteratorOptions& options);
-  // explain.cc
+  // The next three methods are defined in explain.cc.
   Result<GetExplanation> Explain(std::string_view key, const ReadOptions& options);
   Result<ScanExplanation> ExplainScan(const IteratorOptions& options, ScanOrder order,
                                       std::uint64_t limit);
   Result<std::vector<KeyVersion>> History(std::string_view key);
-  // The seqno of the value that the key has at `snapshot`; 0: it has none. For RequireUnchanged.
+  // Returns the sequence number of the value that `key` has at `snapshot`, or 0 if the key does not
+  // exist. WriteBatch::RequireUnchanged uses it.
   Result<Seqno> VersionOf(std::string_view key, Seqno snapshot);
   Snapshot TakeSnapshot();
   void ReleaseSnapshot(Seqno seqno) {
@@ -105,7 +104,7 @@ class Engine {
   EventLog& events() { return context_.events; }
   Result<VerifyReport> Verify(const VerifyOptions& options);
 
-  // kBusy while readers hold on to it: then it is still open.
+  // Flushes and stops background work. Returns kBusy and stays open if in_use() is true.
   Status Close();
   bool in_use() const;
 
@@ -116,26 +115,27 @@ class Engine {
   Status Start();
   Status StartReadOnly();
   static Status CheckOptions(const Options& options);
-  // An error if it was opened read-only.
+  // Returns an error if the database was opened read-only.
   Status CheckWritable() const;
   void Fill(Writer& writer, std::string_view batch, std::uint32_t count,
             const WriteOptions& options) const;
   static Status CheckKey(std::string_view key);
-  // What a read sees: REQUIRES an EpochGuard. The state is loaded before the seqno (read_state.h).
+  // Returns the read state for a read, and stores its sequence number in `*snapshot`. The state is
+  // loaded before the sequence number (see read_state.h). REQUIRES: the caller holds an EpochGuard.
   ReadState* StateFor(const ReadOptions& options, Seqno* snapshot) const;
   std::unique_ptr<DbIterator> OpenIterator(const IteratorOptions& options);
 
-  // What a read-only opening has found, for those who ask for it later.
+  // Results of a read-only open that AppliedIndex and Verify need later.
   struct Found {
     std::uint64_t applied_index = 0;
-    std::uint64_t files = 0;  // read as a whole: IDENTITY, CURRENT, the manifest, logs
+    std::uint64_t files = 0;  // files read completely: IDENTITY, CURRENT, manifest and logs
   };
 
-  const std::unique_ptr<ReadOnlyEnvironment> read_only_;  // nullptr: it may write
+  const std::unique_ptr<ReadOnlyEnvironment> read_only_;  // nullptr if the database is writable
   EngineContext context_;
   Found found_;
   std::unique_ptr<FileLock> lock_;
-  std::unique_ptr<FileLock> second_lock_;  // for when somebody removes LOCK
+  std::unique_ptr<FileLock> second_lock_;  // still excludes other writers if LOCK is deleted
   std::unique_ptr<Executor> executor_;
   std::unique_ptr<TableCache> tables_;
   std::unique_ptr<LogFiles> logs_;  // nullptr when the caller owns the log

@@ -1,4 +1,4 @@
-// Engine::Explain, ExplainScan and History: reads that say how they came to their answers.
+// Implements Engine::Explain, ExplainScan and History, which report how a read found its result.
 #include <algorithm>
 #include <utility>
 
@@ -23,7 +23,8 @@ ExplainedTable Unasked(const FileMetadata& file, std::string_view key) {
           .nanos = 0};
 }
 
-// Every place that the get may ask, in its order, nothing asked yet.
+// Returns an explanation that lists every memtable and table that a get of `key` may search, in
+// search order. None of them is marked as searched yet.
 GetExplanation Places(const ReadState& state, std::string_view key, Seqno snapshot) {
   GetExplanation explanation;
   explanation.key = key;
@@ -65,8 +66,8 @@ KeyVersion VersionOf(std::uint64_t trailer, std::string_view stored) {
   return version;
 }
 
-// Every version of `key` in one sorted run, newest first, range tombstones among them. `ranges`:
-// those of the run, or nullptr.
+// Appends every version of `key` in one sorted run to `versions`, newest first, including the range
+// tombstones that cover the key. `ranges` holds the run's range tombstones, or is nullptr.
 template <EntryIterator Run, typename Ranges>
 Status AddVersions(Run& run, const Ranges* ranges, std::string_view key, int level,
                    std::uint64_t table, std::vector<KeyVersion>& versions) {

@@ -1,4 +1,4 @@
-// Explanations as trees for people and as JSON for programs.
+// Formats the results of Explain, ExplainScan and History as text trees and as JSON.
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,7 +13,7 @@
 namespace beachdb {
 namespace {
 
-constexpr std::size_t kKeyShown = 24;  // bytes of a key in a range
+constexpr std::size_t kKeyShown = 24;  // the maximum bytes printed for each end of a key range
 
 std::string Micros(std::uint64_t nanos) {
   return fmt::format("{}.{} us", nanos / 1000, nanos % 1000 / 100);
@@ -23,7 +23,7 @@ std::string Counted(std::uint64_t count, std::string_view one, std::string_view 
   return fmt::format("{} {}", count, count == 1 ? one : many);
 }
 
-// One level of indentation of a tree: its items, each with whatever hangs below it.
+// A node of the text tree: one line of text and its children.
 struct Branch {
   std::string text;
   std::vector<Branch> below;

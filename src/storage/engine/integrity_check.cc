@@ -20,7 +20,7 @@
 namespace beachdb {
 namespace {
 
-constexpr std::uint64_t kSmallFileMax = 4096;  // bytes of CURRENT and IDENTITY
+constexpr std::uint64_t kSmallFileMax = 4096;  // the size limit of CURRENT and IDENTITY, in bytes
 
 std::string PathOf(const EngineContext& context, std::string_view name) {
   return JoinPath(context.directory, name);
@@ -110,12 +110,12 @@ Status CheckManifest(EngineContext& context, std::uint64_t live_manifest, Verify
   return OkStatus();
 }
 
-// The rule of recovery, without its consequences: damage below an acknowledged write is reported,
-// the unfinished end of a log that is being written is not.
+// Checks the WAL by running recovery without applying the records. Damage to acknowledged writes is
+// reported, but the incomplete tail of a log that is being written is not.
 Status CheckLogs(EngineContext& context, LsmTree& tree, VerifyReport& report) {
   const Logger silent([](LogLevel, std::string_view) {});
-  // A record that was read while it was being stored looks damaged, and one behind it may vouch
-  // for it a moment later. Real damage is still there when looked at again.
+  // A record that is read while it is being written looks damaged, and a later record may then
+  // claim that it was durable. So retry a few times, because real corruption does not go away.
   constexpr int kLooksMax = 3;
   for (int look = 1;; ++look) {
     const std::vector<std::uint64_t> logs = tree.LogNumbers();
@@ -128,9 +128,9 @@ Status CheckLogs(EngineContext& context, LsmTree& tree, VerifyReport& report) {
       report.bytes += read->bytes;
       return OkStatus();
     }
-    // A flush may have made a log obsolete meanwhile.
+    // Retry with a fresh list of logs, because a flush may have made one of them obsolete.
     if (look < kLooksMax) continue;
-    if (tree.LogNumbers() != logs) return OkStatus();  // its content is in tables, checked there
+    if (tree.LogNumbers() != logs) return OkStatus();  // the data has been flushed to tables
     if (read.error().code() != Code::kCorruption) return read.error();
     report.files += logs.size();
     report.problems.push_back(read.error().message());

@@ -1,16 +1,18 @@
-// Reads every byte of every live file and holds it against its checksum, its order and what the
-// manifest says of it.
+// Implements Db::Verify, which reads every live file completely and checks the following.
 //
-//   tables            every block; entries in order; filter without false negatives; counts true;
-//                     key and seqno ranges, size and whole-file checksum as the manifest says
-//   the tree          with VerifyDepth::kTree: tables against each other (tree_check.h)
-//   MANIFEST          every record; CURRENT names it; IDENTITY names the database
-//   logs              every record below the torn tail that a running database may have
+//   tables     Every block has a valid checksum, entries are sorted, the filter has no false
+//              negatives, and the counts are correct. The key range, sequence number range, size
+//              and file checksum match the manifest.
+//   the tree   With VerifyDepth::kTree, the tables are consistent with each other (tree_check.h).
+//   MANIFEST   Every record is valid, CURRENT names this manifest, and IDENTITY names this
+//   database. WAL        Every record is valid, except for the incomplete tail that a live WAL may
+//   have.
 //
-// Thread safety: runs beside reads, writes and background work; it checks the files of the state
-// that was current when it began.
-// Errors: damage is a line in the report, with file and offset; an error means that the check could
-// not be done at all.
+// Thread safety: the check may run concurrently with reads, writes and background work. It checks
+// the files of the state that was current when it began.
+//
+// Errors: corruption is listed in the report, with the file and the offset. An error result means
+// that the check itself could not run.
 #pragma once
 
 #include "beachdb/db.h"
@@ -22,7 +24,7 @@ namespace beachdb {
 
 Result<VerifyReport> CheckIntegrity(EngineContext& context, LsmTree& tree,
                                     const VerifyOptions& options);
-// The tables alone.
+// Checks only the tables, and returns the report.
 VerifyReport CheckTableContents(LsmTree& tree, const VerifyOptions& options);
 
 }  // namespace beachdb

@@ -1,20 +1,25 @@
-// Engine::OpenReadOnly: one state of a database whose files somebody else may be changing.
+// Implements Engine::OpenReadOnly, which reads one consistent state of a database while another
+// process may be modifying its files.
 //
-// What is on disk at any moment is what a crash at that moment would leave, and recovery knows how
-// to read that. But the files are read one after the other, while the writer goes on. Steps:
-//   1. a first look at the manifest: no log below the one that it names will ever be needed
-//   2. the logs from there on are copied into memory, the newest first, each from its end
-//   3. the manifest is read. It says which of the logs hold what is in no table; each of those was
-//      there in step 2, because a log is given up only after the manifest has said so
-//   4. the file of every table is opened: from here on the writer may remove it
-//   5. the logs are replayed from their copies into memory
-// What does not fit (a table that is gone between 3 and 4, a manifest that was replaced) makes all
-// of it begin again. What is really damaged is so again, and in the same words.
+// At any instant, the files on disk are what a crash at that instant would leave, and recovery can
+// read that. But the files cannot be read in one instant, so they are read in this order:
+//   1. Read the manifest once to get its log number. Older WAL files will never be needed.
+//   2. Copy the WAL files from that number on into memory, newest first, each from its end.
+//   3. Read the manifest again. It says which WAL files hold data that is not in tables. None of
+//      them was deleted before step 2, because the writer updates the manifest first.
+//   4. Open every table file. After that, it does not matter if the writer deletes them.
+//   5. Replay the copies of the WAL files into memory.
+// If a step finds an inconsistency, such as a table that was deleted between steps 3 and 4 or a
+// manifest that was replaced, the whole procedure starts again. Real corruption is recognized
+// because it produces the same error message twice in a row.
 //
-// Why it is a prefix of the commit order, with all that was acknowledged before: such a write was
-// whole in a log or a table before step 2, and is in a table in step 3 if its log was given up. A
-// record that is in a copy was written before what precedes it was copied, so the copies end where
-// the logs ended at one moment; and the tables hold the beginning of what the logs go on with.
+// The result contains every write that was acknowledged before the call. Such a write was complete
+// in a WAL file or a table before step 2, and if its WAL file was deleted, step 3 finds it in a
+// table.
+//
+// The result is also a prefix of the commit order. The WAL is copied backward, so if a record is in
+// the copy, all earlier records had been written by the time they were copied. The copies therefore
+// have no gaps, and the tables hold all writes that precede them.
 #include <algorithm>
 #include <cstdint>
 #include <memory>
@@ -37,10 +42,11 @@
 namespace beachdb {
 namespace {
 
-// What disturbs a try are merges that remove a table just when it is to be opened.
+// An attempt typically fails because a compaction deletes a table just before it is opened.
 constexpr int kTriesMax = 20;
 
-// What looks torn may be just being written: nothing to warn of.
+// Returns options that downgrade warnings to kInfo. A record that looks torn may simply be in the
+// middle of being written.
 Options WithoutWarnings(Options options) {
   options.log = [log = std::move(options.log)](LogLevel level, std::string_view line) {
     if (log) log(std::min(level, LogLevel::kInfo), line);
@@ -49,8 +55,9 @@ Options WithoutWarnings(Options options) {
 }
 
 struct HeldLogs {
-  std::vector<std::uint64_t> held;  // ascending
-  std::uint64_t retired_max = 0;    // the highest of those that were given up meanwhile
+  // the numbers of the WAL files that were copied, in ascending order
+  std::vector<std::uint64_t> held;
+  std::uint64_t retired_max = 0;  // the highest WAL number that became obsolete while copying
 };
 
 Result<HeldLogs> HoldLogs(EngineContext& context, ReadOnlyFileSystem& files, std::uint64_t lowest) {
@@ -77,8 +84,9 @@ std::set<std::uint64_t> TablesOf(const ManifestState& state) {
   return numbers;
 }
 
-// A table or an edit that is lost shows only where nobody goes on removing and adding them; and who
-// does so has looked himself when he opened.
+// Checks that no table or manifest edit has been lost. A failure is meaningful only if no writer is
+// adding and removing tables, so it is ignored if the manifest has changed in the meantime. A
+// running writer has already made this check when it opened the database.
 Status CheckNothingLost(EngineContext& context, const Manifest& manifest) {
   const Status checked = CheckTables(context, manifest);
   if (checked.ok()) return checked;
@@ -147,7 +155,7 @@ Status Engine::StartReadOnly() {
   const Status held = HoldTables(context_, files, *state.version);
   RETURN_IF_ERROR(CheckNothingLost(context_, *manifest));
   RETURN_IF_ERROR(held);
-  // The mode is that of the files that are held.
+  // The I/O mode passed here has no effect, because HoldTables has already opened the files.
   tables_ = std::make_unique<TableCache>(
       files, context_.directory, context_.database, context_.blocks,
       context_.options.memory_budget / 2, [](const FileMetadata&) {}, IoMode::kBuffered,

@@ -5,7 +5,7 @@
 namespace beachdb {
 
 PinnedTables::PinnedTables(EngineContext& context, LsmTree& tree) : context_(&context) {
-  // An edit may come between the two looks.
+  // Retry if a manifest edit was applied between the two reads, so that both show the same version.
   do {
     hold_ = tree.TakeCurrent();
     state_ = tree.manifest_state();

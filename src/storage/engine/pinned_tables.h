@@ -1,8 +1,11 @@
-// One state of an open database as its manifest has it, and a hold on the table files that it
-// names: what a checkpoint links and a backup copies while writers, flushes and compactions go on.
+// PinnedTables holds one manifest state of an open database, and keeps its table files from being
+// deleted. Checkpoints and backups use it to link or copy those files while writes, flushes and
+// compactions continue.
 //
-// Thread safety: none; the database may be used by anyone meanwhile.
-// Lifetime: the database outlives it. Until it is gone the files stay, and with them their space.
+// Thread safety: this class is not thread-safe, but other threads may keep using the database.
+//
+// Lifetime: the database must outlive this object. The pinned files occupy disk space until it is
+// destroyed.
 #pragma once
 
 #include <cstdint>
@@ -18,10 +21,10 @@ namespace beachdb {
 
 class PinnedTables {
  public:
-  // What is in tables by now.
+  // Pins the current tables without flushing first.
   PinnedTables(EngineContext& context, LsmTree& tree);
-  // At least everything that was acknowledged before the call: flushes first. kInvalidArgument: the
-  // database was opened read-only.
+  // Flushes `db` and pins its tables, which then hold every write that was acknowledged before the
+  // call. Returns kInvalidArgument if the database was opened read-only.
   static Result<PinnedTables> Of(Db& db);
 
   FileSystem& fs() const { return context_->fs; }
@@ -29,7 +32,7 @@ class PinnedTables {
   const std::string& directory() const { return context_->directory; }
   const DatabaseId& database() const { return context_->database; }
   const ManifestState& state() const { return state_; }
-  // Above those of all files of the state, and nobody else's.
+  // Returns a newly reserved file number, which is greater than that of every file in the state.
   std::uint64_t file_number() const { return file_number_; }
 
  private:

@@ -23,7 +23,8 @@ Result<std::string> ReadFront(File& file, std::size_t size) {
   return bytes;
 }
 
-// Where the last byte ends that may be no zero: what was never written need not be copied.
+// Returns the offset just after the last nonzero byte of `file`. The preallocated zeros after it do
+// not need to be copied.
 Result<std::uint64_t> WrittenEnd(File& file, std::uint64_t size) {
   std::string piece(kPieceBytes, '\0');
   std::uint64_t end = 0;
@@ -67,7 +68,7 @@ class ReadOnlyFileSystem::HeldFile final : public ReadOnlyFile {
   const std::shared_ptr<const Held> held_;
 };
 
-// One of many views of a table's file.
+// A handle to a table file that HoldTable opened. Many handles can share the same open file.
 class ReadOnlyFileSystem::HeldTable final : public ReadOnlyFile {
  public:
   explicit HeldTable(std::shared_ptr<const OpenTable> table)
@@ -113,7 +114,8 @@ Result<ReadOnlyFileSystem::LogState> ReadOnlyFileSystem::HoldLog(const std::stri
   }
   File& file = **opened;
   auto held = std::make_shared<Held>();
-  // What is staged belongs behind all the rest, so it is first, header and all.
+  // Copy the header and the staging area first. Staged records are the newest in the log, and the
+  // log is copied from newest to oldest.
   ASSIGN_OR_RETURN(held->bytes, ReadFront(file, kLogDataStart));
   ASSIGN_OR_RETURN(held->size, file.Size());
   ASSIGN_OR_RETURN(const std::uint64_t end, WrittenEnd(file, held->size));
@@ -124,7 +126,7 @@ Result<ReadOnlyFileSystem::LogState> ReadOnlyFileSystem::HoldLog(const std::stri
     rest -= size;
     ASSIGN_OR_RETURN(const std::size_t got,
                      file.ReadAt(rest, std::span<char>(held->bytes).subspan(rest, size)));
-    if (got < size) return LogState::kObsolete;  // nobody makes a log shorter that is in use
+    if (got < size) return LogState::kObsolete;  // a log that is in use is never truncated
   }
   ASSIGN_OR_RETURN(const std::string after, ReadFront(file, kFileHeaderSize));
   const std::string_view before = std::string_view(held->bytes).substr(0, kFileHeaderSize);

@@ -1,14 +1,18 @@
-// The world of a database that is opened read-only: the same clock and threads, and files that
-// cannot be changed, so that no code path writes into a directory that is somebody else's.
+// The environment of a database that is opened read-only. It uses the normal clock and threads, but
+// its file system rejects all modifications, so that no code path can write to a directory that
+// another process owns.
 //
-// Logs that are to be read are copied into memory first (HoldLog), because their writer may go on
-// appending to one, or recycle it: give it a new name, then a new header, then new records. Tables
-// do not change, but their writer removes them, so all are kept open (HoldTable), whether anybody
-// reads them or not. A quarter of the files that the process may have open is theirs; those beyond
-// are mapped instead.
+// WAL files are copied into memory before they are read (HoldLog), because the writer may append to
+// one, or recycle it by giving it a new name, a new header and new records. Tables never change,
+// but the writer may delete them, so all of them are kept open (HoldTable), even if they are never
+// read. Tables may use up to a quarter of the process's file descriptor limit. Any further tables
+// are memory-mapped instead.
 //
-// Thread safety: all calls but HoldLog, HoldTable and DropLogs. Lifetime: `base` outlives it.
-// Errors: kInvalidArgument of a call that would change something.
+// Thread safety: all methods are thread-safe except HoldLog, HoldTable and DropLogs.
+//
+// Lifetime: `base` must outlive this object.
+//
+// Errors: a call that would modify a file returns kInvalidArgument.
 #pragma once
 
 #include <cstdint>
@@ -31,18 +35,20 @@ class ReadOnlyFileSystem final : public FileSystem {
   explicit ReadOnlyFileSystem(std::shared_ptr<FileSystem> base) : base_(std::move(base)) {}
 
   enum class LogState : std::uint8_t {
-    kHeld,      // Open(path) reads the copy from here on
-    kUnused,    // it was just being made: there was no record in it when the call began
-    kObsolete,  // it lost its name, or was recycled meanwhile
+    kHeld,      // The log was copied, and Open(path) now reads the copy.
+    kUnused,    // The log was still being created, and had no records when the call began.
+    kObsolete,  // The log was deleted, renamed or recycled during the call.
   };
-  // Copies from the end to the beginning, but the stage (wal/log_stage.h) first of all. So a record
-  // that is in the copy was written before all that lies in front of it was copied: what the copy
-  // holds has no gap that the log had not.
+  // Copies the WAL file at `path` into memory, and returns the outcome. It copies the staging area
+  // (wal/log_stage.h) first, and then the rest from the end to the beginning. If a record is in the
+  // copy, all earlier records had therefore been written when they were copied, so concurrent
+  // appends cannot leave a gap.
   Result<LogState> HoldLog(const std::string& path, std::uint64_t number);
-  // Bytes of memory that the copies take.
+  // Returns the memory used by the copies of WAL files, in bytes.
   std::uint64_t held_bytes() const;
   void DropLogs() { held_.clear(); }
-  // From here on Open(path) works, and takes no descriptor, whatever becomes of the name.
+  // Opens the table at `path` and keeps it open. Later calls to Open(path) succeed even if the file
+  // is deleted, and do not use another file descriptor.
   Status HoldTable(const std::string& path, IoMode io);
 
   Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode, IoMode io) override;
@@ -71,12 +77,12 @@ class ReadOnlyFileSystem final : public FileSystem {
   class HeldFile;
   struct Held {
     std::string bytes;
-    std::uint64_t size = 0;  // of the file; behind `bytes` there are only zeros
+    std::uint64_t size = 0;  // the size of the file; everything after `bytes` is zero
   };
 
   class HeldTable;
   struct OpenTable {
-    std::shared_ptr<OpenTables::Permit> place;  // of its descriptor
+    std::shared_ptr<OpenTables::Permit> place;  // counts the descriptor against the limit
     std::unique_ptr<File> file;
   };
 
@@ -89,11 +95,11 @@ class ReadOnlyFileSystem final : public FileSystem {
 
 class ReadOnlyEnvironment final : public EnvironmentOver<ReadOnlyFileSystem> {
  public:
-  // `entered`: the file system of `base`, staying in the directory that is read.
+  // `entered` is the file system of `base`, bound to the database directory.
   ReadOnlyEnvironment(Environment& base, std::shared_ptr<FileSystem> entered)
       : EnvironmentOver(base, std::move(entered)) {}
 
-  // Its file system, which lives as long as this.
+  // Returns a non-owning pointer to the file system, which is valid while this object exists.
   std::shared_ptr<FileSystem> view() { return {std::shared_ptr<void>(), &files()}; }
 };
 

@@ -1,11 +1,12 @@
-// What programs call that were compiled against headers of the past and load today's library, by
-// the names that their compilers gave: functions that the headers declare no more, or otherwise.
+// Keeps the shared library compatible with programs that were compiled against older headers. It
+// defines, under their mangled names, functions that the current headers no longer declare.
 //
-// At first Db::NewIterator and Db::ExplainScan took IteratorOptions. Today they take ScanOptions,
-// and templates turn the former into the latter.
+// Db::NewIterator and Db::ExplainScan are exported here with an IteratorOptions parameter. The
+// current headers declare them with ScanOptions, and use templates to convert IteratorOptions.
 //
-// A method is a function whose first argument is the object: so says the ABI (Itanium C++). They go
-// with the soname (cmake/Install.cmake). tests/install/released_symbols.txt lists all there were.
+// In the Itanium C++ ABI, a method is called like a function whose first argument is the object, so
+// free functions can stand in for the methods. They can be removed when the soname changes (see
+// cmake/Install.cmake). tests/install/released_symbols.txt lists every released symbol.
 #include <cstdint>
 
 #include "beachdb/db.h"

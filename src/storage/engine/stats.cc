@@ -1,4 +1,5 @@
-// Stats: gathered from the parts, and told to people; stats_json.cc tells them to programs.
+// Collects Stats from the engine's components, and formats them as text. The JSON format is in
+// stats_json.cc.
 #include "beachdb/stats.h"
 
 #include <algorithm>

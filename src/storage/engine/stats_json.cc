@@ -1,4 +1,4 @@
-// Stats as JSON: one object, written field by field.
+// Formats Stats as one JSON object.
 #include <string>
 
 #include "base/json_object.h"

@@ -23,8 +23,8 @@ namespace {
 
 using Passed = std::function<void(const FileMetadata&)>;
 
-// The tables of a level one behind the other, or one table of level 0. It believes nothing: unlike
-// LevelIterator it goes on behind a table that cannot be read.
+// Iterates over one level 0 table, or over all tables of a deeper level in order. Unlike
+// LevelIterator, it expects corruption, and continues with the next table if one cannot be read.
 class Run {
  public:
   Run(int level, std::span<const TableRef> tables, const Passed& passed)
@@ -33,7 +33,7 @@ class Run {
   }
 
   bool Valid() const { return iterator_.has_value(); }
-  // REQUIRES: Valid(), here and below.
+  // REQUIRES: Valid(). This also applies to the methods below.
   std::string_view user_key() const { return iterator_->user_key(); }
   std::uint64_t trailer() const { return iterator_->trailer(); }
   int level() const { return level_; }
@@ -53,7 +53,7 @@ class Run {
     table_.reset();
     (*passed_)(tables_[current_++]->file());
   }
-  // Makes the first table from the current one on that has a readable entry the current one.
+  // Advances to the first table, starting at the current one, that has a readable entry.
   void EnterReadable() {
     for (; current_ < tables_.size(); Leave()) {
       const auto opened = tables_[current_]->Open();
@@ -70,20 +70,21 @@ class Run {
   const Passed* passed_;
   std::size_t current_ = 0;
   std::shared_ptr<Table> table_;
-  std::optional<TableIterator> iterator_;  // over table_, so it goes first
+  std::optional<TableIterator> iterator_;  // refers to table_, so it must be destroyed first
 };
 
-// An entry, and where it stands.
+// An entry that the check has seen, and its location.
 struct Seen {
   std::string key;
   std::uint64_t trailer = 0;
   std::size_t run = 0;
   int level = 0;
-  std::uint64_t number = 0;  // of the table
+  std::uint64_t number = 0;  // the table's file number
   std::shared_ptr<Table> table;
 };
 
-// "db/000012.sst: data block 3 at offset 12345: "
+// Returns the location of an entry as a message prefix, such as "db/000012.sst: data block 3 at
+// offset 12345: ".
 std::string PlaceOf(Table& table, std::string_view key, std::uint64_t trailer) {
   BlockTrace trace;
   TableHit hit;
@@ -94,10 +95,10 @@ std::string PlaceOf(Table& table, std::string_view key, std::uint64_t trailer) {
                      trace.handle.offset);
 }
 
-// The range tombstones of a run, asked for keys in rising order.
+// Looks up the range tombstones of one run. Keys must be queried in ascending order.
 class RunRanges {
  public:
-  // Those tables of it that have some, in key order.
+  // `tables` lists the run's tables that have range tombstones, in key order.
   RunRanges(std::size_t run, int level, std::vector<TableRef> tables)
       : run_(run), level_(level), tables_(std::move(tables)) {}
 
@@ -105,12 +106,12 @@ class RunRanges {
   int level() const { return level_; }
 
   struct Found {
-    std::shared_ptr<Table> table;  // nullptr: there is none
-    std::uint64_t number = 0;      // of the table
+    std::shared_ptr<Table> table;  // nullptr if no range tombstone covers the key
+    std::uint64_t number = 0;      // the table's file number
     Seqno seqno = 0;
   };
-  // The newest one that covers the key and that the snapshot sees. None in a table that cannot be
-  // opened: Table::Verify has told of it.
+  // Returns the newest range tombstone that covers `key` and is visible in `snapshot`. A table that
+  // cannot be opened is ignored, because the per-table check has already reported it.
   Found Covering(std::string_view key, Seqno snapshot) {
     while (current_ < tables_.size() && tables_[current_]->file().largest < key) ++current_;
     if (current_ == tables_.size() || key < tables_[current_]->file().smallest) return {};
@@ -133,7 +134,7 @@ class TreeCheck {
     for (std::size_t level = 0; level < state.levels.size(); ++level) {
       const std::vector<TableRef>& tables = state.levels[level].tables();
       const std::span<const TableRef> all(tables);
-      // The tables of level 0 are runs of their own, the newest first.
+      // Each level 0 table is a separate run, and they are ordered newest first.
       const std::size_t step = level == 0 ? 1 : std::max<std::size_t>(all.size(), 1);
       for (std::size_t i = 0; i < all.size(); i += step) {
         AddRanges(static_cast<int>(level), all.subspan(i, step));
@@ -180,7 +181,7 @@ class TreeCheck {
     std::uint64_t more = 0;
   };
 
-  // Of the run that is about to be added.
+  // Registers the range tombstones of `run`, which the caller must append to runs_ next.
   void AddRanges(int level, std::span<const TableRef> run) {
     std::vector<TableRef> tables;
     std::copy_if(run.begin(), run.end(), std::back_inserter(tables),
@@ -201,7 +202,8 @@ class TreeCheck {
             TrailerSeqno(run.trailer()), EscapeBytes(run.user_key()), last_.table->path());
       });
     } else if (same_key && number < last_.run) {
-      // Versions come newest first, so what comes now is the older one.
+      // Versions arrive newest first, so this entry is older than the last one but in a shallower
+      // run.
       Complain(run, last_.number, [&] {
         return fmt::format(
             "level {} holds {} @ {}: expected every version below it to be older, found @ {} in "
@@ -220,7 +222,7 @@ class TreeCheck {
     }
   }
 
-  // Within a level below 0, the first key of a file is behind the last one of the file before it.
+  // Checks that, within a level, each table starts after the last key of the previous table.
   void CheckLevel(Run& run, Seen& last) {
     if (last.table != nullptr && last.number != run.number() && run.user_key() <= last.key) {
       Complain(run, last.number, [&] {
@@ -228,7 +230,7 @@ class TreeCheck {
                            run.level(), last.table->path(), EscapeBytes(last.key),
                            EscapeBytes(run.user_key()));
       });
-      return;  // the end of the file before stays the measure for the rest of this one
+      return;  // keep comparing this table's keys with the end of the previous table
     }
     last.key.assign(run.user_key());
     if (last.number != run.number() || last.table == nullptr) {
@@ -237,7 +239,8 @@ class TreeCheck {
     }
   }
 
-  // A range tombstone of another run is to the entry what a version of its key there would be.
+  // Checks the current entry against the range tombstones of another run. A covering tombstone must
+  // follow the same age order as a version of the key in that run would.
   void CheckRanges(Run& run, std::size_t number, RunRanges& ranges) {
     if (ranges.run() == number) return;
     const Seqno seqno = TrailerSeqno(run.trailer());
@@ -264,10 +267,10 @@ class TreeCheck {
   }
 
   std::vector<Run> runs_;
-  std::vector<RunRanges> ranges_;  // of those runs that have some
+  std::vector<RunRanges> ranges_;  // one element for each run that has range tombstones
   std::vector<Seen> last_of_run_;
   Seen last_;
-  // By the numbers of the two tables that contradict each other.
+  // The problems found, keyed by the file numbers of the two tables that contradict each other.
   std::map<std::pair<std::uint64_t, std::uint64_t>, Complaint> complaints_;
 };
 

@@ -1,16 +1,18 @@
-// Holds the tables of a version against each other, entry by entry:
+// Checks that the tables of a version are consistent with each other, entry by entry:
 //
-//   - in a level below 0 keys rise from file to file, so no key is in two of them;
-//   - of one user key, every version in a shallower place is newer than every one in a deeper one
-//     (manifest/version.h, invariant 3): a reader that stops at the first place it finds is right;
-//   - a range tombstone above a key's version is newer than it, one below is older, because readers
-//     stop at range tombstones, too; within a run any order is right;
-//   - no seqno is used twice for a key.
+//   - In every level except level 0, keys increase from one table to the next, so no key is in two
+//     tables of the level.
+//   - Each version of a key is newer than all versions of that key in deeper runs (invariant 3 in
+//     manifest/version.h). A lookup can therefore stop at the first version that it finds.
+//   - A range tombstone is newer than the versions that it covers in deeper runs, and older than
+//     those in shallower runs, because lookups also stop at range tombstones. Within one run, any
+//     order is allowed.
+//   - No two versions of a key have the same sequence number.
 //
-// What is wrong inside one file is told by Table::Verify; a table whose blocks cannot be read is
-// left out here from the first bad one on.
+// Corruption inside a single table is reported by Table::Verify. This check ignores the rest of a
+// table after the first block that it cannot read.
 //
-// Memory: a block of every table of level 0 and of one table of each deeper level.
+// It keeps one block in memory for each level 0 table, and one for each deeper level.
 #pragma once
 
 #include <functional>
@@ -21,8 +23,8 @@
 
 namespace beachdb {
 
-// Adds one line to the report for each pair of files that contradict each other. `passed` hears of
-// each table that has been walked through.
+// Adds one problem to `report` for each pair of tables that contradict each other. It calls
+// `passed` after it has finished reading each table.
 void CheckTree(const ReadState& state, const std::function<void(const FileMetadata&)>& passed,
                VerifyReport& report);
 

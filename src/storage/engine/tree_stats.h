@@ -1,7 +1,7 @@
-// The part of Stats that a version knows by itself: what lies in each level and in each table.
-// Shared by an open database and by tools that look at one from outside.
+// Computes the part of Stats that depends only on a version: the contents of each level and each
+// table. Both the engine and the offline inspection tools use it.
 //
-// Thread safety: pure functions.
+// Thread safety: the function has no shared state.
 #pragma once
 
 #include "beachdb/stats.h"
@@ -10,7 +10,7 @@
 
 namespace beachdb {
 
-// Fills in `levels`, but for their work, and `tables`.
+// Fills in stats.tables and stats.levels, except for the counters of compaction work.
 void AddTree(const Version& version, const LevelShape& shape, Stats& stats);
 
 }  // namespace beachdb

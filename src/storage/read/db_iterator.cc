@@ -11,20 +11,22 @@
 namespace beachdb {
 namespace {
 
-// Versions passed one by one before a seek jumps over the rest of them.
+// The number of versions that are skipped one at a time before a seek jumps over the rest.
 constexpr int kStepsBeforeSeek = 8;
 
-// Tombstones in a row that are worth a note (tree/empty_ranges.h), and behind a range that is known
-// already; how many a walk passes until it asks whether it is in one.
+// These constants control the tracking of empty key ranges (see tree/empty_ranges.h). A seek
+// records a new range after passing kNoteNew consecutive tombstones, and extends a known range
+// after kNoteMore. A scan checks whether it is inside a known range every kAskEvery tombstones.
 constexpr std::uint64_t kNoteNew = 128;
 constexpr std::uint64_t kNoteMore = 4;
 constexpr std::uint64_t kAskEvery = 32;
 
-// Trailers before and behind all versions of a key.
+// Trailers that sort before and after all versions of a key.
 constexpr std::uint64_t kFirstTrailer = ~std::uint64_t{0};
 constexpr std::uint64_t kLastTrailer = 0;
 
-// The smallest key beyond all that begin with `prefix`; empty: there is none.
+// Returns the smallest key that is greater than every key starting with `prefix`, or an empty
+// string if there is no such key.
 std::string PrefixEnd(std::string_view prefix) {
   std::string end(prefix);
   while (!end.empty() && end.back() == '\xff') end.pop_back();
@@ -67,7 +69,7 @@ DbIterator::DbIterator(EngineContext& context, ReadStateRef state, Seqno snapsho
 
 DbIterator::~DbIterator() {
   PayDebts(0);
-  // The runs go first: they point into what the read state holds.
+  // Destroy the run iterators first, because they point into data that the read state owns.
   merge_ = MergingIterator<RunIterator>({});
   deleted_.reset();
   state_.reset();
@@ -78,7 +80,8 @@ void DbIterator::PayDebts(std::uint64_t seeks) {
   const std::uint64_t steps = std::exchange(steps_, 0);
   std::uint64_t dead = dead_.Droppable() - std::exchange(dead_paid_, dead_.Droppable());
   if (dead > 0) {
-    // As many as the memtable can be to blame for: its tombstones, and an entry hidden by each.
+    // Attribute as many dead entries to the active memtable as it could have caused. Each of its
+    // tombstones accounts for itself and for one entry that it hides.
     const std::uint64_t fresh = std::min(dead, 2 * state_->active->tombstones());
     if (fresh > 0) context_.deletion_debt.Charge({.dead = fresh});
     dead -= fresh;
@@ -99,7 +102,7 @@ std::vector<RunIterator> DbIterator::OpenRuns(ScanKind kind) {
   runs.reserve(1 + state_->waiting.size() + top.tables().size() + static_cast<std::size_t>(levels));
   runs.emplace_back(*state_->active);
   for (const MemTableRef& table : state_->waiting) runs.emplace_back(*table);
-  // Runs of level 0 overlap each other, so each is a source of its own.
+  // Level 0 tables overlap each other, so each one is a separate input to the merge.
   for (std::size_t i = 0; i < top.tables().size(); ++i) {
     if (outside(top.tables()[i])) continue;
     runs.emplace_back(LevelRun(top, i, i + 1), kind);
@@ -201,7 +204,7 @@ void DbIterator::FindForward(bool skip_key) {
     const std::string_view key = merge_.user_key();
     const std::uint64_t trailer = merge_.trailer();
     if (skip_key && done_key_ == key) {
-      // An older version of a key that is done.
+      // This is an older version of a key that has already been returned or skipped.
       if (++steps > kStepsBeforeSeek) {
         RARE_BRANCH("iterator_jumps_older_versions");
         ++dead_.jumps;
@@ -230,7 +233,7 @@ void DbIterator::FindForward(bool skip_key) {
     }
     if (IsRangeDeleted(key, trailer)) [[unlikely]] {
       if (IsBlind()) return;
-      // So is every older version of the key.
+      // The range tombstone also hides all older versions of the key, so skip_key is not needed.
       PassRangeDeleted(++range_deleted);
       continue;
     }
@@ -280,7 +283,8 @@ void DbIterator::SeekForward(std::string_view target) {
   const std::uint64_t expired = dead_.expired;
   FindForward(false);
   if (dead_.tombstones < noteworthy || dead_.expired != expired || !status_.ok()) return;
-  // No further than the last tombstone: behind it is where a queue that has run empty grows.
+  // End the empty range at the last tombstone. If the keys form a queue that has been drained, new
+  // keys will be inserted right after it.
   const std::string end = KeySuccessor(done_key_.view());
   empty.Note(target, valid_ ? std::min<std::string_view>(end, key_) : end, snapshot_);
 }
@@ -322,7 +326,7 @@ void DbIterator::Next() {
 void DbIterator::FindLead() {
   std::string_view end = upper_;
   if (deleted_ != nullptr) [[unlikely]] {
-    // Whoever leads asks for no range tombstones: up to the next one there are none.
+    // The fast path in Next does not check range tombstones, so stop it before the next one.
     if (deleted_->At(key_) != 0) return;
     const std::string_view clear = deleted_->here().end;
     if (end.empty() || (!clear.empty() && clear < end)) end = clear;
@@ -352,8 +356,9 @@ void DbIterator::CountDead(int seen, int hidden, bool shown) {
   if (!shown) ++(fate_ == Fate::kExpired ? dead_.expired : dead_.tombstones);
 }
 
-// Takes note of the entry that the merge stands on, which the snapshot sees: of the versions of a
-// key, which come oldest first, the last one counts. Whether it is a value.
+// Records the current entry of merge_, which is visible in the snapshot, as the candidate for the
+// current key. A reverse scan sees versions oldest first, so the last call for a key decides.
+// Returns true if the entry is a live value.
 bool DbIterator::NoteVersion() {
   const std::uint64_t trailer = merge_.trailer();
   if (deleted_ != nullptr || IsExpiring(TrailerKind(trailer))) [[unlikely]] {
@@ -384,7 +389,8 @@ bool DbIterator::NoteRareVersion(std::uint64_t trailer) {
   return true;
 }
 
-// The merge stands in a row of entries that a range tombstone hides: leaves those of this table.
+// Tries to skip backward over all entries of the current table that a range tombstone hides.
+// Returns true if it moved merge_.
 bool DbIterator::SkippedBack() {
   const Seqno covering = deleted_->At(merge_.user_key());
   if (covering == 0 || !deleted_->status().ok() || !merge_.current().MaySkip(covering)) {
@@ -397,8 +403,9 @@ bool DbIterator::SkippedBack() {
   return true;
 }
 
-// The key has many versions: asks for its newest one, then goes on in front of them all. Whether
-// it is a value; `shown`: what the versions so far say.
+// Handles a key with many versions in a reverse scan. It seeks to the newest visible version, and
+// then moves merge_ before all versions of the key. Returns true if the key has a live value.
+// `shown` is the result for the versions seen so far.
 bool DbIterator::JumpedBack(bool shown) {
   RARE_BRANCH("iterator_jumps_back");
   ++dead_.jumps;
@@ -438,7 +445,7 @@ void DbIterator::FindReverse() {
       merge_.Prev();
       if (!merge_.Valid() || !(done_key_ == merge_.user_key())) [[likely]]
         break;
-      // A newer version: one more step may take the value away.
+      // A newer version follows. Copy the value, because the next step may invalidate it.
       if (shown && value_.data() != value_copy_.data()) CopyValue(value_);
     }
     if (!merge_.Valid() && !merge_.status().ok()) break;

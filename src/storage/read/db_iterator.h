@@ -1,26 +1,30 @@
-// What a user's Iterator does: the merge of all runs of one read state, reduced to the newest
-// version of each key that the snapshot sees, without deleted keys, within the bounds.
+// DbIterator implements the public Iterator. It merges all sorted runs of one read state, and
+// returns the newest version of each key that is visible in the snapshot. It skips deleted and
+// expired keys, and keys outside the bounds.
 //
-// Positions, and who leaves them so:
-//   forward   the merge stands on the entry that is shown; it holds     FindForward
-//             the key, too
-//   reverse   the merge stands before all versions of the shown key,    FindReverse
-//             which is held in done_key_ and value_
+// The position of the merging iterator (merge_) depends on the direction:
+//   forward   FindForward leaves merge_ on the current entry. key_ and value_ point into it.
+//   reverse   FindReverse leaves merge_ before all versions of the current key. The key is kept
+//             in done_key_, and the value in value_.
 //
-// Where one run is ahead of all others for the rest of a block, or for some entries of it, as the
-// deepest level mostly is, the walk steps through that block alone, without the merge (lead_).
+// Often the next several entries all come from one block of one run, usually the deepest level. The
+// iterator then steps through that block directly and bypasses the merge (see lead_).
 //
-// Range tombstones are asked for stretch by stretch (read/deleted_ranges.h). Where there are
-// none, which is nearly always, nothing of it is left but a test. Tables that lie below one, as a
-// whole older than it, are left as soon as a few entries in a row were found dead.
+// Range tombstones are looked up once per interval of keys, not once per key (see
+// read/deleted_ranges.h). In the common case there are none, and they cost a single branch. If a
+// table is entirely older than a range tombstone, the iterator skips the covered part of the table
+// after it has seen a few consecutive deleted entries.
 //
-// Long rows of tombstones are noted by the seek that passes them, and jumped over on the way
-// forward from then on (tree/empty_ranges.h).
+// A seek that passes a long sequence of tombstones records that key range as empty, and later
+// forward scans jump over it (see tree/empty_ranges.h).
 //
-// Turning round is a seek: the sources of the merge may meanwhile have passed entries that were
-// inserted behind them, and a seek cannot be misled by those.
+// Changing direction performs a seek. Concurrent writers may have inserted entries at positions
+// that the merged runs have already passed, which would confuse a simple step back but cannot
+// affect a seek.
 //
-// Thread safety: none. Lifetime: holds a reference to the read state.
+// Thread safety: this class is not thread-safe.
+//
+// Lifetime: the iterator holds a reference to the read state, which keeps its data alive.
 #pragma once
 
 #include <cstdint>
@@ -57,7 +61,8 @@ class DbIterator {
   void Next();
   void Prev();
 
-  // In another process it may neither move nor be destroyed. Refuse makes it invalid and says so.
+  // Returns false in a forked child process, where the iterator must not be moved or destroyed. The
+  // caller then calls Refuse, which invalidates the iterator and sets its error.
   bool IsHere() const { return context_.home.IsHere(); }
   void Refuse() {
     valid_ = false;
@@ -70,13 +75,14 @@ class DbIterator {
   Moment expires_at() const;
   Status status() const { return status_; }
 
-  // What it has touched so far; records and nanos are the caller's to fill in.
+  // Returns the work that the iterator has done so far. The caller fills in `records` and `nanos`.
   ScanExplanation Explain() const;
 
  private:
   enum class Direction : std::uint8_t { kForward, kReverse };
 
-  // Dead entries that were stepped over, and seeks over the rest of a row of them.
+  // Counts the invisible entries that were skipped one at a time, and the seeks (`jumps`) that
+  // skipped the rest of a long sequence of them.
   struct Dead {
     std::uint64_t tombstones = 0;
     std::uint64_t older = 0;
@@ -85,77 +91,86 @@ class DbIterator {
     std::uint64_t expired = 0;
     std::uint64_t jumps = 0;
 
-    // Those that a merge could drop.
+    // Returns the number of skipped entries that a compaction could remove.
     std::uint64_t Droppable() const { return tombstones + older + range_deleted + expired; }
   };
 
-  // Why the newest version of a key that the snapshot sees is no value.
+  // The reason why the newest visible version of a key is not a live value.
   enum class Fate : std::uint8_t { kDeleted, kRangeDeleted, kExpired };
 
   std::vector<RunIterator> OpenRuns(ScanKind kind);
-  // False: there is nothing to seek within the bounds.
+  // Resets the iterator before a seek. Returns false if the bounds contain no keys.
   bool BeginSeek();
-  // Whether an entry that the snapshot sees, of another kind than a put, is a value; if so, which.
+  // Checks a visible entry that is not a plain put. Returns true and sets `*value` if it is a put
+  // with a TTL that has not expired.
   bool Shows(std::uint64_t trailer, std::string_view stored, std::string_view* value);
   bool IsRangeDeleted(std::string_view key, std::uint64_t trailer) {
     return deleted_ != nullptr && deleted_->At(key) > TrailerSeqno(trailer);
   }
-  // The range tombstones cannot be read: without them nothing may be shown.
+  // Returns true and sets status_ if the range tombstones could not be read. Without them the
+  // iterator must not return any entry, because the entry might be deleted.
   bool IsBlind();
-  // On from an entry that a range tombstone hides; the n-th in a row.
+  // Advances past an entry that a range tombstone hides. `in_a_row` is the number of consecutive
+  // hidden entries, including this one.
   void PassRangeDeleted(int in_a_row);
-  // Counts what level 0 and deletions have cost since the last time, and a seek that begins.
+  // Reports the extra work that level 0 tables and deleted entries have caused since the last call,
+  // so that reads can trigger compactions. `seeks` is 1 if a seek is about to start.
   void PayDebts(std::uint64_t seeks);
-  // REQUIRES: `target` is not below the lower bound, and stays as it is.
+  // REQUIRES: `target` is not below the lower bound, and stays valid during the call.
   void SeekForward(std::string_view target);
   void FindForward(bool skip_key);
-  // Whether done_key_ lies in a range that is known to be empty; the merge is behind that then.
+  // If done_key_ is in a range that is known to be empty, moves merge_ past that range and returns
+  // true.
   bool LeftEmptyRange();
-  // How far the run that the merge stands on is ahead of the others.
+  // Sets lead_ to the number of steps that the current run can take before it reaches the next key
+  // of any other run.
   void FindLead();
-  // A target that stays as it is while the merge moves: the caller may have it from key()
-  // or value().
+  // Returns a view of `target` that stays valid while merge_ moves. It makes a copy if the caller
+  // passed part of key() or value().
   std::string_view Held(std::string_view target);
   void FindReverse();
-  [[gnu::always_inline]] inline bool NoteVersion();  // in the loop of every step
+  [[gnu::always_inline]] inline bool NoteVersion();  // runs on every reverse step
   [[gnu::cold]] bool NoteRareVersion(std::uint64_t trailer);
   [[gnu::cold]] bool SkippedBack();
   [[gnu::cold]] bool JumpedBack(bool shown);
-  // What the versions of one key were on the way back: so many that the snapshot sees, and does
-  // not. If no value is shown, fate_ says why.
+  // Updates dead_ after a reverse scan has passed all versions of one key. `seen` versions were
+  // visible in the snapshot, and `hidden` versions were newer. If `shown` is false, the key has no
+  // live value, and fate_ holds the reason.
   void CountDead(int seen, int hidden, bool shown);
   void CopyValue(std::string_view value);
   bool BeyondUpper(std::string_view key) const { return !upper_.empty() && key >= upper_; }
   bool BelowLower(std::string_view key) const { return !lower_.empty() && key < lower_; }
-  // The merge has run out: was it the end, or an error?
+  // Invalidates the iterator when merge_ is exhausted, and takes over merge_'s error, if any.
   void EndOfMerge();
 
   EngineContext& context_;
   ReadStateRef state_;
   const Seqno snapshot_;
-  std::string lower_;     // inclusive; empty: none
-  std::string upper_;     // exclusive; empty: none
-  bool nothing_ = false;  // the bounds leave no key
+  std::string lower_;     // inclusive; empty if there is no lower bound
+  std::string upper_;     // exclusive; empty if there is no upper bound
+  bool nothing_ = false;  // true if no key can satisfy the bounds
 
-  std::unique_ptr<DeletedRanges> deleted_;  // nullptr: there are no range tombstones
-  std::optional<Moment> now_;               // by the expiry clock; one moment for all of the walk
-  Fate fate_ = Fate::kDeleted;              // of FindReverse: of the newest version so far
-  int range_deleted_in_a_row_ = 0;          // entries, the same
+  std::unique_ptr<DeletedRanges> deleted_;  // nullptr if there are no range tombstones
+  std::optional<Moment> now_;               // the time for TTL checks; read once per iterator
+  Fate fate_ = Fate::kDeleted;              // reverse only: state of the newest version so far
+  int range_deleted_in_a_row_ = 0;          // reverse only: consecutive range-deleted entries
   Dead dead_;
-  std::uint64_t level0_runs_ = 0;  // that are sources of the merge
-  std::uint64_t steps_ = 0;        // not paid for yet
-  std::uint64_t dead_paid_ = 0;    // of dead_.Droppable()
+  std::uint64_t level0_runs_ = 0;  // the number of level 0 tables that are merged
+  std::uint64_t steps_ = 0;        // steps that PayDebts has not reported yet
+  std::uint64_t dead_paid_ = 0;    // the part of dead_.Droppable() that PayDebts has reported
   MergingIterator<RunIterator> merge_;
   Direction direction_ = Direction::kForward;
   bool valid_ = false;
-  std::uint32_t lead_ = 0;           // steps forward in which the merge has no say
-  TableIterator* leader_ = nullptr;  // takes them
+  std::uint32_t lead_ = 0;           // forward steps that can bypass the merge
+  TableIterator* leader_ = nullptr;  // the iterator that takes those steps
   std::string_view key_;
-  KeyBuffer done_key_;  // a key whose further versions are stepped over; on the way back: key_
-  std::string target_;  // of a seek, where the caller's would not do
+  // In a forward scan, this is the key whose older versions are being skipped. In a reverse scan,
+  // it holds the bytes of key_.
+  KeyBuffer done_key_;
+  std::string target_;  // holds a seek target that had to be copied or replaced
   std::string_view value_;
-  std::string value_copy_;  // reverse: where the merge moves on and takes the value away
-  Moment ends_;             // reverse: of the value, by the expiry clock; 0: never
+  std::string value_copy_;  // reverse only: a copy of the value if moving merge_ invalidates it
+  Moment ends_;             // reverse only: the value's expiry time, or 0 if it has no TTL
   Status status_;
 };
 

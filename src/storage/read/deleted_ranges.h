@@ -1,13 +1,18 @@
-// The range tombstones of a read state as one snapshot sees them: for every key, the newest that
-// covers it.
+// DeletedRanges finds, for any key, the newest range tombstone that covers it and is visible in a
+// snapshot.
 //
-// Nothing is added up. Each run that has some is asked where a walk leaves the stretch of keys for
-// which its last answer held good, so a step costs a comparison or two, and making one of these
-// costs what the number of runs does, not that of the tombstones. Tables are opened when the walk
-// comes to them.
+// The tombstones of different runs are not merged in advance. For each run that has range
+// tombstones, the class caches its last answer and the interval of keys for which that answer
+// holds. It queries the run again only when the scan leaves that interval. A step therefore costs
+// one or two comparisons, and construction takes time proportional to the number of runs, not to
+// the number of tombstones. A table is opened only when the scan reaches it.
 //
-// Thread safety: none. Lifetime: the read state must outlive it.
-// Errors: a table that cannot be opened. Nothing of what it may hide is shown then (see At).
+// Thread safety: this class is not thread-safe.
+//
+// Lifetime: the read state must outlive this object.
+//
+// Errors: if a table cannot be opened, the key is reported as deleted and status() returns the
+// error, so that a scan never returns a key that the table might hide (see At).
 #pragma once
 
 #include <cstddef>
@@ -28,34 +33,37 @@ class DeletedRanges {
  public:
   enum class Of : std::uint8_t { kEverything, kTables };
 
-  // nullptr: there are none, which is nearly always so.
+  // Returns the range tombstones of `state`, or nullptr in the common case that there are none.
+  // With Of::kTables, the memtables are ignored.
   static std::unique_ptr<DeletedRanges> Open(const ReadState& state, Seqno snapshot, Of what);
 
-  // The seqno of the newest one that covers `key`; 0: none does. After an error, which status()
-  // then is, it is higher than that of any entry; the next call tries again.
+  // Returns the sequence number of the newest range tombstone that covers `key`, or 0 if there is
+  // none. On an error, it sets status() and returns a number higher than that of any entry. The
+  // next call then tries again.
   Seqno At(std::string_view key) {
     if (!here_.Holds(key)) [[unlikely]]
       Find(key);
     return here_.seqno;
   }
-  // The keys for which the last answer holds good. The next question may take the views away.
+  // Returns the interval of keys for which the last result of At holds. The next call to At may
+  // invalidate its views.
   const RangeStretch& here() const { return here_; }
   const Status& status() const { return status_; }
 
  private:
-  // Holds no key: the next question is a new one.
+  // An interval that contains no key, which forces the next call to look the key up.
   static constexpr RangeStretch kNowhere{.begin = {}, .end = {"\0", 1}, .seqno = 0};
 
   struct Memory {
     RangeSet ranges;
     RangeStretch here = kNowhere;
   };
-  // A run of level 0, or all of a deeper level.
+  // One level 0 table, or a whole deeper level.
   struct Run {
-    std::span<const TableRef> tables;  // that have some, in key order
+    std::span<const TableRef> tables;  // the tables that have range tombstones, in key order
     RangeStretch here = kNowhere;
-    std::shared_ptr<Table> table;  // the last one asked
-    std::string gap_begin;         // where `here` begins, if that is behind a table
+    std::shared_ptr<Table> table;  // the table that was queried last
+    std::string gap_begin;         // backs here.begin if the interval starts after a table
   };
 
   explicit DeletedRanges(Seqno snapshot) : snapshot_(snapshot) {}

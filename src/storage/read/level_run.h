@@ -1,7 +1,10 @@
-// A part of one level of a read state, as a run that LevelIterator walks: what users' scans read.
+// A LevelRun is a range of tables in one level of a read state. User scans iterate over it with
+// LevelIterator. It consists of one pointer and two indexes, so creating it copies no tables and
+// changes no reference counts, however large the level is.
 //
-// Thread safety: none. Lifetime: the LevelView must outlive it. Two indexes and a pointer: nothing
-// is copied or counted, however many tables the level has.
+// Thread safety: this class is not thread-safe.
+//
+// Lifetime: the LevelView must outlive the LevelRun.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +19,8 @@ namespace beachdb {
 
 class LevelRun {
  public:
-  // Tables [begin, end) of the level. REQUIRES: of level 0 a single one, as they overlap.
+  // Covers the tables [begin, end) of `level`. REQUIRES: in level 0 the range holds a single table,
+  // because those tables overlap.
   LevelRun(const LevelView& level, std::size_t begin, std::size_t end)
       : level_(&level), begin_(begin), end_(end) {}
 

@@ -13,7 +13,7 @@
 namespace beachdb {
 namespace {
 
-// Made once: a server meets it with every cold key.
+// Returns a shared error object, because a server gets this error for every uncached key.
 const Error& NotInMemory() {
   static const Error kError(Code::kBusy,
                             "the key is not in memory: look it up without memory_only");
@@ -34,7 +34,7 @@ struct CopiedAnswers {
 };
 
 struct PinnedAnswers {
-  // One that is no key goes along as any key, and its answer is dropped.
+  // Returns key i. An invalid key is replaced by a placeholder, whose result is discarded.
   std::string_view Key(std::size_t i) const {
     return lookups[i].status.ok() ? lookups[i].key : "?";
   }
@@ -94,7 +94,7 @@ void PointReader::DecideByRange(Seqno seqno, PointHit* hit) {
   RARE_BRANCH("get_meets_range_tombstone");
   hit->table.trailer = PackTrailer(seqno, Kind::kDeleteRange);
   hit->found = false;
-  hit->table.pin = BlockRef();  // of the version that it hides
+  hit->table.pin = BlockRef();  // release the block of the version that the tombstone hides
 }
 
 template <typename Notes>
@@ -131,7 +131,7 @@ Result<bool> PointReader::SearchTable(TableSlot& slot, const Candidates& candida
                                       Notes& notes) {
   Table* table = slot.Pinned();
   notes.Table(slot, table);
-  std::shared_ptr<Table> held;  // keeps the table while it is read, should it be closed meanwhile
+  std::shared_ptr<Table> held;  // keeps the table alive even if the table cache closes it
   if (table == nullptr) {
     if (memory_only_) return NotInMemory();
     RARE_BRANCH("get_opens_table");
@@ -174,7 +174,7 @@ Result<bool> PointReader::SearchTable(TableSlot& slot, const Candidates& candida
   if (covering != 0 && TrailerSeqno(hit->table.trailer) <= covering) [[unlikely]] {
     return IsRangeDeleted(Finding::kAbsent, covering, hit, notes);
   }
-  // The value must outlive `held`: its block is counted before the table may go.
+  // The value must outlive `held`, so take a reference to its block before the table can close.
   if (held != nullptr && !hit->table.pin) hit->table.pin = BlockRef(hit->table.block);
   Decide(hit->table.trailer, hit->table.value, hit);
   notes.Outcome(FindingOf(hit->table.trailer, hit->found), TrailerSeqno(hit->table.trailer));
@@ -196,7 +196,7 @@ template <typename Notes>
 Status PointReader::SearchAllTables(const Candidates& candidates, PointHit* hit, Notes& notes) {
   for (const LevelView& level : state_.levels) {
     for (const TableRef& slot : level.tables()) {
-      // Not by <: clang 14 finds no ordering of views in a template.
+      // Use compare() because clang 14 cannot find operator< for string views in this template.
       if (candidates.key.compare(slot->file().smallest) < 0) continue;
       if (candidates.key.compare(slot->file().largest) > 0) continue;
       ASSIGN_OR_RETURN(const bool decided, SearchTable(*slot, candidates, hit, notes));
@@ -251,13 +251,14 @@ void PointReader::PrefetchFromMemTable(std::span<const Lookup> lookups) const {
   if (count > 1) state_.active->Prefetch({keys.data(), count});
 }
 
-// Aims at the first table that may hold the key: nearly always it is the one that does.
+// Points the lookup's probe at the first table that may hold the key, which is nearly always the
+// table that does. Returns false if the key must be left to SearchTables.
 bool PointReader::AimAtTable(Lookup& lookup) {
   const Candidates& candidates = lookup.candidates;
   for (; lookup.next < candidates.count && !candidates.more; ++lookup.next) {
     Table* table = candidates.slots[lookup.next]->Pinned();
     if (table == nullptr) return false;
-    // One that hides the key answers without a probe.
+    // A table with a covering range tombstone is left to SearchTable, which handles that case.
     if (table->has_ranges() && table->ranges().Covering(candidates.key, snapshot_) != 0) {
       return false;
     }
@@ -270,8 +271,8 @@ bool PointReader::AimAtTable(Lookup& lookup) {
   return false;
 }
 
-// What was not cached for the probes. An aimed probe's block is what Get would read first, so
-// nothing is read in vain.
+// Reads the uncached blocks of all active probes in one batch, and finishes the probes. Each of
+// these blocks is the one that Get would read first, so no read is wasted.
 template <typename Answers>
 Status PointReader::ReadMissing(std::span<Lookup> lookups, std::size_t base, Answers& answers) {
   BlockBatch batch(context_.fs, fill_cache_, limit_);
@@ -324,7 +325,7 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
   bool missing = false;
   for (Lookup& lookup : lookups) {
     if (!lookup.aimed || lookup.probe.AskForBlock()) continue;
-    missing = lookup.aimed = !memory_only_;  // SearchTable asks the page cache
+    missing = lookup.aimed = !memory_only_;  // with memory_only, SearchTable tries the page cache
   }
   if (missing) {
     RETURN_IF_ERROR(ReadMissing(lookups, base, answers));
@@ -334,7 +335,8 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
     }
     for (Lookup& lookup : lookups) FinishProbe(lookup);
   }
-  // All that was found is kept before the other tables are asked, as that may leave the guard.
+  // Copy or pin all values found so far before searching more tables. That search may pause the
+  // epoch guard, which would invalidate them.
   for (std::size_t i = 0; i < lookups.size(); ++i) {
     if (lookups[i].hit.found) answers.Found(base + i, lookups[i].hit);
   }
@@ -354,12 +356,13 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
 template <typename Answers>
 Status PointReader::GetAll(std::size_t count, Answers& answers) {
   static_assert(kStride <= BlockBatch::kBlocksMax);
-  // Asked for in the middle, it would pull the ground from under the probes.
+  // Read a user-supplied clock now. Calling it later would pause the epoch guard while the probes
+  // still point into unpinned blocks.
   if (!now_ && context_.expiry.is_callers())
     now_ = Unguarded([this] { return context_.expiry.Now(); });
   std::array<Lookup, kStride> lookups;
   for (std::size_t base = 0; base < count; base += kStride) {
-    // Many of them take long: what others have retired goes in between.
+    // A large lookup takes long, so pause the guard between groups to let retired memory be freed.
     if (base > 0) Unguarded([] {});
     const std::size_t size = std::min(kStride, count - base);
     RETURN_IF_ERROR(GetSome(std::span(lookups).first(size), base, answers));
@@ -376,7 +379,7 @@ Status PointReader::GetMany(std::span<const std::string_view> keys,
 
 void PointReader::LookupMany(std::span<KeyLookup> lookups, ReadState& state) {
   PinnedAnswers answers{lookups, state, context_.pinned_values};
-  if (lookups.size() == 1 && lookups[0].status.ok()) {  // nothing to overlap with
+  if (lookups.size() == 1 && lookups[0].status.ok()) {  // a single key gains nothing from stages
     PointHit hit;
     lookups[0].status = Get(lookups[0].key, &hit);
     if (hit.found) answers.Found(0, hit);

@@ -1,24 +1,31 @@
-// Point lookups: the newest version of a key that a snapshot may see.
+// PointReader finds the newest version of a key that is visible in a snapshot. It searches these
+// places in order, and stops at the first version that it finds:
 //
-//   memtables, newest first     no I/O, no lock; most of them are excused by their filter
-//   level 0, newest run first   one filter line and at most one block each
-//   deeper levels               one table each: found by its range, then filter, then block
+//   memtables, newest first   needs no I/O and no lock; the filter rules out most memtables
+//   level 0, newest first     reads one filter cache line and at most one block per table
+//   deeper levels             finds one table per level by key range, then reads filter and block
 //
-// The filter lines of all candidate tables are prefetched together before the memtables are
-// searched, so that their cache misses overlap each other and the search.
+// The filter cache lines of all candidate tables are prefetched before the memtables are searched,
+// so that their cache misses overlap with each other and with that search.
 //
-// A range tombstone that covers the key hides what is older, in its own run and in all older ones:
-// so each run is asked for one, and the lookup ends there. Where there are none that is one load.
+// A range tombstone hides the older versions of a key in its own run and in all older runs. The
+// lookup therefore checks each run for a covering range tombstone, and stops if it finds one. For a
+// run without range tombstones, this check costs one memory load.
 //
-// Of many keys, the blocks that are not cached are read at once (sstable/block_batch.h).
+// When many keys are looked up together, the uncached blocks are read in one batch (see
+// sstable/block_batch.h).
 //
-// The guard under which a reader was made is left wherever it would wait: for a table or a block
-// that must be read, for a clock of the caller's. From then on the reader holds a reference to the
-// read state, and what lies in that is good for as long as the reader lives.
+// A reader is created under an EpochGuard. It pauses the guard before anything that may block:
+// opening a table, reading a block, or calling a user-supplied clock. Before the first pause it
+// takes a reference to the read state, so that state stays valid for as long as the reader exists.
 //
-// Thread safety: none; a reader belongs to one call. Limits: GetMany takes memory for its answers
-// and for a few blocks, however many keys there are. Errors: kCorruption and kIoError of the table
-// that failed; no older version is returned instead.
+// Thread safety: this class is not thread-safe. Each API call creates its own reader.
+//
+// Memory: GetMany needs memory for its results and for a few blocks, regardless of the number of
+// keys.
+//
+// Errors: if a table cannot be read, the lookup returns that table's kCorruption or kIoError. It
+// never falls back to an older version.
 #pragma once
 
 #include <cstdint>
@@ -36,17 +43,18 @@
 
 namespace beachdb {
 
-// Where a lookup ended.
+// The result of one lookup.
 struct PointHit {
-  bool found = false;        // a value, not a tombstone
-  bool in_memtable = false;  // value lies in a memtable of the read state, else in a block
+  bool found = false;        // true if the key has a live value
+  bool in_memtable = false;  // true if `value` points into a memtable, false for a table block
   std::string_view value;
-  // Its trailer is that of what decided the lookup, wherever that was, range tombstones included
-  // (0: nothing did); the rest is of a table's block.
+  // table.trailer is the trailer of the entry or range tombstone that decided the lookup, even if
+  // that was in a memtable. It is 0 if nothing was found. The other fields are set only if the
+  // entry came from a table block.
   TableHit table;
 };
 
-// Keeps the value of a hit beyond its reader.
+// Pins the value of `hit`, so that it stays valid after the reader is destroyed.
 inline PinnedValue Pin(PointHit& hit, ReadState& state, PinnedValues& values) {
   if (hit.in_memtable) return values.Pin(hit.value, state);
   return values.Pin(hit.value,
@@ -55,7 +63,7 @@ inline PinnedValue Pin(PointHit& hit, ReadState& state, PinnedValues& values) {
 
 class PointReader {
  public:
-  // `state` was found under the guard.
+  // REQUIRES: `state` was obtained while `guard` was held.
   PointReader(EngineContext& context, EpochGuard& guard, const ReadState& state, Seqno snapshot,
               bool fill_cache)
       : context_(context),
@@ -64,28 +72,32 @@ class PointReader {
         snapshot_(snapshot),
         fill_cache_(fill_cache) {}
 
-  // `hit` is good while the guard and the reader live.
+  // Looks up `key` and fills in `*hit`, which is valid while both the guard and the reader exist.
   Status Get(std::string_view key, PointHit* hit) { return Get(key, hit, NoReadNotes()); }
-  // The same, noting its way. `notes`: NoReadNotes or ReadNotes& (read/read_notes.h).
+  // Looks up `key`, and reports each step to `notes`, which is a NoReadNotes or a ReadNotes& (see
+  // read/read_notes.h).
   template <typename Notes>
   Status Get(std::string_view key, PointHit* hit, Notes&& notes);
-  // As many gets, in stages, so that the misses of different keys overlap. The i-th value belongs
-  // to the i-th key. REQUIRES: spans of equal size, the values empty.
+  // Looks up all `keys`, and copies the value of keys[i] into values[i]. It processes groups of
+  // keys in stages, so that their cache misses overlap. REQUIRES: both spans have the same size,
+  // and all values are empty.
   Status GetMany(std::span<const std::string_view> keys,
                  std::span<std::optional<std::string>> values);
-  // The same into pins of `state`, which is the reader's; an error stays with its key. Lookups that
-  // have one already are left out.
+  // Works like GetMany, but pins the values and stores a separate status for each key. Lookups
+  // whose status is already an error are left unchanged. `state` must be the reader's own state.
   void LookupMany(std::span<KeyLookup> lookups, ReadState& state);
-  // From now on kBusy in place of a wait for the device.
+  // Makes later lookups return kBusy instead of waiting for the disk.
   void StayInMemory() { memory_only_ = true; }
-  // Makes a lookup return kBusy if its block exceeds the limit, which must outlive the reader.
+  // Makes a lookup return kBusy if loading its block would exceed `limit`. The limit must outlive
+  // the reader.
   void LimitLoads(LoadLimit& limit) { limit_ = &limit; }
-  // Makes lookups judge TTLs by this time instead of the database's clock.
+  // Makes lookups compare expiry times with `now` instead of the database's clock.
   void SetTime(Moment now) { now_ = now; }
 
  private:
   static constexpr std::size_t kCandidatesMax = 24;
-  // Keys of GetMany in flight: about what one core's miss buffers hold.
+  // The number of keys that GetMany processes together. It is roughly the number of cache misses
+  // that one core can have outstanding.
   static constexpr std::size_t kStride = 16;
 
   // The tables that may hold one key, newest first.
@@ -93,21 +105,21 @@ class PointReader {
     std::string_view key;
     std::uint64_t hash = 0;
     std::size_t count = 0;
-    bool more = false;  // level 0 has more runs than fit: SearchTables asks them all
+    bool more = false;  // true if `slots` overflowed; SearchTables then checks every table
     TableSlot* slots[kCandidatesMax];
   };
 
-  // One of many keys on its way.
+  // The state of one key during a multi-key lookup.
   struct Lookup {
     Candidates candidates;
     TableProbe probe;
-    std::size_t next = 0;  // the candidate that the probe aims at; those before it are done with
+    std::size_t next = 0;  // the candidate being probed; earlier candidates do not hold the key
     bool decided = false;
-    bool aimed = false;  // the probe goes on
+    bool aimed = false;  // true while the probe is in progress
     PointHit hit;
   };
 
-  // Runs what may block, without the guard.
+  // Runs `work`, which may block, with the epoch guard paused. Returns the result of `work`.
   template <typename Work>
   auto Unguarded(Work work) {
     if (held_ == nullptr) held_ = state_.Take();
@@ -118,20 +130,24 @@ class PointReader {
   void FindCandidates(std::string_view key, Candidates& candidates) const;
   template <typename Notes>
   bool SearchMemTables(const Candidates& candidates, PointHit* hit, Notes& notes);
-  // The candidates from `first` on.
+  // Searches the candidate tables in order, starting at index `first`.
   template <typename Notes>
   Status SearchTables(const Candidates& candidates, std::size_t first, PointHit* hit, Notes& notes);
-  // Hardly ever: level 0 is far beyond its limit.
+  // Searches every table whose key range contains the key. This is needed only when level 0 has
+  // grown far beyond its limit, and the candidates do not fit in the array.
   template <typename Notes>
   Status SearchAllTables(const Candidates& candidates, PointHit* hit, Notes& notes);
-  // True: decided, found or deleted.
+  // Searches one table. Returns true if that decides the lookup, with a value or with a deletion.
   template <typename Notes>
   Result<bool> SearchTable(TableSlot& slot, const Candidates& candidates, PointHit* hit,
                            Notes& notes);
-  // Of a table that has no version of the key to show: whether a range of it decides.
+  // Handles a table that has no visible version of the key. Returns true if one of its range
+  // tombstones covers the key, which decides the lookup. `covering` is that tombstone's sequence
+  // number, or 0.
   template <typename Notes>
   static bool IsRangeDeleted(Finding why, Seqno covering, PointHit* hit, Notes& notes);
-  // `answers`: CopiedAnswers or PinnedAnswers, of which the lookups are those from `base` on.
+  // These functions run a multi-key lookup. `answers` is a CopiedAnswers or a PinnedAnswers, and
+  // lookups[i] corresponds to its key number base + i.
   template <typename Answers>
   Status GetAll(std::size_t count, Answers& answers);
   template <typename Answers>
@@ -141,7 +157,7 @@ class PointReader {
   template <typename Answers>
   Status ReadMissing(std::span<Lookup> lookups, std::size_t base, Answers& answers);
   void FinishProbe(Lookup& lookup);
-  // The version that decides the lookup, or the range tombstone that hides it.
+  // Fills in `*hit` from the version that decides the lookup, and checks its TTL if it has one.
   void Decide(std::uint64_t trailer, std::string_view stored, PointHit* hit) {
     hit->table.trailer = trailer;
     hit->value = stored;
@@ -156,8 +172,8 @@ class PointReader {
   EngineContext& context_;
   EpochGuard& guard_;
   const ReadState& state_;
-  ReadStateRef held_;          // since the guard was left for the first time
-  std::optional<Moment> now_;  // for puts with an end: once it was asked for
+  ReadStateRef held_;          // set when the guard is paused for the first time
+  std::optional<Moment> now_;  // the time for TTL checks; read from the clock on first use
   const Seqno snapshot_;
   const bool fill_cache_;
   bool memory_only_ = false;

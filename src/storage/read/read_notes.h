@@ -1,12 +1,14 @@
-// What a point lookup notes of its way, when somebody wants to know (beachdb/explain.h).
+// Records the steps of a point lookup for Db::Explain (see beachdb/explain.h).
 //
-// PointReader::Get is made twice, with and without notes, from the same lines; without, nothing is
-// left of them. The order of calls is that of the lookup:
+// PointReader::Get is a template that is instantiated twice from the same code. With ReadNotes it
+// records a trace, and with NoReadNotes the calls compile to nothing. The lookup calls these
+// methods in order:
 //
-//   MemTable    each memtable that was asked, newest first
-//   Table       a table is about to be asked; Outcome says what came of it
+//   MemTable    after each memtable is searched, newest first
+//   Table       before each table is searched
+//   Outcome     after that table is searched
 //
-// Thread safety: none.
+// Thread safety: these classes are not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +22,7 @@
 
 namespace beachdb {
 
-// Of what decided a get: `found`, that it is a value.
+// Returns the Finding for the entry that decided a lookup. `found` is true if it is a live value.
 inline Finding FindingOf(std::uint64_t trailer, bool found) {
   if (found) return Finding::kValue;
   if (TrailerKind(trailer) == Kind::kDeleteRange) return Finding::kRangeDeleted;
@@ -34,20 +36,22 @@ struct NoReadNotes {
   void Outcome(Finding /*finding*/, Seqno /*seqno*/ = 0) const {}
 };
 
-// Fills in an explanation whose memtables and levels stand there already, nothing asked.
+// Records the steps of a lookup in a GetExplanation. The explanation must already list all
+// memtables and candidate tables, marked as not searched.
 class ReadNotes {
  public:
   ReadNotes(Clock& clock, GetExplanation& explanation)
       : clock_(clock), explanation_(explanation), last_(clock.MonotonicNanos()) {}
 
-  // `seqno`: of the version that decides it.
+  // Records the result for the next memtable. `seqno` is the sequence number of the version that
+  // was found, if any.
   void MemTable(Finding finding, Seqno seqno = 0);
   void Table(const TableSlot& slot, const beachdb::Table* open);
   BlockNotes Block() { return BlockNotes(&block_); }
   void Outcome(Finding finding, Seqno seqno = 0);
 
  private:
-  // Since the step before.
+  // Returns the nanoseconds since the previous step.
   std::uint64_t Lap();
   void Decide(Finding finding, Seqno seqno);
 
@@ -55,7 +59,7 @@ class ReadNotes {
   GetExplanation& explanation_;
   std::uint64_t last_;
   std::size_t next_memtable_ = 0;
-  ExplainedTable* table_ = nullptr;  // the one being asked
+  ExplainedTable* table_ = nullptr;  // the table that is being searched
   BlockTrace block_;
 };
 

@@ -1,5 +1,6 @@
-// One sorted run of a read state, in memory or on disk, as the merge sees it. A tagged pair instead
-// of a base class: the branch is predicted, and nothing is called through a pointer.
+// RunIterator iterates over one sorted run, which is either a memtable or a sequence of tables, as
+// an input to the merging iterator. It uses a variant instead of virtual functions, because a
+// well-predicted branch is cheaper than an indirect call.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +16,7 @@
 namespace beachdb {
 
 class RunIterator {
-  // Before its uses, whose return types depend on it.
+  // Visit must be defined before its callers, because its return type is deduced.
   template <typename F>
   auto Visit(F f) {
     if (auto* disk = std::get_if<LevelIterator<LevelRun>>(&run_)) [[likely]]
@@ -30,7 +31,7 @@ class RunIterator {
   }
 
  public:
-  // Made in place: both are large.
+  // The iterators are constructed in place because both kinds are large.
   explicit RunIterator(const MemTable& table)
       : run_(std::in_place_type<MemTable::Iterator>, table) {}
   RunIterator(const LevelRun& run, ScanKind kind)
@@ -54,14 +55,14 @@ class RunIterator {
   Status status() const {
     return Visit([](const auto& it) { return it.status(); });
   }
-  // nullptr: a memtable's.
+  // Returns the iterator over tables, or nullptr if this run is a memtable.
   const LevelIterator<LevelRun>* disk() const {
     return std::get_if<LevelIterator<LevelRun>>(&run_);
   }
   LevelIterator<LevelRun>* disk() { return std::get_if<LevelIterator<LevelRun>>(&run_); }
-  // Whether what it is about to walk through is older than `seqno` for certain: then it may be
-  // skipped, as far as that holds, to the first entry at or behind `end`, or on the way back to the
-  // last before `begin` (level_iterator.h).
+  // Returns true if every entry in the current table is older than `seqno`. The caller may then use
+  // SkipTo to move to the first entry at or after `end`, or SkipBackTo to move to the last entry
+  // before `begin`. Both stop early at a table that is not entirely older (see level_iterator.h).
   bool MaySkip(Seqno seqno) const { return disk() != nullptr && disk()->TableIsOlderThan(seqno); }
   void SkipTo(std::string_view end, Seqno seqno) { disk()->SkipTo(end, seqno); }
   void SkipBackTo(std::string_view begin, Seqno seqno) { disk()->SkipBackTo(begin, seqno); }

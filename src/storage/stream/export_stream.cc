@@ -47,7 +47,8 @@ Error ExportReader::Bad(std::uint64_t offset, std::string_view what) const {
 }
 
 Status ExportReader::Take(std::uint64_t size) {
-  constexpr std::uint64_t kPiece = 1u << 20;  // so that memory follows bytes that are there
+  // Grow the buffer in pieces, so that a corrupt length cannot cause a huge allocation.
+  constexpr std::uint64_t kPiece = 1u << 20;
   while (size > 0) {
     const std::size_t had = bytes_.size();
     const auto want = static_cast<std::size_t>(std::min(size, kPiece));

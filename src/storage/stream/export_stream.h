@@ -1,16 +1,18 @@
-// A stream of batches: what `beach export --format batches` writes and `beach load` reads, through
-// a pipe if need be. Specified in docs/reference/formats/export.md; that page is checked by
-// export_stream_test.cc.
+// An export stream is a sequence of write batches. `beach export --format batches` writes it and
+// `beach load` reads it, from a file or a pipe. The format is specified in
+// docs/reference/formats/export.md, and export_stream_test.cc checks that page.
 //
 //   offset  size  field
 //        0    64  file header   format/file_header.h, magic BEACHEXP, number 0, creation time 0
-//       64     n  records       record/record_format.h, type kBatch, payload as in a log
-//                               (wal/log_format.h): operations are numbered from 1 through the
-//                               stream, which is the "first seqno"; the last record has an empty
-//                               batch, and nothing follows it
+//       64     n  records       record/record_format.h, type kBatch
 //
-// Deterministic: the same records of the same database give the same bytes.
-// Thread safety: none. Memory: one batch.
+// Each record has the same payload as a WAL record (see wal/log_format.h). Its "first seqno" field
+// numbers the operations in the stream, starting at 1. The last record holds an empty batch, and no
+// bytes may follow it.
+//
+// The output is deterministic: exporting the same data from the same database gives the same bytes.
+//
+// The writer and the reader each keep one batch in memory. Neither is thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -27,21 +29,23 @@
 namespace beachdb {
 
 inline constexpr std::string_view kExportMagic = "BEACHEXP";
-// A batch is closed when it has this many bytes.
+// The writer starts a new batch once the current one has reached this size.
 inline constexpr std::size_t kExportBatchBytes = 64u << 10;
 
 class ExportWriter {
  public:
   using Sink = std::function<Status(std::string_view bytes)>;
 
-  // `database`: of the one that is exported.
+  // `database` is the identity of the exported database. `sink` receives the bytes of the stream.
   ExportWriter(const DatabaseId& database, Sink sink)
       : identity_{database, 0}, sink_(std::move(sink)) {}
 
-  // `expires_at` 0: never. `expires_at_ms` takes its place unless it is 0.
+  // Adds a key and its value. `expires_at` is the expiry time in seconds, or 0 for no TTL. If
+  // `expires_at_ms` is not 0, it is used instead.
   Status Put(std::string_view key, std::string_view value, std::uint64_t expires_at,
              std::uint64_t expires_at_ms = 0);
-  // The end, without which a reader takes the stream for cut short.
+  // Writes the remaining data and the end marker. Without the marker, a reader reports the stream
+  // as truncated.
   Status Finish();
 
  private:
@@ -55,32 +59,36 @@ class ExportWriter {
   std::uint64_t operations_ = 0;
 };
 
-// Errors: those of the source; kInvalidArgument: no such stream, damaged, or cut short; the message
-// names the source, the offset, what was expected and what was found. kNotSupported: a newer
-// version.
+// Reads and validates an export stream. Errors from the source are passed on. If the input is not
+// an export stream, or is damaged or truncated, the reader returns kInvalidArgument with the
+// source's name, the offset, and the expected and actual values. It returns kNotSupported for a
+// newer format version.
 class ExportReader {
  public:
-  // Fewer bytes than asked: there may be more; none: the end.
+  // Reads into `out` and returns the number of bytes read. A short read is allowed, and 0 means the
+  // end of the input.
   using Source = std::function<Result<std::size_t>(std::span<char> out)>;
 
-  // `name`: of the source, for messages.
+  // `name` identifies the source in error messages.
   ExportReader(std::string name, Source source)
       : name_(std::move(name)), source_(std::move(source)) {}
 
-  // The next batch; false: the end, as the writer meant it.
+  // Reads the next batch and returns true, or returns false at the stream's end marker.
   Result<bool> Next();
-  // REQUIRES: Next has returned true. Good until it is called again.
+  // Returns the encoded batch, which is valid until the next call to Next. REQUIRES: Next has
+  // returned true.
   std::string_view batch() const { return batch_; }
-  // What Next consumed, header and all.
+  // Returns all bytes that the last call to Next consumed, including headers.
   std::string_view bytes() const { return bytes_; }
-  std::uint64_t offset() const { return offset_; }  // behind it
+  // Returns the stream offset just after the last record that was read.
+  std::uint64_t offset() const { return offset_; }
 
-  // For a source that begins again with its first byte.
+  // Resets the reader. Call it after rewinding the source to its first byte.
   void Restart();
 
  private:
   Status ReadHeader();
-  // Appends `size` bytes of the source to bytes_.
+  // Reads exactly `size` bytes from the source, and appends them to bytes_.
   Status Take(std::uint64_t size);
   Error Bad(std::uint64_t offset, std::string_view what) const;
 
