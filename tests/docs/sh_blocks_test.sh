@@ -1,8 +1,8 @@
 #!/bin/bash
-# Types every command of every ```sh block of README.md and docs/, line by line, and each must succeed.
-# (The section "Embed it" of README.md needs an installation: tests/install/embed_test.sh types that.)
-# What takes minutes is made small: `make TARGET` is asked whether it could be made, and `bench` gets
-# few keys and a blink of time. The usual ports of the server become those of one that this test starts.
+# Runs every line of every ```sh block in README.md and docs/, and fails if a command fails.
+# docs/guides/embedding.md needs an installed library, so tests/install/embed_test.sh runs that page.
+# Slow commands are shortened: `make TARGET` becomes a dry run, and `bench` gets few keys and little
+# time. The server's default ports are replaced by those of a server that this test starts.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 programs=$BEACHDB_BIN_DIR
@@ -44,14 +44,13 @@ case " ${words[*]} " in
 esac
 END
 chmod +x "$work/stand-ins/make" "$work/tree/bin/bench"
-export PATH=$work/stand-ins:$PATH
+export PATH=$work/stand-ins:$work/tree/bin:$PATH
 
-blocks() {  # page: "LINE COMMAND" of each command
-  awk -v readme="$([ "$1" = "$root/README.md" ] && echo 1)" '
-    /^## / { elsewhere = (readme == 1 && $0 == "## Embed it") }
-    $0 == "```sh" { block = 1; next }
+# Prints the line number and the text of each command on the page $1.
+blocks() {
+  awk '$0 == "```sh" { block = 1; next }
     /^```/ { block = 0 }
-    block && !elsewhere && $0 !~ /^ *(#|$)/ { print FNR " " $0 }' "$1"
+    block && $0 !~ /^ *(#|$)/ { print FNR " " $0 }' "$1"
 }
 failures=0
 count=0
@@ -68,6 +67,6 @@ while IFS= read -r page; do
       failures=$((failures + 1))
     fi
   done < <(blocks "$page")
-done < <(printf '%s\n' "$root/README.md"; find "$root/docs" -name '*.md' | sort)
+done < <(printf '%s\n' "$root/README.md"; find "$root/docs" -name '*.md' ! -name embedding.md | sort)
 [ "$count" -ge 6 ] || { echo "FAILED: expected at least 6 commands, found $count"; exit 1; }
 [ "$failures" -eq 0 ] || exit 1

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Types what README.md tells an embedder to type, in its section "Embed it": its commands (sh) line
-# by line, and its CMake project. `make install` alone is played: the build under test is installed already.
+# Runs the commands of docs/guides/embedding.md line by line, and builds its CMake project.
+# `make install` is replaced by a stub, because the test installs the build under test itself.
 # shellcheck source=tests/install/installed_tree.sh
 . "$(dirname "$0")/installed_tree.sh"
 
@@ -18,11 +18,11 @@ chmod +x "$work/bin/make" "$work/bin/sudo" "$work/bin/ldconfig"
 export PLAYED=$work/played
 install_into_prefix
 
-blocks() {  # language: what the section's blocks of it hold
-  awk -v fence="\`\`\`$1" '/^## / { inside = ($0 == "## Embed it") }
-    inside && $0 == fence { block = 1; next }
+# Prints the contents of the guide's code blocks in the language $1.
+blocks() {
+  awk -v fence="\`\`\`$1" '$0 == fence { block = 1; next }
     /^```/ { block = 0 }
-    inside && block' "$root/README.md"
+    block' "$root/docs/guides/embedding.md"
 }
 mkdir "$work/tree"
 cp -r "$root/examples" "$work/tree/examples"
