@@ -1,4 +1,4 @@
-// The promises of beachdb/c.h about backups and reading beside a writer, from C99.
+// Tests backups and read-only opens through beachdb/c.h, in C99.
 #include "c/check_test_util.h"
 
 static void ABackupIsListedVerifiedRestoredAndPruned(void) {

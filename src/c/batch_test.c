@@ -1,4 +1,4 @@
-// The promises of beachdb/c.h about batches, from C99.
+// Tests write batches through beachdb/c.h, in C99.
 #include "c/check_test_util.h"
 
 static void ABatchIsWrittenWholeAndMayBeReused(void) {

@@ -1,4 +1,4 @@
-// The promises of beachdb/c.h about a database and its values, from C99.
+// Tests opening, writing, reading and closing a database through beachdb/c.h, in C99.
 #include "c/check_test_util.h"
 
 static void WhatWasPutIsReadBackAndAbsentIsNotEmpty(void) {
@@ -117,7 +117,7 @@ static void ASnapshotReadsTheStateOfItsMaking(void) {
   ExpectValue(db, at_snapshot, "conch", NULL);
   beachdb_read_options_free(at_snapshot);
   CHECK_FAILS(beachdb_close(db), BEACHDB_BUSY, "snapshots are still alive");
-  ExpectValue(db, NULL, "conch", NULL);  // it is still open
+  ExpectValue(db, NULL, "conch", NULL);  // the database is still open
   beachdb_snapshot_free(snapshot);
   CHECK_OK(beachdb_close(db));
   beachdb_free(db);

@@ -1,4 +1,4 @@
-// The promises of beachdb/c.h about errors and options that do not open, from C99.
+// Tests error reporting and invalid options through beachdb/c.h, in C99.
 #include "c/check_test_util.h"
 
 static void EveryCodeHasItsName(void) {
@@ -104,7 +104,7 @@ static void TheLogReachesItsFunctionWithItsContext(void) {
   int lines = 0;
   beachdb_options_set_log(options, CountLine, &lines);
   CHECK_OK(beachdb_open("logged", options, &db));
-  beachdb_options_free(options);  // the database keeps what it needs
+  beachdb_options_free(options);  // the database has its own copy of the options
   Put(db, "conch", "spiral");
   CHECK_OK(beachdb_flush(db));
   CHECK_OK(beachdb_close(db));

@@ -1,4 +1,4 @@
-// The promises of beachdb/c.h about explanations and events, from C99.
+// Tests explanations and events through beachdb/c.h, in C99.
 #include "c/check_test_util.h"
 
 static void AGetIsExplainedAsTextAndAsJson(void) {
@@ -11,7 +11,7 @@ static void AGetIsExplainedAsTextAndAsJson(void) {
   CHECK_THAT(strstr(json, "\"answer\":\"value\"") != NULL);
   beachdb_bytes_free(text);
   beachdb_bytes_free(json);
-  CHECK_OK(beachdb_explain(db, NULL, "whelk", 5, NULL, &json));  // one form alone
+  CHECK_OK(beachdb_explain(db, NULL, "whelk", 5, NULL, &json));  // asks only for JSON
   CHECK_THAT(strstr(json, "\"value\":null") != NULL);
   beachdb_bytes_free(json);
   CHECK_FAILS(beachdb_explain(db, NULL, "", 0, &text, &json), BEACHDB_INVALID_ARGUMENT, "key");

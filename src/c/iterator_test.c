@@ -1,20 +1,20 @@
-// The promises of beachdb/c.h about iterators, from C99.
+// Tests iterators through beachdb/c.h, in C99.
 #include "c/check_test_util.h"
 
-// Adds the bytes and a blank to the text.
+// Appends `bytes` and a space to `text`.
 static void Append(char* text, const char* bytes, size_t size) {
   strncat(text, bytes, size);
   strcat(text, " ");
 }
 
-// Walks forwards, or backwards, and writes down the keys, or the values.
+// Scans in both directions, and checks the results against `forwards` and `backwards`.
 static void ExpectKeys(const beachdb_t* db, const beachdb_iterator_options_t* options,
                        const char* forwards, const char* backwards) {
   char seen[100] = "";
   beachdb_iterator_t* it = NULL;
   size_t size = 0;
   CHECK_OK(beachdb_new_iterator(db, options, &it));
-  CHECK_THAT(!beachdb_iterator_valid(it));  // starts nowhere
+  CHECK_THAT(!beachdb_iterator_valid(it));  // a new iterator is not positioned
   for (beachdb_iterator_seek_to_first(it); beachdb_iterator_valid(it); beachdb_iterator_next(it)) {
     const char* key = beachdb_iterator_key(it, &size);
     Append(seen, key, size);

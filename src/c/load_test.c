@@ -1,4 +1,4 @@
-// Conditional batches, ranges, puts with an end, and bulk loads, from C.
+// Tests conditional batches, range deletes, TTLs and bulk loads through beachdb/c.h, in C99.
 #include <stdint.h>
 
 #include "c/check_test_util.h"

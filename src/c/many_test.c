@@ -1,4 +1,4 @@
-// The promises of beachdb/c.h about many batches and many keys in one call, from C99.
+// Tests beachdb_write_many and beachdb_lookup_many, in C99.
 #include "c/check_test_util.h"
 
 static uint64_t Now(void* now) { return *(const uint64_t*)now; }

@@ -109,7 +109,7 @@ TEST(CGuardTest, WhateverIsThrownBecomesAnError) {
   EXPECT_STREQ(beachdb_error_to_string(error),
                "out of memory: an allocation failed: free memory, then retry");
   beachdb_error_free(error);
-  beachdb_error_free(error);  // takes no memory, so there is none to free
+  beachdb_error_free(error);  // this error is static, so freeing it twice is harmless
 
   error = Guarded([]() -> Status { throw std::runtime_error("low tide"); });
   EXPECT_EQ(beachdb_error_code(error), BEACHDB_INTERNAL);

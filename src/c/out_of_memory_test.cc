@@ -1,6 +1,6 @@
-// Every allocation of every call fails once, one after the other: the call must say so, leave the
-// database as it was, and succeed when it is asked again.
-// Then every allocation of the threads behind the calls: nobody may die of it or wait for ever.
+// Makes each allocation of each API call fail, one at a time. The call must report the error, leave
+// the database unchanged, and succeed when it is repeated. Further tests fail the allocations of
+// background threads, which must cause neither a crash nor a hang.
 #include <algorithm>
 #include <filesystem>
 #include <functional>
@@ -29,7 +29,7 @@ class OutOfMemoryTest : public testing::Test {
     options_ = beachdb_options_create();
     beachdb_options_set_log(options_, IgnoreLine, nullptr);
     EXPECT_EQ(beachdb_open(directory_.c_str(), options_, &db_), nullptr);
-    // Two tables and a memtable, so that reads and merges have all their parts.
+    // Create two tables and a memtable, so that reads and compactions use all of their code paths.
     for (const char* value : {"first", "other", "third"}) {
       EXPECT_EQ(beachdb_put(db_, nullptr, "conch", 5, value, 5), nullptr);
       EXPECT_EQ(beachdb_put(db_, nullptr, "whelk", 5, value, 5), nullptr);
@@ -43,9 +43,9 @@ class OutOfMemoryTest : public testing::Test {
     std::filesystem::remove_all(directory_);
   }
 
-  // Calls until no allocation of the call fails any more: the first fails at its first allocation,
-  // the second at its second. A call that fails must do so with BEACHDB_OUT_OF_MEMORY.
-  // Returns how many calls failed.
+  // Repeats `call`, failing its first allocation, then its second, and so on, until it completes
+  // without reaching the failure. Every failed call must return BEACHDB_OUT_OF_MEMORY. Returns the
+  // number of failed calls.
   static int Sweep(const std::function<beachdb_error_t*()>& call) {
     constexpr int kAllocationsMax = 10'000;
     int failures = 0;
@@ -125,14 +125,15 @@ TEST_F(OutOfMemoryTest, ReadsSaySoAndWorkAgain) {
   beachdb_values_free(values);
 }
 
-// The first read of a thread takes a slot to announce itself, a new one if no ended thread left
-// one. Whoever cannot have it gets the error, and the thread still ends well.
+// A thread's first read takes an epoch slot, and allocates one unless an exited thread left one
+// free. If that allocation fails, the read must return an error, and the thread must still exit
+// cleanly.
 TEST_F(OutOfMemoryTest, AThreadWhoseFirstReadFailsEndsAsAnyOther) {
   std::promise<void> end;
   const std::shared_future<void> ended = end.get_future().share();
   std::vector<std::thread> threads;
   bool one_failed = false;
-  // They stay until the end, so that sooner or later none of the slots left behind is free.
+  // The threads stay alive until the end, so that the free slots eventually run out.
   while (!one_failed && threads.size() < 100) {
     std::promise<bool> failed;
     std::future<bool> answer = failed.get_future();
@@ -172,7 +173,7 @@ TEST_F(OutOfMemoryTest, AnIteratorThatRanOutOfMemoryIsInvalidForGood) {
     return error;
   };
   const int failures = Sweep([&] {
-    // A new one each time: what has been allocated once is kept.
+    // Use a new iterator for each attempt, because an iterator reuses its allocations.
     const int left = std::exchange(AllocationsLeft(), kAllSucceed);
     beachdb_iterator_free(it);
     EXPECT_EQ(beachdb_new_iterator(db_, nullptr, &it), nullptr);
@@ -235,8 +236,9 @@ TEST_F(OutOfMemoryTest, ABatchKeepsWhatItHad) {
   beachdb_batch_free(batch);
 }
 
-// A write that memory runs out in may be half done: then the database is read-only, as after a
-// failed sync, and no later call waits for ever. What was acknowledged is there after reopening.
+// A write that runs out of memory may be partly applied. The database must then become read-only,
+// as after a failed sync, and no later call may hang. All acknowledged writes must be present after
+// reopening.
 TEST_F(OutOfMemoryTest, WritesFailOrMakeTheDatabaseReadOnlyAndLoseNothing) {
   const std::string value(100'000, 'v');
   beachdb_batch_t* batch = beachdb_batch_create();
@@ -256,7 +258,7 @@ TEST_F(OutOfMemoryTest, WritesFailOrMakeTheDatabaseReadOnlyAndLoseNothing) {
     SCOPED_TRACE(c.name);
     for (int n = 0;; ++n) {
       ASSERT_LT(n, 1000);
-      ASSERT_EQ(beachdb_put(db_, nullptr, "before", 6, "v", 1), nullptr);  // for a flush to take
+      ASSERT_EQ(beachdb_put(db_, nullptr, "before", 6, "v", 1), nullptr);  // gives a flush work
       FailAllocation(n);
       beachdb_error_t* error = c.call();
       const bool one_failed = AllocationFailed();
@@ -276,7 +278,7 @@ TEST_F(OutOfMemoryTest, WritesFailOrMakeTheDatabaseReadOnlyAndLoseNothing) {
   beachdb_batch_free(batch);
 }
 
-// The tasks of a recovery: the open says so, and has changed nothing.
+// Fails allocations in the recovery threads. Open must report the error and change nothing.
 TEST_F(OutOfMemoryTest, ARecoveryFailsAndTheNextOneFindsAll) {
   beachdb_options_set_write_buffer(options_, 1 << 20);
   Reopen();
@@ -306,8 +308,9 @@ TEST_F(OutOfMemoryTest, ARecoveryFailsAndTheNextOneFindsAll) {
   std::filesystem::remove_all(live);
 }
 
-// A flush, and a log made ahead. (No merges: to let go of a table takes some bytes, too, and a
-// destructor that cannot have them ends the process, which loses nothing either.)
+// Fails allocations during a flush and while the next WAL file is prepared. Compactions are not
+// tested, because releasing a table allocates in a destructor, where a failure terminates the
+// process. That loses no data either.
 TEST_F(OutOfMemoryTest, AFlushFailsOrMakesTheDatabaseReadOnlyAndLosesNothing) {
   beachdb_options_set_write_buffer(options_, 1 << 20);
   const std::string value(100'000, 'v');
@@ -359,12 +362,13 @@ TEST_F(OutOfMemoryTest, LookingAfterTheDatabaseSaysSoToo) {
   beachdb_verify_report_free(report);
 }
 
-// But for create and prune: like an opening, they may keep their lock.
+// Creating and pruning backups are not tested here because, like Open, they may keep their lock
+// after running out of memory.
 TEST_F(OutOfMemoryTest, LookingAtBackupsAndRestoringSaySoToo) {
   const std::string backups = directory_ + "_backups";
   std::filesystem::remove_all(backups);
   std::filesystem::remove_all(directory_ + "_targets");
-  // One for each try, made before allocations fail.
+  // Prepare one target path for each attempt, before allocations start to fail.
   std::vector<std::string> targets;
   for (int i = 0; i < 2000; ++i) {
     targets.push_back(directory_ + "_targets/" + std::to_string(i));

@@ -1,4 +1,4 @@
-// What the calls of beachdb/backup.h report, for programs.
+// Formats the reports of beachdb/backup.h as JSON.
 #include <string>
 #include <vector>
 

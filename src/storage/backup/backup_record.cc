@@ -41,7 +41,7 @@ std::optional<std::uint32_t> ParseChecksum(std::string_view text) {
   return form ? Parse<std::uint32_t>(text, 16) : std::nullopt;
 }
 
-// Takes what stands before the next `separator` off the front.
+// Returns the text before the next `separator`, and removes it and the separator from `text`.
 std::string_view TakeUntil(std::string_view& text, char separator) {
   const std::size_t end = text.find(separator);
   const std::string_view taken = text.substr(0, end);
@@ -54,7 +54,7 @@ class LineReader {
   explicit LineReader(std::string_view text) : text_(text) {}
 
   bool at_end() const { return text_.empty(); }
-  // The rest of the next line, which must begin with `name`.
+  // Reads the next line, which must start with `name` and a space. Returns the rest of the line.
   Result<std::string_view> Take(std::string_view name) {
     ++line_;
     const std::string_view line = TakeUntil(text_, '\n');
@@ -92,7 +92,8 @@ class LineReader {
   int line_ = 0;
 };
 
-// Takes the last line off, which vouches for those before it.
+// Verifies the checksum in the last line, which covers all earlier lines, and removes that line
+// from `text`.
 Status CheckLastLine(std::string_view& text) {
   constexpr std::string_view kEnd = "end ";
   constexpr std::size_t kSize = kEnd.size() + 8 + 1;

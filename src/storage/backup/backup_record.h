@@ -1,5 +1,5 @@
-// The record of a backup: which state of which database it is, and which files make it up.
-// Specified in docs/reference/formats/backup.md.
+// A backup record is a text file that identifies the database and its state, and lists the files of
+// one backup. The format is specified in docs/reference/formats/backup.md. For example:
 //
 //   beachdb-backup 1
 //   id 3
@@ -10,11 +10,11 @@
 //   new_files 2
 //   new_bytes 1846
 //   manifest 9 512 1a2b3c4d               number, bytes, CRC-32C of the whole file
-//   table 7 1334 5e6f7a8b                 one line a table, numbers ascending
+//   table 7 1334 5e6f7a8b                 one line per table, in ascending order
 //   end 9c8d7e6f                          CRC-32C of everything above this line
 //
-// A file is stored under a name that is its contents: database, number, size and checksum. Two
-// backups that need the same file name the same one.
+// The name of a stored file is derived from its database, file number, size and checksum. Two
+// backups that need the same file therefore refer to the same stored copy.
 #pragma once
 
 #include <cstdint>
@@ -29,7 +29,7 @@
 
 namespace beachdb {
 
-// Of a file in a repository that is still being written.
+// The suffix of a file in a repository that is still being written.
 inline constexpr std::string_view kTemporarySuffix = ".tmp";
 
 struct StoredFile {
@@ -49,7 +49,7 @@ struct BackupRecord {
   std::uint64_t new_files = 0;
   std::uint64_t new_bytes = 0;
   StoredFile manifest;
-  std::vector<StoredFile> tables;  // by number
+  std::vector<StoredFile> tables;  // sorted by file number
 
   std::uint64_t bytes() const;
   BackupInfo ToInfo() const;
@@ -57,21 +57,23 @@ struct BackupRecord {
   friend bool operator==(const BackupRecord&, const BackupRecord&) = default;
 };
 
-// What a record begins with.
+// The first bytes of every record.
 inline constexpr std::string_view kRecordLabel = "beachdb-backup ";
 
 std::string EncodeBackupRecord(const BackupRecord& record);
-// kCorruption says which line, what was wanted and what was found; kNotSupported: a newer version.
+// Parses a record. Returns kCorruption with the line number and the expected and actual text if it
+// is malformed, or kNotSupported if it has a newer version.
 Result<BackupRecord> DecodeBackupRecord(std::string_view text);
 
-// "000003.backup"
+// Returns the file name of the record of backup `id`, such as "000003.backup".
 std::string RecordName(std::uint64_t id);
 std::optional<std::uint64_t> ParseRecordName(std::string_view name);
 
 enum class StoredKind : std::uint8_t { kTable, kManifest };
-// "5c3e6f0a-...-000007-1334-5e6f7a8b.sst", or ".manifest"
+// Returns the name under which `file` is stored, such as "5c3e6f0a-...-000007-1334-5e6f7a8b.sst".
+// The name of a manifest ends in ".manifest".
 std::string StoredName(const DatabaseId& database, const StoredFile& file, StoredKind kind);
-// Whether a name is of that form, or the temporary one of such a file.
+// Returns true if `name` has the form of a stored file's name, with or without kTemporarySuffix.
 bool IsStoredName(std::string_view name);
 
 }  // namespace beachdb

@@ -1,5 +1,5 @@
-// The promises of beachdb/backup.h on a real file system; what a power cut leaves is in
-// tests/power_cut, what a kill leaves is shown by the crash campaign.
+// Tests beachdb/backup.h on a real file system. Power failures are tested in tests/power_cut, and
+// killed processes by the crash test program.
 #include "beachdb/backup.h"
 
 #include <atomic>
@@ -57,7 +57,7 @@ class BackupTest : public testing::Test {
     auto value = db.Get(key);
     return value.ok() ? value->value_or("-") : value.error().ToString();
   }
-  // The value of `key` in that backup.
+  // Restores backup `id`, and returns the value that `key` has in it.
   std::string Restored(std::uint64_t id, const std::string& key) const {
     const std::string target = Path("restored");
     fs::remove_all(target);
@@ -67,7 +67,7 @@ class BackupTest : public testing::Test {
     EXPECT_TRUE(db.Verify()->problems.empty());
     return Get(db, key);
   }
-  // The one stored file, of those that end so, that comes first.
+  // Returns the path of the first stored file whose name ends with `suffix`.
   std::string StoredFileOf(const std::string& suffix) const {
     for (const auto& entry : fs::directory_iterator(Path("backups/files"))) {
       if (entry.path().string().ends_with(suffix)) return entry.path();
@@ -165,7 +165,7 @@ TEST_F(BackupTest, ARestoredDatabaseGoesItsOwnWayInTheSameRepository) {
 TEST_F(BackupTest, WritersAndCompactionsGoOnMeanwhile) {
   Db db = Open(Path("db"));
   std::atomic<int> acknowledged{-1};
-  // Ends by itself where a backup fails, and the test with it.
+  // A jthread stops automatically if a failed backup ends the test early.
   std::jthread writer([&](const std::stop_token& stop) {
     for (int i = 0; !stop.stop_requested(); ++i) {
       EXPECT_TRUE(db.Put("key" + std::to_string(i), std::string(500, 'v'),
@@ -207,7 +207,7 @@ TEST_F(BackupTest, PruningKeepsTheNewestAndWhatTheyNeed) {
   ASSERT_TRUE(pruned.ok()) << pruned.error().ToString();
   EXPECT_EQ(pruned->removed, (std::vector<std::uint64_t>{1, 2}));
   EXPECT_EQ(pruned->kept, 2u);
-  EXPECT_EQ(pruned->files, 4u);  // two tables that were merged since, two manifests
+  EXPECT_EQ(pruned->files, 4u);  // two tables that were compacted away, and two manifests
   EXPECT_EQ(FilesIn(Path("backups/files")), 3u);
   EXPECT_EQ(Restored(3, "kept"), "value");
   EXPECT_EQ(Restored(4, "more"), "value");
@@ -235,7 +235,7 @@ TEST_F(BackupTest, WhatAnInterruptedOneLeftIsRemovedAndNothingElse) {
   EXPECT_FALSE(fs::exists(Path("backups/backups/000002.backup.tmp")));
   EXPECT_TRUE(fs::exists(Path("backups/files/README")));
   std::ofstream(orphan) << "orphan";
-  EXPECT_EQ(PruneBackups(Path("backups"), 1)->files, 2u);  // it, and the manifest of backup 1
+  EXPECT_EQ(PruneBackups(Path("backups"), 1)->files, 2u);  // the orphan and backup 1's manifest
   EXPECT_FALSE(fs::exists(orphan));
 }
 
@@ -259,7 +259,7 @@ TEST_F(BackupTest, DamageIsNamedWithTheBackupsThatItAffects) {
   fs::resize_file(table, 10);
   EXPECT_NE(VerifyBackups(Path("backups"), 1)->problems.at(0).find("size is 10 bytes, expected"),
             std::string::npos);
-  // The database still has the file, so the next backup puts it right.
+  // The database still has an intact copy of the file, so the next backup repairs it.
   EXPECT_EQ(Create(db).new_files, 2u);
   EXPECT_TRUE(VerifyBackups(Path("backups"))->problems.empty());
   fs::remove(table);
@@ -350,7 +350,7 @@ TEST_F(BackupTest, HalfARestoreIsNoDatabaseAndSaysSo) {
   for (std::uint64_t n = 0; n < changes; ++n) {
     const std::string target = Path("target");
     fs::remove_all(target);
-    world.faults().FreezeAfter(n);  // the process dies before its change n
+    world.faults().FreezeAfter(n);  // simulates a crash before the n-th file system change
     const Status restored =
         RestoreBackup(Path("backups"), 1, target, {.progress = {}, .environment = &world});
     world.faults().Heal();
@@ -374,8 +374,8 @@ TEST_F(BackupTest, HalfARestoreIsNoDatabaseAndSaysSo) {
   EXPECT_GE(half, 5);
 }
 
-// Each change fails once, in turn: the call says so or does without it, what was there before is
-// untouched, and the next call succeeds.
+// Makes each file system change fail once, one at a time. The call must report the error or succeed
+// anyway, earlier backups must stay intact, and the next call must succeed.
 TEST_F(BackupTest, AfterAnyFailureTheNextBackupSucceeds) {
   Db db = Open(Path("db"));
   FaultEnvironment world;

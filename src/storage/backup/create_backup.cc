@@ -1,5 +1,5 @@
-// CreateBackup: the files of one state of an open database, as far as the repository lacks them,
-// then the record that names them (repository.h has the order and why).
+// Implements CreateBackup. It copies the files of one database state that the repository does not
+// have yet, and then writes the record that lists them. repository.h explains this order.
 #include <algorithm>
 #include <set>
 #include <string>
@@ -40,7 +40,7 @@ class Creation {
   Result<std::vector<Missing>> FindMissing();
   Status CheckSpace(const std::vector<Missing>& missing) const;
   Status CopyTable(const Missing& table, CopyMeter& meter);
-  // `fill` writes the whole file.
+  // Calls `fill` to write a temporary file, then syncs that file and renames it to `path`.
   template <typename Fill>
   Status Store(const std::string& path, Fill fill);
   Status Publish();
@@ -74,9 +74,10 @@ void Creation::Describe() {
             [](const StoredFile& a, const StoredFile& b) { return a.number < b.number; });
 }
 
-// What an interrupted one has left goes; what of it is wanted stays.
+// Removes the files that an interrupted backup left behind, except those that this backup can
+// reuse.
 Status Creation::MakeRoom() {
-  // What an unreadable record needs is not known, so everything stays.
+  // An unreadable record might need any of the files, so remove nothing.
   if (!repository_.problems().empty()) return OkStatus();
   std::set<std::string> wanted;
   for (const StoredFile& table : record_.tables) {
@@ -86,8 +87,8 @@ Status Creation::MakeRoom() {
   return OkStatus();
 }
 
-// A file that has its name is whole, because it got it when it was; one of another size has been
-// damaged since, and is replaced.
+// Returns the tables that must be copied. A stored file is complete, because it was renamed only
+// after it was synced. If its size is wrong, it has been damaged since, so it is copied again.
 Result<std::vector<Creation::Missing>> Creation::FindMissing() {
   std::vector<Missing> missing;
   for (const StoredFile& table : record_.tables) {
@@ -130,7 +131,8 @@ Status Creation::Store(const std::string& path, Fill fill) {
   // FAILPOINT: backup_copy_rename
   if (stored.ok()) stored = Step("backup_copy_rename", [&] { return fs_.Rename(temporary, path); });
   if (stored.ok()) return stored;
-  // Half a file only takes space that may be what is missing. If it stays, the next one removes it.
+  // Remove the partial file, because the disk may be full. If that fails, the next backup removes
+  // it.
   // FAILPOINT: backup_copy_discard
   static_cast<void>(Step("backup_copy_discard", [&] { return fs_.RemoveFile(temporary); }));
   return stored;

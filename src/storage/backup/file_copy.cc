@@ -15,7 +15,7 @@ constexpr std::size_t kPieceBytes = 1u << 20;
 
 template <typename Take>
 Result<FileSum> ReadPieces(File& from, CopyMeter& meter, Take take) {
-  const AlignedBuffer piece(kPieceBytes);  // not zeroed: most files are shorter
+  const AlignedBuffer piece(kPieceBytes);  // not zeroed, because most files fill only part of it
   FileSum sum;
   for (;;) {
     ASSIGN_OR_RETURN(const std::size_t got, from.ReadAt(sum.size, {piece.data(), kPieceBytes}));

@@ -1,6 +1,7 @@
-// Whole files, read or copied in pieces, with the checksum of what was read.
+// Reads or copies whole files while computing their checksums. Only one chunk of a file is in
+// memory at a time.
 //
-// Memory: one piece. Thread safety: calls for different files.
+// Thread safety: concurrent calls are safe if they use different files and meters.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +14,7 @@
 
 namespace beachdb {
 
-// Counts bytes and files, and tells the caller of them.
+// Counts the bytes and files that have been processed, and reports them to a progress callback.
 class CopyMeter {
  public:
   CopyMeter(const std::function<void(const BackupProgress&)>& tell, std::uint64_t files,
@@ -43,12 +44,14 @@ struct FileSum {
   std::uint32_t checksum = 0;  // CRC-32C of the whole file
 };
 
-// What is in a file, up to its end.
+// Reads `from` to its end, and returns its size and checksum.
 Result<FileSum> SumFile(File& from, CopyMeter& meter);
-// The same, and writes it to the beginning of `to`, which is empty. Syncs nothing.
+// Copies `from` into the empty file `to`, and returns the size and checksum of the data. It does
+// not sync `to`.
 Result<FileSum> CopyFile(File& from, File& to, CopyMeter& meter);
 
-// "size is 7 bytes, expected 12", "checksum is .., expected .."; empty: they are equal.
+// Returns a description of the mismatch, such as "size is 7 bytes, expected 12", or an empty string
+// if the size and the checksum both match.
 std::string Difference(const FileSum& found, const FileSum& expected);
 
 }  // namespace beachdb

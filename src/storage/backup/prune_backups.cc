@@ -1,4 +1,5 @@
-// PruneBackups: the oldest records go, durably, then the files that no record names any more.
+// Implements PruneBackups. It durably removes the oldest records, and then removes the files that
+// no remaining record lists.
 #include <string>
 #include <vector>
 
@@ -43,7 +44,8 @@ Result<PruneReport> PruneBackups(const std::string& repository, std::uint64_t ke
     report.removed.push_back(id);
   }
   report.kept = opened.records().size();
-  // Without it a record might come back after a power cut, and its files would not.
+  // Without this sync, a removed record could reappear after a power failure while its files are
+  // gone.
   // FAILPOINT: backup_prune_directory_sync
   RETURN_IF_ERROR(SyncStep("backup_prune_directory_sync",
                            [&] { return opened.fs().SyncDirectory(opened.RecordsDirectory()); }));

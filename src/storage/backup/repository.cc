@@ -32,7 +32,7 @@ std::vector<std::string> NamesOf(const BackupRecord& record) {
   return names;
 }
 
-// Of a record that is being written.
+// Returns the backup id if `name` is the temporary name of a record that is being written.
 std::optional<std::uint64_t> ParseHalfRecordName(std::string_view name) {
   if (!name.ends_with(kTemporarySuffix)) return std::nullopt;
   name.remove_suffix(kTemporarySuffix.size());
@@ -122,18 +122,18 @@ Status Repository::Lock() {
   return OkStatus();
 }
 
-// What is in the directory is looked at only where there is no REPOSITORY yet: so its name is
-// durable before there is anything else.
+// Creates the repository if necessary, and locks it. A directory without the REPOSITORY marker is
+// accepted only if it is empty, so the marker must be durable before any other file is added.
 Status Repository::Make() {
   const Logger silent([](LogLevel, std::string_view) {});
-  ASSIGN_OR_RETURN(fs_, fs_->Enter(""));  // the name may be a relative one
+  ASSIGN_OR_RETURN(fs_, fs_->Enter(""));  // resolves a relative path against the current directory
   ASSIGN_OR_RETURN(const bool exists, fs_->Exists(JoinPath(directory_, kRepositoryName)));
   if (!exists) RETURN_IF_ERROR(MakeDirectory(*fs_, silent, directory_));
   ASSIGN_OR_RETURN(fs_, fs_->Enter(directory_));
   if (!exists) {
     ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_->List(directory_));
     for (const std::string& name : names) {
-      // What an earlier try may have left.
+      // An interrupted attempt may have left the lock file and a temporary marker.
       if (name == kLockName) continue;
       if (name == kRepositoryTemporary) {
         ASSIGN_OR_RETURN(const bool ours, MayBeginAs(JoinPath(directory_, name), kRepositoryWords));
@@ -171,7 +171,7 @@ Status Repository::ReadRecords() {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_->List(RecordsDirectory()));
   for (const std::string& name : names) {
     if (const auto half = ParseHalfRecordName(name)) {
-      // Of somebody else: then no record gets this id, whose half would take its name.
+      // If this file is not ours, skip its id so that our temporary record will not overwrite it.
       ASSIGN_OR_RETURN(const bool ours,
                        MayBeginAs(JoinPath(RecordsDirectory(), name), kRecordLabel));
       if (!ours) next_id_ = std::max(next_id_, *half + 1);

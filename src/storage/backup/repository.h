@@ -1,19 +1,25 @@
-// The directory of backups. Specified in docs/reference/formats/backup.md.
+// A Repository is a directory of backups. Its layout is specified in
+// docs/reference/formats/backup.md.
 //
-//   REPOSITORY              one line that says what this is
-//   LOCK                    held by who creates or prunes
-//   files/                  tables and manifests, each under a name that is its contents
-//   backups/000003.backup   a record: which files make up backup 3
+//   REPOSITORY              a marker file with the format version
+//   LOCK                    locked while a backup is created or backups are pruned
+//   files/                  tables and manifests, with names derived from their contents
+//   backups/000003.backup   the record that lists the files of backup 3
 //
-// Order of every change, so that a record never names what is not there, whatever is interrupted:
-//   create   files: written as *.tmp, synced, renamed; files/ synced;
-//            then the record: written as *.tmp, synced, renamed; backups/ synced
-//   prune    records removed, backups/ synced; then the files that no record names
-// What an interrupted one leaves (*.tmp, files without a record) the next create or prune removes.
+// Changes are ordered so that a record never lists a missing file, even after a crash. To create a
+// backup, each file is written as *.tmp, synced and renamed, and files/ is synced. Then the record
+// is written in the same way, and backups/ is synced. To prune, the records are removed and
+// backups/ is synced, and only then are the unused files removed.
 //
-// It stays with the directory that it opened (FileSystem::Enter).
+// An interrupted operation may leave *.tmp files and files that no record lists. The next create or
+// prune removes them.
 //
-// Thread safety: none. Lifetime: the environment outlives it.
+// The object keeps using the directory that it opened, even if that is renamed (see
+// FileSystem::Enter).
+//
+// Thread safety: this class is not thread-safe.
+//
+// Lifetime: the environment must outlive the Repository.
 #pragma once
 
 #include <cstdint>
@@ -39,14 +45,15 @@ struct UnusedFiles {
 
 class Repository {
  public:
-  // To look into. kInvalidArgument: there is none.
+  // Opens a repository for reading, without locking it. Returns kInvalidArgument if `directory` is
+  // not a repository.
   static Result<Repository> Open(Environment& world, const std::string& directory);
-  // To change: takes the lock.
+  // Opens an existing repository for modification, and takes its lock.
   static Result<Repository> OpenToPrune(Environment& world, const std::string& directory);
-  // The same, and makes it if the directory does not exist or is empty.
+  // Works like OpenToPrune, but first creates the repository if the directory is missing or empty.
   static Result<Repository> OpenToCreate(Environment& world, const std::string& directory);
 
-  // For paths below directory().
+  // Returns the file system to use for paths inside directory().
   FileSystem& fs() const { return *fs_; }
   Clock& clock() const { return *clock_; }
   const std::string& directory() const { return directory_; }
@@ -55,38 +62,42 @@ class Repository {
   std::string PathOf(const BackupRecord& record, const StoredFile& file, StoredKind kind) const;
   std::string RecordPath(std::uint64_t id) const;
 
-  // All that can be read, the newest last.
+  // Returns all readable records, oldest first.
   const std::vector<BackupRecord>& records() const { return records_; }
-  // What is wrong with the others: file, expected, found.
+  // Returns one message for each record that could not be read.
   const std::vector<std::string>& problems() const { return problems_; }
-  // Above that of every record there is, readable or not.
+  // Returns an id greater than that of every existing record, including unreadable ones.
   std::uint64_t next_id() const { return next_id_; }
-  // 0: the newest. kInvalidArgument: there is none of this id, and these there are.
+  // Returns the record of backup `id`, or the newest record if `id` is 0. Returns kInvalidArgument
+  // with a list of the existing ids if there is no such backup, or kCorruption if its record is
+  // unreadable.
   Result<BackupRecord> Find(std::uint64_t id) const;
-  // "backups 1, 3": those that need a stored file.
+  // Returns text for error messages that lists the backups that need a file, such as "backups 1,
+  // 3".
   std::string NeededBy(std::string_view stored_name) const;
 
-  // Names in files/ that no record names.
+  // Returns the names of the files in files/ that no record lists.
   Result<std::vector<std::string>> ListUnused() const;
-  // Removes those, but for `wanted`, and half-written records.
-  // REQUIRES: it was opened to change, and every record could be read.
+  // Removes the unused files, except those in `wanted`, and any partially written records. Returns
+  // how much was removed. REQUIRES: the lock is held, and problems() is empty.
   Result<UnusedFiles> RemoveUnused(const std::set<std::string>& wanted);
   void ForgetRecord(std::uint64_t id);
 
  private:
   Repository(Environment& world, std::string directory);
 
-  // kInvalidArgument: there is no such directory.
+  // Binds fs_ to the directory. Returns kInvalidArgument if the directory does not exist.
   Status Enter();
   Status CheckIsOne() const;
   Status Lock();
   Status Make();
   Status ReadRecords();
-  // Whether a crash may have left it of a file of ours that begins with `label`.
+  // Returns true if the file at `path` could be what a crash left of a file that starts with
+  // `label`. This tells our own temporary files from unrelated files with the same name.
   Result<bool> MayBeginAs(const std::string& path, std::string_view label) const;
   std::set<std::string> NeededNames() const;
 
-  std::shared_ptr<FileSystem> fs_;  // until Enter that of the world, which it does not own
+  std::shared_ptr<FileSystem> fs_;  // a non-owning pointer to the environment's until Enter
   Clock* clock_;
   std::string directory_;
   std::unique_ptr<FileLock> lock_;

@@ -1,10 +1,10 @@
-// RestoreBackup: a database out of a repository, without the one that it was made of.
+// Implements RestoreBackup, which builds a database from a repository alone, in these steps:
 //
-//   1. RESTORING.tmp, durable: from here on an open refuses the directory
-//   2. tables and IDENTITY, each checked while it is copied, and synced
-//   3. a MANIFEST of the same state; with its name those of the others become durable
-//   4. CURRENT: from here on it is a database
-//   5. RESTORING.tmp goes; if it stays, the first open removes it
+//   1. Create RESTORING.tmp durably. From now on, Db::Open rejects the directory.
+//   2. Copy and verify the tables, write IDENTITY, and sync each file.
+//   3. Write a MANIFEST for the same state. Its directory sync makes all file names durable.
+//   4. Write CURRENT, which makes the directory a database.
+//   5. Remove RESTORING.tmp. If that does not happen, the first Db::Open removes it.
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -30,7 +30,7 @@ namespace {
 
 class Restore {
  public:
-  // `outside`: where `directory` is to be.
+  // `outside` is the file system in which the path `directory` is resolved.
   Restore(const Repository& repository, BackupRecord record, FileSystem& outside,
           std::string directory)
       : repository_(repository),
@@ -62,8 +62,9 @@ class Restore {
   const BackupRecord record_;
   FileSystem& outside_;
   const std::string directory_;
-  std::shared_ptr<FileSystem> target_;  // stays in the directory
-  // Taken away again, unless it ends well; the marker last of the files.
+  std::shared_ptr<FileSystem> target_;  // bound to the target directory
+  // The files and directories that the destructor removes if the restore fails. The marker file is
+  // the last element of made_, so that it is removed after the other files.
   std::vector<std::string> made_;
   std::vector<std::string> made_directories_;
 };
@@ -167,7 +168,7 @@ Status Restore::Run(const BackupOptions& options) {
   RETURN_IF_ERROR(Begin());
   for (const StoredFile& table : record_.tables) RETURN_IF_ERROR(CopyTable(table, meter));
   RETURN_IF_ERROR(WriteIdentity());
-  // After this CURRENT is there, or whether it is is unknown: nothing may be taken away.
+  // Even if the next step fails, CURRENT may exist, so no files may be removed from now on.
   made_.clear();
   made_directories_.clear();
   RETURN_IF_ERROR(Manifest::CreateWith(*target_, repository_.clock(), directory_, record_.database,

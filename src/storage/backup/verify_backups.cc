@@ -1,4 +1,4 @@
-// ListBackups and VerifyBackups: what a repository holds, and whether all of it is what was stored.
+// Implements ListBackups and VerifyBackups, which list the backups and check that they are intact.
 #include <map>
 #include <string>
 #include <utility>
@@ -21,7 +21,7 @@ struct Wanted {
   StoredKind kind;
 };
 
-// By name, so that what several backups need is read once.
+// The files to check, keyed by name so that a file shared by several backups is read only once.
 using WantedFiles = std::map<std::string, Wanted>;
 
 void AddFilesOf(const BackupRecord& record, WantedFiles& files) {
@@ -33,7 +33,8 @@ void AddFilesOf(const BackupRecord& record, WantedFiles& files) {
   for (const StoredFile& table : record.tables) add(table, StoredKind::kTable);
 }
 
-// What is wrong with it; empty: nothing. An error: it cannot be read at all.
+// Checks one stored file. Returns a description of the damage, an empty string if the file is
+// intact, or an error if it cannot be read.
 Result<std::string> FaultOf(FileSystem& fs, const std::string& path, const Wanted& wanted,
                             CopyMeter& meter) {
   ASSIGN_OR_RETURN(const bool exists, fs.Exists(path));

@@ -1,4 +1,4 @@
-// The promises of Db::Checkpoint; what a power cut leaves of one is in tests/power_cut.
+// Tests Db::Checkpoint. Power failures during a checkpoint are tested in tests/power_cut.
 #include "engine/checkpoint.h"
 
 #include <atomic>

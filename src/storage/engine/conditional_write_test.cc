@@ -1,4 +1,4 @@
-// Batches with preconditions: whole or not at all, at their place in the commit order.
+// Tests batches with preconditions, which are checked atomically with the commit.
 #include <atomic>
 #include <filesystem>
 #include <optional>
@@ -34,7 +34,8 @@ class ConditionalWriteTest : public testing::Test {
     db_.emplace(std::move(db).value());
   }
 
-  // Puts "written" if the precondition holds; whether it did.
+  // Writes the key "written" under the precondition that `require` adds. Returns true if the write
+  // committed.
   template <typename Require>
   bool Writes(Require require) {
     WriteBatch batch;
@@ -95,12 +96,12 @@ TEST_F(ConditionalWriteTest, UnchangedMeansNotWrittenSinceTheSnapshotNotEvenTheS
   EXPECT_FALSE(unchanged("b")) << "the snapshot keeps what tells";
 }
 
-// Or compactions would decide: they drop what tells of it.
+// Otherwise the outcome would depend on whether a compaction has already dropped the tombstone.
 TEST_F(ConditionalWriteTest, WhatHadNoValueAndHasNoneIsUnchangedThoughItWasWrittenMeanwhile) {
   std::optional<Snapshot> snapshot(db_->GetSnapshot());
   WriteBatch batch;
   ASSERT_TRUE(batch.RequireUnchanged("a", *snapshot).ok());
-  snapshot.reset();  // the batch needs it no more
+  snapshot.reset();  // the batch no longer needs the snapshot
   ASSERT_TRUE(db_->Put("a", "1").ok());
   EXPECT_FALSE(db_->Write(batch).ok());
   ASSERT_TRUE(db_->Delete("a").ok());
@@ -119,10 +120,10 @@ TEST_F(ConditionalWriteTest, ASnapshotOfAClosedDatabaseTellsNothing) {
   EXPECT_TRUE(batch.empty());
 }
 
-// Batches that an earlier version made are in logs of their owners, who apply them again.
+// External logs may still hold batches that an older version encoded, and their owners replay them.
 TEST_F(ConditionalWriteTest, ABatchThatNamesOnlyTheSnapshotIsStillJudgedByWhatIsKnown) {
   ASSERT_TRUE(db_->Put("a", "1").ok());
-  // "a" is unchanged since seqno 1.
+  // This batch has the precondition that "a" is unchanged since sequence number 1.
   const std::string bytes("\1\0\0\0\4\1a\11\3\1\0\0\0\0\0\0\0", 17);
   auto batch = WriteBatch::FromBytes(bytes);
   ASSERT_TRUE(batch.ok()) << batch.error().ToString();
@@ -141,7 +142,7 @@ TEST_F(ConditionalWriteTest, TheStatsCountWhatWasWritten) {
   ASSERT_TRUE(taken.Put("new", "1").ok());
   constexpr int kTimes = 100;
   const Stats before = db_->GetStats();
-  std::vector<std::thread> threads;  // side by side, so that they commit in groups
+  std::vector<std::thread> threads;  // concurrent writers, so that batches commit in groups
   for (const WriteBatch* batch : {&refused, &taken, &refused, &taken}) {
     threads.emplace_back([this, batch] {
       for (int i = 0; i < kTimes; ++i) static_cast<void>(db_->Write(*batch));
@@ -194,8 +195,9 @@ TEST_F(ConditionalWriteTest, ABatchOfPreconditionsAloneIsACheckAndLeavesTheSeqno
   EXPECT_EQ(db_->GetStats().last_seqno, 3u) << "no seqno is given twice";
 }
 
-// Counters by compare-and-set: if two commits ever saw the same state, an increment would be lost.
-// Groups form on their own here, so batches meet others of their own group, too.
+// Threads increment a counter with compare-and-set. If two commits ever saw the same state, an
+// increment would be lost. Commit groups form naturally here, so this also tests conflicts within a
+// group.
 TEST_F(ConditionalWriteTest, NoIncrementIsLostWhoeverElseWrites) {
   constexpr int kThreads = 4;
   constexpr int kIncrements = 300;

@@ -1,5 +1,5 @@
-// What is peculiar to steps that one run takes by itself (db_iterator.h); any walk over any
-// database is compared with a model in tests/model.
+// Tests the iterator's fast path, in which one run advances without the merge (see db_iterator.h).
+// General scans are compared with a model in tests/model.
 #include <iterator>
 #include <map>
 #include <optional>
@@ -17,13 +17,13 @@ using Model = std::map<std::string, std::string>;
 
 class DbIteratorTest : public test::DbTest {
  protected:
-  static constexpr int kKeys = 600;  // several blocks
+  static constexpr int kKeys = 600;  // enough to fill several blocks
   static constexpr WriteOptions kBuffered{.durability = Durability::kBuffered};
 
   static std::string KeyOf(int i) { return fmt::format("key{:06}", i); }
 
-  // All in one run, some keys in several versions and some deleted, and a few keys in the memtable
-  // above it. Returns what a snapshot sees that is taken now.
+  // Writes all keys into one run, some with several versions and some deleted, and adds a few keys
+  // to the memtable. Returns the expected contents of the database at the end.
   static Model Fill(Db& db, std::optional<Snapshot>& before) {
     Model model;
     const auto put = [&](int i, const std::string& value) {
@@ -100,8 +100,9 @@ TEST_F(DbIteratorTest, TurningRoundAnywhereComesBackToTheSameKey) {
   }
 }
 
-// As where an index leads to its record: "(005)035" to "035". The index is the newer run, so it has
-// moved, and taken its key along, before the run with the records looks for the target.
+// Follows an index entry to its record by seeking to part of the current key, from "(005)035" to
+// "035". The index is in the newer run, so it moves and overwrites its key before the other run
+// looks for the target.
 TEST_F(DbIteratorTest, ATargetMayBeAPartOfTheCurrentKey) {
   Db db = Open();
   constexpr int kRecords = 300;
@@ -130,7 +131,7 @@ TEST_F(DbIteratorTest, ATargetMayBeAPartOfTheCurrentKey) {
   }
 }
 
-// The same where the record's key is the value of the index, in a block that no cache holds.
+// Like the previous test, but the target is the index entry's value, which is in an uncached block.
 TEST_F(DbIteratorTest, ATargetMayBeTheCurrentValue) {
   Db db = Open();
   constexpr int kRecords = 300;
@@ -138,7 +139,7 @@ TEST_F(DbIteratorTest, ATargetMayBeTheCurrentValue) {
     ASSERT_TRUE(db.Put(fmt::format("{:03}", i), "record", kBuffered).ok());
   }
   ASSERT_TRUE(db.CompactRange().ok());
-  const auto link = [](int i) { return fmt::format("({:0>100})", i); };  // several blocks
+  const auto link = [](int i) { return fmt::format("({:0>100})", i); };  // fills several blocks
   const auto record = [](int i) { return fmt::format("{:03}", i * 7 % kRecords); };
   for (int i = 0; i < kRecords; ++i) ASSERT_TRUE(db.Put(link(i), record(i), kBuffered).ok());
   ASSERT_TRUE(db.Flush().ok());

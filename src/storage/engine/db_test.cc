@@ -1,4 +1,4 @@
-// The promises of include/beachdb/db.h that need no fault to be tested.
+// Tests the guarantees of include/beachdb/db.h that need no fault injection.
 #include "beachdb/db.h"
 
 #include <algorithm>
@@ -56,7 +56,7 @@ TEST_F(DbTest, TheWriteBufferIsFilledAsTwoMemtables) {
   Options options = Quiet();
   options.write_buffer = 1u << 20;
   Db db = Open(options);
-  for (int i = 0; i < 700; ++i) {  // more than half of it, less than the whole
+  for (int i = 0; i < 700; ++i) {  // more than half of the write buffer, but less than all
     ASSERT_TRUE(db.Put(std::to_string(i), std::string(1000, 'v'), {Durability::kBuffered}).ok());
   }
   ASSERT_TRUE(db.Flush().ok());
@@ -119,7 +119,8 @@ TEST_F(DbTest, CompactRangeLeavesNoDeadVersionAndNoTombstone) {
 }
 
 TEST_F(DbTest, WhatWasCachedStaysCachedThroughCompactionAndWhatWasReadThroughAFlush) {
-  // With the real clock, a slow run counts as idle and starts compactions beside the reads.
+  // Use a simulated clock. With the real one, a slow test run looks idle and starts compactions
+  // during the reads.
   SimWorld world(PosixFileSystem(), 1, SimWorld::Threads::kInline);
   Options options = Quiet();
   options.environment = &world;
@@ -131,7 +132,7 @@ TEST_F(DbTest, WhatWasCachedStaysCachedThroughCompactionAndWhatWasReadThroughAFl
           db.Put(key(i), std::string(100, 'v'), {.durability = Durability::kBuffered}).ok());
     }
   };
-  // How many blocks it takes from the files to read everything.
+  // Reads every key, and returns the number of blocks that had to be read from files.
   const auto read = [&] {
     const std::uint64_t before = db.GetStats().blocks_read;
     for (int i = 0; i < 20'000; ++i) EXPECT_TRUE(db.Get(key(i))->has_value());
@@ -276,7 +277,7 @@ TEST_F(DbTest, AMissingTableOrCurrentIsNamed) {
 
 TEST_F(DbTest, OrphansAreRemovedAndForeignFilesAreNotTouched) {
   { const Db db = Open(); }
-  // Just made when a crash came: nothing is in them yet.
+  // These files are empty, as if a crash had happened right after they were created.
   for (const char* name : {"000999.sst", "CURRENT.tmp", "000001.wal"}) {
     std::ofstream(directory_ + "/" + name);
   }
@@ -364,7 +365,7 @@ TEST_F(DbTest, AnAppliedIndexSurvivesInTheDatabasesOwnLog) {
 
 TEST_F(DbTest, ThreadsReadTheirOwnWritesAndBatchesAreNeverSeenInHalves) {
   Options options = Quiet();
-  options.write_buffer = 64u << 10;  // many switches, flushes and compactions on the way
+  options.write_buffer = 64u << 10;  // causes many memtable switches, flushes and compactions
   options.memory_budget = 4u << 20;
   Db db = Open(options);
   constexpr int kWriters = 3;

@@ -1,4 +1,4 @@
-// A database of its own for each test of the public calls.
+// A test fixture that gives each test of the public API its own database.
 #pragma once
 
 #include <filesystem>

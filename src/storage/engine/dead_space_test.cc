@@ -1,4 +1,5 @@
-// Tables shrink to their live bytes plus a tenth, however values died and without any reader.
+// Tests that tables shrink to their live data plus 10%, no matter how the values were removed, and
+// even if there are no reads.
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -21,7 +22,7 @@ namespace {
 
 constexpr WriteOptions kBuffered{.durability = Durability::kBuffered};
 
-// A database in simulated time, with a model of its contents.
+// A database that runs in simulated time, together with a model of its expected contents.
 struct ModelledDb {
   struct Value {
     std::string bytes;
@@ -55,7 +56,7 @@ struct ModelledDb {
     model.erase(Key(i));
     Succeed(db->Delete(Key(i), kBuffered));
   }
-  // Every tenth value is large.
+  // Writes 1000 keys and compacts them. Every tenth value is large.
   void Fill(std::uint64_t large_expire_at = 0) {
     for (std::uint64_t i = 0; i < 1000; ++i) {
       Put(i, i % 10 == 0 ? 8000 : 10, i % 10 == 0 ? large_expire_at : 0);

@@ -1,5 +1,5 @@
-// What the head of a queue costs: tree/empty_ranges.h through Db's calls. Its races are in
-// tests/concurrency/queue_test.cc.
+// Tests the cost of seeking to the head of a queue whose consumed entries were deleted (see
+// tree/empty_ranges.h). Race conditions are tested in tests/concurrency/queue_test.cc.
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -30,7 +30,7 @@ class EmptyRangesTest : public testing::Test {
     return it.Valid() ? std::string(it.key()) : "none";
   }
   std::string First() { return First(db_.NewIterator()); }
-  // Tombstones before the first record.
+  // Returns the number of tombstones that a scan passes before it finds the first record.
   std::uint64_t Passed(int queue = 0) {
     return db_.ExplainScan({.lower = Job(0, queue)}, ScanOrder::kForward, 1)->tombstones;
   }

@@ -59,7 +59,7 @@ class EventLogTest : public testing::Test {
 };
 
 TEST_F(EventLogTest, TheFormatIsThatOfItsPage) {
-  // The example of docs/reference/formats/events.md.
+  // This event is the example in docs/reference/formats/events.md.
   const std::string page =
       Contents(std::string(BEACHDB_SOURCE_DIR) + "/docs/reference/formats/events.md");
   const std::size_t begin = page.find("```json\n") + 8;
@@ -75,7 +75,7 @@ TEST_F(EventLogTest, TheFormatIsThatOfItsPage) {
               .entries = 100,
               .shadowed = 1};
   EXPECT_EQ(event.ToJson(), page.substr(begin, page.find('\n', begin) - begin));
-  // Every kind is on the page.
+  // The page must mention every kind of event.
   for (int kind = 0; kind <= static_cast<int>(EventKind::kClose); ++kind) {
     const std::string name(EventKindName(static_cast<EventKind>(kind)));
     EXPECT_NE(page.find("`" + name + "`"), std::string::npos) << name;
@@ -123,7 +123,7 @@ TEST_F(EventLogTest, MemoryIsBoundedAndALongFileIsCutAtALine) {
   EventLog log = Make();
   log.OpenFile(*executor_);
   Emit(log, {.kind = EventKind::kOpen});
-  const auto lines = Lines(Path());  // each parses
+  const auto lines = Lines(Path());  // also checks that every line is valid JSON
   ASSERT_GT(lines.size(), 90u);
   EXPECT_EQ(lines[lines.size() - 2]["job"], 500);
   EXPECT_EQ(lines.back()["event"], "open");

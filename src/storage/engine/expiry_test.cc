@@ -1,4 +1,5 @@
-// Puts with an end: gone at once when it comes, for every reader, and removed by compactions.
+// Tests puts with a TTL. An expired value must disappear for all readers at once, and compactions
+// must remove it.
 #include <atomic>
 #include <filesystem>
 #include <string>
@@ -129,7 +130,7 @@ TEST_F(ExpiryTest, CompactionRemovesWhatHasEndedAndWhatItHid) {
 
 TEST_F(ExpiryTest, UntilAClockIsUsedNothingIsRemoved) {
   ASSERT_TRUE(db_->PutExpiring("tide", "low", 110).ok());
-  Reopen();  // wall time is far beyond 110, and this caller's clock is not
+  Reopen();  // the system time is far past 110, but the clock set below is not
   ASSERT_TRUE(db_->Put("rock", "still").ok());
   ASSERT_TRUE(db_->Put("zebra", "").ok());
   ASSERT_TRUE(db_->Put("a", "").ok());
@@ -146,7 +147,8 @@ TEST_F(ExpiryTest, WithoutAClockOfItsOwnTheWallClockDecides) {
   EXPECT_EQ(*db_->Get("future"), "far");
 }
 
-// A loop that copies records passes on what Iterator::expires_at says.
+// A loop that copies records passes the result of Iterator::expires_at, which may be 0, to
+// PutExpiring.
 TEST_F(ExpiryTest, AnEndAtZeroIsNoneAsTheIteratorSaysIt) {
   ASSERT_TRUE(db_->PutExpiring("a", "1", 0).ok());
   WriteBatch batch;
@@ -174,7 +176,7 @@ TEST_F(ExpiryTest, AnIteratorGoesByOneMoment) {
   EXPECT_EQ(it.key(), "b");
 }
 
-// Second 0 is a moment like any other.
+// A clock that returns 0 must not be mistaken for a clock that has not been read yet.
 TEST_F(ExpiryTest, AnIteratorKeepsTheFirstSecondOfAClockThatBeginsAtZero) {
   now_ = 0;
   ASSERT_TRUE(db_->PutExpiring("a", "1", 1).ok());
@@ -197,9 +199,9 @@ TEST_F(ExpiryTest, WhatHasEndedIsAbsentToPreconditions) {
   EXPECT_EQ(*db_->Get("lock"), "yours");
 }
 
-// It is the caller's code, and may take its time: nothing that others free waits for it.
+// A user-supplied clock may be slow. Calling it under an epoch guard would delay freeing memory.
 TEST_F(ExpiryTest, TheCallersClockIsAskedUnderNoGuard) {
-  std::atomic<bool> guarded{false};  // a flush asks, too
+  std::atomic<bool> guarded{false};  // atomic because the flush thread also reads the clock
   ASSERT_TRUE(db_->SetClock([&] {
                    if (UnderEpochGuard()) guarded = true;
                    return std::uint64_t{100};

@@ -1,4 +1,4 @@
-// What explanations say, against databases whose shape is known.
+// Tests the results of Explain, ExplainScan and History on databases with a known layout.
 #include "beachdb/explain.h"
 
 #include <algorithm>
@@ -22,7 +22,7 @@ class ExplainTest : public test::DbTest {
     std::string key = std::to_string(i);
     return "key" + std::string(6 - key.size(), '0') + key;
   }
-  // Keys [0, count) in the deepest level, a few hundred bytes each.
+  // Writes the keys [0, count) to the deepest level, with 200-byte values.
   static void FillBottom(Db& db, int count) {
     WriteBatch batch;
     for (int i = 0; i < count; ++i) {
@@ -91,7 +91,8 @@ TEST_F(ExplainTest, ABlockIsReadFromTheFileOnceAndThenComesFromTheCache) {
 TEST_F(ExplainTest, EveryTableThatWasSkippedSaysWhy) {
   Db db = Open();
   FillBottom(db, 1000);
-  // Two runs of level 0: one around the key without it, one beside it.
+  // Create two level 0 tables that lack the key. The range of the first covers it, and the range of
+  // the second does not.
   ASSERT_TRUE(db.Put(Key(1), "x").ok());
   ASSERT_TRUE(db.Put(Key(900), "x").ok());
   ASSERT_TRUE(db.Flush().ok());
@@ -122,7 +123,7 @@ TEST_F(ExplainTest, ATombstoneAnswersAndASnapshotPassesWhatIsNewer) {
     const GetExplanation then = Explain(db, "a", {.snapshot = &before});
     EXPECT_EQ(then.value, "1");
     EXPECT_EQ(then.snapshot, 1u);
-    // The second version was shadowed in the flush: no snapshot sees it.
+    // The flush dropped the second version, because no snapshot can see it.
     EXPECT_EQ(TableOf(then, 0).block->newer, 1u);
   }
   EXPECT_EQ(db.Explain("").error().code(), Code::kInvalidArgument);
@@ -162,7 +163,7 @@ TEST_F(ExplainTest, AScanCountsItsBlocksAndWhatWasDead) {
     EXPECT_TRUE(scan->runs[0].active);
     EXPECT_EQ(scan->runs[1].files, 1u);
     EXPECT_EQ(scan->runs[1].files_opened, 1u);
-    // 200 records of some 220 bytes in blocks of 4 KiB.
+    // The scan covers 200 records of about 220 bytes each, stored in 4 KiB blocks.
     const std::uint64_t blocks = scan->runs[1].blocks_cached + scan->runs[1].blocks_read;
     EXPECT_GE(blocks, 10u);
     EXPECT_LE(blocks, 16u);

@@ -1,5 +1,5 @@
-// A write that was reported as failed, though its bytes have reached the disk: the device says so
-// late. A crash may bring it back, but never over anything that succeeded after it.
+// Tests writes that were reported as failed although their bytes reached the disk. Such a write may
+// reappear after a crash, but must never replace a later write that succeeded.
 #include <cstddef>
 #include <filesystem>
 #include <functional>
@@ -37,7 +37,7 @@ class FailedWriteTest : public testing::Test {
     return std::move(db).value();
   }
 
-  // How often a new log is written before its first record is.
+  // Returns the number of file writes that a new WAL receives before its first record.
   std::uint64_t WritesBeforeTheFirst() {
     fs_.StartRecording();
     EXPECT_TRUE(Open().Put("any", "").ok());
@@ -53,8 +53,8 @@ class FailedWriteTest : public testing::Test {
     return before;
   }
 
-  // Three operations, so that their seqnos reach beyond those of whatever comes next. `skip`:
-  // writes of the log that succeed before.
+  // Writes a batch that fails after `skip` successful writes to the WAL. The batch has three
+  // operations, so that its sequence numbers extend past those of the next write.
   void FailToWrite(Db& db, std::uint64_t skip) {
     WriteBatch batch;
     for (const char* key : {"conch", "limpet", "whelk"}) ASSERT_TRUE(batch.Put(key, "old").ok());
@@ -66,7 +66,8 @@ class FailedWriteTest : public testing::Test {
     ASSERT_FALSE(db.Write(batch).ok());
   }
 
-  // What a process that is killed after `after` leaves to the next one.
+  // Fails a write, runs `after`, and simulates a crash. Then it passes the reopened database to
+  // `expect`.
   void ExpectAfterACrash(const std::function<void(Db&)>& after,
                          const std::function<void(const Db&)>& expect) {
     const std::uint64_t writes_before = WritesBeforeTheFirst();

@@ -1,5 +1,5 @@
-// The engine when the disk fails it: what docs/reference/semantics.md says under "Errors", fault by
-// fault.
+// Injects disk faults, and tests the behaviour that docs/reference/semantics.md describes under
+// "Errors".
 #include <algorithm>
 #include <atomic>
 #include <filesystem>
@@ -42,7 +42,7 @@ class FaultsTest : public testing::Test {
     return std::move(db).value();
   }
 
-  // One more acknowledged or refused put; what was acknowledged is remembered.
+  // Puts a new key, records whether the write was acknowledged or rejected, and returns its status.
   Status Put(Db& db, Durability durability = Durability::kSync) {
     const std::string key = "key" + std::to_string(next_++);
     Status put = db.Put(key, std::string(500, 'v'), {.durability = durability});
@@ -61,7 +61,7 @@ class FaultsTest : public testing::Test {
     }
   }
 
-  // An error of the background goes with the next attempt, which comes after a pause.
+  // Waits until the background error clears, which happens when the work is retried after a delay.
   static void ExpectWellAgain(const Db& db) {
     const std::uint64_t until = SystemClock().MonotonicNanos() + 20'000'000'000;
     while (db.GetStats().background_error != "" && SystemClock().MonotonicNanos() < until) {
@@ -70,7 +70,7 @@ class FaultsTest : public testing::Test {
     EXPECT_EQ(db.GetStats().background_error, "");
   }
 
-  // The files there, sorted, whose names end so.
+  // Returns the sorted names of the database's files that end with `ending`.
   std::vector<std::string> Names(std::string_view ending) const {
     std::vector<std::string> names;
     for (const auto& entry : std::filesystem::directory_iterator(directory_)) {
@@ -91,7 +91,7 @@ class FaultsTest : public testing::Test {
 
 TEST_F(FaultsTest, WhatIsNotSyncedMakesNoSystemCallUnlessItIsLarge) {
   Db db = Open();
-  ASSERT_TRUE(Put(db, Durability::kBuffered).ok());  // it may make the log
+  ASSERT_TRUE(Put(db, Durability::kBuffered).ok());  // the first write may create the WAL
   const std::uint64_t writes = fs_.Count(FileOp::kWrite);
   ASSERT_TRUE(Put(db, Durability::kBuffered).ok());
   EXPECT_EQ(fs_.Count(FileOp::kWrite), writes);
@@ -114,7 +114,7 @@ TEST_F(FaultsTest, AfterAFailedSyncWritesAreRefusedAndReadsGoOnUntilReopened) {
     const auto unseen = db.Get(refused_.front());
     ASSERT_TRUE(unseen.ok());
     EXPECT_EQ(*unseen, std::nullopt) << "a write that failed must not be read";
-    // The fault is over, but a retried sync would prove nothing.
+    // The fault has ended, but writes must still fail, because a retried sync would prove nothing.
     for (int i = 0; i < 5; ++i) {
       const Status refused = Put(db, i % 2 == 0 ? Durability::kSync : Durability::kBuffered);
       ASSERT_FALSE(refused.ok());
@@ -129,7 +129,7 @@ TEST_F(FaultsTest, AfterAFailedSyncWritesAreRefusedAndReadsGoOnUntilReopened) {
   }
   Db db = Open();
   ExpectAcknowledgedThere(db);
-  // The first refused write may be there or not; the later ones never reached the log.
+  // The first failed write may or may not be present. The later ones never reached the WAL.
   for (std::size_t i = 1; i < refused_.size(); ++i) {
     EXPECT_EQ(*db.Get(refused_[i]), std::nullopt);
   }
@@ -167,8 +167,8 @@ TEST_F(FaultsTest, AFullDiskRefusesWritesServesReadsAndWritesResumeByThemselves)
     EXPECT_EQ(put.error().code(), Code::kNoSpace) << put.ToString();
     ExpectAcknowledgedThere(db);
     fs_.AddSpace(64u << 20);
-    // Flushes are tried again after a pause; until one has succeeded writes may still be refused,
-    // also behind some that the active memtable had room for.
+    // Flushes are retried after a delay. Until one succeeds, writes may still fail, even after some
+    // have been accepted because they fit in the active memtable.
     const std::uint64_t until = SystemClock().MonotonicNanos() + 20'000'000'000;
     for (int accepted = 0; accepted < 500;) {
       put = Put(db, accepted == 0 ? Durability::kSync : Durability::kBuffered);
@@ -188,7 +188,8 @@ TEST_F(FaultsTest, AFullDiskRefusesWritesServesReadsAndWritesResumeByThemselves)
   ExpectAcknowledgedThere(db);
 }
 
-// A world whose compactions are scheduled and do not begin, as where one thread does all the work.
+// An environment in which compactions are scheduled but do not start, as if a single thread were
+// busy with other work.
 class WithoutMerges final : public Environment {
  public:
   explicit WithoutMerges(Environment& world) : world_(world) {}
@@ -200,7 +201,7 @@ class WithoutMerges final : public Environment {
     if (!executor.ok()) return executor;
     return std::unique_ptr<Executor>(std::make_unique<Holding>(*std::move(executor), *this));
   }
-  // From here on they run.
+  // Allows the scheduled compactions to run.
   void LetThemRun() {
     MutexLock lock(mu_);
     run_ = true;
@@ -279,7 +280,7 @@ TEST_F(FaultsTest, WhoAsksForAFlushOnAFullDiskIsAnsweredWhateverMergesDo) {
 
 TEST_F(FaultsTest, TheErrorOfACompactionThatIsNotDueAnyMoreGoes) {
   Db db = Open();
-  fs_.Inject({.ops = {FileOp::kRead}, .name = ".sst"});  // a flush reads no table
+  fs_.Inject({.ops = {FileOp::kRead}, .name = ".sst"});  // affects only compactions
   while (db.GetStats().background_error.empty()) {
     static_cast<void>(Put(db, Durability::kBuffered));
   }
@@ -313,8 +314,8 @@ TEST_F(FaultsTest, ADatabaseWithoutUnflushedWritesOpensReadsAndClosesOnAFullDisk
 
 TEST_F(FaultsTest, AfterACrashAFullDiskServesReadsAndWritesResumeByThemselves) {
   {
-    // One memtable holds all of it, so none of it is in a table before the process dies; replayed
-    // with the usual write buffer it fills several.
+    // All data fits in one large memtable, so none of it is flushed before the crash. When it is
+    // replayed with the usual write buffer, it fills several memtables.
     Db db = Open(1u << 20);
     for (int i = 0; i < 600; ++i) ASSERT_TRUE(Put(db, Durability::kBuffered).ok());
     fs_.Freeze();
@@ -322,7 +323,7 @@ TEST_F(FaultsTest, AfterACrashAFullDiskServesReadsAndWritesResumeByThemselves) {
   fs_.Heal();
   const std::vector<std::string> logs = Names(".wal");
   ASSERT_FALSE(logs.empty());
-  // Room for one table, not for all of them.
+  // Simulate a disk that has space for one table, but not for all of them.
   fs_.Inject({.ops = {FileOp::kWrite}, .name = ".sst", .skip = 1, .code = Code::kNoSpace});
   for (int opening = 0; opening < 2; ++opening) {
     Db db = Open();
@@ -338,7 +339,7 @@ TEST_F(FaultsTest, AfterACrashAFullDiskServesReadsAndWritesResumeByThemselves) {
     const auto report = db.Verify({.depth = VerifyDepth::kTree});
     ASSERT_TRUE(report.ok());
     EXPECT_EQ(report->problems, std::vector<std::string>());
-    fs_.Freeze();  // and dies again
+    fs_.Freeze();  // simulates another crash
     static_cast<void>(db.Close().ok());
     fs_.Heal();
     fs_.Inject({.ops = {FileOp::kWrite}, .name = ".sst", .code = Code::kNoSpace});
@@ -388,7 +389,7 @@ TEST_F(FaultsTest, AFailedTableWriteIsTriedAgain) {
   EXPECT_EQ(failed.error().code(), Code::kIoError);
   EXPECT_NE(failed.error().message().find(".sst"), std::string::npos) << failed.ToString();
   fs_.Heal();
-  // Whoever asks for a flush gets a new attempt, not the news of the last one.
+  // An explicit Flush makes a new attempt instead of returning the previous error.
   const Status again = db.Flush();
   EXPECT_TRUE(again.ok()) << again.ToString();
   ExpectAcknowledgedThere(db);
@@ -414,7 +415,7 @@ TEST_F(FaultsTest, AReadErrorIsReportedAndNotCached) {
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(Put(db).ok());
   ASSERT_TRUE(db.Flush().ok());
   ASSERT_TRUE(db.Get("key0", {.fill_cache = false}).ok());  // opens the table
-  // The block is first read with its neighbours; when that fails, once more, alone.
+  // Fail two reads, because a block is first read with its neighbours and then retried alone.
   fs_.Inject({.ops = {FileOp::kRead}, .name = ".sst", .times = 2});
   const auto failed = db.Get("key19");
   ASSERT_FALSE(failed.ok());
@@ -429,7 +430,7 @@ TEST_F(FaultsTest, AReadErrorInsideAMultiGetFailsTheCallAndNothingElse) {
   ASSERT_TRUE(db.Flush().ok());
   ASSERT_TRUE(db.Get("key0").ok());  // opens the table
   std::vector<std::string_view> keys(acknowledged_.begin(), acknowledged_.end());
-  // Each of the reads of the call in turn, until it has no more.
+  // Fail the n-th read of the call, for increasing n, until the call makes fewer reads than that.
   for (std::uint64_t nth = 0;; ++nth) {
     const ReadOptions cold{.fill_cache = false};
     const std::uint64_t faults = fs_.FaultCount();
@@ -452,8 +453,6 @@ TEST_F(FaultsTest, AReadErrorInsideAMultiGetFailsTheCallAndNothingElse) {
   EXPECT_TRUE(db.Close().ok());
 }
 
-// The process dies at its n-th change of the disk, for every n: in the page cache everything before
-// is there, and recovery needs no help.
 TEST_F(FaultsTest, AnIteratorThatMetAnErrorIsWellAgainAfterTheNextSeek) {
   Db db = Open();
   for (int i = 0; i < 10; ++i) ASSERT_TRUE(Put(db).ok());
@@ -476,9 +475,9 @@ TEST_F(FaultsTest, AnIteratorThatMetAnErrorIsWellAgainAfterTheNextSeek) {
 
 TEST_F(FaultsTest, AGetFindsItsKeyHoweverManyRunsLevel0Has) {
   Db db = Open();
-  // Compactions read tables, flushes do not.
+  // Failing all table reads stops compactions but not flushes, so level 0 keeps growing.
   const auto unreadable = fs_.Inject({.ops = {FileOp::kRead}, .name = ".sst"});
-  constexpr int kRuns = 30;  // above what a get holds in its array, below where writes stop
+  constexpr int kRuns = 30;  // more than a get's candidate array holds, but writes still proceed
   for (int run = 0; run < kRuns; ++run) {
     ASSERT_TRUE(db.Put("a", "first").ok());
     ASSERT_TRUE(db.Put("run" + std::to_string(run), std::to_string(run)).ok());

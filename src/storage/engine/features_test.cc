@@ -1,4 +1,5 @@
-// A file that can hold a TTL in milliseconds has the feature bit, and no other file has it.
+// Tests that the feature bit for TTLs in milliseconds is set in exactly the files that may hold
+// such a TTL.
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
@@ -21,7 +22,7 @@ using Magics = std::set<std::string>;
 
 class FeaturesTest : public test::DbTest {
  protected:
-  // Returns the magics of the files in `directory` whose header has the feature bit.
+  // Returns the magic strings of the files in `directory` whose header has the feature bit.
   static Magics Marked(const std::string& directory) {
     Magics marked;
     for (const auto& entry : std::filesystem::directory_iterator(directory)) {
@@ -72,7 +73,7 @@ TEST_F(FeaturesTest, EveryWayToWriteSuchATtlMarksTheManifestAndTheLog) {
 }
 
 TEST_F(FeaturesTest, TablesCheckpointsAndLaterLogsHaveTheBit) {
-  // After the larger value the table's header is on disk before the TTL is seen.
+  // With the larger value, the table's header is written to disk before the builder sees the TTL.
   for (const std::size_t size : {10u, 3u << 20}) {
     std::filesystem::remove_all(directory_);
     {

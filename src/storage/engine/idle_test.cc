@@ -1,4 +1,5 @@
-// What a database does while nobody writes (tree/idle_timer.h), in simulated time.
+// Tests the work that a database does while there are no writes (see tree/idle_timer.h), in
+// simulated time.
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -32,7 +33,7 @@ class IdleTest : public testing::Test {
                                   .log = [](LogLevel, std::string_view) {},
                                   .environment = &world_}));
   }
-  // Each of 32 KB, from the first key to the last.
+  // Writes `count` level 0 tables of 32 KB each, which all span the whole key range.
   void WriteRuns(int count) {
     for (; count > 0; --count) {
       for (const char* key : {"a", "z"}) {
@@ -78,7 +79,7 @@ TEST_F(IdleTest, ReadersGetALargeRunMergedAsSoonAsTheRunsThatItWas) {
     ASSERT_TRUE(db_->Flush().ok());
     EXPECT_EQ(RunsAfter(200), 1u);
     Iterator it = db_->NewIterator();
-    for (int i = 0; i < 10'000; ++i) it.Seek("below");  // a sixth of the price
+    for (int i = 0; i < 10'000; ++i) it.Seek("below");  // adds up to a sixth of a compaction's cost
     EXPECT_EQ(RunsAfter(200), 0u);
   });
 }

@@ -1,4 +1,4 @@
-// Bulk loads and tables from outside: one write, straight to where nothing overlaps.
+// Tests bulk loads and ingestion, which atomically add tables as deep as they fit without overlap.
 #include <atomic>
 #include <filesystem>
 #include <fstream>
@@ -47,7 +47,7 @@ class IngestTest : public testing::Test {
   std::string Path(const std::string& name) const { return directory_ + "/" + name; }
   static std::string Key(int i) { return fmt::format("key{:06}", i); }
 
-  // A table file of keys [from, to).
+  // Creates a table file with the keys [from, to), and returns its path.
   std::string Table(const std::string& name, int from, int to, const std::string& value = "t") {
     auto builder = TableFileBuilder::Create(Path(name));
     EXPECT_TRUE(builder.ok()) << builder.error().ToString();
@@ -161,7 +161,7 @@ TEST_F(IngestTest, ALoadThatIsDroppedOrOutOfOrderLeavesNothing) {
   }
 }
 
-// Many tables: threads of the load lane and the caller build them side by side.
+// The load is large enough that the caller and the background threads build tables in parallel.
 TEST_F(IngestTest, ALoadOfManyTablesKeepsTheOrder) {
   constexpr int kEntries = 60'000;
   for (const int threads : {1, 3}) {
@@ -194,7 +194,8 @@ TEST_F(IngestTest, ALoadOfManyTablesThatIsDroppedLeavesNothing) {
   }
 }
 
-// Who made the table keeps it under another name, and writes the next one in its place.
+// The source file has a second hard link, through which its creator later overwrites it. That must
+// not affect the ingested table.
 TEST_F(IngestTest, ATableThatIsMovedHereButHasAnotherNameIsOursAlone) {
   const std::string kept = Path("kept.sst");
   const std::string hard = Table("hard.sst", 0, 50);
@@ -277,7 +278,8 @@ TEST_F(IngestTest, ATableFileIsThereWholeOrNotAtAll) {
             Code::kInvalidArgument);
 }
 
-// Loads, writers and compactions side by side: no entry of either is lost, levels stay sound.
+// Runs bulk loads, writes and compactions concurrently. No entry may be lost, and the levels must
+// stay consistent.
 TEST_F(IngestTest, LoadsRunBesideWritersAndCompactions) {
   std::atomic<bool> failed{false};
   std::thread writer([&] {
@@ -306,8 +308,8 @@ TEST_F(IngestTest, LoadsRunBesideWritersAndCompactions) {
   EXPECT_TRUE(db_->Verify(kDeep)->problems.empty());
 }
 
-// A load shares its commit group with writes that find no log: theirs is not its failure, and its
-// tables, which the manifest names, stay.
+// A bulk load shares its commit group with writes that fail because no WAL can be created. The load
+// must still succeed, and must keep its tables, which the manifest already lists.
 TEST_F(IngestTest, WritesThatFailInTheGroupOfALoadLeaveItAlone) {
   FaultEnvironment world;
   Options options;

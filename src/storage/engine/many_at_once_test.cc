@@ -1,4 +1,4 @@
-// Db::WriteMany and Db::LookupMany.
+// Tests Db::WriteMany and Db::LookupMany.
 #include <algorithm>
 #include <cstdint>
 #include <filesystem>
@@ -25,7 +25,7 @@ class ManyAtOnceTest : public test::DbTest {
     options.environment = &world_;
     return Open(options);
   }
-  // A table with a block for each of the keys a to z.
+  // Creates a table that has one block for each of the keys "a" to "z".
   void LeaveATable() {
     Options options = Quiet();
     options.direct_writes = false;
@@ -111,7 +111,8 @@ TEST_F(ManyAtOnceTest, AFailureBeforeTheLogAppendIsReportedAsBusy) {
   EXPECT_TRUE(db.Write(put).ok());
 }
 
-// Tries every sequence of three kinds of batch on a full disk, with rising and repeated indexes.
+// Tries every sequence of three kinds of batch on a full disk, with increasing and with repeated
+// applied indexes.
 TEST_F(ManyAtOnceTest, TheAppliedIndexNeverPassesABatchThatLackedSpace) {
   Db db = OpenWithFaults();
   ASSERT_TRUE(db.Put("old", "x").ok());

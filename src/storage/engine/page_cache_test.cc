@@ -1,5 +1,5 @@
-// Which tables come into the kernel's page cache, and when (tree/table_fetcher.h). The files are
-// real, time and threads are simulated.
+// Tests which tables are loaded into the kernel's page cache, and when (see tree/table_fetcher.h).
+// The files are real, but time and threads are simulated.
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -36,7 +36,7 @@ class PageCacheTest : public test::DbTest {
   }
 
   static std::string Key(char table, int i) { return table + std::to_string(1000 + i); }
-  // Of 5 MB, whatever the write buffer; returns its path.
+  // Writes a 5 MB table, regardless of the write buffer's size, and returns its path.
   std::string WriteTable(char name) {
     WriteBatch batch;
     for (int i = 0; i < 1250; ++i) {
@@ -54,7 +54,7 @@ class PageCacheTest : public test::DbTest {
     ::close(fd);
     return path;
   }
-  // From the back, so that the kernel does not read ahead.
+  // Reads keys in descending order, so that the kernel does not read ahead.
   void Read(char table, int times) {
     for (int i = 0; i < times; ++i) ASSERT_TRUE(db_->Get(Key(table, 900 - i % 20 * 32)).ok());
     world_.RunTasks();
@@ -79,7 +79,7 @@ TEST_F(PageCacheTest, TheTopOfTheTreeGoesThroughIt) { EXPECT_TRUE(IsCached(Write
 
 TEST_F(PageCacheTest, TablesBeyondTheTopGoThroughItOnlyWhileSomebodyReads) {
   Options options = Quiet();
-  options.write_buffer = options.table_size = 128u << 10;  // a top of 4 MiB
+  options.write_buffer = options.table_size = 128u << 10;  // the upper levels then hold 4 MiB
   options.compression = options.bottom_compression = Compression::kNone;
   Reopen(options);
   Read('a', 300);

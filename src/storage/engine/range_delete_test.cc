@@ -1,5 +1,5 @@
-// Db::DeleteRange: what it hides, from whom, and what becomes of what it hid. Random histories with
-// ranges are in tests/metamorphic.
+// Tests Db::DeleteRange: which keys it hides from which readers, and how their space is reclaimed.
+// Random sequences of operations with range deletes are tested in tests/metamorphic.
 #include <string>
 #include <vector>
 

@@ -1,6 +1,6 @@
-// The promises of Db::OpenReadOnly: one state, a prefix of the commits, beside a busy writer; and a
-// directory that stays as it is. What a writer may do between any two calls of a reader is in
-// tests/concurrency.
+// Tests Db::OpenReadOnly. It must show one consistent prefix of the commits even while a writer is
+// busy, and must not modify the directory. Specific interleavings of the reader and the writer are
+// tested in tests/concurrency.
 #include <atomic>
 #include <filesystem>
 #include <fstream>
@@ -51,7 +51,7 @@ class ReadOnlyTest : public testing::Test {
   }
   Db Open() const { return Take(Db::Open(folder_, Quiet())); }
   Db OpenReadOnly() const { return Take(Db::OpenReadOnly(folder_, Quiet())); }
-  // Every file, with its bytes.
+  // Returns the name and contents of every file in `directory`.
   static std::map<std::string, std::string> Contents(const std::string& directory) {
     std::map<std::string, std::string> files;
     for (const auto& entry : fs::directory_iterator(directory)) {
@@ -61,7 +61,8 @@ class ReadOnlyTest : public testing::Test {
     }
     return files;
   }
-  // As the files are, while the database is open and at rest; it may still prepare its next log.
+  // Copies the files of a database that is open but idle. The database may still be preparing its
+  // next WAL file.
   static void CopyAsItIs(const std::string& from, const std::string& to) {
     fs::remove_all(to);
     fs::create_directories(to);
@@ -132,7 +133,7 @@ TEST_F(ReadOnlyTest, ChangesNothingInTheDirectory) {
       ASSERT_TRUE(db.Put(KeyInOrder(i), ValueInOrder(i)).ok());
     ASSERT_TRUE(db.CompactRange().ok());
     ASSERT_TRUE(db.Put("zebra", "in the log").ok());
-    CopyAsItIs(folder_, folder_ + "-crashed");  // as a crash would leave it
+    CopyAsItIs(folder_, folder_ + "-crashed");  // the state that a crash would leave
   }
   for (const std::string& directory : {folder_, folder_ + "-crashed"}) {
     SCOPED_TRACE(directory);
@@ -245,7 +246,7 @@ TEST_F(ReadOnlyTest, ReadsPastThePageCacheToo) {
   EXPECT_EQ((*values)[2], std::nullopt);
 }
 
-// Opens again and again while a thread writes, flushes and compacts as fast as it can.
+// Opens the database repeatedly while another thread writes, flushes and compacts at full speed.
 TEST_F(ReadOnlyTest, BesideABusyWriterEachOpeningShowsAPrefixWithAllThatWasAcknowledged) {
   Db writer = Open();
   std::atomic<bool> stop{false};
@@ -253,8 +254,8 @@ TEST_F(ReadOnlyTest, BesideABusyWriterEachOpeningShowsAPrefixWithAllThatWasAckno
   std::atomic<std::uint64_t> seen{0};
   std::thread thread([&] {
     for (std::uint64_t i = 0; !stop; ++i) {
-      // Whoever reads is never far behind: each opening meets writes, and none has to read for
-      // long.
+      // Keep the writer at most 4000 keys ahead of the reader. Every open then overlaps with
+      // writes, but none has much data to read.
       while (i > seen + 4000 && !stop) std::this_thread::yield();
       const Durability durability = i % 50 == 0 ? Durability::kSync : Durability::kBuffered;
       EXPECT_TRUE(writer.Put(KeyInOrder(i), ValueInOrder(i), {.durability = durability}).ok());

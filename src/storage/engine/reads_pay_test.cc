@@ -1,4 +1,5 @@
-// When reads have level 0 merged, or the memtable retired: tree/read_debt.h through Db's calls.
+// Tests when the extra cost of reads triggers a level 0 compaction or a flush (see
+// tree/read_debt.h). The times in the comments are the cost model's estimates.
 #include <filesystem>
 #include <functional>
 #include <string>
@@ -26,7 +27,7 @@ class ReadsPayTest : public test::DbTest {
     ASSERT_TRUE(it.Valid());
   }
 
-  IdleWorld world_;  // what reads have asked for is done once it is idle
+  IdleWorld world_;  // lets a test wait for the compactions that reads trigger
 };
 
 TEST_F(ReadsPayTest, ScansThatHavePaidEnoughGetLevel0Merged) {
@@ -49,7 +50,7 @@ TEST_F(ReadsPayTest, ScansThatHavePaidEnoughGetLevel0Merged) {
     world_.AwaitIdle();
     return db.GetStats().levels[0].files;
   };
-  // A scan costs 160 microseconds more, the merge 10 milliseconds and a little.
+  // Level 0 adds 160 microseconds to each scan, and the compaction costs just over 10 milliseconds.
   EXPECT_EQ(runs_after_scans(55), 2u);
   EXPECT_EQ(runs_after_scans(25), 0u);
 }
@@ -73,7 +74,8 @@ TEST_F(ReadsPayTest, ScansOverDeletedKeysPayForTheMergeThatDropsThem) {
     world_.AwaitIdle();
     return db.GetStats().tables.size();
   };
-  // A scan steps over 2000 entries, which costs 120 microseconds, the merge 10 milliseconds.
+  // Each scan skips 2000 entries, which costs 120 microseconds. The compaction costs 10
+  // milliseconds.
   EXPECT_EQ(tables_after_scans(60), 2u);
   EXPECT_EQ(tables_after_scans(45), 0u);
 }
@@ -91,7 +93,7 @@ TEST_F(ReadsPayTest, GetsThatHavePaidEnoughGetLevel0Merged) {
     world_.AwaitIdle();
     return db.GetStats().levels[0].files;
   };
-  // A get costs 80 nanoseconds more, the merge 10 milliseconds.
+  // Level 0 adds 80 nanoseconds to each get, and the compaction costs 10 milliseconds.
   EXPECT_EQ(runs_after_gets(120'000), 2u);
   EXPECT_EQ(runs_after_gets(20'000), 0u);
 }
@@ -108,7 +110,8 @@ TEST_F(ReadsPayTest, Level0IsMergedAtFourRunsBesideManyReadsAndAtSixteenWithout)
       return db.GetStats().levels[0].files;
     };
     for (std::uint64_t run = 1; run <= 3; ++run) EXPECT_EQ(runs_after_flush(), run);
-    // 2.4 milliseconds: a quarter of what the merge costs, so by themselves they do not cause it.
+    // These gets cost 2.4 milliseconds, a quarter of the compaction, so they do not trigger it
+    // alone.
     for (int i = 0; reads && i < 20'000; ++i) ASSERT_TRUE(db.Get("conch").ok());
     EXPECT_EQ(runs_after_flush(), reads ? 0u : 4u);
     if (reads) continue;
@@ -124,14 +127,15 @@ TEST_F(ReadsPayTest, RunsThatAWriterLeftAreMergedForWhoReadsAfterIt) {
     ASSERT_TRUE(db.Flush().ok());
   }
   ASSERT_EQ(db.GetStats().levels[0].files, 7u);
-  // 5.6 milliseconds: half of what the merge costs.
+  // These gets cost 5.6 milliseconds, which is half the cost of the compaction.
   for (int i = 0; i < 20'000; ++i) ASSERT_TRUE(db.Get("conch").ok());
   world_.AwaitIdle();
   EXPECT_EQ(db.GetStats().levels[0].files, 0u);
 }
 
 TEST_F(ReadsPayTest, ASmallRunIsNotSoonWorthARewriteOfTheLevelBelow) {
-  // The merge costs 13 milliseconds; a seek pays 62 nanoseconds, of a large run it would be 250.
+  // The compaction costs 13 milliseconds. The small table adds 62 nanoseconds to each seek, whereas
+  // a large one would add 250.
   for (const auto& [seeks, runs_left] : {std::pair(100'000, 1u), std::pair(300'000, 0u)}) {
     SCOPED_TRACE(seeks);
     std::filesystem::remove_all(directory_);
@@ -162,7 +166,7 @@ TEST_F(ReadsPayTest, SmallRunsBecomeOneLongBeforeTheLevelBelowIsRewritten) {
     ASSERT_TRUE(db.Put(key(i), std::string(100, 'v'), {Durability::kBuffered}).ok());
   }
   ASSERT_TRUE(db.CompactRange().ok());
-  // The second run hides part of the first, the third part of both and of the level below.
+  // The second table hides part of the first. The third hides part of both, and of the level below.
   for (int run = 0; run < 3; ++run) {
     for (int i = 100 * run; i < 300; ++i) {
       const WriteOptions write{Durability::kBuffered};
@@ -170,8 +174,8 @@ TEST_F(ReadsPayTest, SmallRunsBecomeOneLongBeforeTheLevelBelowIsRewritten) {
     }
     ASSERT_TRUE(db.Flush().ok());
   }
-  // What the three cost a seek is 190 nanoseconds; their merge costs 10 milliseconds, that with the
-  // level below 23.
+  // The three tables add 190 nanoseconds to each seek. Compacting them with each other costs 10
+  // milliseconds, and compacting them into the level below costs 23.
   SeekOften(db, 70'000, "1");
   world_.AwaitIdle();
   EXPECT_EQ(db.GetStats().levels[0].files, 1u);
@@ -185,7 +189,8 @@ TEST_F(ReadsPayTest, SmallRunsBecomeOneLongBeforeTheLevelBelowIsRewritten) {
 TEST_F(ReadsPayTest, WhatWasJustDeletedGoesToATableOnceScansHavePaidForIt) {
   constexpr int kDeleted = 20'000;
   const auto key = [](int i) { return std::to_string(100'000 + i); };
-  // A scan passes 40,000 dead entries, 2.4 milliseconds; a table of a full memtable costs 28.
+  // Each scan skips 40,000 dead entries, which costs 2.4 milliseconds. Flushing a full memtable
+  // costs 28 milliseconds.
   for (const auto& [scans, flushes] : {std::pair(6, 1u), std::pair(18, 2u)}) {
     SCOPED_TRACE(scans);
     std::filesystem::remove_all(directory_);
@@ -201,7 +206,7 @@ TEST_F(ReadsPayTest, WhatWasJustDeletedGoesToATableOnceScansHavePaidForIt) {
       ASSERT_TRUE(it.Valid());
       EXPECT_EQ(it.key(), key(kDeleted));
     }
-    // The next write begins a new memtable; Flush makes a table of that, too.
+    // If the scans cost enough, this write starts a new memtable, and Flush writes both memtables.
     ASSERT_TRUE(db.Put("zebra", "stripes", {Durability::kBuffered}).ok());
     ASSERT_TRUE(db.Flush().ok());
     EXPECT_EQ(db.GetStats().flushes, flushes);
@@ -212,11 +217,11 @@ TEST_F(ReadsPayTest, AMergeIsDueLaterWhereItHasManyEntriesOrCompresses) {
   struct Case {
     const char* what;
     Compression compression;
-    int entries;  // of each of two runs
+    int entries;  // entries in each of the two tables
     std::size_t value_bytes;
     std::uint64_t runs_left;
   };
-  // 60,000 seeks have paid 30 milliseconds.
+  // The test's 60,000 seeks cost 30 milliseconds. Each case names the cost of its compaction.
   const Case cases[] = {
       {"few and large: 20 ms", Compression::kNone, 1000, 5000, 0},
       {"the same, compressed: 50 ms", Compression::kLz4, 1000, 5000, 2},

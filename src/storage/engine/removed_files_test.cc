@@ -1,4 +1,5 @@
-// Another program removes files of an open database: no durable write is acknowledged afterwards.
+// Tests that no durable write is acknowledged after another program has deleted files of an open
+// database.
 #include <algorithm>
 #include <filesystem>
 #include <memory>

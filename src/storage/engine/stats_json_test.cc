@@ -27,7 +27,7 @@ TEST(StatsJsonTest, FiguresAreNumbersUnderTheirNames) {
   EXPECT_EQ(json["tables"][0]["largest_key"], "b");
 }
 
-// Keys are bytes, and the text of an error may hold a path that is no UTF-8.
+// Keys are arbitrary bytes, and an error message may contain a path that is not valid UTF-8.
 TEST(StatsJsonTest, AnyBytesMakeValidJsonWithTheirEscapesAsInMessages) {
   std::string bytes;
   for (int c = 0; c < 256; ++c) bytes.push_back(static_cast<char>(c));

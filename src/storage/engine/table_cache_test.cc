@@ -1,4 +1,5 @@
-// Who closes a table: a thread of the background, never the reader that happens to leave last.
+// Tests that an obsolete table is closed by a background thread, and never by the last reader that
+// used it.
 #include "tree/table_cache.h"
 
 #include <atomic>
@@ -17,7 +18,7 @@
 namespace beachdb::table_cache_test {
 namespace {
 
-// Real threads; counts what is scheduled on the lane for removals.
+// An executor with real threads that counts the tasks scheduled on Lane::kRemove.
 class CountingExecutor final : public Executor {
  public:
   CountingExecutor(int compaction_threads, std::atomic<int>& removals)
@@ -67,7 +68,7 @@ TEST(TableCacheTest, TablesAreClosedAndRemovedOnTheLaneForIt) {
     for (const char* value : {"old", "new"}) {
       ASSERT_TRUE(db->Put("conch", value).ok());
       ASSERT_TRUE(db->Flush().ok());
-      ASSERT_EQ(*db->Get("conch"), value);  // the table is open
+      ASSERT_EQ(*db->Get("conch"), value);  // opens the table
     }
     EXPECT_EQ(world.removals(), 0);
     ASSERT_TRUE(db->CompactRange().ok());

@@ -40,7 +40,7 @@ std::string Stream(const Records& records) {
   return bytes;
 }
 
-// The records that a reader gets, and why it stopped.
+// Reads the stream in `bytes`. Returns its records and the status with which reading ended.
 std::pair<Records, Status> Read(const std::string& bytes) {
   std::string_view left = bytes;
   ExportReader reader("all.batches", [&](std::span<char> out) -> Result<std::size_t> {
@@ -114,7 +114,7 @@ TEST(ExportStreamTest, WhatFollowsTheEndOrIsMissingInTheMiddleIsRefused) {
   const std::string bytes = Stream(ManyRecords());
   EXPECT_THAT(Read(bytes + "x").second.ToString(), HasSubstr("expected the end of the stream"));
   const std::string other = Stream({{"conch", "spiral"}});
-  // Records are bound to their offset, so a stream cannot be spliced.
+  // A record's checksum covers its offset, so two streams cannot be spliced together.
   EXPECT_THAT(Read(bytes.substr(0, bytes.size() - 48) + other.substr(64)).second.ToString(),
               HasSubstr("offset"));
   EXPECT_THAT(Read("BEACHSST" + bytes.substr(8)).second.ToString(),
