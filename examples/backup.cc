@@ -1,6 +1,6 @@
-// Backups while a program goes on writing: each costs what has changed, any of them can be
-// restored, and old ones are pruned. Leaves the database in ./diary, its backups in
-// ./diary-backups, and a restored one in ./diary-of-monday.
+// Shows how to create incremental backups of an open database, restore one, and prune old ones. The
+// example leaves its database in ./diary, the backups in ./diary-backups, and the restored database
+// in ./diary-of-monday.
 #include "beachdb/backup.h"
 
 #include <cstdio>
@@ -30,14 +30,14 @@ Status BackUp(Db& db, const char* day) {
 Status KeepADiary() {
   auto db = Db::Open("diary");
   if (!db.ok()) return db.error();
-  // 1: the first backup holds everything.
+  // The first backup copies all files.
   if (auto put = db->Put("monday", "found a conch"); !put.ok()) return put;
   if (auto backup = BackUp(*db, "monday"); !backup.ok()) return backup;
-  // 2: the second shares with it what did not change.
+  // The second backup shares the unchanged files with the first.
   if (auto put = db->Put("tuesday", "lost the conch"); !put.ok()) return put;
   if (auto backup = BackUp(*db, "tuesday"); !backup.ok()) return backup;
 
-  // A mistake; and the program may be gone, too: a restore needs the repository alone.
+  // Delete a key by mistake, and close the database. A restore needs only the repository.
   if (auto deleted = db->Delete("monday"); !deleted.ok()) return deleted;
   if (auto closed = db->Close(); !closed.ok()) return closed;
   const Status restored = beachdb::RestoreBackup(kBackups, 1, "diary-of-monday");
@@ -49,7 +49,7 @@ Status KeepADiary() {
   std::printf("restored: %s\n", entry->value_or("nothing").c_str());
   if (*entry != "found a conch") return Error(Code::kConflict, "that was not in the diary");
 
-  // Every byte of every backup is checked; then only the newest is kept.
+  // Verify all backups, and then remove all but the newest.
   auto report = beachdb::VerifyBackups(kBackups);
   if (!report.ok()) return report.error();
   for (const std::string& problem : report->problems) std::printf("damaged: %s\n", problem.c_str());

@@ -1,5 +1,5 @@
-/* The smallest useful program in C: open, write, read, walk. Leaves its database in ./shells.
- * Every call that can fail returns NULL or an error; the first error ends the program. */
+/* A minimal C program that opens a database, writes, reads and scans. It leaves its database in
+ * ./shells. Every call that can fail returns NULL or an error. This program exits on an error. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +17,7 @@ static void PutText(beachdb_t* db, const char* key, const char* value) {
   Expect(beachdb_put(db, NULL, key, strlen(key), value, strlen(value)));
 }
 
-/* Backwards through the keys that begin with "co". */
+/* Prints the records whose keys start with "co", in reverse order. */
 static void PrintShells(const beachdb_t* db) {
   beachdb_iterator_options_t* options = beachdb_iterator_options_create();
   beachdb_iterator_t* it = NULL;
@@ -42,11 +42,11 @@ int main(void) {
   size_t size = 0;
   Expect(beachdb_open("shells", NULL, &db));
 
-  /* On stable storage when the call returns. */
+  /* Each write is durable when the call returns. */
   PutText(db, "conch", "spiral");
   PutText(db, "cockle", "ribbed");
 
-  /* Keys and values are bytes with a size: no NUL ends them. Absent is NULL, and no error. */
+  /* Values are not NUL-terminated. For a missing key, the call succeeds and `value` is NULL. */
   Expect(beachdb_get(db, NULL, "conch", 5, &value, &size));
   printf("conch: %.*s\n", (int)size, value != NULL ? value : "");
   beachdb_bytes_free(value);

@@ -1,4 +1,5 @@
-// The smallest useful program: open, write, read, walk. Leaves its database in ./shells.
+// A minimal program that opens a database, writes a key, reads it, and scans a prefix. It leaves
+// its database in ./shells.
 #include <cstdio>
 #include <string>
 

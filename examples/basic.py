@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""The smallest useful program in Python, with nothing but ctypes: open, write, read, walk.
+"""A minimal Python program that opens a database, writes, reads and scans, using only ctypes.
 
-Leaves its database in ./shells. BEACHDB_LIBRARY names the shared library where the loader does not
-find it by itself.
+It leaves its database in ./shells. If the dynamic loader cannot find the shared library, set
+BEACHDB_LIBRARY to its path.
 """
 import ctypes
 import os
@@ -14,7 +14,7 @@ SONAME = "libbeachdb.so.0.1"
 
 
 class BeachError(Exception):
-    """What a call reported: `code` is one of beachdb_code, the message says what to do."""
+    """An error from the library. `code` is a beachdb_code, and the message has the details."""
 
     def __init__(self, code, text):
         super().__init__(text)
@@ -22,9 +22,9 @@ class BeachError(Exception):
 
 
 def load():
-    """The library with the types of the functions that this program calls.
+    """Loads the library, declares the types of the functions used here, and returns it.
 
-    Without argtypes ctypes passes C ints, which cut pointers in half.
+    Without argtypes, ctypes passes integers as C ints, which truncates 64-bit pointers.
     """
     lib = ctypes.CDLL(os.environ.get("BEACHDB_LIBRARY", SONAME))
     out, size = POINTER(c_void_p), c_size_t
@@ -64,7 +64,7 @@ def require_bytes(*arguments):
 
 
 class Database:
-    """An open database; a context manager that closes it."""
+    """An open database. Use it in a `with` statement, which closes it."""
 
     def __init__(self, directory):
         self._lib = load()
@@ -94,7 +94,7 @@ class Database:
             self._handle = None
 
     def _check(self, error):
-        """An error handle becomes an exception, and is freed."""
+        """If `error` is not NULL, frees it and raises a BeachError."""
         if not error:
             return
         code = self._lib.beachdb_error_code(error)
@@ -107,7 +107,7 @@ class Database:
         self._check(self._lib.beachdb_put(self._db, None, key, len(key), value, len(value)))
 
     def get(self, key):
-        """The value, or None."""
+        """Returns the value of `key`, or None if the key does not exist."""
         require_bytes(key)
         value, size = c_void_p(), c_size_t()
         self._check(
@@ -119,14 +119,14 @@ class Database:
         return copy
 
     def backwards(self, prefix):
-        """The records whose keys begin with the prefix, the last one first."""
+        """Yields the records whose keys start with `prefix`, in reverse order."""
         require_bytes(prefix)
         scan = self._backwards(prefix)
         self._scans.add(scan)
         return self._while_open(scan)
 
     def _while_open(self, scan):
-        """Raises if closing the database ended the scan, which would otherwise look complete."""
+        """Yields from `scan`. Raises if the database was closed before the scan was complete."""
         yield from scan
         if self._handle is None:
             raise ValueError("the database is closed")
@@ -144,7 +144,7 @@ class Database:
         try:
             lib.beachdb_iterator_seek_to_last(it)
             while lib.beachdb_iterator_valid(it):
-                # Views, good until the iterator moves: copied before it does.
+                # The pointers are valid only until the iterator moves, so copy the bytes.
                 key = lib.beachdb_iterator_key(it, byref(size))
                 key = ctypes.string_at(key, size.value)
                 value = lib.beachdb_iterator_value(it, byref(size))
@@ -157,7 +157,7 @@ class Database:
 
 def main():
     with Database("shells") as db:
-        db.put(b"conch", b"spiral")  # on stable storage when it returns
+        db.put(b"conch", b"spiral")  # durable when the call returns
         db.put(b"cockle", b"ribbed")
         print("conch:", db.get(b"conch").decode())
         print("whelk:", db.get(b"whelk"))

@@ -1,5 +1,5 @@
-// Moves an amount between two accounts: both changes are written or neither, whoever reads
-// meanwhile and whenever the power fails. Leaves its database in ./bank.
+// Shows atomic writes with WriteBatch, by moving money between two accounts. Readers see both
+// changes or neither, even after a power failure. The example leaves its database in ./bank.
 #include <cstdio>
 #include <string>
 
@@ -20,8 +20,8 @@ Result<int> Balance(const Db& db, const std::string& account) {
   return std::stoi(**text);
 }
 
-// The unit of atomicity is the batch: its operations apply in order, and all become visible at
-// once.
+// Updates both balances atomically. The operations of a batch are applied in order, and all become
+// visible at the same time.
 Status SetBoth(Db& db, int alice, int bob) {
   beachdb::WriteBatch batch;
   if (auto put = batch.Put("alice", std::to_string(alice)); !put.ok()) return put;
@@ -29,7 +29,7 @@ Status SetBoth(Db& db, int alice, int bob) {
   return db.Write(batch);
 }
 
-// A refused operation leaves the batch as it was, so what is good in it can still be written.
+// An operation that is rejected leaves the batch unchanged, so the batch can still be written.
 Status RefusedOperations(Db& db) {
   beachdb::WriteBatch batch;
   if (auto put = batch.Put("carol", "5"); !put.ok()) return put;
@@ -54,7 +54,7 @@ Status MoveMoney() {
   if (*alice + *bob != 100) return Error(Code::kConflict, "half a batch was written");
 
   if (auto rest = RefusedOperations(*db); !rest.ok()) return rest;
-  return db->Close();  // the destructor would do it too, but it cannot say how it went
+  return db->Close();  // the destructor also closes, but cannot return an error
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
-// Sorted input straight into tables: as a bulk load, and as a table file that was made elsewhere.
-// Leaves its database in ./harvest.
+// Shows two ways to write sorted data directly to tables: a bulk load, and ingesting a table file
+// that was built separately. The example leaves its database in ./harvest.
 #include <cstdio>
 #include <string>
 #include <vector>
@@ -22,7 +22,8 @@ std::string Key(int i) {
   return key;
 }
 
-// Nothing is seen before Commit; afterwards all of it is there, and durable.
+// Loads 100,000 keys. None of them is visible before Commit. Afterwards, all are visible and
+// durable.
 Status Load(Db& db) {
   auto load = db.NewBulkLoad();
   if (!load.ok()) return load.error();
@@ -33,7 +34,8 @@ Status Load(Db& db) {
   return load->Commit();
 }
 
-// Could be another process, on another machine: no database is needed to make a table.
+// Builds a table file. This needs no database, so it could run in another process or on another
+// machine.
 Status MakeTable(const std::string& path) {
   auto table = TableFileBuilder::Create(path);
   if (!table.ok()) return table.error();
@@ -48,12 +50,12 @@ Status Run() {
   if (!db.ok()) return db.error();
   if (auto loaded = Load(*db); !loaded.ok()) return loaded;
   if (auto made = MakeTable("more.sst"); !made.ok()) return made;
-  // The file becomes a part of the database; kCopy would leave it where it is.
+  // kMove moves the file into the database. kCopy would leave the original in place.
   const std::vector<std::string> paths = {"more.sst"};
   if (auto taken = db->Ingest(paths, IngestMode::kMove); !taken.ok()) return taken;
   std::printf("%s: %s\n%s: %s\n", Key(1).c_str(), db->Get(Key(1))->value_or("none").c_str(),
               Key(55'000).c_str(), db->Get(Key(55'000))->value_or("none").c_str());
-  // One record, whatever it deletes.
+  // A range delete writes a single record, however many keys it deletes.
   if (auto deleted = db->DeleteRange(Key(0), Key(90'000)); !deleted.ok()) return deleted;
   int left = 0;
   {

@@ -1,5 +1,5 @@
-// Writes that happen only if something is still true: a counter by compare-and-set, a transfer as
-// an optimistic transaction, and a lock that ends by itself. Leaves its database in ./accounts.
+// Shows conditional writes: a counter that uses compare-and-set, a transfer that uses an optimistic
+// transaction, and a lock with a TTL. The example leaves its database in ./accounts.
 #include <cstdio>
 #include <ctime>
 #include <string>
@@ -21,7 +21,7 @@ bool IsConflict(const Status& status) {
   return !status.ok() && status.error().code() == Code::kConflict;
 }
 
-// Compare-and-set: whoever else counts at the same time, no increment is lost.
+// Increments a counter with compare-and-set, so that no concurrent increment is lost.
 Status Increment(Db& db, std::string_view key) {
   for (;;) {
     auto seen = db.Get(key);
@@ -33,12 +33,13 @@ Status Increment(Db& db, std::string_view key) {
     const int next = seen->has_value() ? std::stoi(**seen) + 1 : 1;
     if (auto put = batch.Put(key, std::to_string(next)); !put.ok()) return put;
     const Status written = db.Write(batch);
-    if (!IsConflict(written)) return written;  // else somebody was faster: read again
+    if (!IsConflict(written)) return written;  // on a conflict, read the new value and retry
   }
 }
 
-// An optimistic transaction: reads at a snapshot, and commits if nothing that it read has changed.
-// `meanwhile` stands for what others do between the reads and the commit.
+// Transfers `amount` in an optimistic transaction. It reads from a snapshot, and commits only if
+// the keys that it read have not changed. `meanwhile` simulates other threads that run between the
+// reads and the commit.
 template <typename Meanwhile>
 Status Transfer(Db& db, std::string_view from, std::string_view to, int amount,
                 Meanwhile meanwhile) {
@@ -58,7 +59,8 @@ Status Transfer(Db& db, std::string_view from, std::string_view to, int amount,
       .WriteTo(db);
 }
 
-// A lock that is free again by itself, should its holder die.
+// Tries to acquire a lock. The lock expires after `seconds`, so it is released even if its holder
+// crashes.
 Status TryLock(Db& db, std::string_view name, std::string_view holder, int seconds) {
   const auto now = static_cast<std::uint64_t>(std::time(nullptr));
   return BatchBuilder()

@@ -1,6 +1,6 @@
-// When memory becomes files: a memtable that has grown to half of Options::write_buffer is written
-// into a table, in the background, while writes go on into the next one. Leaves its database in
-// ./sand.
+// Shows when data is flushed from memory to disk. Once a memtable reaches half of
+// Options::write_buffer, a background thread writes it to a table, and new writes go to the next
+// memtable. The example leaves its database in ./sand.
 #include <cstdio>
 #include <string>
 
@@ -30,7 +30,7 @@ void Print(const char* when, const beachdb::Stats& stats) {
 }
 
 Status Fill() {
-  // 256 KiB instead of 32 MiB, so that a few hundred records fill it.
+  // Use 256 KiB instead of the default 32 MiB, so that a few hundred records fill the buffer.
   auto db = Db::Open("sand", {.write_buffer = 256u << 10});
   if (!db.ok()) return db.error();
 
@@ -41,7 +41,7 @@ Status Fill() {
   if (auto put = PutMany(*db, "many ", 2000); !put.ok()) return put;
   Print("eight times over it", db->GetStats());
 
-  // On request, without waiting for the threshold: it returns when the table is there.
+  // Flush writes the memtable even if it is not full, and returns when the table is complete.
   if (auto flushed = db->Flush(); !flushed.ok()) return flushed;
   const beachdb::Stats stats = db->GetStats();
   Print("after Flush", stats);

@@ -1,6 +1,6 @@
-// Ranges of keys: everything, a range, a prefix, backwards, and page by page. Keys that are meant
-// to be walked together share a prefix, and numbers in keys are padded, because the order is that
-// of bytes. Leaves its database in ./beaches.
+// Shows how to scan all keys, a range and a prefix, how to seek backward, and how to paginate. Keys
+// are sorted as bytes, so give related keys a common prefix, and pad numbers with zeros. The
+// example leaves its database in ./beaches.
 #include <cstdio>
 #include <string>
 #include <string_view>
@@ -27,15 +27,15 @@ Status Fill(Db& db) {
   return db.Write(batch);
 }
 
-// Reads at most `limit` keys of a page. The next page begins after its last key: the smallest key
-// above it is the key with a zero byte behind it.
+// Returns a page of at most `limit` keys that are greater than `after`. Appending a zero byte to
+// `after` gives the smallest such key.
 Result<std::vector<std::string>> Page(const Db& db, std::string_view after, std::size_t limit) {
   std::string lower(after);
   if (!lower.empty()) lower.push_back('\0');
   auto it = db.NewIterator({.lower = lower});
   std::vector<std::string> keys;
   for (it.SeekToFirst(); it.Valid() && keys.size() < limit; it.Next()) keys.emplace_back(it.key());
-  // A loop that ends early may have ended on an error.
+  // Always check the status, because an error also ends the loop.
   if (!it.status().ok()) return it.status().error();
   return keys;
 }
@@ -54,12 +54,12 @@ Status Walk() {
 
   if (auto done = Print("all", db->NewIterator()); !done.ok()) return done;
   if (auto done = Print("a prefix", db->NewIterator({.prefix = "tide/"})); !done.ok()) return done;
-  // lower is in, upper is not.
+  // The lower bound is inclusive, and the upper bound is exclusive.
   auto range = db->NewIterator({.lower = "beach/04", .upper = "beach/11"});
   if (auto done = Print("a range", std::move(range)); !done.ok()) return done;
 
   auto it = db->NewIterator({.prefix = "beach/"});
-  it.SeekForPrev("beach/10");  // the last key at or before it
+  it.SeekForPrev("beach/10");  // moves to the last key <= "beach/10"
   if (!it.Valid() || it.key() != "beach/07/west") return Error(Code::kConflict, "not the nearest");
   std::printf("before beach/10: %s\n", std::string(it.key()).c_str());
 

@@ -1,5 +1,5 @@
-// Keys of several parts: strings and numbers in one key, sorted as the parts are, without padding
-// and separators of your own. Here are the heights of tides, by place and hour. Leaves its database
+// Shows composite keys made of strings and integers. They sort by their parts, so you need no
+// padding or separators. The example stores tide heights by place and hour, and leaves its database
 // in ./tides.
 #include <cstdint>
 #include <cstdio>
@@ -20,13 +20,13 @@ using beachdb::Iterator;
 using beachdb::Result;
 using beachdb::Status;
 
-// How many there are.
+// Prints the iterator's records, and returns how many there were.
 Result<int> Print(const char* what, Iterator it) {
   std::printf("%s:\n", what);
   int count = 0;
   for (it.SeekToFirst(); it.Valid(); it.Next(), ++count) {
-    // As many parts as the key has, each of its own type; anything else is an error that says
-    // where.
+    // List one type for each part of the key. If the key does not match, DecodeKey returns an error
+    // that names the part.
     const auto parts = DecodeKey<std::string, std::int64_t>(it.key());
     if (!parts.ok()) return parts.error();
     const auto& [place, hour] = *parts;
@@ -49,7 +49,7 @@ Status Tides() {
   for (const int hour : {-6, 0, 9, 10, 100}) {
     if (auto put = batch.Put(EncodeKey("Brest", hour), "6 m"); !put.ok()) return put;
   }
-  // "Brest" begins like "Bres", and is another place nevertheless.
+  // "Bres" is a prefix of the string "Brest", but the encoded keys do not get mixed up.
   if (auto put = batch.Put(EncodeKey("Bres", 9), "none"); !put.ok()) return put;
   if (auto written = db->Write(batch); !written.ok()) return written;
 
@@ -60,7 +60,7 @@ Status Tides() {
   auto day = db->NewIterator({.lower = EncodeKey("Brest", 0), .upper = EncodeKey("Brest", 24)});
   if (auto some = Expect(3, Print("its first day", std::move(day))); !some.ok()) return some;
 
-  // All keys that begin with these parts: no part begins with this byte.
+  // This range holds all keys whose first part is "Brest", because no part starts with 0xff.
   if (auto gone = db->DeleteRange(brest, brest + '\xff'); !gone.ok()) return gone;
   return Expect(1, Print("the rest", db->NewIterator()));
 }

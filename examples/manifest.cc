@@ -1,5 +1,5 @@
-// What lies in a database's directory, and which of it is alive: the MANIFEST knows. Looks the way
-// a backup or a disk-usage tool would. Leaves its database in ./strand.
+// Lists the files in a database directory with the purpose of each, and then the live tables
+// according to the MANIFEST. The example leaves its database in ./strand.
 #include <cstdint>
 #include <cstdio>
 #include <filesystem>
@@ -16,7 +16,7 @@ using beachdb::Db;
 using beachdb::Error;
 using beachdb::Status;
 
-// docs/reference/formats/README.md tells the rest.
+// Returns a short description of a file. See docs/reference/formats/README.md for details.
 const char* Meaning(const std::string& name) {
   if (name == "CURRENT") return "the name of the MANIFEST that counts";
   if (name == "IDENTITY") return "who this database is: files of another one are refused";
@@ -36,7 +36,7 @@ Status MakeTables(Db& db) {
     if (auto put = db.Put(season, "driftwood"); !put.ok()) return put;
     if (auto flushed = db.Flush(); !flushed.ok()) return flushed;
   }
-  return db.Put("winter", "ice");  // stays in the log
+  return db.Put("winter", "ice");  // not flushed, so it is only in the WAL
 }
 
 Status LookAround() {
@@ -55,7 +55,7 @@ Status LookAround() {
     if (Meaning(name) == std::string("?")) return Error(Code::kConflict, "what is " + name + "?");
   }
 
-  // The live tables, as the MANIFEST has them, with what each holds.
+  // Print the live tables that the MANIFEST lists, with the key range of each.
   const beachdb::Stats stats = db->GetStats();
   for (const beachdb::TableStats& table : stats.tables) {
     std::printf("table %06llu on level %d: \"%s\" to \"%s\"\n",

@@ -1,5 +1,5 @@
-// How a database is set up: options by name, a log of one's own, and what a wrong value answers.
-// Leaves its database in ./harbour.
+// Shows how to set options, how to receive log messages, and which error an invalid option causes.
+// The example leaves its database in ./harbour.
 #include <atomic>
 #include <cstdio>
 #include <string_view>
@@ -23,24 +23,24 @@ Status Refused() {
 
 Status SetUp() {
   std::atomic<int> lines = 0;
-  // Only what differs from the default is named. Every option is in beachdb/options.h.
-  auto db = Db::Open("harbour",
-                     {
-                         // All memory there is: memtables, indexes, filters, cached blocks.
-                         .memory_budget = 64u << 20,
-                         .filter_bits_per_key = 12,
-                         // Nine tenths of the data lie in the deepest level: there it pays most.
-                         .bottom_compression = beachdb::Compression::kZstd,
-                         // Called from any thread; empty means warnings go to stderr.
-                         .log = [&](LogLevel, std::string_view) { ++lines; },
-                     });
+  // Name only the options that differ from the defaults. beachdb/options.h lists them all.
+  auto db =
+      Db::Open("harbour", {
+                              // The total for memtables, indexes, filters and the block cache.
+                              .memory_budget = 64u << 20,
+                              .filter_bits_per_key = 12,
+                              // The deepest level holds 90% of the data, so compress it harder.
+                              .bottom_compression = beachdb::Compression::kZstd,
+                              // May be called from any thread. By default, warnings go to stderr.
+                              .log = [&](LogLevel, std::string_view) { ++lines; },
+                          });
   if (!db.ok()) return db.error();
   if (auto put = db->Put("pier", "3"); !put.ok()) return put;
   if (db->GetStats().memory_budget != 64u << 20) return Error(Code::kConflict, "not what was set");
   if (auto closed = db->Close(); !closed.ok()) return closed;
   std::printf("the log had %d lines\n", lines.load());
 
-  // A tool that must not make a database where there is none says so.
+  // Set create_if_missing to false to get an error instead of a new, empty database.
   const auto absent = Db::Open("nowhere", {.create_if_missing = false});
   if (absent.ok()) return Error(Code::kConflict, "a database was made");
   std::printf("absent: %s\n", absent.error().message().c_str());

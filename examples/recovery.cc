@@ -1,5 +1,5 @@
-// What a crash leaves: a process writes and is killed without a word, and the next one that opens
-// the directory finds every write that was acknowledged. Leaves its database in ./wreck.
+// Shows crash recovery. A process writes some keys and is then killed. The next process that opens
+// the database finds every acknowledged write. The example leaves its database in ./wreck.
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -18,14 +18,14 @@ using beachdb::Status;
 
 constexpr int kWrites = 100;
 
-// The process that dies. It neither closes nor flushes anything: the last write is in the log
-// alone.
+// Writes keys, and then kills its own process without closing or flushing the database. The writes
+// are then stored only in the write-ahead log.
 Status WriteAndDie() {
   auto db = Db::Open("wreck");
   if (!db.ok()) return db.error();
   for (int i = 0; i < kWrites; ++i) {
-    // kSync, the default, survives a power cut. kBuffered survives what happens here, the death of
-    // the process, and is faster by as much as the disk is slow.
+    // kSync, the default, survives a power failure. kBuffered survives only a crash of the process,
+    // as in this example, but is faster because it does not wait for the disk.
     const beachdb::WriteOptions options = {.durability = beachdb::Durability::kBuffered};
     if (auto put = db->Put("plank " + std::to_string(i), "afloat", options); !put.ok()) return put;
   }
@@ -34,7 +34,7 @@ Status WriteAndDie() {
 }
 
 Status CountPlanks() {
-  auto db = Db::Open("wreck");  // recovers; the same bytes always recover to the same state
+  auto db = Db::Open("wreck");  // recovers automatically by replaying the log
   if (!db.ok()) return db.error();
   int found = 0;
   {
@@ -47,7 +47,7 @@ Status CountPlanks() {
   return db->Close();
 }
 
-// Runs the crash in a process of its own.
+// Runs WriteAndDie in a child process, and waits until that process has been killed.
 Status Crash() {
   const pid_t child = fork();
   if (child < 0) return Error(Code::kIoError, "fork failed");

@@ -1,5 +1,5 @@
-// A snapshot keeps showing one state while the database goes on: two reads that must agree, made
-// minutes apart. Leaves its database in ./tides.
+// Shows how a snapshot keeps returning the same data while the database changes. Use one when
+// several reads must be consistent with each other. The example leaves its database in ./tides.
 #include <cstdio>
 #include <string>
 
@@ -33,12 +33,12 @@ Status WatchTheTide() {
     if (auto now = Expect(*db, {}, "now", "low"); !now.ok()) return now;
     if (auto then = Expect(*db, back_then, "snapshot", "high"); !then.ok()) return then;
 
-    // Neither a deletion nor a compaction takes away what a snapshot can see.
+    // Neither a delete nor a compaction removes a value that a snapshot can see.
     if (auto deleted = db->Delete("level"); !deleted.ok()) return deleted;
     if (auto compacted = db->CompactRange(); !compacted.ok()) return compacted;
     if (auto then = Expect(*db, back_then, "snapshot, compacted", "high"); !then.ok()) return then;
 
-    // A database with a living snapshot does not close: it would pull the ground from under it.
+    // Close returns kBusy while a snapshot exists, because the snapshot still needs the database.
     const Status busy = db->Close();
     if (busy.ok() || busy.error().code() != Code::kBusy) {
       return Error(Code::kConflict, "closing under a snapshot must be refused");

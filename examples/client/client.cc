@@ -1,4 +1,4 @@
-// The C++ client of beachd: `client HOST:PORT`. Link beachdb::client.
+// Shows the C++ client of beachd. Link it with beachdb::client, and run it as `client HOST:PORT`.
 #include "beachdb/client.h"
 
 #include <iostream>

@@ -1,8 +1,8 @@
-// The smallest useful program in Node: open, write, read, walk. Leaves its database in ./shells.
-// koffi calls C: `npm install koffi`. BEACHDB_LIBRARY names the shared library where the loader does
-// not find it by itself.
+// A minimal Node.js program that opens a database, writes, reads and scans. It leaves its database
+// in ./shells. It calls the C API through koffi (`npm install koffi`). If the dynamic loader cannot
+// find the shared library, set BEACHDB_LIBRARY to its path.
 //
-// Calls block the thread that makes them, as fs.readFileSync does. A server moves them to a worker.
+// The calls block, like fs.readFileSync. In a server, run them in a worker thread.
 const koffi = require("koffi");
 
 const SONAME = "libbeachdb.so.0.1";
@@ -41,7 +41,7 @@ const c = Object.fromEntries(
 
 const memcpy = lib.func("void* memcpy(_Out_ uint8_t* to, const void* from, size_t size)");
 
-// An error handle becomes an exception, and is freed.
+// If `error` is not null, frees it and throws an exception.
 function check(error) {
   if (error === null) return;
   const exception = new Error(c.error_to_string(error));
@@ -50,7 +50,7 @@ function check(error) {
   throw exception;
 }
 
-// A copy of bytes that the library owns.
+// Returns a Buffer with a copy of bytes that the library owns.
 function copyOf(bytes, size) {
   const copy = Buffer.alloc(size);
   if (size > 0) memcpy(copy, bytes, size);
@@ -72,7 +72,7 @@ class Database {
     this.#handle = out[0];
   }
 
-  // Throws, and leaves the database open, while a scan is unfinished.
+  // Closes the database. If a scan is unfinished, it throws and leaves the database open.
   close() {
     if (this.#handle === null) return;
     if (this.#scans > 0) throw new Error("a scan is unfinished: call return() on it first");
@@ -89,7 +89,7 @@ class Database {
                 Buffer.from(value), Buffer.byteLength(value)));
   }
 
-  // A Buffer, or null.
+  // Returns the value as a Buffer, or null if the key does not exist.
   get(key) {
     const value = [null];
     const size = [0];
@@ -100,7 +100,7 @@ class Database {
     return copy;
   }
 
-  // The records whose keys begin with the prefix, the last one first.
+  // Yields the records whose keys start with `prefix`, in reverse order.
   *backwards(prefix) {
     const out = [null];
     const options = c.iterator_options_create();
@@ -115,7 +115,7 @@ class Database {
     try {
       const size = [0];
       for (c.iterator_seek_to_last(it); c.iterator_valid(it); c.iterator_prev(it)) {
-        // Views, good until the iterator moves: copied before it does.
+        // The pointers are valid only until the iterator moves, so copy the bytes.
         const key = copyOf(c.iterator_key(it, size), Number(size[0]));
         const value = copyOf(c.iterator_value(it, size), Number(size[0]));
         yield [key, value];
@@ -130,7 +130,7 @@ class Database {
 
 const db = new Database("shells");
 try {
-  db.put("conch", "spiral"); // on stable storage when it returns
+  db.put("conch", "spiral"); // durable when the call returns
   db.put("cockle", "ribbed");
   console.log(`conch: ${db.get("conch")}`);
   console.log(`whelk: ${db.get("whelk")}`);

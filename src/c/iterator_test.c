@@ -7,7 +7,8 @@ static void Append(char* text, const char* bytes, size_t size) {
   strcat(text, " ");
 }
 
-// Scans in both directions, and checks the results against `forwards` and `backwards`.
+// Checks that a forward scan returns the keys in `forwards`, and that a reverse scan returns the
+// values in `backwards`.
 static void ExpectKeys(const beachdb_t* db, const beachdb_iterator_options_t* options,
                        const char* forwards, const char* backwards) {
   char seen[100] = "";

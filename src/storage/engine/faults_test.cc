@@ -494,6 +494,8 @@ TEST_F(FaultsTest, AGetFindsItsKeyHoweverManyRunsLevel0Has) {
   EXPECT_TRUE(db.Close().ok());
 }
 
+// Simulates a crash of the process at its n-th change to the disk, for every n. All earlier changes
+// survive in the page cache, and the database must recover without help.
 TEST_F(FaultsTest, DeathAtAnyChangeOfTheDiskLosesNothingAcknowledged) {
   std::uint64_t changes_max = 0;
   for (std::uint64_t n = 0;; ++n) {
