@@ -24,6 +24,7 @@ option(BEACHDB_LTO "Optimise across translation units" OFF)
 option(BEACHDB_LIBFUZZER "Build fuzz/*_fuzz.cc as libFuzzer targets (clang only)" OFF)
 option(BEACHDB_TIDY "Run clang-tidy over everything that is not a test" OFF)
 option(BEACHDB_QUICK "Compile all for one run of the tests, in the least time" OFF)
+option(BEACHDB_PRECOMPILE "Precompile the system headers that nearly all files include" OFF)
 # The library is the layer c and what that stands on. The others, and the packages that they need,
 # are for programs, benchmarks and tests.
 set(BEACHDB_LIBRARY_ALONE ON)

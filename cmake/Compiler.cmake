@@ -37,6 +37,8 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 11)
     set_property(SOURCE "${PROJECT_SOURCE_DIR}/src/common/base/crc32c.cc" APPEND PROPERTY
                  COMPILE_OPTIONS -mneeded)
+    set_property(SOURCE "${PROJECT_SOURCE_DIR}/src/common/base/crc32c.cc" PROPERTY
+                 SKIP_PRECOMPILE_HEADERS ON)
   endif()
 endif()
 
@@ -165,16 +167,45 @@ function(beachdb_compile_together target)
   endif()
 endfunction()
 
-# Taken as one, a file may live on the #include lines of another. Where no other build of `make
-# check` would notice, `make lint` parses each file of the target by itself.
-function(beachdb_parse_alone target)
+# Builds that compile every file by itself can share the system headers that nearly all files get.
+set(BEACHDB_PARSE_OPTIONS -w -fdelayed-template-parsing)
+if(BEACHDB_PRECOMPILE)
+  file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/common_headers.cc" CONTENT "")
+  add_library(beachdb_common_headers OBJECT EXCLUDE_FROM_ALL
+              "${PROJECT_BINARY_DIR}/common_headers.cc")
+  target_precompile_headers(beachdb_common_headers PRIVATE <algorithm> <functional> <memory>
+                            <optional> <string> <vector> <fmt/format.h>)
   if(BEACHDB_TIDY)
-    get_target_property(sources ${target} SOURCES)
-    add_library(${target}_alone OBJECT EXCLUDE_FROM_ALL ${sources})
-    set_target_properties(${target}_alone PROPERTIES
-      INCLUDE_DIRECTORIES $<TARGET_PROPERTY:${target},INCLUDE_DIRECTORIES>
-      COMPILE_DEFINITIONS $<TARGET_PROPERTY:${target},COMPILE_DEFINITIONS>
-      COMPILE_OPTIONS "-w;-fsyntax-only;-fdelayed-template-parsing")
-    set_property(GLOBAL APPEND PROPERTY BEACHDB_LINTED ${target}_alone)
+    target_compile_options(beachdb_common_headers PRIVATE ${BEACHDB_PARSE_OPTIONS})
   endif()
+endif()
+function(beachdb_precompile target)
+  if(BEACHDB_PRECOMPILE)
+    target_precompile_headers(${target} REUSE_FROM beachdb_common_headers)
+  endif()
+endfunction()
+
+# In a unity build, a file may depend on the #include lines of another. `make lint` therefore parses
+# each of the given sources and headers of a target by itself.
+function(beachdb_parse_alone target)
+  if(NOT BEACHDB_TIDY OR NOT ARGN)
+    return()
+  endif()
+  set(sources "")
+  foreach(file IN LISTS ARGN)
+    if(file MATCHES "\\.h$")
+      file(RELATIVE_PATH name "${PROJECT_SOURCE_DIR}" "${file}")
+      set(header "${file}")
+      set(file "${PROJECT_BINARY_DIR}/alone/${name}.cc")
+      file(CONFIGURE OUTPUT "${file}" CONTENT "#include \"${header}\"\n")
+    endif()
+    list(APPEND sources "${file}")
+  endforeach()
+  add_library(${target}_alone OBJECT EXCLUDE_FROM_ALL ${sources})
+  set_target_properties(${target}_alone PROPERTIES
+    INCLUDE_DIRECTORIES $<TARGET_PROPERTY:${target},INCLUDE_DIRECTORIES>
+    COMPILE_DEFINITIONS $<TARGET_PROPERTY:${target},COMPILE_DEFINITIONS>)
+  target_compile_options(${target}_alone PRIVATE ${BEACHDB_PARSE_OPTIONS} -fsyntax-only)
+  beachdb_precompile(${target}_alone)
+  set_property(GLOBAL APPEND PROPERTY BEACHDB_LINTED ${target}_alone)
 endfunction()

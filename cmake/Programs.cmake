@@ -42,7 +42,7 @@ if(BEACHDB_BENCH)
     endif()
     beachdb_compile_together(beachdb_bench)
     beachdb_without_pointer_checks(beachdb_bench)
-    beachdb_parse_alone(beachdb_bench)
+    beachdb_parse_alone(beachdb_bench ${bench_sources})
     # The peers' adapters have the same local names.
     file(GLOB stores "${PROJECT_SOURCE_DIR}/bench/*_store.cc")
     set_source_files_properties(${stores} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
@@ -109,6 +109,6 @@ if(BEACHDB_BENCH)
   endif()
 endif()
 
-# Every line that is not a test. CMake adds all_verify_interface_header_sets: every header alone.
+# Every line that is not a test. CMake adds all_verify_interface_header_sets: every public header alone.
 get_property(linted GLOBAL PROPERTY BEACHDB_LINTED)
 add_custom_target(lint DEPENDS ${linted})
