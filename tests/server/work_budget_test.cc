@@ -72,7 +72,7 @@ Cost Try(service::Service& service, const std::string& row) {
     service::Evaluator evaluator(
         service,
         {.session = pipeline.route >= service::Route::kPassword ? &session : nullptr,
-         .turn = pipeline.route == service::Route::kWrite ? &turn : nullptr},
+         .writes = pipeline.route == service::Route::kWrite ? &turn : nullptr},
         service.log.NowMs());
     const bool finished = evaluator.Run(pipeline, evaluator.Plan(pipeline), pipeline.replies);
     cost = finished                         ? Cost::kConstant
