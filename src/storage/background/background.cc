@@ -19,21 +19,10 @@
 namespace beachdb {
 namespace {
 
-constexpr std::uint64_t kRetryPause = 100'000'000;  // nanoseconds between attempts of a failed job
 // So many attempts of a flush are waited for while merges may hold the room that it lacks: about a
 // second. A merge may take much longer, or not begin for want of a thread.
 constexpr std::uint64_t kAttemptsBesideMerges = 10;
 constexpr std::uint64_t kFlushRateGuess = 64u << 20;  // bytes a second, until one has been timed
-constexpr std::uint64_t kSleepSlice = 5'000'000;      // nanoseconds until a sleeper looks for Stop
-
-// What a full disk may be asked for: a table that is written again without what was deleted. Not
-// more than a sixteenth of the database, and nothing where that is no help.
-std::uint64_t ReserveOf(const Version& version, const Options& options) {
-  std::uint64_t bytes = 0;
-  for (const auto& level : version.levels) bytes += SizeOf(level);
-  const std::uint64_t share = bytes / 16;
-  return share < LogFiles::kBytesMin ? 0 : std::min<std::uint64_t>(share, options.table_size);
-}
 
 }  // namespace
 
@@ -45,6 +34,11 @@ Background::Background(EngineContext& context, Executor& executor, LsmTree& tree
       tables_(tables),
       logs_(logs),
       limits_(CompactionLimitsOf(context.options)),
+      reserve_(context, executor, logs,
+               [this] {
+                 health_.RequestRetry();
+                 Kick();
+               }),
       picker_(limits_) {
   context_.read_debt.OnDue([this] { Kick(); });
   context_.expiry.OnDue([this](std::uint64_t now) {
@@ -77,20 +71,14 @@ void Background::PrepareLog(std::shared_ptr<LogWriter> current) {
   executor_.Schedule(Lane::kLog, [this, current = std::move(current)] {
     // Only a preparation: whoever needs the log and does not find it ready makes it, and reports.
     Status prepared = CatchOutOfMemory("the preparation of a log", [&]() -> Status {
-      const RoomGate::Inside inside(room_gate_);
+      const RoomGate::Inside inside = reserve_.EnterJob();
       const auto hold = [this](std::uint64_t bytes) { return context_.reserve.Hold(bytes); };
       if (current != nullptr) RETURN_IF_ERROR(current->PrewriteAhead(hold));
       // The space of a reserve that was given up is for flushes, also for those after a crash.
       return context_.reserve.held() ? logs_->Prepare() : OkStatus();
     });
-    {
-      MutexLock done(mu_);
-      if (!prepared.ok() && preparation_error_.ok()) {
-        SayLater(LogLevel::kWarning, "preparing a log: " + prepared.ToString());
-      }
-      preparation_error_ = std::move(prepared);
-    }
-    Say();
+    health_.RecordLogPreparation(std::move(prepared));
+    health_.EmitMessages();
     MutexLock ended(mu_);
     --log_preparations_;
     progress_.NotifyAll();
@@ -108,7 +96,7 @@ void Background::Announce(Event event, std::uint64_t started_nanos) {
 
 void Background::FlushTask() {
   for (;;) {
-    static_cast<void>(Survive([&] { return FlushAll(); }));
+    static_cast<void>(health_.Survive([&] { return FlushAll(); }));
     context_.events.TellSoon();
     MutexLock lock(mu_);
     // Looked at again under the lock: a switch that came just now was told a flush is running.
@@ -127,7 +115,7 @@ Status Background::FlushAll() {
     {
       MutexLock lock(mu_);
       ++flushes_begun_;
-      retry_now_.store(false);
+      health_.ResetRetryRequest();
       alone = merges_wait_ && compactions_running_ == 0;
     }
     const Status outcome = FlushOldestAnyhow(run);
@@ -137,24 +125,18 @@ Status Background::FlushAll() {
       ++flushes_ended_;
       flushed_ = tree_.flushed();
       merges_wait_ = !alone && !outcome.ok() && outcome.error().code() == Code::kNoSpace;
-      Conclude("flush", outcome, flush_error_);
+      health_.RecordOutcomeLocked(mu_, Job::kFlush, outcome);
       ScheduleCompactionsLocked();
       progress_.NotifyAll();
     }
-    Say();
+    health_.EmitMessages();
   }
 }
 
 Status Background::FlushOldestAnyhow(const MemTableRun& run) {
-  const RoomGate::Inside inside(room_gate_);
-  Status flushed = FlushOldest(run);
-  if (!flushed.ok() && flushed.error().code() == Code::kNoSpace && FreeSpares()) {
-    flushed = FlushOldest(run);
-  }
-  if (!flushed.ok() || context_.reserve.held()) return flushed;
-  // The log is worth more to the disk than to the next memtable.
-  if (logs_ != nullptr) logs_->RemoveSpares();
-  context_.reserve.Refill();
+  const RoomGate::Inside inside = reserve_.EnterJob();
+  Status flushed = reserve_.RetryUsingReserve([&] { return FlushOldest(run); });
+  if (flushed.ok()) reserve_.RefillAfterFlush();
   return flushed;
 }
 
@@ -215,7 +197,7 @@ Status Background::FlushOldest(const MemTableRun& run) {
 
 Status Background::NotInstalled(const Error& error, const std::vector<std::uint64_t>& made) {
   if (MayBeInstalled(error)) {
-    Poison(error);
+    health_.Poison(error);
     return error;
   }
   for (const std::uint64_t number : made) {
@@ -244,8 +226,7 @@ void Background::NoteShape() {
   level0_runs_.store(static_cast<int>(version->levels[0].size()), std::memory_order_relaxed);
   const LevelShape shape = ShapeOf(*version, limits_);
   debt_bytes_.store(shape.debt_bytes, std::memory_order_relaxed);
-  context_.reserve.SetLeast(ReserveOf(*version, context_.options));
-  if (!context_.reserve.held()) context_.reserve.Refill();
+  reserve_.Resize(*version);
   const Compression base = CompressionAt(shape.base_level, *version, context_.options);
   context_.read_debt.SetPrices(
       PricesOfMerges(*version, shape.base_level, limits_, base != Compression::kNone));
@@ -314,12 +295,12 @@ Status Background::AwaitFlushWork(RetryPolicy retry, Condition reached) {
   ScheduleFlushLocked();
   const std::uint64_t last_attempt = flushes_begun_;
   while (!reached()) {
-    RETURN_IF_ERROR(poison_);
+    RETURN_IF_ERROR(health_.CheckWritableLocked(mu_));
     const std::uint64_t enough = last_attempt + (merges_wait_ ? kAttemptsBesideMerges : 0);
     if (retry == RetryPolicy::kLastAttempt || flushes_ended_ > enough) {
-      RETURN_IF_ERROR(flush_error_);
+      RETURN_IF_ERROR(health_.OutcomeLocked(mu_, Job::kFlush));
     } else if (!merges_wait_ || compactions_running_ == 0) {
-      retry_now_.store(true);
+      health_.RequestRetry();
     }
     if (stop_.load()) return Error(Code::kShutDown, "the database is closing");
     executor_.Wait(mu_, progress_);
@@ -337,109 +318,13 @@ Status Background::AwaitFlushed(std::uint64_t count, RetryPolicy retry) {
 
 Status Background::AwaitProgress() {
   MutexLock lock(mu_);
-  RETURN_IF_ERROR(poison_);
-  RETURN_IF_ERROR(flush_error_);
-  RETURN_IF_ERROR(compaction_error_);
+  RETURN_IF_ERROR(health_.CheckWritableLocked(mu_));
+  RETURN_IF_ERROR(health_.OutcomeLocked(mu_, Job::kFlush));
+  RETURN_IF_ERROR(health_.OutcomeLocked(mu_, Job::kCompaction));
   ScheduleFlushLocked();
   ScheduleCompactionsLocked();
   if (compactions_running_ > 0 || flush_scheduled_) executor_.Wait(mu_, progress_);
   return OkStatus();
-}
-
-bool Background::FreeSpares() {
-  const bool held = context_.reserve.held();
-  if (logs_ != nullptr) logs_->RemoveSpares();
-  const bool freed = context_.reserve.GiveUp();
-  if (held && freed) {
-    context_.logger.Warning("the disk is full: writes that do not delete wait for space");
-  }
-  return held || freed;
-}
-
-void Background::GiveUpReserve() {
-  FreeSpares();
-  retry_now_.store(true);
-  Kick();
-}
-
-void Background::Poison(const Error& cause) {
-  {
-    MutexLock lock(mu_);
-    PoisonLocked(cause);
-  }
-  Say();
-}
-
-void Background::PoisonLocked(const Error& cause) {
-  if (!poison_.ok()) return;
-  poison_ =
-      Error(Code::kShutDown, "read-only after a failure that leaves the disk's content unknown (" +
-                                 cause.message() + "): reopen the database to recover");
-  context_.events.Note(EventKind::kReadOnly, poison_.error().message());
-  poisoned_.store(true, std::memory_order_release);
-  SayLater(LogLevel::kError, poison_.error().message());
-  progress_.NotifyAll();
-}
-
-void Background::SayLater(LogLevel level, std::string line) {
-  unsaid_.emplace_back(level, std::move(line));
-}
-
-void Background::Say() {
-  std::vector<std::pair<LogLevel, std::string>> lines;
-  {
-    MutexLock lock(mu_);
-    lines.swap(unsaid_);
-  }
-  for (const auto& [level, line] : lines) context_.logger.Log(level, line);
-  context_.events.TellSoon();
-}
-
-Error Background::OutOfMemory() {
-  return {Code::kIoError, "memory ran out in the middle of a write, a flush or a compaction"};
-}
-
-Status Background::health() const {
-  if (!poisoned()) return OkStatus();
-  MutexLock lock(mu_);
-  return poison_;
-}
-
-Status Background::error() const {
-  MutexLock lock(mu_);
-  if (!poison_.ok()) return poison_;
-  if (!flush_error_.ok()) return flush_error_;
-  return !compaction_error_.ok() ? compaction_error_ : sweep_error_;
-}
-
-void Background::Conclude(std::string_view what, const Status& outcome, Status& latest) {
-  const bool news = outcome.ok() != latest.ok();
-  latest = outcome;
-  if (outcome.ok()) {
-    if (!news) return;
-    SayLater(LogLevel::kInfo, std::string(what) + " works again");
-    context_.events.Note(EventKind::kRepair, what);
-    return;
-  }
-  if (stop_.load()) return;
-  if (news) {
-    SayLater(LogLevel::kWarning,
-             std::string(what) + " failed and will be tried again: " + outcome.error().ToString());
-    context_.events.Note(EventKind::kFailure,
-                         std::string(what) + ": " + outcome.error().ToString());
-  }
-  progress_.NotifyAll();
-  mu_.Unlock();
-  Say();
-  PauseBeforeRetry();
-  mu_.Lock();
-}
-
-void Background::PauseBeforeRetry() {
-  const std::uint64_t until = context_.clock.MonotonicNanos() + kRetryPause;
-  while (!stop_.load() && !retry_now_.load() && context_.clock.MonotonicNanos() < until) {
-    context_.clock.SleepNanos(kSleepSlice);
-  }
 }
 
 void Background::Stop() {
@@ -452,7 +337,7 @@ void Background::Stop() {
       executor_.Wait(mu_, progress_);
     }
   }
-  Say();  // what the end of the last task had to say
+  health_.EmitMessages();  // what the end of the last task had to say
 }
 
 }  // namespace beachdb

@@ -1,14 +1,7 @@
 // The work behind the writers: flushes on one thread, compactions on others, and what happens when
 // they fail.
 //
-// States of the background's health, and the function of each transition:
-//
-//   healthy    -> retrying   Conclude: no space, or an I/O error of a job; it runs again after
-//                            a pause, reads and (while memory lasts) writes go on
-//   retrying   -> healthy    the job succeeds
-//   any        -> read-only  Poison: a sync of the log or the manifest failed, so what is on disk
-//                            is unknown until recovery reads it; reads go on, writes return the
-//                            cause, no job runs any more
+// HealthTracker records failures, and ReserveManager handles a full disk.
 //
 // Invariants:
 //   1. A memtable is flushed only when every write in it is visible: what was reported failed is
@@ -34,11 +27,11 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
+#include "background/health_tracker.h"
 #include "background/range_deleted_tables.h"
-#include "background/room_gate.h"
+#include "background/reserve_manager.h"
 #include "background/space_survey.h"
 #include "background/write_stall.h"
 #include "base/mutex.h"
@@ -96,36 +89,12 @@ class Background {
   // REQUIRES: no memtable holds anything, and none is flushed meanwhile.
   Status InstallTables(const std::vector<FileMetadata>& tables, Seqno last_seqno);
 
-  // The disk is full, and whoever calls needs a little of it: the reserve, and the logs that are
-  // kept for later, go. Writes that do not delete wait until there is room for the reserve again.
-  void GiveUpReserve();
-  // Runs `step` with all the room that the database can spare: no job holds any meanwhile.
-  template <typename Step>
-  auto WithLastRoom(Step step) {
-    const RoomGate::Closed closed(room_gate_);
-    GiveUpReserve();
-    return step();
-  }
-
-  // The database is read-only from now on.
-  void Poison(const Error& cause);
-  // Runs a step of a job or of a write. Where memory runs out in it nobody knows how much of it is
-  // done, and others may wait for its end: it ends as an error, and the database is read-only.
-  template <typename Step>
-  Status Survive(Step step) noexcept {
-    try {
-      return step();
-    } catch (const std::bad_alloc&) {
-      Error error = OutOfMemory();
-      Poison(error);
-      return error;
-    }
-  }
-  // Ok, or what every write must return.
-  Status health() const;
-  bool poisoned() const { return poisoned_.load(std::memory_order_acquire); }
-  // The latest failure that is being retried, or the poison; ok: none.
-  Status error() const;
+  HealthTracker& health() { return health_; }
+  ReserveManager& reserve() { return reserve_; }
+  // Returns true if the database is read-only.
+  bool poisoned() const { return health_.poisoned(); }
+  // Returns the error that made the database read-only or that a job is retrying, or OK.
+  Status error() const { return health_.LatestError(); }
 
   // How much writers must be slowed down, `memtables` being those that wait and the fill of the
   // active one.
@@ -135,34 +104,29 @@ class Background {
   void Stop();
 
  private:
+  using Job = HealthTracker::Job;
+
   // Flushes until nothing waits, with the pauses of retries, on the flush thread.
   void FlushTask();
   Status FlushAll();
   Status FlushOldest(const MemTableRun& run);
   // FlushOldest, which on a full disk gets the room of the reserve.
   Status FlushOldestAnyhow(const MemTableRun& run);
-  // Removes the reserve and the spare logs. False: they were gone already.
-  bool FreeSpares();
   template <typename Condition>
   Status AwaitFlushWork(RetryPolicy retry, Condition reached);
   void ScheduleFlushLocked() REQUIRES(mu_);
   void ScheduleCompactionsLocked() REQUIRES(mu_);
   // One compaction that was picked and marked busy, with its retry pause, on a compaction thread.
   void CompactTask(const CompactionPlan& plan);
-  // Survive for the steps that end a task, which hold the lock.
+  // Runs a step that needs mu_, and makes the database read-only if it runs out of memory.
   template <typename Step>
   void SurviveLocked(Step step) REQUIRES(mu_) {
     try {
       step();
     } catch (const std::bad_alloc&) {
-      PoisonLocked(OutOfMemory());
+      health_.PoisonOutOfMemoryLocked(mu_);
     }
   }
-  void PoisonLocked(const Error& cause) REQUIRES(mu_);
-  void SayLater(LogLevel level, std::string line) REQUIRES(mu_);
-  // Gives what was noted to the log and to the event listener, while Stop still waits for the task.
-  void Say() EXCLUDES(mu_);
-  static Error OutOfMemory();
   Status RunPlan(const CompactionPlan& plan);
   Status RunMerge(const CompactionPlan& plan);
   Status MoveFiles(const CompactionPlan& plan);
@@ -222,9 +186,6 @@ class Background {
                                                  const std::set<std::uint64_t>& busy) REQUIRES(mu_);
   void NoteFailedLocked(const CompactionPlan& plan, const Error& error) REQUIRES(mu_);
 
-  // Records in `latest` what came of a job; says a failure in the log, and waits before the retry.
-  void Conclude(std::string_view what, const Status& outcome, Status& latest) REQUIRES(mu_);
-  void PauseBeforeRetry();
   // Opens the new tables whose blocks are to be in the cache from the start, and puts them there.
   std::vector<TableRef> WarmUp(JobResult& job);
   void Announce(Event event, std::uint64_t started_nanos);
@@ -243,11 +204,8 @@ class Background {
   TableCache& tables_;
   LogFiles* const logs_;
   const CompactionLimits limits_;
-  RoomGate room_gate_{executor_};
 
   SharedAtomic<bool> stop_{false};
-  SharedAtomic<bool> poisoned_{false};
-  SharedAtomic<bool> retry_now_{false};  // somebody waits for a new attempt
   std::atomic<std::uint64_t> next_job_{1};
   std::uint64_t gets_at_flush_ = 0;                     // of the flush lane
   std::uint64_t lookups_at_flush_ = 0;                  // the same
@@ -263,8 +221,10 @@ class Background {
   std::atomic<int> level0_merge_runs_{0};
   std::atomic<std::uint64_t> compact_rate_{0};  // bytes a second that leave their level, smoothed
 
-  mutable Mutex mu_;
+  Mutex mu_;
   CondVar progress_;
+  HealthTracker health_{context_, mu_, progress_, stop_};
+  ReserveManager reserve_;
   CompactionPicker picker_ GUARDED_BY(mu_);
   std::set<std::uint64_t> busy_ GUARDED_BY(mu_);
   std::vector<Reach> writing_ GUARDED_BY(mu_);       // of running compactions
@@ -318,13 +278,7 @@ class Background {
   std::uint64_t flushes_begun_ GUARDED_BY(mu_) = 0;  // attempts, numbered from 1
   std::uint64_t flushes_ended_ GUARDED_BY(mu_) = 0;
   std::uint64_t flushed_ GUARDED_BY(mu_) = 0;  // memtables whose flush is over, its event noted
-  Status flush_error_ GUARDED_BY(mu_);         // of the latest attempt
-  Status compaction_error_ GUARDED_BY(mu_);    // of the latest attempt
-  Status sweep_error_ GUARDED_BY(mu_);         // of the latest attempt
-  Status poison_ GUARDED_BY(mu_);
   int log_preparations_ GUARDED_BY(mu_) = 0;
-  Status preparation_error_ GUARDED_BY(mu_);  // of the latest one
-  std::vector<std::pair<LogLevel, std::string>> unsaid_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb

@@ -42,7 +42,7 @@ void Background::ScheduleCompactionsLocked() {
     std::optional<CompactionPlan> plan = PickLocked();
     if (!plan && compactions_running_ == 0 && refused_.empty()) {
       // What once failed has been done by somebody else, or is not wanted any more.
-      Conclude("compaction", OkStatus(), compaction_error_);
+      health_.RecordOutcomeLocked(mu_, Job::kCompaction, OkStatus());
       if (context_.idle.is_idle()) ScheduleFetchLocked();
     }
     if (!plan || IsAwaitedLocked(*plan)) return;
@@ -59,7 +59,8 @@ std::optional<CompactionPlan> Background::PickLocked() {
   std::optional<CompactionPlan> plan = picker_.Pick(
       *version, busy, context_.snapshots.OldestReadable(), context_.read_debt.Asks(), now_.load());
   // On a full disk, a plan that needs more space would fail again and again before these.
-  const bool lacks_space = !compaction_error_.ok() || !context_.reserve.held();
+  const bool lacks_space =
+      !health_.OutcomeLocked(mu_, Job::kCompaction).ok() || !context_.reserve.held();
   if (!plan || (lacks_space && plan->work == PlanWork::kMerge)) {
     if (std::optional<CompactionPlan> sparse = PickSparseLocked(*version, busy)) return sparse;
   }
@@ -112,16 +113,16 @@ Background::Reach Background::ReachOf(const CompactionPlan& plan) {
 // ---- running ------------------------------------------------------------------------------------
 
 void Background::CompactTask(const CompactionPlan& plan) {
-  const Status outcome = Survive([&] { return RunPlan(plan); });
+  const Status outcome = health_.Survive([&] { return RunPlan(plan); });
   {
     MutexLock lock(mu_);
     VacateLocked(plan);
     SurviveLocked([&]() REQUIRES(mu_) {
       if (!outcome.ok()) NoteFailedLocked(plan, outcome.error());
-      Conclude("compaction", outcome, compaction_error_);
+      health_.RecordOutcomeLocked(mu_, Job::kCompaction, outcome);
     });
   }
-  Say();
+  health_.EmitMessages();
   MutexLock lock(mu_);
   --compactions_running_;
   SurviveLocked([&]() REQUIRES(mu_) { ScheduleCompactionsLocked(); });
@@ -129,17 +130,13 @@ void Background::CompactTask(const CompactionPlan& plan) {
 }
 
 Status Background::RunPlan(const CompactionPlan& plan) {
-  const RoomGate::Inside inside(room_gate_);
+  const RoomGate::Inside inside = reserve_.EnterJob();
   const std::uint64_t started = context_.clock.MonotonicNanos();
   switch (plan.work) {
     case PlanWork::kMerge: {
-      Status merged = RunMerge(plan);
+      const auto merge = [&] { return RunMerge(plan); };
       // A rewrite that frees space may use the reserve.
-      if (plan.drop_obsolete && !merged.ok() && merged.error().code() == Code::kNoSpace &&
-          FreeSpares()) {
-        merged = RunMerge(plan);
-      }
-      RETURN_IF_ERROR(merged);
+      RETURN_IF_ERROR(plan.drop_obsolete ? reserve_.RetryUsingReserve(merge) : merge());
       break;
     }
     case PlanWork::kMove:
@@ -312,7 +309,7 @@ Status Background::CompactRange(const std::string_view* from, const std::string_
     for (;;) {
       ASSIGN_OR_RETURN(const auto plan, AwaitStep({level, begin, to, newest, now}));
       if (!plan) break;
-      const Status outcome = Survive([&] { return RunPlan(*plan); });
+      const Status outcome = health_.Survive([&] { return RunPlan(*plan); });
       {
         MutexLock lock(mu_);
         VacateLocked(*plan);
@@ -344,7 +341,7 @@ Result<std::optional<CompactionPlan>> Background::AwaitStep(const RangeToCompact
 Result<std::optional<CompactionPlan>> Background::AwaitStepLocked(const RangeToCompact& range,
                                                                   Reach& awaited) {
   for (;;) {
-    RETURN_IF_ERROR(poison_);
+    RETURN_IF_ERROR(health_.CheckWritableLocked(mu_));
     if (stop_.load()) return Error(Code::kShutDown, "the database is closing");
     RangeStep step =
         picker_.PickRange(*tree_.version(), range, busy_, context_.snapshots.OldestReadable());

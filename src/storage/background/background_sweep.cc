@@ -11,12 +11,11 @@
 namespace beachdb {
 
 void Background::SweepTask() {
-  const Status outcome = Survive([&] { return Sweep(); });
+  const Status outcome = health_.Survive([&] { return Sweep(); });
   EventLog& events = context_.events;  // as in CompactTask
   {
     MutexLock lock(mu_);
-    SurviveLocked(
-        [&]() REQUIRES(mu_) { Conclude("the removal of deleted tables", outcome, sweep_error_); });
+    SurviveLocked([&]() REQUIRES(mu_) { health_.RecordOutcomeLocked(mu_, Job::kSweep, outcome); });
     if (!outcome.ok()) sweep_due_ = true;
     sweeping_ = false;
     --compactions_running_;

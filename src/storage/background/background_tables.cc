@@ -48,7 +48,7 @@ Status Background::InstallTables(const std::vector<FileMetadata>& tables, Seqno 
     --installing_;
     progress_.NotifyAll();
   }
-  if (!installed.ok() && MayBeInstalled(installed.error())) Poison(installed.error());
+  if (!installed.ok() && MayBeInstalled(installed.error())) health_.Poison(installed.error());
   Kick();
   if (!installed.ok()) return installed;
   CrashPoint("ingest_after_publish");  // FAILPOINT: ingest_after_publish

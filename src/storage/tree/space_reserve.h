@@ -10,7 +10,7 @@
 //
 // The size of the file is the largest of three amounts: the tables that all unflushed memtables
 // will become, the active log (write_path.h), and a share of a large database (ReserveOf in
-// background.cc). A database that has hardly been written to has no reserve.
+// reserve_manager.cc). A database that has hardly been written to has no reserve.
 //
 // Thread safety: all of it. Lifetime: the file stays when the database is closed.
 // Errors: those of the file system; kNoSpace leaves everything as it was.

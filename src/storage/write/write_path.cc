@@ -68,6 +68,7 @@ WritePath::WritePath(EngineContext& context, Executor& executor, LsmTree& tree,
       memtable_bytes_(MemTableBytes(context.options)),
       tree_(tree),
       background_(background),
+      health_(background.health()),
       logs_(logs),
       recovered_runs_(recovered.unflushed.size()),
       queue_(executor),
@@ -147,11 +148,11 @@ Status WritePath::Ingest(std::vector<FileMetadata> tables) {
 
 bool WritePath::CommitGroup(WaitFor wait) {
   Group group = Collect(wait);
-  Status outcome = background_.Survive([&] { return Store(group); });
+  Status outcome = health_.Survive([&] { return Store(group); });
   if (group.sync && outcome.ok()) {
-    outcome = background_.Survive([&] { return SyncLogs(); });
+    outcome = health_.Survive([&] { return SyncLogs(); });
     // Its seqnos are in the log and in the memtable: only recovery can say what became of them.
-    if (!outcome.ok()) background_.Poison(outcome.error());
+    if (!outcome.ok()) health_.Poison(outcome.error());
   }
   const bool noted = std::exchange(events_noted_, false);
   Publish(group, std::move(outcome));
@@ -162,7 +163,7 @@ Status WritePath::Store(Group& group) {
   Status room = MakeRoom(group, RoomFor::kAll);
   if (!room.ok() && room.error().code() == Code::kNoSpace && RefuseAllButDeletions(group, room)) {
     RARE_BRANCH("deletion_on_full_disk");
-    background_.GiveUpReserve();
+    background_.reserve().Release();
     room = MakeRoom(group, RoomFor::kDeletions);
   }
   if (!room.ok()) [[unlikely]]
@@ -198,17 +199,17 @@ Status WritePath::CheckLogName() {
 }
 
 Status WritePath::ExplainFailure(Status failure) {
-  if (failure.error().code() != Code::kIoError || background_.poisoned()) return failure;
+  if (failure.error().code() != Code::kIoError || health_.poisoned()) return failure;
   const std::string path = JoinPath(context_.directory, kIdentityName);
   const Result<bool> exists = context_.fs.Exists(path);
   return exists.ok() && !*exists ? StopAfterRemoval(path) : failure;
 }
 
 Status WritePath::StopAfterRemoval(const std::string& path) {
-  background_.Poison(
+  health_.Poison(
       Error(Code::kIoError, path + " was removed or replaced while the database was open, so new "
                                    "writes would not survive a restart"));
-  return background_.health();
+  return health_.CheckWritable();
 }
 
 void WritePath::UpdateEmptyRanges(const Group& group) {
@@ -238,7 +239,7 @@ WritePath::Group WritePath::Collect(WaitFor wait) {
     if (writer->kind != WriterKind::kBatch) continue;
     if (writer->applied_index != 0 || HasGuards(writer->batch) || guards.has_value()) [[unlikely]] {
       if (!writer->result.ok()) continue;  // by RefuseLaterIndexes
-      writer->result = background_.Survive([&] { return Admit(*writer, group, guards); });
+      writer->result = health_.Survive([&] { return Admit(*writer, group, guards); });
       if (!writer->result.ok()) {
         writer->count = 0;
         RefuseLaterIndexes(*writer);
@@ -258,16 +259,16 @@ WritePath::Group WritePath::Collect(WaitFor wait) {
 void WritePath::InstallAllTables(const Group& group) {
   for (Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
     if (writer->kind != WriterKind::kIngest) continue;
-    writer->result = background_.Survive([&] { return InstallTables(*writer->tables); });
+    writer->result = health_.Survive([&] { return InstallTables(*writer->tables); });
   }
 }
 
 Status WritePath::InstallTables(std::vector<FileMetadata>& tables) {
-  RETURN_IF_ERROR(background_.health());
+  RETURN_IF_ERROR(health_.CheckWritable());
   RETURN_IF_ERROR(AwaitRecovered(Background::RetryPolicy::kLastAttempt));
   if (NeedsFlush()) RETURN_IF_ERROR(SwitchMemTable());
   RETURN_IF_ERROR(background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt));
-  RETURN_IF_ERROR(background_.health());
+  RETURN_IF_ERROR(health_.CheckWritable());
   Seqno seqno = last_seqno_;
   if (seqno + tables.size() > kMaxSeqno) {
     return Error(Code::kNotSupported, "the database has used up its sequence numbers");
@@ -289,7 +290,7 @@ Status WritePath::InstallTables(std::vector<FileMetadata>& tables) {
 Status WritePath::Admit(const Writer& writer, const Group& group,
                         std::optional<GuardCheck>& guards) {
   // After a failed sync the memtable holds a group that is not visible: no answer rests on it.
-  RETURN_IF_ERROR(background_.health());
+  RETURN_IF_ERROR(health_.CheckWritable());
   if (writer.applied_index != 0 && writer.applied_index <= group.applied_index) {
     return Error(Code::kInvalidArgument, "applied index " + std::to_string(writer.applied_index) +
                                              " is not above the last one, " +
@@ -415,7 +416,7 @@ Status WritePath::SyncLogs() {
 
 void WritePath::Publish(const Group& group, Status outcome) {
   // A group behind one that failed may not become visible over the gap.
-  if (outcome.ok()) outcome = background_.health();
+  if (outcome.ok()) outcome = health_.CheckWritable();
   if (outcome.ok() && group.batches > 0) {
     if (group.sync) durable_seqno_.store(group.last_seqno, std::memory_order_relaxed);
     applied_index_.store(group.applied_index, std::memory_order_release);
@@ -428,7 +429,7 @@ void WritePath::Publish(const Group& group, Status outcome) {
     counters.commit_groups.fetch_add(1, std::memory_order_relaxed);
     if (!context_.reserve.held()) [[unlikely]] {
       // The next write tries again.
-      static_cast<void>(background_.Survive([&] { return FlushDeletions(); }));
+      static_cast<void>(health_.Survive([&] { return FlushDeletions(); }));
     }
   }
   if (!outcome.ok()) {

@@ -19,7 +19,7 @@
 //   2. A group becomes visible only when it is as durable as its most demanding member asked, and
 //      everything before it is visible.
 //   3. After a failed sync, or a step that memory ran out in, nothing becomes visible or
-//      acknowledged any more (Background::Poison).
+//      acknowledged any more (HealthTracker::Poison).
 //   4. After a failed append the log's end is unknown: records of the failed group may come back,
 //      under seqnos that go to the next one. So before anything else is written, ingested or called
 //      flushed, the log is made obsolete: its memtable is sealed, even an empty one, and flushed
@@ -46,6 +46,7 @@
 #include <vector>
 
 #include "background/background.h"
+#include "background/health_tracker.h"
 #include "background/recovery.h"
 #include "base/shared_atomic.h"
 #include "beachdb/result.h"
@@ -87,7 +88,7 @@ class WritePath {
   // the levels hold; they come first of all in their group.
   Status Ingest(std::vector<FileMetadata> tables);
 
-  bool poisoned() const { return background_.poisoned(); }
+  bool poisoned() const { return health_.poisoned(); }
   std::uint64_t applied_index() const { return applied_index_.load(std::memory_order_acquire); }
 
  private:
@@ -171,6 +172,7 @@ class WritePath {
   const std::size_t memtable_bytes_;  // at which one is full
   LsmTree& tree_;
   Background& background_;
+  HealthTracker& health_;
   LogFiles* const logs_;
   const std::uint64_t recovered_runs_;  // memtables that recovery left to be flushed
   WriteQueue queue_;

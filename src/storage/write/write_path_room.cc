@@ -39,7 +39,7 @@ constexpr double kPaceMax = 2e7;  // nanoseconds a group is held up at most
 Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
   const auto retry = whom == RoomFor::kAll ? Background::RetryPolicy::kLastAttempt
                                            : Background::RetryPolicy::kNewAttempt;
-  RETURN_IF_ERROR(background_.health());
+  RETURN_IF_ERROR(health_.CheckWritable());
   if (group.flush && NeedsFlush()) RETURN_IF_ERROR(SwitchMemTable(retry));
   if (pending_.load(std::memory_order_relaxed) != 0) [[unlikely]]
     RETURN_IF_ERROR(RunPendingSteps(group, whom, retry));
@@ -105,7 +105,7 @@ Status WritePath::RunPendingSteps(const Group& group, RoomFor whom, Background::
 Status WritePath::AddMillisecondTtlFeature() {
   if (!context_.reserve.held()) RETURN_IF_ERROR(RegainReserve());
   if (Status added = tree_.AddFeature(kFeatureMillisecondTtl); !added.ok()) {
-    if (added.error().code() == Code::kShutDown) background_.Poison(added.error());
+    if (added.error().code() == Code::kShutDown) health_.Poison(added.error());
     return added;
   }
   if (logs_ != nullptr) logs_->SetFeatures(tree_.manifest_state().features);
@@ -132,13 +132,13 @@ Result<std::unique_ptr<LogWriter>> WritePath::ReservedLog(std::uint64_t least) {
 // that lacks room no deletion would ever reach a table.
 Result<std::unique_ptr<LogWriter>> WritePath::LogForDeletions(std::uint64_t least) {
   for (int attempt = 0; attempt < kFlushAttempts && tree_.waiting() > 0; ++attempt) {
-    background_.WithLastRoom([] {});  // a merge that held the room has ended
+    background_.reserve().WithLastRoom([] {});  // a merge that held the room has ended
     const Status flushed =
         background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt);
     if (!flushed.ok() && flushed.error().code() != Code::kNoSpace) return flushed.error();
   }
   logs_->Expect(0);
-  return background_.WithLastRoom([&] { return logs_->Next(least); });
+  return background_.reserve().WithLastRoom([&] { return logs_->Next(least); });
 }
 
 Status WritePath::GiveLog(const Group& group, RoomFor whom) {
@@ -170,10 +170,10 @@ Result<bool> WritePath::GrowLog(const Group& group, RoomFor whom) {
   // The room of the reserve is first for the table of what the log holds already.
   if (whom == RoomFor::kDeletions && !empty) return false;
   const auto hold = [this](std::uint64_t bytes) { return HoldReserve(bytes); };
-  const Status grown =
-      whom == RoomFor::kAll
-          ? log.Reserve(group.bytes, group.writer_count, hold)
-          : background_.WithLastRoom([&] { return log.Reserve(group.bytes, group.writer_count); });
+  const Status grown = whom == RoomFor::kAll
+                           ? log.Reserve(group.bytes, group.writer_count, hold)
+                           : background_.reserve().WithLastRoom(
+                                 [&] { return log.Reserve(group.bytes, group.writer_count); });
   if (grown.ok()) return true;
   // A flush gives all of the log back.
   if (grown.error().code() == Code::kNoSpace && !empty) return false;
@@ -279,7 +279,7 @@ Status WritePath::SwitchMemTable(Background::RetryPolicy retry) {
     RETURN_IF_ERROR(background_.AwaitWaitingBelow(kWaitingMax, retry));
     NoteStall(context_.clock.MonotonicNanos() - started, "memtables");
   }
-  RETURN_IF_ERROR(background_.health());
+  RETURN_IF_ERROR(health_.CheckWritable());
   if (tree_.active().log != nullptr) logs_->Expect(tree_.active().log->end_offset());
   const std::uint64_t oldest_needed = tree_.manifest_state().log_number;
   std::erase_if(unsynced_, [&](const auto& log) { return log->number() < oldest_needed; });
@@ -304,7 +304,7 @@ void WritePath::FlushWhenIdle() {
   const MemTable& table = *tree_.active().table;
   const bool mostly = table.tombstones() >= std::max(kTombstonesMin, table.entries() / 2 + 1);
   // Fails only if the database is read-only, which the next write is told.
-  static_cast<void>(background_.Survive([&] {
+  static_cast<void>(health_.Survive([&] {
     if (table.empty()) return OkStatus();
     const bool full = table.BytesUsed() >= memtable_bytes_;
     const bool wanted = background_.WantsFlush() ||

@@ -1,0 +1,131 @@
+#include "background/health_tracker.h"
+
+#include <string_view>
+
+namespace beachdb {
+namespace {
+
+constexpr std::uint64_t kRetryPause = 100'000'000;  // nanoseconds between attempts of a failed job
+// A pausing job checks this often, in nanoseconds, whether it should stop or retry at once.
+constexpr std::uint64_t kSleepSlice = 5'000'000;
+
+// Log messages and events use these names, which are indexed by HealthTracker::Job.
+constexpr std::array<std::string_view, 3> kRetriedJobNames = {"flush", "compaction",
+                                                              "the removal of deleted tables"};
+
+}  // namespace
+
+Status HealthTracker::CheckWritable() const {
+  if (!poisoned()) return OkStatus();
+  MutexLock lock(mu_);
+  return poison_;
+}
+
+const Status& HealthTracker::CheckWritableLocked(const Mutex& mu) const {
+  AssertHeld(mu);
+  return poison_;
+}
+
+Status HealthTracker::LatestError() const {
+  MutexLock lock(mu_);
+  if (!poison_.ok()) return poison_;
+  for (const Status& outcome : outcomes_) {
+    if (!outcome.ok()) return outcome;
+  }
+  return OkStatus();
+}
+
+const Status& HealthTracker::OutcomeLocked(const Mutex& mu, Job job) const {
+  AssertHeld(mu);
+  return outcomes_[static_cast<std::size_t>(job)];
+}
+
+void HealthTracker::Poison(const Error& cause) {
+  {
+    MutexLock lock(mu_);
+    PoisonLocked(cause);
+  }
+  EmitMessages();
+}
+
+void HealthTracker::PoisonOutOfMemoryLocked(const Mutex& mu) {
+  AssertHeld(mu);
+  PoisonLocked(OutOfMemory());
+}
+
+void HealthTracker::PoisonLocked(const Error& cause) {
+  if (!poison_.ok()) return;
+  poison_ =
+      Error(Code::kShutDown, "read-only after a failure that leaves the disk's content unknown (" +
+                                 cause.message() + "): reopen the database to recover");
+  context_.events.Note(EventKind::kReadOnly, poison_.error().message());
+  poisoned_.store(true, std::memory_order_release);
+  QueueMessage(LogLevel::kError, poison_.error().message());
+  progress_.NotifyAll();
+}
+
+Error HealthTracker::OutOfMemory() {
+  return {Code::kIoError, "memory ran out in the middle of a write, a flush or a compaction"};
+}
+
+void HealthTracker::RecordOutcomeLocked(Mutex& mu, Job job, const Status& outcome) {
+  if (!StoreOutcomeLocked(mu, job, outcome)) return;
+  mu.Unlock();
+  EmitMessages();
+  PauseBeforeRetry();
+  mu.Lock();
+}
+
+bool HealthTracker::StoreOutcomeLocked(const Mutex& mu, Job job, const Status& outcome) {
+  AssertHeld(mu);
+  const std::string_view name = kRetriedJobNames[static_cast<std::size_t>(job)];
+  Status& latest = outcomes_[static_cast<std::size_t>(job)];
+  const bool changed = outcome.ok() != latest.ok();
+  latest = outcome;
+  if (outcome.ok()) {
+    if (!changed) return false;
+    QueueMessage(LogLevel::kInfo, std::string(name) + " works again");
+    context_.events.Note(EventKind::kRepair, name);
+    return false;
+  }
+  if (stop_.load()) return false;
+  if (changed) {
+    QueueMessage(LogLevel::kWarning, std::string(name) + " failed and will be tried again: " +
+                                         outcome.error().ToString());
+    context_.events.Note(EventKind::kFailure,
+                         std::string(name) + ": " + outcome.error().ToString());
+  }
+  progress_.NotifyAll();
+  return true;
+}
+
+void HealthTracker::PauseBeforeRetry() {
+  const std::uint64_t until = context_.clock.MonotonicNanos() + kRetryPause;
+  while (!stop_.load() && !retry_now_.load() && context_.clock.MonotonicNanos() < until) {
+    context_.clock.SleepNanos(kSleepSlice);
+  }
+}
+
+void HealthTracker::RecordLogPreparation(Status prepared) {
+  MutexLock lock(mu_);
+  if (!prepared.ok() && log_preparation_.ok()) {
+    QueueMessage(LogLevel::kWarning, "preparing a log: " + prepared.ToString());
+  }
+  log_preparation_ = std::move(prepared);
+}
+
+void HealthTracker::QueueMessage(LogLevel level, std::string line) {
+  messages_.emplace_back(level, std::move(line));
+}
+
+void HealthTracker::EmitMessages() {
+  std::vector<std::pair<LogLevel, std::string>> lines;
+  {
+    MutexLock lock(mu_);
+    lines.swap(messages_);
+  }
+  for (const auto& [level, line] : lines) context_.logger.Log(level, line);
+  context_.events.TellSoon();
+}
+
+}  // namespace beachdb

@@ -1,0 +1,121 @@
+// Tracks the errors of background jobs, and the fatal error that makes a database read-only.
+//
+// The database is in one of three states:
+//
+//   healthy    No error is recorded.
+//   retrying   A job failed for lack of space or with an I/O error, and runs again after a pause.
+//              Reads continue, and so do writes while the memtables have space. The database is
+//              healthy again when the job succeeds (RecordOutcomeLocked).
+//   read-only  The state on disk is unknown until recovery reads it, for example because a sync of
+//              the WAL or the manifest failed (Poison). Reads continue, writes return the cause,
+//              and no job starts. Only reopening the database leaves this state.
+//
+// Thread safety: thread-safe. The tracker uses the mutex and the condition variable of Background,
+// so a thread that waits for a job cannot miss its failure. Functions that end in "Locked" take
+// that mutex as an argument, which lets the thread-safety analysis check their callers. Log
+// messages are queued under the mutex and written later by EmitMessages, because the logger may
+// run user code.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <new>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "base/mutex.h"
+#include "base/shared_atomic.h"
+#include "beachdb/options.h"
+#include "beachdb/result.h"
+#include "tree/engine_context.h"
+
+namespace beachdb {
+
+class HealthTracker {
+ public:
+  // These jobs are retried after a failure. If several are failing, LatestError reports the first
+  // in this order.
+  enum class Job : std::uint8_t { kFlush, kCompaction, kSweep };
+
+  // `progress` is notified when a job fails or the database becomes read-only. `stop` becomes true
+  // when the database closes. All arguments must outlive the tracker.
+  HealthTracker(EngineContext& context, Mutex& mu, CondVar& progress,
+                const SharedAtomic<bool>& stop)
+      : context_(context), mu_(mu), progress_(progress), stop_(stop) {}
+
+  // Returns true if the database is read-only. This takes no lock.
+  bool poisoned() const { return poisoned_.load(std::memory_order_acquire); }
+  // Returns OK, or the error that every write must return because the database is read-only.
+  Status CheckWritable() const EXCLUDES(mu_);
+  const Status& CheckWritableLocked(const Mutex& mu) const REQUIRES(mu);
+  // Returns the error that made the database read-only, or else the error of a job that is being
+  // retried, or else OK.
+  Status LatestError() const EXCLUDES(mu_);
+  // Returns the result of the latest attempt of `job`.
+  const Status& OutcomeLocked(const Mutex& mu, Job job) const REQUIRES(mu);
+
+  // Makes the database read-only until it is reopened. Only the first cause is kept.
+  void Poison(const Error& cause) EXCLUDES(mu_);
+  // Runs one step of a job or a write, and returns its status. If the step runs out of memory, it
+  // is unknown how much of it was done, and other threads may be waiting for it. The database then
+  // becomes read-only, and an error is returned.
+  template <typename Step>
+  Status Survive(Step step) noexcept {
+    try {
+      return step();
+    } catch (const std::bad_alloc&) {
+      Error error = OutOfMemory();
+      Poison(error);
+      return error;
+    }
+  }
+  // Makes the database read-only because a step ran out of memory with the mutex held.
+  void PoisonOutOfMemoryLocked(const Mutex& mu) REQUIRES(mu);
+
+  // Records the result of an attempt of `job`, and reports when the job starts or stops failing.
+  // After a failure, this releases the mutex and sleeps until the retry is due, unless the database
+  // is closing.
+  void RecordOutcomeLocked(Mutex& mu, Job job, const Status& outcome) REQUIRES(mu);
+  // Ends all pauses before retries at once, until ResetRetryRequest is called.
+  void RequestRetry() { retry_now_.store(true); }
+  void ResetRetryRequest() { retry_now_.store(false); }
+  // Records the result of preparing a WAL file, and queues a warning for the first of a series of
+  // failures. Such a failure does not affect the health of the database.
+  void RecordLogPreparation(Status prepared) EXCLUDES(mu_);
+
+  // Writes the queued messages to the logger, and starts the delivery of pending events. A task
+  // must call this before it counts as finished, so that Background::Stop waits for the call.
+  void EmitMessages() EXCLUDES(mu_);
+
+ private:
+  static constexpr std::size_t kJobs = 3;
+
+  // Tells the thread-safety analysis that `mu`, which the caller holds, is mu_.
+  void AssertHeld(const Mutex& mu) const REQUIRES(mu) BEACHDB_TSA(assert_capability(mu_)) {
+    CHECK(&mu == &mu_);
+  }
+  static Error OutOfMemory();
+  void PoisonLocked(const Error& cause) REQUIRES(mu_);
+  // Stores and reports the outcome. Returns true if the job must pause before its retry.
+  bool StoreOutcomeLocked(const Mutex& mu, Job job, const Status& outcome) REQUIRES(mu);
+  void QueueMessage(LogLevel level, std::string line) REQUIRES(mu_);
+  void PauseBeforeRetry() EXCLUDES(mu_);
+
+  EngineContext& context_;
+  Mutex& mu_;
+  CondVar& progress_;
+  const SharedAtomic<bool>& stop_;
+
+  SharedAtomic<bool> poisoned_{false};
+  SharedAtomic<bool> retry_now_{false};  // true if a caller is waiting for a new attempt
+  Status poison_ GUARDED_BY(mu_);        // OK unless the database is read-only
+  std::array<Status, kJobs> outcomes_ GUARDED_BY(mu_);  // the latest result of each Job
+  Status log_preparation_ GUARDED_BY(mu_);              // the result of the latest preparation
+  std::vector<std::pair<LogLevel, std::string>> messages_ GUARDED_BY(mu_);  // not yet logged
+};
+
+}  // namespace beachdb

@@ -1,0 +1,50 @@
+#include "background/reserve_manager.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "beachdb/options.h"
+
+namespace beachdb {
+namespace {
+
+// Returns the minimum size of the reserve. To free space on a full disk, a compaction must be able
+// to rewrite one table without its deleted data. The result is at most a sixteenth of the database,
+// and 0 if that is too little to help.
+std::uint64_t ReserveOf(const Version& version, const Options& options) {
+  std::uint64_t bytes = 0;
+  for (const auto& level : version.levels) bytes += SizeOf(level);
+  const std::uint64_t share = bytes / 16;
+  return share < LogFiles::kBytesMin ? 0 : std::min<std::uint64_t>(share, options.table_size);
+}
+
+}  // namespace
+
+void ReserveManager::Release() {
+  FreeSpares();
+  retry_jobs_();
+}
+
+void ReserveManager::Resize(const Version& version) {
+  context_.reserve.SetLeast(ReserveOf(version, context_.options));
+  if (!context_.reserve.held()) context_.reserve.Refill();
+}
+
+void ReserveManager::RefillAfterFlush() {
+  if (context_.reserve.held()) return;
+  // On a full disk, free space is more useful than a spare WAL file for the next memtable.
+  if (logs_ != nullptr) logs_->RemoveSpares();
+  context_.reserve.Refill();
+}
+
+bool ReserveManager::FreeSpares() {
+  const bool held = context_.reserve.held();
+  if (logs_ != nullptr) logs_->RemoveSpares();
+  const bool freed = context_.reserve.GiveUp();
+  if (held && freed) {
+    context_.logger.Warning("the disk is full: writes that do not delete wait for space");
+  }
+  return held || freed;
+}
+
+}  // namespace beachdb
