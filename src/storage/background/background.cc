@@ -21,7 +21,7 @@ namespace {
 
 // So many attempts of a flush are waited for while merges may hold the room that it lacks: about a
 // second. A merge may take much longer, or not begin for want of a thread.
-constexpr std::uint64_t kAttemptsBesideMerges = 10;
+constexpr std::uint64_t kAttemptsDuringCompaction = 10;
 constexpr std::uint64_t kFlushRateGuess = 64u << 20;  // bytes a second, until one has been timed
 
 }  // namespace
@@ -71,7 +71,7 @@ void Background::PrepareLog(std::shared_ptr<LogWriter> current) {
   executor_.Schedule(Lane::kLog, [this, current = std::move(current)] {
     // Only a preparation: whoever needs the log and does not find it ready makes it, and reports.
     Status prepared = CatchOutOfMemory("the preparation of a log", [&]() -> Status {
-      const RoomGate::Inside inside = reserve_.EnterJob();
+      const SpaceGate::Inside inside = reserve_.EnterJob();
       const auto hold = [this](std::uint64_t bytes) { return context_.reserve.Hold(bytes); };
       if (current != nullptr) RETURN_IF_ERROR(current->PrewriteAhead(hold));
       // The space of a reserve that was given up is for flushes, also for those after a crash.
@@ -86,7 +86,7 @@ void Background::PrepareLog(std::shared_ptr<LogWriter> current) {
   ++log_preparations_;
 }
 
-void Background::Announce(Event event, std::uint64_t started_nanos) {
+void Background::ReportEvent(Event event, std::uint64_t started_nanos) {
   event.micros = (context_.clock.MonotonicNanos() - started_nanos) / 1000;
   context_.events.Note(std::move(event));
   context_.events.TellSoon();
@@ -116,15 +116,15 @@ Status Background::FlushAll() {
       MutexLock lock(mu_);
       ++flushes_begun_;
       health_.ResetRetryRequest();
-      alone = merges_wait_ && compactions_running_ == 0;
+      alone = compactions_paused_ && compactions_running_ == 0;
     }
-    const Status outcome = FlushOldestAnyhow(run);
+    const Status outcome = FlushOldestUsingReserve(run);
     flush_.End();
     {
       MutexLock lock(mu_);
       ++flushes_ended_;
       flushed_ = tree_.flushed();
-      merges_wait_ = !alone && !outcome.ok() && outcome.error().code() == Code::kNoSpace;
+      compactions_paused_ = !alone && !outcome.ok() && outcome.error().code() == Code::kNoSpace;
       health_.RecordOutcomeLocked(mu_, Job::kFlush, outcome);
       ScheduleCompactionsLocked();
       progress_.NotifyAll();
@@ -133,8 +133,8 @@ Status Background::FlushAll() {
   }
 }
 
-Status Background::FlushOldestAnyhow(const MemTableRun& run) {
-  const RoomGate::Inside inside = reserve_.EnterJob();
+Status Background::FlushOldestUsingReserve(const MemTableRun& run) {
+  const SpaceGate::Inside inside = reserve_.EnterJob();
   Status flushed = reserve_.RetryUsingReserve([&] { return FlushOldest(run); });
   if (flushed.ok()) reserve_.RefillAfterFlush();
   return flushed;
@@ -186,7 +186,7 @@ Status Background::FlushOldest(const MemTableRun& run) {
   context_.counters.flushes.fetch_add(1);
   context_.reserve.ReleaseTables(tree_.flushed(), ReserveKept(context_.options));
   NoteShape();
-  if (job != 0) Announce(std::move(event), started);
+  if (job != 0) ReportEvent(std::move(event), started);
   if (run.log != nullptr) {
     logs_->TakeBack(*run.log);
   } else {
@@ -282,8 +282,8 @@ WriteDelay Background::Delay(double memtables) const {
   pressure.compact_bytes_per_second = compact_rate_.load(std::memory_order_relaxed);
   const WriteLimits limits;
   // Asked only where it decides: it adds up what every thread has paid.
-  pressure.readers_press =
-      pressure.level0_runs > limits.level0_slow_beside_readers && context_.read_debt.Presses();
+  pressure.read_pressure =
+      pressure.level0_runs > limits.level0_slow_with_readers && context_.read_debt.Presses();
   return DelayFor(pressure, limits);
 }
 
@@ -296,10 +296,11 @@ Status Background::AwaitFlushWork(RetryPolicy retry, Condition reached) {
   const std::uint64_t last_attempt = flushes_begun_;
   while (!reached()) {
     RETURN_IF_ERROR(health_.CheckWritableLocked(mu_));
-    const std::uint64_t enough = last_attempt + (merges_wait_ ? kAttemptsBesideMerges : 0);
+    const std::uint64_t enough =
+        last_attempt + (compactions_paused_ ? kAttemptsDuringCompaction : 0);
     if (retry == RetryPolicy::kLastAttempt || flushes_ended_ > enough) {
       RETURN_IF_ERROR(health_.OutcomeLocked(mu_, Job::kFlush));
-    } else if (!merges_wait_ || compactions_running_ == 0) {
+    } else if (!compactions_paused_ || compactions_running_ == 0) {
       health_.RequestRetry();
     }
     if (stop_.load()) return Error(Code::kShutDown, "the database is closing");

@@ -58,7 +58,7 @@ class Background {
   // Nobody writes: makes ready for the next readers. Waits for nothing.
   void UseIdleTime();
   // Whether that would merge level 0.
-  bool HasIdleMerge();
+  bool HasIdleCompaction();
   // Starts a search for dead space in the background. The idle timer calls this as its reminder.
   void CheckSpace();
   // Requests a new search for dead space in a second.
@@ -111,7 +111,7 @@ class Background {
   Status FlushAll();
   Status FlushOldest(const MemTableRun& run);
   // FlushOldest, which on a full disk gets the room of the reserve.
-  Status FlushOldestAnyhow(const MemTableRun& run);
+  Status FlushOldestUsingReserve(const MemTableRun& run);
   template <typename Condition>
   Status AwaitFlushWork(RetryPolicy retry, Condition reached);
   void ScheduleFlushLocked() REQUIRES(mu_);
@@ -142,29 +142,29 @@ class Background {
   std::optional<CompactionPlan> PickRangeDeletedLocked(const Version& version,
                                                        const std::set<std::uint64_t>& busy)
       REQUIRES(mu_);
-  void OccupyLocked(const CompactionPlan& plan) REQUIRES(mu_);
-  void VacateLocked(const CompactionPlan& plan) REQUIRES(mu_);
+  void MarkBusyLocked(const CompactionPlan& plan) REQUIRES(mu_);
+  void ClearBusyLocked(const CompactionPlan& plan) REQUIRES(mu_);
 
   // What a compaction may touch: files of two levels, and the keys from the first to the last of
   // them. It puts tables nowhere else.
-  struct Reach {
+  struct Extent {
     std::uint64_t first_input = 0;  // a file is in one compaction at most; 0: none
     int input_level = 0;
     int output_level = 0;
     std::string smallest;
     std::string largest;
   };
-  static Reach ReachOf(const CompactionPlan& plan);
+  static Extent ExtentOf(const CompactionPlan& plan);
   // The next step of a compaction by hand, occupied; nullopt: there is none. It waits while others
   // have the files.
   Result<std::optional<CompactionPlan>> AwaitStep(const RangeToCompact& range);
-  Result<std::optional<CompactionPlan>> AwaitStepLocked(const RangeToCompact& range, Reach& awaited)
-      REQUIRES(mu_);
+  Result<std::optional<CompactionPlan>> AwaitStepLocked(const RangeToCompact& range,
+                                                        Extent& awaited) REQUIRES(mu_);
   bool IsAwaitedLocked(const CompactionPlan& plan) const REQUIRES(mu_);
 
   // Marks the outputs of a rewrite as free of the deleted ranges that it was for.
-  std::vector<TableRef> NoteTakenOut(const CompactionPlan& plan,
-                                     const std::vector<FileMetadata>& outputs);
+  std::vector<TableRef> MarkRangesPurged(const CompactionPlan& plan,
+                                         const std::vector<FileMetadata>& outputs);
   // Looks for tables of which deletions of ranges have left little
   // (background/range_deleted_tables.h).
   void SweepTask();
@@ -188,7 +188,7 @@ class Background {
 
   // Opens the new tables whose blocks are to be in the cache from the start, and puts them there.
   std::vector<TableRef> WarmUp(JobResult& job);
-  void Announce(Event event, std::uint64_t started_nanos);
+  void ReportEvent(Event event, std::uint64_t started_nanos);
   // A rate in bytes a second, smoothed.
   static void Smooth(std::atomic<std::uint64_t>& rate, std::uint64_t bytes, std::uint64_t nanos);
   std::uint64_t ReadsSinceFlush();
@@ -227,17 +227,17 @@ class Background {
   ReserveManager reserve_;
   CompactionPicker picker_ GUARDED_BY(mu_);
   std::set<std::uint64_t> busy_ GUARDED_BY(mu_);
-  std::vector<Reach> writing_ GUARDED_BY(mu_);       // of running compactions
-  std::list<Reach> awaited_ GUARDED_BY(mu_);         // of those by hand that wait for others
+  std::vector<Extent> writing_ GUARDED_BY(mu_);      // of running compactions
+  std::list<Extent> awaited_ GUARDED_BY(mu_);        // of those by hand that wait for others
   std::set<std::uint64_t> refused_ GUARDED_BY(mu_);  // files that rest (PlanNotInstalled)
   int installing_ GUARDED_BY(mu_) = 0;               // InstallTables: no compaction begins
   int compactions_running_ GUARDED_BY(mu_) = 0;      // manual ones and the sweep included
   // A flush found no room, and merges may have held what there is: the next attempt is alone. They
   // have their turn when that fails, too.
-  bool merges_wait_ GUARDED_BY(mu_) = false;
+  bool compactions_paused_ GUARDED_BY(mu_) = false;
 
   // Merges of idle time are not worth a retry: after a failure they wait for the next pause.
-  bool idle_merges_ GUARDED_BY(mu_) = false;
+  bool idle_compactions_ GUARDED_BY(mu_) = false;
   bool fetching_ GUARDED_BY(mu_) = false;
   std::weak_ptr<const Version> fetched_ GUARDED_BY(mu_);  // by the last FetchTask
 

@@ -31,7 +31,7 @@ void Describe(const CompactionPlan& plan, Event& event) {
 
 void Background::ScheduleCompactionsLocked() {
   while (compactions_running_ < context_.options.compaction_threads && installing_ == 0 &&
-         !merges_wait_ && !stop_.load() && !poisoned()) {
+         !compactions_paused_ && !stop_.load() && !poisoned()) {
     if (sweep_due_ && !sweeping_) {
       executor_.Schedule(Lane::kCompact, [this] { SweepTask(); });
       sweep_due_ = false;
@@ -46,7 +46,7 @@ void Background::ScheduleCompactionsLocked() {
       if (context_.idle.is_idle()) ScheduleFetchLocked();
     }
     if (!plan || IsAwaitedLocked(*plan)) return;
-    OccupyLocked(*plan);
+    MarkBusyLocked(*plan);
     executor_.Schedule(Lane::kCompact, [this, plan = *std::move(plan)] { CompactTask(plan); });
     ++compactions_running_;
   }
@@ -67,11 +67,12 @@ std::optional<CompactionPlan> Background::PickLocked() {
   if (plan && plan->input_level == 0) return plan;
   if (std::optional<CompactionPlan> range_deleted = PickRangeDeletedLocked(*version, busy))
     return range_deleted;
-  if (plan || !idle_merges_ || !context_.idle.is_idle() || !context_.reserve.held()) return plan;
+  if (plan || !idle_compactions_ || !context_.idle.is_idle() || !context_.reserve.held())
+    return plan;
   return tree_.waiting() == 0 ? picker_.PickIdle(*version, busy) : std::nullopt;
 }
 
-void Background::OccupyLocked(const CompactionPlan& plan) {
+void Background::MarkBusyLocked(const CompactionPlan& plan) {
   std::uint64_t entries = 0;
   for (const auto* files : {&plan.inputs, &plan.overlapping}) {
     for (const FileRef& file : *files) {
@@ -79,35 +80,35 @@ void Background::OccupyLocked(const CompactionPlan& plan) {
       entries += file->entries;
     }
   }
-  writing_.push_back(ReachOf(plan));
+  writing_.push_back(ExtentOf(plan));
   if (plan.EmptiesLevel0()) {
     level0_merge_runs_.store(static_cast<int>(plan.inputs.size()), std::memory_order_relaxed);
     level0_merge_.Begin(entries);
   }
 }
 
-void Background::VacateLocked(const CompactionPlan& plan) {
+void Background::ClearBusyLocked(const CompactionPlan& plan) {
   if (plan.EmptiesLevel0()) level0_merge_.End();
   const std::uint64_t first = plan.inputs.front()->number;
   for (const auto* files : {&plan.inputs, &plan.overlapping}) {
     for (const FileRef& file : *files) busy_.erase(file->number);
   }
-  std::erase_if(writing_, [&](const Reach& reach) { return reach.first_input == first; });
+  std::erase_if(writing_, [&](const Extent& extent) { return extent.first_input == first; });
 }
 
-Background::Reach Background::ReachOf(const CompactionPlan& plan) {
-  Reach reach{.first_input = plan.inputs.front()->number,
-              .input_level = plan.input_level,
-              .output_level = plan.output_level,
-              .smallest = plan.inputs.front()->smallest,
-              .largest = plan.inputs.front()->largest};
+Background::Extent Background::ExtentOf(const CompactionPlan& plan) {
+  Extent extent{.first_input = plan.inputs.front()->number,
+                .input_level = plan.input_level,
+                .output_level = plan.output_level,
+                .smallest = plan.inputs.front()->smallest,
+                .largest = plan.inputs.front()->largest};
   for (const auto* files : {&plan.inputs, &plan.overlapping}) {
     for (const FileRef& file : *files) {
-      reach.smallest = std::min(reach.smallest, file->smallest);
-      reach.largest = std::max(reach.largest, file->largest);
+      extent.smallest = std::min(extent.smallest, file->smallest);
+      extent.largest = std::max(extent.largest, file->largest);
     }
   }
-  return reach;
+  return extent;
 }
 
 // ---- running ------------------------------------------------------------------------------------
@@ -116,7 +117,7 @@ void Background::CompactTask(const CompactionPlan& plan) {
   const Status outcome = health_.Survive([&] { return RunPlan(plan); });
   {
     MutexLock lock(mu_);
-    VacateLocked(plan);
+    ClearBusyLocked(plan);
     SurviveLocked([&]() REQUIRES(mu_) {
       if (!outcome.ok()) NoteFailedLocked(plan, outcome.error());
       health_.RecordOutcomeLocked(mu_, Job::kCompaction, outcome);
@@ -130,7 +131,7 @@ void Background::CompactTask(const CompactionPlan& plan) {
 }
 
 Status Background::RunPlan(const CompactionPlan& plan) {
-  const RoomGate::Inside inside = reserve_.EnterJob();
+  const SpaceGate::Inside inside = reserve_.EnterJob();
   const std::uint64_t started = context_.clock.MonotonicNanos();
   switch (plan.work) {
     case PlanWork::kMerge: {
@@ -178,7 +179,7 @@ Status Background::MoveFiles(const CompactionPlan& plan) {
   Event event{.kind = EventKind::kMove};
   Describe(plan, event);
   event.outputs = event.inputs;
-  Announce(std::move(event), started);
+  ReportEvent(std::move(event), started);
   return OkStatus();
 }
 
@@ -199,7 +200,7 @@ Status Background::DropFiles(const CompactionPlan& plan) {
   }
   auto& level = context_.counters.levels[static_cast<std::size_t>(plan.input_level)];
   level.entries_dropped.fetch_add(event.entries);
-  Announce(std::move(event), started);
+  ReportEvent(std::move(event), started);
   return OkStatus();
 }
 
@@ -254,7 +255,7 @@ Status Background::RunMerge(const CompactionPlan& plan) {
   level.entries_dropped.fetch_add(merged.job.entries_dropped);
   const std::vector<std::uint64_t> made = NumbersOf(merged.job.outputs);
   const std::vector<TableRef> warmed = WarmUp(merged.job);
-  const std::vector<TableRef> range_deleted = NoteTakenOut(plan, merged.job.outputs);
+  const std::vector<TableRef> range_deleted = MarkRangesPurged(plan, merged.job.outputs);
   Event event = EventOf(EventKind::kCompaction, merged.job, made);
   event.job = job;
   Describe(plan, event);
@@ -264,22 +265,22 @@ Status Background::RunMerge(const CompactionPlan& plan) {
   if (installed.ok()) installed = tree_.InstallEdit(std::move(merged.edit));
   if (!installed.ok()) return PlanNotInstalled(plan, installed.error(), made);
   CrashPoint("compaction_after_publish");  // FAILPOINT: compaction_after_publish
-  Announce(std::move(event), started);
+  ReportEvent(std::move(event), started);
   return OkStatus();
 }
 
 // What was deleted has been taken out of the outputs, however little that was: to look at them
 // again for its sake would end in the same rewrite, again and again. The slots, until the outputs
 // are in.
-std::vector<TableRef> Background::NoteTakenOut(const CompactionPlan& plan,
-                                               const std::vector<FileMetadata>& outputs) {
+std::vector<TableRef> Background::MarkRangesPurged(const CompactionPlan& plan,
+                                                   const std::vector<FileMetadata>& outputs) {
   std::vector<TableRef> slots;
-  Seqno taken_out = 0;
-  for (const DeletedRange& range : plan.deleted) taken_out = std::max(taken_out, range.seqno);
-  if (taken_out == 0) return slots;
+  Seqno purged_seqno = 0;
+  for (const DeletedRange& range : plan.deleted) purged_seqno = std::max(purged_seqno, range.seqno);
+  if (purged_seqno == 0) return slots;
   for (const FileMetadata& output : outputs) {
     slots.push_back(tables_.SlotOf(std::make_shared<const FileMetadata>(output)));
-    slots.back()->wear().taken_out.store(taken_out, std::memory_order_relaxed);
+    slots.back()->range_delete_stats().purged_seqno.store(purged_seqno, std::memory_order_relaxed);
   }
   return slots;
 }
@@ -312,7 +313,7 @@ Status Background::CompactRange(const std::string_view* from, const std::string_
       const Status outcome = health_.Survive([&] { return RunPlan(*plan); });
       {
         MutexLock lock(mu_);
-        VacateLocked(*plan);
+        ClearBusyLocked(*plan);
         --compactions_running_;
         // Whoever waited for these files has his turn, then this goes on.
         SurviveLocked([&]() REQUIRES(mu_) { ScheduleCompactionsLocked(); });
@@ -332,14 +333,14 @@ Status Background::CompactRange(const std::string_view* from, const std::string_
 
 Result<std::optional<CompactionPlan>> Background::AwaitStep(const RangeToCompact& range) {
   MutexLock lock(mu_);
-  const auto awaited = awaited_.insert(awaited_.end(), Reach{});
+  const auto awaited = awaited_.insert(awaited_.end(), Extent{});
   auto step = AwaitStepLocked(range, *awaited);
   awaited_.erase(awaited);
   return step;
 }
 
 Result<std::optional<CompactionPlan>> Background::AwaitStepLocked(const RangeToCompact& range,
-                                                                  Reach& awaited) {
+                                                                  Extent& awaited) {
   for (;;) {
     RETURN_IF_ERROR(health_.CheckWritableLocked(mu_));
     if (stop_.load()) return Error(Code::kShutDown, "the database is closing");
@@ -347,11 +348,11 @@ Result<std::optional<CompactionPlan>> Background::AwaitStepLocked(const RangeToC
         picker_.PickRange(*tree_.version(), range, busy_, context_.snapshots.OldestReadable());
     if (!step.plan) return std::optional<CompactionPlan>();
     if (!step.busy && installing_ == 0) {
-      OccupyLocked(*step.plan);
+      MarkBusyLocked(*step.plan);
       ++compactions_running_;
       return std::move(step.plan);
     }
-    awaited = ReachOf(*step.plan);
+    awaited = ExtentOf(*step.plan);
     executor_.Wait(mu_, progress_);
   }
 }
@@ -360,11 +361,11 @@ Result<std::optional<CompactionPlan>> Background::AwaitStepLocked(const RangeToC
 bool Background::IsAwaitedLocked(const CompactionPlan& plan) const {
   if (awaited_.empty()) [[likely]]
     return false;
-  const Reach reach = ReachOf(plan);
-  return std::any_of(awaited_.begin(), awaited_.end(), [&](const Reach& awaited) {
-    return awaited.first_input != 0 && awaited.input_level <= reach.output_level &&
-           reach.input_level <= awaited.output_level && awaited.smallest <= reach.largest &&
-           reach.smallest <= awaited.largest;
+  const Extent extent = ExtentOf(plan);
+  return std::any_of(awaited_.begin(), awaited_.end(), [&](const Extent& awaited) {
+    return awaited.first_input != 0 && awaited.input_level <= extent.output_level &&
+           extent.input_level <= awaited.output_level && awaited.smallest <= extent.largest &&
+           extent.smallest <= awaited.largest;
   });
 }
 

@@ -54,12 +54,12 @@ bool Background::IsReadSoon(int level, std::uint64_t bytes) const {
 
 void Background::UseIdleTime() {
   MutexLock lock(mu_);
-  idle_merges_ = true;
+  idle_compactions_ = true;
   paused_.store(true);
   SurviveLocked([&]() REQUIRES(mu_) { ScheduleCompactionsLocked(); });
 }
 
-bool Background::HasIdleMerge() {
+bool Background::HasIdleCompaction() {
   MutexLock lock(mu_);
   return context_.reserve.held() && picker_.PickIdle(*tree_.version(), {}).has_value();
 }

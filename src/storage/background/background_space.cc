@@ -164,7 +164,7 @@ std::optional<CompactionPlan> Background::PickSparseLocked(const Version& versio
 }
 
 void Background::NoteFailedLocked(const CompactionPlan& plan, const Error& error) {
-  idle_merges_ = false;
+  idle_compactions_ = false;
   if (!plan.drop_obsolete) return;
   // The remaining tables hold more live data, so they would not fit either.
   if (error.code() == Code::kNoSpace) sparse_.clear();

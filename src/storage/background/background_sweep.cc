@@ -49,11 +49,11 @@ Status Background::Sweep() {
         }
       }
       if (plan.inputs.empty()) continue;
-      OccupyLocked(plan);
+      MarkBusyLocked(plan);
     }
     const Status outcome = RunPlan(plan);
     MutexLock lock(mu_);
-    VacateLocked(plan);
+    ClearBusyLocked(plan);
     RETURN_IF_ERROR(outcome);
   }
   MutexLock lock(mu_);

@@ -14,10 +14,11 @@ int Background::LevelForLocked(const Version& version, const FileMetadata& table
   int level = 0;
   for (int deeper = 0; deeper < kLevels; ++deeper) {
     if (!version.Overlapping(deeper, &smallest, &largest).empty()) break;
-    const bool contested = std::any_of(writing_.begin(), writing_.end(), [&](const Reach& writing) {
-      return writing.output_level == deeper && writing.smallest <= table.largest &&
-             table.smallest <= writing.largest;
-    });
+    const bool contested =
+        std::any_of(writing_.begin(), writing_.end(), [&](const Extent& writing) {
+          return writing.output_level == deeper && writing.smallest <= table.largest &&
+                 table.smallest <= writing.largest;
+        });
     if (!contested) level = deeper;
   }
   return level;
@@ -53,7 +54,7 @@ Status Background::InstallTables(const std::vector<FileMetadata>& tables, Seqno 
   if (!installed.ok()) return installed;
   CrashPoint("ingest_after_publish");  // FAILPOINT: ingest_after_publish
   NoteShape();
-  Announce(std::move(event), started);
+  ReportEvent(std::move(event), started);
   return OkStatus();
 }
 

@@ -47,13 +47,13 @@ class Finder {
  private:
   void Look(int level, TableSlot& slot) {
     const FileMetadata& file = slot.file();
-    TableSlot::Wear& wear = slot.wear();
-    const bool known = wear.known.exchange(true, std::memory_order_relaxed);
-    if (known && !IsHalf(wear.deleted_bytes.load(std::memory_order_relaxed), file)) return;
+    TableSlot::RangeDeleteStats& stats = slot.range_delete_stats();
+    const bool known = stats.known.exchange(true, std::memory_order_relaxed);
+    if (known && !IsHalf(stats.deleted_bytes.load(std::memory_order_relaxed), file)) return;
     Part part = DeletedOf(*deleted_, slot);
-    wear.deleted_bytes.store(part.bytes, std::memory_order_relaxed);
+    stats.deleted_bytes.store(part.bytes, std::memory_order_relaxed);
     // A deletion that could not be read deletes nothing. The next look may find it.
-    if (!deleted_->status().ok()) wear.known.store(false, std::memory_order_relaxed);
+    if (!deleted_->status().ok()) stats.known.store(false, std::memory_order_relaxed);
     if (!IsHalf(part.bytes, file)) return;
     if (!snapshots_.empty()) {
       part = DeletedForAll(slot);
@@ -89,7 +89,8 @@ class Finder {
   // What is deleted by somebody who is newer than all of the table.
   static Part DeletedOf(DeletedRanges& deleted, TableSlot& slot) {
     const FileMetadata& file = slot.file();
-    const Seqno taken_out = slot.wear().taken_out.load(std::memory_order_relaxed);
+    const Seqno purged_seqno =
+        slot.range_delete_stats().purged_seqno.load(std::memory_order_relaxed);
     Part part;
     part.all = true;
     std::string key = file.smallest;
@@ -101,7 +102,7 @@ class Finder {
       std::string end(here.end.empty() ? KeySuccessor(file.largest) : here.end);
       if (seqno <= file.largest_seqno) {
         part.all = false;
-      } else if (seqno <= taken_out) {
+      } else if (seqno <= purged_seqno) {
         // Nothing is left here.
       } else if (!part.ranges.empty() && part.ranges.back().end == key &&
                  part.ranges.back().seqno == seqno) {
@@ -150,7 +151,7 @@ std::uint64_t CountDeleted(const ReadState& state, std::string_view begin, std::
       const Table* table = slot.Pinned();
       bytes = table != nullptr ? table->BytesBetween(begin, end) : bytes / 2;
     }
-    std::atomic<std::uint64_t>& deleted = slot.wear().deleted_bytes;
+    std::atomic<std::uint64_t>& deleted = slot.range_delete_stats().deleted_bytes;
     const std::uint64_t before = deleted.load(std::memory_order_relaxed);
     const std::uint64_t after = std::min(before + bytes, std::max(before, file.size));
     deleted.store(after, std::memory_order_relaxed);
@@ -187,7 +188,7 @@ void LookAgainLater(const ReadState& seen, const ReadState& now) {
     for (const TableRef& slot : level.tables()) {
       const auto touches = [&](const RangeSet& ranges) { return Touches(ranges, slot->file()); };
       if (all || std::any_of(in_memory.begin(), in_memory.end(), touches)) {
-        slot->wear().known.store(false, std::memory_order_relaxed);
+        slot->range_delete_stats().known.store(false, std::memory_order_relaxed);
       }
     }
   }

@@ -11,7 +11,7 @@ namespace {
 // Returns the minimum size of the reserve. To free space on a full disk, a compaction must be able
 // to rewrite one table without its deleted data. The result is at most a sixteenth of the database,
 // and 0 if that is too little to help.
-std::uint64_t ReserveOf(const Version& version, const Options& options) {
+std::uint64_t MinimumReserve(const Version& version, const Options& options) {
   std::uint64_t bytes = 0;
   for (const auto& level : version.levels) bytes += SizeOf(level);
   const std::uint64_t share = bytes / 16;
@@ -26,7 +26,7 @@ void ReserveManager::Release() {
 }
 
 void ReserveManager::Resize(const Version& version) {
-  context_.reserve.SetLeast(ReserveOf(version, context_.options));
+  context_.reserve.SetMinimum(MinimumReserve(version, context_.options));
   if (!context_.reserve.held()) context_.reserve.Refill();
 }
 

@@ -5,14 +5,14 @@
 // dead data can still run. Other writes fail with kNoSpace until the write path has restored the
 // reserve.
 //
-// Thread safety: thread-safe, but only one thread at a time may call WithLastRoom. No function may
-// be called with the mutex of Background held.
+// Thread safety: thread-safe, but only one thread at a time may call WithReservedSpace. No function
+// may be called with the mutex of Background held.
 #pragma once
 
 #include <functional>
 #include <utility>
 
-#include "background/room_gate.h"
+#include "background/space_gate.h"
 #include "beachdb/result.h"
 #include "io/executor.h"
 #include "manifest/version.h"
@@ -29,8 +29,9 @@ class ReserveManager {
                  std::function<void()> retry_jobs)
       : context_(context), logs_(logs), retry_jobs_(std::move(retry_jobs)), gate_(executor) {}
 
-  // Returns a guard that a job must hold while it creates files. Waits while WithLastRoom runs.
-  [[nodiscard]] RoomGate::Inside EnterJob() { return RoomGate::Inside(gate_); }
+  // Returns a guard that a job must hold while it creates files. Waits while WithReservedSpace
+  // runs.
+  [[nodiscard]] SpaceGate::Inside EnterJob() { return SpaceGate::Inside(gate_); }
 
   // Runs `step`, which returns a Status. If it fails with kNoSpace, frees the reserve and runs it
   // once more, unless the reserve was already freed. Returns the status of the last run.
@@ -46,8 +47,8 @@ class ReserveManager {
   // Waits until no job is creating files, calls Release, and returns the result of `step`. Jobs
   // cannot take the freed space until `step` has returned.
   template <typename Step>
-  auto WithLastRoom(Step step) {
-    const RoomGate::Closed closed(gate_);
+  auto WithReservedSpace(Step step) {
+    const SpaceGate::Closed closed(gate_);
     Release();
     return step();
   }
@@ -66,7 +67,7 @@ class ReserveManager {
   EngineContext& context_;
   LogFiles* const logs_;
   const std::function<void()> retry_jobs_;
-  RoomGate gate_;
+  SpaceGate gate_;
 };
 
 }  // namespace beachdb

@@ -28,8 +28,8 @@ WriteDelay DelayFor(const WritePressure& pressure, const WriteLimits& limits) {
   const double level0_left =
       pressure.level0_runs - std::min(pressure.level0_merged, pressure.level0_runs / 2.0);
   const Source sources[] = {
-      {pressure.readers_press ? Strain(pressure.level0_runs, limits.level0_slow_beside_readers,
-                                       limits.level0_stop_beside_readers)
+      {pressure.read_pressure ? Strain(pressure.level0_runs, limits.level0_slow_with_readers,
+                                       limits.level0_stop_with_readers)
                               : Strain(level0_left, limits.level0_slow, limits.level0_stop),
        "level 0 runs"},
       {Strain(static_cast<double>(pressure.debt_bytes), static_cast<double>(limits.debt_slow),

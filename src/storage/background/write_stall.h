@@ -26,7 +26,7 @@ struct WritePressure {
   double flush_nanos = 0;  // what the flush of a memtable takes; 0: none is running
   int level0_runs = 0;
   double level0_merged = 0;                    // of these, what the merge that runs has taken in
-  bool readers_press = false;                  // for merges (read_debt.h)
+  bool read_pressure = false;                  // for merges (read_debt.h)
   std::uint64_t debt_bytes = 0;                // what compactions still have to move
   std::uint64_t compact_bytes_per_second = 0;  // as measured; 0: not yet known
 };
@@ -42,8 +42,8 @@ struct WriteLimits {
   int level0_slow = 32;
   int level0_stop = 80;
   // Readers pay for each run, and for blocks of their own that no longer fit into the cache.
-  int level0_slow_beside_readers = 10;
-  int level0_stop_beside_readers = 40;
+  int level0_slow_with_readers = 10;
+  int level0_stop_with_readers = 40;
   std::uint64_t debt_slow = std::uint64_t{1} << 30;  // bytes
   std::uint64_t debt_stop = std::uint64_t{16} << 30;
 };

@@ -24,7 +24,7 @@ TEST(WriteStallTest, NoDelayWhileTheBackgroundKeepsUp) {
   EXPECT_STREQ(delay.reason, "");
 }
 
-TEST(WriteStallTest, WhoIsAheadOfTheFlushWaitsAsLongAsItNeedsToCatchUp) {
+TEST(WriteStallTest, AWriterAheadOfTheFlushWaitsForItToCatchUp) {
   WritePressure pressure;
   pressure.flush_nanos = 1e8;
   pressure.memtables = Filled(0.75);
@@ -67,18 +67,18 @@ TEST(WriteStallTest, DelayGrowsSmoothlyUpToTheStop) {
   EXPECT_TRUE(DelayFor(pressure, limits).stop);
 }
 
-TEST(WriteStallTest, BesideReadersFewerRunsSlowWritersDown) {
+TEST(WriteStallTest, ReadPressureLowersTheLevel0Limits) {
   WritePressure pressure;
   pressure.level0_runs = 20;
   EXPECT_EQ(DelayFor(pressure, {}).nanos_per_byte, 0);
-  pressure.readers_press = true;
+  pressure.read_pressure = true;
   EXPECT_GT(DelayFor(pressure, {}).nanos_per_byte, 0);
   EXPECT_FALSE(DelayFor(pressure, {}).stop);
-  pressure.level0_runs = WriteLimits{}.level0_stop_beside_readers;
+  pressure.level0_runs = WriteLimits{}.level0_stop_with_readers;
   EXPECT_TRUE(DelayFor(pressure, {}).stop);
 }
 
-TEST(WriteStallTest, RunsLeaveAsTheirMergeAdvancesButNotForReaders) {
+TEST(WriteStallTest, CompactionProgressCountsOnlyWithoutReadPressure) {
   WritePressure pressure;
   pressure.level0_runs = 50;
   const double before = DelayFor(pressure, {}).nanos_per_byte;
@@ -86,11 +86,11 @@ TEST(WriteStallTest, RunsLeaveAsTheirMergeAdvancesButNotForReaders) {
   EXPECT_LT(DelayFor(pressure, {}).nanos_per_byte, before);
   pressure.level0_merged = 20;
   EXPECT_EQ(DelayFor(pressure, {}).nanos_per_byte, 0);
-  pressure.readers_press = true;
+  pressure.read_pressure = true;
   EXPECT_TRUE(DelayFor(pressure, {}).stop);
 }
 
-TEST(WriteStallTest, AMergeThatFailsAtItsEndAgainAndAgainStopsWriters) {
+TEST(WriteStallTest, ARepeatedlyFailingCompactionStopsWriters) {
   WritePressure pressure;
   pressure.level0_runs = 2 * WriteLimits{}.level0_stop;
   pressure.level0_merged = pressure.level0_runs;

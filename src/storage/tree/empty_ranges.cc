@@ -19,8 +19,8 @@ constexpr int kSplitsMax = 8;
 
 }  // namespace
 
-EmptyRanges::Ranges::const_iterator EmptyRanges::FirstEndingBehind(const Ranges& ranges,
-                                                                   std::string_view key) {
+EmptyRanges::Ranges::const_iterator EmptyRanges::FirstEndingAfter(const Ranges& ranges,
+                                                                  std::string_view key) {
   return std::partition_point(ranges.begin(), ranges.end(),
                               [&](const auto& range) { return range->end <= key; });
 }
@@ -38,7 +38,7 @@ void EmptyRanges::Note(std::string_view begin, std::string_view end, Seqno snaps
 bool EmptyRanges::EndOf(std::string_view key, Seqno snapshot, std::string& end) const {
   const EpochGuard guard;
   const Ranges& ranges = *ranges_.load(std::memory_order_acquire);
-  const auto first = FirstEndingBehind(ranges, key);
+  const auto first = FirstEndingAfter(ranges, key);
   auto next = first;
   for (; next != ranges.end() && (*next)->begin <= key && (*next)->since <= snapshot; ++next) {
     key = (*next)->end;
@@ -83,7 +83,7 @@ void EmptyRanges::EndAtFirstPut(Range& note, const MemTable& active) const {
 // for an iterator whose snapshot is a moment old, too.
 void EmptyRanges::Insert(Range range) {
   Ranges ranges = *ranges_.load();
-  auto first = FirstEndingBehind(ranges, range.begin);
+  auto first = FirstEndingAfter(ranges, range.begin);
   for (; first != ranges.end() && (*first)->begin <= range.begin; ++first) {
     range.begin = (*first)->end;
   }
@@ -111,7 +111,7 @@ void EmptyRanges::Fill(std::string_view batch) {
 
 void EmptyRanges::TakeOut(std::string_view key) {
   const Ranges& before = *ranges_.load();
-  const auto found = FirstEndingBehind(before, key);
+  const auto found = FirstEndingAfter(before, key);
   if (found == before.end() || key < (*found)->begin) return;
   const Range& split = **found;
   Ranges ranges(before.begin(), found);

@@ -61,7 +61,7 @@ class EmptyRanges {
   };
   using Ranges = std::vector<std::shared_ptr<const Range>>;  // in key order, disjoint
 
-  static Ranges::const_iterator FirstEndingBehind(const Ranges& ranges, std::string_view key);
+  static Ranges::const_iterator FirstEndingAfter(const Ranges& ranges, std::string_view key);
   void EndAtFirstPut(Range& note, const MemTable& active) const;
   void Insert(Range range);
   void TakeOut(std::string_view key);

@@ -76,14 +76,14 @@ struct EngineCounters {
 struct EngineContext {
   // `entered`: the file system of that world, staying in the directory (database_directory.h).
   EngineContext(std::string where, std::shared_ptr<FileSystem> entered, Options with,
-                Environment& world)
+                Environment& env)
       : directory(std::move(where)),
         options(std::move(with)),
-        environment(world),
+        environment(env),
         view(std::move(entered)),
         fs(*view),
-        outside(world.file_system()),
-        clock(world.clock()),
+        outside(env.file_system()),
+        clock(env.clock()),
         logger(options.log),
         expiry(clock),
         events(fs, clock, logger, JoinPath(directory, kEventsName)),

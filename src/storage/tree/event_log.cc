@@ -116,14 +116,14 @@ void EventLog::Call(const Listener& listener, const Event& event) const noexcept
   } catch (const std::bad_alloc&) {
     // It has not heard of this one.
   } catch (const std::exception& thrown) {
-    Complain(thrown.what());
+    LogListenerException(thrown.what());
   } catch (...) {
-    Complain("something that is no std::exception");
+    LogListenerException("something that is no std::exception");
   }
   in_listener = nested;
 }
 
-void EventLog::Complain(std::string_view thrown) const noexcept {
+void EventLog::LogListenerException(std::string_view thrown) const noexcept {
   try {
     logger_.Warning("the event listener has thrown: " + std::string(thrown));
   } catch (const std::bad_alloc&) {

@@ -68,7 +68,7 @@ class EventLog {
   void TellLocked() noexcept REQUIRES(mu_);
   void Write(const Event& event) noexcept;
   void Call(const Listener& listener, const Event& event) const noexcept;
-  void Complain(std::string_view thrown) const noexcept;
+  void LogListenerException(std::string_view thrown) const noexcept;
   void TrimLocked() REQUIRES(mu_);
   std::uint64_t EndLocked() const REQUIRES(mu_) { return first_ + events_.size(); }
   // Of the thread that writes and tells.

@@ -50,12 +50,12 @@ IngestedTables::IngestedTables(FileSystem& fs, const std::string& directory)
 
 Result<IngestedTables::Holder> IngestedTables::Look() const {
   ASSIGN_OR_RETURN(const NameKind kind, fs_.KindOf(path_));
-  if (kind == NameKind::kNothing) return Holder::kNobody;
-  if (kind != NameKind::kFile) return Holder::kOthers;
+  if (kind == NameKind::kNothing) return Holder::kMissing;
+  if (kind != NameKind::kFile) return Holder::kForeign;
   ASSIGN_OR_RETURN(const auto file, fs_.Open(path_, OpenMode::kRead));
   std::string front(kLabel.size(), '\0');
   ASSIGN_OR_RETURN(const std::size_t got, file->ReadAt(0, front));
-  return MayBeginWith({front.data(), got}, kLabel) ? Holder::kWe : Holder::kOthers;
+  return MayBeginWith({front.data(), got}, kLabel) ? Holder::kOurs : Holder::kForeign;
 }
 
 Status IngestedTables::Note(const Notes& tables) {
@@ -70,9 +70,9 @@ Status IngestedTables::Append(const Notes& tables) {
                                         FormatDatabaseId(identity.database), identity.number));
   }
   ASSIGN_OR_RETURN(const Holder holder, Look());
-  if (holder == Holder::kOthers)
+  if (holder == Holder::kForeign)
     return OkStatus();  // then an orphan stays, which is the lesser evil
-  const bool exists = holder == Holder::kWe;
+  const bool exists = holder == Holder::kOurs;
   // FAILPOINT: ingest_note
   const auto file = Step("ingest_note", [&] {
     return fs_.Open(path_, exists ? OpenMode::kReadWrite : OpenMode::kCreate);
@@ -94,7 +94,7 @@ IngestedTables::Notes IngestedTables::Read() const {
   MutexLock lock(mu_);
   Notes notes;
   const auto holder = Look();
-  if (!holder.ok() || *holder != Holder::kWe) return notes;
+  if (!holder.ok() || *holder != Holder::kOurs) return notes;
   const auto contents = fs_.ReadFile(path_, kSizeMax);
   if (!contents.ok()) return notes;
   std::string_view rest = *contents;
@@ -111,10 +111,10 @@ void IngestedTables::Reset(const Notes& live, const Logger& logger) {
   MutexLock lock(mu_);
   // A crash in the middle loses nothing: the next opening notes the same tables.
   const auto holder = Look();
-  if (!holder.ok() || *holder == Holder::kOthers) return;
+  if (!holder.ok() || *holder == Holder::kForeign) return;
   Status reset;
   // FAILPOINT: ingest_note_remove
-  if (*holder == Holder::kWe)
+  if (*holder == Holder::kOurs)
     reset = Step("ingest_note_remove", [&] { return fs_.RemoveFile(path_); });
   if (reset.ok() && !live.empty()) reset = Append(live);
   if (!reset.ok()) logger.Warning("noting the ingested tables: " + reset.ToString());

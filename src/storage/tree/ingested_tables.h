@@ -40,7 +40,7 @@ class IngestedTables {
 
  private:
   // Whose file has the name.
-  enum class Holder : std::uint8_t { kNobody, kWe, kOthers };
+  enum class Holder : std::uint8_t { kMissing, kOurs, kForeign };
   Result<Holder> Look() const;
   Status Append(const Notes& tables) REQUIRES(mu_);
 

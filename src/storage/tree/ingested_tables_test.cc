@@ -23,7 +23,7 @@ class IngestedTablesTest : public testing::Test {
   const Logger silent_{[](LogLevel, std::string_view) {}};
 };
 
-TEST_F(IngestedTablesTest, TheLineIsThatOfThePage) {
+TEST_F(IngestedTablesTest, TheLineMatchesTheFormatSpecification) {
   const auto database = ParseDatabaseId("5c3e6f0a-1b2c-4d5e-8f90-a1b2c3d4e5f6");
   ASSERT_TRUE(tables_.Note({{125, {*database, 1}}}).ok());
   EXPECT_EQ(disk_.Bytes(kPath), "table 000125 5c3e6f0a-1b2c-4d5e-8f90-a1b2c3d4e5f6 1 8279f64d\n");
@@ -60,7 +60,7 @@ TEST_F(IngestedTablesTest, ATornOrDamagedLineTakesNoOtherWithIt) {
   }
 }
 
-TEST_F(IngestedTablesTest, AFileOfSomebodyElseIsLeftAlone) {
+TEST_F(IngestedTablesTest, AForeignFileIsNotChanged) {
   ASSERT_TRUE(disk_.WriteFileSynced(kPath, "the only copy").ok());
   EXPECT_TRUE(tables_.Note({{7, Identity(1)}}).ok());
   EXPECT_TRUE(tables_.Read().empty());

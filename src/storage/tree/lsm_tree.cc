@@ -18,7 +18,7 @@ LsmTree::LsmTree(std::unique_ptr<Manifest> manifest, TableCache& tables)
 }
 
 LsmTree::~LsmTree() {
-  if (ReadState* state = state_.exchange(nullptr)) state->LetGo();
+  if (ReadState* state = state_.exchange(nullptr)) state->ReleaseTreeRef();
 }
 
 void LsmTree::Start(std::vector<MemTableRun> recovered, MemTableRef active,
@@ -156,7 +156,7 @@ ReadState* LsmTree::PublishLocked() {
 
 void LsmTree::RetireState(ReadState* state) {
   if (state == nullptr) return;
-  Retire(state, [](void* dead) { static_cast<ReadState*>(dead)->LetGo(); });
+  Retire(state, [](void* dead) { static_cast<ReadState*>(dead)->ReleaseTreeRef(); });
 }
 
 Status LsmTree::SettleManifest(const Logger& logger) {

@@ -39,7 +39,7 @@
 namespace beachdb {
 
 // What reads have met since they last said.
-struct ReadsMet {
+struct ReadWork {
   std::uint64_t runs = 0;  // of level 0, that each of these gets and seeks asked
   std::uint64_t gets = 0;
   std::uint64_t seeks = 0;  // with the steps right after them
@@ -69,7 +69,7 @@ class ReadDebt {
   // Who is told that a merge is due, by the thread that charges. REQUIRES: before the first Charge.
   void OnDue(std::function<void()> tell) { tell_ = std::move(tell); }
 
-  void Charge(const ReadsMet& met) {
+  void Charge(const ReadWork& met) {
     constexpr std::uint64_t kGet = 40, kSeek = 250, kForeign = 100, kDead = 60;
     const std::uint64_t runs = met.runs * (met.gets * kGet + met.seeks * kSeek);
     const std::uint64_t nanos =

@@ -98,7 +98,9 @@ struct ReadState {
     if (pins_.fetch_sub(1, std::memory_order_acq_rel) == 1) delete this;
   }
   // LsmTree has no more use for it. REQUIRES: no reader can find it any more.
-  void LetGo() { const auto last = std::exchange(references_, nullptr); }  // `this` may go with it
+  void ReleaseTreeRef() {
+    const auto last = std::exchange(references_, nullptr);
+  }  // `this` may go with it
 
  private:
   ~ReadState() = default;

@@ -44,7 +44,7 @@ std::size_t FirstReaching(const LevelView& view, std::string_view key, std::size
   return begin;
 }
 
-TEST_F(LevelViewTest, TheTableForAKeyIsTheOneThatALookAtEachWouldFind) {
+TEST_F(LevelViewTest, LookupsMatchALinearSearch) {
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     SCOPED_TRACE(seed);
     Random random(seed);

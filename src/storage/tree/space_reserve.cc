@@ -9,7 +9,7 @@
 namespace beachdb {
 
 // Nobody has ever written to ours.
-bool SpaceReserve::IsSomebodyElses() const {
+bool SpaceReserve::IsForeignFile() const {
   const auto kind = fs_.KindOf(path_);
   if (!kind.ok() || *kind == NameKind::kNothing) return false;
   const auto file = fs_.Open(path_, OpenMode::kRead);
@@ -21,7 +21,7 @@ bool SpaceReserve::IsSomebodyElses() const {
 void SpaceReserve::Open() {
   MutexLock lock(mu_);
   const auto exists = fs_.Exists(path_);
-  if (!exists.ok() || !*exists || IsSomebodyElses()) return;
+  if (!exists.ok() || !*exists || IsForeignFile()) return;
   const auto size = fs_.FileSize(path_);
   if (size.ok()) size_ = *size;
 }
@@ -75,9 +75,9 @@ void SpaceReserve::Refill() {
 }
 
 Status SpaceReserve::Grow(std::uint64_t bytes) {
-  const std::uint64_t wanted = std::max(bytes, least_.load(std::memory_order_relaxed));
+  const std::uint64_t wanted = std::max(bytes, minimum_.load(std::memory_order_relaxed));
   // Without a file of ours there is no reserve, and writes go on as if it were held.
-  if (size_ < wanted && (size_ > 0 || !IsSomebodyElses())) {
+  if (size_ < wanted && (size_ > 0 || !IsForeignFile())) {
     ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                      fs_.Open(path_, size_ == 0 ? OpenMode::kReplace : OpenMode::kReadWrite));
     if (Status allocated = file->Allocate(wanted); !allocated.ok()) {
@@ -106,7 +106,7 @@ void SpaceReserve::Trim() {
 
 // A file that cannot be cut takes more space and does no other harm.
 void SpaceReserve::Shrink(std::uint64_t bytes) {
-  const std::uint64_t least = std::max(bytes, least_.load(std::memory_order_relaxed));
+  const std::uint64_t least = std::max(bytes, minimum_.load(std::memory_order_relaxed));
   if (size_ <= least) return;
   if (least == 0) return Remove();
   const auto file = fs_.Open(path_, OpenMode::kReadWrite);

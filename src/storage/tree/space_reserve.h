@@ -9,7 +9,7 @@
 //   given up   Regain   there is room for it again: writes go on
 //
 // The size of the file is the largest of three amounts: the tables that all unflushed memtables
-// will become, the active log (write_path.h), and a share of a large database (ReserveOf in
+// will become, the active log (write_path.h), and a share of a large database (MinimumReserve in
 // reserve_manager.cc). A database that has hardly been written to has no reserve.
 //
 // Thread safety: all of it. Lifetime: the file stays when the database is closed.
@@ -37,7 +37,7 @@ class SpaceReserve {
   void Open() EXCLUDES(mu_);
 
   bool held() const { return held_.load(std::memory_order_acquire); }
-  // Makes it at least so many bytes long, and never shorter than SetLeast says. kNoSpace while it
+  // Makes it at least so many bytes long, and never shorter than SetMinimum says. kNoSpace while it
   // is given up: what looks free then is the room of the flush or the deletion that got it.
   Status Hold(std::uint64_t bytes) EXCLUDES(mu_);
   // The same for one that is given up. REQUIRES: no flush needs its room any more.
@@ -50,18 +50,18 @@ class SpaceReserve {
   // Forgets the first `flushed` memtables, and shrinks the file if it is longer than `keep` bytes
   // and than it needs to be.
   void ReleaseTables(std::uint64_t flushed, std::uint64_t keep) EXCLUDES(mu_);
-  // Takes back as much as SetLeast says, if there is room, before somebody else does. That does not
-  // make it held: only a writer knows how much its log needs.
+  // Takes back as much as SetMinimum says, if there is room, before somebody else does. That does
+  // not make it held: only a writer knows how much its log needs.
   void Refill() EXCLUDES(mu_);
-  void SetLeast(std::uint64_t bytes) { least_.store(bytes, std::memory_order_relaxed); }
+  void SetMinimum(std::uint64_t bytes) { minimum_.store(bytes, std::memory_order_relaxed); }
 
   // Gives the room back to the disk. False: there was none.
   bool GiveUp() EXCLUDES(mu_);
-  // What is more than SetLeast says. For Close: the rest was for memtables.
+  // What is more than SetMinimum says. For Close: the rest was for memtables.
   void Trim() EXCLUDES(mu_);
 
  private:
-  bool IsSomebodyElses() const;
+  bool IsForeignFile() const;
   Status Grow(std::uint64_t bytes) REQUIRES(mu_);
   void Shrink(std::uint64_t bytes) REQUIRES(mu_);
   void Remove() REQUIRES(mu_);
@@ -71,7 +71,7 @@ class SpaceReserve {
   FileSystem& fs_;
   const std::string path_;
   SharedAtomic<bool> held_{true};
-  std::atomic<std::uint64_t> least_{0};
+  std::atomic<std::uint64_t> minimum_{0};
   Mutex mu_;
   std::uint64_t size_ GUARDED_BY(mu_) = 0;                         // of the file; 0: there is none
   std::map<std::uint64_t, std::uint64_t> tables_ GUARDED_BY(mu_);  // bytes by memtable

@@ -60,12 +60,12 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
   void Fetch();
 
   // What deletions of ranges have left of it (background/range_deleted_tables.h).
-  struct Wear {
+  struct RangeDeleteStats {
     std::atomic<std::uint64_t> deleted_bytes{0};  // since the slot was made; an estimate
     std::atomic<bool> known{false};               // with what was deleted before
-    std::atomic<Seqno> taken_out{0};  // deletions up to this have nothing left in the table
+    std::atomic<Seqno> purged_seqno{0};  // deletions up to this have nothing left in the table
   };
-  Wear& wear() { return wear_; }
+  RangeDeleteStats& range_delete_stats() { return range_delete_stats_; }
 
   // No version names the file any more: it goes with the last reference.
   void MarkObsolete() { obsolete_.store(true, std::memory_order_release); }
@@ -85,7 +85,7 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
   std::atomic<bool> obsolete_{false};
   std::atomic<bool> used_{false};
   std::atomic<bool> fetched_{false};
-  Wear wear_;
+  RangeDeleteStats range_delete_stats_;
   // The table, if it is open, and the references to it: for readers under an EpochGuard.
   std::atomic<Table*> pinned_{nullptr};
   std::atomic<const SharedTable*> shared_{nullptr};
@@ -122,7 +122,7 @@ class TableCache {
     return io_ != IoMode::kDirect && file.size >= TableFetcher::kBytesMin;
   }
   // False: reads go past it, or it has been found too small.
-  bool PageCacheHelps() const { return io_ != IoMode::kDirect && fetcher_.has_room(); }
+  bool PageCacheHelps() const { return io_ != IoMode::kDirect && fetcher_.has_free_memory(); }
 
  private:
   friend class TableSlot;

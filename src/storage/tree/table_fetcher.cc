@@ -11,8 +11,8 @@ void TableFetcher::Schedule(std::weak_ptr<Table> table) {
   executor_.Schedule(Lane::kFetch, [this, table = std::move(table)] {
     // Where memory runs out there is none for the page cache, either.
     static_cast<void>(CatchOutOfMemory("the fetch of a table", [&] {
-      has_room_.store(KernelKeepsThem());
-      if (has_room()) Fetch(table);
+      has_free_memory_.store(FetchedTablesStayCached());
+      if (has_free_memory()) Fetch(table);
       return OkStatus();
     }));
   });
@@ -29,7 +29,7 @@ void TableFetcher::Fetch(const std::weak_ptr<Table>& wanted) {
   fetched_.push_back(wanted);
 }
 
-bool TableFetcher::KernelKeepsThem() {
+bool TableFetcher::FetchedTablesStayCached() {
   std::erase_if(fetched_, [](const auto& table) { return table.expired(); });
   if (fetched_.empty()) return true;
   const std::shared_ptr<Table> asked = fetched_.front().lock();

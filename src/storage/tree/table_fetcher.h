@@ -28,14 +28,14 @@ class TableFetcher {
 
   void Schedule(std::weak_ptr<Table> table);
   // What the kernel has answered last.
-  bool has_room() const { return has_room_.load(); }
+  bool has_free_memory() const { return has_free_memory_.load(); }
 
  private:
   void Fetch(const std::weak_ptr<Table>& wanted);
-  bool KernelKeepsThem();
+  bool FetchedTablesStayCached();
 
   Executor& executor_;
-  std::atomic<bool> has_room_{true};
+  std::atomic<bool> has_free_memory_{true};
   std::deque<std::weak_ptr<Table>> fetched_;  // of the lane; the first is asked next
 };
 

@@ -39,9 +39,9 @@ struct BulkTables::Piece {
 };
 
 // Outlives the load where a task has not been started by then: it finds nothing to do.
-class BulkTables::Workshop {
+class BulkTables::PieceBuilder {
  public:
-  Workshop(EngineContext& context, Executor& executor, LsmTree& tree)
+  PieceBuilder(EngineContext& context, Executor& executor, LsmTree& tree)
       : executor_(executor),
         output_(OutputOf(context, tree, stop_)),
         options_{.block_size = context.options.block_size,
@@ -192,12 +192,12 @@ BulkTables::BulkTables(EngineContext& context, Executor& executor, LsmTree& tree
     : alive_(context),
       executor_(executor),
       piece_bytes_(std::min(context.options.table_size, context.options.memory_budget / 8)),
-      workshop_(std::make_shared<Workshop>(context, executor, tree)),
+      builder_(std::make_shared<PieceBuilder>(context, executor, tree)),
       made_(context) {}
 
 BulkTables::~BulkTables() {
-  workshop_->Abandon();
-  for (const FileMetadata& file : workshop_->TakeFiles()) made_.Add(file.number);
+  builder_->Abandon();
+  for (const FileMetadata& file : builder_->TakeFiles()) made_.Add(file.number);
 }
 
 Status BulkTables::Add(std::string_view key, std::string_view value) {
@@ -205,7 +205,7 @@ Status BulkTables::Add(std::string_view key, std::string_view value) {
   char* out = filling_ == nullptr ? nullptr : filling_->Room(size);
   if (out == nullptr) {
     if (filling_ != nullptr) RETURN_IF_ERROR(HandOver());
-    filling_ = workshop_->NewPiece(std::max(size, piece_bytes_));
+    filling_ = builder_->NewPiece(std::max(size, piece_bytes_));
     out = filling_->Room(size);
   }
   StoreFixed32(out, static_cast<std::uint32_t>(key.size()));
@@ -216,21 +216,21 @@ Status BulkTables::Add(std::string_view key, std::string_view value) {
 }
 
 Status BulkTables::HandOver() {
-  workshop_->Offer(filling_);
-  if (workshop_->WantsTask()) {
-    executor_.Schedule(Lane::kLoad, [workshop = workshop_] { workshop->Task(); });
+  builder_->Offer(filling_);
+  if (builder_->WantsTask()) {
+    executor_.Schedule(Lane::kLoad, [builder = builder_] { builder->Task(); });
   }
-  while (workshop_->waiting() > 1) workshop_->BuildNext();
-  return workshop_->failure();
+  while (builder_->waiting() > 1) builder_->BuildNext();
+  return builder_->failure();
 }
 
 Result<std::vector<FileMetadata>> BulkTables::Finish() {
-  if (filling_ != nullptr) workshop_->Offer(filling_);
-  while (workshop_->BuildNext()) {
+  if (filling_ != nullptr) builder_->Offer(filling_);
+  while (builder_->BuildNext()) {
   }
-  workshop_->Await();
-  RETURN_IF_ERROR(workshop_->failure());
-  std::vector<FileMetadata> files = workshop_->TakeFiles();
+  builder_->Await();
+  RETURN_IF_ERROR(builder_->failure());
+  std::vector<FileMetadata> files = builder_->TakeFiles();
   for (const FileMetadata& file : files) made_.Add(file.number);
   return files;
 }

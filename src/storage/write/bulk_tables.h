@@ -41,7 +41,7 @@ class BulkTables {
 
  private:
   struct Piece;
-  class Workshop;
+  class PieceBuilder;
   // Keeps the database open: until the last file is removed.
   class Alive {
    public:
@@ -59,8 +59,8 @@ class BulkTables {
   const Alive alive_;
   Executor& executor_;
   const std::size_t piece_bytes_;
-  std::shared_ptr<Workshop> workshop_;  // shared with the tasks that are scheduled
-  std::unique_ptr<Piece> filling_;      // nullptr: none is begun
+  std::shared_ptr<PieceBuilder> builder_;  // shared with the tasks that are scheduled
+  std::unique_ptr<Piece> filling_;         // nullptr: none is begun
   NewFiles made_;
 };
 

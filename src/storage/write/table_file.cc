@@ -39,16 +39,16 @@ Status CheckOptions(const TableFileOptions& options) {
 class TableFile {
  public:
   // `entered`: the file system, staying in the directory of the file.
-  TableFile(Environment& world, std::shared_ptr<FileSystem> entered, std::string path,
+  TableFile(Environment& env, std::shared_ptr<FileSystem> entered, std::string path,
             std::unique_ptr<File> file, const TableFileOptions& options)
       : fs_(std::move(entered)),
         path_(std::move(path)),
-        builder_(std::move(file), {MakeDatabaseId(world.Seed(), world.Seed()), kNumber},
+        builder_(std::move(file), {MakeDatabaseId(env.Seed(), env.Seed()), kNumber},
                  {.block_size = options.block_size,
                   .filter_bits_per_key = options.filter_bits_per_key,
                   .compression = options.compression},
                  {.origin = TableOrigin::kIngest, .id = 0, .output_level = 0, .inputs = {}},
-                 world.clock().WallMicros()) {}
+                 env.clock().WallMicros()) {}
   ~TableFile() {
     if (kept_) return;
     // Half a table is of no use; what cannot be removed is no table to anybody.
@@ -96,8 +96,8 @@ class TableFile {
 Result<TableFileBuilder> TableFileBuilder::Create(const std::string& path,
                                                   const TableFileOptions& options) {
   RETURN_IF_ERROR(CheckOptions(options));
-  Environment& world = options.environment != nullptr ? *options.environment : SystemEnvironment();
-  ASSIGN_OR_RETURN(auto entered, world.file_system().Enter(DirectoryOf(path)));
+  Environment& env = options.environment != nullptr ? *options.environment : SystemEnvironment();
+  ASSIGN_OR_RETURN(auto entered, env.file_system().Enter(DirectoryOf(path)));
   ASSIGN_OR_RETURN(const bool exists, entered->Exists(path));
   if (exists) {
     return Error(Code::kInvalidArgument, path + ": it is there already: remove it first");
@@ -106,7 +106,7 @@ Result<TableFileBuilder> TableFileBuilder::Create(const std::string& path,
                    entered->Open(path, OpenMode::kCreate,
                                  options.direct_writes ? IoMode::kDirect : IoMode::kBuffered));
   return TableFileBuilder(
-      std::make_unique<TableFile>(world, std::move(entered), path, std::move(file), options));
+      std::make_unique<TableFile>(env, std::move(entered), path, std::move(file), options));
 }
 
 TableFileBuilder::TableFileBuilder(std::unique_ptr<TableFile> file) : file_(std::move(file)) {}

@@ -82,7 +82,8 @@ WritePath::WritePath(EngineContext& context, Executor& executor, LsmTree& tree,
   // As if the memtable were full, with entries of a hundred bytes and more.
   context_.deletion_debt.SetPrices(
       {.all = MergePrices::Of(memtable_bytes_ / 128, memtable_bytes_, false)});
-  context_.deletion_debt.OnDue([this] { deletions_press_.store(true, std::memory_order_relaxed); });
+  context_.deletion_debt.OnDue(
+      [this] { tombstone_flush_due_.store(true, std::memory_order_relaxed); });
   context_.snapshots.Publish(last_seqno_);
   context_.reserve.Open();
   const std::uint32_t features = tree_.manifest_state().features;
@@ -100,7 +101,7 @@ WritePath::WritePath(EngineContext& context, Executor& executor, LsmTree& tree,
 Status WritePath::Write(Writer& writer) {
   if (queue_.Join(writer) && CommitGroup(WaitForOf(writer))) context_.events.Tell();
   Status result = std::move(writer.result);
-  if (ranges_press_.load(std::memory_order_relaxed)) [[unlikely]]
+  if (range_flush_due_.load(std::memory_order_relaxed)) [[unlikely]]
     FlushDeletedRanges();
   return result;
 }
@@ -115,12 +116,12 @@ void WritePath::WriteMany(std::span<Writer> writers) {
   if (queue_.Join(writers.front(), writers.back(), wait) && CommitGroup(wait)) {
     context_.events.Tell();
   }
-  if (ranges_press_.load(std::memory_order_relaxed)) FlushDeletedRanges();
+  if (range_flush_due_.load(std::memory_order_relaxed)) FlushDeletedRanges();
 }
 
 // Who deletes a range may be the last to write for long. If this fails, the next flush does it.
 void WritePath::FlushDeletedRanges() {
-  if (!ranges_press_.exchange(false)) return;
+  if (!range_flush_due_.exchange(false)) return;
   Writer flush;
   flush.kind = WriterKind::kFlush;
   static_cast<void>(Write(flush));
@@ -396,7 +397,7 @@ void WritePath::NoteDeletedRanges(std::uint64_t first) {
   }
   const bool few = state.levels[0].tables().size() < kFewRuns;
   if (deleted_bytes_ >= (few ? kDeletedMin : std::max(kDeletedMin, memtable_bytes_ / 8))) {
-    ranges_press_.store(true, std::memory_order_relaxed);
+    range_flush_due_.store(true, std::memory_order_relaxed);
   }
 }
 

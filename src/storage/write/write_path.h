@@ -152,7 +152,7 @@ class WritePath {
   // Whether the active memtable holds anything, or its log something that must not come back.
   bool NeedsFlush() const;
   // Whether scans have paid enough for what was deleted since the memtable began.
-  bool DeletionsPress() const;
+  bool TombstonesNeedFlush() const;
   Status SettleManifest();
   Status AwaitRecovered(Background::RetryPolicy retry);
   Status ReplaceBrokenLog(Background::RetryPolicy retry);
@@ -201,10 +201,10 @@ class WritePath {
   std::atomic<bool> has_millisecond_ttl_{false};  // the manifest and the active log have the bit
 
   SharedAtomic<int> ingests_{0};  // that have not returned: a group may have one of them
-  SharedAtomic<bool> deletions_press_{false};  // set by readers, until the memtable is sealed
-  SharedAtomic<bool> ranges_press_{false};     // set by the leader, taken back by who flushes
-  SharedAtomic<Seqno> durable_seqno_;          // in synced logs or tables
-  SharedAtomic<std::uint64_t> applied_index_;  // of visible batches
+  SharedAtomic<bool> tombstone_flush_due_{false};  // set by readers, until the memtable is sealed
+  SharedAtomic<bool> range_flush_due_{false};      // set by the leader, taken back by who flushes
+  SharedAtomic<Seqno> durable_seqno_;              // in synced logs or tables
+  SharedAtomic<std::uint64_t> applied_index_;      // of visible batches
 };
 
 }  // namespace beachdb

@@ -29,7 +29,7 @@ constexpr std::uint64_t kTableBytesPerEntry = 20;
 // The reserve covers a memtable in multiples of this many bytes.
 constexpr std::uint64_t kCoverStep = 16u << 10;
 
-constexpr std::uint64_t kStallToldMin = 10'000'000;  // nanoseconds
+constexpr std::uint64_t kStallEventMin = 10'000'000;  // nanoseconds
 
 constexpr double kPaceMin = 1e6;  // nanoseconds: shorter delays are added up
 constexpr double kPaceMax = 2e7;  // nanoseconds a group is held up at most
@@ -54,7 +54,7 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
     // Deletions are small: they may go beyond the mark before they have to wait for a flush.
     bool full =
         (used >= memtable_bytes_ && (whom == RoomFor::kAll || used >= 2 * memtable_bytes_)) ||
-        active.table->range_tombstones() >= MemTable::kRangeTombstonesMax || DeletionsPress();
+        active.table->range_tombstones() >= MemTable::kRangeTombstonesMax || TombstonesNeedFlush();
     if (!full && active.log != nullptr && !active.log->IsReserved(group.bytes, group.writer_count))
         [[unlikely]] {
       ASSIGN_OR_RETURN(const bool grown, GrowLog(group, whom));
@@ -132,13 +132,13 @@ Result<std::unique_ptr<LogWriter>> WritePath::ReservedLog(std::uint64_t least) {
 // that lacks room no deletion would ever reach a table.
 Result<std::unique_ptr<LogWriter>> WritePath::LogForDeletions(std::uint64_t least) {
   for (int attempt = 0; attempt < kFlushAttempts && tree_.waiting() > 0; ++attempt) {
-    background_.reserve().WithLastRoom([] {});  // a merge that held the room has ended
+    background_.reserve().WithReservedSpace([] {});  // a merge that held the room has ended
     const Status flushed =
         background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt);
     if (!flushed.ok() && flushed.error().code() != Code::kNoSpace) return flushed.error();
   }
   logs_->Expect(0);
-  return background_.reserve().WithLastRoom([&] { return logs_->Next(least); });
+  return background_.reserve().WithReservedSpace([&] { return logs_->Next(least); });
 }
 
 Status WritePath::GiveLog(const Group& group, RoomFor whom) {
@@ -172,7 +172,7 @@ Result<bool> WritePath::GrowLog(const Group& group, RoomFor whom) {
   const auto hold = [this](std::uint64_t bytes) { return HoldReserve(bytes); };
   const Status grown = whom == RoomFor::kAll
                            ? log.Reserve(group.bytes, group.writer_count, hold)
-                           : background_.reserve().WithLastRoom(
+                           : background_.reserve().WithReservedSpace(
                                  [&] { return log.Reserve(group.bytes, group.writer_count); });
   if (grown.ok()) return true;
   // A flush gives all of the log back.
@@ -243,8 +243,8 @@ bool WritePath::NeedsFlush() const {
          (broken_log_ != nullptr && broken_log_ == tree_.active().log.get());
 }
 
-bool WritePath::DeletionsPress() const {
-  return deletions_press_.load(std::memory_order_relaxed) && tree_.waiting() == 0 &&
+bool WritePath::TombstonesNeedFlush() const {
+  return tombstone_flush_due_.load(std::memory_order_relaxed) && tree_.waiting() == 0 &&
          tree_.active().table->tombstones() >= kTombstonesMin;
 }
 
@@ -285,7 +285,7 @@ Status WritePath::SwitchMemTable(Background::RetryPolicy retry) {
   std::erase_if(unsynced_, [&](const auto& log) { return log->number() < oldest_needed; });
   if (!log_clean_) unsynced_.push_back(tree_.active().log);
   log_clean_ = true;
-  deletions_press_.store(false, std::memory_order_relaxed);
+  tombstone_flush_due_.store(false, std::memory_order_relaxed);
   deleted_bytes_ = 0;
   covered_bytes_ = 0;
   context_.deletion_debt.Forgive();
@@ -307,8 +307,9 @@ void WritePath::FlushWhenIdle() {
   static_cast<void>(health_.Survive([&] {
     if (table.empty()) return OkStatus();
     const bool full = table.BytesUsed() >= memtable_bytes_;
-    const bool wanted = background_.WantsFlush() ||
-                        (context_.idle.is_idle() && (mostly || full || background_.HasIdleMerge()));
+    const bool wanted =
+        background_.WantsFlush() ||
+        (context_.idle.is_idle() && (mostly || full || background_.HasIdleCompaction()));
     return wanted && tree_.waiting() < kWaitingMax ? SwitchMemTable() : OkStatus();
   }));
   queue_.ReleaseCommitLock();
@@ -333,7 +334,7 @@ void WritePath::NoteStall(std::uint64_t nanos, const char* reason) {
     counters.stall_nanos_max.store(nanos, std::memory_order_relaxed);
   }
   counters.stall_reason.store(reason, std::memory_order_relaxed);
-  if (nanos >= kStallToldMin) {
+  if (nanos >= kStallEventMin) {
     context_.events.Note({.kind = EventKind::kStall, .micros = nanos / 1000, .detail = reason});
     events_noted_ = true;
   }

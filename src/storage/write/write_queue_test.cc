@@ -229,7 +229,7 @@ TEST_F(ExpectedMembersTest, ASyncedGroupWaitsForTheWritersOfTheLastOne) {
   EXPECT_EQ(executor_.yields(), 3);
 }
 
-TEST_F(ExpectedMembersTest, BesideThoseThatCameWhileThatWasSynced) {
+TEST_F(ExpectedMembersTest, WritersThatJoinedDuringTheSyncAreAlsoExpected) {
   Writer writer;
   ASSERT_TRUE(queue_.Join(writer));
   Writer* writers = queue_.LeadGroup(WaitFor::kDevice);
@@ -244,14 +244,14 @@ TEST_F(ExpectedMembersTest, BesideThoseThatCameWhileThatWasSynced) {
   EXPECT_EQ(executor_.yields(), 3);
 }
 
-TEST_F(ExpectedMembersTest, AndNoLongerThanAMomentWhenTheyDoNotCome) {
+TEST_F(ExpectedMembersTest, TheWaitForMissingWritersIsShort) {
   CommitOfTwo();
   EXPECT_EQ(Commit(WaitFor::kDevice), 1);
   EXPECT_GT(executor_.yields(), 0);
   EXPECT_LE(executor_.yields(), 100);
 }
 
-TEST_F(ExpectedMembersTest, NorWhereTheProcessorsAreBusy) {
+TEST_F(ExpectedMembersTest, TheWaitEndsWhenTheProcessorsAreBusy) {
   executor_.busy = true;
   CommitOfTwo();
   EXPECT_EQ(Commit(WaitFor::kDevice), 1);

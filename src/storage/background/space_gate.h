@@ -12,14 +12,14 @@
 
 namespace beachdb {
 
-class RoomGate {
+class SpaceGate {
  public:
-  explicit RoomGate(Executor& executor) : executor_(executor) {}
+  explicit SpaceGate(Executor& executor) : executor_(executor) {}
 
   // Held by a job while it makes files. Waits while the gate is closed.
   class Inside {
    public:
-    explicit Inside(RoomGate& gate) : gate_(gate) {
+    explicit Inside(SpaceGate& gate) : gate_(gate) {
       MutexLock lock(gate_.mu_);
       while (gate_.closed_) gate_.executor_.Wait(gate_.mu_, gate_.changed_);
       ++gate_.inside_;
@@ -32,13 +32,13 @@ class RoomGate {
     }
 
    private:
-    RoomGate& gate_;
+    SpaceGate& gate_;
   };
 
   // Waits until no job is inside, and lets none in while it lives. Its holder waits for no job.
   class Closed {
    public:
-    explicit Closed(RoomGate& gate) : gate_(gate) {
+    explicit Closed(SpaceGate& gate) : gate_(gate) {
       MutexLock lock(gate_.mu_);
       gate_.closed_ = true;
       while (gate_.inside_ > 0) gate_.executor_.Wait(gate_.mu_, gate_.changed_);
@@ -52,7 +52,7 @@ class RoomGate {
     }
 
    private:
-    RoomGate& gate_;
+    SpaceGate& gate_;
   };
 
  private:
