@@ -54,10 +54,9 @@ Status ClearEarlierTry(EngineContext& context) {
       kind == NameKind::kFile && contents.ok() &&
       (MayBeginWith(*contents, kIdentityLabel) || contents->size() == EncodeIdentity({}).size());
   if (!ours) {
-    return Error(Code::kInvalidArgument,
-                 path +
-                     " is no file of a database, which needs that name for one of its own: move "
-                     "it away, or name another directory");
+    return Error(Code::kInvalidArgument, path +
+                                             " is not a database file, but the database needs that "
+                                             "name: move it away, or name another directory");
   }
   const auto earlier = DecodeIdentity(*contents);
   if (!earlier.ok()) return OkStatus();
@@ -94,11 +93,10 @@ Result<std::unique_ptr<Manifest>> CreateDatabase(EngineContext& context) {
 Status CheckCurrentNotLost(FileSystem& fs, const std::string& directory) {
   ASSIGN_OR_RETURN(const bool restoring, IsHalfMade(fs, directory, kRestoringName));
   if (restoring) {
-    return Error(Code::kCorruption,
-                 directory + ": a restore of a backup was begun here (" +
-                     std::string(kRestoringName) +
-                     ") and did not end, so this is no database: remove the directory, then "
-                     "restore again");
+    return Error(Code::kCorruption, directory + ": a restore of a backup was begun here (" +
+                                        std::string(kRestoringName) +
+                                        ") and did not end, so the database is incomplete: remove "
+                                        "the directory, then restore again");
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(directory));
   std::string data;  // that only a database can have left
@@ -127,10 +125,11 @@ Result<std::unique_ptr<Manifest>> OpenManifest(EngineContext& context) {
   const std::string identity_path = PathOf(context, kIdentityName);
   ASSIGN_OR_RETURN(const bool identified, context.fs.Exists(identity_path));
   if (!identified) {
-    return Error(Code::kCorruption, identity_path +
-                                        " is missing, so nothing says whose files these are: "
-                                        "restore it from a backup, or copy what can be read into "
-                                        "a new database (beach salvage)");
+    return Error(Code::kCorruption,
+                 identity_path +
+                     " is missing, so the files cannot be matched to a database: "
+                     "restore it from a backup, or copy what can be read into "
+                     "a new database (beach salvage)");
   }
   ASSIGN_OR_RETURN(const std::string identity,
                    context.fs.ReadFile(identity_path, kIdentitySizeMax));
@@ -172,7 +171,7 @@ Status CheckUnknownTable(EngineContext& context, const FileOwner& owner, const M
                      TableName(number) + " is lost" +
                      (manifest.torn().empty() ? "" : " (" + manifest.torn() + ")") +
                      ": that table was made from " + LogName(log) +
-                     ", which is gone and which the manifest still wants: restore the MANIFEST "
+                     ", which is gone although the manifest still needs it: restore the MANIFEST "
                      "from a backup");
   }
   return OkStatus();
@@ -281,8 +280,8 @@ Result<Recovered> ReplayLogs(EngineContext& context, Executor& executor, LsmTree
   }
   if (IsNoSpace(report)) {
     context.logger.Warning(
-        "no room to turn the logs into tables: they stay and are held in "
-        "memory; reads work, writes wait for space (" +
+        "not enough disk space to convert the logs into tables: the logs are kept and their data "
+        "is held in memory; reads work, but writes fail until space is freed (" +
         report.error().message() + ")");
     Replay replay(context, executor, tree, logs, Replay::Target::kMemTables);
     report = ReplayInto(context, state, logs, replay);
@@ -361,7 +360,8 @@ Status RemoveOrphans(EngineContext& context, LsmTree& tree) {
   if (const Status settled = tree.SettleManifest(context.logger); !settled.ok()) {
     if (settled.error().code() != Code::kNoSpace) return settled;
     context.logger.Warning(settled.error().message() +
-                           "; opened all the same: nothing is removed, and writes wait for space");
+                           "; the database was opened anyway: no files are removed, and writes "
+                           "fail until space is freed");
     return OkStatus();
   }
   const ManifestState state = tree.manifest_state();
@@ -386,7 +386,7 @@ Status RemoveOrphans(EngineContext& context, LsmTree& tree) {
     if (!unnamed) continue;
     const auto ours = owner.IsOurs(name, *file);
     if (!ours.ok() || !*ours) {
-      context.logger.Info(name + " is no file of this database: left alone");
+      context.logger.Info(name + " does not belong to this database: left alone");
       continue;
     }
     RemoveOrphan(context, name);

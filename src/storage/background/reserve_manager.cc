@@ -42,7 +42,7 @@ bool ReserveManager::FreeSpares() {
   if (logs_ != nullptr) logs_->RemoveSpares();
   const bool freed = context_.reserve.GiveUp();
   if (held && freed) {
-    context_.logger.Warning("the disk is full: writes that do not delete wait for space");
+    context_.logger.Warning("the disk is full: only deletions are accepted until space is freed");
   }
   return held || freed;
 }

@@ -36,8 +36,9 @@ Status EventLog::OpenAtPath() {
   std::string front(kFirstBytes.size(), '\0');
   ASSIGN_OR_RETURN(const std::size_t got, file->ReadAt(0, front));
   if (!MayBeginWith({front.data(), got}, kFirstBytes)) {
-    return Error(Code::kInvalidArgument,
-                 path_ + " is somebody else's file: move it away, and there will be events in it");
+    return Error(
+        Code::kInvalidArgument,
+        path_ + " was not created by the database: move it away so that events can be written");
   }
   ASSIGN_OR_RETURN(file_end_, file->Size());
   file_ = std::move(file);
@@ -118,7 +119,7 @@ void EventLog::Call(const Listener& listener, const Event& event) const noexcept
   } catch (const std::exception& thrown) {
     LogListenerException(thrown.what());
   } catch (...) {
-    LogListenerException("something that is no std::exception");
+    LogListenerException("an exception that is not a std::exception");
   }
   in_listener = nested;
 }

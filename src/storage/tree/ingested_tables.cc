@@ -117,7 +117,7 @@ void IngestedTables::Reset(const Notes& live, const Logger& logger) {
   if (*holder == Holder::kOurs)
     reset = Step("ingest_note_remove", [&] { return fs_.RemoveFile(path_); });
   if (reset.ok() && !live.empty()) reset = Append(live);
-  if (!reset.ok()) logger.Warning("noting the ingested tables: " + reset.ToString());
+  if (!reset.ok()) logger.Warning("recording the ingested tables: " + reset.ToString());
 }
 
 }  // namespace beachdb

@@ -33,7 +33,10 @@ Status SpaceReserve::Hold(std::uint64_t bytes) {
 }
 
 Error SpaceReserve::GivenUp() const {
-  return {Code::kNoSpace, path_ + ": what is left is for deletions"};
+  return {
+      Code::kNoSpace,
+      path_ +
+          ": the remaining disk space is reserved for deletions; delete data or free disk space"};
 }
 
 std::uint64_t SpaceReserve::TableBytes() const {

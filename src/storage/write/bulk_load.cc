@@ -30,11 +30,10 @@ Status BulkLoadWriter::Add(std::string_view key, std::string_view value) {
 
 Status BulkLoadWriter::Check(std::string_view key, std::string_view value) const {
   if (key.size() < kMinKeySize || key.size() > kMaxKeySize || value.size() > kMaxValueSize) {
-    return Error(
-        Code::kInvalidArgument,
-        fmt::format("bulk load: a key of {} and a value of {} bytes: expected 1 to {}, and "
-                    "at most {}",
-                    key.size(), value.size(), kMaxKeySize, kMaxValueSize));
+    return Error(Code::kInvalidArgument,
+                 fmt::format("bulk load: the key has {} bytes and the value {} bytes: expected 1 "
+                             "to {} bytes for a key, and at most {} for a value",
+                             key.size(), value.size(), kMaxKeySize, kMaxValueSize));
   }
   if (key > last_key_) return OkStatus();
   return Error(Code::kInvalidArgument,

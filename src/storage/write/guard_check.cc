@@ -82,7 +82,7 @@ Status GuardCheck::CheckGuard(std::string_view key, const Guard& guard) const {
       if (state.exists) return Conflict(key, "has a value, and must have none");
       break;
     case Guard::Condition::kEqual:
-      if (!state.exists) return Conflict(key, "has no value, and must have a certain one");
+      if (!state.exists) return Conflict(key, "has no value, and must have the expected one");
       if (state.value != guard.value) return Conflict(key, "has another value");
       break;
     case Guard::Condition::kUnchanged:
@@ -90,7 +90,7 @@ Status GuardCheck::CheckGuard(std::string_view key, const Guard& guard) const {
       break;
     case Guard::Condition::kVersion:
       if ((state.exists ? state.seqno : 0) != guard.seqno) {
-        return Conflict(key, "was written, or has ended, since the snapshot");
+        return Conflict(key, "was written, or has expired, since the snapshot");
       }
       break;
   }

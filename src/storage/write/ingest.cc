@@ -34,10 +34,9 @@ Result<Candidate> Examine(EngineContext& context, FileSystem& outside, const std
   const TableProperties& properties = table->properties();
   if (properties.job.origin != TableOrigin::kIngest || properties.largest_seqno != 0 ||
       properties.range_tombstones != 0) {
-    return Error(Code::kInvalidArgument,
-                 path +
-                     ": it is a table of a database, not made for others: export and load it, "
-                     "or use a checkpoint");
+    return Error(Code::kInvalidArgument, path +
+                                             ": it is a table of a database and was not built for "
+                                             "ingestion: export and load it, or use a checkpoint");
   }
   Table::VerifyResult found = table->Verify();
   if (!found.problems.empty()) return Error(Code::kCorruption, found.problems.front());
@@ -59,10 +58,10 @@ Status CheckDisjoint(std::vector<Candidate>& candidates) {
     const Candidate& left = candidates[i - 1];
     const Candidate& right = candidates[i];
     if (left.file.largest < right.file.smallest) continue;
-    return Error(Code::kInvalidArgument,
-                 left.path + " and " + right.path + " overlap at key '" +
-                     EscapeBytes(right.file.smallest) +
-                     "': which of them is newer? Ingest them one after the other");
+    return Error(Code::kInvalidArgument, left.path + " and " + right.path + " overlap at key '" +
+                                             EscapeBytes(right.file.smallest) +
+                                             "': files that are ingested together must not "
+                                             "overlap; ingest them one after the other");
   }
   return OkStatus();
 }

@@ -70,7 +70,8 @@ class TableFile {
   }
   Status Finish() {
     if (entries_ == 0) {
-      return Error(Code::kInvalidArgument, path_ + ": nothing was added, and no table is empty");
+      return Error(Code::kInvalidArgument,
+                   path_ + ": nothing was added: a table file needs at least one entry");
     }
     ASSIGN_OR_RETURN(const TableSummary summary, builder_.Finish());
     bytes_ = summary.file_size;

@@ -229,7 +229,7 @@ Status WritePath::RegainReserve() {
   Status regained = background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kLastAttempt);
   if (regained.ok())
     regained = context_.reserve.Regain(std::min(bytes, LogCapacity(context_.options)));
-  return std::move(regained).WithContext("what is left is for deletions: ");
+  return std::move(regained).WithContext("the remaining disk space is reserved for deletions: ");
 }
 
 Status WritePath::FlushDeletions() {

@@ -116,7 +116,7 @@ class LateWriterTest : public testing::Test {
   }
   int Commit() {
     Writer writer;
-    EXPECT_TRUE(queue_.Join(writer)) << "the turn is free";
+    EXPECT_TRUE(queue_.Join(writer)) << "the commit lock is free";
     return Lead();
   }
 
