@@ -19,10 +19,12 @@
 namespace beachdb {
 namespace {
 
-// So many attempts of a flush are waited for while merges may hold the room that it lacks: about a
-// second. A merge may take much longer, or not begin for want of a thread.
+// While running compactions may hold the disk space that a flush needs, a caller waits for this
+// many flush attempts, which take about a second. The wait is limited because a compaction may take
+// much longer, or may not even get a thread.
 constexpr std::uint64_t kAttemptsDuringCompaction = 10;
-constexpr std::uint64_t kFlushRateGuess = 64u << 20;  // bytes a second, until one has been timed
+// This flush rate, in bytes per second, is assumed until a flush has been timed.
+constexpr std::uint64_t kFlushRateGuess = 64u << 20;
 
 }  // namespace
 
@@ -61,7 +63,8 @@ void Background::Kick() {
 void Background::ScheduleFlushLocked() {
   if (flush_scheduled_ || stop_.load() || poisoned() || tree_.waiting() == 0) return;
   executor_.Schedule(Lane::kFlush, [this] { FlushTask(); });
-  flush_scheduled_ = true;  // now that it is: Stop waits for it
+  // Set this only after Schedule succeeds, because Stop waits for the task.
+  flush_scheduled_ = true;
 }
 
 void Background::PrepareLog(std::shared_ptr<LogWriter> current) {
@@ -69,12 +72,14 @@ void Background::PrepareLog(std::shared_ptr<LogWriter> current) {
   MutexLock lock(mu_);
   if (stop_.load() || log_preparations_ > 1) return;
   executor_.Schedule(Lane::kLog, [this, current = std::move(current)] {
-    // Only a preparation: whoever needs the log and does not find it ready makes it, and reports.
+    // A failure here is harmless. If the WAL file is not ready, the writer that needs it creates it
+    // and reports any error.
     Status prepared = CatchOutOfMemory("the preparation of a log", [&]() -> Status {
       const SpaceGate::Inside inside = reserve_.EnterJob();
       const auto hold = [this](std::uint64_t bytes) { return context_.reserve.Hold(bytes); };
       if (current != nullptr) RETURN_IF_ERROR(current->PrewriteAhead(hold));
-      // The space of a reserve that was given up is for flushes, also for those after a crash.
+      // Do not create a WAL file while the reserve is released. That space is needed for flushes,
+      // including those of a recovery after a crash.
       return context_.reserve.held() ? logs_->Prepare() : OkStatus();
     });
     health_.RecordLogPreparation(std::move(prepared));
@@ -99,7 +104,8 @@ void Background::FlushTask() {
     static_cast<void>(health_.Survive([&] { return FlushAll(); }));
     context_.events.TellSoon();
     MutexLock lock(mu_);
-    // Looked at again under the lock: a switch that came just now was told a flush is running.
+    // Check again under the lock. A writer that has just sealed a memtable saw flush_scheduled_
+    // set, and so did not schedule another task.
     if (tree_.waiting() > 0 && !stop_.load() && !poisoned()) continue;
     flush_scheduled_ = false;
     progress_.NotifyAll();
@@ -145,12 +151,13 @@ Status Background::FlushOldest(const MemTableRun& run) {
   JobResult written;
   std::uint64_t job = 0;
   if (!run.table->empty()) {
-    CHECK(run.last_seqno <= context_.snapshots.visible());  // invariant 1
+    CHECK(run.last_seqno <= context_.snapshots.visible());  // See invariant 1 in background.h.
     const std::uint64_t bytes = run.table->BytesUsed();
     auto entries = run.table->NewIterator();
     std::vector<RangeTombstone> ranges;
     run.table->AppendRanges(ranges);
-    // A recovered memtable is no use of the clock: the caller may not have set its own yet.
+    // Flushing a recovered memtable must not activate the expiry clock, because the application may
+    // not have installed its own clock yet.
     const bool recovered = logs_ != nullptr && run.log == nullptr;
     if (run.table->has_expiring() && !recovered) context_.expiry.Use();
     const TableOptions table{.block_size = context_.options.block_size,
@@ -209,7 +216,7 @@ Status Background::NotInstalled(const Error& error, const std::vector<std::uint6
   return error;
 }
 
-// Three parts of what was, one of what is.
+// The new measurement has a weight of one quarter.
 void Background::Smooth(std::atomic<std::uint64_t>& rate, std::uint64_t bytes,
                         std::uint64_t nanos) {
   if (bytes == 0 || nanos == 0) return;
@@ -219,7 +226,7 @@ void Background::Smooth(std::atomic<std::uint64_t>& rate, std::uint64_t bytes,
   rate.store(before == 0 ? now : (before * 3 + now) / 4, std::memory_order_relaxed);
 }
 
-// ---- pressure -----------------------------------------------------------------------------------
+// ---- write stalls -------------------------------------------------------------------------------
 
 void Background::NoteShape() {
   const VersionRef version = tree_.version();
@@ -273,7 +280,7 @@ WriteDelay Background::Delay(double memtables) const {
   pressure.debt_bytes = debt_bytes_.load(std::memory_order_relaxed);
   pressure.level0_merged =
       level0_merge_runs_.load(std::memory_order_relaxed) * level0_merge_.part();
-  if (flush_.running()) {  // none is between two attempts of one that fails
+  if (flush_.running()) {  // This is false during the pause after a failed flush.
     const std::uint64_t rate = flush_rate_.load(std::memory_order_relaxed);
     pressure.flushed = flush_.part();
     pressure.flush_nanos = 1e9 * static_cast<double>(MemTableBytes(context_.options)) /
@@ -281,13 +288,13 @@ WriteDelay Background::Delay(double memtables) const {
   }
   pressure.compact_bytes_per_second = compact_rate_.load(std::memory_order_relaxed);
   const WriteLimits limits;
-  // Asked only where it decides: it adds up what every thread has paid.
+  // Presses sums a counter over all threads, so call it only if it can affect the result.
   pressure.read_pressure =
       pressure.level0_runs > limits.level0_slow_with_readers && context_.read_debt.Presses();
   return DelayFor(pressure, limits);
 }
 
-// ---- waiting, failing, stopping -----------------------------------------------------------------
+// ---- waiting and stopping -----------------------------------------------------------------------
 
 template <typename Condition>
 Status Background::AwaitFlushWork(RetryPolicy retry, Condition reached) {
@@ -338,7 +345,7 @@ void Background::Stop() {
       executor_.Wait(mu_, progress_);
     }
   }
-  health_.EmitMessages();  // what the end of the last task had to say
+  health_.EmitMessages();  // The last task may have queued a message as it ended.
 }
 
 }  // namespace beachdb

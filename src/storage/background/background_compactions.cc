@@ -1,4 +1,4 @@
-// Compactions: which run when, what one does, and those that are asked for (Db::CompactRange).
+// Schedules and runs compactions, including the manual ones of Db::CompactRange.
 #include <algorithm>
 #include <iterator>
 #include <string>
@@ -16,7 +16,7 @@
 namespace beachdb {
 namespace {
 
-// Tells in `event` what the plan takes, and where to.
+// Copies the levels and the input file numbers of `plan` into `event`.
 void Describe(const CompactionPlan& plan, Event& event) {
   event.input_level = plan.input_level;
   event.output_level = plan.output_level;
@@ -41,7 +41,8 @@ void Background::ScheduleCompactionsLocked() {
     }
     std::optional<CompactionPlan> plan = PickLocked();
     if (!plan && compactions_running_ == 0 && refused_.empty()) {
-      // What once failed has been done by somebody else, or is not wanted any more.
+      // No work is left, so a compaction that failed earlier was done by another job or is no
+      // longer needed. Clear its error.
       health_.RecordOutcomeLocked(mu_, Job::kCompaction, OkStatus());
       if (context_.idle.is_idle()) ScheduleFetchLocked();
     }
@@ -58,7 +59,8 @@ std::optional<CompactionPlan> Background::PickLocked() {
   busy.insert(refused_.begin(), refused_.end());
   std::optional<CompactionPlan> plan = picker_.Pick(
       *version, busy, context_.snapshots.OldestReadable(), context_.read_debt.Asks(), now_.load());
-  // On a full disk, a plan that needs more space would fail again and again before these.
+  // On a full disk, prefer rewrites that free space. Otherwise a compaction that needs more space
+  // would be picked and fail again and again.
   const bool lacks_space =
       !health_.OutcomeLocked(mu_, Job::kCompaction).ok() || !context_.reserve.held();
   if (!plan || (lacks_space && plan->work == PlanWork::kMerge)) {
@@ -136,7 +138,7 @@ Status Background::RunPlan(const CompactionPlan& plan) {
   switch (plan.work) {
     case PlanWork::kMerge: {
       const auto merge = [&] { return RunMerge(plan); };
-      // A rewrite that frees space may use the reserve.
+      // A rewrite that drops dead data frees space, so it may use the disk reserve.
       RETURN_IF_ERROR(plan.drop_obsolete ? reserve_.RetryUsingReserve(merge) : merge());
       break;
     }
@@ -183,7 +185,8 @@ Status Background::MoveFiles(const CompactionPlan& plan) {
   return OkStatus();
 }
 
-// Told as a compaction that leaves nothing, of a table that is not read.
+// Removes the input tables without reading them. The event describes this as a compaction with no
+// output.
 Status Background::DropFiles(const CompactionPlan& plan) {
   const std::uint64_t started = context_.clock.MonotonicNanos();
   Event event{.kind = EventKind::kCompaction, .job = next_job_.fetch_add(1)};
@@ -204,10 +207,12 @@ Status Background::DropFiles(const CompactionPlan& plan) {
   return OkStatus();
 }
 
-// Of a table that an older version wrote: the same file, with a note in the manifest.
+// Reads the expiry times in a table that an older release wrote, and records their summary in the
+// manifest. The table file does not change.
 Status Background::ExamineFile(const CompactionPlan& plan) {
   FileMetadata file = *plan.inputs.front();
-  // One that cannot be read is not asked again: whoever reads it will hear why.
+  // If the table cannot be read, record an empty summary so that it is not examined again. The next
+  // read of the table will report the error.
   file.endings.emplace();
   if (const auto table = tables_.SlotOf(plan.inputs.front())->Open(); table.ok()) {
     if (const auto endings = (*table)->FindEndings(); endings.ok()) file.endings = *endings;
@@ -269,9 +274,8 @@ Status Background::RunMerge(const CompactionPlan& plan) {
   return OkStatus();
 }
 
-// What was deleted has been taken out of the outputs, however little that was: to look at them
-// again for its sake would end in the same rewrite, again and again. The slots, until the outputs
-// are in.
+// The rewrite has removed all data that its range deletes cover, however little that was. Without
+// this mark, the next sweep could select the outputs for the same rewrite, endlessly.
 std::vector<TableRef> Background::MarkRangesPurged(const CompactionPlan& plan,
                                                    const std::vector<FileMetadata>& outputs) {
   std::vector<TableRef> slots;
@@ -285,8 +289,8 @@ std::vector<TableRef> Background::MarkRangesPurged(const CompactionPlan& plan,
   return slots;
 }
 
-// The same plan would be refused again, after the same work: its files rest until the tree has
-// changed.
+// Unless the disk was full, the manifest would reject the same plan again after the same work. The
+// inputs are therefore skipped until the tree has changed.
 Status Background::PlanNotInstalled(const CompactionPlan& plan, const Error& error,
                                     const std::vector<std::uint64_t>& made) {
   if (!MayBeInstalled(error) && error.code() != Code::kNoSpace) {
@@ -296,11 +300,11 @@ Status Background::PlanNotInstalled(const CompactionPlan& plan, const Error& err
   return NotInstalled(error, made);
 }
 
-// ---- by hand ------------------------------------------------------------------------------------
+// ---- manual compaction --------------------------------------------------------------------------
 
 Status Background::CompactRange(const std::string_view* from, const std::string_view* to) {
-  // What comes later is not waited for: a run of level 0 by its seqnos, anything below by its keys,
-  // as each level is gone through once.
+  // Concurrent writes must not keep this call running. In level 0, runs that are newer than
+  // `newest` are ignored. Each deeper level is processed only once, in key order.
   const Seqno newest = context_.snapshots.visible();
   const std::uint64_t now = context_.expiry.Horizon();
   for (int level = 0; level < kLevels; ++level) {
@@ -315,7 +319,7 @@ Status Background::CompactRange(const std::string_view* from, const std::string_
         MutexLock lock(mu_);
         ClearBusyLocked(*plan);
         --compactions_running_;
-        // Whoever waited for these files has his turn, then this goes on.
+        // Let compactions that were waiting for these tables start before the next step.
         SurviveLocked([&]() REQUIRES(mu_) { ScheduleCompactionsLocked(); });
         progress_.NotifyAll();
       }
@@ -357,7 +361,7 @@ Result<std::optional<CompactionPlan>> Background::AwaitStepLocked(const RangeToC
   }
 }
 
-// Whether somebody waits for a running compaction to let go of what this one would take next.
+// Returns true if `plan` overlaps the levels and keys that a manual compaction is waiting for.
 bool Background::IsAwaitedLocked(const CompactionPlan& plan) const {
   if (awaited_.empty()) [[likely]]
     return false;

@@ -1,5 +1,5 @@
-// What the background does for the readers to come: tables that they find in a cache, and fewer
-// runs after a pause.
+// Implements the background work that speeds up later reads: filling the block cache and the page
+// cache, and compacting level 0 when writes pause.
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -10,27 +10,28 @@
 namespace beachdb {
 namespace {
 
-// The top of the tree, which most reads ask: four times a full level 0.
+// Returns how many bytes of the upper levels, which most reads visit, are worth keeping in the page
+// cache. This is four times the size of a full level 0.
 std::uint64_t TopBytes(const CompactionLimits& limits) { return 4 * limits.base_size; }
 
 }  // namespace
 
-// Opens the tables that have warm blocks and fills their slots, before anyone can look for them.
-// The references keep them open until they are installed.
+// The blocks are cached before the tables are installed, so even the first reader finds them.
 std::vector<TableRef> Background::WarmUp(JobResult& job) {
   std::vector<TableRef> opened;
   for (std::size_t i = 0; i < job.outputs.size(); ++i) {
     if (job.warm[i].empty()) continue;
     TableRef slot = tables_.SlotOf(std::make_shared<const FileMetadata>(job.outputs[i]));
     const auto table = slot->Open();
-    // Should it not open, the first read will say why.
+    // Ignore an error here. The first read of the table will report it.
     if (table.ok()) job.warm[i].Publish(**table);
     opened.push_back(std::move(slot));
   }
   return opened;
 }
 
-// How many gets there were since the last flush: are its blocks worth their place in the cache?
+// Returns the number of gets since the previous call. A flush uses this to decide whether its
+// blocks are worth caching.
 std::uint64_t Background::ReadsSinceFlush() {
   const std::uint64_t gets = context_.counters.gets.Sum();
   return gets - std::exchange(gets_at_flush_, gets);
@@ -41,11 +42,12 @@ std::uint64_t Background::BlockLookups() const {
 }
 
 bool Background::IsReadSoon(int level, std::uint64_t bytes) const {
-  // So many reads from the device cost what the page cache adds to the time of two flushes.
+  // This many device reads cost about as much time as writing two flushes through the page cache
+  // adds.
   constexpr std::uint64_t kLookupsMin = 256;
   if (!tables_.PageCacheHelps()) return false;
   if (context_.idle.is_idle() || BlockLookups() >= lookups_before_flush_ + kLookupsMin) return true;
-  // The top of the tree is read by the next merge, or fetched by the next pause.
+  // The upper levels will be read by the next compaction, or prefetched when writes next pause.
   const VersionRef version = tree_.version();
   std::uint64_t top = 0;
   for (int upper = 0; upper <= level; ++upper) top += version->LevelBytes(upper);
@@ -64,7 +66,8 @@ bool Background::HasIdleCompaction() {
   return context_.reserve.held() && picker_.PickIdle(*tree_.version(), {}).has_value();
 }
 
-// After the merges: their inputs are of no use, and they need the device.
+// Schedules a prefetch of the upper levels into the page cache. This is called only when no
+// compaction runs, because compactions replace tables and need the disk bandwidth.
 void Background::ScheduleFetchLocked() {
   const VersionRef version = tree_.version();
   if (fetching_ || version == fetched_.lock()) return;
@@ -83,7 +86,7 @@ void Background::ScheduleFetchLocked() {
 }
 
 void Background::FetchTask(const std::vector<FileRef>& files) {
-  // Where memory runs out there is none for the page cache, either.
+  // If memory runs out, skip the prefetch. The page cache would have no memory either.
   static_cast<void>(CatchOutOfMemory("the fetch of tables", [&] {
     for (const FileRef& file : files) {
       if (!stop_.load()) tables_.SlotOf(file)->Fetch();

@@ -1,9 +1,9 @@
 // Reclaims the space of deleted, overwritten and expired values without help from readers.
 //
-// The idle timer reminds the background a second after a write, a change of the tree or the release
-// of a snapshot, and when values are due to expire. SpaceTask then reads the expiry clock, runs a
-// survey (space_survey.h) if its result may have changed, and requests the next reminder. A
-// database in which nothing changes or expires requests none.
+// The idle timer calls CheckSpace a second after a write, a change of the tree or the release of a
+// snapshot, and when values are due to expire. SpaceTask then reads the expiry clock, runs a survey
+// (space_survey.h) if its result may have changed, and requests the next reminder from the timer.
+// If nothing changes or expires, no reminder is requested.
 #include <algorithm>
 #include <utility>
 
@@ -14,15 +14,16 @@ namespace beachdb {
 namespace {
 
 constexpr std::uint64_t kSecondNanos = IdleTimer::kReminderNanos;
-constexpr std::uint64_t kRestNanos = 10 * kSecondNanos;  // without a write
+// The database is "resting" after this long without a write.
+constexpr std::uint64_t kRestNanos = 10 * kSecondNanos;
 
-// The gap between two surveys is at least this multiple of the duration of the first.
+// The pause between two surveys is at least this many times as long as the first of them took.
 constexpr std::uint64_t kSurveyGapWriting = 50;
 constexpr std::uint64_t kSurveyGapIdle = 10;
 
-// A clock may jump and a failure may end at any time, so both are polled. The interval is an eighth
-// of the time since the last write. Polling ends after 30 years without one, which lets a simulated
-// world come to rest after about 170 polls.
+// The expiry clock may jump and an error may clear at any time, so both are polled. The interval is
+// an eighth of the time since the last write. Polling stops after 30 years without a write, so that
+// an idle simulation ends after about 170 polls.
 constexpr std::uint64_t kPollShare = 8;
 constexpr std::uint64_t kPollingEndsNanos = 1'000'000'000 * kSecondNanos;
 
@@ -80,7 +81,8 @@ void Background::WatchSpace() {
   }
   const std::uint64_t due = std::min(tables_due, survey_.due);
   if (due == ExpiryClock::kNever) return;
-  // A running clock tells how long to wait. One that stands still is polled less and less often.
+  // If the expiry clock is advancing, wait until `due`. If it has stopped, double the polling
+  // interval.
   const bool runs = now != std::exchange(survey_.polled_at, now) && due > now;
   survey_.poll_seconds = std::min(runs ? due - now : 2 * survey_.poll_seconds, poll_max);
   context_.idle.RemindIn(survey_.poll_seconds * kSecondNanos);
@@ -100,7 +102,8 @@ bool Background::IsSurveyDue(std::uint64_t now) {
     context_.idle.RemindIn(gap - passed);
     return false;
   }
-  // The previous selection is finished first. Each rewrite requests a reminder when it ends.
+  // Do not survey again until the tables that the last survey selected are rewritten. Each rewrite
+  // requests a reminder when it ends.
   MutexLock lock(mu_);
   const auto can_run = [&](const SparseTable& table) { return table.needs <= activity; };
   if (std::none_of(sparse_.begin(), sparse_.end(), can_run)) return true;
@@ -130,7 +133,8 @@ void Background::RunSurvey(std::uint64_t horizon, std::uint64_t now) {
   survey_.status = std::move(result.status);
   flush_wanted_at_.store(result.flush ? sealed : kNoFlushWanted);
   if (result.flush) {
-    // The request is repeated until the memtable is sealed, because a writer may be in the way.
+    // Repeat the request until the memtable is sealed, because FlushWhenIdle does nothing while a
+    // writer holds the commit lock.
     space_changed_.store(true);
     if (!tree_.TakeCurrent()->active->empty()) context_.idle.RemindIn(kSecondNanos);
   }
@@ -142,7 +146,8 @@ void Background::RunSurvey(std::uint64_t horizon, std::uint64_t now) {
 std::optional<CompactionPlan> Background::PickSparseLocked(const Version& version,
                                                            const std::set<std::uint64_t>& busy) {
   if (sparse_.empty()) return std::nullopt;
-  // A table that another compaction takes is surveyed again when that compaction ends.
+  // Forget tables that another compaction is using or has replaced. A new survey follows that
+  // compaction.
   std::erase_if(sparse_, [&](const SparseTable& table) {
     return busy.contains(table.file->number) || !version.Holds(table.level, *table.file);
   });

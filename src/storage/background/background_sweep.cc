@@ -1,6 +1,6 @@
-// Background::SweepTask: what deletions of ranges have left of the tables. Those of which nothing
-// is left go without a byte being read, or written but the manifest's: that gets through on a full
-// disk.
+// Implements the sweep, which reclaims the space of tables that range deletes hide. A table that is
+// hidden completely is dropped without being read. That only writes a manifest edit, so it also
+// works on a full disk.
 #include <algorithm>
 #include <utility>
 
@@ -12,7 +12,8 @@ namespace beachdb {
 
 void Background::SweepTask() {
   const Status outcome = health_.Survive([&] { return Sweep(); });
-  EventLog& events = context_.events;  // as in CompactTask
+  // Take the reference now, because Stop may return as soon as this task releases mu_.
+  EventLog& events = context_.events;
   {
     MutexLock lock(mu_);
     SurviveLocked([&]() REQUIRES(mu_) { health_.RecordOutcomeLocked(mu_, Job::kSweep, outcome); });
@@ -42,7 +43,7 @@ Status Background::Sweep() {
       MutexLock lock(mu_);
       const VersionRef version = tree_.version();
       for (const RangeDeletedTable& table : found.gone) {
-        // What a compaction has in its hands is looked at again when it ends.
+        // Skip tables that a compaction is using. Another sweep runs when that compaction ends.
         if (table.level == level && !busy_.contains(table.file->number) &&
             version->Holds(level, *table.file)) {
           plan.inputs.push_back(table.file);
@@ -61,7 +62,8 @@ Status Background::Sweep() {
   return OkStatus();
 }
 
-// The next table that keeps a part, to be rewritten where it is.
+// Returns a plan that rewrites the next partly deleted table within its level, or nullopt if there
+// is none.
 std::optional<CompactionPlan> Background::PickRangeDeletedLocked(
     const Version& version, const std::set<std::uint64_t>& busy) {
   const auto is_busy = [&](const FileRef& file) { return busy.contains(file->number); };
@@ -69,7 +71,7 @@ std::optional<CompactionPlan> Background::PickRangeDeletedLocked(
     RangeDeletedTable table = std::move(range_deleted_.back());
     range_deleted_.pop_back();
     if (is_busy(table.file) || !version.Holds(table.level, *table.file)) continue;
-    // One job at a time takes runs out of level 0.
+    // Only one job at a time may remove runs from level 0.
     const std::vector<FileRef>& runs = version.levels[0];
     if (table.level == 0 && std::any_of(runs.begin(), runs.end(), is_busy)) continue;
     CompactionPlan plan;
@@ -89,7 +91,7 @@ void Background::NoteReleased(Seqno snapshot) {
   const bool sweep = awaited != 0 && snapshot <= awaited;
   const bool settled = rewritable != kMaxSeqno && rewritable <= context_.snapshots.OldestReadable();
   if (!sweep && !settled) return;
-  // Each is looked for anew by what comes now.
+  // Reset the threshold. NoteDeadTables computes it again when the tree changes.
   rewritable_at_.store(kMaxSeqno, std::memory_order_relaxed);
   {
     MutexLock lock(mu_);

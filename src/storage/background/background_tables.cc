@@ -1,4 +1,4 @@
-// Background::InstallTables: where tables from outside go, beside compactions that are running.
+// Adds ingested and bulk-loaded tables to the tree while compactions may be running.
 #include <algorithm>
 #include <string_view>
 #include <utility>
@@ -8,6 +8,9 @@
 
 namespace beachdb {
 
+// Returns the deepest level that can take `table`. No table in that level or above may overlap it,
+// and no running compaction may write to its key range in that level. Returns 0 if no level
+// qualifies.
 int Background::LevelForLocked(const Version& version, const FileMetadata& table) const {
   const std::string_view smallest = table.smallest;
   const std::string_view largest = table.largest;
@@ -31,7 +34,8 @@ Status Background::InstallTables(const std::vector<FileMetadata>& tables, Seqno 
   Event event{.kind = EventKind::kIngest, .output_level = 0};
   {
     MutexLock lock(mu_);
-    ++installing_;  // until it is in, the picker does not know of it
+    // Block new compactions, because the picker cannot see the tables until they are installed.
+    ++installing_;
     const VersionRef version = tree_.version();
     for (const FileMetadata& table : tables) {
       const int level = LevelForLocked(*version, table);

@@ -18,8 +18,8 @@ std::string ParentOf(const std::string& path) {
 }
 
 struct Entered {
-  std::shared_ptr<FileSystem> directory;  // nullptr: there is none
-  bool database = false;                  // in it
+  std::shared_ptr<FileSystem> directory;  // nullptr if the directory does not exist
+  bool database = false;                  // true if the directory holds a database
 };
 
 Result<Entered> TryToEnter(FileSystem& fs, const std::string& directory) {
@@ -39,7 +39,7 @@ Result<std::vector<std::string>> MakeDirectory(FileSystem& fs, const Logger& log
                                                const std::string& directory) {
   struct Parent {
     std::string path;
-    bool names_new;  // what we make below it needs it to be synced
+    bool names_new;  // true if it gets a new entry, so that its sync must succeed
   };
   std::vector<std::string> made;
   ASSIGN_OR_RETURN(const bool there, fs.Exists(directory));
@@ -60,8 +60,9 @@ Result<std::vector<std::string>> MakeDirectory(FileSystem& fs, const Logger& log
         SyncStep("create_parent_sync", [&] { return fs.SyncDirectory(parent.path); });
     if (synced.ok()) continue;
     if (parent.names_new) return synced.error();
-    // Those further up were there. An earlier try may have made them and failed before their sync,
-    // so they are synced; but a directory of somebody else need not let us.
+    // This parent has no new entry. It is still synced, because an earlier attempt may have created
+    // its child and failed before the sync. An error is tolerated, because the directory may belong
+    // to another user.
     logger.Info("not synced: " + synced.ToString());
   }
   return made;
@@ -69,7 +70,8 @@ Result<std::vector<std::string>> MakeDirectory(FileSystem& fs, const Logger& log
 
 void RemoveMadeDirectories(FileSystem& fs, const std::vector<std::string>& made) {
   for (const std::string& directory : made) {
-    if (!fs.RemoveDirectory(directory).ok()) return;  // somebody uses it, and so those above it
+    // This directory is in use, so its parents are not empty either.
+    if (!fs.RemoveDirectory(directory).ok()) return;
   }
 }
 

@@ -1,9 +1,9 @@
-// The directory of a database: made, with a durable name, and entered.
+// Creates and opens the directory of a database.
 //
-// A database stays with the directory that it opened. Whatever becomes of the name that was given
-// for it (the working directory changes, the directory is renamed and another one gets its name, a
-// symbolic link on the way leads elsewhere), no file of the database is ever looked for, written or
-// removed in another directory. So everything below it goes through the view of FileSystem::Enter.
+// A database stays bound to the directory that it opened, even if the path later leads elsewhere.
+// That happens when the working directory changes, when the directory is renamed and replaced, or
+// when a symbolic link in the path changes. To ensure this, all files of the database are accessed
+// through the view that FileSystem::Enter returns.
 #pragma once
 
 #include <memory>
@@ -17,20 +17,22 @@
 
 namespace beachdb {
 
-// A directory, those above it that are missing, and their names durable. Returns those that were
-// not there before, the deepest first.
+// Creates `directory` and its missing parents, and makes their names durable. Returns the
+// directories that it created, deepest first.
 Result<std::vector<std::string>> MakeDirectory(FileSystem& fs, const Logger& logger,
                                                const std::string& directory);
 
-// Takes away what MakeDirectory has made, as far as it is empty.
+// Removes the directories that MakeDirectory created, and stops at the first that is not empty.
 void RemoveMadeDirectories(FileSystem& fs, const std::vector<std::string>& made);
 
-// The directory of a database that is to be opened for writing. Made if there is no database in it.
-// kInvalidArgument: there is none and none may be created, or there is one and there must not be.
+// Returns a view of the directory of a database that is opened for writing, and creates the
+// directory if needed. Returns kInvalidArgument if `create_if_missing` or `error_if_exists` forbids
+// the open.
 Result<std::shared_ptr<FileSystem>> EnterToWrite(FileSystem& fs, const Logger& logger,
                                                  const std::string& directory,
                                                  const Options& options);
-// The same for who changes nothing. kInvalidArgument: there is no database.
+// Returns a view of the directory of a database that is opened read-only. Returns kInvalidArgument
+// if there is no database.
 Result<std::shared_ptr<FileSystem>> EnterToRead(FileSystem& fs, const std::string& directory);
 
 }  // namespace beachdb

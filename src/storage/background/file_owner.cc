@@ -13,7 +13,8 @@
 namespace beachdb {
 namespace {
 
-// The first `size` bytes, as far as there are any. nullopt: no file, or none for us to read.
+// Returns up to `size` bytes from the start of the file, or nullopt if `path` is not a regular file
+// that can be opened.
 Result<std::optional<std::string>> ReadBeginning(FileSystem& fs, const std::string& path,
                                                  std::size_t size) {
   const auto kind = fs.KindOf(path);
@@ -26,10 +27,11 @@ Result<std::optional<std::string>> ReadBeginning(FileSystem& fs, const std::stri
   return std::optional(std::move(front));
 }
 
-// Whether `front` begins as a file of that database does, as far as a crash may have let it be
-// written: zeros follow, or whatever the damage is.
+// Returns true if `front` starts like the header of a file of `database`. Trailing zeros are
+// ignored, because a crash may have interrupted the write. Bytes after the database ID are ignored
+// too.
 bool BeginsAsFileOf(const DatabaseId& database, std::string_view front, std::string_view magic) {
-  constexpr std::size_t kThroughDatabase = 40;  // bytes of a header
+  constexpr std::size_t kThroughDatabase = 40;  // header bytes up to the end of the database ID
   const std::string_view found = front.substr(0, kThroughDatabase);
   const std::string_view written = found.substr(0, found.find_last_not_of('\0') + 1);
   const auto matches = [&](std::uint32_t features) {
@@ -47,9 +49,9 @@ std::string_view MagicOf(FileType type) {
                                   : kManifestMagic;
 }
 
-// The logs of a recovery are read whatever they look like: a damaged one must be told, for it may
-// have held acknowledged writes. Only what is too short for a single record, and begins as no file
-// of a database does, is somebody else's.
+// Returns true if the file is too short for a single WAL record and does not start like any
+// database file. Recovery reads every other file that has the name of a WAL file. A corrupt WAL
+// must be reported, because it may have held acknowledged writes.
 Result<bool> WasNeverLog(FileSystem& fs, const std::string& path) {
   const auto size = fs.FileSize(path);
   if (!size.ok() || *size >= kLogDataStart) return false;
@@ -78,7 +80,7 @@ Result<bool> FileOwner::IsOurs(const std::string& name, const ParsedName& file) 
            (noted && BeginsAsFileOf(note->second.database, *front, magic));
   }
   if (noted && header->identity == note->second) return true;
-  // A log that is recycled has its new name before its new header.
+  // A recycled WAL file is renamed before its header is rewritten, so its numbers may differ.
   return header->identity.database == context_.database &&
          (header->identity.number == file.number || file.type == FileType::kLog);
 }

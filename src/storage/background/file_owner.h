@@ -1,19 +1,18 @@
-// Whose file is it?
+// Decides whether a file in the database directory belongs to this database.
 //
-// People keep files of their own in the directory of a database, copy some of another one into it,
-// and give them any name. So a name of ours (format/file_names.h) says what a file may be, and the
-// file itself whether it is:
+// Users may keep their own files in the directory, or copy files from another database into it. A
+// name that matches format/file_names.h is therefore not enough, and the contents must match too:
 //
-//   table, log, manifest   the header names this database; INGESTED notes a table from outside,
-//                          which keeps the header it came with (tree/ingested_tables.h)
-//   the next CURRENT       a line for CURRENT, or the beginning of one
-//   RESTORING.tmp          it is empty
+//   table, WAL, manifest   The header holds the ID of this database. An ingested table keeps its
+//                          original header, so INGESTED lists it (tree/ingested_tables.h).
+//   temporary CURRENT      The file holds a valid line for CURRENT, or a prefix of one.
+//   RESTORING.tmp          The file is empty.
 //
-// What a crash leaves of a file that was just being made says less: it is empty, or has zeros from
-// some byte of its header on. It counts as ours, as there is nothing in it that anybody could miss.
-// All that is left in doubt is somebody else's: it is neither read as ours nor removed.
+// A crash can leave a new file empty, or with only zeros after some byte of its header. Such a file
+// counts as part of the database, because it holds no data that could be lost. In any other
+// doubtful case the file counts as foreign, and is neither used nor removed.
 //
-// Thread safety: all of it. Errors: only of reading.
+// Thread safety: thread-safe. Errors come only from reading files.
 #pragma once
 
 #include <cstdint>
@@ -29,12 +28,12 @@ namespace beachdb {
 
 class FileOwner {
  public:
-  // Reads what INGESTED notes.
+  // Reads the INGESTED file.
   explicit FileOwner(const EngineContext& context)
       : context_(context), ingested_(context.ingested.Read()) {}
 
-  // Of a file that the manifest does not name: whether this database made it. REQUIRES: a table, a
-  // log, a manifest or a temporary file.
+  // Returns true if this database created the file, which the manifest does not refer to.
+  // REQUIRES: the name is that of a table, a WAL file, a manifest or a temporary file.
   Result<bool> IsOurs(const std::string& name, const ParsedName& file) const;
 
   const IngestedTables::Notes& ingested() const { return ingested_; }
@@ -44,15 +43,15 @@ class FileOwner {
   const IngestedTables::Notes ingested_;
 };
 
-// The logs from number `lowest` on, ascending: whatever a crash, or damage, can have made of one of
-// ours. Left out are files that no log has ever been.
+// Returns the numbers of the WAL files from `lowest` on, in ascending order. Torn and corrupt files
+// are included. Only files that can never have been a WAL file are left out.
 Result<std::vector<std::uint64_t>> ListLogs(const EngineContext& context, std::uint64_t lowest);
 
-// Whether a table or a log, of whatever database, is or has been under this name.
+// Returns true if the file starts like a table or a WAL file of any database.
 Result<bool> IsOfSomeDatabase(FileSystem& fs, const std::string& directory, const std::string& name,
                               const ParsedName& file);
 
-// Of a temporary file: whether a database may have left it.
+// Returns true if a database could have left the temporary file `name`, judging by its contents.
 Result<bool> IsHalfMade(FileSystem& fs, const std::string& directory, std::string_view name);
 
 }  // namespace beachdb

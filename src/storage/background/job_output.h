@@ -1,4 +1,5 @@
-// Where flushes, compactions, recoveries and bulk loads write their tables: into the database.
+// Provides helpers for the jobs that write tables into the database directory: flushes,
+// compactions, recovery and bulk loads.
 #pragma once
 
 #include <atomic>
@@ -13,15 +14,17 @@
 
 namespace beachdb {
 
-// `stop`, `cache`: see OutputContext. All four must outlive it.
+// Returns the context in which a job writes its tables. See OutputContext for `stop` and `cache`.
+// All arguments must outlive the result.
 OutputContext OutputOf(EngineContext& context, LsmTree& tree, const std::atomic<bool>& stop,
                        BlockCache* cache = nullptr);
 
-// Of the tables that a merge into `level` makes.
+// Returns the compression for tables that a compaction writes to `level`.
 Compression CompressionAt(int level, const Version& version, const Options& options);
 
-// What a job tells of itself.
+// Returns the file numbers of `files`.
 std::vector<std::uint64_t> NumbersOf(const std::vector<FileMetadata>& files);
+// Returns the event that reports a finished job. `made` holds the numbers of its output tables.
 Event EventOf(EventKind kind, const JobResult& job, const std::vector<std::uint64_t>& made);
 
 }  // namespace beachdb

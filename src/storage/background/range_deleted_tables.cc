@@ -14,16 +14,16 @@
 namespace beachdb {
 namespace {
 
-// A table in which deletions begin and end more often than this has many small ones: they are what
-// ordinary compactions are for.
+// If range deletes divide a table into more intervals than this, they are small, and the table is
+// left to ordinary compactions.
 constexpr int kStretchesMax = 1024;
 
 bool IsHalf(std::uint64_t bytes, const FileMetadata& file) { return bytes >= file.size / 2; }
 
-// What is deleted of one table.
+// Describes the part of one table that range deletes hide.
 struct Part {
   std::vector<DeletedRange> ranges;
-  std::uint64_t bytes = 0;  // about
+  std::uint64_t bytes = 0;  // an estimate
   bool all = false;
 };
 
@@ -52,7 +52,8 @@ class Finder {
     if (known && !IsHalf(stats.deleted_bytes.load(std::memory_order_relaxed), file)) return;
     Part part = DeletedOf(*deleted_, slot);
     stats.deleted_bytes.store(part.bytes, std::memory_order_relaxed);
-    // A deletion that could not be read deletes nothing. The next look may find it.
+    // A range delete that could not be read was not counted, so examine the table again in the next
+    // search.
     if (!deleted_->status().ok()) stats.known.store(false, std::memory_order_relaxed);
     if (!IsHalf(part.bytes, file)) return;
     if (!snapshots_.empty()) {
@@ -68,8 +69,8 @@ class Finder {
     }
   }
 
-  // The same as far as no snapshot can tell the deletion from what it deletes: none lies between
-  // the two (compaction/snapshot_stripes.h).
+  // Returns the part of the table that is also hidden from all snapshots. A range delete counts
+  // only if no snapshot is between it and the data that it deletes (compaction/snapshot_stripes.h).
   Part DeletedForAll(TableSlot& slot) {
     const FileMetadata& file = slot.file();
     const auto next = std::lower_bound(snapshots_.begin(), snapshots_.end(), file.smallest_seqno);
@@ -86,7 +87,8 @@ class Finder {
     return part;
   }
 
-  // What is deleted by somebody who is newer than all of the table.
+  // Returns the part of the table that is covered by range deletes that are newer than all of its
+  // entries.
   static Part DeletedOf(DeletedRanges& deleted, TableSlot& slot) {
     const FileMetadata& file = slot.file();
     const Seqno purged_seqno =
@@ -103,7 +105,7 @@ class Finder {
       if (seqno <= file.largest_seqno) {
         part.all = false;
       } else if (seqno <= purged_seqno) {
-        // Nothing is left here.
+        // An earlier rewrite has already removed the keys in this interval.
       } else if (!part.ranges.empty() && part.ranges.back().end == key &&
                  part.ranges.back().seqno == seqno) {
         part.ranges.back().end = end;
@@ -127,15 +129,17 @@ class Finder {
 
   const ReadState& state_;
   const std::vector<Seqno>& snapshots_;
-  const std::unique_ptr<DeletedRanges> deleted_;                // whatever snapshots there are
-  std::map<Seqno, std::unique_ptr<DeletedRanges>> deleted_at_;  // for the readers of one
+  const std::unique_ptr<DeletedRanges> deleted_;  // all range deletes, ignoring snapshots
+  // the range deletes that each snapshot sees
+  std::map<Seqno, std::unique_ptr<DeletedRanges>> deleted_at_;
   RangeDeletedTables found_;
 };
 
-// Whether a deletion covers a part of the table's keys.
+// Returns true if one of the range deletes overlaps the key range of the table.
 bool Touches(const RangeSet& ranges, const FileMetadata& file) {
   const RangeStretch first = ranges.Around(file.smallest, kMaxSeqno);
-  // Behind a stretch that none covers comes one that is.
+  // If the first interval is not deleted, the next one is, so check whether that one starts within
+  // the table.
   return first.seqno > 0 || (!first.end.empty() && first.end <= file.largest);
 }
 
@@ -172,7 +176,8 @@ RangeDeletedTables FindRangeDeleted(const ReadState& state, const std::vector<Se
 }
 
 void LookAgainLater(const ReadState& seen, const ReadState& now) {
-  // What a memtable held that came and went meanwhile nobody can say.
+  // If the active memtable has changed, a memtable with unknown range deletes may have been flushed
+  // in between. All tables must then be examined again.
   const bool all = now.active != seen.active;
   std::vector<RangeSet> in_memory;
   const auto add = [&](const MemTable& table) {

@@ -1,19 +1,21 @@
-// Tables of which deletions of ranges have left nothing, or less than half.
+// Finds tables in which range deletes hide at least half of the data from every reader.
 //
-// A DeleteRange is one record, and the tables in its range know nothing of it until compactions
-// have brought it down to them, level by level. So whoever deletes a range counts here what that
-// takes away from each table, by their key ranges and indexes: microseconds. Once the deletion is
-// in a table itself, the background looks at those that lost half (FindWorn): of which nothing can
-// be seen any more go without being read, the others are rewritten where they are.
+// A DeleteRange is a single record, and it frees no space until compactions have carried it down to
+// the tables that it covers. To free the space sooner, the writer estimates how many bytes it
+// deletes from each table (CountDeleted). The estimate uses only key ranges and indexes, and takes
+// microseconds. Once the range tombstone is flushed, a background job examines the tables that have
+// lost at least half of their bytes (FindRangeDeleted). It drops fully hidden tables without
+// reading them, and rewrites the others within their level.
 //
-// What no reader can see, now or later, stays so: snapshots go, and new ones are newer than the
-// deletion. So what is found here holds good for as long as the table lives, however the tree
-// changes meanwhile.
+// Data that is hidden from every reader stays hidden, because new snapshots are newer than the
+// range delete. A result therefore remains valid for the life of the table, however the tree
+// changes.
 //
-// Whoever looks at a table counts anew what is deleted of it, but deletions that are in memory
-// alone he does not see. So tables under one of those are looked at again once it is in a table.
+// FindRangeDeleted recomputes the estimate of each table that it examines, but it ignores range
+// deletes that are still in memtables. LookAgainLater marks the tables under such deletes, so that
+// they are examined again after the flush.
 //
-// Thread safety: all of it.
+// Thread safety: thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -26,29 +28,32 @@
 
 namespace beachdb {
 
-// About how many bytes of tables hold nothing but what deleting [begin, end) deletes. Each byte is
-// counted once in the life of its table, however often it is deleted. REQUIRES: an EpochGuard.
+// Returns an estimate of the table bytes that deleting [begin, end) hides, and adds it to the
+// statistics of each table. The total counted for a table never exceeds its size, however often its
+// keys are deleted.
+// REQUIRES: the caller holds an EpochGuard.
 std::uint64_t CountDeleted(const ReadState& state, std::string_view begin, std::string_view end);
 
 struct RangeDeletedTable {
   int level = 0;
   FileRef file;
-  std::vector<DeletedRange> deleted;  // of a table that keeps a part
+  std::vector<DeletedRange> deleted;  // the hidden ranges; empty if the whole table is hidden
 };
 
 struct RangeDeletedTables {
-  std::vector<RangeDeletedTable> gone;           // nobody sees anything of them
-  std::vector<RangeDeletedTable> range_deleted;  // nobody sees at least half of them
-  // There would be more, were it not for snapshots: before one up to this has gone there will not
-  // be. 0: there would not.
+  std::vector<RangeDeletedTable> gone;           // tables that are hidden completely
+  std::vector<RangeDeletedTable> range_deleted;  // tables that are at least half hidden
+  // This is the newest snapshot that keeps a further table from being listed, or 0 if there is
+  // none. Another search is useful after a snapshot up to this seqno is released.
   Seqno held_by = 0;
 };
-// Deletions count once they are in tables. `snapshots`: the live ones, ascending, taken after the
-// state.
+// Returns the tables to drop or rewrite. Only range deletes that are stored in tables count.
+// `snapshots` must hold the live snapshots in ascending order, and must be read after `state`.
 RangeDeletedTables FindRangeDeleted(const ReadState& state, const std::vector<Seqno>& snapshots);
 
-// To be called after FindWorn, with the state of `now`: the tables that may have lost more than it
-// has seen will be looked at again.
+// Marks the tables that may be covered by range deletes that FindRangeDeleted did not see, so that
+// the next search examines them again. `seen` is the state that was searched, and `now` is the
+// current state.
 void LookAgainLater(const ReadState& seen, const ReadState& now);
 
 }  // namespace beachdb

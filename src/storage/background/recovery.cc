@@ -42,14 +42,15 @@ void RemoveOrphan(const EngineContext& context, const std::string& name) {
   context.logger.Info("removed orphan " + name + (removed.ok() ? "" : ": " + removed.ToString()));
 }
 
-// An earlier try to create a database may have ended before its last step, CURRENT. What it has
-// left goes, and nothing else is replaced.
+// Removes the manifests of an earlier attempt to create a database that crashed before it wrote
+// CURRENT. Returns an error if an unrelated file is named IDENTITY, so that the file is not
+// overwritten.
 Status ClearEarlierTry(EngineContext& context) {
   const std::string path = PathOf(context, kIdentityName);
   ASSIGN_OR_RETURN(const NameKind kind, context.fs.KindOf(path));
   if (kind == NameKind::kNothing) return OkStatus();
   const auto contents = context.fs.ReadFile(path, kIdentitySizeMax);
-  // A power cut may have turned the line into noise, which has its size.
+  // A power failure may have left garbage in the file, so also accept any file of the right size.
   const bool ours =
       kind == NameKind::kFile && contents.ok() &&
       (MayBeginWith(*contents, kIdentityLabel) || contents->size() == EncodeIdentity({}).size());
@@ -99,7 +100,7 @@ Status CheckCurrentNotLost(FileSystem& fs, const std::string& directory) {
                                         "the directory, then restore again");
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(directory));
-  std::string data;  // that only a database can have left
+  std::string data;  // the name of a table or WAL file, if there is one
   for (const std::string& name : names) {
     const auto file = ParseFileName(name);
     if (!file || (file->type != FileType::kTable && file->type != FileType::kLog)) continue;
@@ -142,10 +143,12 @@ Result<std::unique_ptr<Manifest>> OpenManifest(EngineContext& context) {
 
 namespace {
 
-// Damage to the last edit of a MANIFEST looks like an edit that a crash has torn, which may be
-// ignored. But a flush removes its log only after its edit was durable, and the table says which
-// log that was. So a table that nothing names, made from a log that the manifest still wants and
-// that is gone, tells of an edit that has been lost since.
+// Returns kCorruption if a table that the manifest does not list proves that an edit was lost.
+//
+// Corruption of the last manifest edit looks like a torn write, which recovery ignores. However, a
+// flush removes its WAL file only after its edit is durable, and the table records which WAL file
+// that was. If that file is gone although the manifest still needs it, the edit must have been
+// lost.
 Status CheckUnknownTable(EngineContext& context, const FileOwner& owner, const Manifest& manifest,
                          std::uint64_t number) {
   const std::string name = TableName(number);
@@ -156,7 +159,7 @@ Status CheckUnknownTable(EngineContext& context, const FileOwner& owner, const M
   const auto table =
       Table::Open(std::move(file), {context.database, number}, 0, context.blocks, nullptr);
   if (!table.ok()) {
-    // Half-written: its edit was never begun.
+    // The table is incomplete, so its manifest edit was never written.
     if (table.error().code() == Code::kCorruption) return OkStatus();
     return table.error();
   }
@@ -229,7 +232,7 @@ Result<RecoveryReport> ReplayInto(EngineContext& context, const ManifestState& s
   return report;
 }
 
-// Replays into tables, and installs them. kNoSpace: nothing has changed.
+// Replays the WAL files into tables and installs them. After kNoSpace, nothing has changed.
 Result<RecoveryReport> ReplayIntoTables(EngineContext& context, Executor& executor, LsmTree& tree,
                                         const std::vector<std::uint64_t>& logs,
                                         std::uint64_t log_number, Event& event) {
@@ -267,7 +270,8 @@ Result<Recovered> ReplayLogs(EngineContext& context, Executor& executor, LsmTree
                       .unflushed = {}};
   ASSIGN_OR_RETURN(const std::vector<std::uint64_t> logs, ListLogs(context, state.log_number));
   if (logs.empty()) return recovered;
-  // Every log there is lies below this number, every later one above it.
+  // All existing WAL files have lower numbers than this, and all future ones will have higher
+  // numbers.
   recovered.log_number = tree.NewFileNumber();
   Event event{.kind = EventKind::kRecovery, .output_level = 0, .inputs = logs};
   const std::uint64_t started = context.clock.MonotonicNanos();
@@ -326,14 +330,15 @@ void RemoveReplayedLogs(EngineContext& context, const std::vector<std::uint64_t>
     if (!ours.ok() || !*ours) continue;
     // FAILPOINT: recovery_remove_log
     const Status removed = Step("recovery_remove_log", [&] { return context.fs.RemoveFile(path); });
-    // Not lost: the next open removes it as an orphan.
+    // A failure is harmless, because the next open removes the file as an orphan.
     if (!removed.ok()) context.logger.Warning("removing " + path + ": " + removed.ToString());
   }
 }
 
 namespace {
 
-// `listed`: what the directory held when the manifest was settled.
+// Rewrites the INGESTED file so that it lists only live tables. `listed` holds the sorted names
+// that were in the directory when the manifest became durable.
 void NoteIngestedTables(EngineContext& context, const Version& version,
                         const IngestedTables::Notes& noted,
                         const std::vector<std::string>& listed) {
@@ -345,8 +350,8 @@ void NoteIngestedTables(EngineContext& context, const Version& version,
     }
   }
   if (live == noted) return;
-  // A name that was just removed may come back after a power cut. The next opening finds it gone
-  // for good.
+  // A table that was just removed may reappear after a power failure, so keep its record. The next
+  // open removes the record once the table is permanently gone.
   for (const auto& [number, identity] : noted) {
     if (live.contains(number)) continue;
     if (std::binary_search(listed.begin(), listed.end(), TableName(number))) return;

@@ -1,18 +1,21 @@
-// From what a crash left to a state that can go on.
+// Recovers a database when it is opened, from the files that a crash or a close left.
 //
-// Steps, each harmless to repeat after a crash within it:
-//   1. OpenManifest   CURRENT, IDENTITY and the manifest; or a new database, CURRENT last
-//   2. CheckTables    every live table is there, with the size that the manifest says; and no other
-//                     table tells of an edit that the manifest has lost
-//   3. ReplayLogs     the logs, in order, into level-0 tables; one edit installs those and ends
-//                     the logs, so that nothing is ever appended behind a torn tail (replay.h). On
-//                     a full disk into memtables, which the background flushes as soon as there is
-//                     room
-//   4. RemoveOrphans  files of ours that nothing names
+// Recovery has four steps. Each can safely be repeated after a crash during that step.
+//   1. OpenManifest reads CURRENT, IDENTITY and the manifest. For a new database it creates them,
+//      and writes CURRENT last.
+//   2. CheckTables verifies that every live table exists and has the size that the manifest
+//      records, and that no other table shows that the manifest has lost an edit.
+//   3. ReplayLogs converts the WAL files, in order, into level 0 tables (replay.h). One manifest
+//      edit installs the tables and makes the files obsolete, so nothing is ever appended after a
+//      torn record. If the disk is full, the data is loaded into memtables instead, which are
+//      flushed as soon as there is space.
+//   4. RemoveOrphans deletes files of this database that the manifest does not refer to.
 //
-// A recovery that is refused as corrupt has removed nothing: all that could help is still there.
+// A recovery that fails with kCorruption has removed nothing, so all data is still there to be
+// salvaged.
 //
-// Deterministic: the same bytes give the same tables, up to their numbers and times.
+// Recovery is deterministic. The same files produce the same tables, apart from file numbers and
+// timestamps.
 #pragma once
 
 #include <cstdint>
@@ -28,37 +31,42 @@
 
 namespace beachdb {
 
-// For a directory without CURRENT. kCorruption: there was a database, and the most important file
-// of it is gone; or a restore did not end.
+// Checks a directory that has no CURRENT file. Returns kCorruption if it holds tables or WAL files,
+// which means that CURRENT was lost, or if it holds an unfinished restore.
 Status CheckCurrentNotLost(FileSystem& fs, const std::string& directory);
 
-// Fills in context.database. kInvalidArgument: there is no database and none may be created, or
-// there is one and there must not be.
+// Opens the manifest, or creates a database if the directory has no CURRENT file, and sets
+// context.database. Returns kInvalidArgument if an unrelated file is named IDENTITY.
 Result<std::unique_ptr<Manifest>> OpenManifest(EngineContext& context);
 
+// Returns kCorruption if a live table is missing or has the wrong size, or if the manifest has lost
+// an edit.
 Status CheckTables(EngineContext& context, const Manifest& manifest);
 
-// The state that writes go on from.
+// Holds the state from which writes continue after recovery.
 struct Recovered {
   Seqno last_seqno = 0;
   std::uint64_t applied_index = 0;
-  std::uint64_t log_number = 0;  // above every log there is: the lowest that a new one may get
-  // What a full disk had no room for, oldest first; normally nothing.
+  std::uint64_t log_number = 0;  // the lowest number that a new WAL file may get
+  // These memtables, oldest first, hold data that could not be written to tables because the disk
+  // was full. Normally there are none.
   std::vector<MemTableRun> unflushed;
 };
+// Replays the WAL into level 0 tables, or into memtables if the disk is full.
 Result<Recovered> ReplayLogs(EngineContext& context, Executor& executor, LsmTree& tree);
 
-// The same for who may change nothing: all of `logs`, ascending, into memtables.
+// Replays `logs`, which must be in ascending order, into memtables. This changes no files, and is
+// used to open a database read-only.
 Result<Recovered> ReplayLogsIntoMemory(EngineContext& context, Executor& executor, LsmTree& tree,
                                        const std::vector<std::uint64_t>& logs);
 
-// Removes those of `logs` that the manifest does not need any more.
+// Removes each WAL file in `logs` that the manifest no longer needs.
 void RemoveReplayedLogs(EngineContext& context, const std::vector<std::uint64_t>& logs,
                         std::uint64_t manifest_log_number);
 
-// What could not be removed now is removed at the next open: so all of it where a full disk keeps
-// the manifest that calls them orphans from being made durable. An error: it cannot be, for another
-// reason.
+// Makes the manifest durable, and then removes the files that it does not refer to. A file that
+// cannot be removed is left for the next open. If the disk is too full to make the manifest
+// durable, this removes nothing and returns OK. Any other failure to make it durable is returned.
 Status RemoveOrphans(EngineContext& context, LsmTree& tree);
 
 }  // namespace beachdb

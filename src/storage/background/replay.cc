@@ -17,7 +17,8 @@
 
 namespace beachdb {
 
-// A memtable takes somewhat more than the batches in it.
+// A segment is limited to three quarters of the write buffer, because a memtable takes more memory
+// than the batches in it.
 Replay::Replay(EngineContext& context, Executor& executor, LsmTree& tree,
                const std::vector<std::uint64_t>& logs, Target target)
     : context_(context),
@@ -30,8 +31,8 @@ Replay::Replay(EngineContext& context, Executor& executor, LsmTree& tree,
       segment_pages_((kTasksMax + 1) * context.options.write_buffer,
                      [&context](std::int64_t bytes) { context.blocks.Charge(bytes); }) {}
 
-// A replay that fails, for want of space above all, leaves nothing behind: otherwise every try
-// would take more of what is missing.
+// A failed replay removes its tables. Otherwise each attempt on a full disk would leave even less
+// free space.
 Replay::~Replay() {
   const Status written = AwaitTasks(0);
   if (!written.ok()) context_.logger.Info("replay: " + written.ToString());
@@ -70,7 +71,8 @@ Status Replay::FinishSegment() {
   if (segment_ == nullptr) return OkStatus();
   std::shared_ptr<const Segment> segment = std::move(segment_);
   if (target_ == Target::kMemTables) {
-    // In tables at once or not at all: until the last of them is, all logs are needed.
+    // Each memtable lists all WAL files, because none may be removed until the last of these
+    // memtables is flushed.
     held_.push_back({.table = MakeMemTable(*segment),
                      .log = nullptr,
                      .log_number = oldest_log_,
@@ -84,7 +86,7 @@ Status Replay::FinishSegment() {
     MutexLock lock(mu_);
     ++tasks_running_;
   }
-  // None of them has anything else to do yet.
+  // These lanes of the executor are idle during recovery.
   constexpr std::array<Lane, kTasksMax> kLaneOf = {Lane::kFlush, Lane::kFetch, Lane::kCompact};
   executor_.Schedule(
       kLaneOf[tasks_begun_++ % kTasksMax], [this, segment = std::move(segment)]() mutable {
@@ -111,7 +113,7 @@ Status Replay::AwaitTasks(int count) {
 
 VersionEdit Replay::TakeEdit() {
   MutexLock lock(mu_);
-  // As the logs have them, not as the tasks ended.
+  // Order the tables by seqno, because the tasks may have finished in any order.
   std::sort(edit_.added.begin(), edit_.added.end(), [](const auto& a, const auto& b) {
     return a.file.smallest_seqno < b.file.smallest_seqno;
   });
@@ -140,7 +142,7 @@ Status Replay::WriteTable(const Segment& segment) {
   const TableOptions options{.block_size = context_.options.block_size,
                              .filter_bits_per_key = context_.options.filter_bits_per_key,
                              .compression = Compression::kNone};
-  // No snapshot has survived, so each key's newest version is all that can be seen.
+  // No snapshot survives a restart, so only the newest version of each key is kept.
   Result<JobResult> written = RunFlush(output_, options, entries, entries.ranges(), {}, 0, logs_);
   context_.blocks.Charge(-memory);
   if (!written.ok()) return written.error();

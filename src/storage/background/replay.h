@@ -1,15 +1,15 @@
-// Takes the batches that recovery reads from the logs, in their order, to where they belong: tables
-// of level 0, or memtables when a disk has no room for tables.
+// Converts the batches that recovery reads from the WAL into level 0 tables, or into memtables if
+// the disk is too full for tables.
 //
-// To read the logs is cheap; to sort what they hold is not, and neither is writing it. So batches
-// are gathered into segments of about a memtable's size, and each segment is a task of its own,
-// beside the reader and one another task: sort it (kv/sorted_batches.h), write it into a table.
-// Which table a batch gets into depends on the bytes of the logs alone.
+// Reading the WAL is cheap, but sorting and writing its contents is not. Batches are therefore
+// collected into segments of about the size of a memtable. A background task sorts each segment
+// (kv/sorted_batches.h) and writes it to a table, while the caller continues to read. The division
+// into tables depends only on the contents of the WAL, not on timing.
 //
-// Memory: for each task its segment and what sorting it takes, all of it charged.
-// Thread safety: one thread applies; the tasks are its own affair.
-// Errors: of reading batches and writing tables; kNoSpace among them. Then, and unless TakeEdit was
-// called, what was written is removed again.
+// Memory: each task holds one segment and its sort buffers. Both are charged to the memory budget.
+// Thread safety: one thread calls all functions. The class synchronizes its own tasks.
+// Errors: writing a table may fail, for example with kNoSpace. The destructor removes the tables
+// that were written, unless TakeEdit was called.
 #pragma once
 
 #include <atomic>
@@ -34,30 +34,33 @@ namespace beachdb {
 class Replay {
  public:
   enum class Target : std::uint8_t {
-    kTables,     // of level 0, installed at the end
-    kMemTables,  // held, for a disk that has no room for tables
+    kTables,     // level 0 tables, which the caller installs at the end
+    kMemTables,  // memtables, for a disk that is too full for tables
   };
 
-  // `logs`: those that are read, ascending. All outlive it.
+  // `logs` holds the numbers of the WAL files that are replayed, in ascending order. All arguments
+  // must outlive this object.
   Replay(EngineContext& context, Executor& executor, LsmTree& tree,
          const std::vector<std::uint64_t>& logs, Target target);
   ~Replay();
   Replay(const Replay&) = delete;
   Replay& operator=(const Replay&) = delete;
 
-  // REQUIRES: in commit order; a validated batch.
+  // Adds one batch. Returns the error of a background task, if one has failed.
+  // REQUIRES: the batch is validated, and batches are added in commit order.
   Status Apply(Seqno seqno, std::uint64_t applied_index, std::string_view batch);
-  // After the last batch.
+  // Writes the last segment and waits for all tasks. Call this after the last batch.
   Status Finish();
 
-  // REQUIRES: Finish was ok. What to install. The tables are the caller's from here on.
+  // Returns the manifest edit that installs the tables. The caller now owns the table files.
+  // REQUIRES: Finish returned OK.
   VersionEdit TakeEdit();
   std::vector<MemTableRun> TakeHeld() { return std::move(held_); }
 
  private:
-  static constexpr int kTasksMax = 3;  // one of them waits for the device
+  static constexpr int kTasksMax = 3;  // One of the tasks is usually waiting for the disk.
 
-  // Batches in their order.
+  // Stores copies of consecutive batches, in commit order.
   class Segment {
    public:
     struct Batch {
@@ -73,21 +76,22 @@ class Replay {
 
     void Add(Seqno first_seqno, std::string_view batch);
     const Batch* first() const { return first_; }
-    std::size_t size() const { return size_; }  // of the batches, in bytes
+    std::size_t size() const { return size_; }  // the total bytes of the batches
 
     Seqno last_seqno = 0;
-    std::uint64_t applied_index = 0;  // the highest so far
+    std::uint64_t applied_index = 0;  // the highest applied index so far
 
    private:
     BlockCache& budget_;
     Arena memory_;
     const Batch* first_ = nullptr;
-    const Batch** end_ = &first_;  // where the next one is linked
+    const Batch** end_ = &first_;  // the link that will point to the next batch
     std::size_t size_ = 0;
   };
 
   Status FinishSegment();
-  // Waits until no more than `count` tasks run. How those that ended did, told once.
+  // Waits until at most `count` tasks are running. Returns the first task error since the previous
+  // call.
   Status AwaitTasks(int count);
   MemTableRef MakeMemTable(const Segment& segment) const;
   Status WriteTable(const Segment& segment);
@@ -101,8 +105,10 @@ class Replay {
   const std::atomic<bool> never_{false};
   OutputContext output_;
 
-  PagePool segment_pages_;            // new ones for each would cost more than all the copying
-  std::unique_ptr<Segment> segment_;  // that fills
+  // Segments reuse these pages, because allocating new ones would cost more than copying the
+  // batches.
+  PagePool segment_pages_;
+  std::unique_ptr<Segment> segment_;  // the segment that is being filled
   std::uint64_t applied_index_ = 0;
   unsigned tasks_begun_ = 0;
   std::vector<MemTableRun> held_;

@@ -1,10 +1,11 @@
-// Keeps jobs away from the last room of a full disk while a deletion makes its log.
+// Keeps background jobs from using the last free disk space while a deletion creates its WAL file.
 //
-// A flush or a merge that is going to fail takes all the room that there is, and gives it back when
-// it has failed. A deletion that looks in between finds none, although the reserve was given up for
-// it. So jobs write inside the gate, any number of them at once, and the deletion closes it.
+// On a full disk, a flush or compaction takes all free space before it fails and removes its
+// output. A deletion that runs in that interval would find no space, although the reserve was
+// released for it. Jobs therefore write only while they are inside the gate, which admits any
+// number of them, and the deletion closes the gate.
 //
-// Thread safety: all of it; one thread at a time closes it.
+// Thread safety: thread-safe, but only one thread at a time may close the gate.
 #pragma once
 
 #include "base/mutex.h"
@@ -16,7 +17,7 @@ class SpaceGate {
  public:
   explicit SpaceGate(Executor& executor) : executor_(executor) {}
 
-  // Held by a job while it makes files. Waits while the gate is closed.
+  // A job holds this guard while it creates files. The constructor waits while the gate is closed.
   class Inside {
    public:
     explicit Inside(SpaceGate& gate) : gate_(gate) {
@@ -35,7 +36,8 @@ class SpaceGate {
     SpaceGate& gate_;
   };
 
-  // Waits until no job is inside, and lets none in while it lives. Its holder waits for no job.
+  // Keeps the gate closed for its lifetime. The constructor waits until no job is inside. The
+  // holder must not wait for a job, because that would deadlock.
   class Closed {
    public:
     explicit Closed(SpaceGate& gate) : gate_(gate) {

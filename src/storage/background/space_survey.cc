@@ -10,11 +10,14 @@
 namespace beachdb {
 namespace {
 
-// The documented bound is a tenth of the live bytes. The difference covers the sampling error.
+// A table is rewritten when a sixteenth of it is dead. The manual promises at most a tenth of the
+// live bytes, and the margin covers the sampling error.
 constexpr std::uint64_t kDeadShare = 16;
-constexpr std::uint64_t kReclaimMin = 256u << 10;  // bytes in all tables
-constexpr std::uint64_t kLargeValue = 512;         // bytes
-constexpr std::uint64_t kExpiringShare = 100;      // This share must expire to cause a new survey.
+// the minimum of dead bytes in all tables together
+constexpr std::uint64_t kReclaimMin = 256u << 10;
+constexpr std::uint64_t kLargeValue = 512;  // bytes
+// A new survey is due when a hundredth of all table bytes has expired.
+constexpr std::uint64_t kExpiringShare = 100;
 
 constexpr double kSamplesInAll = 2048;
 constexpr double kSamplesMin = 64;  // for each table
@@ -111,7 +114,7 @@ SurveyResult SpaceSurvey::Run(Activity activity, std::uint64_t horizon, std::uin
     }
     return bytes;
   };
-  // Between writes, an early flush must free more bytes than it writes.
+  // Unless the database is resting, an early flush must free more bytes than it writes.
   const std::uint64_t cost =
       activity == Activity::kResting ? 0 : tree_.TakeCurrent()->active->BytesUsed();
   const double gain = freed(Select(round, tallies, &Tally::flushed)) - freed(result.sparse);
@@ -170,9 +173,10 @@ Result<std::vector<SpaceSurvey::Sample>> SpaceSurvey::TakeSamples(const FileRef&
 
 Status SpaceSurvey::Examine(Round& round, std::vector<Sample>& samples, Tally& tally) {
   const FileMetadata& file = *tally.file;
-  // A table of range deletes always has one entry, which no rewrite could remove.
+  // A table that holds only range deletes always has one point entry, which no rewrite could
+  // remove.
   if (file.range_tombstones > 0 && file.entries == 1 && file.tombstones == 1) return OkStatus();
-  // Each table takes its own state, so that a long survey does not keep obsolete files alive.
+  // Take a new read state for each table, so that a long survey does not keep obsolete files alive.
   const ReadStateRef state = tree_.TakeCurrent();
   if (!state->version->Holds(tally.level, file) || !MayHoldDead(*state, tally.level, file)) {
     return OkStatus();

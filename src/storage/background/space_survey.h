@@ -1,15 +1,17 @@
-// Estimates how many bytes of each table are dead, and selects the tables worth rewriting.
+// Estimates how many bytes of each table are dead (deleted, overwritten or expired), and selects
+// the tables that are worth rewriting.
 //
-// Entry counts cannot tell this: one tombstone may hide ten bytes or a hundred megabytes. The
-// survey samples each table at evenly spread byte offsets, so it picks an entry in proportion to
-// its size, and checks whether the sampled entries are hidden or expired. It needs no stored
-// metadata and therefore works on tables of every release. Samples are cached, and a later survey
-// checks them only against newer data.
+// Entry counts are not enough for this, because one tombstone may hide ten bytes or a hundred
+// megabytes. The survey samples each table at evenly spread byte offsets, so it picks an entry in
+// proportion to its size, and checks whether the sampled entries are hidden or expired. It needs no
+// stored metadata and therefore works on tables of every release. Samples are cached, and a later
+// survey checks them only against newer data.
 //
 // Nothing is selected until a sixteenth of all table bytes is dead, so a small delete never causes
-// a rewrite. Activity decides which dead bytes count.
+// a rewrite. The write activity (see Activity) decides which dead bytes count.
 //
-// Thread safety: none. Memory: about 4 MiB of cached samples. Further tables are sampled again by
+// Thread safety: not thread-safe.
+// Memory: about 4 MiB of samples are cached. Tables whose samples do not fit are sampled again by
 // each survey.
 #pragma once
 
@@ -26,26 +28,30 @@
 
 namespace beachdb {
 
-// Small values, and values replaced by ones of similar size, count only at rest. The level sizes
-// already bound them, and reclaiming them between writes would raise write amplification.
+// Says how recently the database was written to. Small values, and values that were replaced by
+// ones of similar size, count as dead only after ten seconds without writes (kResting). The level
+// sizes already bound their space, and reclaiming it sooner would raise write amplification.
 enum class Activity : std::uint8_t {
   kWriting,  // A table is rewritten if dead large values take half of it.
   kPaused,   // A table is rewritten if dead large values take a sixteenth of it.
   kResting,  // A table is rewritten if dead entries of any kind take a sixteenth of it.
 };
 
+// Describes a table that holds enough dead bytes to be rewritten.
 struct SparseTable {
   int level = 0;
   FileRef file;
   double dead_share = 0;
-  Activity needs = Activity::kWriting;  // The database must be at least this quiet.
+  // The rewrite starts only if the database is at least this idle.
+  Activity needs = Activity::kWriting;
 };
 
 struct SurveyResult {
-  std::vector<SparseTable> sparse;          // The table with the largest dead share comes first.
-  bool flush = false;                       // Flushing the memtable would make more tables sparse.
-  std::uint64_t due = ExpiryClock::kNever;  // At this second, expiry may change the result.
-  Status status;                            // The first error. Its table was skipped.
+  std::vector<SparseTable> sparse;  // The table with the largest dead share comes first.
+  bool flush = false;  // If true, flushing the memtable would make more tables worth rewriting.
+  // At this second, expiring values may change the result.
+  std::uint64_t due = ExpiryClock::kNever;
+  Status status;  // the first error; the table that caused it was skipped
 };
 
 class SpaceSurvey {
@@ -53,7 +59,8 @@ class SpaceSurvey {
   SpaceSurvey(EngineContext& context, LsmTree& tree, TableCache& tables)
       : context_(context), tree_(tree), tables_(tables) {}
 
-  // `horizon` and `now` are ExpiryClock::Horizon and InUseNow. Returns early if `stopped` is true.
+  // Surveys all tables. `horizon` is ExpiryClock::Horizon, and `now` is ExpiryClock::InUseNow.
+  // Returns an empty result as soon as `stopped` returns true.
   SurveyResult Run(Activity activity, std::uint64_t horizon, std::uint64_t now,
                    const std::function<bool()>& stopped);
 
@@ -65,7 +72,8 @@ class SpaceSurvey {
     std::uint64_t weight = 0;  // The sample represents this many bytes of the table.
     Seqno checked = 0;         // Tables have been searched for versions up to this seqno.
     bool hidden = false;
-    // A value of similar size replaces the hidden entry until this second.
+    // Until this second, a live value of similar size replaces the hidden entry. It is 0 if there
+    // is no such value.
     std::uint64_t replaced_until = 0;
 
     void HideBy(const ValueShape& newer);
@@ -87,7 +95,7 @@ class SpaceSurvey {
     std::uint64_t horizon = 0;
     std::uint64_t now = 0;
     std::uint64_t table_bytes = 0;
-    std::map<std::uint64_t, std::uint64_t> expiring;  // bytes by second
+    std::map<std::uint64_t, std::uint64_t> expiring;  // the bytes that expire in each second
   };
 
   Result<std::vector<Sample>> TakeSamples(const FileRef& file, std::uint64_t table_bytes);
@@ -99,7 +107,7 @@ class SpaceSurvey {
   EngineContext& context_;
   LsmTree& tree_;
   TableCache& tables_;
-  std::map<std::uint64_t, std::vector<Sample>> cached_;  // by file number
+  std::map<std::uint64_t, std::vector<Sample>> cached_;  // samples by file number
 };
 
 }  // namespace beachdb

@@ -7,7 +7,7 @@
 //
 // Lookups bypass the block cache. They are cheapest for keys in ascending order.
 //
-// Thread safety: none. Errors: those of opening and reading tables.
+// Thread safety: not thread-safe. Errors come from opening and reading tables.
 #pragma once
 
 #include <cstdint>
@@ -40,15 +40,17 @@ struct ValueShape {
 
 class VersionFinder {
  public:
-  // `readable` is SnapshotList::Readable, taken after `state`. The entries belong to `file`, which
-  // is a table of `level` in that state.
+  // The entries to check belong to `file`, which is a table of `level` in `state`. `readable` is
+  // the result of SnapshotList::Readable, and must be read after `state`.
   VersionFinder(ReadStateRef state, std::vector<Seqno> readable, int level, FileRef file);
 
-  // Returns the oldest readable state that includes `seqno`, or 0 if it is not visible yet.
+  // Returns the seqno of the oldest snapshot or current state that includes `seqno`, or 0 if
+  // `seqno` is not visible yet.
   Seqno OldestReader(Seqno seqno) const;
   Seqno visible() const { return readable_.back(); }
 
-  // These return the newest version or range delete of `key` with a seqno in (after, up_to].
+  // These functions return the newest version or range delete of `key` with a seqno in (after,
+  // up_to], or nullopt if there is none.
   Result<std::optional<ValueShape>> NewerInTables(std::string_view key, Seqno after, Seqno up_to);
   Result<std::optional<ValueShape>> NewerInMemTables(std::string_view key, Seqno after,
                                                      Seqno up_to);

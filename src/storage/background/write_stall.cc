@@ -6,13 +6,14 @@
 namespace beachdb {
 namespace {
 
-// Until the first compaction has been timed: a slow disk.
+// This compaction throughput, in bytes per second, is assumed until a compaction has been timed. It
+// corresponds to a slow disk.
 constexpr double kDrainGuess = 64.0 * 1024 * 1024;
 
-// Of a flush: what is left when all entries are in the table are its syncs.
+// Writing the entries takes this share of the time of a flush. Syncs take the rest.
 constexpr double kEntriesShare = 0.9;
 
-// 0 up to `slow`, 1 at `stop`.
+// Returns 0 up to `slow` and 1 from `stop` on, and rises linearly in between.
 double Strain(double value, double slow, double stop) {
   return std::clamp((value - slow) / (stop - slow), 0.0, 1.0);
 }
@@ -24,7 +25,8 @@ WriteDelay DelayFor(const WritePressure& pressure, const WriteLimits& limits) {
     double strain;
     const char* reason;
   };
-  // Half of the runs count in any case: a merge may fail at its end, again and again.
+  // Always count at least half of the runs, because a compaction may fail repeatedly just before it
+  // ends.
   const double level0_left =
       pressure.level0_runs - std::min(pressure.level0_merged, pressure.level0_runs / 2.0);
   const Source sources[] = {
@@ -43,13 +45,14 @@ WriteDelay DelayFor(const WritePressure& pressure, const WriteLimits& limits) {
   if (worst.strain > 0) {
     delay.reason = worst.reason;
     delay.stop = worst.strain >= 1;
-    // At a quarter of the way writers already run at the drain rate; beyond it, at a fraction.
+    // At a strain of 0.25, writes are limited to the compaction throughput. At a higher strain they
+    // are limited to a fraction of it.
     const double drain = pressure.compact_bytes_per_second > 0
                              ? static_cast<double>(pressure.compact_bytes_per_second)
                              : kDrainGuess;
     delay.nanos_per_byte = 1e9 / drain * worst.strain * 4;
   }
-  // Of the room that the end of the flush will give back.
+  // Compute how much of the last memtable's worth of memory is in use.
   const double filled =
       Strain(pressure.memtables, pressure.memtables_max - 1, pressure.memtables_max);
   const double ahead = filled - kEntriesShare * pressure.flushed;

@@ -1,15 +1,16 @@
-// How much to slow writers down, so that they seldom have to be stopped.
+// Computes how much to slow down writes, so that they rarely have to stop completely. DelayFor is a
+// pure function of the backlog of flushes and compactions.
 //
-// Pure: what waits for the disk goes in, a delay comes out.
+// Memtables: the last memtable's worth of memory is granted gradually as the running flush
+// advances, because that flush will free the same amount. A writer that is ahead of the flush waits
+// as long as the flush needs to catch up. This spreads the wait over many writes, and the flush has
+// normally finished before memory reaches the hard limit at which writes stop.
 //
-// The last memtable's worth of room is given out as the flush advances, since its end will give as
-// much back: who is ahead of it waits for as long as the flush will take to catch up. So the wait
-// for room is spread over many writes, and at the hard mark, where memory would pass its budget and
-// writes stop, the flush has ended. Level 0 and debt drain slowly: their delay grows smoothly with
-// the pressure (none up to a soft mark, ever slower towards the hard one), in units of what
-// compactions were measured to drain. Runs leave level 0 many at a time, when their merge ends; so
-// that writers do not run and crawl in turns, they leave here as the merge advances. Readers pay
-// for them to the end.
+// Level 0 and compaction debt: these backlogs shrink slowly, so the delay grows smoothly from zero
+// at a soft limit up to a hard limit. It is scaled by the measured compaction throughput. A
+// compaction removes many runs from level 0 at once when it ends, which would make writes alternate
+// between fast and slow. Runs are therefore discounted gradually as the compaction advances. Under
+// read pressure they count in full, because they slow reads until the compaction ends.
 #pragma once
 
 #include <cstdint>
@@ -17,31 +18,34 @@
 namespace beachdb {
 
 struct WritePressure {
-  // Memtables that wait for their flush, the active one's fill included: 0.5 is half of one.
+  // This is the number of memtables waiting to be flushed, plus the fraction of the active memtable
+  // that is filled.
   double memtables = 0;
-  // One is flushed while the next one fills, with a little to spare. More would be memory that only
-  // a burst uses.
+  // Writes stop at this value of `memtables`. It lets one memtable fill while another is flushed,
+  // with a small margin. A higher limit would take memory that only bursts use.
   double memtables_max = 2.4;
-  double flushed = 0;      // the part of the memtable under its flush that is in a table by now
-  double flush_nanos = 0;  // what the flush of a memtable takes; 0: none is running
+  double flushed = 0;      // the fraction of the running flush that is done
+  double flush_nanos = 0;  // the expected duration of a flush; 0 if none is running
   int level0_runs = 0;
-  double level0_merged = 0;                    // of these, what the merge that runs has taken in
-  bool read_pressure = false;                  // for merges (read_debt.h)
-  std::uint64_t debt_bytes = 0;                // what compactions still have to move
-  std::uint64_t compact_bytes_per_second = 0;  // as measured; 0: not yet known
+  double level0_merged = 0;                    // runs that the running compaction has processed
+  bool read_pressure = false;                  // true if level 0 slows reads (read_debt.h)
+  std::uint64_t debt_bytes = 0;                // bytes that compactions still have to move
+  std::uint64_t compact_bytes_per_second = 0;  // measured throughput; 0 if not known yet
 };
 
 struct WriteDelay {
-  bool stop = false;          // wait for background work, then ask again
-  double nanos = 0;           // once, now
-  double nanos_per_byte = 0;  // beside it, of user data written
-  const char* reason = "";    // "memtables", "level 0 runs", "compaction debt"; "" without one
+  bool stop = false;          // If true, wait for a background job and then call again.
+  double nanos = 0;           // a fixed delay for this write
+  double nanos_per_byte = 0;  // a delay per byte of user data
+  // This is "memtables", "level 0 runs" or "compaction debt", or empty if there is no delay.
+  const char* reason = "";
 };
 
 struct WriteLimits {
   int level0_slow = 32;
   int level0_stop = 80;
-  // Readers pay for each run, and for blocks of their own that no longer fit into the cache.
+  // Lower limits apply under read pressure. Each run slows every read, and its blocks displace
+  // other blocks from the cache.
   int level0_slow_with_readers = 10;
   int level0_stop_with_readers = 40;
   std::uint64_t debt_slow = std::uint64_t{1} << 30;  // bytes

@@ -7,12 +7,12 @@
 namespace beachdb::write_stall_test {
 namespace {
 
-// This part of the last room is filled.
+// Returns the value of `memtables` at which `part` of the last allowed memtable is filled.
 double Filled(double part) { return WritePressure().memtables_max - 1 + part; }
 
 TEST(WriteStallTest, NoDelayWhileTheBackgroundKeepsUp) {
   WritePressure pressure;
-  pressure.memtables = Filled(0.5);  // when the flush is at five eighths of its work
+  pressure.memtables = Filled(0.5);  // The flush is further along than the writer.
   pressure.flushed = 0.625;
   pressure.flush_nanos = 1e8;
   pressure.level0_runs = WriteLimits{}.level0_slow;
@@ -35,11 +35,11 @@ TEST(WriteStallTest, AWriterAheadOfTheFlushWaitsForItToCatchUp) {
     EXPECT_NEAR(delay.nanos, (0.75 - 0.9 * flushed) * 1e8, 1) << flushed;
     EXPECT_STREQ(delay.reason, "memtables");
   }
-  pressure.memtables = 0.99;  // nothing waits for a flush
+  pressure.memtables = 0.99;  // No memtable is waiting to be flushed.
   pressure.flushed = 0;
   EXPECT_EQ(DelayFor(pressure, {}).nanos, 0);
   pressure.memtables = Filled(0.75);
-  pressure.flush_nanos = 0;  // no flush to wait for: it has failed, and will be tried again
+  pressure.flush_nanos = 0;  // No flush is running, because it failed and awaits its retry.
   EXPECT_EQ(DelayFor(pressure, {}).nanos, 0);
   EXPECT_STREQ(DelayFor(pressure, {}).reason, "");
   pressure.memtables = pressure.memtables_max;
