@@ -13,8 +13,8 @@ namespace {
 
 constexpr std::size_t kEmptyRangesMax = 128;
 constexpr std::size_t kBoundMax = 1024;  // bytes
-// A job that is put back splits the range of a queue. Where that goes on, the range is being filled
-// again, and is given up.
+// Putting an item back into a queue splits its empty range. A range that is split this often is
+// being refilled, so it is dropped.
 constexpr int kSplitsMax = 8;
 
 }  // namespace
@@ -56,12 +56,14 @@ void EmptyRanges::Adopt(const MemTable& active, Seqno sealed, Seqno visible) {
   }
   if (!note || note->since < sealed) return;
   if (note->since < visible) EndAtFirstPut(*note, active);
-  // Not for iterators that exist already: they may show an expired put that a merge has dropped.
+  // Existing iterators must not use the range, because they may still see an expired put that a
+  // compaction has since dropped.
   note->since = visible + 1;
   if (note->begin < note->end) Insert(*std::move(note));
 }
 
-// Steps over no more entries than the iterator has that left the note, and those written since.
+// Shortens `note` so that it ends at the first key that was put after it was reported. This visits
+// at most the entries that the reporting iterator visited, plus those written since.
 void EmptyRanges::EndAtFirstPut(Range& note, const MemTable& active) const {
   MemTable::Iterator entry = active.NewIterator();
   std::string known_end;
@@ -79,8 +81,8 @@ void EmptyRanges::EndAtFirstPut(Range& note, const MemTable& active) const {
   }
 }
 
-// The range of a queue grows at its end. The newest piece stays apart from the rest, which so holds
-// for an iterator whose snapshot is a moment old, too.
+// The empty range of a queue grows at its end. The newest piece is kept separate, so that the older
+// part remains usable by iterators with slightly older snapshots.
 void EmptyRanges::Insert(Range range) {
   Ranges ranges = *ranges_.load();
   auto first = FirstEndingAfter(ranges, range.begin);

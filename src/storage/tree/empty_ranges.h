@@ -1,20 +1,23 @@
-// Ranges of keys that hold nothing but what is deleted, so that iterators need not step through it.
+// Remembers key ranges that hold only deleted keys, so that iterators can skip them.
 //
-// Whoever takes from a queue meets the tombstones of all that was taken before. An iterator that
-// has passed many leaves a note, the leader of the next commit adopts it, and later seeks into that
-// range begin at its end. Nothing of it is stored, and to forget a range is always right.
+// When a database is used as a queue, each scan for the head steps over the tombstones of all items
+// that were taken before. An iterator that has passed many tombstones reports the range, the leader
+// of the next commit group adopts it, and later seeks into the range jump to its end. The ranges
+// exist only in memory, and forgetting one is always safe.
 //
-//   Note     an iterator     nothing lives in [begin, end) at its snapshot
-//   Adopt    the leader      the note, up to the first key that has been put since
-//   Fill     the leader      a put takes its key out of the range that has it
-//   EndOf    an iterator     how far it may jump
+//   Note     An iterator reports that [begin, end) has no live key at its snapshot.
+//   Adopt    The leader accepts the reported range, up to the first key that was put since.
+//   Fill     The leader removes the key of each new put from the range that contains it.
+//   EndOf    An iterator asks how far it may skip.
 //
-// The invariant: in a range no snapshot from its `since` up to the visible seqno sees a put, not
-// even one that has expired (a caller's clock may go back). Only the leader can keep it: it changes
-// the ranges before its writes become visible, and an iterator asks after it has got its snapshot.
+// Invariant: no snapshot from a range's `since` up to the visible seqno sees a put in that range.
+// This includes expired puts, because the application's clock may go backwards. The invariant holds
+// because the leader updates the ranges before its writes become visible, and an iterator reads
+// them after it has taken its snapshot.
 //
-// Thread safety: any, Note and EndOf from any thread; the rest from whoever has the turn to commit.
-// Limits: 128 ranges, the newest; between keys of up to 1 KiB.
+// Thread safety: any thread may call any(), Note and EndOf. The other functions require the commit
+// lock.
+// Limits: the newest 128 ranges are kept, and their bounds are at most 1 KiB long.
 #pragma once
 
 #include <memory>
@@ -37,19 +40,25 @@ class EmptyRanges {
   EmptyRanges(const EmptyRanges&) = delete;
   EmptyRanges& operator=(const EmptyRanges&) = delete;
 
-  // False: there is neither a range nor a note, so nothing to ask and nothing to do.
+  // Returns false if there are no ranges and no pending report, so that callers can skip the other
+  // functions.
   bool any() const { return any_.load(std::memory_order_relaxed); }
 
-  // Takes the place of a note that has not been adopted yet.
+  // Reports that [begin, end) has no live key at `snapshot`. This replaces an earlier report that
+  // has not been adopted yet.
   void Note(std::string_view begin, std::string_view end, Seqno snapshot);
-  // False: `key` is in no range that holds for `snapshot`. It may lie in `end`.
+  // If `key` is in a range that is empty at `snapshot`, stores the end of that range in `end` and
+  // returns true. `key` may point into `end`.
   bool EndOf(std::string_view key, Seqno snapshot, std::string& end) const;
 
-  // `active` has all that was written behind the seqno `sealed`, up to `visible`.
+  // Turns the pending report into a range. `active` must hold all writes with seqnos after
+  // `sealed`, up to `visible`.
   void Adopt(const MemTable& active, Seqno sealed, Seqno visible);
-  // REQUIRES: the batch is valid, and not visible yet.
+  // Removes the keys that `batch` puts from the ranges.
+  // REQUIRES: the batch is valid and not visible yet.
   void Fill(std::string_view batch);
-  // Forgets the ranges that nobody has extended behind this seqno: each costs every put a search.
+  // Forgets the ranges that have not been extended after `seqno`. Unused ranges are dropped because
+  // they add a search to every put.
   void ForgetUpTo(Seqno seqno);
 
  private:
@@ -57,7 +66,7 @@ class EmptyRanges {
     std::string begin;
     std::string end;
     Seqno since = 0;
-    int splits = 0;  // by puts
+    int splits = 0;  // how often puts have split this range
   };
   using Ranges = std::vector<std::shared_ptr<const Range>>;  // in key order, disjoint
 
@@ -67,10 +76,12 @@ class EmptyRanges {
   void TakeOut(std::string_view key);
   void Publish(Ranges ranges);
 
-  std::atomic<bool> any_{false};                    // written under mu_
-  SharedAtomic<const Ranges*> ranges_{new Ranges};  // replaced whole, freed by epochs
+  std::atomic<bool> any_{false};  // written under mu_
+  // This list is replaced as a whole, and old lists are freed by epoch-based reclamation.
+  SharedAtomic<const Ranges*> ranges_{new Ranges};
   Mutex mu_;
-  std::optional<Range> note_ GUARDED_BY(mu_);  // `since` is the iterator's snapshot
+  // This is the pending report. Its `since` is the snapshot of the iterator.
+  std::optional<Range> note_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb

@@ -1,5 +1,5 @@
-// What every part of the engine shares: where it is, the world it runs in, its options, its budget,
-// and what it counts. Made first, destroyed last.
+// Holds the state that all parts of the engine share: the directory, the environment, the options,
+// the memory budget and the statistics. It is created first and destroyed last.
 #pragma once
 
 #include <array>
@@ -34,8 +34,8 @@
 
 namespace beachdb {
 
-// How long syncs took, in nanoseconds. Thread safety: all of it; a lock a sync is a thousandth of
-// it.
+// Records a histogram of sync latencies, in nanoseconds. It is thread-safe. Taking the lock costs
+// about a thousandth of a sync.
 class SyncTimes {
  public:
   void Add(std::uint64_t nanos) {
@@ -52,12 +52,12 @@ class SyncTimes {
   Histogram nanos_ GUARDED_BY(mu_);
 };
 
-// Work done since Open. Those of the read path are spread over cells, the rest is bumped by one
-// thread at a time, or rarely.
+// Counts the work done since the database was opened. The read path uses sharded counters to avoid
+// contention. The other counters are updated rarely, or by one thread at a time.
 struct EngineCounters {
   Counter gets, gets_found, blocks_touched, filter_negatives, filter_false_positives;
-  Counter iterators;                         // alive now
-  std::atomic<std::uint64_t> bulk_loads{0};  // alive now
+  Counter iterators;                         // currently open
+  std::atomic<std::uint64_t> bulk_loads{0};  // currently in progress
 
   std::atomic<std::uint64_t> operations{0}, batches{0}, commit_groups{0};
   std::atomic<std::uint64_t> user_bytes{0}, wal_bytes{0};
@@ -74,7 +74,8 @@ struct EngineCounters {
 };
 
 struct EngineContext {
-  // `entered`: the file system of that world, staying in the directory (database_directory.h).
+  // `entered` is the file system of `env`, bound to the database directory (see
+  // background/database_directory.h).
   EngineContext(std::string where, std::shared_ptr<FileSystem> entered, Options with,
                 Environment& env)
       : directory(std::move(where)),
@@ -98,29 +99,30 @@ struct EngineContext {
   const Options options;
   Environment& environment;
   const std::shared_ptr<FileSystem> view;
-  FileSystem& fs;       // for every path below `directory`
-  FileSystem& outside;  // for the paths of others: where a checkpoint goes, whence a table comes
+  FileSystem& fs;       // for all paths inside `directory`
+  FileSystem& outside;  // for paths from the user, such as checkpoints and files to ingest
   Clock& clock;
   const Logger logger;
   ExpiryClock expiry;
   EventLog events;
   SpaceReserve reserve;
   IngestedTables ingested;
-  DatabaseId database{};  // set once, while opening
+  DatabaseId database{};  // set once, during open
 
-  BlockCache blocks;  // and the memory budget of everything
+  BlockCache blocks;  // the block cache; it also tracks the whole memory budget
   PagePool memtable_pages;
   SnapshotList snapshots;
   PinnedValues pinned_values;
   EngineCounters counters;
-  ReadDebt read_debt;      // for level 0 as it is
-  ReadDebt deletion_debt;  // for the tombstones of the active memtable
+  ReadDebt read_debt;      // the cost that level 0 has added to reads
+  ReadDebt deletion_debt;  // the cost that tombstones in the active memtable have added to scans
   EmptyRanges empty_ranges;
   IdleTimer idle{clock};
 };
 
-// An empty memtable that counts in the budget until it dies; who fills it charges what it grows by.
-// `full_bytes`: where it will be called full.
+// Returns an empty memtable that counts against the memory budget until it is destroyed. The code
+// that fills it must charge its growth to the budget. `full_bytes` is the size at which it will be
+// considered full.
 inline MemTableRef NewMemTable(EngineContext& context, std::size_t full_bytes) {
   BlockCache& budget = context.blocks;
   auto* table = new MemTable(context.options.memtable, full_bytes, &context.memtable_pages);

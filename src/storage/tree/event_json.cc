@@ -1,4 +1,4 @@
-// Events as JSON lines: what EVENTS.log holds. Specified in docs/reference/formats/events.md.
+// Formats events as the JSON lines of EVENTS.log, which docs/reference/formats/events.md specifies.
 #include <array>
 #include <ctime>
 
@@ -14,7 +14,7 @@ constexpr std::array<std::string_view, 13> kEventNames = {
     "create", "open",  "recovery", "flush",  "compaction", "move", "ingest",
     "log",    "stall", "failure",  "repair", "read_only",  "close"};
 
-// "2026-11-30T10:34:00.000123Z"
+// Returns the time in UTC, in the form "2026-11-30T10:34:00.000123Z".
 std::string TimeText(std::uint64_t wall_micros) {
   const auto seconds = static_cast<std::time_t>(wall_micros / 1'000'000);
   std::tm utc{};

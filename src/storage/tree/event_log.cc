@@ -11,10 +11,10 @@
 namespace beachdb {
 namespace {
 
-// Of every line, and so of the file.
+// Every line, and therefore the file, starts with these bytes.
 constexpr std::string_view kFirstBytes = R"({"time":")";
 
-constinit thread_local bool in_listener = false;  // of any database
+constinit thread_local bool in_listener = false;  // true inside the listener of any database
 
 }  // namespace
 
@@ -45,7 +45,7 @@ Status EventLog::OpenAtPath() {
   return OkStatus();
 }
 
-// Keeps the newest whole lines. A crash in between loses old events, nothing else.
+// Shortens the file to its newest complete lines. A crash during this loses only old events.
 Status EventLog::Cut() {
   std::string tail(kFileKept, '\0');
   ASSIGN_OR_RETURN(const std::size_t got, file_->ReadAt(file_end_ - kFileKept, tail));
@@ -68,7 +68,7 @@ Status EventLog::Append(const Event& event) {
   return OkStatus();
 }
 
-// ---- noting and telling -------------------------------------------------------------------------
+// ---- recording and delivery ---------------------------------------------------------------------
 
 void EventLog::Note(Event event) noexcept {
   event.wall_micros = clock_.WallMicros();
@@ -78,7 +78,7 @@ void EventLog::Note(Event event) noexcept {
     events_.push_back(std::move(noted));
     TrimLocked();
   } catch (const std::bad_alloc&) {
-    return;  // what it tells of has happened, and matters more
+    return;  // Drop the event, so that the operation that it reports does not fail.
   }
 }
 
@@ -86,7 +86,7 @@ void EventLog::Note(EventKind kind, std::string_view detail) noexcept {
   try {
     Note({.kind = kind, .detail = std::string(detail)});
   } catch (const std::bad_alloc&) {
-    return;  // as above
+    return;  // Drop the event.
   }
 }
 
@@ -115,7 +115,7 @@ void EventLog::Call(const Listener& listener, const Event& event) const noexcept
   try {
     listener(event);
   } catch (const std::bad_alloc&) {
-    // It has not heard of this one.
+    // The listener misses this event.
   } catch (const std::exception& thrown) {
     LogListenerException(thrown.what());
   } catch (...) {
@@ -133,7 +133,7 @@ void EventLog::LogListenerException(std::string_view thrown) const noexcept {
 }
 
 void EventLog::TellLocked() noexcept {
-  if (telling_) return;  // that thread looks again before it ends
+  if (telling_) return;  // The delivering thread checks for new events before it stops.
   telling_ = true;
   for (;;) {
     if (writing_ && written_ < EndLocked()) {
@@ -150,7 +150,8 @@ void EventLog::TellLocked() noexcept {
       Call(*listener, *event);
       mu_.Lock();
       called_ = nullptr;
-      if (listener == listener_) ++heard_;  // else a new one begins at the first
+      // A listener that was set during the call starts from the first event.
+      if (listener == listener_) ++heard_;
       told_.NotifyAll();
     } else {
       break;
@@ -181,11 +182,11 @@ void EventLog::TellSoon() noexcept {
     });
     handed_over_ = true;
   } catch (const std::bad_alloc&) {
-    return;  // the next one tells
+    return;  // The next call delivers the events.
   }
 }
 
-// ---- who listens --------------------------------------------------------------------------------
+// ---- the listener -------------------------------------------------------------------------------
 
 void EventLog::SetListener(Listener listener) {
   auto shared = listener ? std::make_shared<const Listener>(std::move(listener)) : nullptr;
@@ -193,7 +194,8 @@ void EventLog::SetListener(Listener listener) {
     MutexLock lock(mu_);
     listener_.swap(shared);
     heard_ = first_;
-    // Its caller may take away what the one before uses.
+    // Wait until the old listener has returned, because the caller may then destroy the objects
+    // that it uses.
     while (!in_listener && executor_ != nullptr && shared != nullptr && called_ == shared.get()) {
       executor_->Wait(mu_, told_);
     }

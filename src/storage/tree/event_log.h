@@ -1,22 +1,23 @@
-// What happened, for those who ask later: kept in memory for Db::RecentEvents, written to
-// EVENTS.log (docs/reference/formats/events.md), told to the listener. The file is cut to its
-// newest part when it is long.
+// Records the events of a database. Each event is kept in memory for Db::RecentEvents, appended to
+// EVENTS.log (docs/reference/formats/events.md), and delivered to the listener. When the file gets
+// long, only its newest part is kept.
 //
-// Nothing depends on that file: what cannot be written is missing there. The first failure is said
-// in the log, and the next event tries again.
+// The database does not depend on the file. An event that cannot be written is missing from it, the
+// first such failure is logged, and the next event tries again.
 //
-// A listener is the user's function: it may take its time, and use this database or another one
-// whose listener uses this one. So an event is noted where it happens, and told later, by a thread
-// that nobody waits for but its caller:
+// The listener is user code. It may be slow, and it may call this database, or another one whose
+// listener calls this one. Recording and delivery are therefore separate steps, and events are
+// delivered on a thread that no other database operation waits for:
 //
-//   Note       anywhere, under any lock
-//   Tell       at the end of a call, when the caller holds nothing of the database any more
-//   TellSoon   on a thread of the database: that thread goes on, another one tells
+//   Note       Records an event. It may be called anywhere, with any lock held.
+//   Tell       Delivers events on the calling thread. Call it at the end of an API call, when no
+//              lock of the database is held.
+//   TellSoon   Hands the delivery to another thread. Background jobs use this.
 //
-// Thread safety: all of it. One thread at a time writes and tells, in order. Who meets another one
-// at it in Tell waits until all is told, but not inside a listener, which may be what that one
-// waits for.
-// Lock order: mu_ comes last, and is not held across I/O or a listener.
+// Thread safety: thread-safe. One thread at a time writes and delivers events, in order. If another
+// thread is already doing so, Tell waits until the events are delivered. Inside a listener it does
+// not wait, because that could deadlock.
+// Lock order: mu_ is taken last, and is not held during I/O or while the listener runs.
 #pragma once
 
 #include <atomic>
@@ -48,30 +49,32 @@ class EventLog {
   EventLog(FileSystem& fs, Clock& clock, const Logger& logger, std::string path)
       : fs_(fs), clock_(clock), logger_(logger), path_(std::move(path)) {}
 
-  // From here on events go to the file, too, those so far first. REQUIRES: the directory is ours,
-  // and no other thread knows this log yet. `executor`: waits, and tells for TellSoon.
+  // Starts writing events to the file, beginning with those already recorded. `executor` is used
+  // for waiting and for TellSoon.
+  // REQUIRES: the directory is locked, and no other thread uses this object yet.
   void OpenFile(Executor& executor) EXCLUDES(mu_);
 
-  // Its time is filled in here. One that there is no memory for is only missing.
+  // Records an event and sets its timestamp. If memory runs out, the event is dropped.
   void Note(Event event) noexcept EXCLUDES(mu_);
   void Note(EventKind kind, std::string_view detail) noexcept;
   void Tell() noexcept EXCLUDES(mu_);
   void TellSoon() noexcept EXCLUDES(mu_);
 
-  // Hears every event from now on, after those of RecentEvents. Empty: nobody.
+  // Sets the listener, which first receives the recent events and then all new ones. An empty
+  // function removes the listener.
   void SetListener(Listener listener) EXCLUDES(mu_);
-  // The newest last.
+  // Returns up to kRecentMax of the latest events, oldest first.
   std::vector<Event> Recent() const EXCLUDES(mu_);
 
  private:
-  // Writes and tells what is noted, unless another thread is at it.
+  // Writes and delivers all pending events, unless another thread is already doing so.
   void TellLocked() noexcept REQUIRES(mu_);
   void Write(const Event& event) noexcept;
   void Call(const Listener& listener, const Event& event) const noexcept;
   void LogListenerException(std::string_view thrown) const noexcept;
   void TrimLocked() REQUIRES(mu_);
   std::uint64_t EndLocked() const REQUIRES(mu_) { return first_ + events_.size(); }
-  // Of the thread that writes and tells.
+  // Only the thread that is delivering events calls these functions.
   Status OpenAtPath();
   Status Cut();
   Status Append(const Event& event);
@@ -82,23 +85,24 @@ class EventLog {
   const std::string path_;
   Executor* executor_ = nullptr;  // set once, in OpenFile
 
-  // Touched by the thread that writes and tells.
-  std::unique_ptr<File> file_;  // nullptr: to be opened
+  // Only the thread that is delivering events uses these fields.
+  std::unique_ptr<File> file_;  // nullptr until the file is opened
   std::uint64_t file_end_ = 0;
-  bool failing_ = false;  // the latest event could not be written
+  bool failing_ = false;  // true if the latest event could not be written
 
   mutable Mutex mu_;
   CondVar told_;
-  // Events are numbered from 0. The latest are here, and all that somebody has yet to hear of.
+  // Events are numbered from 0. This queue holds the latest events, and all that are not yet
+  // written or delivered.
   std::deque<std::shared_ptr<const Event>> events_ GUARDED_BY(mu_);
-  std::uint64_t first_ GUARDED_BY(mu_) = 0;    // the number of the first that is here
-  std::uint64_t written_ GUARDED_BY(mu_) = 0;  // all below it are in the file
-  std::uint64_t heard_ GUARDED_BY(mu_) = 0;    // the listener has heard all below it
+  std::uint64_t first_ GUARDED_BY(mu_) = 0;    // the number of the first event in events_
+  std::uint64_t written_ GUARDED_BY(mu_) = 0;  // the number of the next event to write
+  std::uint64_t heard_ GUARDED_BY(mu_) = 0;    // the number of the next event to deliver
   std::shared_ptr<const Listener> listener_ GUARDED_BY(mu_);
-  const Listener* called_ GUARDED_BY(mu_) = nullptr;  // at this moment
-  bool writing_ GUARDED_BY(mu_) = false;              // into the file: it is ours
-  bool telling_ GUARDED_BY(mu_) = false;              // a thread is at it
-  bool handed_over_ GUARDED_BY(mu_) = false;          // another one will be, for TellSoon
+  const Listener* called_ GUARDED_BY(mu_) = nullptr;  // the listener that is running, if any
+  bool writing_ GUARDED_BY(mu_) = false;              // true after OpenFile
+  bool telling_ GUARDED_BY(mu_) = false;              // true while a thread delivers events
+  bool handed_over_ GUARDED_BY(mu_) = false;          // true while a TellSoon task is queued
 };
 
 }  // namespace beachdb

@@ -1,21 +1,23 @@
-// The time by which puts with an end are judged (Db::SetClock): the wall clock, or the caller's.
+// Provides the time that decides whether a value with a TTL has expired. This is the wall clock, or
+// the application's clock (Db::SetClock).
 //
-// A compaction removes what has ended, for good. So it goes by this clock only once somebody has
-// used it, by setting it or by writing or meeting a put with an end: a caller whose clock is behind
-// the wall clock (a replica that goes by its log) and who sets it right after opening loses nothing
-// before that.
+// Compactions remove expired values permanently, so they ignore this clock until it is in use. It
+// comes into use when the application sets it, or when a value with a TTL is written or read. An
+// application whose clock lags the wall clock, such as a replica that takes the time from its log,
+// therefore loses nothing if it sets the clock right after opening.
 //
-// The background polls the clock while tables hold values that will expire (background_space.cc).
-// A reader that finds that many values have expired wakes the background at once.
+// A background task polls the clock while tables hold values that will expire
+// (background/background_space.cc). A reader that finds that the time set by WakeAt has passed
+// triggers compactions at once.
 //
-// Where the caller owns the log, he applies again after a crash what is not in tables yet, and his
-// clock stands then where it stood. So a compaction goes by the clock of the oldest such write
-// (HoldBack): what had not ended for that one must still be there for it.
+// If the application owns the log, it replays all unflushed writes after a crash, each at its
+// original time. Compactions therefore use the time of the oldest unflushed write (HoldBack), so
+// that a replayed write finds every value that was live when it was first applied.
 //
-// What the caller's function throws has nowhere to go, in a commit group or a compaction: the clock
-// then says 0, at which nothing has ended.
+// An exception from the application's clock cannot be reported from a commit group or a compaction.
+// The time is then taken to be 0, at which nothing has expired.
 //
-// Thread safety: all of it, but HoldBack, which comes first.
+// Thread safety: thread-safe, except that HoldBack and OnDue must be called during setup.
 #pragma once
 
 #include <atomic>
@@ -34,17 +36,19 @@ class ExpiryClock {
  public:
   explicit ExpiryClock(Clock& wall) : wall_(wall) {}
 
-  // Empty: the wall clock. It is called from any thread and must not call back into the database.
+  // Installs the application's clock, or the wall clock if `read` is empty. `read` may be called
+  // from any thread, and must not call the database.
   void Set(std::function<Moment()> read) {
     MutexLock lock(mu_);
     callers_ = read ? std::make_shared<const Reader>(std::move(read)) : nullptr;
     is_callers_.store(callers_ != nullptr, std::memory_order_relaxed);
-    Use();  // This comes last, or a compaction could go by the wall clock in between.
+    Use();  // This must come last, or a compaction could use the wall clock in between.
   }
-  // Whether Now runs code that is not ours.
+  // Returns true if Now calls the application's clock function.
   bool is_callers() const { return is_callers_.load(std::memory_order_relaxed); }
 
-  // For a reader who meets a put with an end.
+  // Returns the current time and marks the clock as in use. A reader calls this when it finds a
+  // value with a TTL.
   Moment Now() {
     in_use_.store(true, std::memory_order_relaxed);
     const Moment now = Read();
@@ -56,24 +60,27 @@ class ExpiryClock {
   }
 
   static constexpr std::uint64_t kNever = ~std::uint64_t{0};
-  // Who is told the Horizon, by the thread that asks. REQUIRES: before the first WakeAt.
+  // Sets the callback that receives the horizon once the second given to WakeAt has come. It runs
+  // on the thread that calls Now.
+  // REQUIRES: WakeAt has not been called yet.
   void OnDue(std::function<void(std::uint64_t now)> tell) { tell_ = std::move(tell); }
   void WakeAt(std::uint64_t second) { wake_at_.store(second, std::memory_order_relaxed); }
 
   bool in_use() const { return in_use_.load(std::memory_order_relaxed); }
-  // Somebody has written one.
+  // Marks the clock as in use, because a value with a TTL has been written.
   void Use() { in_use_.store(true, std::memory_order_relaxed); }
   // Returns the current second, or 0 if the clock has not been used.
   std::uint64_t InUseNow() { return in_use() ? Read().second : 0; }
-  // Puts that end by then may be removed; 0: none may.
+  // Returns the second up to which expired values may be removed, or 0 if none may be removed.
   std::uint64_t Horizon() { return HeldBack(InUseNow()); }
 
-  // Where the caller owns the log: `oldest_replayed` says, given the present second, at which one
-  // the oldest write may have been made that he would apply again.
+  // Limits the horizon when the application owns the log. Given the current second,
+  // `oldest_replayed` returns the earliest second of any write that would be replayed after a
+  // crash.
   void HoldBack(std::function<std::uint64_t(std::uint64_t now)> oldest_replayed) {
     oldest_replayed_ = std::move(oldest_replayed);
   }
-  // The second that a memtable begins at, for HoldBack; 0 where nobody will ask.
+  // Returns the second to record as the start of a new memtable, or 0 if HoldBack was not called.
   std::uint64_t AtMemTable() { return oldest_replayed_ ? InUseNow() : 0; }
 
  private:
@@ -96,7 +103,8 @@ class ExpiryClock {
   }
 
   Clock& wall_;
-  std::function<std::uint64_t(std::uint64_t)> oldest_replayed_;  // empty: the log is ours
+  // empty if the database has its own WAL
+  std::function<std::uint64_t(std::uint64_t)> oldest_replayed_;
   std::atomic<bool> in_use_{false};
   std::atomic<bool> is_callers_{false};
   std::atomic<std::uint64_t> wake_at_{kNever};

@@ -1,13 +1,15 @@
-// Tells when the database has become idle: nothing was written for a tenth of a second. Reads do
-// not count, nor does what else the machine has to do.
+// Reports when the database becomes idle, which means that nothing was written for a tenth of a
+// second. Reads and other load on the machine are ignored.
 //
-// A write reads no clock: it resets a count of ticks. An idle database does not tick.
+// A write does not read the clock. It only resets a count of timer ticks. The timer stops ticking
+// while the database is idle.
 //
 // The timer also delivers reminders, because the executor has only one alarm. A reminder comes a
 // second after every write, and when RemindIn requests one. Only the earliest request is kept, so
 // the receiver must repeat later ones.
 //
-// Thread safety: all of it. Lifetime: outlives the executor.
+// Thread safety: thread-safe.
+// Lifetime: the timer must outlive the executor.
 #pragma once
 
 #include <algorithm>
@@ -25,12 +27,13 @@ namespace beachdb {
 class IdleTimer {
  public:
   static constexpr std::uint64_t kTickNanos = 50'000'000;
-  static constexpr int kTicks = 3;  // the first may come right behind a write
+  static constexpr int kTicks = 3;  // The first tick may come immediately after a write.
   static constexpr std::uint64_t kReminderNanos = 1'000'000'000;
 
   explicit IdleTimer(Clock& clock) : clock_(clock) {}
 
-  // The opening counts as a write. `tell` and `remind` must wait for nothing, and throw nothing.
+  // Starts the timer as if a write had just happened. `tell` is called each time the database
+  // becomes idle, and `remind` for each reminder. Neither may block or throw.
   void Start(Executor& executor, std::function<void()> tell, std::function<void()> remind) {
     MutexLock lock(mu_);
     tell_ = std::move(tell);
@@ -42,7 +45,7 @@ class IdleTimer {
     }
     Wind();
   }
-  // Returns when nobody is being told, and nobody will be.
+  // Stops the timer. When this returns, no callback is running and none will start.
   void Stop() {
     MutexLock lock(mu_);
     tell_ = nullptr;
@@ -104,7 +107,8 @@ class IdleTimer {
   }
 
   Clock& clock_;
-  std::atomic<int> ticks_{0};  // since the last write; below kTicks the alarm is set
+  // ticks since the last write; the timer runs while this is below kTicks
+  std::atomic<int> ticks_{0};
   std::atomic<std::uint64_t> ticked_at_{0};
   Mutex mu_;
   std::function<void()> tell_ GUARDED_BY(mu_);

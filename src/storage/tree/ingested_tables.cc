@@ -16,7 +16,7 @@ namespace beachdb {
 namespace {
 
 constexpr std::string_view kLabel = "table ";
-constexpr std::uint64_t kSizeMax = 256u << 20;  // bytes; of more nothing is read
+constexpr std::uint64_t kSizeMax = 256u << 20;  // in bytes; a larger file is not read
 
 std::string_view TakeWord(std::string_view& words) {
   const std::size_t end = words.find(' ');
@@ -71,7 +71,8 @@ Status IngestedTables::Append(const Notes& tables) {
   }
   ASSIGN_OR_RETURN(const Holder holder, Look());
   if (holder == Holder::kForeign)
-    return OkStatus();  // then an orphan stays, which is the lesser evil
+    // Never overwrite a foreign file, even though a crash may then leave an orphan.
+    return OkStatus();
   const bool exists = holder == Holder::kOurs;
   // FAILPOINT: ingest_note
   const auto file = Step("ingest_note", [&] {
@@ -79,7 +80,8 @@ Status IngestedTables::Append(const Notes& tables) {
   });
   if (!file.ok()) return file.error();
   ASSIGN_OR_RETURN(std::uint64_t end, (*file)->Size());
-  // What a crash has torn off there must not take this line with it, nor the file's first word.
+  // A crash may have left a torn line. Overwrite it if even the first word of the file is
+  // incomplete, and otherwise start a new line.
   if (end < kLabel.size()) end = 0;
   if (end > 0) lines.insert(0, 1, '\n');
   RETURN_IF_ERROR((*file)->WriteAt(end, lines));
@@ -99,7 +101,8 @@ IngestedTables::Notes IngestedTables::Read() const {
   if (!contents.ok()) return notes;
   std::string_view rest = *contents;
   while (!rest.empty()) {
-    const std::string_view line = rest.substr(0, rest.find('\n') + 1);  // npos + 1 == 0: the end
+    // Without a newline, npos + 1 wraps to 0 and the line is empty.
+    const std::string_view line = rest.substr(0, rest.find('\n') + 1);
     if (line.empty()) break;
     if (const auto note = ParseNote(line)) notes.insert_or_assign(note->first, note->second);
     rest.remove_prefix(line.size());
@@ -109,7 +112,7 @@ IngestedTables::Notes IngestedTables::Read() const {
 
 void IngestedTables::Reset(const Notes& live, const Logger& logger) {
   MutexLock lock(mu_);
-  // A crash in the middle loses nothing: the next opening notes the same tables.
+  // A crash during the rewrite loses nothing, because the next open lists the same live tables.
   const auto holder = Look();
   if (!holder.ok() || *holder == Holder::kForeign) return;
   Status reset;

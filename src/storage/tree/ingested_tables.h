@@ -1,14 +1,14 @@
-// INGESTED: which tables in the directory of a database were made elsewhere and taken in by it.
-// Specified in docs/reference/formats/ingested.md.
+// Maintains the INGESTED file, which lists the tables that were built elsewhere and ingested into
+// this database. docs/reference/formats/ingested.md specifies the format. Each line has this form:
 //
-//   table 000125 5c3e6f0a-1b2c-4d5e-8f90-a1b2c3d4e5f6 1 <8 hex digits: CRC-32C of what is before>\n
+//   table 000125 5c3e6f0a-1b2c-4d5e-8f90-a1b2c3d4e5f6 1 <CRC-32C of the line, 8 hex digits>\n
 //
-// Such a table keeps the header it came with, so nothing in it says that it is here because of this
-// database. While it is alive the manifest says so. But a crash may leave it before the manifest
-// names it, or after it has ceased to; without a note nobody could tell it from a table that its
-// owner has put here, and it would stay for ever.
+// An ingested table keeps its original header, so its contents do not show that it belongs to this
+// database. The manifest shows this while the table is live, but a crash can leave the file before
+// it is added to the manifest or after it is removed. Without this list, recovery could not
+// distinguish such an orphan from a user's file, and could never delete it.
 //
-// Thread safety: all of it. Errors: those of the file system.
+// Thread safety: thread-safe. Errors come from the file system.
 #pragma once
 
 #include <cstdint>
@@ -25,21 +25,22 @@ namespace beachdb {
 
 class IngestedTables {
  public:
-  using Notes = std::map<std::uint64_t, FileIdentity>;  // by the number that a table got here
+  using Notes = std::map<std::uint64_t, FileIdentity>;  // keyed by the file number in this database
 
   IngestedTables(FileSystem& fs, const std::string& directory);
 
-  // Durable when it returns: before the tables get their names here.
+  // Adds `tables` to the list and syncs it. Call this before the table files are created in the
+  // directory.
   Status Note(const Notes& tables) EXCLUDES(mu_);
 
-  // Whatever can be read of it; what cannot is not noted.
+  // Returns the listed tables. Lines that cannot be read are skipped.
   Notes Read() const EXCLUDES(mu_);
 
-  // The notes are `live` from here on. What fails now is done by the next opening.
+  // Replaces the list with `live`. A failure is only logged, because the next open tries again.
   void Reset(const Notes& live, const Logger& logger) EXCLUDES(mu_);
 
  private:
-  // Whose file has the name.
+  // Says whether a file named INGESTED exists, and whether the database created it.
   enum class Holder : std::uint8_t { kMissing, kOurs, kForeign };
   Result<Holder> Look() const;
   Status Append(const Notes& tables) REQUIRES(mu_);

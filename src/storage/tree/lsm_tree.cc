@@ -101,7 +101,7 @@ Status LsmTree::InstallFlush(std::vector<FileMetadata> tables) {
     edit.durable_index = std::max(durable_.durable_index, flushed.applied_index);
   }
   RETURN_IF_ERROR(manifest_->Apply(std::move(edit)));
-  MemTableRun flushed;  // dies after the lock is released
+  MemTableRun flushed;  // Declared here so that it is destroyed after mu_ is released.
   ReadState* before_flush = nullptr;
   {
     MutexLock lock(mu_);
@@ -121,7 +121,8 @@ Status LsmTree::InstallEdit(VersionEdit edit) {
   const VersionRef before = manifest_->state().version;
   RETURN_IF_ERROR(manifest_->Apply(std::move(edit)));
   const VersionRef after = manifest_->state().version;
-  // Marked while the old state still holds their slots, so that they go with its last reader.
+  // Mark the removed tables while the old read state still holds their slots. Their files are then
+  // deleted when its last reader finishes.
   MarkObsolete(*before, *after);
   ReadState* replaced = nullptr;
   {

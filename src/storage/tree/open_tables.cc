@@ -46,9 +46,10 @@ std::size_t OpenTables::CloseUnused(std::size_t count) {
 std::shared_ptr<OpenTables::Permit> OpenTables::Take(std::size_t files_max) {
   const std::size_t most = files_max / 2;
   const std::size_t now = count();
-  // Some more than needed, since to come here costs a look at every table there is.
+  // Close a few more tables than needed, because each search for idle tables visits all of them.
   if (now >= most && CloseUnused(now - most + most / 16 + 1) == 0) return nullptr;
-  // The file of a table in which an iterator stands is open for as long as that does.
+  // Allow some excess, because a closed table keeps its file open while an iterator is still using
+  // it.
   return count() < most + most / 2 ? std::make_shared<Permit>(*this) : nullptr;
 }
 
@@ -58,7 +59,8 @@ std::shared_ptr<OpenTables::Permit> OpenTables::TakeForGood(std::size_t files_ma
 
 bool OpenTables::CloseUnusedFiles() {
   constexpr std::size_t kAtOnce = 16;
-  // Under a guard nothing that is closed would ever be gone.
+  // While this thread holds an EpochGuard, closed tables cannot be freed, so closing them would
+  // release no descriptors.
   if (UnderEpochGuard() || OfProcess().CloseUnused(kAtOnce) == 0) return false;
   DrainRetiredWithin(std::chrono::milliseconds(100));
   return true;

@@ -1,12 +1,14 @@
-// The table files that all databases of the process have open. They share one limit, since the
-// system has only one for the process: half of the files that it may have open, for logs and jobs
-// need some, too, and so does the program around us.
+// Limits the number of table files that all databases in the process keep open. The limit is shared
+// because the operating system limits file descriptors per process. Tables may use half of the
+// descriptors, which leaves the rest for WAL files, background jobs and the application.
 //
-// Who needs a table beyond it closes some that nobody has used for a while, of the database that
-// has most of them open. The same happens before the limit where the program itself has taken the
-// descriptors (io/descriptors.h).
+// Opening a table beyond the limit closes idle tables of the database that has the most tables
+// open. Idle tables are also closed below the limit if the process runs out of descriptors
+// (io/descriptors.h).
 //
-// Thread safety: all of it. Lock order: a TableSlot that opens its table, this one, a TableCache.
+// Thread safety: thread-safe.
+// Lock order: the lock of a TableSlot that is opening its table, then mu_, then the lock of a
+// TableCache.
 #pragma once
 
 #include <atomic>
@@ -23,9 +25,9 @@ class TableCache;
 class OpenTables {
  public:
   static OpenTables& OfProcess();
-  OpenTables();  // only by that
+  OpenTables();  // Only OfProcess may call this.
 
-  // One of them, for as long as its file is open.
+  // Counts one open table against the limit. It must live as long as the file is open.
   class Permit {
    public:
     explicit Permit(OpenTables& all) : all_(all) {
@@ -41,21 +43,23 @@ class OpenTables {
 
   std::size_t count() const { return count_.load(std::memory_order_relaxed); }
 
-  // A cache whose tables may be closed when nobody uses them. Removed, none of its tables is held
-  // here any more; that comes before its executor ends.
+  // These functions register and unregister a cache whose idle tables may be closed. After Remove
+  // returns, this class holds none of the cache's tables. Remove must be called before the cache's
+  // executor is destroyed.
   void Add(TableCache& cache) EXCLUDES(mu_);
   void Remove(TableCache& cache) EXCLUDES(mu_);
 
-  // For a table that is about to be opened, while the process may have `files_max` files. nullptr:
-  // there is none left, and every table that has one is in use.
+  // Returns a permit to open a table, and closes idle tables if necessary. `files_max` is the
+  // descriptor limit of the process. Returns nullptr if the limit is reached and all open tables
+  // are in use.
   std::shared_ptr<Permit> Take(std::size_t files_max) EXCLUDES(mu_);
-  // The same for one that cannot be closed before it is needed no more: these leave half of
-  // them to others, and close nothing.
+  // Returns a permit for a table that cannot be closed when idle. Such tables may take only half of
+  // the permits, beyond which this returns nullptr. It never closes other tables.
   std::shared_ptr<Permit> TakeForGood(std::size_t files_max);
 
  private:
   static bool CloseUnusedFiles();
-  // Returns how many tables it has closed, at most `count`.
+  // Closes up to `count` idle tables, and returns how many it closed.
   std::size_t CloseUnused(std::size_t count) EXCLUDES(mu_);
 
   std::atomic<std::size_t> count_{0};

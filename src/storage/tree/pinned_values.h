@@ -1,9 +1,11 @@
-// The values that Db::GetPinned has given out: each holds the memtables or the block that it lies
-// in, and is counted, so that Close can refuse while one lives.
+// Creates and counts the values that Db::GetPinned returns. Each value keeps alive the memtables or
+// the block that stores it. Close uses the count to fail while a pinned value exists.
 //
-// A PinnedValue has room for one pointer to what it holds; that knows this object.
+// A PinnedValue can store only one pointer, to the read state or block. That object in turn stores
+// a pointer to this one.
 //
-// Thread safety: all of it. Lifetime: outlives the values (Engine, invariant 2).
+// Thread safety: thread-safe.
+// Lifetime: this object outlives the values (see invariant 2 of Engine).
 #pragma once
 
 #include <cstdint>
@@ -42,7 +44,7 @@ class PinnedValues {
       BlockRef::ReleaseLeaked(block);
     });
   }
-  // Not counted as gone before it is.
+  // Decrements the count only after the memory is released. Does nothing in a forked child.
   template <typename Unpin>
   void Release(Unpin unpin) {
     if (!home_.IsHere()) [[unlikely]]

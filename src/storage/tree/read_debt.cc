@@ -25,11 +25,12 @@ MergePrices PricesOfMerges(const Version& version, int base_level, const Compact
   const std::uint64_t above = SizeOf(runs);
   const std::uint64_t bytes = above + SizeOf(base);
   const std::uint64_t entries = EntriesOf(runs) + EntriesOf(base);
-  // Twice as much as there is: beside readers, who have most of it cached, the merge has to carry
-  // that over to the new tables. The small runs count as the one that they can become.
+  // Double the size, because most of this data is cached while it is being read, and the compaction
+  // must also cache the new tables. The small runs count as one run, because they can cheaply be
+  // compacted into one.
   prices.all = MergePrices::Of(2 * entries, 2 * bytes, compressed);
   prices.runs = runs.size() - (small.empty() ? 0 : small.size() - 1);
-  // A large run that a pause has made counts as those that it was made of.
+  // A large run from an idle compaction counts as the number of normal runs that its size equals.
   prices.runs = std::max<std::size_t>(
       prices.runs, above * static_cast<std::uint64_t>(limits.level0_files) / limits.base_size);
   prices.share = static_cast<double>(above) / static_cast<double>(bytes);
@@ -37,9 +38,9 @@ MergePrices PricesOfMerges(const Version& version, int base_level, const Compact
 }
 
 void ReadDebt::SetPrices(const MergePrices& prices) {
-  // The estimates are those of runs that are large beside the level below. Small ones stay in the
-  // processor's caches and seldom come next: they cost a quarter, and are not worth a rewrite of
-  // that level.
+  // The cost constants apply to runs that are large relative to the base level. Small runs stay in
+  // the CPU caches and rarely hold the next key, so they cost as little as a quarter. They do not
+  // justify rewriting the base level as early.
   constexpr double kLarge = 0.125;
   constexpr std::size_t kManyRuns = 4;
   const double weight = std::clamp(prices.share / kLarge, 0.25, 1.0);
@@ -66,7 +67,7 @@ ReadsAsk ReadDebt::Asks() const {
                        ? Presses()
                        : owed >= price_.load(std::memory_order_relaxed);
   if (due) return ReadsAsk::kNoRuns;
-  // No less than nothing, while the two change one after the other.
+  // Avoid an underflow, because the two values are not updated atomically together.
   const std::uint64_t since = std::min(owed, small_since_.load(std::memory_order_relaxed));
   return owed - since >= small_price_.load(std::memory_order_relaxed) ? ReadsAsk::kFewerRuns
                                                                       : ReadsAsk::kNothing;

@@ -7,9 +7,9 @@ namespace {
 
 constexpr std::uint64_t kMilli = 1'000'000;
 
-// By entries that the merge would drop, which cost the same wherever they lie;
+// Adds `nanos` of debt as dead entries, whose cost does not depend on the size of the runs.
 void Pay(ReadDebt& debt, std::uint64_t nanos) { debt.Charge({.dead = (nanos + 59) / 60}); }
-// by gets, which a small run costs less.
+// Adds `nanos` of debt as gets, whose cost is reduced for small runs.
 void PayForRuns(ReadDebt& debt, std::uint64_t nanos) {
   debt.Charge({.runs = 1, .gets = nanos / 40});
 }
@@ -104,7 +104,7 @@ TEST(ReadDebtTest, SmallRunsAreMergedWithEachOtherOnTheWayToTheWholeMerge) {
   Pay(debt, 2 * kMilli);
   EXPECT_EQ(debt.Asks(), ReadsAsk::kFewerRuns);
   EXPECT_EQ(told, 1);
-  debt.Forgive(1, 2);  // 14 ms are left
+  debt.Forgive(1, 2);  // This leaves a debt of 14 ms.
   EXPECT_NE(debt.Asks(), ReadsAsk::kFewerRuns);
   Pay(debt, 21 * kMilli);
   EXPECT_EQ(debt.Asks(), ReadsAsk::kFewerRuns) << "new ones have come";
@@ -123,7 +123,7 @@ TEST(ReadDebtTest, RunsThatAreGoneNeverTakeMoreThanWasPaid) {
   debt.OnDue([] {});
   debt.SetPrices({.all = 80 * kMilli, .runs = 2});
   Pay(debt, 70 * kMilli);
-  debt.Forgive(5, 2);  // 20 ms are left
+  debt.Forgive(5, 2);  // This leaves a debt of 20 ms.
   EXPECT_NE(debt.Asks(), ReadsAsk::kNoRuns);
   Pay(debt, 59 * kMilli);
   EXPECT_NE(debt.Asks(), ReadsAsk::kNoRuns);

@@ -1,11 +1,13 @@
-// Everything that a read looks at, at one moment: the memtables and the tables of one version.
+// Holds everything that a read needs from one point in time: the memtables, and the tables of one
+// version.
 //
-// Immutable. LsmTree publishes the newest one in an atomic pointer; point reads use it under an
-// EpochGuard, iterators and pinned values count themselves (Ref), and whoever goes last frees it.
+// A ReadState is immutable. LsmTree publishes the newest one through an atomic pointer. Point reads
+// use it under an EpochGuard, while iterators and pinned values hold references. The last reference
+// frees it.
 //
-// A reader loads the read state, then the visible seqno, and begins again if the state has been
-// replaced meanwhile. So its state holds every write up to its seqno, and nothing that this seqno
-// sees has been dropped from it.
+// A reader loads the read state and then the visible seqno, and starts over if the state was
+// replaced in between. Its state therefore holds every write up to its seqno, and no compaction has
+// dropped anything from it that this seqno can see.
 #pragma once
 
 #include <array>
@@ -28,7 +30,7 @@ namespace beachdb {
 
 using MemTableRef = std::shared_ptr<MemTable>;
 
-// The tables of one level, laid out for point lookups.
+// Holds the tables of one level, arranged for fast point lookups.
 class LevelView {
  public:
   LevelView() = default;
@@ -37,12 +39,14 @@ class LevelView {
   bool empty() const { return tables_.empty(); }
   const std::vector<TableRef>& tables() const { return tables_; }
 
-  // The first of the tables [begin, end) whose largest key is at or behind `key`; `end`: there is
-  // none. REQUIRES: these are in key order and disjoint.
+  // Returns the index of the first table in [begin, end) whose largest key is not less than `key`,
+  // or `end` if there is none.
+  // REQUIRES: these tables are in key order and do not overlap.
   std::size_t FirstReaching(std::string_view key, std::size_t begin, std::size_t end) const;
-  // Of a level below 0: the one table whose key range holds `key`; nullptr: none.
+  // Returns the table whose key range contains `key`, or nullptr if there is none. Do not use this
+  // for level 0, whose tables overlap.
   TableSlot* Find(std::string_view key) const;
-  // Of level 0: visits all tables whose key ranges hold `key`, newest first.
+  // Calls `visit` for each level 0 table whose key range contains `key`, newest first.
   template <typename Visit>
   void VisitHolders(std::string_view key, Visit visit) const {
     if (!EqualBytes(key.substr(0, prefix_.size()), prefix_)) return;
@@ -55,8 +59,9 @@ class LevelView {
  private:
   std::size_t FirstReaching(std::string_view key, std::uint64_t head, std::size_t begin,
                             std::size_t end) const;
-  // Whether the smallest key of table i is at or before `key`, its largest at or behind it. `head`
-  // is that of `key`. The keys themselves are looked at only where heads are equal.
+  // Begins returns true if the smallest key of table i is at most `key`. Reaches returns true if
+  // its largest key is at least `key`. `head` is the 8 bytes of `key` after prefix_. Full keys are
+  // compared only if the heads are equal.
   bool Begins(std::size_t i, std::string_view key, std::uint64_t head) const {
     return smallest_[i] < head || (smallest_[i] == head && tables_[i]->file().smallest <= key);
   }
@@ -65,8 +70,8 @@ class LevelView {
   }
 
   std::vector<TableRef> tables_;
-  // What a search looks at: the smallest and the largest key of every table, as numbers made of the
-  // 8 bytes behind what all of these keys begin with.
+  // Searches compare integers instead of strings. prefix_ is the common prefix of the smallest and
+  // largest keys of all tables, and the two vectors hold the next 8 bytes of each of these keys.
   std::string prefix_;
   std::vector<std::uint64_t> smallest_;
   std::vector<std::uint64_t> largest_;
@@ -74,21 +79,23 @@ class LevelView {
 
 struct ReadState {
   MemTableRef active;
-  std::vector<MemTableRef> waiting;  // full, not yet in tables; newest first
+  std::vector<MemTableRef> waiting;  // sealed but not yet flushed; newest first
   VersionRef version;
   std::array<LevelView, kLevels> levels;
-  // Those tables that have range tombstones, in the same order.
+  // These are the tables that have range tombstones, in the same order as in `levels`.
   std::array<std::vector<TableRef>, kLevels> with_ranges;
-  bool has_ranges = false;  // there is one
+  bool has_ranges = false;  // true if any table has range tombstones
 
   ReadState(MemTableRef active_table, std::vector<MemTableRef> waiting_tables,
             VersionRef live_version, TableCache& tables);
   ReadState(const ReadState&) = delete;
   ReadState& operator=(const ReadState&) = delete;
 
-  // For whoever goes on after its EpochGuard: a scan, a check, a backup.
+  // Returns a counted reference, for a scan, check or backup that uses the state after its
+  // EpochGuard ends.
   std::shared_ptr<ReadState> Take() const { return references_->Take(); }
-  // The same for a pinned value, which has room for a pointer only. `keeper`: who counts those.
+  // Adds a reference for a pinned value, which can store only a raw pointer. `keeper` is the
+  // PinnedValues object that counts such values.
   void Ref(void* keeper) {
     keeper_.store(keeper, std::memory_order_relaxed);
     pins_.fetch_add(1, std::memory_order_relaxed);
@@ -97,15 +104,17 @@ struct ReadState {
   void Unref() {
     if (pins_.fetch_sub(1, std::memory_order_acq_rel) == 1) delete this;
   }
-  // LsmTree has no more use for it. REQUIRES: no reader can find it any more.
+  // Releases the reference that LsmTree holds.
+  // REQUIRES: new readers can no longer find this state.
   void ReleaseTreeRef() {
     const auto last = std::exchange(references_, nullptr);
-  }  // `this` may go with it
+  }  // This may destroy the state.
 
  private:
   ~ReadState() = default;
-  // All references together count as one. So does the constructor: where memory runs out in it, the
-  // references go, but what it leaves is not theirs to delete.
+  // Each pinned value counts as one, and all references from Take together count as one. The
+  // constructor holds a further count until it returns. If it runs out of memory, the destruction
+  // of references_ therefore does not delete the partly constructed object.
   std::atomic<std::uint32_t> pins_{2};
   std::atomic<void*> keeper_{nullptr};
   std::unique_ptr<SpreadPointer<ReadState>> references_ =

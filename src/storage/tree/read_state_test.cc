@@ -15,7 +15,8 @@ namespace {
 
 class LevelViewTest : public ::testing::Test {
  protected:
-  // Tables that begin and end at these keys, taken in pairs. None is ever opened.
+  // Returns a view of tables whose smallest and largest keys are consecutive pairs of `keys`. The
+  // tables are never opened.
   LevelView View(const std::vector<std::string>& keys) {
     std::vector<TableRef> tables;
     for (std::size_t i = 0; i + 1 < keys.size(); i += 2) {
@@ -37,7 +38,7 @@ class LevelViewTest : public ::testing::Test {
   std::uint64_t number_ = 0;
 };
 
-// The obvious way.
+// Implements FirstReaching as a linear search, for comparison.
 std::size_t FirstReaching(const LevelView& view, std::string_view key, std::size_t begin,
                           std::size_t end) {
   while (begin < end && view.tables()[begin]->file().largest < key) ++begin;
@@ -48,7 +49,8 @@ TEST_F(LevelViewTest, LookupsMatchALinearSearch) {
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     SCOPED_TRACE(seed);
     Random random(seed);
-    // Long shared prefixes, long equal stretches behind them, keys that are prefixes of others.
+    // Generate keys with long common prefixes, long equal parts after the prefix, and keys that are
+    // prefixes of other keys.
     const std::string prefix(random.Uniform(20), 'p');
     const std::uint64_t letters = 1 + random.Uniform(3);
     const auto any_key = [&] {

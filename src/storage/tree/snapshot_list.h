@@ -1,11 +1,12 @@
-// The snapshots that are alive, and the seqno up to which commits are visible.
+// Tracks the live snapshots, and the visible seqno up to which readers see commits.
 //
-// Both stand behind one lock because they must be read together: a flush or compaction may drop a
-// version only if no snapshot sees it that exists or can still come to exist. New snapshots are
-// taken at the visible seqno, which only grows; so what is hidden from every live snapshot and from
-// the visible seqno, both read at one moment under the lock, is hidden for ever.
+// The two must be read together, because a flush or compaction may drop a version only if no
+// current or future snapshot can see it. New snapshots are taken under the lock at the visible
+// seqno, which only grows. A version is therefore hidden forever if, at one moment under the lock,
+// it is hidden from all live snapshots and from the visible seqno.
 //
-// Thread safety: all of it. Readers of the newest state only load `visible()`.
+// Thread safety: thread-safe. A reader of the newest state only calls visible(), which takes no
+// lock.
 #pragma once
 
 #include <atomic>
@@ -22,7 +23,7 @@ namespace beachdb {
 class SnapshotList {
  public:
   Seqno visible() const { return visible_.load(std::memory_order_acquire); }
-  // Called in commit order only.
+  // Makes all writes up to `seqno` visible. Calls must be made in commit order.
   void Publish(Seqno seqno) { visible_.store(seqno, std::memory_order_release); }
 
   Seqno Take() {
@@ -36,14 +37,15 @@ class SnapshotList {
     live_.erase(live_.find(seqno));
   }
 
-  // The live snapshots, ascending. What lies above the last of them may be reduced to its newest
-  // version as far as it is visible.
+  // Returns the seqnos of the live snapshots in ascending order. Among the visible versions of a
+  // key that are newer than the last snapshot, only the newest must be kept.
   std::vector<Seqno> Live() const {
     MutexLock lock(mu_);
     return {live_.begin(), live_.end()};
   }
-  // The states that somebody can read, now or later, ascending: the same, and the visible one. For
-  // whoever may meet what is not visible yet: tables that are loaded are in the tree before that.
+  // Returns the seqnos of the live snapshots in ascending order, followed by the visible seqno. Use
+  // this instead of Live in a job that may see entries that are not visible yet. For example,
+  // ingested tables are added to the tree before they become visible.
   std::vector<Seqno> Readable() const {
     MutexLock lock(mu_);
     std::vector<Seqno> readable(live_.begin(), live_.end());
@@ -54,12 +56,12 @@ class SnapshotList {
     MutexLock lock(mu_);
     return live_.size();
   }
-  // 0: none.
+  // Returns the seqno of the oldest live snapshot, or 0 if there is none.
   Seqno oldest() const {
     MutexLock lock(mu_);
     return live_.empty() ? 0 : *live_.begin();
   }
-  // The oldest state that anybody can read, now or later.
+  // Returns the oldest seqno at which any current or future reader can read.
   Seqno OldestReadable() const {
     MutexLock lock(mu_);
     return live_.empty() ? visible() : *live_.begin();

@@ -8,7 +8,8 @@
 
 namespace beachdb {
 
-// Nobody has ever written to ours.
+// Returns true if a file with the name of the reserve exists but was not created by the database. A
+// real reserve is never written, so it starts with zeros.
 bool SpaceReserve::IsForeignFile() const {
   const auto kind = fs_.KindOf(path_);
   if (!kind.ok() || *kind == NameKind::kNothing) return false;
@@ -74,17 +75,17 @@ Status SpaceReserve::Regain(std::uint64_t bytes) {
 
 void SpaceReserve::Refill() {
   MutexLock lock(mu_);
-  static_cast<void>(Grow(0));  // the next write says what is missing
+  static_cast<void>(Grow(0));  // The next write reports any lack of space.
 }
 
 Status SpaceReserve::Grow(std::uint64_t bytes) {
   const std::uint64_t wanted = std::max(bytes, minimum_.load(std::memory_order_relaxed));
-  // Without a file of ours there is no reserve, and writes go on as if it were held.
+  // If a foreign file has the name, there is no reserve, and writes continue as if it were held.
   if (size_ < wanted && (size_ > 0 || !IsForeignFile())) {
     ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                      fs_.Open(path_, size_ == 0 ? OpenMode::kReplace : OpenMode::kReadWrite));
     if (Status allocated = file->Allocate(wanted); !allocated.ok()) {
-      // A part may have been granted: all that was left, which others need.
+      // The failed call may have allocated all remaining space. Free it again.
       static_cast<void>(file->Truncate(size_));
       if (size_ == 0) Remove();
       return allocated;
@@ -107,7 +108,7 @@ void SpaceReserve::Trim() {
   Shrink(0);
 }
 
-// A file that cannot be cut takes more space and does no other harm.
+// Errors are ignored, because a file that is too large only wastes space.
 void SpaceReserve::Shrink(std::uint64_t bytes) {
   const std::uint64_t least = std::max(bytes, minimum_.load(std::memory_order_relaxed));
   if (size_ <= least) return;
@@ -117,7 +118,7 @@ void SpaceReserve::Shrink(std::uint64_t bytes) {
 }
 
 void SpaceReserve::Remove() {
-  // What stays takes room and does no other harm; the next one is made in its place.
+  // If the removal fails, the file only wastes space. The next reserve reuses it.
   if (const Status removed = fs_.RemoveFile(path_); !removed.ok()) return;
   size_ = 0;
 }

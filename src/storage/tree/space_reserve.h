@@ -1,19 +1,20 @@
-// Room that is kept for the day when the disk is full: a file of allocated blocks, never written.
+// Reserves disk space for use when the disk is full. The reserve is a file whose blocks are
+// allocated but never written.
 //
-// On a full disk only deletions give room back, and they take some first: for a log, for the table
-// of their memtable, for a table that is written again without what was deleted. So writes are
-// taken only while the reserve is held; a flush or a deletion that finds the disk full may use it.
-//
-//   state      left by
-//   held       GiveUp   a flush or a deletion finds no room
-//   given up   Regain   there is room for it again: writes go on
+// On a full disk, only deletions can free space, but they need some space first: for the WAL, for
+// the flush of their memtable, and for rewriting a table without the deleted data. Other writes are
+// therefore accepted only while the reserve is held. A flush or a deletion that finds the disk full
+// gives the reserve up (GiveUp). The write path restores it when there is enough space again
+// (Regain).
 //
 // The size of the file is the largest of three amounts: the tables that all unflushed memtables
-// will become, the active log (write_path.h), and a share of a large database (MinimumReserve in
-// reserve_manager.cc). A database that has hardly been written to has no reserve.
+// will become, the active WAL file (write/write_path.h), and a share of a large database
+// (MinimumReserve in background/reserve_manager.cc). A database with very little data has no
+// reserve.
 //
-// Thread safety: all of it. Lifetime: the file stays when the database is closed.
-// Errors: those of the file system; kNoSpace leaves everything as it was.
+// Thread safety: thread-safe.
+// Lifetime: the file remains when the database is closed.
+// Errors: file system errors are returned. After kNoSpace, the reserve is unchanged.
 #pragma once
 
 #include <atomic>
@@ -33,31 +34,36 @@ class SpaceReserve {
  public:
   SpaceReserve(FileSystem& fs, std::string path) : fs_(fs), path_(std::move(path)) {}
 
-  // Finds what an earlier process has left.
+  // Adopts the reserve file that an earlier process left, if there is one.
   void Open() EXCLUDES(mu_);
 
   bool held() const { return held_.load(std::memory_order_acquire); }
-  // Makes it at least so many bytes long, and never shorter than SetMinimum says. kNoSpace while it
-  // is given up: what looks free then is the room of the flush or the deletion that got it.
+  // Grows the reserve to at least `bytes`, and to at least its minimum size. Returns kNoSpace while
+  // the reserve is given up, because the free space then belongs to the flush or deletion that
+  // needed it.
   Status Hold(std::uint64_t bytes) EXCLUDES(mu_);
-  // The same for one that is given up. REQUIRES: no flush needs its room any more.
+  // Grows a reserve that was given up to at least `bytes`, and marks it as held. Returns kNoSpace
+  // if it does not fit.
+  // REQUIRES: no flush still needs the space.
   Status Regain(std::uint64_t bytes) EXCLUDES(mu_);
   // Records that a memtable may become a table of `bytes`, which every later Hold and Regain
   // covers. Memtables are numbered from 0 in the order of LsmTree::sealed.
   void NoteTable(std::uint64_t memtable, std::uint64_t bytes) EXCLUDES(mu_);
-  // Calls NoteTable and Hold as one step. After an error the earlier note remains.
+  // Calls NoteTable and Hold as one step. After an error, the size that was recorded earlier
+  // remains.
   Status HoldTable(std::uint64_t memtable, std::uint64_t bytes) EXCLUDES(mu_);
-  // Forgets the first `flushed` memtables, and shrinks the file if it is longer than `keep` bytes
-  // and than it needs to be.
+  // Forgets the first `flushed` memtables. Shrinks the file if it is larger than both `keep` bytes
+  // and its required size.
   void ReleaseTables(std::uint64_t flushed, std::uint64_t keep) EXCLUDES(mu_);
-  // Takes back as much as SetMinimum says, if there is room, before somebody else does. That does
-  // not make it held: only a writer knows how much its log needs.
+  // Tries to grow the file to its minimum size before other files take the space. This does not
+  // mark the reserve as held, because only the write path knows how much space its WAL file needs.
   void Refill() EXCLUDES(mu_);
   void SetMinimum(std::uint64_t bytes) { minimum_.store(bytes, std::memory_order_relaxed); }
 
-  // Gives the room back to the disk. False: there was none.
+  // Marks the reserve as given up and removes its file. Returns true if a file was removed.
   bool GiveUp() EXCLUDES(mu_);
-  // What is more than SetMinimum says. For Close: the rest was for memtables.
+  // Shrinks the file to its minimum size. Close calls this, because no memtables remain to be
+  // flushed.
   void Trim() EXCLUDES(mu_);
 
  private:
@@ -73,8 +79,9 @@ class SpaceReserve {
   SharedAtomic<bool> held_{true};
   std::atomic<std::uint64_t> minimum_{0};
   Mutex mu_;
-  std::uint64_t size_ GUARDED_BY(mu_) = 0;                         // of the file; 0: there is none
-  std::map<std::uint64_t, std::uint64_t> tables_ GUARDED_BY(mu_);  // bytes by memtable
+  std::uint64_t size_ GUARDED_BY(mu_) = 0;  // the file size; 0 if there is no file
+  // the expected table size of each memtable
+  std::map<std::uint64_t, std::uint64_t> tables_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb

@@ -11,8 +11,8 @@
 namespace beachdb {
 
 TableSlot::~TableSlot() {
-  // Without the lock: nobody else has the slot, and the last reference may go where OpenTables
-  // holds its own lock, which whoever opens a table takes after that of the slot.
+  // No other thread can reach the slot, so mu_ is not needed. Taking it would also violate the lock
+  // order, because the last reference may be released while OpenTables holds its lock.
   if (table_ != nullptr) CloseLater(UnpinLocked());
   cache_.Forget(*this);
   if (obsolete_.load(std::memory_order_acquire)) cache_.remove_(*file_);
@@ -42,7 +42,8 @@ Result<std::shared_ptr<Table>> TableSlot::Open() {
     cache_.memory_.fetch_add(opened->memory_usage(), std::memory_order_relaxed);
     cache_.open_.fetch_add(1, std::memory_order_relaxed);
   }
-  // Outside the lock: this table may be the only one that can be closed.
+  // Close tables only after releasing mu_, because this table may be the only one that can be
+  // closed.
   if (cache_.memory_usage() > cache_.memory_max_) {
     const std::size_t goal = cache_.memory_max_ - cache_.memory_max_ / 16;
     cache_.CloseIdleWhile([&](std::size_t) { return cache_.memory_usage() > goal; });
@@ -52,25 +53,27 @@ Result<std::shared_ptr<Table>> TableSlot::Open() {
 
 void TableSlot::Fetch() {
   if (!cache_.IsWorthFetching(*file_) || fetched_.exchange(true)) return;
-  // Should it not open, the first read will say why.
+  // Ignore an error here. The first read of the table will report it.
   if (const auto table = Open(); table.ok()) cache_.fetcher_.Schedule(*table);
 }
 
 bool TableSlot::CloseIfIdle() {
   if (used_.exchange(false, std::memory_order_relaxed)) return false;
-  auto closing = std::make_unique<std::shared_ptr<SharedTable>>();  // before anything is undone
+  // Allocate first, so that running out of memory changes nothing.
+  auto closing = std::make_unique<std::shared_ptr<SharedTable>>();
   if (!mu_.TryLock()) return false;
   if (table_ != nullptr) *closing = UnpinLocked();
   mu_.Unlock();
   if (*closing == nullptr) return false;
-  // At once, by whoever needs the room: left for later, tables would be opened faster than closed.
+  // Do not hand this to a background thread, or tables could be opened faster than they are closed.
   Retire(closing.release(),
          [](void* table) { delete static_cast<std::shared_ptr<SharedTable>*>(table); });
   return true;
 }
 
-// Where a compaction ends, many tables close together, and to evict the blocks of one takes
-// milliseconds: the reader that happens to leave last shall not spend them.
+// Closes the table on a background thread. Many tables are closed together after a compaction, and
+// evicting the blocks of each takes milliseconds. The reader that happens to release the last
+// reference should not bear that latency.
 void TableSlot::CloseLater(std::shared_ptr<SharedTable> unpinned) {
   struct Closing {
     Executor& executor;
@@ -124,7 +127,8 @@ Result<std::shared_ptr<Table>> TableCache::OpenTable(const FileMetadata& file) {
   const std::size_t files_max = fs_.OpenFilesMax();
   const bool is_limited = files_max != std::numeric_limits<std::size_t>::max();
   auto place = is_limited ? OpenTables::OfProcess().Take(files_max) : nullptr;
-  // With every other one in use, by iterators say, it does without a descriptor.
+  // If no descriptor is available, for example because iterators use all open tables, map the file
+  // into memory. A mapped file needs no descriptor.
   const IoMode io = is_limited && place == nullptr ? IoMode::kMapped : io_;
   ASSIGN_OR_RETURN(std::unique_ptr<File> opened, fs_.Open(path, OpenMode::kRead, io));
   if (io == io_) NoteFallback(*opened);
@@ -147,7 +151,7 @@ void TableCache::NoteFallback(const File& file) {
 void TableCache::Forget(const TableSlot& slot) {
   MutexLock lock(mu_);
   const auto it = slots_.find(slot.file().number);
-  // The number may stand for a younger slot of the same file by now.
+  // The entry may already refer to a newer slot for the same file.
   if (it != slots_.end() && it->second.expired()) slots_.erase(it);
 }
 
@@ -155,7 +159,8 @@ std::size_t TableCache::CloseIdle(std::size_t count) {
   return CloseIdleWhile([&](std::size_t closed) { return closed < count; });
 }
 
-// A CLOCK over the open tables: the hand takes the mark of use first, and closes what has none.
+// This uses the CLOCK algorithm. The hand clears the `used_` flag of each table that it passes, and
+// closes the table if the flag was already clear.
 template <typename More>
 std::size_t TableCache::CloseIdleWhile(More more) {
   std::size_t closed = 0;

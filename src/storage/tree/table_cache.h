@@ -1,12 +1,13 @@
-// The live table files: opened when first read, kept open within a share of the memory budget and
-// of the files that the process may have open (tree/open_tables.h), deleted when nobody uses them
-// any more.
+// Manages the open table files of a database. A table is opened when it is first read. It stays
+// open while the open tables fit in their share of the memory budget and of the file descriptors
+// (tree/open_tables.h).
 //
-// A TableSlot stands for one file for as long as any read state, iterator or compaction refers to
-// it. Once no version names the file (MarkObsolete), the last reference to go deletes it.
+// A TableSlot represents one table file for as long as a read state, iterator or compaction refers
+// to it. After the table is removed from the tree (MarkObsolete), releasing the last reference
+// deletes the file.
 //
-// Thread safety: all of it. Point reads use TableSlot::Pinned under an EpochGuard: one load;
-// iterators and jobs take a counted reference by Open.
+// Thread safety: thread-safe. Point reads call TableSlot::Pinned under an EpochGuard, which costs
+// one atomic load. Iterators and jobs take a counted reference with TableSlot::Open.
 #pragma once
 
 #include <atomic>
@@ -42,42 +43,48 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
   const FileMetadata& file() const { return *file_; }
   const FileRef& file_ref() const { return file_; }
 
-  // The open table, or nullptr if it is not open. REQUIRES: an EpochGuard, for as long as the
-  // pointer is used.
+  // Returns the table, or nullptr if it is not open.
+  // REQUIRES: the caller holds an EpochGuard for as long as it uses the pointer.
   Table* Pinned() {
     Table* table = pinned_.load(std::memory_order_acquire);
-    // Written only when it changes something, so that readers share the cache line.
+    // Write the flag only if it changes, so that readers do not contend for the cache line.
     if (table != nullptr && !used_.load(std::memory_order_relaxed)) {
       used_.store(true, std::memory_order_relaxed);
     }
     return table;
   }
 
-  // The open table, opened if need be. One that is open costs no lock.
+  // Returns the table, and opens it if necessary. If it is already open, this takes no lock.
   Result<std::shared_ptr<Table>> Open();
 
-  // Opens it, and has it brought into the page cache, once (tree/table_fetcher.h).
+  // Opens the table and schedules its prefetch into the page cache (tree/table_fetcher.h). Only the
+  // first call has an effect.
   void Fetch();
 
-  // What deletions of ranges have left of it (background/range_deleted_tables.h).
+  // Records how much of the table range deletes hide (background/range_deleted_tables.h).
   struct RangeDeleteStats {
-    std::atomic<std::uint64_t> deleted_bytes{0};  // since the slot was made; an estimate
-    std::atomic<bool> known{false};               // with what was deleted before
-    std::atomic<Seqno> purged_seqno{0};  // deletions up to this have nothing left in the table
+    std::atomic<std::uint64_t> deleted_bytes{0};  // an estimate of the hidden bytes
+    // true if the estimate includes deletes from before the slot existed
+    std::atomic<bool> known{false};
+    // A rewrite has already removed the data that range deletes up to this seqno cover.
+    std::atomic<Seqno> purged_seqno{0};
   };
   RangeDeleteStats& range_delete_stats() { return range_delete_stats_; }
 
-  // No version names the file any more: it goes with the last reference.
+  // Marks the table as removed from the tree. Its file is deleted when the last reference is
+  // released.
   void MarkObsolete() { obsolete_.store(true, std::memory_order_release); }
 
  private:
   friend class TableCache;
   using SharedTable = SpreadPointer<Table>;
-  // Closes the table as soon as nobody uses it. False: it was not open, or was used since last
-  // asked, or somebody is opening it: it waits for nobody.
+  // Closes the table once its current readers have finished, and returns true. Returns false if the
+  // table is not open, was used since the previous call, or is being opened by another thread. It
+  // never waits.
   bool CloseIfIdle();
   void CloseLater(std::shared_ptr<SharedTable> unpinned);
-  // Takes the table out of the slot; whoever reads under an EpochGuard may still be inside it.
+  // Removes the table from the slot and returns it. Readers that hold an EpochGuard may still be
+  // using it.
   std::shared_ptr<SharedTable> UnpinLocked() REQUIRES(mu_);
 
   TableCache& cache_;
@@ -86,7 +93,8 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
   std::atomic<bool> used_{false};
   std::atomic<bool> fetched_{false};
   RangeDeleteStats range_delete_stats_;
-  // The table, if it is open, and the references to it: for readers under an EpochGuard.
+  // These pointers give readers under an EpochGuard lock-free access to the table and its reference
+  // counts. They are nullptr while the table is closed.
   std::atomic<Table*> pinned_{nullptr};
   std::atomic<const SharedTable*> shared_{nullptr};
   Mutex mu_;
@@ -97,31 +105,34 @@ using TableRef = std::shared_ptr<TableSlot>;
 
 class TableCache {
  public:
-  // `fs` decides how many files may be open (FileSystem::OpenFilesMax); beyond that idle tables of
-  // any database close.
-  // `remove` deletes the file of a table that nobody needs; called from any thread, must not block.
-  // `executor` closes tables, on its lane for removals: it must outlive all slots, and have run
-  // every task before the TableCache goes.
-  // Indexes and filters of open tables may take `memory_max` bytes; beyond it idle tables close.
-  // `log` hears once when files are to be read as `io` says and cannot be.
+  // Creates the cache. The arguments have these roles:
+  //   - `fs` limits the number of open files (FileSystem::OpenFilesMax). Beyond that limit, idle
+  //     tables of any database are closed.
+  //   - `memory_max` limits the bytes of the indexes and filters of open tables. Beyond that limit,
+  //     idle tables are closed.
+  //   - `remove` deletes the file of an obsolete table. Any thread may call it. It must not block.
+  //   - `log` receives one warning if the file system does not support the I/O mode `io`.
+  //   - `executor` closes tables on Lane::kRemove. It must outlive all slots, and must have run all
+  //     of its tasks before the cache is destroyed.
   TableCache(FileSystem& fs, std::string directory, const DatabaseId& database, BlockCache& blocks,
              std::size_t memory_max, std::function<void(const FileMetadata&)> remove, IoMode io,
              const Logger& log, Executor& executor);
   ~TableCache();
 
-  // The slot of a file, the same for everyone who asks while it lives.
+  // Returns the slot of `file`. All callers get the same slot for as long as it exists.
   TableRef SlotOf(const FileRef& file);
 
   std::size_t memory_usage() const { return memory_.load(std::memory_order_relaxed); }
   std::size_t open_tables() const { return open_.load(std::memory_order_relaxed); }
-  // Closes up to `count` tables that nobody has used for a while. Returns how many.
+  // Closes up to `count` tables that have not been used recently. Returns how many it closed.
   std::size_t CloseIdle(std::size_t count);
   TableCounters& counters() { return counters_; }
 
   bool IsWorthFetching(const FileMetadata& file) const {
     return io_ != IoMode::kDirect && file.size >= TableFetcher::kBytesMin;
   }
-  // False: reads go past it, or it has been found too small.
+  // Returns false if reads bypass the page cache, or if the page cache has proved too small to keep
+  // prefetched tables.
   bool PageCacheHelps() const { return io_ != IoMode::kDirect && fetcher_.has_free_memory(); }
 
  private:
@@ -129,7 +140,8 @@ class TableCache {
   Result<std::shared_ptr<Table>> OpenTable(const FileMetadata& file);
   void NoteFallback(const File& file);
   void Forget(const TableSlot& slot);
-  // The same for as long as `more(number of those that it has closed)`.
+  // Closes idle tables while `more(closed)` returns true, where `closed` is the number closed so
+  // far. Returns that number.
   template <typename More>
   std::size_t CloseIdleWhile(More more);
 
@@ -150,7 +162,7 @@ class TableCache {
 
   Mutex mu_;
   std::map<std::uint64_t, std::weak_ptr<TableSlot>> slots_ GUARDED_BY(mu_);
-  std::uint64_t clock_hand_ GUARDED_BY(mu_) = 0;  // the number of the last table asked to close
+  std::uint64_t clock_hand_ GUARDED_BY(mu_) = 0;  // the file number of the table closed last
 };
 
 }  // namespace beachdb

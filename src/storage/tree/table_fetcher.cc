@@ -9,7 +9,7 @@ namespace beachdb {
 
 void TableFetcher::Schedule(std::weak_ptr<Table> table) {
   executor_.Schedule(Lane::kFetch, [this, table = std::move(table)] {
-    // Where memory runs out there is none for the page cache, either.
+    // If memory runs out, skip the prefetch. The page cache would have no memory either.
     static_cast<void>(CatchOutOfMemory("the fetch of a table", [&] {
       has_free_memory_.store(FetchedTablesStayCached());
       if (has_free_memory()) Fetch(table);

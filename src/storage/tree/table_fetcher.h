@@ -1,12 +1,15 @@
-// Has the kernel bring whole tables into the page cache, in the background.
+// Asks the kernel to read whole tables into the page cache, on a background thread.
 //
-// Of a table that was written past that cache, or long ago, readers would wait for block after
-// block, while the machine has memory to spare. Whether it has, only the kernel knows, and a
-// container changes the answer. So the tables that were fetched are asked in turn, one before each
-// new one; while the kernel has dropped that one, nothing is fetched.
+// If a table was written with direct I/O, or long ago, readers would have to load it block by block
+// even though the machine has free memory. Only the kernel knows how much memory is available,
+// especially in a container. Before each prefetch, the fetcher therefore checks one of the tables
+// that it fetched earlier, in rotation. While that table is mostly evicted, nothing more is
+// fetched.
 //
-// Thread safety: all of it. Lifetime: outlives the executor. Keeps no table open, so nobody waits
-// for more than the piece that is being read. Errors: none, they are for whoever reads.
+// Thread safety: thread-safe.
+// Lifetime: the fetcher must outlive the executor. It holds a table open only while it reads one
+// piece, so closing a table never waits longer than that.
+// Errors: all errors are ignored, because a later read will report them.
 #pragma once
 
 #include <atomic>
@@ -21,13 +24,13 @@ namespace beachdb {
 
 class TableFetcher {
  public:
-  // A smaller table is not worth a thread: its readers have it after a few reads.
+  // Smaller tables are not prefetched, because a few normal reads load them anyway.
   static constexpr std::uint64_t kBytesMin = 1u << 20;
 
   explicit TableFetcher(Executor& executor) : executor_(executor) {}
 
   void Schedule(std::weak_ptr<Table> table);
-  // What the kernel has answered last.
+  // Returns false if the latest check found that the kernel had evicted a prefetched table.
   bool has_free_memory() const { return has_free_memory_.load(); }
 
  private:
@@ -36,7 +39,8 @@ class TableFetcher {
 
   Executor& executor_;
   std::atomic<bool> has_free_memory_{true};
-  std::deque<std::weak_ptr<Table>> fetched_;  // of the lane; the first is asked next
+  // Only tasks on Lane::kFetch use this queue. Its first table is checked next.
+  std::deque<std::weak_ptr<Table>> fetched_;
 };
 
 }  // namespace beachdb
