@@ -1,9 +1,10 @@
-// Behind BulkLoad: checks the entries, has tables made of them, gives these to the write path.
+// Implements BulkLoad. It validates the entries, has BulkTables build tables from them, and passes
+// the tables to the write path.
 //
-// The entries are written with seqno 0, for their place in the order of writes is not known before
-// Commit; the tables then get it as their base (FileMetadata::origin).
+// The entries are written with seqno 0, because their position in the commit order is not known
+// until Commit. Each table then gets a base seqno in its FileMetadata.
 //
-// Thread safety: none.
+// Thread safety: not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +28,7 @@ class BulkLoadWriter {
   BulkLoadWriter(const BulkLoadWriter&) = delete;
   BulkLoadWriter& operator=(const BulkLoadWriter&) = delete;
 
-  // In another process nothing but entries() may be called.
+  // Returns false in a forked child, where Add and Commit must not be called.
   bool IsHere() const { return home_.IsHere(); }
   Error Refusal() const { return home_.Refusal("the bulk load"); }
 
@@ -44,7 +45,7 @@ class BulkLoadWriter {
   BulkTables tables_;
   std::string last_key_;
   std::uint64_t entries_ = 0;
-  Status status_;  // the first error, or that it is committed
+  Status status_;  // the first error; after Commit, an error that rejects further calls
 };
 
 }  // namespace beachdb

@@ -19,26 +19,29 @@
 namespace beachdb {
 namespace {
 
-// A piece in memory: the sizes of a key and of its value, four bytes each, then their bytes.
+// A piece stores each entry as a 4-byte key size and a 4-byte value size, followed by the key and
+// the value.
 constexpr std::size_t kSizes = 8;
-// At most: one is filled, one waits, and the caller and every thread build one.
+// At most this many pieces exist. One is being filled, one is waiting, and the caller and each
+// thread may be building one.
 constexpr std::size_t kPieces = 3 + kLoadThreads;
 
 }  // namespace
 
 struct BulkTables::Piece {
   AlignedBuffer memory;
-  std::size_t used = 0;             // bytes of it
-  std::vector<FileMetadata> files;  // once it is built
+  std::size_t used = 0;             // the bytes of `memory` in use
+  std::vector<FileMetadata> files;  // the tables built from this piece
 
-  // nullptr: the piece is full.
+  // Reserves `size` bytes and returns their address, or nullptr if they do not fit.
   char* Room(std::size_t size) {
     if (size > memory.size() - used) return nullptr;
     return memory.data() + std::exchange(used, used + size);
   }
 };
 
-// Outlives the load where a task has not been started by then: it finds nothing to do.
+// Queues full pieces and builds their tables. A task that starts late keeps this object alive after
+// the load has ended, and then finds no work.
 class BulkTables::PieceBuilder {
  public:
   PieceBuilder(EngineContext& context, Executor& executor, LsmTree& tree)
@@ -50,7 +53,8 @@ class BulkTables::PieceBuilder {
     spare_.reserve(kPieces);
   }
 
-  // An empty piece of at least `bytes`, with the memory of one that is built where there is one.
+  // Returns an empty piece of at least `bytes`. It reuses the memory of a finished piece if
+  // possible.
   std::unique_ptr<Piece> NewPiece(std::size_t bytes) {
     auto piece = std::make_unique<Piece>();
     {
@@ -60,7 +64,8 @@ class BulkTables::PieceBuilder {
         spare_.pop_back();
       }
     }
-    // That of a giant is too large: the tables behind it would be so, too.
+    // Do not reuse a buffer that was enlarged for a huge entry, or later tables would be oversized
+    // too.
     const std::size_t size = piece->memory.size();
     if (size < bytes || size >= bytes + AlignedBuffer::kAlignment) {
       piece->memory = AlignedBuffer(bytes);
@@ -68,7 +73,7 @@ class BulkTables::PieceBuilder {
     return piece;
   }
 
-  // Takes the piece. Where memory runs out the caller keeps it.
+  // Moves `piece` into the queue. If memory runs out, the caller keeps the piece.
   void Offer(std::unique_ptr<Piece>& piece) {
     MutexLock lock(mu_);
     pieces_.emplace_back();
@@ -78,7 +83,7 @@ class BulkTables::PieceBuilder {
     MutexLock lock(mu_);
     return pieces_.size() - next_;
   }
-  // Whether one more task is to be scheduled for what waits.
+  // Returns true if the caller must schedule another task for the waiting pieces.
   bool WantsTask() {
     MutexLock lock(mu_);
     if (next_ == pieces_.size() || tasks_ == kLoadThreads) return false;
@@ -92,7 +97,7 @@ class BulkTables::PieceBuilder {
     --tasks_;
   }
 
-  // Builds the oldest piece that waits. False: none does.
+  // Builds the oldest waiting piece. Returns false if no piece is waiting.
   bool BuildNext() {
     Piece* piece = nullptr;
     {
@@ -114,19 +119,21 @@ class BulkTables::PieceBuilder {
     MutexLock lock(mu_);
     return failure_;
   }
-  // No piece is begun any more; those under way end early. Returns when none is.
+  // Discards the waiting pieces and tells running builds to stop. Returns when no build is running.
   void Abandon() {
     stop_.store(true, std::memory_order_relaxed);
     MutexLock lock(mu_);
     next_ = pieces_.size();
     AwaitBuilt();
   }
-  // Returns when no piece is under way. REQUIRES: none waits.
+  // Waits until no build is running.
+  // REQUIRES: no piece is waiting.
   void Await() {
     MutexLock lock(mu_);
     AwaitBuilt();
   }
-  // Of the pieces that are built, in key order. REQUIRES: none waits, or is under way.
+  // Returns the tables of all finished pieces, in key order.
+  // REQUIRES: no piece is waiting or being built.
   std::vector<FileMetadata> TakeFiles() {
     MutexLock lock(mu_);
     std::vector<FileMetadata> files;
@@ -171,13 +178,13 @@ class BulkTables::PieceBuilder {
   const TableOptions options_;
 
   Mutex mu_;
-  CondVar changed_;                                            // a piece was built
+  CondVar changed_;                                            // notified when a build ends
   std::deque<std::unique_ptr<Piece>> pieces_ GUARDED_BY(mu_);  // in key order
-  std::size_t next_ GUARDED_BY(mu_) = 0;                       // the first of them that waits
+  std::size_t next_ GUARDED_BY(mu_) = 0;  // the index of the first waiting piece
   std::size_t building_ GUARDED_BY(mu_) = 0;
   int tasks_ GUARDED_BY(mu_) = 0;  // scheduled or running
   std::vector<AlignedBuffer> spare_ GUARDED_BY(mu_);
-  Status failure_ GUARDED_BY(mu_);  // the first
+  Status failure_ GUARDED_BY(mu_);  // the first build error
 };
 
 BulkTables::Alive::Alive(EngineContext& context) : context_(context) {

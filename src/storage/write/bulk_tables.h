@@ -1,12 +1,14 @@
-// The tables of a bulk load, built beside the one who adds the entries.
+// Builds the tables of a bulk load in parallel, while the caller adds entries.
 //
-// The caller gathers a table's worth of entries, a piece. Pieces wait for a thread of the load
-// lane; where one is waiting already the caller builds a table himself, so that all processors and
-// the device are at work.
+// The caller collects entries into a "piece", which holds about one table of data. Threads of
+// Lane::kLoad build a table from each full piece. If another piece is already waiting, the caller
+// builds a table too, which keeps all CPUs and the disk busy.
 //
-// Thread safety: none; inside, pieces are handed over under a mutex. Memory: five pieces, each of
-// the size of a table, but of at most an eighth of the memory budget; beyond that budget.
-// Errors: of the file system and the table builder, found at the next piece or in Finish.
+// Thread safety: not thread-safe. Internally, a mutex protects the queue of pieces.
+// Memory: up to five pieces exist at a time. Each has the size of a table, but at most an eighth of
+// the memory budget. This memory is not charged to the budget.
+// Errors: an error from the file system or the table builder is returned when the next piece is
+// full, or by Finish.
 #pragma once
 
 #include <cstdint>
@@ -26,15 +28,18 @@ namespace beachdb {
 class BulkTables {
  public:
   BulkTables(EngineContext& context, Executor& executor, LsmTree& tree);
-  ~BulkTables();  // removes the tables, unless they were installed
+  ~BulkTables();  // Removes the tables, unless they were installed.
   BulkTables(const BulkTables&) = delete;
   BulkTables& operator=(const BulkTables&) = delete;
 
-  // REQUIRES: the key comes after the one before; both are within the limits.
+  // Adds an entry, and returns the error of an earlier piece if one has failed.
+  // REQUIRES: the key is greater than the previous key, and the key and value are within the size
+  // limits.
   Status Add(std::string_view key, std::string_view value);
-  // Completes the tables: synced, their names durable, in key order. Once.
+  // Builds the remaining tables, and returns all tables in key order. Their contents and names are
+  // durable. Call this only once.
   Result<std::vector<FileMetadata>> Finish();
-  // What became of them (NewFiles::NoteOutcome).
+  // Records whether the tables were installed (see NewFiles::NoteOutcome).
   void NoteOutcome(const Status& installed, bool poisoned) {
     made_.NoteOutcome(installed, poisoned);
   }
@@ -42,7 +47,8 @@ class BulkTables {
  private:
   struct Piece;
   class PieceBuilder;
-  // Keeps the database open: until the last file is removed.
+  // Counts the bulk load as active, which keeps the database from closing until the load has
+  // removed its last file.
   class Alive {
    public:
     explicit Alive(EngineContext& context);
@@ -59,8 +65,8 @@ class BulkTables {
   const Alive alive_;
   Executor& executor_;
   const std::size_t piece_bytes_;
-  std::shared_ptr<PieceBuilder> builder_;  // shared with the tasks that are scheduled
-  std::unique_ptr<Piece> filling_;         // nullptr: none is begun
+  std::shared_ptr<PieceBuilder> builder_;  // shared with the scheduled tasks
+  std::unique_ptr<Piece> filling_;         // the piece being filled, or nullptr
   NewFiles made_;
 };
 

@@ -67,7 +67,7 @@ bool GuardCheck::FindIncluded(std::string_view key, State* state) const {
 
 Status GuardCheck::CheckGuard(std::string_view key, const Guard& guard) const {
   State state;
-  // state.value is good while these live.
+  // The next three objects keep state.value valid.
   EpochGuard epoch;
   PointReader reader(context_, epoch, *tree_.Current(), last_seqno_, true);
   PointHit hit;

@@ -1,15 +1,16 @@
-// Whether the preconditions of a batch hold at its place in the commit order.
+// Checks whether the preconditions (guards) of a batch hold at its position in the commit order.
 //
-// Whoever applies the same batches again, after a crash or as a replica, gets the same answers,
-// though his compactions dropped other things at other times. So an answer may rest on the value
-// that a reader sees and on its seqno, which compactions keep, and never on what is only there
-// until a compaction meets it: tombstones, older versions, puts that have ended.
+// Replaying the same batches, after a crash or on a replica, must give the same results even though
+// compactions ran at different times. A check may therefore depend on the visible value of a key
+// and on its seqno, which compactions preserve. It must not depend on anything that a compaction
+// may drop, such as tombstones, older versions and expired values.
 //
-// That place is behind every group before and behind the batches of its own group that come first.
-// The former have ended: what they wrote can be read, up to the last seqno assigned. The latter
-// are nowhere yet, so they are given to Include, which keeps what they do to each key.
+// A batch comes after all earlier groups, and after the earlier batches of its own group. The
+// earlier groups are complete, so their writes are read from the tree. The earlier batches of the
+// same group are not stored yet, so the caller passes them to Include.
 //
-// Thread safety: of the thread that leads the group. Lifetime: the batches must outlive it.
+// Thread safety: only the leader of the commit group uses this object.
+// Lifetime: the batches must outlive this object.
 #pragma once
 
 #include <cstddef>
@@ -29,20 +30,22 @@ class GuardCheck {
   GuardCheck(EngineContext& context, const LsmTree& tree, Seqno last_seqno)
       : context_(context), tree_(tree), last_seqno_(last_seqno) {}
 
-  // A batch of this group that will be committed before whatever is checked from now on.
+  // Records the writes of a batch of this group, so that later calls of Check take them into
+  // account.
   void Include(std::string_view batch);
 
-  // kConflict: a precondition does not hold; it names the key. Otherwise errors of reading it.
+  // Returns OK if all preconditions of `batch` hold. Returns kConflict, with the key in the
+  // message, if one does not. Returns the read error if a key cannot be read.
   Status Check(std::string_view batch) const;
 
  private:
-  // What a key is at the place of the batch.
+  // Describes a key as the checked batch would see it.
   struct State {
     bool exists = false;
     std::string_view value;
-    Seqno seqno = 0;  // of the newest version, or, as far as it is known, of what deleted it
+    Seqno seqno = 0;  // the seqno of the newest version, or of the deletion if it is still known
   };
-  // An operation of the group, and how many came before it.
+  // Holds an operation of the group and its position among the group's operations.
   struct Written {
     BatchOp op;
     std::size_t order;
@@ -55,8 +58,8 @@ class GuardCheck {
   const LsmTree& tree_;
   const Seqno last_seqno_;
   std::size_t operations_ = 0;
-  std::unordered_map<std::string_view, Written> newest_;  // of each key
-  std::vector<Written> ranges_;                           // deleted, oldest first
+  std::unordered_map<std::string_view, Written> newest_;  // the last write of each key
+  std::vector<Written> ranges_;                           // range deletes, oldest first
 };
 
 }  // namespace beachdb

@@ -22,7 +22,8 @@ struct Candidate {
   FileMetadata file;
 };
 
-// Opens the table by the identity that it claims, and believes nothing else.
+// Opens the table with the identity from its header, verifies all of its contents, and returns its
+// metadata.
 Result<Candidate> Examine(EngineContext& context, FileSystem& outside, const std::string& path) {
   ASSIGN_OR_RETURN(auto file, outside.Open(path, OpenMode::kRead));
   char bytes[kFileHeaderSize];
@@ -46,7 +47,8 @@ Result<Candidate> Examine(EngineContext& context, FileSystem& outside, const std
       .file = MetadataOf(
           0, {.properties = properties, .file_size = size, .file_checksum = found.file_checksum})};
   candidate.file.origin = FileOrigin{.identity = header->identity};
-  candidate.file.endings = found.endings;  // the file may be older than its property
+  // Use the expiry times that Verify found, because files from older releases lack this property.
+  candidate.file.endings = found.endings;
   return candidate;
 }
 
@@ -82,8 +84,9 @@ Status Copy(EngineContext& context, FileSystem& outside, const Candidate& candid
   return Error(Code::kCorruption, candidate.path + ": it changed while it was being copied");
 }
 
-// The file itself, where it can have a name here and has no other one, under which somebody might
-// go on writing to it. Whoever made it may not have synced it.
+// Creates a hard link to the file, and syncs the file because its creator may not have done so.
+// Copies the file instead if linking is not supported, or if it has other hard links through which
+// it could be modified.
 Status LinkOrCopy(EngineContext& context, FileSystem& outside, const Candidate& candidate,
                   const std::string& to) {
   ASSIGN_OR_RETURN(const bool shared, outside.HasOtherNames(candidate.path));
@@ -104,7 +107,7 @@ Status LinkOrCopy(EngineContext& context, FileSystem& outside, const Candidate& 
 
 NewFiles::~NewFiles() {
   for (const std::uint64_t number : numbers_) {
-    // What cannot be removed now is an orphan, which the next opening removes.
+    // A file that cannot be removed now is an orphan, which the next open removes.
     // FAILPOINT: ingest_discard
     static_cast<void>(Step("ingest_discard", [&] {
       return context_.fs.RemoveFile(JoinPath(context_.directory, TableName(number)));

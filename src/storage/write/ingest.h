@@ -1,9 +1,11 @@
-// Tables that were made elsewhere (beachdb/table_file.h), taken into the directory.
+// Copies or links table files that were built elsewhere (beachdb/table_file.h) into the database
+// directory.
 //
-// Each gets a number of this database as its name, and keeps its identity, which its checksums go
-// by: the manifest knows of it (FileMetadata::origin). Durable, name and all, before the manifest
-// names it; a crash before that leaves files that the next opening removes as orphans, because they
-// are noted before they get their names (ingested_tables.h).
+// Each table is renamed to a file number of this database. It keeps its original identity, on which
+// its checksums depend, and the manifest records that identity (FileMetadata::origin). The contents
+// and the name of the file are durable before it is added to the manifest. After a crash in
+// between, the next open removes the file as an orphan. It can do so because the file was first
+// listed in INGESTED (tree/ingested_tables.h).
 #pragma once
 
 #include <cstdint>
@@ -19,7 +21,8 @@
 
 namespace beachdb {
 
-// Files in the directory that the manifest does not name yet. They go with it, unless they stay.
+// Owns table files that are not in the manifest yet. The destructor removes them, unless
+// NoteOutcome has said to keep them.
 class NewFiles {
  public:
   explicit NewFiles(EngineContext& context) : context_(context) {}
@@ -28,7 +31,8 @@ class NewFiles {
   NewFiles& operator=(const NewFiles&) = delete;
 
   void Add(std::uint64_t number) { numbers_.push_back(number); }
-  // They were to be installed. They stay if they were, and if nobody knows (`poisoned`).
+  // Keeps the files if they were installed, or if the outcome is unknown because the database
+  // became read-only (`poisoned`).
   void NoteOutcome(const Status& installed, bool poisoned) {
     if (installed.ok() || poisoned) numbers_.clear();
   }
@@ -38,9 +42,10 @@ class NewFiles {
   std::vector<std::uint64_t> numbers_;
 };
 
-// Checks every byte of the files, and that their ranges are disjoint; gives each a name in the
-// directory, noted in `made`. Without their base seqnos. Errors name the file. `outside`: what the
-// paths mean something to.
+// Verifies every byte of the files and checks that their key ranges do not overlap. Then copies or
+// links each file into the database directory, and adds it to `made`. Returns the metadata of the
+// tables, without base seqnos. `paths` are resolved in the file system `outside`. Error messages
+// name the file.
 Result<std::vector<FileMetadata>> PrepareIngest(EngineContext& context, LsmTree& tree,
                                                 FileSystem& outside,
                                                 std::span<const std::string> paths, IngestMode mode,

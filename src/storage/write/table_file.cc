@@ -1,4 +1,4 @@
-// The public builder of table files: a TableBuilder with a file of its own.
+// Implements the public TableFileBuilder, which wraps a TableBuilder and owns its output file.
 #include "beachdb/table_file.h"
 
 #include <memory>
@@ -14,9 +14,10 @@
 namespace beachdb {
 namespace {
 
-constexpr std::uint64_t kNumber = 1;  // of the only file of its identity
+// Each file gets its own database ID, so the file number is constant.
+constexpr std::uint64_t kNumber = 1;
 
-// "" for a file in the working directory.
+// Returns the directory part of `path`, or "" for a file in the working directory.
 std::string DirectoryOf(const std::string& path) {
   const std::size_t slash = path.rfind('/');
   if (slash == std::string::npos) return "";
@@ -38,7 +39,7 @@ Status CheckOptions(const TableFileOptions& options) {
 
 class TableFile {
  public:
-  // `entered`: the file system, staying in the directory of the file.
+  // `entered` is the file system, bound to the directory of the file.
   TableFile(Environment& env, std::shared_ptr<FileSystem> entered, std::string path,
             std::unique_ptr<File> file, const TableFileOptions& options)
       : fs_(std::move(entered)),
@@ -51,14 +52,15 @@ class TableFile {
                  env.clock().WallMicros()) {}
   ~TableFile() {
     if (kept_) return;
-    // Half a table is of no use; what cannot be removed is no table to anybody.
+    // Remove the unfinished file. A failure is ignored, because an incomplete file cannot be opened
+    // as a table.
     // FAILPOINT: table_file_discard
     static_cast<void>(Step("table_file_discard", [&] { return fs_->RemoveFile(path_); }));
   }
   TableFile(const TableFile&) = delete;
   TableFile& operator=(const TableFile&) = delete;
 
-  // In another process neither Add nor Finish may be called, nor the destructor.
+  // Returns false in a forked child, where Add, Finish and the destructor must not be called.
   bool IsHere() const { return home_.IsHere(); }
   Error Refusal() const { return home_.Refusal("the builder of " + path_); }
 

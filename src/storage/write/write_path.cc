@@ -16,15 +16,15 @@
 namespace beachdb {
 namespace {
 
-// Bytes of tables whose deletion is worth a run of level 0 of its own: some while that has few,
-// more when they are many.
+// Range deletes that hide this many table bytes trigger a flush. Once level 0 has kFewRuns runs,
+// the threshold rises to an eighth of a memtable.
 constexpr std::uint64_t kDeletedMin = 256u << 10;
 constexpr std::size_t kFewRuns = 4;
 
 constexpr std::uint64_t kNameCheckNanos = 100'000'000;
 
-// Returns true if the batch failed for a reason that is local to this database. A conflict and an
-// invalid argument are not such failures, because every replica gives the same answer.
+// Returns true if the batch failed for a reason that is local to this database. Conflicts and
+// invalid arguments are not local, because every replica rejects such a batch in the same way.
 bool FailedLocally(const Writer& writer) {
   if (writer.kind != WriterKind::kBatch || writer.result.ok()) return false;
   const Code code = writer.result.error().code();
@@ -79,7 +79,7 @@ WritePath::WritePath(EngineContext& context, Executor& executor, LsmTree& tree,
       settled_(logs == nullptr),
       durable_seqno_(recovered.last_seqno),
       applied_index_(recovered.applied_index) {
-  // As if the memtable were full, with entries of a hundred bytes and more.
+  // Estimate the cost of a flush from a full memtable with 128 bytes per entry.
   context_.deletion_debt.SetPrices(
       {.all = MergePrices::Of(memtable_bytes_ / 128, memtable_bytes_, false)});
   context_.deletion_debt.OnDue(
@@ -119,7 +119,8 @@ void WritePath::WriteMany(std::span<Writer> writers) {
   if (range_flush_due_.load(std::memory_order_relaxed)) FlushDeletedRanges();
 }
 
-// Who deletes a range may be the last to write for long. If this fails, the next flush does it.
+// Starts a flush after a large range delete, because no further write may come to trigger one. An
+// error is ignored, because the next flush includes the range delete.
 void WritePath::FlushDeletedRanges() {
   if (!range_flush_due_.exchange(false)) return;
   Writer flush;
@@ -140,7 +141,8 @@ Status WritePath::Ingest(std::vector<FileMetadata> tables) {
   Writer writer;
   writer.kind = WriterKind::kIngest;
   writer.tables = &tables;
-  ingests_.fetch_add(1, std::memory_order_relaxed);  // before it can be in a group
+  // Count the call before its writer can join a group.
+  ingests_.fetch_add(1, std::memory_order_relaxed);
   Status done = Write(writer);
   ingests_.fetch_sub(1, std::memory_order_relaxed);
   context_.events.Tell();
@@ -152,7 +154,8 @@ bool WritePath::CommitGroup(WaitFor wait) {
   Status outcome = health_.Survive([&] { return Store(group); });
   if (group.sync && outcome.ok()) {
     outcome = health_.Survive([&] { return SyncLogs(); });
-    // Its seqnos are in the log and in the memtable: only recovery can say what became of them.
+    // The group is already in the WAL and the memtable, so only recovery can tell whether it is
+    // durable.
     if (!outcome.ok()) health_.Poison(outcome.error());
   }
   const bool noted = std::exchange(events_noted_, false);
@@ -169,7 +172,7 @@ Status WritePath::Store(Group& group) {
   }
   if (!room.ok()) [[unlikely]]
     return ExplainFailure(std::move(room));
-  // A log function may have forked meanwhile, and returned in the child.
+  // The application's logging callback may have forked, so this could now be the child process.
   if (!context_.home.IsHere()) [[unlikely]]
     return context_.home.Refusal(context_.directory);
   if (group.sync) RETURN_IF_ERROR(CheckLogName());
@@ -222,7 +225,8 @@ void WritePath::UpdateEmptyRanges(const Group& group) {
 
 void WritePath::EmptyStage() {
   LogWriter* const log = tree_.active().log.get();
-  // One that cannot be written is not appended to any more, so the sync finds all of it.
+  // If the write fails, nothing more is appended to this file, so the sync still covers all of its
+  // records.
   if (log != nullptr && !log->WriteStaged().ok()) broken_log_ = log;
 }
 
@@ -239,7 +243,7 @@ WritePath::Group WritePath::Collect(WaitFor wait) {
     if (writer->kind == WriterKind::kSync) group.sync = true;
     if (writer->kind != WriterKind::kBatch) continue;
     if (writer->applied_index != 0 || HasGuards(writer->batch) || guards.has_value()) [[unlikely]] {
-      if (!writer->result.ok()) continue;  // by RefuseLaterIndexes
+      if (!writer->result.ok()) continue;  // RefuseLaterIndexes has failed this batch.
       writer->result = health_.Survive([&] { return Admit(*writer, group, guards); });
       if (!writer->result.ok()) {
         writer->count = 0;
@@ -274,7 +278,7 @@ Status WritePath::InstallTables(std::vector<FileMetadata>& tables) {
   if (seqno + tables.size() > kMaxSeqno) {
     return Error(Code::kNotSupported, "the database has used up its sequence numbers");
   }
-  // Each has its own: those of level 0 are told apart by it.
+  // Give each table its own seqno, because tables in level 0 are ordered by seqno.
   for (FileMetadata& table : tables) {
     table.origin->base_seqno = ++seqno;
     table.smallest_seqno = table.largest_seqno = seqno;
@@ -290,7 +294,8 @@ Status WritePath::InstallTables(std::vector<FileMetadata>& tables) {
 
 Status WritePath::Admit(const Writer& writer, const Group& group,
                         std::optional<GuardCheck>& guards) {
-  // After a failed sync the memtable holds a group that is not visible: no answer rests on it.
+  // After a failed sync, the memtable holds a group that never became visible. No precondition may
+  // be checked against that data.
   RETURN_IF_ERROR(health_.CheckWritable());
   if (writer.applied_index != 0 && writer.applied_index <= group.applied_index) {
     return Error(Code::kInvalidArgument, "applied index " + std::to_string(writer.applied_index) +
@@ -329,7 +334,8 @@ bool WritePath::RefuseAllButDeletions(Group& group, const Status& full) const {
     RefuseLaterIndexes(*writer);
     break;
   }
-  // A repeated index may have been rejected because of a deletion that is now refused.
+  // A batch may have been rejected for repeating the applied index of a deletion that has now
+  // failed too.
   RetractRejections(group.writers, last_index_);
   group.batches = group.operations = group.guards = 0;
   group.bytes = 0;
@@ -416,7 +422,8 @@ Status WritePath::SyncLogs() {
 }
 
 void WritePath::Publish(const Group& group, Status outcome) {
-  // A group behind one that failed may not become visible over the gap.
+  // If the database became read-only, this group must not become visible, because an earlier write
+  // may be missing.
   if (outcome.ok()) outcome = health_.CheckWritable();
   if (outcome.ok() && group.batches > 0) {
     if (group.sync) durable_seqno_.store(group.last_seqno, std::memory_order_relaxed);
@@ -429,13 +436,14 @@ void WritePath::Publish(const Group& group, Status outcome) {
     counters.user_bytes.fetch_add(group.bytes, std::memory_order_relaxed);
     counters.commit_groups.fetch_add(1, std::memory_order_relaxed);
     if (!context_.reserve.held()) [[unlikely]] {
-      // The next write tries again.
+      // Ignore an error here, because the next write tries again.
       static_cast<void>(health_.Survive([&] { return FlushDeletions(); }));
     }
   }
   if (!outcome.ok()) {
     for (Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
-      // Tables are in the manifest already, whatever became of the batches beside them.
+      // Ingested tables are already in the manifest, so the failure of the batches does not affect
+      // them.
       if (writer->kind == WriterKind::kIngest) continue;
       if (writer->result.ok()) writer->result = outcome;
     }

@@ -1,5 +1,5 @@
-// Room for a commit group: a memtable that is not full, a log that is long enough, and the write
-// stalls of a database whose flushes or compactions are behind.
+// Makes space for a commit group in the memtable, the WAL and the disk reserve. Also stalls writes
+// when flushes or compactions cannot keep up.
 #include <algorithm>
 #include <utility>
 
@@ -14,14 +14,16 @@
 namespace beachdb {
 namespace {
 
-// Full memtables that may wait for their flush; the next writer to need room waits for one.
+// At most this many sealed memtables may wait to be flushed. A writer that needs to seal another
+// one stalls.
 constexpr std::size_t kWaitingMax = 2;
 
-// On a full disk a merge may begin beside the first attempt of a flush; the second is alone.
+// On a full disk, a compaction may start during the first flush attempt and take its space. The
+// second attempt runs without compactions.
 constexpr int kFlushAttempts = 2;
 
-// Tombstones that are worth a table before the memtable is full. With fewer, the scans that paid
-// may have been of an old state, and would gain nothing.
+// A memtable is flushed early only if it has at least this many tombstones. With fewer, the slow
+// scans may have been reading an older state, and the flush would not help them.
 constexpr std::uint64_t kTombstonesMin = 1000;
 
 // An entry takes at most this many bytes more in a table than in a batch.
@@ -29,10 +31,11 @@ constexpr std::uint64_t kTableBytesPerEntry = 20;
 // The reserve covers a memtable in multiples of this many bytes.
 constexpr std::uint64_t kCoverStep = 16u << 10;
 
-constexpr std::uint64_t kStallEventMin = 10'000'000;  // nanoseconds
+// A stall of at least this many nanoseconds is recorded as an event.
+constexpr std::uint64_t kStallEventMin = 10'000'000;
 
-constexpr double kPaceMin = 1e6;  // nanoseconds: shorter delays are added up
-constexpr double kPaceMax = 2e7;  // nanoseconds a group is held up at most
+constexpr double kPaceMin = 1e6;  // in nanoseconds; shorter delays are accumulated
+constexpr double kPaceMax = 2e7;  // the longest delay of one group, in nanoseconds
 
 }  // namespace
 
@@ -51,7 +54,8 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
     const MemTableRun& active = tree_.active();
     if (active.log == nullptr && logs_ != nullptr) RETURN_IF_ERROR(GiveLog(group, whom));
     const std::size_t used = active.table->BytesUsed();
-    // Deletions are small: they may go beyond the mark before they have to wait for a flush.
+    // Deletions are small, so on a full disk they may fill the memtable to twice its normal size
+    // before they must wait for a flush.
     bool full =
         (used >= memtable_bytes_ && (whom == RoomFor::kAll || used >= 2 * memtable_bytes_)) ||
         active.table->range_tombstones() >= MemTable::kRangeTombstonesMax || TombstonesNeedFlush();
@@ -66,7 +70,7 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
       full = !covered;
     }
     if (full) {
-      // An applied index alone needs no space if the caller owns the log.
+      // A batch that only carries an applied index needs no space if the application owns the log.
       if (whom == RoomFor::kDeletions && group.operations == 0 && logs_ == nullptr) break;
       RETURN_IF_ERROR(SwitchMemTable(retry));
       continue;
@@ -100,8 +104,9 @@ Status WritePath::RunPendingSteps(const Group& group, RoomFor whom, Background::
   return OkStatus();
 }
 
-// The manifest comes first, because an older build reads it before it changes anything. The header
-// of a log is never rewritten, so the active log is replaced.
+// Update the manifest first, because an older release reads it before changing any file, and
+// rejects unknown features. The header of a WAL file is never rewritten, so the active file is
+// replaced.
 Status WritePath::AddMillisecondTtlFeature() {
   if (!context_.reserve.held()) RETURN_IF_ERROR(RegainReserve());
   if (Status added = tree_.AddFeature(kFeatureMillisecondTtl); !added.ok()) {
@@ -115,12 +120,12 @@ Status WritePath::AddMillisecondTtlFeature() {
 }
 
 Result<std::unique_ptr<LogWriter>> WritePath::ReservedLog(std::uint64_t least) {
-  // The first log of a process that writes little has nothing to reserve.
+  // A process that writes little needs no reserve for its first WAL file.
   const std::uint64_t size = logs_->SizeOfNext(least);
   const bool first = size == LogFiles::kBytesMin && tree_.sealed() == 0;
   RETURN_IF_ERROR(HoldReserve(first ? 0 : size));
   ASSIGN_OR_RETURN(std::unique_ptr<LogWriter> log, logs_->Next(least));
-  // One that was prepared or recycled may be longer.
+  // A prepared or recycled file may be larger than expected.
   if (const Status held = HoldReserve(first ? 0 : log->allocated()); !held.ok()) {
     logs_->TakeBack(*log);
     return held.error();
@@ -128,11 +133,12 @@ Result<std::unique_ptr<LogWriter>> WritePath::ReservedLog(std::uint64_t least) {
   return log;
 }
 
-// Flushes go first: the reserve is as large as they need, and each gives a log back. Behind one
-// that lacks room no deletion would ever reach a table.
+// Let waiting flushes use the space first. The reserve is sized for them, and each frees a WAL
+// file. Also, a deletion can never reach a table while an earlier flush keeps failing.
 Result<std::unique_ptr<LogWriter>> WritePath::LogForDeletions(std::uint64_t least) {
   for (int attempt = 0; attempt < kFlushAttempts && tree_.waiting() > 0; ++attempt) {
-    background_.reserve().WithReservedSpace([] {});  // a merge that held the room has ended
+    // Wait for running jobs, which may hold the free space.
+    background_.reserve().WithReservedSpace([] {});
     const Status flushed =
         background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt);
     if (!flushed.ok() && flushed.error().code() != Code::kNoSpace) return flushed.error();
@@ -146,7 +152,7 @@ Status WritePath::GiveLog(const Group& group, RoomFor whom) {
   Result<std::unique_ptr<LogWriter>> log =
       whom == RoomFor::kAll ? ReservedLog(least) : LogForDeletions(least);
   if (!log.ok() && log.error().code() == Code::kNoSpace && whom == RoomFor::kAll) {
-    // Then the smallest, with the room that other logs were kept for.
+    // Retry with the smallest possible file, after removing the spare WAL files.
     logs_->Expect(0);
     logs_->RemoveSpares();
     if (!context_.reserve.held()) RETURN_IF_ERROR(RegainReserve());
@@ -157,8 +163,9 @@ Status WritePath::GiveLog(const Group& group, RoomFor whom) {
   context_.events.Note({.kind = EventKind::kLog, .outputs = {(*log)->number()}});
   events_noted_ = true;
   tree_.GiveLog(*std::move(log));
-  check_name_at_ = 0;  // a prepared log may have been removed while it waited
-  // Who filled one memtable will fill another; a program that writes little needs one log only.
+  check_name_at_ = 0;  // A prepared file may have been removed before its first use.
+  // Prepare the next WAL file only after a first memtable was sealed. A program that writes little
+  // needs only one file.
   if (tree_.sealed() > 0 && context_.reserve.held()) background_.PrepareLog(nullptr);
   return OkStatus();
 }
@@ -167,7 +174,7 @@ Result<bool> WritePath::GrowLog(const Group& group, RoomFor whom) {
   LogWriter& log = *tree_.active().log;
   if (!log.HasRoom(group.bytes, group.writer_count)) return false;
   const bool empty = tree_.active().table->empty();
-  // The room of the reserve is first for the table of what the log holds already.
+  // The space of the reserve must first go to flushing the data that is already in this file.
   if (whom == RoomFor::kDeletions && !empty) return false;
   const auto hold = [this](std::uint64_t bytes) { return HoldReserve(bytes); };
   const Status grown = whom == RoomFor::kAll
@@ -175,7 +182,7 @@ Result<bool> WritePath::GrowLog(const Group& group, RoomFor whom) {
                            : background_.reserve().WithReservedSpace(
                                  [&] { return log.Reserve(group.bytes, group.writer_count); });
   if (grown.ok()) return true;
-  // A flush gives all of the log back.
+  // Seal the memtable instead, because its flush frees the whole WAL file.
   if (grown.error().code() == Code::kNoSpace && !empty) return false;
   return grown.error();
 }
@@ -190,13 +197,14 @@ Result<bool> WritePath::CoverMemTable(std::uint64_t bytes) {
   const auto lacks_space = [](const Status& status) {
     return !status.ok() && status.error().code() == Code::kNoSpace;
   };
-  // Doubling keeps the steps few. The last group of a memtable passes memtable_bytes_ a little.
+  // Double the covered size, so that the reserve is rarely resized. The limit is 9/8 of
+  // memtable_bytes_, because the last group of a memtable slightly exceeds that size.
   const std::uint64_t least = RoundUp(bytes, kCoverStep);
   const std::uint64_t ample = std::min<std::uint64_t>(2 * least, memtable_bytes_ / 8 * 9);
   Status held = HoldForMemTable(std::max(least, ample));
   if (lacks_space(held) && ample > least) held = HoldForMemTable(least);
   if (lacks_space(held)) {
-    // Flushes free their logs and their part of the reserve.
+    // Flush first, because each flush frees its WAL file and its part of the reserve.
     if (!tree_.active().table->empty()) return false;
     RETURN_IF_ERROR(
         background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kLastAttempt));
@@ -214,7 +222,8 @@ Status WritePath::HoldForMemTable(std::uint64_t bytes) {
   return OkStatus();
 }
 
-// The table of a log beyond the usual capacity is covered by CoverMemTable.
+// Grows the reserve to the size of a WAL file, up to the usual capacity. For a larger file,
+// CoverMemTable reserves the space that the flush needs.
 Status WritePath::HoldReserve(std::uint64_t log_bytes) {
   return context_.reserve.Hold(std::min(log_bytes, LogCapacity(context_.options)));
 }
@@ -248,16 +257,18 @@ bool WritePath::TombstonesNeedFlush() const {
          tree_.active().table->tombstones() >= kTombstonesMin;
 }
 
-// A full disk may have kept the opening from it. Until then the last edit may be in the page cache
-// alone, written by a process that had its sync fail, and nothing can be promised on top of it.
+// Makes the recovered manifest durable, if a full disk prevented that at open. Its last edit may
+// exist only in the page cache, after a failed sync in the previous process. No write may be
+// acknowledged until that edit is durable.
 Status WritePath::SettleManifest() {
   RETURN_IF_ERROR(tree_.SettleManifest(context_.logger));
   settled_ = true;
   return OkStatus();
 }
 
-// What recovery could not put into tables is in its old logs alone, written by a process that may
-// have had a sync fail: nothing can be promised on top of it until it is flushed.
+// Waits until the recovered memtables are flushed. Their data exists only in old WAL files, whose
+// sync may have failed in the previous process. No write may be acknowledged until that data is
+// durable.
 Status WritePath::AwaitRecovered(Background::RetryPolicy retry) {
   if (tree_.flushed() >= recovered_runs_) return OkStatus();
   RARE_BRANCH("write_waits_for_recovered");
@@ -303,7 +314,7 @@ void WritePath::FlushWhenIdle() {
   if (!queue_.TryCommitLock()) return;
   const MemTable& table = *tree_.active().table;
   const bool mostly = table.tombstones() >= std::max(kTombstonesMin, table.entries() / 2 + 1);
-  // Fails only if the database is read-only, which the next write is told.
+  // This fails only if the database is read-only, which the next write will report.
   static_cast<void>(health_.Survive([&] {
     if (table.empty()) return OkStatus();
     const bool full = table.BytesUsed() >= memtable_bytes_;

@@ -7,7 +7,8 @@ namespace {
 
 constexpr int kPointerBits = 48;
 constexpr std::uint64_t kPointerMask = (std::uint64_t{1} << kPointerBits) - 1;
-constexpr int kSpins = 40;  // about a microsecond: less than a sleep and a wake-up cost
+// This takes about a microsecond, which is less than a sleep and a wake-up.
+constexpr int kSpins = 40;
 
 std::uint32_t GroupOf(std::uint64_t head) {
   return static_cast<std::uint32_t>(head >> kPointerBits);
@@ -16,7 +17,8 @@ Writer* PointerOf(std::uint64_t head) { return reinterpret_cast<Writer*>(head & 
 
 }  // namespace
 
-// The leader sets the flag before it changes the word: who has seen neither will see the change.
+// The leader sets `finished` before it increments the word. A follower that has seen neither will
+// therefore be woken by the increment.
 void WriteQueue::AwaitFinished(Gate& gate, const Writer& writer, WaitFor wait) {
   for (;;) {
     const std::uint32_t word = gate.word.load(std::memory_order_acquire);
@@ -33,8 +35,8 @@ void WriteQueue::AwaitFinished(Gate& gate, const Writer& writer, WaitFor wait) {
   }
 }
 
-// The number is read first. If the writer is not finished after that, the queue was not far ahead
-// of its group, so equal numbers mean the same group.
+// The group number must be read first. If the writer is still unfinished after that read, the
+// numbers cannot have wrapped, so an equal number means the same group.
 bool WriteQueue::IsOpen(const Writer& writer, std::uint32_t group) const {
   return GroupOf(head_.load(std::memory_order_acquire)) == group &&
          !writer.finished.load(std::memory_order_acquire);
@@ -42,7 +44,8 @@ bool WriteQueue::IsOpen(const Writer& writer, std::uint32_t group) const {
 
 bool WriteQueue::TakeCommitLock(const Writer& writer, std::uint32_t group) {
   if (!TryCommitLock()) return false;
-  if (IsOpen(writer, group)) return true;  // and stays so: only who has the turn closes groups
+  // The group stays open, because only the holder of the commit lock closes groups.
+  if (IsOpen(writer, group)) return true;
   ReleaseCommitLock();
   return false;
 }
@@ -78,7 +81,8 @@ bool WriteQueue::Join(Writer& oldest, Writer& writer, WaitFor wait) {
   return false;
 }
 
-// A member of an open group stays in Join, and its successor in the list is set.
+// The list is safe to traverse, because the members of an open group stay inside Join and set
+// `next` before they join.
 std::uint32_t WriteQueue::CountMembers() const {
   std::uint32_t count = 0;
   for (const Writer* writer = PointerOf(head_.load(std::memory_order_acquire)); writer != nullptr;
@@ -88,8 +92,8 @@ std::uint32_t WriteQueue::CountMembers() const {
   return count;
 }
 
-// The members of the last group are being woken up just now, and most will write again at once. A
-// leader that did not wait for them would sync for those alone that came before.
+// The members of the previous group are just waking up, and most will write again at once. Without
+// this wait, they would miss this sync and need another one.
 void WriteQueue::AwaitMembers() {
   if (hasty_groups_ > 0) {
     --hasty_groups_;
@@ -123,14 +127,17 @@ Writer* WriteQueue::LeadGroup(WaitFor wait) {
 
 void WriteQueue::Finish(Writer* writers) {
   const bool synced = synced_;
-  if (synced) expected_ += CountMembers();  // they have waited; those of this group will come back
+  // Expect the members of this group to write again, in addition to those that joined during its
+  // sync.
+  if (synced) expected_ += CountMembers();
   Gate* const gate = writers->next != nullptr ? &followers_[closed_ % kFollowerGates] : nullptr;
   while (writers != nullptr) {
     Writer* next = writers->next;
     writers->finished.store(true, std::memory_order_release);
     writers = next;
   }
-  // Before the others wake up, whoever runs may take the turn; but a group that syncs wants them.
+  // Without a sync, release the lock before waking the followers, so that any running thread can
+  // lead at once. After a sync, wake them first, so that they can join the next group.
   if (!synced) ReleaseCommitLock();
   if (gate != nullptr) {
     gate->word.fetch_add(1, std::memory_order_seq_cst);

@@ -1,33 +1,38 @@
-// Forms commit groups: threads that write at the same time share one log write and one sync.
+// Implements group commit, in which threads that write at the same time share one WAL write and one
+// sync.
 //
-// A group is a list that writers push themselves onto with one compare-and-swap. One of them leads:
-// it takes the turn, closes the group, and does the work for all. That is whoever comes by while
-// the turn is free; the first of the group waits for that moment, so it will come. The head of the
-// list carries the group's number, so a writer learns by its push which group it is in.
+// A group is a linked list that each writer joins with one compare-and-swap. A writer that finds
+// the commit lock free takes it and becomes the leader. The leader closes the group and commits it
+// for all members. The first writer of each group waits for the lock, which guarantees that every
+// group gets a leader. The list head also holds the group's number, so a writer learns its group
+// when it joins.
 //
-// So a thread that is running, with the log and the memtable in its caches, commits what others
-// have pushed meanwhile, instead of handing the turn to and fro.
+// A thread that is already running, with the WAL and the memtable in its CPU caches, can therefore
+// commit the writes of others. This avoids handing the lock from thread to thread.
 //
-// Stages of a group, and the function that moves it on:
+// A group goes through three stages:
 //
-//   open      writers join                     Join; one of them takes the turn
-//   closed    its leader works for all of it   LeadGroup
-//   finished  results stand in the writers     Finish passes the turn on, and wakes the group with
-//                                              one futex word
+//   open       Writers join the group, until one of them takes the commit lock (Join).
+//   closed     The leader does the work for all members (LeadGroup).
+//   finished   The results are stored in the writers. The leader releases the commit lock and
+//              wakes all members through one futex (Finish).
 //
-// So one group at a time is written and synced, while the next one grows.
+// One group at a time is written and synced, while the next group collects writers.
 //
 // Invariants:
-//   1. Groups are closed and finished in the order of their numbers: that is the commit order.
-//   2. Once a follower is finished, the leader does not touch it: it lives on its thread's stack.
-//   3. Numbers have 16 bits, and a writer may be kept from running for as long as the scheduler
-//      likes. So an equal number means its group only if the writer finds itself not finished after
-//      that; and it waits for a flag of its own.
+//   1. Groups are closed and finished in the order of their numbers, which is the commit order.
+//   2. The leader does not access a Writer after marking it finished, because the Writer is on the
+//      stack of another thread, which may then return.
+//   3. Group numbers have 16 bits, so they can wrap while a writer is descheduled. A matching
+//      number identifies the writer's group only if the writer is still unfinished afterwards. For
+//      the same reason, each writer waits for its own `finished` flag and not for a number.
 //
-// Thread safety: Join from any thread; the rest from the leader of the group.
-// Source: LevelDB's writer queue, with the leader's list of MySQL's binlog group commit, and the
-// combining of Hendler, Incze, Shavit and Tzafrir, "Flat Combining and the
-// Synchronization-Parallelism Tradeoff" (SPAA 2010).
+// Thread safety: any thread may call Join and TryCommitLock. The other functions require the commit
+// lock.
+//
+// The design combines LevelDB's writer queue, the leader's list from MySQL's binlog group commit,
+// and flat combining (Hendler, Incze, Shavit and Tzafrir, "Flat Combining and the
+// Synchronization-Parallelism Tradeoff", SPAA 2010).
 #pragma once
 
 #include <atomic>
@@ -46,28 +51,30 @@ namespace beachdb {
 
 enum class WriterKind : std::uint8_t {
   kBatch,
-  kSync,    // nothing to write: everything before it becomes durable
-  kFlush,   // nothing to write: the memtable of everything before it is sealed
-  kIngest,  // tables join
+  kSync,    // Makes all earlier writes durable.
+  kFlush,   // Seals the memtable that holds the earlier writes.
+  kIngest,  // Adds the tables in Writer::tables to the database.
 };
 
-// One write that waits to be committed. Lives on the stack of the thread that wrote.
+// Describes one write that is waiting to be committed. It is stored on the stack of the calling
+// thread.
 struct Writer {
   WriterKind kind = WriterKind::kBatch;
-  bool ends_call = true;   // false: its thread has brought further ones behind it
+  bool ends_call = true;   // false if more writers of the same call follow
   std::string_view batch;  // validated bytes (kv/batch_format.h)
   std::uint32_t count = 0;
   Durability durability = Durability::kSync;
   std::uint64_t applied_index = 0;
-  std::vector<FileMetadata>* tables = nullptr;  // kIngest
+  std::vector<FileMetadata>* tables = nullptr;  // only for kIngest
 
   Seqno first_seqno = 0;  // set by the leader
-  Status result;          // set by the leader, or by the thread that led a group that failed
+  Status result;          // set by the leader
   Writer* next = nullptr;
-  SharedAtomic<bool> finished{false};  // its result is final
+  SharedAtomic<bool> finished{false};  // true once `result` is final
 };
 
-// What the writer waits for, as far as it is up to itself.
+// Returns whether the writer's own request needs the disk or only the CPU. Other members of its
+// group may still need the disk.
 inline WaitFor WaitForOf(const Writer& writer) {
   const bool buffered =
       writer.kind == WriterKind::kBatch && writer.durability == Durability::kBuffered;
@@ -78,22 +85,25 @@ class WriteQueue {
  public:
   explicit WriteQueue(Executor& executor) : executor_(executor) {}
 
-  // Enqueues the writer. True: it leads its group, has the turn, and must call LeadGroup. False:
-  // its result is final.
+  // Adds the writer to the open group. Returns true if the caller is the leader, in which case it
+  // holds the commit lock and must call LeadGroup and Finish. Returns false once another thread has
+  // stored the writer's final result.
   bool Join(Writer& writer) { return Join(writer, writer, WaitForOf(writer)); }
-  // The same for several of one thread, which are linked from `writer`, the last, back to `oldest`.
-  // They stand together in one group, and count as one member.
+  // Adds several writers of one thread, and returns like the function above. They must be linked
+  // through `next` from `writer`, the newest, back to `oldest`. They stay adjacent in one group,
+  // and count as one member.
   bool Join(Writer& oldest, Writer& writer, WaitFor wait);
 
-  // Closes the group and returns its writers, oldest first. `wait`: of the leader. One that syncs
-  // waits a little for those that are about to write again.
+  // Closes the group and returns its writers, oldest first. `wait` is WaitForOf the leader's own
+  // request. A leader that will sync first waits briefly for other threads that are likely to write
+  // again.
   Writer* LeadGroup(WaitFor wait);
 
-  // Hands the results to the group and lets the next one lead. `writers`: of LeadGroup; gone
-  // afterwards, but for the leader's own.
+  // Marks the writers as finished, wakes their threads, and releases the commit lock. `writers` is
+  // the result of LeadGroup. Afterwards the leader may access only its own writers.
   void Finish(Writer* writers);
 
-  // The turn without a group. False: it is not free.
+  // Tries to take the commit lock without joining a group. Returns false if the lock is taken.
   bool TryCommitLock() {
     std::uint32_t free = kFree;
     return commit_lock_.load(std::memory_order_relaxed) == kFree &&
@@ -102,42 +112,52 @@ class WriteQueue {
   void ReleaseCommitLock();
 
  private:
-  // A futex word that knows whether anybody sleeps on it, so that nobody to wake costs no call.
+  // Pairs a futex word with a count of its sleepers, so that the wake-up system call can be skipped
+  // when there are none.
   struct alignas(64) Gate {
     SharedAtomic<std::uint32_t> word{0};
     SharedAtomic<std::uint32_t> sleepers{0};
   };
-  // Whether the writer still waits for somebody to lead its group.
+  // Returns true if the writer's group is still open, which means that it has no leader yet.
   bool IsOpen(const Writer& writer, std::uint32_t group) const;
-  // Takes the turn if it is free and the writer's group is open.
+  // Takes the commit lock and returns true if the lock is free and the writer's group is still
+  // open.
   bool TakeCommitLock(const Writer& writer, std::uint32_t group);
-  // Returns when the turn was passed on, or earlier.
+  // Waits until the commit lock is released. It may return earlier.
   void AwaitCommitLock(WaitFor wait);
   void AwaitFinished(Gate& gate, const Writer& writer, WaitFor wait);
-  // Of the open group. REQUIRES: the turn, or the group could be closed meanwhile.
+  // Returns the number of members in the open group.
+  // REQUIRES: the caller holds the commit lock, so that the group cannot be closed during the
+  // count.
   std::uint32_t CountMembers() const;
-  // Gives the open group some time to get all members that it can expect.
+  // Waits briefly until the open group has the expected number of members.
   void AwaitMembers();
 
-  static constexpr std::uint32_t kFollowerGates = 8;  // more than groups that are still waking up
-  // Some microseconds on an idle processor, a few turns of the others on a busy one.
+  // This exceeds the number of groups whose members are still waking up at any time.
+  static constexpr std::uint32_t kFollowerGates = 8;
+  // The leader yields at most this often while it waits for members. That takes a few microseconds
+  // on an idle CPU, and a few time slices on a busy one.
   static constexpr int kYieldsForMembers = 20;
-  // On a busy one the leader may lose a slice of milliseconds: so many groups do not try again.
+  // On a busy CPU, a yield can cost the leader milliseconds. After such a yield, this many groups
+  // do not wait for members.
   static constexpr std::uint32_t kHastyGroups = 1000;
 
-  // The states of the turn. kAwaited: taken, and somebody may sleep until it is passed on.
+  // These are the states of the commit lock. kAwaited means that it is taken and that a thread may
+  // be sleeping until it is released.
   static constexpr std::uint32_t kFree = 0, kTaken = 1, kAwaited = 2;
 
   Executor& executor_;
-  // Newest writer of the open group in the low 48 bits, the group's number in the high 16.
+  // The low 48 bits point to the newest writer of the open group, and the high 16 bits hold the
+  // group's number.
   alignas(64) SharedAtomic<std::uint64_t> head_{std::uint64_t{1} << 48};
-  // Touched with the turn.
-  std::uint32_t closed_ = 0;        // number of the last group to be closed
-  std::uint32_t expected_ = 0;      // members that the next group may have
-  std::uint32_t hasty_groups_ = 0;  // that do not wait for members
-  bool synced_ = false;             // the closed group is
+  // The commit lock protects the next four fields.
+  std::uint32_t closed_ = 0;        // the number of the group that was closed last
+  std::uint32_t expected_ = 0;      // the expected number of members of the next group
+  std::uint32_t hasty_groups_ = 0;  // remaining groups that will not wait for members
+  bool synced_ = false;             // true if the leader of the closed group needs the disk
   alignas(64) SharedAtomic<std::uint32_t> commit_lock_{kFree};
-  // By group, for its followers to sleep on: how many groups with followers have finished.
+  // The followers of a group sleep on the gate at the group's number modulo kFollowerGates. The
+  // gate's word is incremented each time such a group finishes.
   Gate followers_[kFollowerGates];
 };
 

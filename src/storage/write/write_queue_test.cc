@@ -19,7 +19,8 @@ TEST(WriteQueueTest, GroupsCommitOneAfterTheOtherAndLoseNobody) {
   constexpr int kWrites = 2000;
   const auto executor = MakeThreadExecutor(1).value();
   WriteQueue queue(*executor);
-  // Touched only by whoever leads: a race here is a broken queue (and a report of TSan).
+  // Only the leader accesses this variable, so a data race on it means that the queue is broken.
+  // TSan reports such a race.
   Seqno assigned = 0;
   std::vector<std::thread> threads;
   threads.reserve(kThreads);
@@ -62,8 +63,8 @@ int CountOf(const Writer* writers) {
   return count;
 }
 
-// Keeps whoever goes to sleep asleep until Release, as a busy scheduler does. Who is still not
-// content afterwards would sleep for ever, and is thrown out.
+// Keeps a waiting thread asleep until Release is called, like an overloaded scheduler. A thread
+// that waits a second time would sleep forever, so it gets an exception instead.
 class LateWaking final : public Executor {
  public:
   void Schedule(Lane /*lane*/, std::function<void()> task) override { task(); }
@@ -88,7 +89,7 @@ class LateWaking final : public Executor {
   std::atomic<bool> released_{false};
 };
 
-// A writer of another thread that falls asleep in the queue, and wakes up very late.
+// Runs a writer on another thread that sleeps in the queue and is woken very late.
 class LateWriterTest : public testing::Test {
  protected:
   void FallAsleep() {
@@ -131,7 +132,7 @@ TEST_F(LateWriterTest, AFollowerIsSettledHoweverFarTheQueueHasGotMeanwhile) {
   ASSERT_TRUE(queue_.Join(first));
   FallAsleep();
   EXPECT_EQ(Lead(), 2);
-  constexpr int kFarAhead = 40'000;  // half of what 16 bits tell apart, and more
+  constexpr int kFarAhead = 40'000;  // more than half the range of a 16-bit group number
   for (int i = 0; i < kFarAhead; ++i) ASSERT_EQ(Commit(), 1);
   EXPECT_EQ(WakeUp(), "finished");
 }
@@ -140,15 +141,16 @@ TEST_F(LateWriterTest, TheFirstOfAGroupIsCommittedByWhoeverComesByAndDoesNotLead
   Writer first;
   ASSERT_TRUE(queue_.Join(first));
   Writer* writers = queue_.LeadGroup(WaitFor::kDevice);
-  FallAsleep();  // as the first of the next group, which cannot have the turn yet
+  FallAsleep();  // This writer is the first of the next group, and the commit lock is still taken.
   queue_.Finish(writers);
   EXPECT_EQ(Commit(), 2);
-  constexpr int kOnceAround = 1 << 16;  // until the open group has its number again
+  // Commit until the group number has wrapped around to that of the sleeping writer.
+  constexpr int kOnceAround = 1 << 16;
   for (int i = 1; i < kOnceAround; ++i) ASSERT_EQ(Commit(), 1);
   EXPECT_EQ(WakeUp(), "finished");
 }
 
-// Real threads; whoever leads a group and gives others time is told of.
+// Blocks threads for real, and lets the test observe each time a leader yields.
 class Yielding final : public Executor {
  public:
   void Schedule(Lane /*lane*/, std::function<void()> task) override { task(); }
@@ -165,7 +167,7 @@ class Yielding final : public Executor {
     return !busy;
   }
 
-  bool busy = false;  // others take the processor for long
+  bool busy = false;  // If true, Yield reports that the CPU is contended.
 
   void OnYield(std::function<void(int)> what) { on_yield_ = std::move(what); }
   void AwaitSleepers(int count) {
@@ -184,7 +186,7 @@ class ExpectedMembersTest : public testing::Test {
   void TearDown() override {
     for (std::thread& thread : threads_) thread.join();
   }
-  // Another thread writes; returns once it sleeps, as the n-th that ever did.
+  // Starts a writer on another thread. Returns once `n` threads in total have gone to sleep.
   void WriteElsewhere(int n) {
     threads_.emplace_back([this] {
       Writer writer;
@@ -233,7 +235,7 @@ TEST_F(ExpectedMembersTest, WritersThatJoinedDuringTheSyncAreAlsoExpected) {
   Writer writer;
   ASSERT_TRUE(queue_.Join(writer));
   Writer* writers = queue_.LeadGroup(WaitFor::kDevice);
-  WriteElsewhere(1);  // will lead
+  WriteElsewhere(1);  // This writer will lead the next group.
   WriteElsewhere(2);
   executor_.OnYield([this](int yields) {
     if (yields == 3) WriteElsewhere(3);
