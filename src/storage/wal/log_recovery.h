@@ -43,7 +43,7 @@ struct TornTail {
   std::uint64_t offset = 0;
   Seqno first_missing = 0;
   std::string reason;
-  // valid records after that point; none was known to be durable
+  // The number of valid records after that point. None of them was known to be durable.
   std::uint64_t dropped_records = 0;
 };
 

@@ -48,7 +48,7 @@ class LogStage {
   LogStage(File& log, std::span<char> mapped, Stores stores);
 
   static constexpr std::size_t kFieldSize = kLogDataStart - kLogStageStart - 8;  // bytes
-  // leaves a page for the padding of WholePages
+  // The capacity leaves one page for the padding that WholePages adds.
   static constexpr std::size_t kCapacity = kFieldSize - kLogPage;
 
   bool usable() const { return log_ != nullptr; }

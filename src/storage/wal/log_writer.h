@@ -231,7 +231,7 @@ class LogWriter {
   const FileIdentity identity_;
   const RecordWriter records_;
   const std::uint64_t capacity_;
-  // OpenLanes sets these two.
+  // OpenLanes sets path_ and counts_links_.
   std::string path_;
   bool counts_links_ = false;  // some file systems report no links for any file
   Lane appends_;               // used only by the appending thread, except for syncs
