@@ -1,23 +1,24 @@
-// The entries that survive a flush or a compaction, out of all that go in.
+// Filters the input of a flush or a compaction, and yields only the entries that must be kept.
 //
-// Readers can tell versions apart only across the stripes that live snapshots cut the seqnos into
-// (snapshot_stripes.h). So:
-//   1. Of the versions of a key in one stripe only the newest is kept; the others are shadowed.
-//   2. A tombstone is kept only while there is something for it to hide: an older version of its
-//      key that is kept, or that may lie in a deeper level. Every reader who would have met it then
-//      meets nothing, which is the same.
-//   3. What a range tombstone of its own stripe covers is dropped (range_stripes.h).
-//   4. A put whose end has come is as good as a tombstone, and becomes one.
-// Seqnos are kept as they are.
+// The live snapshots divide the seqnos into stripes (snapshot_stripes.h), and no reader can
+// distinguish between versions in the same stripe. That leads to four rules:
+//   1. Only the newest version of a key in each stripe is kept. The others are "shadowed".
+//   2. A tombstone is kept only if it hides something: an older version of its key that is kept,
+//      or one that may exist in a deeper level. Otherwise, readers get the same result without it.
+//   3. An entry is dropped if a range tombstone in the same stripe covers it (range_stripes.h).
+//   4. A put whose TTL has expired is turned into a tombstone.
+// Seqnos are never changed.
 //
-// The caller takes the list of snapshots once everything in the source is visible (its seqnos are
-// not above the visible one): then each snapshot taken later lies in the last stripe, and sees its
-// newest version. Snapshots that go away meanwhile only make the outcome larger than it need be.
-// Readers without a snapshot are safe because they hold the files and memtables that they read.
+// The caller must take the list of snapshots after all entries of the source have become visible.
+// Any snapshot created later then falls in the last stripe and sees that stripe's newest version.
+// If a snapshot is released in the meantime, the output is merely larger than necessary. Readers
+// without a snapshot are safe, because they pin the files and memtables that they read.
 //
-// Thread safety: none. Lifetime: the source and `below` must outlive it.
-// Errors: those of the source; kCorruption if it is out of order (never written on); kNotSupported
-// for kinds of entries that this build does not know, and so could not drop rightly.
+// Thread safety: not thread-safe.
+// Lifetime: the source and `below` must outlive the iterator.
+// Errors: status() returns the source's errors. It returns kCorruption if the source is out of
+// order, so that the corruption does not spread to new tables. It returns kNotSupported for an
+// entry kind that this build does not know and so could not handle correctly.
 #pragma once
 
 #include <cstdint>
@@ -43,16 +44,17 @@ struct CompactionCounts {
   std::uint64_t shadowed = 0;         // dropped by rule 1
   std::uint64_t tombstones_done = 0;  // dropped by rule 2
   std::uint64_t covered = 0;          // dropped by rule 3
-  std::uint64_t expired = 0;          // rule 4; not dropped by it alone
+  std::uint64_t expired = 0;          // turned into tombstones by rule 4; not counted as dropped
   std::uint64_t dropped() const { return shadowed + tombstones_done + covered; }
 };
 
 template <EntryStream Source>
 class CompactionIterator {
  public:
-  // `snapshots`: the live ones, ascending. `below`: what lies deeper than the output; nullptr: not
-  // known (a flush), every tombstone that may hide something stays. `ranges`: of all sources, by
-  // the same snapshots; nullptr: there are none. `now`: puts whose end is not behind it have ended.
+  // `snapshots` lists the live snapshots in ascending order. `below` describes the levels under the
+  // output. A flush passes nullptr, and then every tombstone that might hide something is kept.
+  // `ranges` holds the range tombstones of all sources, divided by the same snapshots, or is
+  // nullptr if there are none. Puts that expire at or before `now` (in seconds) count as expired.
   CompactionIterator(Source& source, std::vector<Seqno> snapshots, KeysBelow* below,
                      RangeStripes* ranges = nullptr, std::uint64_t now = 0)
       : source_(source),
@@ -73,7 +75,7 @@ class CompactionIterator {
     if (show_ == Show::kTombstone) {
       RARE_BRANCH("tombstone_held_back_and_shown");
       tombstone_ = 0;
-      show_ = Show::kSource;  // the version that it hides
+      show_ = Show::kSource;  // show the version that the tombstone hides
       return;
     }
     tombstone_ = 0;
@@ -92,12 +94,12 @@ class CompactionIterator {
  private:
   enum class Show : std::uint8_t {
     kNothing,
-    kSource,     // the entry the source stands on
-    kTombstone,  // the one held back; the source stands on the version below it
-    kDeletion,   // the entry the source stands on: a tombstone, or a put that has ended
+    kSource,     // the source's current entry
+    kTombstone,  // the held-back tombstone; the source is at the older version that it hides
+    kDeletion,   // the source's current entry (a tombstone or an expired put), as a tombstone
   };
 
-  // A tombstone held back turns out to have nothing to hide.
+  // Drops the held-back tombstone, if there is one, because it has nothing to hide.
   void DropTombstone() {
     if (tombstone_ == 0) return;
     RARE_BRANCH("tombstone_dropped");
@@ -105,8 +107,9 @@ class CompactionIterator {
     ++counts_.tombstones_done;
   }
 
-  // From where the source stands to the next entry to show. A tombstone that nothing deeper needs
-  // is held back until the next version of its key is found, or there is none.
+  // Advances the source to the next entry to keep, starting at its current position. A tombstone
+  // that hides nothing in deeper levels is held back until we know whether an older version of its
+  // key is kept.
   void FindNext() {
     for (; source_.Valid(); source_.Next()) {
       const std::string_view key = source_.user_key();
@@ -141,7 +144,7 @@ class CompactionIterator {
           show_ = tombstone_ != 0 ? Show::kTombstone : Show::kSource;
           return;
         case Kind::kDelete:
-          DropTombstone();  // this one hides the same
+          DropTombstone();  // this older tombstone hides the same versions
           tombstone_ = PackTrailer(TrailerSeqno(trailer), Kind::kDelete);
           if (below_ == nullptr || below_->MayHold(key_)) {
             show_ = Show::kDeletion;
@@ -171,10 +174,11 @@ class CompactionIterator {
   const std::uint64_t now_;
 
   Show show_ = Show::kNothing;
-  std::string key_;                 // of the last entry looked at
-  std::size_t stripe_ = 0;          // of the last entry of key_ that was not shadowed
-  std::uint64_t last_trailer_ = 0;  // of the same
-  std::uint64_t tombstone_ = 0;     // trailer of the tombstone of key_ shown or held back; 0: none
+  std::string key_;                 // user key of the last entry examined
+  std::size_t stripe_ = 0;          // stripe of the last version of key_ that was not shadowed
+  std::uint64_t last_trailer_ = 0;  // trailer of the last entry examined
+  // The trailer of the tombstone for key_ that is being shown or held back, or 0 if there is none.
+  std::uint64_t tombstone_ = 0;
   CompactionCounts counts_;
   Status status_;
 };

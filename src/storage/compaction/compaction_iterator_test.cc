@@ -16,7 +16,7 @@
 namespace beachdb::compaction_iterator_test {
 namespace {
 
-// "k9=v" is a put of k at seqno 9, "k9-" its tombstone.
+// Parses a compact notation in which "k9=v" is a put of key k at seqno 9, and "k9-" is a tombstone.
 std::vector<Entry> Entries(const std::vector<std::string>& words) {
   std::vector<Entry> entries;
   for (const std::string& word : words) {
@@ -56,7 +56,7 @@ Outcome Compact(const std::vector<Entry>& entries, const std::vector<Seqno>& sna
   return outcome;
 }
 
-// One deeper level that holds a file for each of `keys`.
+// Returns a version in which `level` holds one file for each of `keys`.
 Version VersionHolding(int level, const std::set<std::string>& keys) {
   Version version;
   std::uint64_t number = 0;
@@ -161,9 +161,9 @@ TEST(CompactionIteratorTest, AnErrorOfTheSourceEndsItWithoutDroppingTheTombstone
   EXPECT_EQ(it.counts().tombstones_done, 0u);
 }
 
-// ---- against a model ----------------------------------------------------------------------------
+// ---- Comparison with a model -------------------------------------------------------------------
 
-// What a reader at `snapshot` finds; nullopt: nothing.
+// Returns the value that a reader at `snapshot` finds for `key`, or nullopt if it finds none.
 std::optional<std::string> Get(const std::vector<Entry>& upper, const std::vector<Entry>& deeper,
                                const std::string& key, Seqno snapshot) {
   for (const auto* entries : {&upper, &deeper}) {
@@ -208,14 +208,14 @@ TEST(CompactionIteratorTest, NoSnapshotAndNoLaterReaderCanTellThatACompactionHap
     EXPECT_EQ(outcome.counts.dropped(), upper.size() - outcome.entries.size());
 
     std::set<Seqno> readers = snapshots;
-    readers.insert({last, last + 10});  // and whoever comes later
+    readers.insert({last, last + 10});  // readers that start after the compaction
     for (std::uint64_t k = 0; k < keys; ++k) {
       const std::string key(1, static_cast<char>('a' + k));
       for (const Seqno reader : readers) {
         ASSERT_EQ(Get(outcome.entries, deeper, key, reader), Get(upper, deeper, key, reader))
             << key << " at " << reader;
       }
-      // And no more is kept than the readers can tell apart.
+      // At most one version is kept for each stripe.
       const auto kept = std::count_if(outcome.entries.begin(), outcome.entries.end(),
                                       [&](const Entry& entry) { return entry.key == key; });
       ASSERT_LE(static_cast<std::size_t>(kept), snapshots.size() + 1);

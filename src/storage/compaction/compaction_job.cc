@@ -17,7 +17,8 @@
 namespace beachdb {
 namespace {
 
-// The range tombstones of the files that have any, views of the open tables in `held`.
+// Appends the range tombstones of `files` to `out`. They point into the open tables, which are
+// added to `held` to keep them alive.
 Status CollectRanges(const std::vector<FileRef>& files, const TableOpener& open,
                      std::vector<std::shared_ptr<Table>>& held, std::vector<RangeTombstone>& out) {
   for (const FileRef& file : files) {
@@ -29,7 +30,7 @@ Status CollectRanges(const std::vector<FileRef>& files, const TableOpener& open,
   return OkStatus();
 }
 
-// The files that must be read.
+// Returns the files that must be read, which are those that the ranges do not hide completely.
 std::vector<FileRef> NotHidden(const std::vector<FileRef>& files, const RangeStripes& ranges) {
   std::vector<FileRef> kept;
   for (const FileRef& file : files) {
@@ -39,7 +40,7 @@ std::vector<FileRef> NotHidden(const std::vector<FileRef>& files, const RangeStr
   return kept;
 }
 
-// Of all files of the plan.
+// Returns the largest user key of all files in the plan.
 std::string LargestKey(const CompactionPlan& plan) {
   std::string_view largest;
   for (const auto* files : {&plan.inputs, &plan.overlapping}) {
@@ -48,7 +49,8 @@ std::string LargestKey(const CompactionPlan& plan) {
   return std::string(largest);
 }
 
-// Newest first: each run of level 0 by itself, any other level as a whole.
+// Returns a merging iterator over the inputs, newest source first. Each run of level 0 is a source
+// of its own, and the files of any other level form one source.
 MergingIterator<FileRunIterator> Inputs(int input_level, const std::vector<FileRef>& inputs,
                                         const std::vector<FileRef>& overlapping,
                                         const TableOpener& open) {
@@ -99,7 +101,7 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
     for (const FileRef& file : files) {
       job.inputs.push_back(file->number);
       result.edit.removed.push_back({level, file->number});
-      result.job.entries_dropped += file->entries;  // those that are read are taken off below
+      result.job.entries_dropped += file->entries;  // the files that are read are subtracted below
     }
   };
   consume(plan.input_level, plan.inputs);
@@ -115,7 +117,7 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
 
   MergingIterator<FileRunIterator> merged = Inputs(plan.input_level, inputs, overlapping, open);
   KeysBelow below(version, plan.output_level, plan.inputs.back()->smallest_seqno);
-  // A run of level 0 is one table.
+  // Output to level 0 is never split, because each run there is one table.
   TableCuts cuts;
   if (plan.output_level > 0) cuts = {limits.table_size, plan.grandparents};
   TableWriter writer(output, options, std::move(job), std::move(cuts));
@@ -136,21 +138,21 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
   RETURN_IF_ERROR(survivors.status());
   result.job.entries_in = survivors.counts().entries_in;
   if (result.job.entries_in != entries_expected) {
-    // Whatever went wrong, to install the edit would make it a loss.
+    // Entries are missing or extra. Whatever the cause, applying the edit could lose data.
     return Error(Code::kCorruption,
                  "compaction " + std::to_string(job_id) + " into level " +
                      std::to_string(plan.output_level) + ": read " +
                      std::to_string(result.job.entries_in) + " entries where the manifest counts " +
                      std::to_string(entries_expected) + "; nothing was changed, verify the tables");
   }
-  result.job.entries_in += result.job.entries_dropped;  // with the files that were not read
+  result.job.entries_in += result.job.entries_dropped;  // include the files that were not read
   ASSIGN_OR_RETURN(result.job.outputs, writer.Finish());
   result.job.warm = writer.TakeWarmBlocks();
 
   result.job.entries_dropped += survivors.counts().dropped();
   result.job.tombstones_dropped = survivors.counts().tombstones_done;
   for (const FileMetadata& file : result.job.outputs) {
-    INVARIANT(file.largest <= largest);  // or it might meet a neighbour that is not in the plan
+    INVARIANT(file.largest <= largest);  // or it could overlap a file outside the plan
     result.job.bytes_written += file.size;
     result.edit.added.push_back({plan.output_level, file});
   }

@@ -1,4 +1,4 @@
-// Carries out a plan: merges the tables of two levels into new tables of the deeper one.
+// Executes a compaction plan. It merges tables from two levels into new tables in the deeper level.
 #pragma once
 
 #include <cstdint>
@@ -15,26 +15,27 @@
 namespace beachdb {
 
 struct CompactionResult {
-  VersionEdit edit;  // inputs and overlapping out, outputs in
+  VersionEdit edit;  // removes the plan's files and adds the outputs
   JobResult job;
 };
 
 // Returns whether tables outside the plan make an entry unnecessary, so that it can be dropped.
 using ObsoleteTest = std::function<Result<bool>(std::string_view key, std::uint64_t trailer)>;
 
-// Reads every file of the plan through `open`, drops what no reader can see any more
-// (compaction_iterator.h), writes the rest into tables of `limits.table_size`, and says what to
-// change in the version. Nothing takes effect until the caller applies the edit.
+// Reads the plan's files through `open`, drops the entries that no reader can see
+// (compaction_iterator.h), and writes the rest to tables of about `limits.table_size` bytes.
+// Returns the resulting version edit. Nothing takes effect until the caller applies that edit. A
+// file that the plan's range tombstones cover completely is dropped without being read.
 //
-// `version`: the current one, or any between that of the plan and now. `snapshots`: the live ones,
-// ascending, taken after the plan was made. `options`: how tables of the output level are stored.
-// `now`: puts that have ended by it are dropped (compaction_iterator.h). Files that range
-// tombstones of the plan cover whole are dropped without being read. REQUIRES: the files of the
-// plan are busy, so that no other job uses them; they are to be merged.
+// `version` may be the version that the plan was made from, or any later one. `snapshots` lists the
+// live snapshots in ascending order, and must be taken after the plan was made. `options` are the
+// table options of the output level. Puts that have expired by `now` are dropped.
 //
-// Thread safety: jobs whose plans do not share files run side by side.
-// Errors: of reading (with file and offset) and writing; kShutDown once output.stop is true. On an
-// error no output is left behind, and the inputs are as they were.
+// REQUIRES: plan.work is kMerge, and the plan's files are marked busy so that no other job uses
+// them.
+// Thread safety: jobs may run concurrently if their plans have no files in common.
+// Errors: returns read errors (with the file and offset) and write errors, or kShutDown once
+// output.stop is true. After an error, no output file remains and the inputs are unchanged.
 Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions& options,
                                        const CompactionPlan& plan, const Version& version,
                                        const TableOpener& open, std::vector<Seqno> snapshots,

@@ -35,7 +35,7 @@ CompactionLimits SmallLimits(Random& random) {
 }
 
 TEST(CompactionJobTest, FlushesAndCompactionsNeverChangeWhatAnyReaderSees) {
-  int joined = 0;  // small runs of level 0, above an older one
+  int joined = 0;  // merges within level 0 that left an older run in place
   ForEachSeed(25, [&joined](Random& random) {
     MiniTree tree(SmallLimits(random));
     const std::uint64_t keys = 20 + random.Uniform(random.OneIn(2) ? 200 : 1000);
@@ -71,7 +71,8 @@ TEST(CompactionJobTest, FlushesAndCompactionsNeverChangeWhatAnyReaderSees) {
     }
     EXPECT_EQ(tree.rig().OnDisk(), tree.LiveNumbers());
 
-    // By hand down to one level: then nothing is left but what the readers see.
+    // Release all snapshots and compact manually into one level. Only the visible entries may
+    // remain.
     tree.snapshots.clear();
     for (int level = 0; level < kLevels; ++level) {
       int plans = 0;
@@ -106,7 +107,7 @@ TEST(CompactionJobTest, ATombstoneStaysInLevel0WhileAnOlderRunHoldsItsKey) {
   EXPECT_EQ(tree.Everything().size(), 1u) << "nothing is older than what was merged";
 }
 
-// Two runs over the same keys; the plan merges both.
+// Flushes three runs with the same keys, and returns a plan that compacts them.
 CompactionPlan PrepareMerge(MiniTree& tree) {
   for (int run = 0; run < 3; ++run) {
     std::vector<Entry> entries;

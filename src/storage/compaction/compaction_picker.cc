@@ -10,11 +10,14 @@ namespace {
 
 using Busy = std::set<std::uint64_t>;
 
-// Every how many picks out of a level the cursor decides, not the overlap.
+// One in this many picks from a level takes the next file in key order instead of the file with the
+// least overlap.
 constexpr unsigned kTurnEvery = 8;
-constexpr std::uint64_t kPlanTables = 12;      // bytes of a plan, in tables
-constexpr std::uint64_t kLevel0BaseSizes = 4;  // bytes taken out of level 0, in base sizes
-constexpr std::uint64_t kSmallInMerge = 8;     // small runs are this part of a merge, or less
+constexpr std::uint64_t kPlanTables = 12;  // maximum size of a plan, in multiples of table_size
+// The maximum input from level 0, in multiples of base_size.
+constexpr std::uint64_t kLevel0BaseSizes = 4;
+// Small runs total at most 1/kSmallInMerge of the bytes in level 0 and the base level.
+constexpr std::uint64_t kSmallInMerge = 8;
 constexpr std::size_t kIdleRunsMin = 4;
 
 bool IsBusy(const Busy& busy, const std::vector<FileRef>& files) {
@@ -22,7 +25,7 @@ bool IsBusy(const Busy& busy, const std::vector<FileRef>& files) {
                      [&](const FileRef& file) { return busy.contains(file->number); });
 }
 
-// From the smallest to the largest user key of some files.
+// The smallest user key range that contains a set of files.
 struct KeyHull {
   std::string_view smallest;
   std::string_view largest;
@@ -38,8 +41,8 @@ struct KeyHull {
   }
 };
 
-// The files of level 0 that overlap `hull`, or a file that does, and so on: what of level 0 may
-// move down together, whatever stays. In the order of the version.
+// Returns the runs of level 0 that overlap `hull` directly or transitively, in the version's order.
+// These runs can be compacted together, whichever other runs stay in level 0.
 std::vector<FileRef> OverlappingRuns(const std::vector<FileRef>& runs, KeyHull hull) {
   std::vector<bool> chosen(runs.size(), false);
   for (bool grown = true; grown;) {
@@ -57,8 +60,8 @@ std::vector<FileRef> OverlappingRuns(const std::vector<FileRef>& runs, KeyHull h
   return result;
 }
 
-// The oldest runs: nothing that stays behind is older than they are, so they need not be closed
-// under overlap.
+// Returns the oldest runs, up to `bytes_max` in total but at least one. They may overlap runs that
+// stay in level 0, because all of those are newer.
 std::vector<FileRef> OldestRuns(const std::vector<FileRef>& runs, std::uint64_t bytes_max) {
   std::size_t first = runs.size() - 1;
   std::uint64_t bytes = runs[first]->size;
@@ -66,8 +69,9 @@ std::vector<FileRef> OldestRuns(const std::vector<FileRef>& runs, std::uint64_t 
   return {runs.begin() + static_cast<std::ptrdiff_t>(first), runs.end()};
 }
 
-// The newest runs, of which none is more than half: who writes a little between pauses would have
-// the same large run rewritten in each.
+// Returns the newest runs, up to `bytes_max` in total, such that no single run is more than half of
+// the total. Without that condition, an application that writes a little between idle periods would
+// cause the same large run to be rewritten in every one.
 std::vector<FileRef> NewestRunsAlike(const std::vector<FileRef>& runs, std::uint64_t bytes_max) {
   auto end = runs.begin();
   std::uint64_t bytes = 0;
@@ -80,7 +84,8 @@ std::vector<FileRef> NewestRunsAlike(const std::vector<FileRef>& runs, std::uint
   return {runs.begin(), end};
 }
 
-// What lies below each file of a level, found in one walk over both levels.
+// Finds the files of the next level that each file of a level overlaps, in one pass over both
+// levels.
 class Overlaps {
  public:
   Overlaps(const std::vector<FileRef>& files, const std::vector<FileRef>& below, const Busy& busy)
@@ -102,16 +107,17 @@ class Overlaps {
   }
 
   bool Free(std::size_t i) const { return spans_[i].free; }
-  // Whether file i and the one before it lie above a common file. Only such neighbours may go
-  // together: then no key in the gap between them escapes what the plan makes busy, and no other
-  // plan can put a file there meanwhile.
+  // Returns whether files i - 1 and i overlap a common file in the next level. Only such neighbours
+  // may be compacted together. The common file is then busy and spans the gap between them, so no
+  // other plan can put a file into that gap in the meantime.
   bool SharesBelow(std::size_t i) const { return spans_[i].first < spans_[i - 1].end; }
-  // Of the files [i, end) together.
+  // Returns the bytes in the next level that the files [i, end) overlap together.
   std::uint64_t BytesBelow(std::size_t i, std::size_t end) const {
     const std::size_t first = spans_[i].first;
     return bytes_before_[spans_[end - 1].end] - bytes_before_[first];
   }
-  // Bytes read below for each byte that goes down. Tombstones weigh more: they free what they meet.
+  // Returns the bytes read from the next level per byte of file i. Tombstones lower the cost,
+  // because they free the data that they delete.
   double Cost(std::size_t i) const {
     const FileMetadata& file = *files_[i];
     const double dead = file.entries == 0 ? 0
@@ -125,7 +131,7 @@ class Overlaps {
   struct Span {
     std::size_t first;
     std::size_t end;
-    bool free;  // neither the file nor anything below it is busy
+    bool free;  // neither the file nor any file that it overlaps is busy
   };
   const std::vector<FileRef>& files_;
   std::vector<Span> spans_;
@@ -160,19 +166,21 @@ class CompactionPicker::Choice {
   Plan OfDeadEntries(int spared_level);
   Plan OfNothing(int level) const;
   Plan OfUnknownEnds() const;
-  // Nobody sees anything of the file, and nothing lies below it that it could hide.
+  // Returns whether the file can be dropped unread. That requires that it holds only tombstones and
+  // expired values, and that no older file overlaps it.
   bool IsNothing(int level, const FileMetadata& file) const;
   RangeStep ManualOutOfLevel0(const RangeToCompact& range) const;
   RangeStep RewriteInPlace(int level, const std::vector<FileRef>& files) const;
 
   Plan Make(int input_level, int output_level, std::vector<FileRef> inputs,
             const char* reason) const;
-  // The same, busy or not.
+  // Works like Make, but returns the plan even if its files are busy.
   CompactionPlan Draft(int input_level, int output_level, std::vector<FileRef> inputs,
                        const char* reason) const;
   RangeStep StepOf(CompactionPlan plan) const;
   bool MayMove(const CompactionPlan& plan) const;
-  // No snapshot can tell it from what a rewrite would leave of it.
+  // Returns whether every snapshot is at least as new as the whole file, so that none of them needs
+  // the file's old versions.
   bool HeldByNoSnapshot(const FileMetadata& file) const {
     return file.largest_seqno <= oldest_snapshot_;
   }
@@ -230,7 +238,8 @@ bool CompactionPicker::Choice::MayMove(const CompactionPlan& plan) const {
   if (plan.input_level == plan.output_level) return false;
   if (plan.input_level == 0 && !limits_.move_level0) return false;
   if (plan.output_level == kBottomLevel && !limits_.move_to_bottom) return false;
-  // The rewrite is worth it where it drops much: tombstones at the bottom, old versions anywhere.
+  // Rewrite the file instead of moving it if that drops many entries: tombstones at the bottom, or
+  // old versions at any level.
   const FileMetadata& file = *plan.inputs.front();
   const std::uint64_t ended = file.EndedBy(now_);
   if (plan.bottommost && file.tombstones + ended > file.entries / 10) return false;
@@ -248,8 +257,8 @@ std::optional<CompactionPlan> CompactionPicker::Choice::MostUrgent(ReadsAsk read
   for (int level = 0; level < kLevels; ++level) order[level] = level;
   std::stable_sort(order.begin(), order.end(),
                    [&](int a, int b) { return shape_.score[a] > shape_.score[b]; });
-  // While level 0 waits for files of the base level, no new compaction may take some of them, or it
-  // would wait for ever.
+  // While level 0 is waiting for busy files of the base level, do not start another compaction of
+  // the base level. Otherwise level 0 could wait forever.
   int spared = -1;
   for (const int level : order) {
     if (shape_.score[level] < 1 || level == spared) continue;
@@ -263,7 +272,7 @@ std::optional<CompactionPlan> CompactionPicker::Choice::MostUrgent(ReadsAsk read
 }
 
 std::optional<CompactionPlan> CompactionPicker::Choice::WhenIdle() {
-  // What is less is merged in milliseconds, once somebody reads it.
+  // Ignore a smaller level 0. It can be compacted in milliseconds once reads ask for that.
   const auto are_many = [this](const std::vector<FileRef>& runs) {
     return runs.size() >= kIdleRunsMin && SizeOf(runs) >= limits_.table_size;
   };
@@ -274,7 +283,8 @@ std::optional<CompactionPlan> CompactionPicker::Choice::WhenIdle() {
   return are_many(runs) ? WithinLevel0(std::move(runs), "idle") : std::nullopt;
 }
 
-// Only where the clock is in use can values have ended.
+// Returns a plan to examine a file whose expiry times are unknown. It is called only if the expiry
+// clock is in use, because otherwise no value can have expired.
 std::optional<CompactionPlan> CompactionPicker::Choice::OfUnknownEnds() const {
   for (int level = 1; level < kLevels; ++level) {
     for (const FileRef& file : version_.levels[level]) {
@@ -289,8 +299,9 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OfUnknownEnds() const {
 
 std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel0(const char* reason) {
   const std::vector<FileRef>& runs = version_.levels[0];
-  // One job at a time: the oldest runs need not be connected, and a newer one that came down in a
-  // gap between them would stand in the way of what the job writes.
+  // Only one job at a time may compact level 0. The oldest runs may have gaps between their key
+  // ranges. If a second job moved a newer run into such a gap, that run would overlap the first
+  // job's output.
   if (runs.empty() || IsBusy(busy_, runs)) return std::nullopt;
   std::vector<FileRef> inputs = OverlappingRuns(runs, KeyHull(*runs.back()));
   const std::uint64_t bytes_max = kLevel0BaseSizes * limits_.base_size;
@@ -298,7 +309,8 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel0(const char* 
   return Make(0, shape_.base_level, std::move(inputs), reason);
 }
 
-// What it writes takes the place of its inputs in the order of age.
+// Returns a plan that merges `runs` into one run, which takes their place in level 0's order of
+// age.
 std::optional<CompactionPlan> CompactionPicker::Choice::WithinLevel0(std::vector<FileRef> runs,
                                                                      const char* reason) const {
   if (runs.empty() || IsBusy(busy_, version_.levels[0])) return std::nullopt;
@@ -311,7 +323,7 @@ std::optional<CompactionPlan> CompactionPicker::Choice::WithinLevel0(std::vector
 
 std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel(int level) {
   const std::vector<FileRef>& files = version_.levels[level];
-  std::uint64_t idle = 0;  // bytes that no running compaction already takes away
+  std::uint64_t idle = 0;  // bytes that no running compaction is already removing
   for (const FileRef& file : files) idle += !busy_.contains(file->number) ? file->size : 0;
   const std::uint64_t target = shape_.target_bytes[level];
   if (idle == 0 || idle < target) return std::nullopt;
@@ -324,7 +336,7 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel(int level) {
   if (by_turn) {
     for (std::size_t i = 0; i < files.size(); ++i) {
       if (!overlaps.Free(i)) continue;
-      if (best == files.size()) best = i;  // wraps around
+      if (best == files.size()) best = i;  // wrap around if no file is after the cursor
       if (files[i]->largest > cursor) {
         best = i;
         break;
@@ -339,8 +351,8 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel(int level) {
   }
   if (best == files.size()) return std::nullopt;
 
-  // Neighbours that share a file below cost less per byte when they go together: as long as the
-  // level has that much too many.
+  // Add neighbours that overlap a common file in the next level, because compacting them together
+  // costs less per byte. Stop before taking more than the level's excess over its target.
   std::uint64_t bytes = files[best]->size;
   std::size_t end = best + 1;
   while (end < files.size() && overlaps.Free(end) && overlaps.SharesBelow(end)) {
@@ -355,7 +367,9 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel(int level) {
   return Make(level, output_level, std::move(inputs), "level size");
 }
 
-// A part of the keys may be full of tombstones while all of them together are not.
+// Returns a plan for level 0 if its tombstones would delete much of the data below. It also checks
+// the range of each run, because one key range may be mostly tombstones even if level 0 as a whole
+// is not.
 std::optional<CompactionPlan> CompactionPicker::Choice::OfDeadRuns() {
   const std::vector<FileRef>& runs = version_.levels[0];
   if (IsMergeMostlyDead(runs, version_.levels[shape_.base_level])) return OutOfLevel0("tombstones");
@@ -373,8 +387,9 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OfDeadEntries(int spared
   for (int level = 1; level < kLevels; ++level) {
     if (level == spared_level) continue;
     for (const FileRef& file : version_.levels[level]) {
-      // On their way down tombstones do their work whatever snapshots there are. All else, and the
-      // bottom, only where it helps for certain, or the file would come up again and again.
+      // Moving tombstones down a level is useful whatever snapshots exist. In the bottom level, and
+      // for old versions, compact only if entries are certain to be dropped. Otherwise the same
+      // file would be picked again and again.
       const bool tombstones = IsMostlyTombstones(*file);
       const bool ended = IsMostlyEnded(*file, now_);
       const bool due = ended || (tombstones && level < kBottomLevel);
@@ -401,8 +416,9 @@ bool CompactionPicker::Choice::IsNothing(int level, const FileMetadata& file) co
 std::optional<CompactionPlan> CompactionPicker::Choice::OfNothing(int level) const {
   CompactionPlan plan;
   for (const FileRef& file : version_.levels[level]) {
-    // A few tombstones hurt no scan and hold no space: they go with the next merge, and a database
-    // that nobody writes to stays as it is. A deleted range is asked for by every read near it.
+    // Ignore a file with only a few tombstones. It costs little time or space and goes away in the
+    // next compaction, and a database without writes then stays unchanged. A range tombstone is
+    // worth dropping, because every read near it must check it.
     const bool worthwhile =
         IsMostlyTombstones(*file) || file->range_tombstones > 0 || file->EndedBy(now_) > 0;
     if (worthwhile && !busy_.contains(file->number) && IsNothing(level, *file)) {
@@ -470,8 +486,8 @@ int CompactionPicker::Choice::NextLevelWithData(int level) const {
   return next;
 }
 
-// Where files of `level` go: not through levels that have nothing and need nothing. Of the bottom,
-// the bottom.
+// Returns the level that files of `level` are compacted into. It skips levels that are empty and
+// have no target size. For the bottom level, it returns the bottom level.
 int CompactionPicker::Choice::NextLevelInUse(int level) const {
   int next = level + 1;
   while (next < kBottomLevel && version_.levels[next].empty() && shape_.target_bytes[next] == 0) {
@@ -480,7 +496,8 @@ int CompactionPicker::Choice::NextLevelInUse(int level) const {
   return std::min(next, kBottomLevel);
 }
 
-// The most runs that fit, the newest of those.
+// Finds the longest sequence of adjacent runs that fits the size limit, and prefers the newest
+// among equally long ones.
 std::vector<FileRef> SmallRuns(const Version& version, const CompactionLimits& limits) {
   const std::vector<FileRef>& runs = version.levels[0];
   const std::uint64_t merge =

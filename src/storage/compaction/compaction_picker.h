@@ -1,17 +1,22 @@
-// Decides what to compact next. Pure: a version and what is already running go in, a plan comes
-// out.
+// Decides what to compact next. It does no I/O. It takes a version and the set of files that
+// running compactions use, and returns a plan.
 //
-// Leveled; how large each level should be is in level_shape.h. The level furthest above its target
-// goes first. Out of level 0 go all runs that overlap, the oldest among them. Out of a deeper level
-// goes the file with the least overlap below it per byte, and every eighth time the next in key
-// order, so that every file gets its turn. When no level is due, files that are mostly tombstones
-// go, and level 0 where it deletes much of what lies below it, so that a queue does not have to be
-// scanned past everything that was ever taken from it; and files that are mostly versions which a
-// snapshot, since released, had kept, or values that have ended. Before all else go tables of which
-// nothing is left: that takes no room.
+// Compaction is leveled, and level_shape.h computes each level's target size. A "run" is one table
+// of level 0. The picker tries the following, in order:
+//   1. Drop tables that hold only tombstones and expired values and hide nothing. This comes first
+//      because it needs no free disk space.
+//   2. Compact the level that is furthest above its target. From level 0, take the oldest run and
+//      all runs that overlap it. From a deeper level, take the file with the least overlap per
+//      byte with the next level. Every eighth time, take the next file in key order instead, so
+//      that every file is compacted eventually.
+//   3. Compact files that are mostly tombstones, and level 0 if it deletes much of the data below
+//      it. Otherwise, a scan of a queue would have to skip everything ever removed from it. Also
+//      compact files that are mostly expired values, or old versions kept for released snapshots.
+//   4. Compact level 0 if reads have asked for it (ReadsAsk).
+// The least-overlap rule and the key-order cursor come from LevelDB and RocksDB.
 //
-// Thread safety: none. Limits: a plan moves about 12 tables, level 0 up to four base sizes.
-// Source: least overlap and the cursor are LevelDB's and RocksDB's.
+// Thread safety: not thread-safe.
+// Limits: a plan reads about 12 tables' worth of data, or up to four times base_size from level 0.
 #pragma once
 
 #include <array>
@@ -27,7 +32,8 @@
 
 namespace beachdb {
 
-// Keys [begin, end) of which every version up to `seqno` is deleted for everybody who may ever ask.
+// A key range [begin, end) in which all versions up to `seqno` are deleted for every current and
+// future reader.
 struct DeletedRange {
   std::string begin;
   std::string end;
@@ -36,98 +42,111 @@ struct DeletedRange {
 
 enum class PlanWork : std::uint8_t {
   kMerge,
-  kMove,  // one input, nothing below it: the file moves down without being read
-  // Nobody sees anything of the inputs, nor needs it to hide something: they go without being read.
+  kMove,  // moves one input that overlaps nothing in the output level, without reading it
+  // Removes the inputs without reading them. No reader can see their entries, and they hide
+  // nothing.
   kDrop,
-  kExamine,  // one input: when its values end is not known, and is read and noted
+  kExamine,  // reads one input to record its expiry times, which are not yet known
 };
 
 struct CompactionPlan {
   int input_level = 0;
-  // Deeper than input_level, and every level between the two is empty. Equal to it when files are
-  // rewritten in place to drop what is dead in them; and in level 0, when small runs become one.
+  // Usually deeper than input_level, and all levels between the two are empty. It equals
+  // input_level when files are rewritten in place to drop dead entries, and when small runs of
+  // level 0 are merged into one.
   int output_level = 0;
-  std::vector<FileRef> inputs;        // of input_level, in the order of the version
-  std::vector<FileRef> overlapping;   // of output_level, in key order
-  std::vector<FileRef> grandparents;  // of output_level + 1: outputs are cut at their overlap
-  // True: no file of a deeper level than output_level overlaps any of this in user keys, so a
-  // tombstone that no snapshot needs has done its work.
+  std::vector<FileRef> inputs;        // from input_level, in the version's order
+  std::vector<FileRef> overlapping;   // from output_level, in key order
+  std::vector<FileRef> grandparents;  // from output_level + 1; used to split the outputs
+  // True if no file below output_level overlaps the plan's user keys. A tombstone that no snapshot
+  // needs can then be dropped.
   bool bottommost = false;
   PlanWork work = PlanWork::kMerge;
-  // What files above the inputs delete of them (background/range_deleted_tables.h): the plan drops
-  // it, and leaves the deletion where it is.
+  // Ranges of the inputs that range tombstones in newer files delete
+  // (background/range_deleted_tables.h). The compaction drops the covered entries and leaves those
+  // tombstones where they are.
   std::vector<DeletedRange> deleted;
   // The one input is rewritten in place, without the entries that other tables make obsolete
   // (background/version_finder.h).
   bool drop_obsolete = false;
   double score = 0;
   bool EmptiesLevel0() const { return input_level == 0 && output_level > 0; }
-  const char* reason = "";  // "level 0 runs", "level size", "tombstones", "old versions", "reads",
-                            // "ended values", "unknown ends", "deleted ranges", "nothing left",
-                            // "idle", "manual", "dead bytes"
+  // Why the plan was chosen. One of "level 0 runs", "level size", "tombstones", "old versions",
+  // "reads", "ended values", "unknown ends", "deleted ranges", "nothing left", "idle", "manual" and
+  // "dead bytes".
+  const char* reason = "";
 };
 
-// What reads have paid enough for (tree/read_debt.h).
+// The compaction of level 0 that reads are asking for. Reads ask for one when the extra time they
+// have spent on level 0 has reached its cost (tree/read_debt.h).
 enum class ReadsAsk : std::uint8_t {
   kNothing,
-  kFewerRuns,  // the small runs of level 0 merged with each other
-  kNoRuns,     // level 0 merged into the base level, however few its runs are
+  kFewerRuns,  // merge the small runs of level 0 into one
+  kNoRuns,     // compact level 0 into the base level, however few runs it has
 };
 
-// The runs of level 0 that reads may have merged with each other: side by side in age, at least
-// two, and together small, beside one table and beside the merge with the base level. Empty: there
-// are none.
+// Returns the runs of level 0 that ReadsAsk::kFewerRuns would merge, or an empty list. There are at
+// least two, and they are adjacent in age. Together they are no larger than one table, and small
+// compared with a compaction of level 0 into the base level.
 std::vector<FileRef> SmallRuns(const Version& version, const CompactionLimits& limits);
 
-// What a manual compaction is to take out of one level.
+// Selects the files of one level for a manual compaction.
 struct RangeToCompact {
   int level = 0;
-  const std::string_view* from = nullptr;  // inclusive, both; nullptr: no bound
+  const std::string_view* from = nullptr;  // both bounds are inclusive; nullptr means no bound
   const std::string_view* to = nullptr;
-  Seqno newest = kMaxSeqno;  // runs of level 0 that are newer as a whole are not meant
-  std::uint64_t now = 0;     // by the expiry clock; 0: nothing has ended
+  Seqno newest = kMaxSeqno;  // skip level 0 runs that are entirely newer than this
+  std::uint64_t now = 0;     // time on the expiry clock; 0 means that nothing has expired
 };
 struct RangeStep {
-  std::optional<CompactionPlan> plan;  // nullopt: there is nothing (more) to do
-  bool busy = false;                   // running compactions have files of it: wait, and ask again
+  std::optional<CompactionPlan> plan;  // nullopt if nothing is left to do
+  // True if running compactions use files that the plan needs. The caller should wait and ask
+  // again.
+  bool busy = false;
 };
 
 class CompactionPicker {
  public:
   explicit CompactionPicker(CompactionLimits limits);
 
-  // `busy`: numbers of files that running compactions use (inputs and overlapping); a plan never
-  // touches them, and so never writes into a key range of a level that a running one writes into.
-  // nullopt: nothing is due, or all of it is busy.
+  // Returns the most urgent compaction, or nullopt if nothing is due or the files that it needs are
+  // busy.
   //
-  // `reads_ask`: what is done when nothing else is due.
+  // `busy` holds the numbers of the files (inputs and overlapping) that running compactions use. A
+  // plan never includes those files, so it never writes to a key range of a level that a running
+  // compaction is writing to.
   //
-  // `oldest_snapshot`: the seqno of the oldest live snapshot, or the visible one when there is
-  // none: what is dead up to it can be dropped. 0, not known: nothing is rewritten in place.
+  // `oldest_snapshot` is the seqno of the oldest live snapshot, or the visible seqno if there are
+  // no snapshots. Dead entries up to that seqno can be dropped. Pass 0 if it is unknown, and no
+  // file is then rewritten to drop old versions or tombstones in place.
   //
-  // `now`: by the expiry clock; 0: nothing has ended.
+  // `reads_ask` selects the compaction to run if nothing else is due. `now` is the time on the
+  // expiry clock, and 0 means that nothing has expired.
   std::optional<CompactionPlan> Pick(const Version& version, const std::set<std::uint64_t>& busy,
                                      Seqno oldest_snapshot = 0,
                                      ReadsAsk reads_ask = ReadsAsk::kNothing,
                                      std::uint64_t now = 0);
 
-  // What an idle database does for its next readers. The runs of level 0 go into the level below if
-  // that has no more bytes than they; else they become one, which costs the same however large it
-  // is.
+  // Returns a compaction that an idle database can run to speed up future reads, or nullopt. The
+  // runs of level 0 are compacted into the level below if they overlap no more bytes there than
+  // their own size. Otherwise they are merged into one run, at a cost that does not depend on the
+  // size of the level below.
   std::optional<CompactionPlan> PickIdle(const Version& version,
                                          const std::set<std::uint64_t>& busy);
 
-  // The first step of a manual compaction out of a level into the next one that holds data; out of
-  // the deepest, a rewrite of files whose dead entries can be dropped.
+  // Returns the next step of a manual compaction from range.level into the next level that holds
+  // data. For the deepest level with data, the step rewrites a file in place if it has dead entries
+  // that can be dropped.
   RangeStep PickRange(const Version& version, const RangeToCompact& range,
                       const std::set<std::uint64_t>& busy, Seqno oldest_snapshot = 0);
 
  private:
-  class Choice;  // the part of a decision that looks at one version
+  class Choice;  // makes one decision for one version
 
   const CompactionLimits limits_;
-  std::array<std::string, kLevels> cursor_;  // the largest key of the last file that had its turn
-  std::array<unsigned, kLevels> picks_{};    // out of each level
+  // For each level, the largest key of the last file that was picked in key order.
+  std::array<std::string, kLevels> cursor_;
+  std::array<unsigned, kLevels> picks_{};  // number of picks from each level
 };
 
 }  // namespace beachdb

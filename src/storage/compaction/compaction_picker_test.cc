@@ -218,7 +218,7 @@ TEST(CompactionPickerTest, EveryFileOfALevelGetsItsTurnHoweverMuchLiesBelowIt) {
 }
 
 TEST(CompactionPickerTest, WhileLevel0WaitsForTheBaseLevelNothingElseTakesFilesOfIt) {
-  // Levels 0 and 5 are due; level 0 needs all of level 5, one file of which is busy.
+  // Levels 0 and 5 are both due. Level 0 needs all files of level 5, and one of them is busy.
   const Version version = MakeVersion(
       {{0, {{4, "a", "z", 40}, {3, "a", "z", 40}, {2, "a", "z", 40}, {1, "a", "z", 40}}},
        {5, {{10, "a", "h", 40}, {11, "i", "p", 40}, {12, "q", "z", 40}}},
@@ -237,13 +237,13 @@ TEST(CompactionPickerTest, FilesOfMostlyTombstonesAreDueWhereverTheyAre) {
   ASSERT_TRUE(plan.has_value());
   EXPECT_EQ(plan->output_level, 5);
 
-  // Nothing lies below: it could move, but only a rewrite drops the tombstones.
+  // The file overlaps nothing below, so it could be moved, but only a rewrite drops its tombstones.
   plan = picker.Pick(MakeVersion({{4, {dead}}, {6, {{9, "x", "z", 300}}}}), {});
   ASSERT_TRUE(plan.has_value());
   EXPECT_TRUE(plan->bottommost);
   EXPECT_EQ(plan->work, PlanWork::kMerge);
 
-  // At the bottom a snapshot decides.
+  // In the bottom level, the file is rewritten only if no snapshot needs its entries.
   const Version bottom = MakeVersion({{6, {dead}}});
   EXPECT_FALSE(picker.Pick(bottom, {}).has_value()) << "not known";
   EXPECT_FALSE(picker.Pick(bottom, {}, 499).has_value()) << "a snapshot sees some";
@@ -275,7 +275,7 @@ TEST(CompactionPickerTest, Level0GoesOnceItDeletesAsMuchAsItLeaves) {
     const FileSpec run = {2, "a", "z", 10, puts + deletes, deletes};
     return picker.Pick(MakeVersion({{0, {run}}, {6, {{1, "a", "z", 30, below}}}}), {});
   };
-  // 12,000 entries are read, 6,000 are left.
+  // The compaction reads 12,000 entries and keeps 6,000, which is exactly the threshold.
   const auto plan = picked(0, 3000, 9000);
   ASSERT_TRUE(plan.has_value());
   EXPECT_EQ(plan->input_level, 0);

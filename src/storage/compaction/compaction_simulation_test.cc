@@ -1,5 +1,6 @@
-// Plans of the picker, carried out several at a time on a tree of numbers: it stays sound, comes to
-// rest, and writes no more than its levels ask for.
+// Runs the picker's plans, several at a time, on a simulated tree without real files. The tree must
+// stay consistent, compaction must eventually finish, and write amplification must stay within the
+// expected bound.
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -18,7 +19,7 @@
 namespace beachdb::compaction_simulation_test {
 namespace {
 
-// A table as the keys it holds, each with the seqno of its one version.
+// A simulated table, which maps each key to the seqno of its only version.
 using Contents = std::map<std::string, Seqno>;
 
 class SimulatedTree {
@@ -39,7 +40,7 @@ class SimulatedTree {
     level0.insert(level0.begin(), Store(contents));
   }
 
-  // False: nothing is due that is not running.
+  // Starts the next compaction that is due. Returns false if there is none that can run now.
   bool Start() { return StartPlan(picker_.Pick(version_, busy_, seqno_)); }
   bool StartManual(int level) {
     RangeStep step = picker_.PickRange(version_, {.level = level}, busy_, seqno_);
@@ -90,7 +91,7 @@ class SimulatedTree {
     ASSERT_TRUE(sound.ok()) << sound.ToString();
   }
 
-  // The newest version of each key is the first that a reader meets on the way down.
+  // Checks that for each key, a lookup from the top of the tree finds the newest version first.
   void CheckReads() const {
     for (const auto& [key, seqno] : model_) ASSERT_EQ(Read(key), seqno) << key;
   }
@@ -144,7 +145,8 @@ class SimulatedTree {
     return 0;
   }
 
-  // What every plan promises, looked at without the picker's own helpers.
+  // Checks the guarantees that every plan must meet, without using the picker's own helper
+  // functions.
   void CheckPlan(const CompactionPlan& plan) const {
     ASSERT_FALSE(plan.inputs.empty());
     ASSERT_LT(plan.input_level, plan.output_level);
@@ -160,7 +162,7 @@ class SimulatedTree {
       }
     }
     for (int level = 0; level < kLevels; ++level) {
-      bool older = false;  // than some input of level 0
+      bool older = false;  // whether `file` is older than one of the level 0 inputs
       for (const FileRef& file : version_.levels[static_cast<std::size_t>(level)]) {
         if (taken.count(file->number) != 0) {
           older = true;
@@ -188,7 +190,7 @@ class SimulatedTree {
   const CompactionLimits limits_;
   CompactionPicker picker_;
   Version version_;
-  std::map<std::uint64_t, Contents> contents_;  // by table number
+  std::map<std::uint64_t, Contents> contents_;  // indexed by table number
   Contents model_;
   std::vector<CompactionPlan> running_;
   std::set<std::uint64_t> busy_;
@@ -261,9 +263,9 @@ TEST(CompactionSimulationTest, SequentialLoadsAreWrittenOnce) {
 }
 
 TEST(CompactionSimulationTest, RandomOverwritesStayWithinTheWriteAmplificationOfTheirLevels) {
-  // The bottom is 80 base sizes large, so there are two levels above it: a flush and three merges,
-  // of which the two lower ones meet at most ten bytes for each that comes down, half of it
-  // usually.
+  // The bottom level holds 80 times base_size, so there are two levels above it. Each byte is
+  // written by one flush and three compactions. The two deeper compactions rewrite at most ten
+  // bytes for each byte that moves down, and usually about half of that.
   SimulatedTree tree(1, test::SmallLimits());
   for (int i = 0; i < 1500; ++i) {
     tree.Flush(10, 3200, false);

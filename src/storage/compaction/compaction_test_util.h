@@ -1,4 +1,4 @@
-// What the tests of this layer share: seeds, and tables on a disk in memory.
+// Helpers for this layer's tests: random seeds, and tables on an in-memory disk.
 #pragma once
 
 #include <atomic>
@@ -24,7 +24,7 @@
 
 namespace beachdb::test {
 
-// Runs `body` with a Random for each of `count` seeds, or for the one in BEACHDB_SEED.
+// Runs `body` once for each of `count` seeds, or only for the seed in BEACHDB_SEED if that is set.
 template <typename Body>
 void ForEachSeed(int count, Body body) {
   const char* replay = std::getenv("BEACHDB_SEED");
@@ -48,7 +48,7 @@ std::vector<Entry> ReadAll(Iterator& it) {
   return entries;
 }
 
-// Levels that are full after a few small tables.
+// Returns limits with which a few small tables fill a level.
 inline CompactionLimits SmallLimits() {
   return {.table_size = 10,
           .base_size = 40,
@@ -58,7 +58,7 @@ inline CompactionLimits SmallLimits() {
           .move_to_bottom = true};
 }
 
-// A directory in memory with tables in it.
+// An in-memory directory in which tests write and read tables.
 class TableRig {
  public:
   static constexpr const char* kDirectory = "db";
@@ -67,9 +67,10 @@ class TableRig {
   FaultFileSystem& faults() { return fs_; }
   MemoryFileSystem& disk() { return disk_; }
   std::atomic<bool>& stop() { return stop_; }
-  int opened() const { return opened_; }  // tables, by Opener
+  int opened() const { return opened_; }  // number of tables that Opener has opened
 
-  // Tables of the files that TableWriter cuts. REQUIRES: entries in order, at least one.
+  // Writes `entries` with a TableWriter and returns the resulting files. REQUIRES: `entries` is
+  // sorted.
   std::vector<FileRef> Write(const std::vector<Entry>& entries, TableCuts cuts = {}) {
     TableWriter writer(output_, {}, {}, std::move(cuts));
     for (const Entry& entry : entries) {
@@ -106,7 +107,7 @@ class TableRig {
     return ReadAll(it);
   }
 
-  // The numbers of the table files that are there.
+  // Returns the numbers of the table files in the directory.
   std::set<std::uint64_t> OnDisk() {
     std::set<std::uint64_t> numbers;
     const auto names = disk_.List(kDirectory);
@@ -143,14 +144,14 @@ inline std::set<std::uint64_t> NumbersOf(const std::vector<FileRef>& files) {
   return numbers;
 }
 
-// "key-000042"
+// Returns a key such as "key-000042".
 inline std::string TestKey(std::uint64_t i) {
   const std::string digits = std::to_string(i);
   return "key-" + std::string(6 - digits.size(), '0') + digits;
 }
 
-// `count` versions of random keys, the i-th with seqno first_seqno + i; values of up to
-// `value_size_max` bytes.
+// Returns `count` sorted entries with random keys. Their seqnos start at `first_seqno`, and their
+// values have up to `value_size_max` bytes.
 inline std::vector<Entry> RandomEntries(Random& random, std::uint64_t count, std::uint64_t keys,
                                         Seqno first_seqno, std::uint64_t value_size_max) {
   std::vector<Entry> entries;

@@ -1,6 +1,8 @@
-// The tables of a list of files, as a run that LevelIterator walks: what compactions read.
+// Presents a list of table files as a TableRun, so that a LevelIterator can iterate over it.
+// Compactions read their inputs this way.
 //
-// Thread safety: none. Lifetime: owns its list; what the opener captures must outlive it.
+// Thread safety: not thread-safe.
+// Lifetime: the run owns its list of files. Anything that the opener captures must outlive the run.
 #pragma once
 
 #include <algorithm>
@@ -17,12 +19,12 @@
 
 namespace beachdb {
 
-// The open table of a live file.
+// Returns the open table for a live file.
 using TableOpener = std::function<Result<std::shared_ptr<Table>>(const FileRef&)>;
 
 class FileRun {
  public:
-  // REQUIRES: in key order and disjoint in user keys.
+  // REQUIRES: `files` are in key order, and their user key ranges do not overlap.
   FileRun(std::vector<FileRef> files, TableOpener open)
       : files_(std::move(files)), open_(std::move(open)) {}
 

@@ -1,9 +1,10 @@
-// Turns a memtable into one table of level 0.
+// Flushes a memtable to one table in level 0.
 //
-// The entries come from any EntryStream, because this layer does not know memtables. Versions
-// that no snapshot can see are left out (compaction_iterator.h says when the list must have been
-// taken); tombstones stay. One memtable makes one file, however large: a run of level 0 is one
-// file. All of it was in memory, so with a cache in `output` all of its blocks are warm.
+// The entries come from an EntryStream, because this layer does not depend on memtables. The flush
+// drops versions that no snapshot can see, and keeps tombstones. compaction_iterator.h says when
+// the caller must take the list of snapshots. A memtable of any size becomes a single file, because
+// each run of level 0 is one file. All of its data was in memory, so if `output` has a cache, all
+// blocks count as warm (sstable/warm_blocks.h).
 #pragma once
 
 #include <atomic>
@@ -17,9 +18,10 @@
 
 namespace beachdb {
 
-// `ranges`: the range tombstones beside the entries. `snapshots`: the live ones, ascending.
-// `log_numbers`: where all of it comes from, for the table's properties. Nothing in: no outputs. On
-// an error nothing is left behind.
+// Writes `entries` and the range tombstones in `ranges` to a table, and returns its metadata.
+// `snapshots` lists the live snapshots in ascending order. `log_numbers` names the WAL files that
+// the data came from, for the table's properties. Empty input produces no table. After an error, no
+// file is left behind.
 template <EntryStream Entries>
 Result<JobResult> RunFlush(OutputContext& output, const TableOptions& options, Entries& entries,
                            const std::vector<RangeTombstone>& ranges, std::vector<Seqno> snapshots,

@@ -1,6 +1,7 @@
-// How far a job is, for whoever paces writers by it.
+// Tracks the progress of a flush or a compaction, so that writers can be throttled to match it.
 //
-// Thread safety: Begin and End by whoever schedules the job, Take by the job, part by anybody.
+// Thread safety: the thread that schedules the job calls Begin and End, and the job calls Take. Any
+// thread may call part.
 #pragma once
 
 #include <algorithm>
@@ -17,15 +18,15 @@ class JobProgress {
   }
   void End() { Begin(0); }
 
-  // So many entries have been taken in. Told in steps of a thousand: whoever asks reads the same
-  // cache line.
+  // Reports that the job has read `entries` entries in total. The value is stored only every 1024
+  // entries, because other threads read the same cache line.
   void Take(std::uint64_t entries) {
     if (entries - taken_.load(std::memory_order_relaxed) < 1024) return;
     taken_.store(entries, std::memory_order_relaxed);
   }
 
   bool running() const { return entries_.load(std::memory_order_relaxed) > 0; }
-  // Of the entries, 0 to 1; 0 when no job runs.
+  // Returns the fraction of the entries read so far, from 0 to 1. Returns 0 if no job is running.
   double part() const {
     const auto entries = static_cast<double>(entries_.load(std::memory_order_relaxed));
     const auto taken = static_cast<double>(taken_.load(std::memory_order_relaxed));

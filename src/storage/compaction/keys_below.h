@@ -1,13 +1,15 @@
-// Whether anything of a key lies in the levels below a compaction: a tombstone may go only if not.
+// Tells whether the levels below a compaction's output may hold a version of a key. A tombstone can
+// be dropped only if they cannot. The technique is that of LevelDB's IsBaseLevelForKey.
 //
-// Asked for ascending keys it walks along the files of each level, so a question costs a comparison
-// or two per level.
+// Keys are queried in ascending order, so the class keeps a cursor into each level's files. A query
+// then costs one or two comparisons per level.
 //
-// Valid for as long as the compaction runs, although the version grows old meanwhile: what another
-// compaction brings into deeper levels comes from levels that count here too, or from files of the
-// output level that this compaction does not overlap.
+// The answers stay valid for the whole compaction, even though the version becomes outdated. Any
+// data that another compaction moves into deeper levels comes either from levels that this class
+// already covers, or from files of the output level that this compaction does not overlap.
 //
-// Thread safety: none. Lifetime: keeps the files' metadata. Technique: LevelDB's IsBaseLevelForKey.
+// Thread safety: not thread-safe.
+// Lifetime: holds its own references to the files' metadata.
 #pragma once
 
 #include <string_view>
@@ -20,11 +22,12 @@ namespace beachdb {
 
 class KeysBelow {
  public:
-  // Of the levels deeper than `level`. Of level 0 also the runs that are older than `oldest`, the
-  // smallest seqno that goes there.
+  // Covers the levels deeper than `level`. If `level` is 0, it also covers the runs of level 0 that
+  // are older than `oldest`, the smallest seqno of the compaction's inputs.
   KeysBelow(const Version& version, int level, Seqno oldest = 0);
 
-  // False: no version of `key` is there. REQUIRES: keys come in ascending order.
+  // Returns false if the covered levels hold no version of `key`.
+  // REQUIRES: successive calls pass keys in ascending order.
   bool MayHold(std::string_view key) {
     for (Level& level : levels_) {
       while (level.next < level.files.size() && level.files[level.next]->largest < key) {
@@ -35,13 +38,14 @@ class KeysBelow {
     return false;
   }
 
-  // False: no version of any key in [begin, end] is there. In any order.
+  // Returns false if the covered levels hold no version of any key in [begin, end]. Calls may come
+  // in any order.
   bool MayHold(std::string_view begin, std::string_view end) const;
 
  private:
   struct Level {
     std::vector<FileRef> files;
-    std::size_t next = 0;  // the first file that does not lie wholly before the last key
+    std::size_t next = 0;  // first file that does not end before the last queried key
   };
   std::vector<Level> levels_;
 };

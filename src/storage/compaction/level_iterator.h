@@ -1,12 +1,15 @@
-// Walks a run of tables as one: a level, or a single run of level 0. An EntryIterator
-// (kv/iterator.h), concrete.
+// Iterates over a sorted run of tables as if they were one table. The run is a whole level, or a
+// single table of level 0. The class satisfies the EntryIterator concept (kv/iterator.h) without
+// virtual calls.
 //
-// A table is opened when the walk enters it and let go when it leaves; tables outside the walk are
-// never touched, so a caller pushes its bounds down by leaving tables out of the run.
+// A table is opened when the iterator enters it, and released when the iterator leaves it. Other
+// tables are never touched. To apply key bounds, a caller leaves the tables outside them out of the
+// run.
 //
-// Thread safety: none; movable, not copyable. Lifetime: keeps its current table open; what the run
-// refers to must outlive it.
-// Errors: those of opening and of the tables; they make it invalid until the next seek.
+// Thread safety: not thread-safe. The iterator can be moved but not copied.
+// Lifetime: the iterator keeps its current table open. Anything that the run refers to must outlive
+// the iterator.
+// Errors: a failure to open or read a table makes the iterator invalid until the next seek.
 #pragma once
 
 #include <concepts>
@@ -22,12 +25,13 @@
 
 namespace beachdb {
 
-// Tables in key order and disjoint in user keys (manifest/version.h, invariant 2).
+// A sequence of tables in key order whose user key ranges do not overlap (invariant 2 in
+// manifest/version.h).
 template <typename R>
 concept TableRun = std::movable<R> && requires(R run, std::size_t i, std::string_view key) {
   { run.size() } -> std::same_as<std::size_t>;
   { run.smallest(i) } -> std::convertible_to<std::string_view>;
-  // The first table whose largest key is at or behind `key`; size(): there is none.
+  // Returns the first table whose largest key is at or after `key`, or size() if there is none.
   { run.FirstReaching(key) } -> std::same_as<std::size_t>;
   { run.Open(i) } -> std::same_as<Result<std::shared_ptr<Table>>>;
 };
@@ -38,14 +42,14 @@ class LevelIterator {
   LevelIterator(Run run, ScanKind kind) : run_(std::move(run)), kind_(kind) {}
 
   bool Valid() const { return table_iterator_.has_value() && table_iterator_->Valid(); }
-  // REQUIRES: Valid(), here and below.
+  // REQUIRES: Valid() is true for the five functions below.
   std::string_view user_key() const { return table_iterator_->user_key(); }
   std::uint64_t trailer() const { return table_iterator_->trailer(); }
   std::string_view value() const { return table_iterator_->value(); }
   bool PrevKeepsValue() const { return table_iterator_->PrevKeepsValue(); }
-  bool from_cache() const { return table_iterator_->from_cache(); }  // table_iterator.h
+  bool from_cache() const { return table_iterator_->from_cache(); }  // see TableIterator
   const Run& run() const { return run_; }
-  // Of the walk so far.
+  // Returns the cost of the scan so far.
   ScanCost cost() const {
     ScanCost cost = left_;
     if (table_iterator_.has_value()) cost += table_iterator_->cost();
@@ -62,7 +66,7 @@ class LevelIterator {
   void SeekToLast() {
     if (Enter(run_.size() - 1)) table_iterator_->SeekToLast();
   }
-  // What may come before a seek, step by step (sstable/table_iterator.h).
+  // The next five functions are optional steps that prepare a seek (see sstable/table_iterator.h).
   void Locate(std::string_view key, std::uint64_t trailer) {
     if (Enter(run_.FirstReaching(key))) table_iterator_->Locate(key, trailer);
     located_ = true;
@@ -84,7 +88,7 @@ class LevelIterator {
     if (!std::exchange(located_, false)) Enter(run_.FirstReaching(key));
     if (!table_iterator_.has_value()) return;
     table_iterator_->Seek(key, trailer);
-    // The table may end within the versions of this very key.
+    // The target may sort after the table's last version of this key.
     if (!table_iterator_->Valid()) EnterNext();
   }
   void SeekForPrev(std::string_view key, std::uint64_t trailer) {
@@ -94,10 +98,12 @@ class LevelIterator {
     if (!table_iterator_->Valid()) EnterPrevious();
   }
 
-  // Whether everything in the table of the current entry is older than `seqno`.
+  // Returns whether every entry of the current table is older than `seqno`.
   bool TableIsOlderThan(Seqno seqno) const { return run_.largest_seqno(current_) < seqno; }
-  // To the first entry that is not before `end` (empty: there is none), or before it to a table
-  // that is not older than `seqno`, as the current one is. No table between is opened.
+  // Skips forward over entries that are older than `seqno`, without opening the tables in between.
+  // It stops at the first entry at or after `end`, or earlier at the start of a table that has
+  // entries as new as `seqno`. An empty `end` means no upper bound. REQUIRES:
+  // TableIsOlderThan(seqno).
   void SkipTo(std::string_view end, Seqno seqno) {
     std::size_t i = current_;
     const auto lies_before = [&] { return end.empty() || run_.largest(i) < end; };
@@ -107,7 +113,7 @@ class LevelIterator {
     table_iterator_->Seek(end, ~std::uint64_t{0});
     if (!table_iterator_->Valid()) EnterNext();
   }
-  // The same on the way back: to the last one before `begin`.
+  // Works like SkipTo in reverse, and stops at the last entry before `begin`.
   void SkipBackTo(std::string_view begin, Seqno seqno) {
     std::size_t i = current_;
     while (i < run_.size() && run_.largest_seqno(i) < seqno && run_.smallest(i) >= begin) --i;
@@ -128,18 +134,21 @@ class LevelIterator {
       EnterPrevious();
   }
 
-  // In the current table. Whoever moves it must stay there. REQUIRES: Valid().
+  // Returns the iterator of the current table. The caller must not move it past that table's ends.
+  // REQUIRES: Valid().
   TableIterator& table_iterator() { return *table_iterator_; }
 
  private:
   static constexpr std::size_t kNoTable = SIZE_MAX;
 
-  // The last table whose smallest key is at or before `key`; no table's index: there is none.
+  // Returns the last table whose smallest key is at or before `key`, or an out-of-range index if
+  // there is none.
   std::size_t LastBeginningBy(std::string_view key) const {
     const std::size_t i = run_.FirstReaching(key);
     return i < run_.size() && run_.smallest(i) <= key ? i : i - 1;
   }
-  // Makes table i the current one. False: it does not exist, or cannot be opened; invalid then.
+  // Makes table i the current table. If it does not exist or cannot be opened, this returns false
+  // and the iterator becomes invalid.
   bool Enter(std::size_t i) {
     status_ = OkStatus();
     if (i >= run_.size()) {
@@ -165,7 +174,7 @@ class LevelIterator {
     table_.reset();
     current_ = kNoTable;
   }
-  // If the current table has run out without an error: on to its neighbour.
+  // Moves to the next table, unless the current table ended with an error.
   void EnterNext() {
     if (!table_iterator_->status().ok()) return;
     if (Enter(current_ + 1)) table_iterator_->SeekToFirst();
@@ -178,10 +187,11 @@ class LevelIterator {
   Run run_;
   ScanKind kind_;
   std::size_t current_ = kNoTable;
-  ScanCost left_;         // of the tables that the walk has left, and how many it has entered
-  bool located_ = false;  // the table of the next seek has been entered
+  ScanCost left_;         // cost of the tables already left, and the count of tables entered
+  bool located_ = false;  // whether Locate has entered the table for the next seek
   std::shared_ptr<Table> table_;
-  std::optional<TableIterator> table_iterator_;  // over table_, so it goes first
+  // Declared after table_, so that it is destroyed first.
+  std::optional<TableIterator> table_iterator_;
   Status status_;
 };
 

@@ -7,18 +7,19 @@ namespace {
 
 using LevelBytes = std::array<std::uint64_t, kLevels>;
 
-// Base sizes that a level holds before one is put above it, and below which that one goes again:
-// far apart, so that a database whose size swings around a mark does not make and drain a level in
-// turns.
+// A level is added above a level that exceeds kAddLevelAbove times base_size, and is removed again
+// at kKeepLevelAbove times base_size. The gap keeps a database whose size hovers around one
+// threshold from repeatedly creating and draining a level.
 constexpr std::uint64_t kAddLevelAbove = 3;
 constexpr std::uint64_t kKeepLevelAbove = 2;
 
-constexpr std::uint64_t kDeadMin = 2048;  // entries
-// Where half of the entries have values that nobody sees, few large ones are worth it, too.
-constexpr std::uint64_t kDeadBytesMin = 32u << 10;  // of a file
+constexpr std::uint64_t kDeadMin = 2048;  // fewer dead entries are not worth a compaction
+// A file of at least this size is worth rewriting if more than half of its entries are dead values,
+// even if there are fewer than kDeadMin of them.
+constexpr std::uint64_t kDeadBytesMin = 32u << 10;
 
 void SetTargets(const LevelBytes& bytes, const CompactionLimits& limits, LevelShape& shape) {
-  int first = 1;  // the first level with data
+  int first = 1;  // first level after level 0 that holds data
   while (first < kBottomLevel && bytes[first] == 0) ++first;
   int level = kBottomLevel;
   std::uint64_t size = *std::max_element(bytes.begin() + 1, bytes.end());
@@ -28,13 +29,14 @@ void SetTargets(const LevelBytes& bytes, const CompactionLimits& limits, LevelSh
     size = std::max(size / static_cast<std::uint64_t>(limits.growth), limits.base_size);
     shape.target_bytes[--level] = size;
   }
-  // Level 0 must not pass below data that is older than it.
+  // Level 0 must never be compacted into a level below older data.
   shape.base_level = std::min(level, first);
 }
 
 void SetScores(const Version& version, const LevelBytes& bytes, const CompactionLimits& limits,
                LevelShape& shape) {
-  // A run that is mostly tombstones counts twice: it hides data, and scans pay for it.
+  // A run that is mostly tombstones counts twice, because scans must skip both the tombstones and
+  // the data that they hide.
   const auto heavy = std::count_if(version.levels[0].begin(), version.levels[0].end(),
                                    [](const FileRef& file) { return IsMostlyTombstones(*file); });
   const double runs = static_cast<double>(version.levels[0].size()) + static_cast<double>(heavy);
@@ -44,13 +46,13 @@ void SetScores(const Version& version, const LevelBytes& bytes, const Compaction
     if (bytes[level] == 0) continue;
     const double held = static_cast<double>(bytes[level]);
     const double target = static_cast<double>(shape.target_bytes[level]);
-    // A level that is not needed any more is due until it is empty.
+    // A level that is no longer needed has no target, and stays due until it is empty.
     shape.score[level] = target > 0 ? held / target : 1 + held / base_size;
   }
 }
 
-// What must be written until no level is due: what flows over from level to level, each time with
-// its share of the level below.
+// Estimates the bytes that compactions must write until no level is due. Each level's excess moves
+// to the next level, and rewrites a proportional share of that level.
 std::uint64_t Debt(const LevelBytes& bytes, const CompactionLimits& limits,
                    const LevelShape& shape) {
   double debt = 0;

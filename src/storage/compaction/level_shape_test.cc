@@ -92,9 +92,10 @@ TEST(LevelShapeTest, Level0IsDueByRunsOrByBytesAndTombstonesCountTwice) {
 
 TEST(LevelShapeTest, DebtIsWhatFlowsOverAndWhatItMeets) {
   EXPECT_EQ(ShapeOf(VersionOf({0, 0, 0, 0, 0, 300, 3000}), kLimits).debt_bytes, 0u);
-  // 300 too many; the level below is 5 times as large, so each byte moves five others.
+  // Level 5 is 300 bytes over its target. Level 6 is five times as large, so each byte that moves
+  // down rewrites five more.
   EXPECT_EQ(ShapeOf(VersionOf({0, 0, 0, 0, 0, 600, 3000}), kLimits).debt_bytes, 300u * 6);
-  // Level 0 rewrites the base level, which then flows over by 100.
+  // Compacting level 0 rewrites the base level, which is then 100 bytes over its target.
   EXPECT_EQ(ShapeOf(VersionOf({100, 0, 0, 0, 0, 300, 3000}), kLimits).debt_bytes,
             400u + 100 + 100 * 3000 / 400);
 }

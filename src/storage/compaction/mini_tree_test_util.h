@@ -1,5 +1,5 @@
-// A tree of real tables without an engine: flushes, compactions, snapshots, and what readers must
-// see of it.
+// A small LSM tree of real tables, without the engine. Tests use it to run flushes and compactions,
+// hold snapshots, and check what readers see.
 #pragma once
 
 #include <algorithm>
@@ -27,7 +27,8 @@ namespace beachdb::test {
 
 using Contents = std::map<std::string, std::string>;
 
-// What a reader at `snapshot` sees of entries in internal key order, below `ranges`.
+// Returns the keys and values that a reader at `snapshot` sees, given `entries` in internal key
+// order and the range tombstones in `ranges`.
 inline Contents VisibleAt(const std::vector<Entry>& entries, Seqno snapshot,
                           const RangeTombstones& ranges = {}) {
   Contents visible;
@@ -46,7 +47,7 @@ class MiniTree {
  public:
   explicit MiniTree(CompactionLimits limits) : limits_(limits), picker_(limits) {}
 
-  // A memtable of these entries and range tombstones becomes a run of level 0.
+  // Flushes the entries and range tombstones to a new run in level 0.
   void Flush(const std::vector<Entry>& entries, const std::vector<RangeTombstone>& ranges = {}) {
     VectorIterator source(entries);
     auto flushed = RunFlush(rig_.output(), {}, source, ranges, Snapshots(), ++job_id_, {});
@@ -95,7 +96,8 @@ class MiniTree {
       ranges += file.range_tombstones;
     }
     EXPECT_EQ(done->job.bytes_written, written);
-    // A table of ranges alone has an entry that was in no other.
+    // Skip this check if there are range tombstones. A table that has only ranges gets an extra
+    // entry that was not in the input.
     if (ranges == 0) {
       EXPECT_EQ(done->job.entries_in - done->job.entries_dropped, entries);
     }
@@ -131,7 +133,7 @@ class MiniTree {
     MergingIterator<FileRunIterator> merged(std::move(sources));
     return ReadAll(merged);
   }
-  // The range tombstones of all tables; good until the next call.
+  // Returns the range tombstones of all tables. The result is valid until the next call.
   const RangeTombstones& Ranges() {
     std::vector<RangeTombstone> all;
     std::vector<std::shared_ptr<Table>> held;
@@ -164,7 +166,7 @@ class MiniTree {
   const Version& version() const { return version_; }
 
   std::set<Seqno> snapshots;
-  Seqno seqno = 0;  // visible
+  Seqno seqno = 0;  // the visible seqno
 
  private:
   TableRig rig_;
@@ -172,7 +174,7 @@ class MiniTree {
   CompactionPicker picker_;
   Version version_;
   std::uint64_t job_id_ = 0;
-  std::vector<std::shared_ptr<Table>> held_;  // that ranges_ points into
+  std::vector<std::shared_ptr<Table>> held_;  // keeps the bytes of ranges_ alive
   RangeTombstones ranges_;
 };
 

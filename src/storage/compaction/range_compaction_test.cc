@@ -1,5 +1,5 @@
-// Flushes and compactions of trees with range tombstones in them: every edit is accepted, and no
-// reader sees a difference.
+// Tests flushes and compactions of trees that contain range tombstones. Every edit must be
+// accepted, and no reader may see a difference.
 #include <algorithm>
 #include <deque>
 #include <iterator>
@@ -29,7 +29,7 @@ Entry PutOf(std::string key, Seqno seqno, std::size_t value_size) {
 TEST(RangeCompactionTest, ATableThatLosesItsLastKeyStillEndsBeforeItsNeighbour) {
   const struct {
     const char* what;
-    std::string last;  // key of the first table
+    std::string last;  // last key of the first table
   } kCases[] = {
       {"a short key", "m"},
       {"one of the longest", std::string(kMaxKeySize, 'm')},
@@ -38,7 +38,7 @@ TEST(RangeCompactionTest, ATableThatLosesItsLastKeyStillEndsBeforeItsNeighbour) 
   for (const auto& c : kCases) {
     SCOPED_TRACE(c.what);
     MiniTree tree({.table_size = 4000, .base_size = 8000});
-    tree.snapshots = {1};  // keeps the deletion: its readers see what was there before
+    tree.snapshots = {1};  // an older snapshot keeps the range tombstone from being dropped
     ASSERT_NO_FATAL_FAILURE(
         tree.Flush({PutOf("a", 3, 1), PutOf(c.last, 4, 5000), PutOf("x", 5, 1)}, {{"a", "z", 2}}));
     ASSERT_NO_FATAL_FAILURE(tree.Compact(*tree.PickManual(0)));
@@ -61,7 +61,8 @@ TEST(RangeCompactionTest, ATableThatLosesItsLastKeyStillEndsBeforeItsNeighbour) 
   }
 }
 
-// Keys beside each other, as cuts make them: with a zero byte behind them, and without.
+// Returns a random range bound. Some have a trailing zero byte, like the bounds that splitting a
+// range at a table's end produces.
 std::string RandomBound(Random& random, std::uint64_t keys) {
   std::string key = TestKey(random.Uniform(keys));
   if (random.OneIn(4)) key.push_back('\0');
@@ -127,7 +128,8 @@ class RandomTree {
     }
   }
 
-  // By hand down to one level, without snapshots: then nothing is left but what readers see.
+  // Releases all snapshots and compacts manually into one level. Only the visible entries may
+  // remain.
   void CompareLeast() {
     tree_.snapshots.clear();
     for (int level = 0; level < kLevels; ++level) {
@@ -161,7 +163,7 @@ class RandomTree {
   const std::uint64_t ranges_in_;
   MiniTree tree_;
   std::vector<Entry> history_;
-  std::deque<std::string> bounds_;  // that deleted_ is made of
+  std::deque<std::string> bounds_;  // holds the keys that deleted_ points to
   std::vector<RangeTombstone> deleted_;
 };
 

@@ -1,13 +1,16 @@
-// The range tombstones that go into a flush or a compaction: what they hide, and which of them must
-// go on.
+// Holds the range tombstones of a flush or a compaction. It tells which entries they hide, and
+// which of the tombstones must be written to the output.
 //
-// Of those in one stripe (snapshot_stripes.h) only the newest over each key matters, and it hides
-// whatever is older in its own stripe; readers who see the one see the other.
+// Within one stripe (snapshot_stripes.h), only the newest range tombstone over each key matters. It
+// hides all older entries in its stripe, because any reader that can see such an entry can also see
+// the tombstone.
 //
-// A part of one is done when nothing is left for it to hide: it is in the oldest stripe, so all
-// that it covers is dropped here, and no deeper level reaches into it.
+// A fragment of a range tombstone is dropped when it has nothing left to hide. That is the case if
+// it is in the oldest stripe, so that this job drops everything that it covers, and no deeper level
+// overlaps it.
 //
-// Thread safety: none. Lifetime: the tombstones given must outlive it.
+// Thread safety: not thread-safe.
+// Lifetime: the tombstones passed to the constructor must outlive this object.
 #pragma once
 
 #include <cstddef>
@@ -27,21 +30,22 @@ class RangeStripes {
 
   bool empty() const { return covers_.empty(); }
 
-  // Whether the version `seqno` of `key`, which lies in this stripe, is hidden from everybody.
-  // Asked for ascending keys it takes a comparison or two.
+  // Returns whether version `seqno` of `key`, which is in `stripe`, is hidden from every reader. If
+  // keys are queried in ascending order, each call takes one or two comparisons.
   bool Hides(std::size_t stripe, std::string_view key, Seqno seqno) {
     return covers_[stripe].At(key) > seqno;
   }
-  // Whether everything in the file is.
+  // Returns whether every entry of `file` is hidden from every reader.
   bool Hides(const FileMetadata& file) const;
 
-  // Those that go on, in stored order. `below`: what lies deeper than the output; nullptr: not
-  // known, all go on. Views of what this owns.
+  // Returns the range tombstones to write to the output, in stored order. `below` describes the
+  // levels under the output. If it is nullptr, no fragment is dropped. The results are views that
+  // are valid as long as this object is.
   std::vector<RangeTombstone> Remaining(const KeysBelow* below) const;
 
  private:
   SnapshotStripes stripes_;
-  std::vector<RangeCover> covers_;  // of every stripe; none if there are no tombstones
+  std::vector<RangeCover> covers_;  // one per stripe; empty if there are no tombstones
 };
 
 }  // namespace beachdb

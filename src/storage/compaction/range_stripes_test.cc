@@ -92,8 +92,9 @@ TEST(CompactionIteratorRangesTest, CoveredEntriesGoAndExpiredPutsBecomeTombstone
   EXPECT_EQ(it.counts().entries_in, entries.size());
 }
 
-// However the output is cut: together the tables delete what the ranges delete, no key twice, and
-// their ranges in the manifest stay disjoint and claim all of it.
+// However the output is split, the tables together must delete exactly what the ranges delete, and
+// no two tables may cover the same key. The key ranges in the manifest must be disjoint and must
+// include every covered key.
 TEST(TableWriterRangesTest, TablesShareRangesOutWithoutGapOrOverlap) {
   ForEachSeed(40, [](Random& random) {
     TableRig rig;

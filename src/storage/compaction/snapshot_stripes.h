@@ -1,6 +1,7 @@
-// The live snapshots cut the seqnos into stripes: up to the oldest snapshot, from there to the
-// next, and so on; the last stripe is everything newer than every snapshot. Readers can tell
-// versions apart only across stripes.
+// Divides the seqnos into "stripes" at the live snapshots. The first stripe extends up to and
+// including the oldest snapshot, the second up to the next snapshot, and so on. The last stripe is
+// everything newer than all snapshots. A reader can distinguish two versions only if they are in
+// different stripes.
 #pragma once
 
 #include <algorithm>
@@ -14,11 +15,11 @@ namespace beachdb {
 
 class SnapshotStripes {
  public:
-  // `snapshots`: the live ones, ascending.
+  // `snapshots` lists the seqnos of the live snapshots in ascending order.
   explicit SnapshotStripes(std::vector<Seqno> snapshots) : snapshots_(std::move(snapshots)) {}
 
   std::size_t count() const { return snapshots_.size() + 1; }
-  // 0 for the oldest.
+  // Returns the stripe that contains `seqno`. The oldest stripe is 0.
   std::size_t Of(Seqno seqno) const {
     if (snapshots_.empty() || seqno <= snapshots_.front()) return 0;
     if (seqno > snapshots_.back()) return snapshots_.size();

@@ -42,7 +42,8 @@ TableWriter::~TableWriter() {
   if (kept_) return;
   builder_.reset();
   for (const std::uint64_t number : numbers_) {
-    // What cannot be removed now is an orphan, which the next opening removes.
+    // Ignore failures. A file that cannot be removed now is an orphan, and the next Open removes
+    // it.
     // FAILPOINT: sst_discard
     static_cast<void>(Step("sst_discard", [&] { return output_.fs.RemoveFile(PathOf(number)); }));
   }
@@ -55,8 +56,8 @@ Status TableWriter::Add(std::string_view user_key, std::uint64_t trailer, std::s
   }
   const bool passes_grandparent = PassesGrandparent(user_key);
   if (builder_.has_value()) {
-    // At a grandparent's end a table may be a quarter short of full: then the compaction out of it
-    // does not have to read that grandparent's neighbour for the sake of a few keys.
+    // At the end of a grandparent file, finish the table once it is three quarters full. Its later
+    // compaction then does not have to read the next grandparent for just a few keys.
     const bool full = !full_after_.empty() && user_key != full_after_;
     const bool fits_grandparents =
         passes_grandparent && (grandparent_bytes_ > kGrandparentTables * cuts_.table_size ||
@@ -77,8 +78,8 @@ Status TableWriter::Add(std::string_view user_key, std::uint64_t trailer, std::s
   return OkStatus();
 }
 
-// Whether the last key and this one lie on different sides of a grandparent's end. Then they are
-// different keys, so a table may be cut between them.
+// Returns whether a grandparent file ends between the previous key and `user_key`. If so, the two
+// keys differ, so the table may be split between them.
 bool TableWriter::PassesGrandparent(std::string_view user_key) {
   const std::vector<FileRef>& files = cuts_.grandparents;
   const std::size_t before = next_grandparent_;
@@ -103,7 +104,8 @@ Status TableWriter::OpenTable() {
   return OkStatus();
 }
 
-// What of the ranges lies between ranges_from_ and `bound` (empty: no bound), in stored order.
+// Returns the parts of the range tombstones between ranges_from_ and `bound`, in stored order. An
+// empty `bound` means no upper bound.
 std::vector<RangeTombstone> TableWriter::RangesUpTo(std::string_view bound) const {
   std::vector<RangeTombstone> parts;
   for (RangeTombstone part : ranges_) {
@@ -112,7 +114,7 @@ std::vector<RangeTombstone> TableWriter::RangesUpTo(std::string_view bound) cons
     if (!bound.empty()) part.end = std::min(part.end, bound);
     if (part.begin < part.end) parts.push_back(part);
   }
-  std::sort(parts.begin(), parts.end(), StoredBefore);  // several may begin where the table does
+  std::sort(parts.begin(), parts.end(), StoredBefore);  // clipping can make begins equal
   return parts;
 }
 
