@@ -1,8 +1,9 @@
-// The fields of a manifest record, shared by edits and snapshots. Their contents are specified in
-// docs/reference/formats/manifest.md; the syntax around them is in field_reader.h.
+// Defines the field tags of manifest records, which edits and snapshot records share. The contents
+// of each field are specified in docs/reference/formats/manifest.md, and field_reader.h describes
+// how fields are framed.
 //
-// A build that does not know an even tag must refuse the file; the next free one is 22. Odd tags
-// are notes, which it may skip; the next free one is 25.
+// A build must reject a file that has an even tag which it does not know. The next free even tag is
+// 22. Odd tags mark optional fields, which a build may skip. The next free odd tag is 25.
 #pragma once
 
 #include <cstdint>
@@ -14,11 +15,11 @@
 namespace beachdb {
 
 namespace edit_tag {
-// In the snapshot record only.
+// These tags appear only in the snapshot record.
 inline constexpr std::uint32_t kComparator = 2;
 inline constexpr std::uint32_t kLevelCount = 4;
 inline constexpr std::uint32_t kRecordCount = 6;
-// In snapshots and edits.
+// These tags appear in both snapshot records and edits.
 inline constexpr std::uint32_t kLogNumber = 8;
 inline constexpr std::uint32_t kNextFileNumber = 10;
 inline constexpr std::uint32_t kLastSeqno = 12;
@@ -29,7 +30,7 @@ inline constexpr std::uint32_t kAddedWithMore = 20;
 inline constexpr std::uint32_t kDeadNote = 23;
 }  // namespace edit_tag
 
-// Adds the field that `in` stands on to the edit.
+// Decodes the current field of `in` and adds it to `edit`.
 Status TakeEditField(FieldReader& in, VersionEdit& edit);
 
 }  // namespace beachdb

@@ -1,13 +1,13 @@
-// A manifest payload is a row of fields, read here and written by PutField.
+// Writes and reads the fields of a manifest record's payload. A payload is a sequence of fields
+// with this layout, as specified in docs/reference/formats/manifest.md:
 //
-//   size  field
-//      v  tag       varint32; what the field is
-//      v  length    varint32; bytes of the contents
-//      n  contents
+//   varint32  tag       identifies the field
+//   varint32  length    size of the contents in bytes
+//   length    contents
 //
-// Tags never descend, so that equal changes are equal bytes. A reader that meets a tag it does not
-// know refuses when the tag is even (ignoring it would give a wrong state) and skips the field when
-// it is odd. Specified in docs/reference/formats/manifest.md.
+// Tags never decrease within a payload, so equal changes have equal encodings. A reader that finds
+// an unknown even tag must reject the payload, because ignoring the field would produce a wrong
+// state. It skips a field with an unknown odd tag.
 #pragma once
 
 #include <cstdint>
@@ -21,8 +21,12 @@ namespace beachdb {
 void PutField(std::string& out, std::uint32_t tag, std::string_view contents);
 void PutVarintField(std::string& out, std::uint32_t tag, std::uint64_t value);
 
-// Takes the fields of one payload in turn. Thread safety: none. The payload must outlive it.
-// Errors: kCorruption with the offset in the payload, kNotSupported for an unknown even tag.
+// Reads the fields of one payload in order.
+//
+// Thread safety: not thread-safe.
+// Lifetime: the payload must outlive the reader.
+// Errors: returns kCorruption with the offset in the payload, or kNotSupported for an unknown even
+// tag.
 class FieldReader {
  public:
   explicit FieldReader(std::string_view payload) : payload_(payload), rest_(payload) {}
@@ -32,21 +36,23 @@ class FieldReader {
   Status Next();
 
   std::uint32_t tag() const { return tag_; }
-  // What is left of the field's contents; the Take functions eat it from the front.
+  // Returns the unread part of the current field. The Take functions consume it from the front.
   std::string_view contents() const { return contents_; }
 
   Status TakeVarint(std::string_view what, std::uint64_t& value);
   Status TakeByte(std::string_view what, unsigned char& value);
   Status TakeFixed32(std::string_view what, std::uint32_t& value);
   Status TakeLengthPrefixed(std::string_view what, std::string& value);
-  // The field has nothing but what was taken.
+  // Returns kCorruption unless the whole field has been consumed.
   Status Finish() const;
-  // The field is one varint, met once: `seen` says whether it was met before.
+  // Reads a field that consists of one varint and may appear only once. `seen` says whether it has
+  // appeared before, which is an error.
   Status OnlyVarint(std::string_view what, bool seen, std::uint64_t& value);
 
-  // For a field whose tag the caller does not know: ok to go on, or kNotSupported.
+  // Handles a tag that the caller does not know. Returns OK if the field may be skipped, and
+  // otherwise kNotSupported.
   Status Unknown() const;
-  // An error that names the field that is being read and where in the payload it begins.
+  // Returns a kCorruption error that names the current field and its offset in the payload.
   Error Damage(std::string_view what) const;
 
  private:
@@ -54,7 +60,7 @@ class FieldReader {
   std::string_view rest_;
   std::string_view contents_;
   std::uint32_t tag_ = 0;
-  std::uint64_t offset_ = 0;  // of the current field in the payload
+  std::uint64_t offset_ = 0;  // offset of the current field in the payload
 };
 
 }  // namespace beachdb

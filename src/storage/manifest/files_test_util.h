@@ -1,4 +1,4 @@
-// What the manifest's tests share: tables that are there in name only.
+// Helpers for the manifest's tests. They create metadata for tables that do not exist on disk.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@
 
 namespace beachdb {
 
-// BEACHDB_SEED replays a failed run.
+// Returns the seed for a randomised test. Set BEACHDB_SEED to replay a failed run.
 inline std::uint64_t TestSeed() {
   const char* seed = std::getenv("BEACHDB_SEED");
   return seed != nullptr ? std::strtoull(seed, nullptr, 10) : 20240607;
@@ -39,7 +39,8 @@ inline std::string RandomKey(Random& random) {
   return key;
 }
 
-// Any edit within the limits; whether it fits a version is another matter.
+// Returns a random edit that is within the format's limits. It need not be applicable to any
+// version.
 inline VersionEdit RandomEdit(Random& random) {
   VersionEdit edit;
   const auto any = [&] { return random.Next() >> random.Uniform(64); };

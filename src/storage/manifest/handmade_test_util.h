@@ -1,4 +1,5 @@
-// A MANIFEST made record by record, as no writer would leave it unless the test wants so.
+// Builds a MANIFEST record by record, so that tests can create files that the real writer would
+// never produce.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +27,7 @@ inline std::string Header(const FileIdentity& identity) {
                            .created_micros = 1700000000000000});
 }
 
-// A MANIFEST by hand: each call of Add appends a record and notes where it begins.
+// The bytes of a hand-built MANIFEST. Each call to Add appends a record and remembers its offset.
 struct Handmade {
   explicit Handmade(const FileIdentity& identity = {kDatabase, kNumber})
       : writer(identity), bytes(Header(identity)) {}
@@ -66,7 +67,7 @@ inline FileMetadata Apples() {
           .largest_seqno = 300};
 }
 
-// A snapshot of one record and three edits.
+// Returns a MANIFEST with a one-record snapshot followed by three edits.
 inline Handmade Sample() {
   StateBuilder state;
   EXPECT_TRUE(state

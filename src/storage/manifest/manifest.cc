@@ -18,11 +18,12 @@ namespace beachdb {
 
 namespace {
 
-// Numbers come one by one, and each leaves a file, so a name that is further ahead is nobody's of
-// ours: a date, or a time.
+// File numbers are handed out one at a time, and each one leaves a file. A file whose number is
+// further ahead than this was not created by the database, and is probably named after a date or a
+// time.
 constexpr std::uint64_t kNumberLeapMax = std::uint64_t{1} << 32;
 
-// The MANIFEST files of a directory, for messages.
+// Returns a comma-separated list of the MANIFEST files among `names`, for error messages.
 std::string ManifestsAmong(const std::vector<std::string>& names) {
   std::string out;
   for (const std::string& name : names) {
@@ -33,7 +34,7 @@ std::string ManifestsAmong(const std::vector<std::string>& names) {
   return out.empty() ? "none" : out;
 }
 
-// The number of the MANIFEST that CURRENT names. `names`: what the directory holds.
+// Returns the number of the MANIFEST that CURRENT names. `names` lists the files in the directory.
 Result<std::uint64_t> FindLive(FileSystem& fs, const std::string& directory,
                                const std::vector<std::string>& names) {
   const std::string path = JoinPath(directory, kCurrentName);
@@ -132,9 +133,9 @@ Status Manifest::GoOn(const Logger& logger) {
 Status Manifest::MakeAppendable() {
   const Status rotated = Rotate();
   if (rotated.ok() || !broken_.ok()) return rotated;
-  // A full disk is no reason to stop while the old file can still be appended to.
+  // The disk is too full for a new MANIFEST, but we can keep appending to the old one.
   if (file_ != nullptr) return OkStatus();
-  // There is no old one, or it is not room that is missing.
+  // Give up if there is no old MANIFEST, or if the failure was not caused by a full disk.
   if (number_ == 0 || rotated.error().code() != Code::kNoSpace) return rotated;
   const Status confirmed = Confirm();
   if (confirmed.ok()) return confirmed;
@@ -143,9 +144,10 @@ Status Manifest::MakeAppendable() {
                    " cannot be made durable as it is: " + confirmed.error().message());
 }
 
-// The last edit may come from a process whose sync of it failed. Then the kernel calls its pages
-// clean: they can be read, and a sync has nothing to write and says ok. Written again they are
-// dirty, and the sync tells. Every edit before it was durable when the next one was begun.
+// The previous process may have failed to sync the last edit. The kernel then marks its pages
+// clean, so they are readable, but a new sync writes nothing and reports success. Writing the edit
+// again makes the pages dirty, so that the sync really covers them. Each earlier edit was durable
+// before the next one began.
 Status Manifest::Confirm() {
   ASSIGN_OR_RETURN(std::unique_ptr<File> file,
                    fs_.Open(JoinPath(directory_, ManifestName(number_)), OpenMode::kReadWrite));
@@ -157,7 +159,7 @@ Status Manifest::Confirm() {
   // FAILPOINT: manifest_rewrite
   const Status written = Step("manifest_rewrite", [&]() -> Status {
     RETURN_IF_ERROR(file->WriteAt(last_edit_offset_, bytes));
-    // Nothing is appended behind a torn edit.
+    // Remove a torn edit, so that new edits are not appended after it.
     return torn_.empty() ? OkStatus() : file->Truncate(end_);
   });
   RETURN_IF_ERROR(written);
@@ -171,7 +173,7 @@ Status Manifest::Confirm() {
 }
 
 void Manifest::SkipFileNumber(std::uint64_t used) {
-  if (used >= kMaxFileNumber) return;  // never handed out, so never in the way
+  if (used >= kMaxFileNumber) return;  // such numbers are never handed out
   std::uint64_t next = next_file_number_.load();
   while (next <= used && !next_file_number_.compare_exchange_weak(next, used + 1)) {
   }
@@ -192,7 +194,7 @@ std::uint64_t Manifest::NewFileNumber() {
       const auto kind = fs_.KindOf(JoinPath(directory_, name));
       return !kind.ok() || *kind == NameKind::kNothing;
     };
-    // A file of somebody else may have come while the database was open.
+    // Another program may have created a file with this number while the database was open.
     if (is_free(TableName(number)) && is_free(LogName(number)) && is_free(ManifestName(number))) {
       return number;
     }
@@ -203,8 +205,8 @@ Status Manifest::Apply(VersionEdit edit) {
   if (!broken_.ok()) return broken_;
   if (file_ == nullptr || end_ > rotate_at_) RETURN_IF_ERROR(MakeAppendable());
 
-  // Nothing is written that recovery would refuse: the bytes are decoded again and added up by the
-  // code that recovery runs.
+  // Never write an edit that recovery would reject. Decode the bytes again and apply them with the
+  // same code that recovery uses.
   edit.next_file_number = next_file_number_.load();
   SortAdded(edit);
   const std::string payload = EncodeVersionEdit(edit);
@@ -234,15 +236,15 @@ Status Manifest::AddFeature(std::uint32_t feature) {
   return broken_.ok() ? rotated : broken_;
 }
 
-// Each Apply is durable before the next begins, so at most the last record of a MANIFEST can be
-// torn.
+// Appends and syncs one edit. Each edit is durable before the next begins, so only the last record
+// of a MANIFEST can be torn.
 Status Manifest::Append(std::string_view payload) {
   std::string bytes;
   RecordWriter({database_, number_}).AppendTo(bytes, end_, RecordType::kManifestEdit, payload);
   // FAILPOINT: manifest_append
   Status status = Step("manifest_append", [&] { return file_->WriteAt(end_, bytes); });
   if (!status.ok() && status.error().code() == Code::kNoSpace) {
-    // Take back what was written of it, so that the caller knows: the edit is not on disk.
+    // Truncate the partial write, so that the caller can be sure that the edit is not on disk.
     // FAILPOINT: manifest_append_undo
     Status undone = Step("manifest_append_undo", [&] { return file_->Truncate(end_); });
     // FAILPOINT: manifest_append_undo_sync
@@ -260,9 +262,9 @@ Status Manifest::Append(std::string_view payload) {
   return OkStatus();
 }
 
-// Moves to a new MANIFEST that begins with a snapshot of the state. After a crash CURRENT names the
-// old one or the new one, each complete, because every step is durable before the next begins; the
-// one that it does not name is an orphan.
+// The new MANIFEST begins with a snapshot of the state. Each step is durable before the next
+// begins, so after a crash CURRENT names a complete MANIFEST, either the old or the new one. The
+// other file is an orphan.
 Status Manifest::Rotate() {
   const std::uint64_t number = NewFileNumber();
   const std::string path = JoinPath(directory_, ManifestName(number));
@@ -274,7 +276,7 @@ Status Manifest::Rotate() {
   std::unique_ptr<File> file = std::move(*created);
   const std::string next_current = NextCurrentPath(number);
   if (const Status status = MakeReady(*file, bytes, number, next_current); !status.ok()) {
-    // CURRENT has not been touched. The new file only takes space.
+    // CURRENT is unchanged, so the new file is unused and can be removed.
     // FAILPOINT: manifest_discard
     static_cast<void>(Step("manifest_discard", [&] { return fs_.RemoveFile(path); }));
     if (status.error().code() == Code::kNoSpace) return status;
@@ -288,14 +290,14 @@ Status Manifest::Rotate() {
   if (status.ok()) {
     status = SyncStep("current_directory_sync", [&] { return fs_.SyncDirectory(directory_); });
   }
-  // Which one is alive is unknown now, so both must stay as they are.
+  // We no longer know which MANIFEST is live on disk, so both must stay unchanged.
   if (!status.ok()) return Break(status.error());
 
   const std::uint64_t old = std::exchange(number_, number);
   file_ = std::move(file);
   end_ = bytes.size();
   rotate_at_ = std::max(kManifestRotateBytes, kManifestRotateSnapshots * end_);
-  // If this fails, the old one is an orphan that the next opening removes.
+  // If the removal fails, the old MANIFEST is an orphan, and the next Open removes it.
   // FAILPOINT: manifest_remove
   if (old != 0) {
     static_cast<void>(Step("manifest_remove", [&] {
@@ -305,7 +307,8 @@ Status Manifest::Rotate() {
   return OkStatus();
 }
 
-// What a crash has left of ours is replaced; a file of somebody else keeps the name.
+// A temporary file that our own crash left behind is overwritten. If another program's file has the
+// usual name, this returns a different name.
 std::string Manifest::NextCurrentPath(std::uint64_t number) const {
   std::string path = JoinPath(directory_, kNextCurrentName);
   const auto kind = fs_.KindOf(path);
@@ -316,7 +319,8 @@ std::string Manifest::NextCurrentPath(std::uint64_t number) const {
   return ours ? path : JoinPath(directory_, OtherNextCurrentName(number));
 }
 
-// Makes the new MANIFEST and the line that will name it durable; nothing names them yet.
+// Makes the new MANIFEST, and the temporary file that will become CURRENT, durable. CURRENT itself
+// is not changed yet.
 Status Manifest::MakeReady(File& file, std::string_view bytes, std::uint64_t number,
                            const std::string& next_current) {
   // FAILPOINT: manifest_snapshot_write
@@ -349,7 +353,7 @@ Error Manifest::Break(const Error& cause) {
   broken_ = Error(Code::kShutDown, JoinPath(directory_, ManifestName(number_)) +
                                        ": no change is accepted after \"" + cause.message() +
                                        "\": reopen the database");
-  // Not the cause's own code: kNoSpace would promise that the edit is not on disk.
+  // Always report kIoError, because kNoSpace would tell the caller that the edit is not on disk.
   return {Code::kIoError, cause.message()};
 }
 

@@ -1,22 +1,24 @@
-// The record of which tables are live: the MANIFEST file, CURRENT that names it, and the version
-// that they add up to.
+// Maintains the durable record of which tables are live. It manages the MANIFEST file, the CURRENT
+// file that names it, and the in-memory version that results from the MANIFEST's edits.
 //
-// A change is one VersionEdit, appended and synced before it takes effect. When the file has grown
-// well beyond a snapshot of itself, a new MANIFEST is written (complete and synced) before CURRENT
-// is switched to it by write, sync, rename, directory sync.
+// Each change is one VersionEdit, which is appended and synced before it takes effect. When the
+// file has grown much larger than a snapshot of the state, it is rotated. A complete new MANIFEST
+// is written and synced first. CURRENT is then switched to it by writing and syncing a temporary
+// file, renaming that file, and syncing the directory.
 //
-// Thread safety: none; LsmTree serialises calls to Apply. `state()` may be read by the thread
-// that applies. Versions handed out are immutable and may be read by anyone.
-// Lifetime: file system and clock must outlive it.
-// Errors of Apply; nothing takes effect in memory under any of them:
-//   - kNoSpace: nothing of the edit is on disk, its new tables may be removed. The next Apply
-//     writes a fresh MANIFEST first and goes on with it.
-//   - kInvalidArgument, kCorruption: the edit breaks a limit or contradicts the state, a bug of the
-//     caller. Nothing was written; go on with a better one.
-//   - kIoError: a write or a sync failed, so whether the edit is on disk is unknown. Keep the
-//     tables that it adds and those that it removes. Every later Apply fails.
-//   - kShutDown: an earlier Apply failed so; the message says why. Reopen: recovery reads what is
-//     on disk.
+// Thread safety: not thread-safe. LsmTree serialises the calls to Apply, and only the thread that
+// calls Apply may read state(). Versions are immutable, so any thread may read one that it was
+// given.
+// Lifetime: the file system and the clock must outlive the Manifest.
+// Errors: if Apply fails, the state in memory is unchanged. The error code says what is on disk:
+//   - kNoSpace: no part of the edit is on disk, so the caller may remove its new tables. The next
+//     Apply first tries to write a new MANIFEST, and continues in that file.
+//   - kInvalidArgument or kCorruption: the edit exceeds a limit or contradicts the state, which is
+//     a bug in the caller. Nothing was written, and later edits are still accepted.
+//   - kIoError: a write or sync failed, so the edit may or may not be on disk. The caller must keep
+//     both the tables that it adds and those that it removes. Every later Apply fails.
+//   - kShutDown: an earlier Apply returned kIoError, and the message gives the cause. Reopen the
+//     database, so that recovery reads what is on disk.
 #pragma once
 
 #include <atomic>
@@ -36,84 +38,96 @@
 
 namespace beachdb {
 
-// A MANIFEST is replaced when it is longer than this many bytes and than this many times the
-// snapshot that it began with.
+// A MANIFEST is rotated once it is larger than both kManifestRotateBytes and
+// kManifestRotateSnapshots times the size of its initial snapshot.
 inline constexpr std::uint64_t kManifestRotateBytes = 1u << 20;
 inline constexpr std::uint64_t kManifestRotateSnapshots = 4;
 
 class Manifest {
  public:
-  // A fresh database: writes an empty MANIFEST-<number> and points CURRENT at it. kCorruption when
-  // there already is a CURRENT. What a crash in the middle of Create leaves behind does not hinder
-  // the next one. REQUIRES: no table and no log of a database is there.
+  // Creates the manifest of a new database. It writes an empty MANIFEST-<number> and points CURRENT
+  // at it. Returns kCorruption if CURRENT already exists. Files left by a crash during an earlier
+  // Create do not get in the way.
+  // REQUIRES: the directory contains no tables or logs of a database.
   static Result<std::unique_ptr<Manifest>> Create(FileSystem& fs, Clock& clock,
                                                   const std::string& directory,
                                                   const DatabaseId& database);
-  // The same, but holding `state` from the start, in a directory that holds its tables already: a
-  // checkpoint. With the MANIFEST's name those of the tables become durable, before CURRENT is
-  // made. Numbers up to `next_file_number` are taken.
+  // Works like Create, but the new MANIFEST holds `state`, whose tables are already in the
+  // directory. Checkpoints use this. The directory sync that makes the MANIFEST's name durable also
+  // covers the tables' names, and happens before CURRENT is created. File numbers up to and
+  // including `next_file_number` count as used.
   static Status CreateWith(FileSystem& fs, Clock& clock, const std::string& directory,
                            const DatabaseId& database, const ManifestState& state,
                            std::uint64_t next_file_number);
-  // A whole MANIFEST-<number> that holds `state`, as bytes: what a backup keeps.
+  // Returns the bytes of a complete MANIFEST file that holds `state`. Backups store these bytes.
   static std::string Encode(Clock& clock, const FileIdentity& identity, const ManifestState& state,
                             std::uint64_t next_file_number);
-  // An existing one: CURRENT, then every edit of the MANIFEST it names. kCorruption with file and
-  // offset for damage anywhere but a torn last record, which was never acknowledged and is ignored
-  // (and logged). A MANIFEST of another database is refused. Does not look for the tables, and
-  // changes nothing on disk.
+  // Loads an existing manifest by reading CURRENT and replaying the MANIFEST that it names. A torn
+  // last record was never acknowledged, so it is logged and ignored. Any other corruption returns
+  // kCorruption with the file and offset, and a MANIFEST of another database is rejected. This
+  // function does not check that the tables exist, and changes nothing on disk.
   static Result<std::unique_ptr<Manifest>> Recover(FileSystem& fs, Clock& clock,
                                                    const std::string& directory,
                                                    const DatabaseId& database,
                                                    const Logger& logger);
   ~Manifest();
 
-  // After Recover, once the rest of the directory fits the state: makes the state durable, whatever
-  // the former process has left in the page cache alone, and goes on from there: in a new MANIFEST,
-  // or, where the disk is too full for one, in this one. REQUIRED to be ok before anything is
-  // deleted because of the state, or acknowledged on top of it; an Apply does it too.
-  // kNoSpace: neither can be done now. Nothing has changed, and the call may be repeated.
+  // Makes the recovered state durable and prepares the manifest for new edits. Call it after
+  // Recover, once the rest of the directory has been checked against the state. It is needed
+  // because the previous process may have left edits only in the page cache. It writes a new
+  // MANIFEST, or syncs and reuses the current one if the disk is too full for that.
+  //
+  // GoOn must succeed before the caller deletes any file because of the recovered state, or
+  // acknowledges any write that builds on it. Apply does the same work if necessary. Returns
+  // kNoSpace if there is not enough space for either method. Nothing has changed then, and the call
+  // can be retried.
   Status GoOn(const Logger& logger);
-  // The durable index that holds even if GoOn has not been ok, and never will be.
+  // Returns a durable index that is safe to report even if GoOn has not succeeded and never will.
+  // Until GoOn succeeds, it excludes the last edit, which may not have been synced.
   std::uint64_t durable_index() const {
     return file_ != nullptr ? state_.durable_index : durable_index_before_;
   }
-  // What Recover ignored behind the last good record; empty: nothing.
+  // Describes the torn bytes that Recover ignored after the last valid record. Returns an empty
+  // string if there were none.
   const std::string& torn() const { return torn_; }
 
-  // Makes the edit durable, then current. Fills in next_file_number.
+  // Writes and syncs the edit, and then applies it to state(). It sets edit.next_file_number
+  // itself.
   Status Apply(VersionEdit edit);
 
-  // Moves to a new MANIFEST whose header has this incompatible feature, unless it is set already.
-  // kShutDown: the manifest accepts no more changes. After any other error nothing has changed.
+  // Rotates to a new MANIFEST whose header has this incompatible feature bit, unless the bit is
+  // already set. kShutDown means that the manifest accepts no more changes. After any other error,
+  // nothing has changed.
   Status AddFeature(std::uint32_t feature);
 
   const ManifestState& state() const { return state_; }
-  std::uint64_t file_number() const { return number_; }  // of the live MANIFEST
+  std::uint64_t file_number() const { return number_; }  // number of the live MANIFEST
 
-  // Numbers for new files, whose names are free; never the same twice, also across crashes:
-  // recovery skips every number that it finds in the directory. Safe from any thread.
+  // Returns a number for a new file. No file with that number exists, and no number is returned
+  // twice, even across crashes, because recovery skips every number that it finds in the directory.
+  // It is thread-safe.
   std::uint64_t NewFileNumber();
-  // Numbers up to `used` are taken.
+  // Marks all file numbers up to and including `used` as taken.
   void SkipFileNumber(std::uint64_t used);
 
  private:
   Manifest(FileSystem& fs, Clock& clock, std::string directory, const DatabaseId& database);
 
-  // Makes file_ one that can be appended to.
+  // Makes file_ ready for appends, by rotating or, on a full disk, by reusing the current MANIFEST.
   Status MakeAppendable();
-  // Goes on in a new MANIFEST. On an error the one before is alive and untouched, unless broken_ is
-  // set.
+  // Switches to a new MANIFEST. After an error, the old MANIFEST is still live and unchanged,
+  // unless broken_ is set.
   Status Rotate();
-  // Goes on in the one that was read.
+  // Makes the recovered MANIFEST durable and opens it for appends.
   Status Confirm();
   Status MakeReady(File& file, std::string_view bytes, std::uint64_t number,
                    const std::string& next_current);
-  // Where the line that will be CURRENT is written.
+  // Returns the path of the temporary file that will be renamed to CURRENT.
   std::string NextCurrentPath(std::uint64_t number) const;
   void SkipNumbersOf(const std::vector<std::string>& names);
   Status Append(std::string_view payload);
-  // After this nothing is accepted any more. Returns what the failing call says.
+  // Makes the manifest reject all further changes. Returns the error that the failing call should
+  // report.
   Error Break(const Error& cause);
 
   FileSystem& fs_;
@@ -124,16 +138,17 @@ class Manifest {
   ManifestState state_;
   std::atomic<std::uint64_t> next_file_number_{1};
 
-  std::uint64_t number_ = 0;     // of the live MANIFEST; 0 in Create before there is one
-  std::unique_ptr<File> file_;   // it, open for appending; nullptr: the state may not be durable
-  std::uint64_t end_ = 0;        // bytes in it
-  std::uint64_t rotate_at_ = 0;  // bytes; 0: as soon as there is room
+  std::uint64_t number_ = 0;  // number of the live MANIFEST; 0 before Create writes one
+  // The live MANIFEST, open for appends. While it is nullptr, the state may not be durable.
+  std::unique_ptr<File> file_;
+  std::uint64_t end_ = 0;        // size of the live MANIFEST
+  std::uint64_t rotate_at_ = 0;  // size at which to rotate; 0 means as soon as there is space
   std::string torn_;
-  // Of the MANIFEST that was read: LoadedManifest, for Confirm.
+  // These three fields are copied from the LoadedManifest that Recover read.
   std::string last_edit_;
   std::uint64_t last_edit_offset_ = 0;
   std::uint64_t durable_index_before_ = 0;
-  Status broken_;  // why nothing is accepted any more
+  Status broken_;  // once set, the reason why all changes are rejected
 };
 
 }  // namespace beachdb

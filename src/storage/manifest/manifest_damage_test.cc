@@ -1,4 +1,4 @@
-// What recovery makes of bytes that are not what was written.
+// Tests how recovery handles a corrupt, truncated or foreign MANIFEST.
 #include <fstream>
 #include <iterator>
 #include <string>
@@ -37,7 +37,7 @@ std::string Fingerprint(const ManifestState& state) {
   return EncodeSnapshot(state, kMaxFileNumber).front();
 }
 
-// The states of the sample after its snapshot and after each edit.
+// Returns fingerprints of the file's state after its snapshot and after each edit.
 std::vector<std::string> PrefixStates(const Handmade& file) {
   std::vector<std::string> states;
   for (std::size_t i = 0; i < file.offsets.size(); ++i) {
@@ -78,7 +78,7 @@ TEST(ManifestDamageTest, AFlippedBitIsFoundWhereverItIs) {
     const auto loaded = Load(bytes);
     if (at < file.offsets.back()) {
       ASSERT_FALSE(loaded.ok());
-    } else {  // the last record: no different from a torn edit
+    } else {  // corruption of the last record looks like a torn edit
       ASSERT_TRUE(loaded.ok()) << loaded.error().ToString();
       EXPECT_NE(loaded->torn, "");
       EXPECT_EQ(Fingerprint(loaded->state), states[states.size() - 2]);

@@ -23,7 +23,8 @@ namespace beachdb {
 
 namespace {
 
-// Fields of the file header (format/file_header.h), for headers whose checksum is wrong.
+// The offsets of the identity fields in a file header (format/file_header.h). They are used to read
+// the identity from a header whose checksum is wrong.
 constexpr std::size_t kDatabaseAt = 24;
 constexpr std::size_t kNumberAt = 40;
 
@@ -46,11 +47,13 @@ class Dumper {
   }
 
  private:
-  // nullopt: too short to have one, or nothing like one. A damaged header is read as it stands: if
-  // its identity is right, the records behind it are readable.
+  // Prints the header and returns its identity, or nullopt if the file is too short or the header
+  // has no usable file number. The identity is taken even from a corrupt header, because the
+  // records are still readable if it is correct.
   Result<std::optional<FileIdentity>> DumpHeader();
   Status DumpRecords(const FileIdentity& identity);
-  // What stands where no record could be read. True: a valid one follows, and the reader is there.
+  // Reports why the reader stopped. Returns true if a valid record follows, and leaves the reader
+  // positioned at that record.
   Result<bool> DumpStop(RecordReader& reader);
   void DumpRecord(const Record& record, const RecordHeader& header);
   void DumpSnapshot(const Record& record);
@@ -59,7 +62,7 @@ class Dumper {
   void AddUp(const VersionEdit& edit, std::uint64_t offset);
   void DumpVersion(StateBuilder builder) const;
 
-  // Whether what is being read is to be shown, too.
+  // Returns whether the current record should be printed as well as checked.
   bool shown() const { return !at_ || records_ <= *at_; }
   void Show(const DumpLine& line) const {
     if (shown()) out_.Tell(line);
@@ -74,11 +77,11 @@ class Dumper {
   DumpReport out_;
 
   StateBuilder builder_;
-  std::uint64_t records_ = 0;     // that are behind
-  std::uint64_t added_up_ = 0;    // records that the version consists of
-  std::uint64_t promised_ = 1;    // records of the snapshot
-  std::uint64_t last_index_ = 0;  // of the last record that was added up
-  bool intact_ = true;            // nothing was wrong before here, so edits still add up
+  std::uint64_t records_ = 0;     // records read so far
+  std::uint64_t added_up_ = 0;    // records applied to the version
+  std::uint64_t promised_ = 1;    // records that the snapshot says it has
+  std::uint64_t last_index_ = 0;  // index of the last record that was applied
+  bool intact_ = true;            // false after a problem; later edits are not applied
 };
 
 Result<std::optional<FileIdentity>> Dumper::DumpHeader() {
@@ -93,7 +96,7 @@ Result<std::optional<FileIdentity>> Dumper::DumpHeader() {
     FileIdentity identity;
     std::memcpy(identity.database.data(), raw.data() + kDatabaseAt, identity.database.size());
     identity.number = LoadFixed64(raw.data() + kNumberAt);
-    if (identity.number == 0) return std::optional<FileIdentity>();  // names no file
+    if (identity.number == 0) return std::optional<FileIdentity>();  // 0 is not a valid file number
     return std::optional(identity);
   }
   out_.Tell(DumpLine("header")
@@ -272,7 +275,7 @@ void Dumper::AddUp(const VersionEdit& edit, std::uint64_t offset) {
   if (!added.ok()) {
     Problem(offset, added.error().message());
     intact_ = false;
-    added_up_ = 0;  // a part of the edit may be in the version
+    added_up_ = 0;  // the version is unusable, because the edit may be partly applied
     return;
   }
   ++added_up_;

@@ -1,24 +1,27 @@
-// Shows a MANIFEST, damaged or not, without an engine and without CURRENT: the core of
-// manifest_dump.
+// Prints the contents of a MANIFEST, even a corrupt one, without opening its database or reading
+// CURRENT. This is the core of manifest_dump.
 //
-// The lines (format/dump_line.h), in the order of the file:
-//   file      path, bytes
-//   header    whose MANIFEST it is
-//   record    index from 0, offset, type (snapshot, edit), payload_bytes, checksum
-//     order   comparator, levels, records of the snapshot: of a snapshot
-//     set     the numbers that it sets: log_number, next_file_number, last_seqno, durable_index
+// The dump has these kinds of lines (format/dump_line.h), in file order:
+//
+//   file      the path and size
+//   header    the database and file number that the MANIFEST belongs to
+//   record    index (from 0), offset, type (snapshot or edit), payload_bytes, checksum
+//     order   the comparator, level count and record count of a snapshot record
+//     set     any of log_number, next_file_number, last_seqno and durable_index that it sets
 //     remove  level, table
 //     add     level, table, bytes, entries, ..., smallest, largest, table_checksum
-//   version   what the records up to `index` add up to: the numbers
-//     level   level, tables, bytes: of each that has any
-//     live    level, table, ...: as add
-//   problem   damage: where, offset, what was expected and what was found
-//   next      offset of the next valid record behind a problem, and how many bytes are lost
-//   end       bytes behind the last record
-//   total     records, problems
+//   version   the same four numbers after applying the records up to `index`
+//     level   level, tables, bytes; one line for each level that is not empty
+//     live    one live table, with the same values as "add"
+//   problem   the corrupt part, its offset, and the expected and actual values
+//   next      the offset of the next valid record after a problem, and the number of bytes lost
+//   end       the number of bytes after the last record
+//   total     the numbers of records and problems
 //
-// The same bytes give the same lines. Thread safety: none. Memory: one record, and the version that
-// the file adds up to, twice with `at`.
+// The output depends only on the bytes of the file.
+//
+// Thread safety: not thread-safe.
+// Memory: holds one record and the resulting version, or two versions if `at` is set.
 #pragma once
 
 #include <cstdint>
@@ -32,12 +35,14 @@
 namespace beachdb {
 
 struct ManifestDumpOptions {
-  // The version as it was after the record of this index. Later records are checked, not shown.
+  // Shows the version as it was after the record with this index. Later records are checked but not
+  // shown.
   std::optional<std::uint64_t> at;
 };
 
-// Returns how many lines tell of damage: a bad header, record or edit, and bytes behind the last
-// record. An error: the file cannot be read; kInvalidArgument: it has no record `at`.
+// Dumps the MANIFEST to `out` and returns the number of problems found. A bad header, record or
+// edit is a problem, and so are bytes after the last record. Returns an error if the file cannot be
+// read, or kInvalidArgument if it has no record `options.at`.
 Result<std::uint64_t> DumpManifest(FileSystem& fs, const std::string& path,
                                    const ManifestDumpOptions& options, const DumpSink& out);
 

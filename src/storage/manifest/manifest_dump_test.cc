@@ -19,11 +19,11 @@ using testing::HasSubstr;
 using testing::Not;
 using testing::StartsWith;
 
-constexpr std::size_t kShown = 64;  // bytes of a key
+constexpr std::size_t kShown = 64;  // bytes printed of each key
 
 class ManifestDumpTest : public testing::Test {
  protected:
-  // The lines of the file as text; problems_ is what the dump returned.
+  // Dumps `bytes` and returns the lines as text. It stores the number of problems in problems_.
   std::vector<std::string> LinesOf(const std::string& bytes,
                                    const ManifestDumpOptions& options = {},
                                    std::uint64_t number = kNumber) {
@@ -76,7 +76,7 @@ TEST_F(ManifestDumpTest, TheVersionIsShownAsItWasAfterAnyRecord) {
   EXPECT_THAT(second, Not(Contains(StartsWith("record   index 2"))));
   EXPECT_EQ(second.back(), "total    records 4  problems 0");
 
-  // The last one is what the file adds up to.
+  // Asking for the last record must give the same output as dumping the whole file.
   std::vector<std::string> all = LinesOf(bytes);
   EXPECT_EQ(LinesOf(bytes, {.at = 3}), all);
 }

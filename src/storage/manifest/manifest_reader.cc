@@ -14,7 +14,7 @@ namespace beachdb {
 
 namespace {
 
-// Returns the incompatible features of the header.
+// Verifies the file header and returns its incompatible feature bits.
 Result<std::uint32_t> CheckHeader(File& file, const FileIdentity& want) {
   std::array<char, kFileHeaderSize> bytes{};
   ASSIGN_OR_RETURN(const std::size_t size, file.ReadAt(0, bytes));
@@ -43,9 +43,12 @@ Status ApplyRecord(const Record& record, std::uint64_t index, StateBuilder& buil
   return builder.Apply(edit);
 }
 
-// What is wrong behind the last good record; empty: nothing. An edit is synced before the next is
-// begun, so one that was cut off by a crash has nothing valid behind it; and the snapshot was
-// synced as a whole before CURRENT named the file, so a crash cannot tear it.
+// Decides whether the bytes after the last valid record are a torn edit or corruption. Returns a
+// description of a torn edit, an empty string if there are no such bytes, or kCorruption.
+//
+// Each edit is synced before the next begins, so no valid record can follow an edit that a crash
+// tore. The snapshot was synced completely before CURRENT named the file, so a crash cannot tear
+// it.
 Result<std::string> JudgeTail(RecordReader& reader, std::uint64_t records,
                               std::uint64_t snapshot_records) {
   const RecordStop stop = reader.stop();

@@ -37,7 +37,8 @@ Status TakeSnapshotField(FieldReader& in, ManifestSnapshot& out) {
 
 std::vector<std::string> EncodeSnapshot(const ManifestState& state, std::uint64_t next_file_number,
                                         std::size_t record_bytes) {
-  // The tables, cut into edits. The first also carries the numbers.
+  // Split the tables into edits of about `record_bytes` each. The first edit also carries the
+  // counters.
   std::vector<std::string> parts;
   VersionEdit part;
   part.log_number = state.log_number;

@@ -1,8 +1,9 @@
-// The whole state as records: how every MANIFEST begins.
+// Encodes and decodes the snapshot of the whole state with which every MANIFEST begins. The format
+// is specified in docs/reference/formats/manifest.md.
 //
-// The first record (type kManifestSnapshot) says in which order keys stand, how many levels there
-// are and how many records the snapshot takes; then it goes on like an edit that adds everything.
-// Tables that do not fit into it follow in edits. Specified in docs/reference/formats/manifest.md.
+// The first record has the type kManifestSnapshot. It stores the key order, the number of levels,
+// and the number of records in the snapshot. The rest of it is encoded like an edit that adds all
+// tables. Tables that do not fit in the first record follow in edit records.
 #pragma once
 
 #include <cstddef>
@@ -18,24 +19,27 @@
 
 namespace beachdb {
 
-// The one order of keys: by unsigned byte.
+// The name of the only supported key order, which compares unsigned bytes.
 inline constexpr std::string_view kComparatorName = "bytewise";
-// A record of a snapshot is closed when it is this long. One more table adds 128 KiB at most.
+// A snapshot record is finished once it reaches this size. The last table can exceed the size by at
+// most 128 KiB.
 inline constexpr std::size_t kSnapshotRecordBytes = 1u << 20;
 
 struct ManifestSnapshot {
   std::string comparator{kComparatorName};
   std::uint64_t levels = kLevels;
-  std::uint64_t records = 1;  // of the snapshot, this one included
-  VersionEdit edit;           // its part of the tables
+  std::uint64_t records = 1;  // records in the snapshot, including this one
+  VersionEdit edit;           // the numbers and the tables in this record
 };
 
-// Payloads in order: the snapshot record, then edits. `record_bytes` is for tests.
+// Returns the payloads of the snapshot in order: the snapshot record, then any edits. Only tests
+// set `record_bytes`.
 std::vector<std::string> EncodeSnapshot(const ManifestState& state, std::uint64_t next_file_number,
                                         std::size_t record_bytes = kSnapshotRecordBytes);
-// kCorruption names field and offset.
+// Decodes a snapshot record. Returns kCorruption, with the field and offset, if it is malformed.
 Result<ManifestSnapshot> DecodeSnapshot(std::string_view bytes);
-// kNotSupported: keys in another order, or more levels than this build has.
+// Returns kNotSupported if the snapshot uses another key order, or more levels than this build
+// supports.
 Status CheckSnapshot(const ManifestSnapshot& snapshot);
 
 }  // namespace beachdb

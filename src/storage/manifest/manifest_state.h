@@ -1,4 +1,4 @@
-// What a MANIFEST adds up to: the live tables and the few numbers beside them.
+// The state that results from replaying a MANIFEST: the live tables and a few counters.
 #pragma once
 
 #include <cstdint>
@@ -16,17 +16,17 @@ struct ManifestState {
   std::uint64_t log_number = 0;
   Seqno last_seqno = 0;
   std::uint64_t durable_index = 0;
-  std::uint32_t features = 0;  // the incompatible features of the file header; never cleared
+  std::uint32_t features = 0;  // incompatible feature bits of the file header; never cleared
 };
 
-// Adds edits up. The same code serves an edit that is about to be written and one that is read
-// back, so that nothing is written that recovery would refuse.
+// Applies edits to a state. The same code checks an edit before it is written and when it is read
+// back, so that nothing is written that recovery would reject.
 //
-// Thread safety: none.
-// Errors: kCorruption when an edit contradicts the state before it: a number that shrinks, a table
-// that is added twice or removed without being there, a table that reaches beyond next file number
-// or last seqno, levels that break the invariants of version.h. After an error the builder is
-// useless: drop it.
+// Thread safety: not thread-safe.
+// Errors: returns kCorruption if an edit contradicts the state. Examples are a counter that
+// decreases, a table that is added twice or removed although it is not live, a table whose number
+// or seqnos exceed the counters, and levels that violate the invariants in version.h. After an
+// error, discard the builder.
 class StateBuilder {
  public:
   StateBuilder() = default;
@@ -37,14 +37,14 @@ class StateBuilder {
   const Version& version() const { return version_.version(); }
   std::uint64_t next_file_number() const { return next_file_number_; }
   std::uint64_t durable_index() const { return numbers_.durable_index; }
-  // Moves the state out.
+  // Returns the resulting state and consumes the builder.
   ManifestState Finish() &&;
 
  private:
   Status ApplyNumbers(const VersionEdit& edit);
 
   VersionBuilder version_;
-  ManifestState numbers_;  // its version is not used
+  ManifestState numbers_;  // holds the counters; its `version` is unused
   std::uint64_t next_file_number_ = 1;
 };
 

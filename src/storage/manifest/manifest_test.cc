@@ -22,7 +22,7 @@ namespace {
 constexpr char kDir[] = "db";
 const DatabaseId kDatabase{0xb3, 0xf0, 0xc2};
 
-// All that a state says, in a line to compare.
+// Returns a short string that summarises the whole state, for comparisons.
 std::string Fingerprint(const ManifestState& state) {
   return "seqno " + std::to_string(state.last_seqno) + ", checksum " +
          std::to_string(crc32c::Value(EncodeSnapshot(state, kMaxFileNumber).front()));
@@ -42,7 +42,7 @@ struct World {
     RETURN_IF_ERROR(manifest->GoOn(logger));
     return manifest;
   }
-  // The state that a recovery finds, without keeping the Manifest.
+  // Runs a recovery and returns the fingerprint of its state, or its error.
   std::string RecoveredState() {
     const auto manifest = Recover();
     return manifest.ok() ? Fingerprint((*manifest)->state()) : manifest.error().ToString();
@@ -51,7 +51,8 @@ struct World {
   bool Has(std::string_view name) const { return disk.Has(JoinPath(kDir, name)); }
 };
 
-// Moves the one table of level 1 to another key: whatever the key, the state stays small.
+// Returns an edit that replaces the only table of level 1 with a table for `key`. The state stays
+// small however many such edits are applied.
 VersionEdit Replace(Manifest& manifest, const std::string& key) {
   const ManifestState& state = manifest.state();
   VersionEdit edit{.last_seqno = state.last_seqno + 1, .durable_index = state.durable_index + 7};
@@ -61,7 +62,7 @@ VersionEdit Replace(Manifest& manifest, const std::string& key) {
   return edit;
 }
 
-// Nine of these fill a MANIFEST beyond the point where it is replaced.
+// Returns a key so long that nine edits with such keys cause the MANIFEST to be rotated.
 std::string LongKey(int i) { return std::to_string(i) + std::string(kMaxKeySize - 10, 'k'); }
 
 TEST(ManifestTest, WhatWasAppliedIsThereAfterRecovery) {
@@ -108,10 +109,10 @@ TEST(ManifestTest, NumbersAreNeverHandedOutTwice) {
   {
     const auto manifest = world.Create();
     fresh(**manifest);
-    fresh(**manifest);  // known to the next edit only
+    fresh(**manifest);  // this number is recorded only by the next edit
     ASSERT_TRUE((*manifest)->Apply({}).ok());
     fresh(**manifest);
-    // A file whose number no edit has recorded.
+    // Create a file whose number no edit has recorded.
     ASSERT_TRUE(world.fs.WriteFileSynced(JoinPath(kDir, LogName(highest)), "").ok());
   }
   for (int i = 0; i < 3; ++i) {
@@ -122,7 +123,7 @@ TEST(ManifestTest, NumbersAreNeverHandedOutTwice) {
     highest += 10;
     fresh(**manifest);
     (*manifest)->SkipFileNumber(3);
-    (*manifest)->SkipFileNumber(~std::uint64_t{0});  // a name that we cannot have given
+    (*manifest)->SkipFileNumber(~std::uint64_t{0});  // a number that is never handed out
     fresh(**manifest);
     ASSERT_TRUE((*manifest)->Apply({}).ok());
   }
@@ -160,9 +161,10 @@ TEST(ManifestTest, AFileThatHasGrownIsReplaced) {
   EXPECT_EQ(world.RecoveredState(), state);
 }
 
-// One life of a database: creation, edits that fill more than one MANIFEST, a reopening. Stops at
-// the first call that fails; `states` are those that were acknowledged, `next` the one that was on
-// its way then (the last acknowledged one if none was).
+// The result of Live, which creates a manifest, applies enough edits to rotate it, reopens it and
+// applies more. Live stops at the first call that fails. `states` holds the acknowledged states.
+// `next` is the state that the failed edit would have produced, or the last acknowledged state if
+// no edit was in progress.
 struct Life {
   bool created = false;
   std::vector<std::string> states;
@@ -189,7 +191,8 @@ Life Live(World& world) {
   return life;
 }
 
-// After any crash the last acknowledged state is there, or the one that was on its way.
+// Checks that recovery after a crash finds either the last acknowledged state or the state of the
+// edit that was in progress.
 void ExpectRecovers(World& world, const Life& life, const std::string& when) {
   SCOPED_TRACE(when);
   auto manifest = world.Recover();
@@ -270,8 +273,8 @@ TEST(ManifestCrashTest, ASecondCutDuringRecoveryChangesNothing) {
   }
 }
 
-// Whatever the step that finds the disk full: the edit that failed is not there, and once there is
-// space, edits are accepted again by themselves; unless a sync failed.
+// Whichever write finds the disk full, the failed edit must not be on disk. Once there is space
+// again, edits must be accepted without reopening. Failed syncs are tested separately.
 TEST(ManifestFaultTest, AFullDiskAtAnyWriteStopsNothingForGood) {
   const std::vector<FileOp> kSpaceTakers = {FileOp::kWrite, FileOp::kOpen};
   for (std::uint64_t skip = 0;; ++skip) {
@@ -321,7 +324,7 @@ TEST(ManifestFaultTest, AnEditThatFoundTheDiskFullIsNotThereAfterACrash) {
   }
 }
 
-// Then nobody could promise that the edit is not on disk.
+// If a partial write cannot be undone, the manifest cannot guarantee that the edit is not on disk.
 TEST(ManifestFaultTest, AnEditThatCannotBeTakenBackEndsTheWriting) {
   for (const FileOp op : {FileOp::kTruncate, FileOp::kSync}) {
     SCOPED_TRACE(FileOpName(op));
@@ -368,8 +371,8 @@ TEST(ManifestFaultTest, ADatabaseOnAFullDiskOpens) {
   EXPECT_EQ(world.RecoveredState(), Fingerprint((*manifest)->state()));
 }
 
-// Fails each change of a life in turn. Whatever it was, the database says so, accepts nothing more
-// if the disk is unknown, and a reopening finds the last acknowledged state or the one on its way.
+// Makes each file operation of Live fail in turn. After every such failure, reopening must find
+// either the last acknowledged state or the state of the edit that was in progress.
 TEST(ManifestFaultTest, AfterAnyFailureWhatWasAcknowledgedIsThere) {
   const std::uint64_t changes = ChangesInALife();
   for (const Code code : {Code::kIoError, Code::kNoSpace}) {
@@ -411,7 +414,7 @@ TEST(ManifestFaultTest, AFailedSwitchOfCurrentIsNeverForgotten) {
     SCOPED_TRACE(FileOpName(op));
     World world;
     const auto manifest = world.Create();
-    // The first directory sync of a rotation comes before the rename.
+    // Skip the rotation's first directory sync, which comes before the rename.
     world.fs.Inject({.ops = {op}, .skip = op == FileOp::kRename ? 0u : 1u, .times = 1});
     Status status;
     std::string acknowledged;

@@ -1,10 +1,13 @@
-// The live tables, level by level, at one moment. Immutable; a change makes a new one.
+// A Version lists the live tables of each level at one moment. It is immutable, and every change
+// creates a new one.
 //
-// Invariants (checked by CheckVersion in test builds and on every recovery):
-//   1. Level 0 holds flushed runs, newest first: their seqno ranges are disjoint and descending.
-//   2. Deeper levels are sorted by key and disjoint in user keys: of each key, one file has all
-//      versions that the level holds.
-//   3. For one user key, every version in a shallower level is newer than every one in a deeper.
+// A version has three invariants. CheckVersion checks the first two, on every recovery and in test
+// builds.
+//   1. Level 0 holds flushed runs, newest first. Their seqno ranges are disjoint and descending.
+//   2. In each deeper level, the files are sorted by key and their user key ranges are disjoint.
+//   All
+//      versions of a key in that level are therefore in one file.
+//   3. For any user key, every version in a shallower level is newer than those in deeper levels.
 #pragma once
 
 #include <array>
@@ -24,25 +27,28 @@ struct Version {
   std::array<std::vector<FileRef>, kLevels> levels;
 
   std::uint64_t LevelBytes(int level) const;
-  // Whether the file is in this level.
+  // Returns whether `file` is in `level`.
   bool Holds(int level, const FileMetadata& file) const;
-  // The deepest level that holds a file; 0 if there is none.
+  // Returns the deepest level that holds a file, or 0 if there is none.
   int DeepestLevel() const;
-  // Files of `level` whose key range meets [from, to]; nullptr: no bound on that side.
+  // Returns the files of `level` whose key range overlaps [from, to]. A nullptr bound means no
+  // limit on that side.
   std::vector<FileRef> Overlapping(int level, const std::string_view* from,
                                    const std::string_view* to) const;
 };
 
-// Bytes of all of them.
+// Returns the total size of `files` in bytes.
 std::uint64_t SizeOf(const std::vector<FileRef>& files);
 
 using VersionRef = std::shared_ptr<const Version>;
 
-// The order of two files of one level: newest first in level 0, by key below.
+// Returns whether `a` is listed before `b` in `level`. Level 0 is ordered newest first, and the
+// other levels by key.
 bool ComesBefore(int level, const FileMetadata& a, const FileMetadata& b);
-// Invariants 1 and 2 for two files that stand side by side in a level. kCorruption names both.
+// Checks invariants 1 and 2 for two adjacent files of a level. Returns kCorruption, naming both
+// files, if they are violated.
 Status CheckNeighbours(int level, const FileMetadata& first, const FileMetadata& second);
-// Invariants 1 and 2 for all of it.
+// Checks invariants 1 and 2 for the whole version.
 Status CheckVersion(const Version& version);
 
 }  // namespace beachdb

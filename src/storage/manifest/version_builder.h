@@ -1,12 +1,12 @@
-// Turns a version and a row of edits into the next version.
+// Applies a sequence of edits to a version to produce the next version.
 //
-// Every edit is checked against what is there: a table that is removed must be there, one that is
-// added must not, and its new neighbours must keep the invariants 1 and 2 of version.h. A new
-// neighbour is the only way to break them, so looking at two files per addition checks the whole
+// Each edit is checked. A removed table must be live, and an added table must not be. An added
+// table must also satisfy invariants 1 and 2 of version.h with respect to its two neighbours. Only
+// an addition can violate these invariants, so these checks are enough to validate the whole
 // version.
 //
-// Thread safety: none.
-// Errors: kCorruption naming the tables. After an error the builder is useless: drop it.
+// Thread safety: not thread-safe.
+// Errors: returns kCorruption and names the tables involved. After an error, discard the builder.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,8 @@ class VersionBuilder {
   VersionBuilder() = default;
   explicit VersionBuilder(const Version& base);
 
-  // Removals first, then additions: a table moves to another level within one edit.
+  // Applies the edit's removals and then its additions, so that one edit can move a table to
+  // another level.
   Status Apply(const VersionEdit& edit);
 
   const Version& version() const { return version_; }
@@ -34,8 +35,8 @@ class VersionBuilder {
   Status Remove(const VersionEdit::Removed& removed);
   Status Add(const VersionEdit::Added& added);
 
-  // Where in its level a file stands, or belongs if it is not there: the first file that does not
-  // come before it.
+  // Returns the position of `file` in its level, or the position at which to insert it. That is the
+  // first file that does not come before it.
   std::vector<FileRef>::iterator PlaceOf(int level, const FileMetadata& file);
 
   struct Live {
@@ -44,7 +45,7 @@ class VersionBuilder {
   };
 
   Version version_;
-  std::unordered_map<std::uint64_t, Live> live_;  // by table number
+  std::unordered_map<std::uint64_t, Live> live_;  // keyed by table number
 };
 
 }  // namespace beachdb

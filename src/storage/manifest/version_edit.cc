@@ -56,7 +56,8 @@ bool HasDeadNote(const FileMetadata& file) {
   return file.range_deleted != 0 || file.endings.has_value();
 }
 
-// What of the i-th added table is dead, or will be. None of it is needed to read it rightly.
+// Writes the optional field that says how many entries of the i-th added table are dead or will
+// expire. It only guides compaction, and is not needed to read the table correctly.
 void PutDeadNote(std::string& out, std::size_t i, const FileMetadata& file) {
   if (!HasDeadNote(file)) return;
   std::string contents;
@@ -122,7 +123,7 @@ Status TakeRemoved(FieldReader& in, std::vector<VersionEdit::Removed>& out) {
   return OkStatus();
 }
 
-// What kAddedWithMore says beyond kAdded.
+// Reads the extra values that kAddedWithMore has after those of kAdded.
 Status TakeMore(FieldReader& in, FileMetadata& file) {
   Seqno base_seqno = 0;
   RETURN_IF_ERROR(in.TakeVarint("range tombstones", file.range_tombstones));

@@ -1,7 +1,8 @@
-// One change of the live tables: what a flush, a compaction or a recovery installs, whole or not at
-// all. One record of the MANIFEST; specified in docs/reference/formats/manifest.md.
+// A VersionEdit is one atomic change to the set of live tables, made by a flush, a compaction or a
+// recovery. It is stored as one record of the MANIFEST, as specified in
+// docs/reference/formats/manifest.md.
 //
-// Plain data; it may be copied and read from any thread.
+// It is plain data, which any thread may copy and read.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,7 @@
 
 namespace beachdb {
 
-// Numbers of files are smaller than this, so that no counter of them overflows.
+// File numbers stay below this limit, so that a counter of them cannot overflow.
 inline constexpr std::uint64_t kMaxFileNumber = std::uint64_t{1} << 62;
 
 struct VersionEdit {
@@ -31,13 +32,15 @@ struct VersionEdit {
     friend bool operator==(const Removed&, const Removed&) = default;
   };
 
-  // Logs with a smaller number are wholly in tables.
+  // All data of the logs with a smaller number is in tables.
   std::optional<std::uint64_t> log_number;
-  // Every number handed out so far is smaller.
+  // Every file number handed out so far is smaller than this.
   std::optional<std::uint64_t> next_file_number;
-  // Every seqno in tables is at most this; a log's first record follows it without a gap.
+  // No seqno in any table is greater than this. The records in the logs continue from it without a
+  // gap.
   std::optional<Seqno> last_seqno;
-  // The caller's log index up to which everything is in tables (WriteOptions::applied_index).
+  // The index in the caller's external log (WriteOptions::applied_index) up to which all writes are
+  // in tables.
   std::optional<std::uint64_t> durable_index;
   std::vector<Added> added;
   std::vector<Removed> removed;  // takes effect before `added`
@@ -45,14 +48,16 @@ struct VersionEdit {
   friend bool operator==(const VersionEdit&, const VersionEdit&) = default;
 };
 
-// Brings the added tables into the order in which they are encoded: those that need the longer
-// field come last.
+// Sorts the added tables into the order in which they are encoded. Tables that need the longer
+// kAddedWithMore field come last.
 void SortAdded(VersionEdit& edit);
-// The same edit always gives the same bytes; what is not set takes none. REQUIRES: SortAdded.
+// Returns the encoded edit. Equal edits have equal encodings, and unset fields take no space.
+// REQUIRES: SortAdded has been called on the edit.
 std::string EncodeVersionEdit(const VersionEdit& edit);
-// kCorruption names field and offset; kNotSupported a field that this build must not ignore. Every
-// limit of docs/reference/formats/manifest.md is checked, so that whatever passes can be encoded
-// again; memory stays within a small multiple of the bytes given.
+// Decodes an edit. Returns kCorruption with the field and offset if it is malformed, or
+// kNotSupported for an unknown field that must not be ignored. It checks every limit in
+// docs/reference/formats/manifest.md, so any decoded edit can be encoded again. Memory use is at
+// most a small multiple of the input size.
 Result<VersionEdit> DecodeVersionEdit(std::string_view bytes);
 
 }  // namespace beachdb

@@ -36,8 +36,8 @@ TEST(VersionEditTest, AnEmptyEditTakesNoBytes) {
   EXPECT_EQ(*decoded, VersionEdit{});
 }
 
-// A shorter payload is an error, or, where the cut falls between two fields, an edit with fewer
-// fields; it never has what was cut away.
+// A truncated payload must fail to decode, unless the cut falls between two fields. In that case it
+// must decode to exactly the fields before the cut.
 TEST(VersionEditTest, TruncationNeverInventsAnything) {
   Random random(7);
   const VersionEdit edit = RandomEdit(random);
@@ -52,8 +52,9 @@ TEST(VersionEditTest, TruncationNeverInventsAnything) {
   }
 }
 
-// The frame's checksum catches flips; what passes all the same must be a canonical edit within all
-// limits: encoding it again gives the same bytes (but for odd fields, which are skipped).
+// The record checksum normally catches flipped bits. Without it, any payload that still decodes
+// must be a canonical edit within all limits. Encoding it again must give the same bytes, except
+// for skipped fields with odd tags.
 TEST(VersionEditTest, WhateverDecodesIsCanonical) {
   Random random(8);
   VersionEdit edit = RandomEdit(random);

@@ -16,7 +16,8 @@ FileRef Share(FileMetadata file) { return std::make_shared<const FileMetadata>(s
 
 std::string Letter(std::uint64_t i) { return std::string(1, static_cast<char>('a' + i)); }
 
-// Level 0: overlapping runs. Level 2: disjoint files over the letters, some of one letter only.
+// Returns a version with overlapping runs in level 0 and disjoint files in level 2. Keys are single
+// letters, and some files cover only one key.
 Version RandomVersion(Random& random) {
   Version version;
   std::uint64_t number = 1;
@@ -41,7 +42,7 @@ TEST(VersionTest, OverlappingFindsWhatAScanOfAllFilesFinds) {
   for (int round = 0; round < 2000; ++round) {
     const Version version = RandomVersion(random);
     ASSERT_TRUE(CheckVersion(version).ok());
-    // Bounds of two letters fall between keys.
+    // A two-letter bound falls between two keys.
     const std::string a =
         random.OneIn(2) ? Letter(random.Uniform(26)) : Letter(random.Uniform(26)) + "m";
     const std::string b =
@@ -87,7 +88,7 @@ TEST(VersionTest, CheckNamesTheTwoFilesThatBreakTheOrder) {
     int level;
     FileMetadata first;
     FileMetadata second;
-    const char* want;  // nullptr: fine
+    const char* want;  // expected error; nullptr if the files are valid
   } kCases[] = {
       {"runs, newest first", 0, MakeFile(2, "a", "z", 6, 9), MakeFile(1, "a", "z", 1, 5), nullptr},
       {"runs, oldest first", 0, MakeFile(1, "a", "z", 1, 5), MakeFile(2, "a", "z", 6, 9),
