@@ -1,9 +1,11 @@
-// One version of one key, as both structures keep it in the arena: this header, the bytes of the
-// key, the bytes of the value. What a structure needs beside it (a tower, links to older versions)
-// lies before the header, so that whoever holds an entry reads on in one direction.
+// An Entry is one version of one key. Both memtable structures store it in the arena as this
+// header, followed by the key and then the value. Any data that a structure needs for itself (skip
+// list links, or links to older versions) is stored before the header, so that reading an entry
+// only moves forward in memory.
 //
-// Thread safety: immutable from the moment that it is published (a release store of its address).
-// Lifetime: that of the arena.
+// Thread safety: an entry is immutable once it has been published by a release store of its
+// address.
+// Lifetime: an entry lives as long as its arena.
 #pragma once
 
 #include <cstddef>
@@ -21,7 +23,7 @@ namespace beachdb {
 struct Entry {
   std::uint64_t trailer;
   std::uint32_t key_size : 31;
-  std::uint32_t has_older : 1;  // VersionLinks lie before it (memtable/version_chain.h)
+  std::uint32_t has_older : 1;  // whether VersionLinks precede it (memtable/version_chain.h)
   std::uint32_t value_size;
 
   std::string_view key() const { return {Bytes(), key_size}; }
@@ -32,13 +34,15 @@ struct Entry {
 };
 static_assert(sizeof(Entry) == 16 && alignof(Entry) == 8);
 
-// Bytes of the arena that an entry takes, what lies before it not counted: whole words, so that
-// everything in the arena stays aligned and nothing is lost to padding.
+// Returns the bytes that an entry takes in the arena, excluding the data before its header. The
+// size is rounded up to a multiple of 8, so that the next allocation is aligned without further
+// padding.
 inline constexpr std::size_t EntrySize(std::size_t key_size, std::size_t value_size) {
   return (sizeof(Entry) + key_size + value_size + 7) & ~std::size_t{7};
 }
 
-// Copies key and value behind `room_before` bytes (a multiple of 8) for the structure's own use.
+// Allocates an entry with copies of `key` and `value`, and returns it. It reserves `room_before`
+// bytes (a multiple of 8) before the header for the structure's own use.
 inline Entry* NewEntry(Arena& arena, std::size_t room_before, std::string_view key,
                        std::uint64_t trailer, std::string_view value) {
   CHECK(key.size() >= kMinKeySize && key.size() <= kMaxKeySize && value.size() <= kMaxValueSize);

@@ -1,14 +1,14 @@
-// Says of most keys that are not in a memtable that they are not, for the price of one word: a
-// reader spares itself the walk through the structure, a chain of cache misses that ends with
-// nothing. Small enough to stay in the processor's cache.
+// A Bloom filter for a memtable. It rules out most absent keys by reading a single word, which
+// saves the reader a search of the memtable and its chain of CPU cache misses. The filter is small
+// enough to stay in the CPU cache.
 //
-// A key with hash h has four bits of one 64-bit word: the top bits of h choose the word, the lowest
-// four groups of six the bits.
-// Technique: F. Putze, P. Sanders, J. Singler, "Cache-, hash- and space-efficient Bloom filters",
-// 2007, with blocks of a word.
+// Each key sets four bits in one 64-bit word. The top bits of the key's hash select the word, and
+// its lowest four 6-bit groups select the bits. This is a blocked Bloom filter with one-word blocks
+// (F. Putze, P. Sanders and J. Singler, "Cache-, hash- and space-efficient Bloom filters", 2007).
 //
-// Thread safety: one thread adds, any number ask, without a lock. Whoever learned of a key by an
-// acquire of what the adding thread released afterwards is never told that it is not here.
+// Thread safety: one thread may call Add while any number of threads call MayContain, without
+// locks. A reader is guaranteed to see a key if it has acquired a value that the writer released
+// after adding that key.
 #pragma once
 
 #include <atomic>
@@ -21,7 +21,8 @@ namespace beachdb {
 
 class KeyFilter {
  public:
-  // About two bytes a key make one mistake in two hundred. Rounded down to a power of two.
+  // Creates a filter of `bytes` bytes, rounded down to a power of two. About two bytes per key give
+  // a false positive rate of 1 in 200.
   explicit KeyFilter(std::size_t bytes)
       : bits_of_index_(bytes < 16 ? 1 : std::bit_width(bytes / sizeof(Word)) - 1),
         words_(std::make_unique<Word[]>(words())) {}
@@ -48,7 +49,7 @@ class KeyFilter {
   }
 
   const int bits_of_index_;
-  const std::unique_ptr<Word[]> words_;  // all zero at first
+  const std::unique_ptr<Word[]> words_;  // initially all zero
 };
 
 }  // namespace beachdb

@@ -10,11 +10,12 @@
 namespace beachdb {
 namespace {
 
-// The same for every memtable: heights are not guessable for an attacker only if they are secret,
-// and a slow skip list is all that guessing them would buy.
+// Every memtable uses the same seed. An attacker could therefore predict the node heights, but
+// could only use that to make the skip list slow.
 constexpr std::uint64_t kSkipListSeed = 0xbeac4;
 
-// By the only writer, so without a locked instruction.
+// Increments a counter without an atomic read-modify-write, which is safe because there is only one
+// writer.
 void Increment(std::atomic<std::uint64_t>& counter) {
   counter.store(counter.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
 }
@@ -31,10 +32,11 @@ MemTable::Structure MemTable::Build(MemTableKind kind, Arena& arena) {
 MemTable::MemTable(MemTableKind kind, std::size_t full_bytes, PagePool* pool)
     : filter_(full_bytes / kFilterShare), arena_(pool), structure_(Build(kind, arena_)) {}
 
-// Nobody reads it any more, so its set goes at once.
+// No readers remain, so the range set can be deleted at once instead of being retired.
 MemTable::~MemTable() { delete ranges_.load(std::memory_order_relaxed); }
 
-// Keys that ascend go much the same way, which is in the cache already.
+// Prefetches the paths to the batch's next keys. It does nothing if the keys appear to be
+// ascending, because they then share most of one path, which is already in the CPU cache.
 void MemTable::PrefetchNext(BatchReader reader) const {
   std::array<std::string_view, RadixTree::kPrefetchMax> keys;
   std::size_t count = 0;
@@ -74,7 +76,7 @@ void MemTable::ApplyRare(const BatchOp& op, Seqno seqno) {
     case Kind::kDeleteRange:
       AddRange(op.key, op.value, seqno);
       break;
-    case Kind::kGuard:  // was asked when the batch was committed
+    case Kind::kGuard:  // preconditions were checked when the batch was committed
       break;
   }
 }
@@ -106,7 +108,7 @@ void MemTable::AppendRanges(std::vector<RangeTombstone>& out) const {
 }
 
 void MemTable::Add(std::string_view key, std::uint64_t trailer, std::string_view value) {
-  filter_.Add(Hash64(key));  // before a reader can learn of the entry
+  filter_.Add(Hash64(key));  // must happen before readers can see the entry
   if (auto* tree = std::get_if<RadixTree>(&structure_)) {
     tree->Add(key, trailer, value);
   } else {

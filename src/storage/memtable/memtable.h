@@ -1,17 +1,19 @@
-// The newest writes, in memory, in internal key order, until a flush makes a table of them.
+// A memtable holds the newest writes in memory, in internal key order, until a flush writes them to
+// a table.
 //
-// Every version and every tombstone is kept; range tombstones stand beside the entries, in a set of
-// their own that is replaced whole when one is added. Two structures satisfy the same contract and
-// the same tests: a skip list (Pugh 1990; the yardstick) and an adaptive radix tree (Leis et al.
-// 2013; the default, several times faster). Keys and values are copied into an arena that dies as a
-// whole.
+// It keeps every version and every tombstone. Range tombstones are stored separately, in a RangeSet
+// that is replaced whenever one is added. There are two interchangeable data structures, with the
+// same contract and tests. One is a skip list (Pugh 1990), which serves as the baseline. The
+// default is an adaptive radix tree (Leis et al. 2013), which is several times faster. Keys and
+// values are copied into an arena, which is freed all at once.
 //
-// Thread safety: one thread adds at a time (the caller serialises); any number read and iterate at
-// the same time, without a lock; a reader sees every entry whose Add returned before its own start,
-// and an iterator at least the entries that were there when it was made.
-// Lifetime: iterators and hits point into the memtable and must not outlive it; its set of range
-// tombstones is good under the EpochGuard that it was asked for under.
-// Limits: those of the data model (kMaxKeySize, kMaxValueSize); beyond them is a bug of the caller.
+// Thread safety: the caller must ensure that only one thread adds at a time. Any number of threads
+// may read and iterate concurrently, without locks. A read sees every entry whose Add returned
+// before the read began. An iterator sees at least the entries that existed when it was created.
+// Lifetime: iterators and hits point into the memtable and must not outlive it. The result of
+// ranges() is valid while the caller holds the EpochGuard under which it was obtained.
+// Limits: keys and values must be within kMaxKeySize and kMaxValueSize. Exceeding them is a bug in
+// the caller.
 #pragma once
 
 #include <atomic>
@@ -42,56 +44,65 @@ struct MemHit {
 
 class MemTable {
  public:
-  // `full_bytes`: where it will be called full; sizes the filter. `pool`: see Arena.
+  // `full_bytes` is the size at which the caller will consider the memtable full, and determines
+  // the size of the filter. `pool` is passed to the Arena.
   explicit MemTable(MemTableKind kind, std::size_t full_bytes = 0, PagePool* pool = nullptr);
   ~MemTable();
   MemTable(const MemTable&) = delete;
   MemTable& operator=(const MemTable&) = delete;
 
-  // REQUIRES: every version of this key that is here has a smaller seqno (commits and replay come
-  // in order, so they do); 1 <= key.size() <= kMaxKeySize; value.size() <= kMaxValueSize.
+  // Adds one version of `key`.
+  // REQUIRES: all existing versions of the key have a smaller seqno, which holds because commits
+  // and WAL replay happen in order. 1 <= key.size() <= kMaxKeySize, and value.size() <=
+  // kMaxValueSize.
   void Add(std::string_view key, std::uint64_t trailer, std::string_view value);
 
-  // Applies a batch (kv/batch_format.h) whose operations have the seqnos from `first_seqno` on.
-  // REQUIRES: as Add; that the batch is valid.
+  // Applies a batch (kv/batch_format.h). Its operations get consecutive seqnos from `first_seqno`.
+  // REQUIRES: the batch is valid, and each operation meets the requirements of Add.
   void Apply(std::string_view batch, Seqno first_seqno);
 
-  // False: no version of a key with this hash (Hash64) is here.
+  // Returns false if the memtable has no version of any key with this hash (Hash64).
   bool MayContain(std::uint64_t hash) const { return filter_.MayContain(hash); }
-  // The newest version of `key` with seqno <= snapshot, tombstones included; false: none here.
+  // Looks up the newest version of `key` with seqno <= snapshot, which may be a tombstone. Returns
+  // true and fills `hit` if there is one.
   bool Get(std::string_view key, Seqno snapshot, MemHit* hit) const;
-  // For keys that are about to be got or added: RadixTree::Prefetch.
+  // Prefetches the paths to keys that are about to be looked up or added (see RadixTree::Prefetch).
   void Prefetch(std::span<const std::string_view> keys) const {
     if (const auto* tree = std::get_if<RadixTree>(&structure_)) tree->Prefetch(keys);
   }
-  // nullptr: there are none. REQUIRES: an EpochGuard.
+  // Returns the range tombstones, or nullptr if there are none.
+  // REQUIRES: the caller holds an EpochGuard.
   const RangeSet* ranges() const { return ranges_.load(std::memory_order_acquire); }
-  // All of them, in any order; their keys live as long as the memtable.
+  // Appends all range tombstones to `out`, in no particular order. Their keys are valid as long as
+  // the memtable exists.
   void AppendRanges(std::vector<RangeTombstone>& out) const;
-  // From the n-th on, in the order in which they came. For the thread that adds.
+  // Returns the range tombstones from index `first` on, in the order in which they were added. Only
+  // the writing thread may call it.
   std::span<const RangeTombstone> NewRanges(std::size_t first) const {
     return std::span(all_ranges_).subspan(first);
   }
 
-  // Taken from the system, exact.
+  // Returns the exact number of bytes that the memtable has allocated from the system.
   std::size_t MemoryUsage() const {
     return arena_.MemoryUsage() + filter_.MemoryUsage() +
            ranges_memory_.load(std::memory_order_relaxed);
   }
-  // Bytes of entries and structure, nodes that were outgrown included: decides when it is full.
+  // Returns the bytes used by entries and nodes, including nodes that were replaced by larger ones.
+  // The caller uses this to decide when the memtable is full.
   std::size_t BytesUsed() const { return arena_.BytesUsed(); }
   std::uint64_t entries() const { return entries_.load(std::memory_order_relaxed); }
   std::uint64_t tombstones() const { return tombstones_.load(std::memory_order_relaxed); }
   std::uint64_t range_tombstones() const {
     return range_tombstones_.load(std::memory_order_relaxed);
   }
-  // Every iterator adds them up: with more than this it is time to begin a new memtable.
+  // With more range tombstones than this, the caller should switch to a new memtable, because every
+  // new iterator has to process all of them.
   static constexpr std::uint64_t kRangeTombstonesMax = 2048;
   bool empty() const { return entries() == 0 && range_tombstones() == 0; }
-  // Whether a put with an end is among the entries.
+  // Returns whether any entry is a put with a TTL.
   bool has_expiring() const { return has_expiring_.load(std::memory_order_relaxed); }
 
-  class Iterator;  // an EntryIterator (kv/iterator.h)
+  class Iterator;  // satisfies EntryIterator (kv/iterator.h)
   Iterator NewIterator() const;
 
  private:
@@ -103,7 +114,8 @@ class MemTable {
   void AddRange(std::string_view begin, std::string_view end, Seqno seqno);
   void PublishRanges();
 
-  // Of full_bytes: two bytes for an entry of a hundred.
+  // The filter's size is full_bytes / kFilterShare, which is about two bytes for each 100-byte
+  // entry.
   static constexpr std::size_t kFilterShare = 64;
 
   KeyFilter filter_;
@@ -112,14 +124,16 @@ class MemTable {
   std::atomic<std::uint64_t> entries_{0};
   std::atomic<std::uint64_t> tombstones_{0};
 
-  std::vector<RangeTombstone> all_ranges_;  // of the thread that adds; their keys are in the arena
+  // Only the writing thread uses this list. The keys are stored in the arena.
+  std::vector<RangeTombstone> all_ranges_;
   std::atomic<const RangeSet*> ranges_{nullptr};
   std::atomic<std::uint64_t> range_tombstones_{0};
   std::atomic<std::size_t> ranges_memory_{0};
   std::atomic<bool> has_expiring_{false};
 };
 
-// Copyable and movable; a copy walks on by itself. Never fails.
+// Iterates over a memtable and never fails. It can be moved and copied, and a copy advances
+// independently.
 class MemTable::Iterator {
  public:
   explicit Iterator(const MemTable& table) : structure_(Open(table)) {}
@@ -128,7 +142,7 @@ class MemTable::Iterator {
   std::string_view user_key() const { return entry_->key(); }
   std::uint64_t trailer() const { return entry_->trailer; }
   std::string_view value() const { return entry_->value(); }
-  static bool PrevKeepsValue() { return true; }  // as long as the memtable lives
+  static bool PrevKeepsValue() { return true; }  // values live as long as the memtable
   Status status() const { return OkStatus(); }
 
   void SeekToFirst() {
@@ -167,7 +181,7 @@ class MemTable::Iterator {
   }
 
   Structure structure_;
-  const Entry* entry_ = nullptr;  // where structure_ stands, so that reading it needs no branch
+  const Entry* entry_ = nullptr;  // cached position of structure_, so that reads need no branch
 };
 static_assert(EntryIterator<MemTable::Iterator>);
 

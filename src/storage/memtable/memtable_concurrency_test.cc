@@ -1,5 +1,5 @@
-// Readers beside the writer. What makes these tests strong is the thread sanitizer; without it they
-// still catch lost, torn and unordered entries.
+// Runs readers concurrently with the writer. These tests are most effective under ThreadSanitizer,
+// but they catch lost, torn and misordered entries without it too.
 #include <atomic>
 #include <string>
 #include <string_view>
@@ -18,8 +18,8 @@ namespace {
 constexpr std::uint64_t kEntries = 20'000;
 constexpr std::uint64_t kHotKeys = 16;
 
-// Keys of different depth and fan-out, some of them prefixes of others; one write in eight goes to
-// a hot key. The key of the n-th write can be had from n alone.
+// Returns the key of the n-th write, which depends only on n. The keys vary in depth and fan-out,
+// and some are prefixes of others. One write in eight goes to a hot key.
 std::string KeyOf(std::uint64_t n) {
   if (n % 8 == 0) return "hot" + std::to_string(n / 8 % kHotKeys);
   const std::uint64_t mixed = n * 0x9e3779b97f4a7c15u;
@@ -46,7 +46,7 @@ class MemTableConcurrencyTest : public testing::TestWithParam<MemTableKind> {
 
   bool Done() const { return visible_.load(std::memory_order_acquire) == kEntries; }
 
-  // Everything acknowledged is found at once, as it was written.
+  // Checks that every acknowledged write is found immediately, with the value that was written.
   void ReadPoints(std::uint64_t seed) {
     Random random(seed);
     while (!Done()) {
@@ -66,7 +66,8 @@ class MemTableConcurrencyTest : public testing::TestWithParam<MemTableKind> {
     }
   }
 
-  // A full walk is strictly ordered, of whole entries, and has all that was there at its start.
+  // Checks that a full scan is strictly ordered, returns intact entries, and includes every entry
+  // that existed when it began.
   template <typename Begin, typename Step>
   void Walk(int sign, Begin begin, Step step) {
     while (!Done()) {
@@ -94,7 +95,7 @@ class MemTableConcurrencyTest : public testing::TestWithParam<MemTableKind> {
     }
   }
 
-  // Seeks find what is known to be there, from both sides.
+  // Checks that Seek and SeekForPrev both find entries that are known to exist.
   void ReadSeeks(std::uint64_t seed) {
     Random random(seed);
     MemTable::Iterator it = table_.NewIterator();
@@ -110,7 +111,8 @@ class MemTableConcurrencyTest : public testing::TestWithParam<MemTableKind> {
       if (!it.Valid() || it.user_key() != key || it.trailer() != trailer) {
         return Fail("seek for previous", key);
       }
-      // Some steps away and back: at least as far, for more may have come in between.
+      // Step back and then forward equally often. New entries may have arrived in between, so the
+      // iterator may end before the target, but never after it.
       for (int i = 0; i < 3 && it.Valid(); ++i) it.Prev();
       for (int i = 0; i < 3 && it.Valid(); ++i) it.Next();
       if (it.Valid() && CompareInternal(it.user_key(), it.trailer(), key, trailer) > 0) {
@@ -150,7 +152,8 @@ TEST_P(MemTableConcurrencyTest, ReadersSeeEveryAcknowledgedEntryWholeAndInOrder)
 }
 
 TEST_P(MemTableConcurrencyTest, ASearchIsNotMisledByEntriesThatArriveJustBeforeItsTarget) {
-  // Every entry lands in the gap that the reader has just looked across.
+  // Every new entry is inserted directly before "z", into the gap that the reader's search has just
+  // crossed.
   const std::uint64_t target = PackTrailer(1, Kind::kPut);
   table_.Add("z", target, "");
   std::thread reader([&] {

@@ -1,4 +1,4 @@
-// Random operations: both structures against a sorted map, and so against each other.
+// Runs random operations on both memtable structures, and compares the results with a sorted map.
 #include <cstdlib>
 #include <iterator>
 #include <map>
@@ -32,7 +32,8 @@ struct InternalOrder {
 };
 using Model = std::map<InternalOrder::Key, std::string, InternalOrder>;
 
-// Keys of several shapes, from small sets, so that they collide, nest and share long prefixes.
+// Generates keys of several shapes from small sets, so that keys often repeat, are prefixes of each
+// other, or share long prefixes.
 class KeyMaker {
  public:
   explicit KeyMaker(Random& random) : random_(random) {
@@ -42,7 +43,7 @@ class KeyMaker {
 
   std::string Next() {
     switch (random_.Uniform(200)) {
-      case 0:  // as long as a key may be, parting from its likes in the last bytes, or earlier
+      case 0:  // nearly maximum length; differs from similar keys only at the end
         return huge_[random_.Uniform(huge_.size())] + Bytes(random_.Uniform(5), 3);
       case 1:
         return huge_[random_.Uniform(huge_.size())].substr(0, 1 + random_.Uniform(kMaxKeySize / 2));
@@ -50,11 +51,11 @@ class KeyMaker {
         break;
     }
     switch (random_.Uniform(5)) {
-      case 0:  // two bytes: the nodes near the root become large
+      case 0:  // one or two bytes, which makes the nodes near the root large
         return Bytes(1 + random_.Uniform(2), 256);
-      case 1:  // nested: zeros and ones
+      case 1:  // only the bytes 0 and 1, so that keys nest deeply
         return Bytes(1 + random_.Uniform(12), 2);
-      case 2:  // the ends of the byte range
+      case 2:  // bytes at the ends and the middle of the range
         return Extremes(1 + random_.Uniform(6));
       case 3:  // a long shared prefix
         return prefixes_[random_.Uniform(prefixes_.size())] + Bytes(random_.Uniform(3), 20);
@@ -103,7 +104,7 @@ class MemTableRandomTest : public testing::Test {
     ASSERT_EQ(hit.value, want->second);
   }
 
-  // A walk of `steps` random moves, with the model's iterator beside it.
+  // Makes `steps` random iterator moves, and compares each result with the model.
   void CheckWalk(const MemTable& table, int steps) {
     MemTable::Iterator it = table.NewIterator();
     auto want = model_.end();
@@ -176,7 +177,8 @@ class MemTableRandomTest : public testing::Test {
     ASSERT_EQ(table.entries(), model_.size());
   }
 
-  // Of the radix tree: entries, links between versions, and at most 64 bytes of nodes a key.
+  // Checks that the radix tree uses memory only for entries, links between versions, and at most 64
+  // bytes of nodes per key.
   void CheckMemory() const {
     std::size_t entries = 0;
     std::size_t keys = 0;
@@ -207,7 +209,7 @@ TEST_F(MemTableRandomTest, BothStructuresAgreeWithAModelOver200000Operations) {
   SCOPED_TRACE("BEACHDB_SEED=" + std::to_string(seed_));
   constexpr int kOperations = 200'000;
   for (int done = 0; done < kOperations;) {
-    // Phases of writing and of reading, long and short, from the first entry on.
+    // Alternate between writing and reading, in phases that start short and grow longer.
     const auto adds = static_cast<int>(1 + random_.Uniform(done / 20 + 4));
     for (int i = 0; i < adds; ++i) AddOne();
     for (const MemTable* table : {&skip_list_, &radix_tree_}) {
@@ -224,13 +226,13 @@ TEST_F(MemTableRandomTest, BothStructuresAgreeWithAModelOver200000Operations) {
   CheckMemory();
 }
 
-// Iterators that stay while entries are added: whichever way they turn, a step never jumps over an
-// entry that was there when they were made.
+// Keeps iterators open while entries are added. In either direction, a step must never skip an
+// entry that existed when the iterator was created.
 TEST_F(MemTableRandomTest, IteratorsThatOutliveManyInsertsMissNothingOlderThanThem) {
   SCOPED_TRACE("BEACHDB_SEED=" + std::to_string(seed_));
   struct Walk {
     MemTable::Iterator it;
-    Seqno born;  // all entries up to this seqno were there
+    Seqno born;  // last seqno when the iterator was created
   };
   for (int round = 0; round < 300; ++round) {
     std::vector<Walk> walks;
@@ -244,7 +246,7 @@ TEST_F(MemTableRandomTest, IteratorsThatOutliveManyInsertsMissNothingOlderThanTh
         const bool forward = random_.OneIn(2);
         for (std::uint64_t n = random_.Uniform(30); n > 0 && walk.it.Valid(); --n) {
           const InternalOrder::Key from(walk.it.user_key(), walk.it.trailer());
-          // The nearest entry on that side that was there when the walk was born.
+          // Find the nearest entry in that direction that existed when the iterator was created.
           auto old = model_.find(from);
           ASSERT_NE(old, model_.end());
           const auto is_old = [&] { return TrailerSeqno(old->first.second) <= walk.born; };

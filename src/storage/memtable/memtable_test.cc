@@ -1,4 +1,4 @@
-// The contract of a memtable, held against both structures.
+// Tests the memtable's contract with both data structures.
 #include "memtable/memtable.h"
 
 #include <cstring>
@@ -151,8 +151,8 @@ TEST_P(MemTableTest, BytesOrderAsUnsignedAndZerosCount) {
 }
 
 TEST_P(MemTableTest, EveryFanOutFromOneTo256KeepsTheOrder) {
-  // Bytes arrive in a scattered order, and the walk is checked after each: all four node sizes and
-  // the three passages between them.
+  // Insert the bytes in a scattered order and check the scan after each one. This covers all four
+  // node sizes and the three transitions between them.
   std::vector<std::string> keys;
   for (unsigned i = 0; i < 256; ++i) {
     keys.push_back("fan" + std::string(1, static_cast<char>(i * 167 % 256)) + "out");
@@ -183,7 +183,7 @@ TEST_P(MemTableTest, KeysOf64KiBThatDifferAtTheirLastByte) {
 }
 
 TEST_P(MemTableTest, KeysNestThousandsDeepWithoutLosingTheWay) {
-  // "x", "xx", "xxx", ...: every node of the tree has a terminal and one child.
+  // With the keys "x", "xx", "xxx" and so on, every node of the tree has a terminal and one child.
   constexpr std::size_t kDepth = 3000;
   const std::string longest(kDepth, 'x');
   for (std::size_t size = 1; size <= kDepth; ++size) {
@@ -316,7 +316,8 @@ TEST_P(MemTableTest, AnIteratorMayBeOlderThanTheEntriesThatItPasses) {
   for (char c = 'c'; c <= 'z'; ++c) Put(std::string(1, c), static_cast<Seqno>(c), "");
   Put("a", 200, "");
   Put("b", 201, "");
-  // It may or may not pass what is new; it must go up, end, and keep what it stands on.
+  // The iterator may or may not see the new entries. It must keep its current entry, move in
+  // ascending order, and terminate.
   EXPECT_EQ(it.user_key(), "b");
   EXPECT_EQ(TrailerSeqno(it.trailer()), 1u);
   std::string previous = "b";
@@ -379,11 +380,11 @@ TEST(MemTableMemoryTest, EveryByteOfARadixTreeIsAccountedFor) {
     EXPECT_EQ(table.BytesUsed(), want);
   };
   add("k000", "value", 0);
-  add("k001", "", sizeof(radix::Node4));  // where they part
+  add("k001", "", sizeof(radix::Node4));  // the two keys diverge at a new node
   add("k002", std::string(999, 'v'), 0);
   add("k003", "", 0);
-  add("k004", "", sizeof(radix::Node15));  // outgrown; the old node stays
-  add("k00", "", 0);                       // a key that ends at a node needs no other
+  add("k004", "", sizeof(radix::Node15));  // the node grows, and the old one stays
+  add("k00", "", 0);                       // stored as the node's terminal
   add("k000", "newer", sizeof(VersionLinks));
   EXPECT_GE(table.MemoryUsage(), table.BytesUsed());
 }

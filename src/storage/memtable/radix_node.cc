@@ -13,12 +13,13 @@ template <typename N>
 N* Make(Arena& arena, const Node& header) {
   N* node = new (arena.AllocateAligned(sizeof(N))) N(header.depth);
   node->shared_size = header.shared_size;
-  std::memcpy(node->bytes, header.bytes, sizeof node->bytes);  // the copy or the pointer
+  std::memcpy(node->bytes, header.bytes, sizeof node->bytes);  // copies `bytes` or `sample`
   node->terminal.store(header.terminal.load(kRelaxed), kRelaxed);
   return node;
 }
 
-// Puts `slot`, the first unused one, into `order` at the place of its byte.
+// Returns `order` with `slot`, the first unused slot, inserted at the sorted position of its key
+// byte.
 template <typename ByteOf>
 std::uint64_t WithSlot(std::uint64_t order, unsigned slot, ByteOf byte_of) {
   unsigned rank = 0;
@@ -28,7 +29,7 @@ std::uint64_t WithSlot(std::uint64_t order, unsigned slot, ByteOf byte_of) {
   return below | std::uint64_t{slot} << 4 * rank | above << 4;
 }
 
-// `keys` with the byte of `slot` set; the first byte fills the unused ones too.
+// Returns `keys` with the byte for `slot` set to `byte`.
 template <typename Word>
 Word WithByte(Word keys, unsigned slot, std::uint8_t byte) {
   const unsigned shift = 8 * slot;
@@ -42,7 +43,8 @@ void Add(Node4& node, std::uint8_t byte, Ref child) {
   node.children[slot].store(child, kRelease);
   node.keys.store(keys, kRelease);
   const auto byte_of = [keys](std::uint64_t s) { return keys >> 8 * s & 255; };
-  // The order is widened with "none" above its four places, and cut back.
+  // Extend the 16-bit order to 64 bits with "unused" markers for WithSlot, and truncate the result
+  // again.
   const std::uint64_t order = node.order.load(kRelaxed) | ~std::uint64_t{0xffff};
   node.order.store(static_cast<std::uint16_t>(WithSlot(order, slot, byte_of)), kRelease);
 }
@@ -181,7 +183,7 @@ Node* Grow(Arena& arena, const Node& node) {
     case NodeKind::k256:
       break;
   }
-  CHECK(false);  // 256 children are all that there can be
+  CHECK(false);  // a Node256 cannot grow
 }
 
 }  // namespace beachdb::radix

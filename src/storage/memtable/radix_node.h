@@ -1,18 +1,22 @@
-// The inner nodes of the radix tree: 4, 15, 48 or 256 children by one byte of the key.
+// The inner nodes of the radix tree. A node selects one of up to 4, 15, 48 or 256 children by one
+// byte of the key.
 //
 //   node      bytes  how it finds a child
-//   Node4        64  4 key bytes in one word, compared all at once
-//   Node15      168  the same with two words; the order of the slots fills a third word
-//   Node48      696  an index of 256 bytes into 48 slots, and a bitmap of those present
-//   Node256    2104  a slot for every byte, and the same bitmap
+//   Node4        64  compares 4 key bytes at once, in one word
+//   Node15      168  does the same with two words; a third word holds the order of the slots
+//   Node48      696  uses a 256-byte index into 48 slots, and a bitmap of the bytes present
+//   Node256    2104  has a slot for every byte, and the same bitmap
 //
-// Thread safety: one writer, readers without a lock. A node grows only by AddChild, which stores
-// the child, then what makes it found by byte, then what makes it found in order, each with
-// release; every reader loads in the opposite direction with acquire. What was there stays as it
-// was: a full node is not changed but copied by Grow and left to those who still stand in it.
-// Lifetime: that of the arena.
-// Technique: V. Leis, A. Kemper, T. Neumann, "The adaptive radix tree", 2013; the order of the
-// slots as one atomic word from Y. Mao, E. Kohler, R. Morris, "Masstree", 2012.
+// The design follows V. Leis, A. Kemper and T. Neumann, "The adaptive radix tree", 2013. Keeping
+// the order of the slots in one atomic word comes from Y. Mao, E. Kohler and R. Morris, "Masstree",
+// 2012.
+//
+// Thread safety: one writer and any number of readers may use a node without locks. Only AddChild
+// extends a node. It makes three release stores: first the child, then the data for lookups by
+// byte, and then the data for ordered iteration. Readers use acquire loads in the opposite order. A
+// full node is never extended in place. Grow copies it, and readers that are still in the old node
+// can keep using it.
+// Lifetime: a node lives as long as its arena.
 #pragma once
 
 #include <array>
@@ -27,7 +31,8 @@ namespace beachdb::radix {
 
 struct Node;
 
-// A child: none, an entry, or a node, told apart by the lowest bit of the address.
+// A reference to a child, which is empty, an entry or a node. The lowest bit of the address is set
+// for an entry.
 class Ref {
  public:
   Ref() = default;
@@ -38,7 +43,8 @@ class Ref {
   bool is_entry() const { return (reinterpret_cast<std::uintptr_t>(address_) & 1) != 0; }
   const Entry* entry() const { return reinterpret_cast<const Entry*>(address_ - 1); }
   Node* node() const { return reinterpret_cast<Node*>(address_); }
-  void Prefetch() const {  // three lines: a Node15, or an entry with a value of 100 bytes
+  // Prefetches three cache lines, which covers a Node15 or an entry with a 100-byte value.
+  void Prefetch() const {
     __builtin_prefetch(address_);
     __builtin_prefetch(address_ + 64);
     __builtin_prefetch(address_ + 128);
@@ -55,13 +61,15 @@ static_assert(Slot::is_always_lock_free && sizeof(Slot) == 8);
 
 enum class NodeKind : std::uint8_t { k4, k15, k48, k256 };
 
-// What every node begins with. `depth` counts from the start of the key, so that a node stays good
-// when another is put in above it. All keys below agree on the bytes before `depth`; the node can
-// show those that its path skips: from its own copy if they are few, else from one of those keys.
+// The header of every node. `depth` is measured from the start of the key, so a node stays valid
+// when another node is inserted above it. All keys under the node share their first `depth` bytes.
+// The node gives access to the shared bytes that its path skips. It stores a copy if there are only
+// a few, and otherwise points to one of its keys.
 struct Node {
   Node(NodeKind node_kind, std::uint32_t node_depth) : kind(node_kind), depth(node_depth) {}
 
-  // The byte after the last one that all keys below share: [-1] is the byte at depth - 1.
+  // Returns a pointer just past the shared bytes, so that shared_end()[-1] is the key byte at depth
+  // - 1.
   const char* shared_end() const {
     return shared_size <= kInline ? bytes + shared_size : sample + depth;
   }
@@ -69,23 +77,26 @@ struct Node {
   static constexpr std::uint32_t kInline = 8;
 
   NodeKind kind;
-  std::uint8_t shared_size = 0;  // of `bytes`; more than kInline: `sample` holds
-  std::uint16_t count = 0;       // children; the writer's own
-  std::uint32_t depth;           // the children differ in this byte of the key
+  std::uint8_t shared_size = 0;  // length of `bytes`; if above kInline, `sample` is used instead
+  std::uint16_t count = 0;       // number of children; used only by the writer
+  std::uint32_t depth;           // index of the key byte that selects the child
   union {
     char bytes[kInline] = {};
-    const char* sample;  // the whole key of an entry
+    const char* sample;  // the complete key of an entry under this node
   };
-  Slot terminal{};  // the entry whose key ends at depth
+  Slot terminal{};  // the entry whose key is exactly `depth` bytes long
 };
 
 struct Node4 : Node {
   static constexpr int kCapacity = 4;
   explicit Node4(std::uint32_t node_depth) : Node(NodeKind::k4, node_depth) {}
 
-  std::atomic<std::uint16_t> order{0xffff};  // slots by ascending byte, 4 bits each; 15: none
-  std::atomic<std::uint32_t> keys{0};        // the byte of slot i in bits 8i; of an unused one: as
-                                             // of slot 0, so that the lowest match is a true one
+  // The slot numbers in ascending order of their key bytes, 4 bits each. The value 15 marks an
+  // unused position.
+  std::atomic<std::uint16_t> order{0xffff};
+  // Byte i is the key byte of slot i. Unused slots repeat the byte of slot 0, so that the lowest
+  // match is always a slot in use.
+  std::atomic<std::uint32_t> keys{0};
   std::array<Slot, kCapacity> children{};
 };
 static_assert(sizeof(Node4) == 64);
@@ -100,7 +111,7 @@ struct Node15 : Node {
 };
 static_assert(sizeof(Node15) == 168);
 
-// The bytes that have a child.
+// A bitmap of the key bytes for which a node has a child.
 class ByteSet {
  public:
   void Add(std::uint8_t byte) {
@@ -108,9 +119,11 @@ class ByteSet {
     word.store(word.load(std::memory_order_relaxed) | std::uint64_t{1} << byte % 64,
                std::memory_order_release);
   }
-  // The smallest at or above `from`, which may be 256; -1: none.
+  // Returns the smallest byte in the set that is at least `from`, or -1 if there is none. `from`
+  // may be 256.
   int AtLeast(int from) const;
-  // The largest at or below `from`, which may be -1; -1: none.
+  // Returns the largest byte in the set that is at most `from`, or -1 if there is none. `from` may
+  // be -1.
   int AtMost(int from) const;
 
  private:
@@ -122,7 +135,7 @@ struct Node48 : Node {
   explicit Node48(std::uint32_t node_depth) : Node(NodeKind::k48, node_depth) {}
 
   ByteSet present;
-  std::array<std::atomic<std::uint8_t>, 256> index{};  // slot + 1; 0: none
+  std::array<std::atomic<std::uint8_t>, 256> index{};  // slot number + 1, or 0 for no child
   std::array<Slot, kCapacity> children{};
 };
 static_assert(sizeof(Node48) == 696);
@@ -136,23 +149,27 @@ struct Node256 : Node {
 };
 static_assert(sizeof(Node256) == 2104);
 
-// A new, empty Node4 whose path skips the bytes [from, depth) of `key`, which must outlive it.
+// Returns a new, empty Node4 whose path skips the bytes [from, depth) of `key`. `key` must outlive
+// the node.
 Node4* NewNode(Arena& arena, const char* key, std::uint32_t from, std::uint32_t depth);
 
-// The slot of the child by `byte`; nullptr: there is none. A slot once found is never empty.
+// Returns the slot of the child for `byte`, or nullptr if there is none. A returned slot is never
+// empty.
 const Slot* FindSlot(const Node& node, std::uint8_t byte);
 inline Slot* FindSlot(Node& node, std::uint8_t byte) {
   return const_cast<Slot*>(FindSlot(static_cast<const Node&>(node), byte));
 }
 
 bool IsFull(const Node& node);
-// REQUIRES: not full; no child by `byte`.
+// Adds `child` under `byte`. REQUIRES: the node is not full and has no child for `byte`.
 void AddChild(Node& node, std::uint8_t byte, Ref child);
-// A copy with more room. REQUIRES: full (a Node256 never is when a byte is missing).
+// Returns a copy of `node` in the next larger size. REQUIRES: the node is full and is not a
+// Node256, which has a slot for every byte.
 Node* Grow(Arena& arena, const Node& node);
 
-// The lowest of the bytes of `keys` that equals `byte`, as its number; the word's size: none does.
-// (Subtracting one borrows through zero bytes only, so the lowest mark is always a true one.)
+// Returns the index of the lowest byte of `keys` that equals `byte`, or sizeof(Word) if none does.
+// The subtraction borrows only through zero bytes, so false marks can appear only above a real
+// match.
 template <typename Word>
 int FindByte(Word keys, std::uint8_t byte) {
   constexpr Word kOnes = static_cast<Word>(0x0101010101010101);

@@ -31,7 +31,7 @@ std::uint8_t Place::ByteOf(unsigned slot) const {
   return static_cast<std::uint8_t>(keys >> 8 * (slot % 8));
 }
 
-// Slots in use are numbered 0 to 14, so that four set bits are always an unused place.
+// Slots in use are numbered 0 to 14, so a group of four set bits always marks an unused position.
 int Place::Count() const { return 16 - std::countl_one(order_) / 4; }
 
 int Place::After(int position) const {
@@ -42,7 +42,7 @@ int Place::After(int position) const {
 }
 
 int Place::Before(int position) const {
-  static_assert(kTerminal == -1);  // what AtMost says when there is none
+  static_assert(kTerminal == -1);  // AtMost returns -1 if there is no child
   if (!IsSmall()) return PresentIn(*node_).AtMost(position - 1);
   return (position == kEnd ? Count() : position) - 1;
 }
@@ -67,7 +67,7 @@ Ref Place::MoveTo(int position) {
 }
 
 Ref Place::SeekTo(int position) {
-  ahead_ = static_cast<std::int16_t>(position);  // nothing is fetched: the walk may end here
+  ahead_ = static_cast<std::int16_t>(position);  // no prefetch, as the scan may end here
   lead_ = 0;
   return MoveTo(position);
 }
@@ -111,7 +111,8 @@ Ref Place::Last() {
   return Previous();
 }
 
-// A walk that begins in the middle of a node gains its lead by fetching two children a step.
+// Each step prefetches up to two children, so a scan that starts in the middle of a node gradually
+// builds up its full prefetch distance.
 Ref Place::Next() {
   const Ref next = MoveTo(After(position_));
   if (lead_ > 0) --lead_;

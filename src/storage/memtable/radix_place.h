@@ -1,13 +1,16 @@
-// A place in a node of the radix tree, and the steps from it to its neighbours. Each step returns
-// the child at the new place; none: there is none further, and the place is beyond that end.
+// A Place is a cursor within one node of the radix tree. Each move returns the child at the new
+// position. An empty result means that there are no more children, and the cursor is then past that
+// end of the node.
 //
-// The order within a node: its terminal (a key sorts before those that it is a prefix of), then its
-// children by ascending byte. A walk fetches the next few children into the cache before it gets
-// there: they lie where their keys arrived, and waiting for them is most of what a scan costs.
+// Within a node, the terminal entry comes first, because a key sorts before the keys that it is a
+// prefix of. The children follow in ascending order of their byte. The cursor prefetches the next
+// few children. They are laid out in insertion order, not key order, so waiting for them is most of
+// the cost of a scan.
 //
-// Thread safety: walks beside the writer. It sees every child that was there when it was made:
-// small nodes are walked in the order that they had then, large ones by byte, which only moves
-// away from where it started, so that a walk in one direction ends after 257 steps at most.
+// Thread safety: a cursor may be used concurrently with the writer, and sees every child that
+// existed when it was created. It traverses a small node in the order that the node had at that
+// time. It traverses a large node by byte value, which only moves one way, so a traversal ends
+// after at most 257 steps.
 #pragma once
 
 #include <cstdint>
@@ -18,48 +21,51 @@ namespace beachdb::radix {
 
 class Place {
  public:
-  Place() = default;  // of no node: must be assigned before use
+  Place() = default;  // has no node; assign to it before use
   explicit Place(const Node& node);
 
   Ref First();
   Ref Last();
   Ref Next();
   Ref Previous();
-  Ref Terminal();                  // none: the place is before all children
-  Ref AtLeast(std::uint8_t byte);  // the first child whose byte is at least that
-  Ref AtMost(std::uint8_t byte);   // the last child whose byte is at most that, or the terminal
+  Ref Terminal();                  // if empty, the cursor is before all children
+  Ref AtLeast(std::uint8_t byte);  // the first child whose byte is at least `byte`
+  Ref AtMost(std::uint8_t byte);   // the last child whose byte is at most `byte`, or the terminal
 
-  // REQUIRES: a step has returned a child.
+  // REQUIRES: the last move returned a child.
   bool at_terminal() const { return position_ == kTerminal; }
-  std::uint8_t byte() const;  // REQUIRES: not at the terminal
+  std::uint8_t byte() const;  // REQUIRES: !at_terminal()
 
  private:
-  // A position is the rank in order_ in small nodes, the byte in large ones; before the first is
-  // the terminal's, behind the last the end.
+  // In a small node (Node4 or Node15), a position is an index into order_. In a large node, it is
+  // the key byte. kTerminal comes before the first child, and kEnd after the last.
   static constexpr int kTerminal = -1;
   static constexpr int kEnd = 256;
   static constexpr unsigned kNoSlot = 15;
-  static constexpr int kLead = 4;  // children fetched ahead
+  static constexpr int kLead = 4;  // children to prefetch ahead of the cursor
 
   bool IsSmall() const { return node_->kind <= NodeKind::k15; }
   unsigned SlotAt(int rank) const { return order_ >> 4 * rank & 15; }
   std::uint8_t ByteOf(unsigned slot) const;
-  int Count() const;  // of a small node
+  int Count() const;  // number of children; only for small nodes
 
-  int After(int position) const;   // the next one that has a child, or kEnd
-  int Before(int position) const;  // the one before that has a child, or kTerminal
+  int After(int position) const;   // the next position that has a child, or kEnd
+  int Before(int position) const;  // the previous position that has a child, or kTerminal
   Ref ChildAt(int position) const;
   Ref MoveTo(int position);
   Ref SeekTo(int position);
   void PrefetchForward(int children);
   void PrefetchBackward(int children);
 
-  // Not set by default: every iterator has room for a path of them, of which few are used.
+  // The fields have no default values, because every iterator holds an array of places and uses
+  // only a few of them.
   const Node* node_;
-  std::uint64_t order_;  // of a small node, when the place was made; later ones renumber
+  // A copy of a small node's slot order. It is taken once, because later insertions shift the
+  // positions.
+  std::uint64_t order_;
   std::int32_t position_;
-  std::int16_t ahead_;  // the furthest position fetched
-  std::int16_t lead_;   // children fetched and not yet come to, at most kLead
+  std::int16_t ahead_;  // the furthest position prefetched
+  std::int16_t lead_;   // children prefetched but not yet reached; at most kLead
 };
 
 }  // namespace beachdb::radix

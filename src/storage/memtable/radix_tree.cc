@@ -17,7 +17,7 @@ constexpr std::memory_order kAcquire = std::memory_order_acquire;
 constexpr std::memory_order kRelaxed = std::memory_order_relaxed;
 constexpr std::memory_order kRelease = std::memory_order_release;
 
-// How many bytes a and b share, of at most `size`.
+// Returns the length of the common prefix of `a` and `b`, up to `size`.
 std::size_t SharedBytes(const char* a, const char* b, std::size_t size) {
   std::size_t i = 0;
   while (i + 8 <= size && std::memcmp(a + i, b + i, 8) == 0) i += 8;
@@ -29,13 +29,13 @@ std::uint8_t ByteAt(std::string_view key, std::size_t at) {
   return static_cast<std::uint8_t>(key[at]);
 }
 
-constexpr int kEnd = -1;  // in place of a byte: the key has none there
+constexpr int kEnd = -1;  // used instead of a byte when the key has ended
 int ByteOrEnd(std::string_view key, std::size_t at) {
   return at < key.size() ? ByteAt(key, at) : kEnd;
 }
 
-// Where key, which agrees with the node's keys on the bytes before `from`, leaves what they share:
-// at node.depth if nowhere before.
+// Returns the first position at which `key` diverges from the prefix that the node's keys share, or
+// node.depth if it matches all of it. The bytes before `from` are known to match.
 std::uint32_t WhereItParts(const Node& node, std::string_view key, std::uint32_t from) {
   const std::size_t size = std::min<std::size_t>(key.size(), node.depth) - from;
   const char* shared = node.shared_end() - (node.depth - from);
@@ -45,14 +45,15 @@ std::uint32_t WhereItParts(const Node& node, std::string_view key, std::uint32_t
 }  // namespace
 
 const Entry* RadixTree::Find(std::string_view key, std::uint64_t trailer) const {
-  // Skipped bytes are not compared on the way: a wrong path ends at an entry of another key.
+  // Skipped bytes are not compared during the descent. A wrong path ends at an entry with another
+  // key, which the final comparison rejects.
   Ref ref = root_.load(kAcquire);
   while (!ref.none() && !ref.is_entry()) {
     const Node& node = *ref.node();
     if (key.size() <= node.depth) {
       if (key.size() < node.depth) return nullptr;
       ref = node.terminal.load(kAcquire);
-      break;  // an entry, or none
+      break;  // a terminal is an entry or empty
     }
     const Slot* slot = radix::FindSlot(node, ByteAt(key, node.depth));
     if (slot == nullptr) return nullptr;
@@ -81,10 +82,10 @@ void RadixTree::Prefetch(std::span<const std::string_view> keys) const {
 
 void RadixTree::Add(std::string_view key, std::uint64_t trailer, std::string_view value) {
   Slot* slot = &root_;
-  std::uint32_t depth = 0;  // bytes of key that the path to slot has spelled
+  std::uint32_t depth = 0;  // bytes of `key` consumed on the way to `slot`
   for (;;) {
     const Ref ref = slot->load(kRelaxed);
-    if (ref.none()) {  // an empty tree, or a node where no key has ended so far
+    if (ref.none()) {  // the tree is empty, or this is an empty terminal slot
       slot->store(Ref::To(NewEntry(arena_, 0, key, trailer, value)), kRelease);
       return;
     }
@@ -117,7 +118,7 @@ void RadixTree::Add(std::string_view key, std::uint64_t trailer, std::string_vie
   }
 }
 
-// Puts entry into the node that slot leads to, or into a larger copy of it.
+// Adds `entry` to `node`, which `slot` points to. If the node is full, a larger copy replaces it.
 void RadixTree::AddToNode(Slot& slot, Node& node, std::uint8_t byte, Entry* entry) {
   if (!radix::IsFull(node)) {
     radix::AddChild(node, byte, Ref::To(entry));
@@ -128,7 +129,9 @@ void RadixTree::AddToNode(Slot& slot, Node& node, std::uint8_t byte, Entry* entr
   slot.store(Ref::To(larger), kRelease);
 }
 
-// slot leads to the entry `old`, whose key agrees with `key` on the bytes before `from`.
+// Handles a `slot` that points to the entry `old`, whose key matches `key` on the bytes before
+// `from`. Adds a new version if the keys are equal, and otherwise inserts a node where they
+// diverge.
 void RadixTree::AddVersionOrFork(Slot& slot, const Entry* old, std::uint32_t from,
                                  std::string_view key, std::uint64_t trailer,
                                  std::string_view value) {
@@ -144,8 +147,8 @@ void RadixTree::AddVersionOrFork(Slot& slot, const Entry* old, std::uint32_t fro
        NewEntry(arena_, 0, key, trailer, value), from, depth);
 }
 
-// Puts a node at `depth` in place of `old`, with old and entry below it. The path to slot spells
-// the bytes before `from`; old and entry part at `depth`.
+// Replaces `old` with a new node at `depth`, whose children are `old` and `entry`. The path to
+// `slot` has consumed the bytes before `from`, and the two children diverge at `depth`.
 void RadixTree::Fork(Slot& slot, Ref old, int old_byte, Entry* entry, std::uint32_t from,
                      std::uint32_t depth) {
   Node4* node = radix::NewNode(arena_, entry->key().data(), from, depth);

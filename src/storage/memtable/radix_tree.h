@@ -1,23 +1,24 @@
-// The memtable's default structure: an adaptive radix tree from user keys to their versions.
+// The memtable's default data structure, an adaptive radix tree that maps user keys to their
+// versions. radix_node.h describes the nodes and cites the sources.
 //
-// A path spells a key byte by byte; a node stands only where keys part, so that bytes which all
-// keys below share are skipped (path compression). A lookup therefore touches few nodes and one
-// entry, and compares the key once, at the end. Keys may be prefixes of others and hold any bytes.
+// Each step of a path consumes one byte of the key. A node exists only where keys diverge, so bytes
+// that all keys under it share are skipped (path compression). A lookup therefore reads a few nodes
+// and one entry, and compares the full key only once, at the end. Keys may contain any bytes and
+// may be prefixes of other keys.
 //
-// Invariants
-//   1. The tree only grows. A child slot, once filled, is never empty again; what replaces a child
-//      (a grown copy of it, a new node above it, a newer version) leads to all that it led to.
-//   2. What is reachable is complete: bytes are written before the release store that publishes
-//      them, and slots are read with acquire.
-//   3. A node that was replaced is never written again, and stays in the arena: whoever stands in
-//      it sees the tree as it was when it was replaced, and below it the children of that moment.
+// The tree has three invariants:
+//   1. It only grows. A filled child slot never becomes empty again. A child may be replaced by a
+//      larger copy, a new node above it or a newer version, which leads to everything that it did.
+//   2. Everything reachable is fully initialised. Bytes are written before the release store that
+//      publishes them, and readers load slots with acquire.
+//   3. A replaced node is never written again and stays in the arena. A reader that is still in it
+//      sees the children that it had when it was replaced.
+// Readers need no memory reclamation scheme, because nothing is freed until the whole arena is.
 //
-// Thread safety: one writer; any number of readers beside it, without a lock.
-// Lifetime: that of the arena; iterators must not outlive it.
-// Limits: nodes take at most 64 bytes a key, those that were outgrown included (each size is left
-// for the next only when it has that many keys to show for it); some 30 with random keys. Keys of n
-// bytes nest at most n nodes deep.
-// Technique: see radix_node.h; publication without reclamation works because the arena dies whole.
+// Thread safety: one writer and any number of concurrent readers, without locks.
+// Lifetime: the tree lives as long as its arena, and iterators must not outlive it.
+// Limits: nodes take at most 64 bytes per key, including replaced nodes, because a node grows only
+// when it is full. With random keys they take about 30. A key of n bytes is at most n nodes deep.
 #pragma once
 
 #include <array>
@@ -39,14 +40,14 @@ class RadixTree {
   RadixTree(const RadixTree&) = delete;
   RadixTree& operator=(const RadixTree&) = delete;
 
-  // REQUIRES: every version of this key that is here has a smaller trailer.
+  // Adds one version of `key`. REQUIRES: all existing versions of the key have a smaller trailer.
   void Add(std::string_view key, std::uint64_t trailer, std::string_view value);
 
-  // The newest version of `key` whose trailer is at most `trailer`, or nullptr. O(log n) in the
-  // number of the key's versions that are newer.
+  // Returns the newest version of `key` whose trailer is at most `trailer`, or nullptr. Skipping n
+  // newer versions of the key takes O(log n) steps.
   const Entry* Find(std::string_view key, std::uint64_t trailer) const;
-  // Brings the ways to these keys into the processor's cache, all of them a step at a time, so that
-  // their misses overlap. REQUIRES: at most kPrefetchMax.
+  // Prefetch loads the paths to `keys` into the CPU cache. It advances all keys one node at a time,
+  // so that their cache misses overlap. REQUIRES: keys.size() <= kPrefetchMax.
   static constexpr std::size_t kPrefetchMax = 16;
   void Prefetch(std::span<const std::string_view> keys) const;
 
@@ -63,29 +64,31 @@ class RadixTree {
             std::uint32_t depth);
 
   Arena& arena_;
-  Slot root_{};  // none, a lone entry, or a node
+  Slot root_{};  // empty, a single entry, or a node
 };
 
-// Walks all versions of all keys, both ways; see EntryIterator for the order.
+// Iterates over all versions of all keys in both directions, in the order that EntryIterator
+// defines.
 //
-// It sees every entry that was there when it was made, and may see later ones. Why: it reads the
-// root no earlier than that, and by invariant 1 that root leads to every such entry. A node on its
-// stack was current when it was read, or, if it was read from a replaced node, when that one was
-// replaced (invariant 3): never before the iterator was made, so it leads to all of them too.
-// Within a node a Place misses none and moves one way only, so that every walk ends and stays in
-// order.
+// The iterator sees every entry that existed when it was created, and may see later ones. It reads
+// the root after its creation, and by invariant 1 that root leads to all such entries. Each node on
+// its stack was current when it was read or, if it was read from a replaced node, when that node
+// was replaced (invariant 3). Both times are after the iterator's creation, so that node also leads
+// to all such entries. Within a node, a Place skips no child and moves in only one direction, so
+// every scan terminates and stays in order.
 //
-// Limits: holds one place a node on the path, 24 bytes each; 16 of them without an allocation.
+// Memory: holds one 24-byte Place for each node on the current path. The first 16 need no
+// allocation.
 class RadixTree::Iterator {
  public:
   explicit Iterator(const RadixTree& tree) : tree_(&tree) {}
 
-  const Entry* entry() const { return entry_; }  // nullptr: not at an entry
+  const Entry* entry() const { return entry_; }  // nullptr if the iterator is not valid
   void SeekToFirst();
   void SeekToLast();
   void Seek(std::string_view key, std::uint64_t trailer);
   void SeekForPrev(std::string_view key, std::uint64_t trailer);
-  // REQUIRES: entry().
+  // REQUIRES: entry() is not nullptr.
   void Next();
   void Prev();
 
@@ -97,21 +100,23 @@ class RadixTree::Iterator {
   Place& Top();
   Place& Push(const radix::Node& node);
 
-  // These set newest_ to the newest version of a key; nullptr: there is none further.
+  // These four functions move to another user key, and set newest_ to its newest version. They set
+  // it to nullptr if there is no such key.
   void ToNextKey();
   void ToPreviousKey();
   void ToFirstKeyIn(Ref ref);
   void ToLastKeyIn(Ref ref);
-  // To the first key at or after (last at or before) `key`; true: it is that very key.
+  // These move to the first key at or after `key`, and to the last key at or before it. They return
+  // true if they find `key` itself.
   bool ToKeyAtLeast(std::string_view key);
   bool ToKeyAtMost(std::string_view key);
 
-  void ToOldest();  // version of the key that the walk has come to
+  void ToOldest();  // moves to the oldest version of the current key
 
   const RadixTree* tree_;
   const Entry* entry_ = nullptr;
-  const Entry* newest_ = nullptr;  // of entry_'s key, as it was when the walk came to it
-  std::size_t depth_ = 0;          // places in use
+  const Entry* newest_ = nullptr;  // newest version of the current key when it was reached
+  std::size_t depth_ = 0;          // number of places in use
   std::array<Place, kInlinePlaces> places_;
   std::vector<Place> more_places_;
 };

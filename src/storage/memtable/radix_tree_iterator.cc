@@ -7,8 +7,9 @@ namespace {
 using radix::Node;
 using radix::Place;
 
-// All keys below `node` against `key`, of which the bytes before `from` are known to be equal:
-// negative or positive if the bytes that the path skips decide it; zero if key has them too.
+// Compares the bytes that the path to `node` skips with `key`, given that the bytes before `from`
+// are equal. Returns a negative or positive number if all keys under the node sort before or after
+// `key`, and zero if `key` has the same bytes.
 int CompareSkipped(const Node& node, std::string_view key, std::uint32_t from) {
   if (node.depth == from) return 0;
   const std::string_view skipped(node.shared_end() - (node.depth - from), node.depth - from);
@@ -60,7 +61,7 @@ void RadixTree::Iterator::ToPreviousKey() {
 
 bool RadixTree::Iterator::ToKeyAtLeast(std::string_view key) {
   depth_ = 0;
-  std::uint32_t spelled = 0;  // bytes of key that the path to ref has spelled
+  std::uint32_t spelled = 0;  // bytes of `key` consumed on the way to `ref`
   Ref ref = tree_->root_.load(std::memory_order_acquire);
   while (!ref.none() && !ref.is_entry()) {
     const Node& node = *ref.node();
@@ -87,7 +88,8 @@ bool RadixTree::Iterator::ToKeyAtLeast(std::string_view key) {
     }
     ++spelled;
   }
-  // An entry that has every byte so far, or none: then the next key is a step away.
+  // `ref` is now empty, or an entry that matches all bytes examined so far. If that is not the
+  // result, the next key is.
   if (!ref.none()) {
     newest_ = ref.entry();
     const int order = newest_->key().compare(key);

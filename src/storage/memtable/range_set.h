@@ -1,8 +1,8 @@
-// The range tombstones of a memtable at one moment: most of them in a set that is searched, the
-// newest few beside it, so that adding one does not sort them all again.
+// An immutable snapshot of a memtable's range tombstones. Most of them are in a sorted set, and the
+// newest few are in a short list, so that adding one does not require sorting them all again.
 //
-// Thread safety: immutable. Lifetime: keys are views of bytes that the memtable owns. A copy shares
-// the large part.
+// Thread safety: immutable, and therefore thread-safe.
+// Lifetime: the keys are views of bytes that the memtable owns. Copies share the sorted set.
 #pragma once
 
 #include <algorithm>
@@ -19,11 +19,12 @@ namespace beachdb {
 
 class RangeSet {
  public:
-  // Of those that stand beside the set, each lookup looks at every one.
+  // The maximum length of the unsorted list, which every lookup scans in full.
   static constexpr std::size_t kRecentMax = 32;
 
-  // `all`: in the order in which they came. Shares the set of `before` (nullptr: there is none),
-  // which is one of fewer of them, as long as few have come since.
+  // `all` lists the range tombstones in the order in which they were added. `before` is an earlier
+  // set built from a prefix of `all`, or nullptr. The new set shares the sorted part of `before` if
+  // at most kRecentMax tombstones are missing from that part.
   RangeSet(std::span<const RangeTombstone> all, const RangeSet* before) {
     if (before != nullptr && all.size() - before->sorted_->size() <= kRecentMax) {
       sorted_ = before->sorted_;
@@ -34,7 +35,8 @@ class RangeSet {
     }
   }
 
-  // As RangeTombstones::Covering.
+  // Returns the seqno of the newest tombstone that covers `key` at `snapshot`, or 0 (see
+  // RangeTombstones::Covering).
   Seqno Covering(std::string_view key, Seqno snapshot) const {
     Seqno newest = sorted_->Covering(key, snapshot);
     for (const RangeTombstone& tombstone : recent_) {
@@ -45,7 +47,8 @@ class RangeSet {
     return newest;
   }
 
-  // As RangeTombstones::Around.
+  // Returns a key range around `key` in which Covering gives the same result (see
+  // RangeTombstones::Around).
   RangeStretch Around(std::string_view key, Seqno snapshot) const {
     RangeStretch stretch = sorted_->Around(key, snapshot);
     for (const RangeTombstone& tombstone : recent_) {
@@ -53,7 +56,7 @@ class RangeSet {
     }
     return stretch;
   }
-  // Calls `visit(tombstone)` for each that covers `key`.
+  // Calls `visit(tombstone)` for each tombstone that covers `key`.
   template <typename Visit>
   void VisitCovering(std::string_view key, Visit visit) const {
     sorted_->VisitCovering(key, visit);
@@ -62,14 +65,14 @@ class RangeSet {
     }
   }
 
-  // In any order.
+  // Appends all tombstones to `out`, in no particular order.
   void AppendTo(std::vector<RangeTombstone>& out) const {
     for (std::size_t i = 0; i < sorted_->size(); ++i) out.push_back((*sorted_)[i]);
     out.insert(out.end(), recent_.begin(), recent_.end());
   }
 
   std::size_t MemoryUsage() const { return sorted_->MemoryUsage() + RecentMemory(); }
-  // What goes with this one while `kept` stays.
+  // Returns the bytes that destroying this set would free while `kept` still exists.
   std::size_t MemoryBeside(const RangeSet& kept) const {
     return kept.sorted_ == sorted_ ? RecentMemory() : MemoryUsage();
   }

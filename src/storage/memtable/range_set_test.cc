@@ -38,7 +38,7 @@ TEST(RangeSetTest, EverySetOfARowOfAdditionsAnswersForWhatWasThereThen) {
     keys.push_back(KeyOf(begin));
     keys.push_back(KeyOf(begin + 1 + random.Uniform(60)));
     all.push_back({keys[keys.size() - 2], keys.back(), seqno});
-    // Now and then two come with one batch.
+    // Sometimes add several tombstones before building the next set, as one batch would.
     if (random.OneIn(4) && seqno < kAdditions) continue;
     sets.push_back(std::make_unique<RangeSet>(all, sets.empty() ? nullptr : sets.back().get()));
   }

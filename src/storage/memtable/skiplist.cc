@@ -5,7 +5,7 @@
 namespace beachdb {
 namespace {
 
-// The head holds no key, which NewEntry rightly refuses.
+// Allocates the head node. It cannot use NewEntry, which rejects an empty key.
 Entry* NewHead(Arena& arena) {
   constexpr std::size_t kTower = SkipList::kMaxHeight * sizeof(std::atomic<Entry*>);
   char* room = arena.AllocateAligned(kTower + sizeof(Entry));
@@ -39,7 +39,8 @@ void SkipList::Add(std::string_view key, std::uint64_t trailer, std::string_view
   const int height = RandomHeight();
   int top = height_.load(std::memory_order_relaxed);
   if (height > top) {
-    // A reader that sees the new height before the new links falls through the head's empty ones.
+    // It is safe for a reader to see the new height before the new links. It finds the head's upper
+    // links empty and moves down a level.
     height_.store(height, std::memory_order_relaxed);
     top = height;
   }
@@ -64,7 +65,7 @@ void SkipList::Add(std::string_view key, std::uint64_t trailer, std::string_view
 SkipList::Place SkipList::Locate(std::string_view key, std::uint64_t trailer) const {
   Place place{head_, nullptr};
   for (int level = height_.load(std::memory_order_relaxed) - 1; level >= 0; --level) {
-    const Entry* stopped_above = place.at_or_after;  // need not be compared again
+    const Entry* stopped_above = place.at_or_after;  // already compared on the level above
     const Entry* next = Next(place.before, level);
     while (next != nullptr && next != stopped_above && IsBefore(next, key, trailer)) {
       place.before = next;

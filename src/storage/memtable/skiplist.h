@@ -1,10 +1,13 @@
-// The memtable's yardstick: a skip list of entries in internal key order, one node a version.
+// A skip list of entries in internal key order, with one node per version (W. Pugh, "Skip lists: a
+// probabilistic alternative to balanced trees", 1990). It is the baseline that the radix tree is
+// tested and measured against.
 //
-// Thread safety: one writer; any number of readers beside it, without a lock. A node is complete
-// before a release store links it, lowest level first; nodes never move and are never unlinked.
-// Lifetime: that of the arena; iterators must not outlive it.
-// Limits: 4^kMaxHeight entries keep the expected cost logarithmic; beyond, it degrades slowly.
-// Technique: W. Pugh, "Skip lists: a probabilistic alternative to balanced trees", 1990.
+// Thread safety: one writer and any number of concurrent readers, without locks. A node is fully
+// initialised before release stores link it in, lowest level first. Nodes are never moved or
+// unlinked.
+// Lifetime: the list lives as long as its arena, and iterators must not outlive it.
+// Limits: the expected cost is logarithmic up to 4^kMaxHeight entries, and degrades slowly beyond
+// that.
 #pragma once
 
 #include <atomic>
@@ -23,15 +26,15 @@ class SkipList {
   static constexpr int kMaxHeight = 12;
   static constexpr std::uint64_t kBranching = 4;  // one node in four reaches the next level
 
-  // The seed decides the heights, nothing that a reader can see.
+  // `seed` determines only the heights of the nodes, and has no effect on results.
   SkipList(Arena& arena, std::uint64_t seed);
   SkipList(const SkipList&) = delete;
   SkipList& operator=(const SkipList&) = delete;
 
-  // REQUIRES: no entry of this key with this seqno.
+  // Adds one version of `key`. REQUIRES: the list has no entry with this key and seqno.
   void Add(std::string_view key, std::uint64_t trailer, std::string_view value);
 
-  // The newest version of `key` whose trailer is at most `trailer`, or nullptr.
+  // Returns the newest version of `key` whose trailer is at most `trailer`, or nullptr.
   const Entry* Find(std::string_view key, std::uint64_t trailer) const;
 
   class Iterator;
@@ -39,7 +42,7 @@ class SkipList {
  private:
   using Link = std::atomic<Entry*>;
 
-  // The tower stands before the entry: level 0 next to it.
+  // A node's links are stored before its entry, with level 0 closest to the entry.
   static Link& NextOf(Entry* entry, int level) {
     return reinterpret_cast<Link*>(entry)[-1 - level];
   }
@@ -56,35 +59,36 @@ class SkipList {
   Entry* NewNode(int height, std::string_view key, std::uint64_t trailer, std::string_view value);
   int RandomHeight();
 
-  // The neighbours of an internal key. Both come from the same step of the search: to load the link
-  // between them once more could find an entry that was added in between.
+  // The two neighbours of an internal key. Both come from the same step of the search, because
+  // loading the link between them again could return an entry that was inserted in the meantime.
   struct Place {
-    const Entry* before;       // the last entry before it, or the head
-    const Entry* at_or_after;  // the first entry at or after it, or nullptr
+    const Entry* before;       // the last entry before the key, or the head
+    const Entry* at_or_after;  // the first entry at or after the key, or nullptr
   };
   Place Locate(std::string_view key, std::uint64_t trailer) const;
-  const Entry* Last() const;  // or the head
+  const Entry* Last() const;  // returns the head if the list is empty
 
   Arena& arena_;
-  Random random_;            // owned by the writer
-  Entry* const head_;        // no key; a tower of kMaxHeight
-  std::atomic<int> height_;  // a reader that sees an old one only starts lower
+  Random random_;            // used only by the writer
+  Entry* const head_;        // has no key, and kMaxHeight links
+  std::atomic<int> height_;  // a reader that sees a stale height just starts lower
 };
 
-// At least the entries that were there when it was made, and those linked since, in order: a link,
-// once read, leads to an entry that stays. Prev searches again from the head, O(log n).
+// Iterates in order over all entries that existed when it was created, and possibly over later
+// ones. This is safe because entries are never removed. Prev searches again from the head, which
+// takes O(log n) steps.
 class SkipList::Iterator {
  public:
   explicit Iterator(const SkipList& list) : list_(&list) {}
 
-  const Entry* entry() const { return entry_; }  // nullptr: not at an entry
+  const Entry* entry() const { return entry_; }  // nullptr if the iterator is not valid
   void SeekToFirst() { entry_ = SkipList::Next(list_->head_); }
   void SeekToLast() { Set(list_->Last()); }
   void Seek(std::string_view key, std::uint64_t trailer) {
     entry_ = list_->Locate(key, trailer).at_or_after;
   }
   void SeekForPrev(std::string_view key, std::uint64_t trailer);
-  // REQUIRES: entry().
+  // REQUIRES: entry() is not nullptr.
   void Next() { entry_ = SkipList::Next(entry_); }
   void Prev() { Set(list_->Locate(entry_->key(), entry_->trailer).before); }
 

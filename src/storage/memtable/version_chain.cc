@@ -5,7 +5,8 @@
 namespace beachdb {
 namespace {
 
-// The oldest version has no links: it is a list of one, and jumps to itself.
+// Returns the links of `entry`. The oldest version stores none, so it is treated as a list of
+// length one that jumps to itself.
 VersionLinks LinksOrRoot(const Entry* entry) {
   return entry->has_older ? LinksOf(entry) : VersionLinks{nullptr, entry, 1};
 }
@@ -19,7 +20,7 @@ Entry* PushVersion(Arena& arena, const Entry* newest, std::string_view key, std:
   const VersionLinks head = LinksOrRoot(newest);
   const VersionLinks first = LinksOrRoot(head.jump);
   const VersionLinks second = LinksOrRoot(first.jump);
-  // Two jumps of equal length in a row: the new one spans both.
+  // If the next two jumps have equal lengths, the new jump spans both of them.
   const bool merge = head.length - first.length == first.length - second.length;
   new (reinterpret_cast<char*>(entry) - sizeof(VersionLinks))
       VersionLinks{newest, merge ? first.jump : newest, head.length + 1};

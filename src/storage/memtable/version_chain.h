@@ -1,12 +1,13 @@
-// All versions of one key, newest first: an immutable linked list that can be searched.
+// Stores all versions of one key, newest first, in an immutable linked list that supports fast
+// searches (E. Myers, "An applicative random-access stack", 1983).
 //
-// Every version but the first carries links before its header: to the next older version, and a
-// jump over many of them. The jump lengths follow the skew binary numbers, so that a push costs
-// O(1) and a search O(log n): a counter that is overwritten a million times in one memtable costs
-// a reader at an old snapshot some forty steps, and walking the list backwards needs no stack.
+// Every version except the oldest has two links before its header. One leads to the next older
+// version, and the other jumps over many versions. The jump lengths follow the skew binary numbers,
+// so adding a version costs O(1) and a search costs O(log n). If a counter is overwritten a million
+// times in one memtable, a reader at an old snapshot needs about forty steps. Iterating in reverse
+// needs no stack.
 //
-// Thread safety: a list never changes; a push makes a new head, which the caller publishes.
-// Technique: E. Myers, "An applicative random-access stack", 1983.
+// Thread safety: a list never changes. PushVersion creates a new head, which the caller publishes.
 #pragma once
 
 #include <cstdint>
@@ -19,11 +20,11 @@ namespace beachdb {
 struct VersionLinks {
   const Entry* older;
   const Entry* jump;
-  std::uint64_t length;  // versions from here to the oldest
+  std::uint64_t length;  // number of versions from this one to the oldest
 };
 static_assert(sizeof(VersionLinks) == 24);
 
-// REQUIRES: entry->has_older.
+// Returns the links that precede `entry`. REQUIRES: entry->has_older.
 inline const VersionLinks& LinksOf(const Entry* entry) {
   return reinterpret_cast<const VersionLinks*>(entry)[-1];
 }
@@ -32,11 +33,13 @@ inline const Entry* OlderVersion(const Entry* entry) {
   return entry->has_older ? LinksOf(entry).older : nullptr;
 }
 
-// The new head of the list whose head was `newest`. REQUIRES: a larger trailer than its.
+// Adds a version in front of the list whose head is `newest`, and returns the new head.
+// REQUIRES: `trailer` is greater than newest->trailer.
 Entry* PushVersion(Arena& arena, const Entry* newest, std::string_view key, std::uint64_t trailer,
                    std::string_view value);
 
-// The newest version whose trailer is at most `trailer`; nullptr: all are newer.
+// Returns the newest version whose trailer is at most `trailer`, or nullptr if all versions are
+// newer.
 inline const Entry* NewestAtMost(const Entry* entry, std::uint64_t trailer) {
   while (entry->trailer > trailer) {
     if (!entry->has_older) return nullptr;
@@ -46,7 +49,8 @@ inline const Entry* NewestAtMost(const Entry* entry, std::uint64_t trailer) {
   return entry;
 }
 
-// The oldest version whose trailer is at least `trailer`; nullptr: all are older.
+// Returns the oldest version whose trailer is at least `trailer`, or nullptr if all versions are
+// older.
 inline const Entry* OldestAtLeast(const Entry* entry, std::uint64_t trailer) {
   if (entry->trailer < trailer) return nullptr;
   while (entry->has_older) {
