@@ -95,8 +95,8 @@ class MemTable {
   std::uint64_t range_tombstones() const {
     return range_tombstones_.load(std::memory_order_relaxed);
   }
-  // With more range tombstones than this, the caller should switch to a new memtable, because every
-  // new iterator has to process all of them.
+  // With more range tombstones than this, the caller should switch to a new memtable, because
+  // range tombstones add work to every iterator.
   static constexpr std::uint64_t kRangeTombstonesMax = 2048;
   bool empty() const { return entries() == 0 && range_tombstones() == 0; }
   // Returns whether any entry is a put with a TTL.

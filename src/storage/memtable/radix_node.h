@@ -68,8 +68,7 @@ enum class NodeKind : std::uint8_t { k4, k15, k48, k256 };
 struct Node {
   Node(NodeKind node_kind, std::uint32_t node_depth) : kind(node_kind), depth(node_depth) {}
 
-  // Returns a pointer just past the shared bytes, so that shared_end()[-1] is the key byte at depth
-  // - 1.
+  // Returns a pointer just past the shared bytes. shared_end()[-1] is the key byte at depth - 1.
   const char* shared_end() const {
     return shared_size <= kInline ? bytes + shared_size : sample + depth;
   }
