@@ -34,7 +34,9 @@ class Exposition {
 };
 
 void AddLatencies(const Metrics& metrics, Exposition& out) {
-  out.Begin("request_duration_seconds", "from reading a request, or a pipeline, to its reply",
+  out.Begin("request_duration_seconds",
+            "Time from reading a request until its reply is ready, in seconds. Pipelined commands "
+            "that run together count as one request.",
             "histogram");
   for (std::size_t route = 0; route < kRoutes; ++route) {
     const std::string label = fmt::format("route=\"{}\"", kRouteNames[route]);
@@ -83,57 +85,117 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats)
     all.push_back({section, name, metric, static_cast<double>(value), help});
   };
   // clang-format off
-  add("uptime_in_seconds", "uptime_seconds", (service.clock.MonotonicNanos() - service.started) / kSecond, "since the start");
-  add("ready", "ready", service.health.ready(), "0: it is stopping, or needs a restart");
+  add("uptime_in_seconds", "uptime_seconds", (service.clock.MonotonicNanos() - service.started) / kSecond,
+      "Time since the server started, in seconds.");
+  add("ready", "ready", service.health.ready(),
+      "1 if the server is ready for clients, or 0 if it is stopping or needs a restart.");
   section = "Clients";
-  add("connected_clients", "connections", m.connections, "that are open");
-  add("maxclients", "connections_max", service.ConnectionsMax(), "by max-connections and the limit of open files");
+  add("connected_clients", "connections", m.connections,
+      "Number of open client connections, not counting HTTP.");
+  add("maxclients", "connections_max", service.ConnectionsMax(),
+      "Maximum number of client connections: the option max-connections, or less if the open "
+      "file limit is too low for it.");
   section = "Memory";
-  add("used_memory", "memory_bytes", used_memory, "of the engine and of clients");
-  add("used_memory_peak", "memory_peak_bytes", service.metrics.baseline.NoteMemory(used_memory), "The largest value of memory_bytes that was reported.");
-  add("used_memory_rss", "resident_bytes", process.resident_bytes, "of the process, without pages of mapped files");
-  add("engine_memory", "engine_memory_bytes", engine_memory, "memtables, cache, indexes and filters");
-  add("engine_memory_max", "engine_memory_max_bytes", stats.memory_budget, "the option memory");
-  add("client_memory", "client_memory_bytes", service.memory.used(), "requests, replies, watches and scans");
-  add("client_memory_max", "client_memory_max_bytes", service.settings.client_memory, "the option client-memory");
+  add("used_memory", "memory_bytes", used_memory,
+      "Memory that the storage engine and the clients use together, in bytes.");
+  add("used_memory_peak", "memory_peak_bytes", service.metrics.baseline.NoteMemory(used_memory),
+      "Largest value of beachd_memory_bytes that the server has reported, in bytes.");
+  add("used_memory_rss", "resident_bytes", process.resident_bytes,
+      "Resident memory of the process without file-backed pages, in bytes.");
+  add("engine_memory", "engine_memory_bytes", engine_memory,
+      "Memory that the memtables, the block cache, and the indexes and filters of tables use, in "
+      "bytes.");
+  add("engine_memory_max", "engine_memory_max_bytes", stats.memory_budget,
+      "Memory limit of the storage engine (the option memory), in bytes.");
+  add("client_memory", "client_memory_bytes", service.memory.used(),
+      "Memory that the requests, replies, transactions, subscriptions and open scans of clients "
+      "use, in bytes.");
+  add("client_memory_max", "client_memory_max_bytes", service.settings.client_memory,
+      "Memory limit for all clients together (the option client-memory), in bytes.");
   section = "Stats";
-  add("total_connections_received", "connections_accepted_total", m.connections_accepted, "that were accepted");
-  add("rejected_connections", "connections_refused_total", m.connections_refused, "beyond max-connections");
-  add("total_commands_processed", "requests_total", commands, "commands of all doors");
-  add("total_net_input_bytes", "received_bytes_total", m.bytes_received, "of requests");
-  add("total_net_output_bytes", "sent_bytes_total", m.bytes_sent, "of replies");
-  add("keyspace_hits", "keys_found_total", m.keyspace_hits, "Keys that commands read and found.");
-  add("keyspace_misses", "keys_missed_total", m.keyspace_misses, "Keys that commands read and did not find.");
-  add("expired_keys", "keys_expired_by_commands_total", m.keys_expired_by_commands, "Keys that EXPIRE or GETEX deleted with a time in the past.");
-  add("pubsub_channels", "pubsub_channels", service.channels.CountDistinct(/*patterns=*/false), "Channels that have a subscriber.");
-  add("pubsub_patterns", "pubsub_patterns", service.channels.CountDistinct(/*patterns=*/true), "Patterns that have a subscriber.");
-  add("reads_from_device", "reads_from_device_total", m.reads_from_device, "that a reactor handed to the pool");
-  add("turns", "turns_total", m.turns, "of the sequencer");
-  add("writes_refused", "writes_refused_total", m.writes_refused, "for a full or failed disk");
-  add("writes_unknown", "writes_unknown_total", m.writes_unknown, "whose client heard UNKNOWN");
-  add("deadlines_passed", "deadlines_passed_total", m.deadlines_passed, "commands that took longer than their deadline");
-  add("refused_for_memory", "refused_for_memory_total", service.memory.refusals(), "beyond client-memory");
-  add("refused_for_size", "refused_for_size_total", m.too_large, "beyond max-value-size or max-request-size");
-  add("clients_paused", "connections_paused_total", m.paused, "that left connection-window unread");
-  add("clients_stalled", "connections_stalled_total", m.dropped_stalled, "dropped after stall-timeout, or as slow subscribers");
-  add("clients_idle", "connections_idle_total", m.dropped_idle, "dropped after idle-timeout");
-  add("scans_timed_out", "scans_timed_out_total", m.scans_timed_out, "closed after scan-timeout");
-  add("protocol_errors", "protocol_errors_total", m.protocol_errors, "connections that sent what is no request");
-  add("acl_access_denied_auth", "logins_failed_total", m.logins_failed, "wrong passwords");
-  add("slow_requests", "slow_requests_total", service.slow_log.count(), "beyond slow-request");
+  add("total_connections_received", "connections_accepted_total", m.connections_accepted,
+      "Number of client connections that the server accepted, not counting HTTP.");
+  add("rejected_connections", "connections_refused_total", m.connections_refused,
+      "Number of client connections that the server rejected because it was at its connection "
+      "limit.");
+  add("total_commands_processed", "requests_total", commands,
+      "Number of commands that the server accepted, including those that it ran for HTTP reads.");
+  add("total_net_input_bytes", "received_bytes_total", m.bytes_received,
+      "Bytes received from clients, not counting HTTP.");
+  add("total_net_output_bytes", "sent_bytes_total", m.bytes_sent,
+      "Bytes sent to clients, not counting HTTP.");
+  add("keyspace_hits", "keys_found_total", m.keyspace_hits,
+      "Number of key reads that found the key.");
+  add("keyspace_misses", "keys_missed_total", m.keyspace_misses,
+      "Number of key reads that did not find the key.");
+  add("expired_keys", "keys_expired_by_commands_total", m.keys_expired_by_commands,
+      "Number of keys that EXPIRE or GETEX deleted because the expiry time was in the past. Keys "
+      "whose TTL runs out are not counted.");
+  add("pubsub_channels", "pubsub_channels", service.channels.CountDistinct(/*patterns=*/false),
+      "Number of channels that have at least one subscriber.");
+  add("pubsub_patterns", "pubsub_patterns", service.channels.CountDistinct(/*patterns=*/true),
+      "Number of channel patterns that have at least one subscriber.");
+  add("reads_from_device", "reads_from_device_total", m.reads_from_device,
+      "Number of times that a read was passed to the read threads because its data was not in "
+      "memory.");
+  add("turns", "turns_total", m.turns,
+      "Number of committed turns. A turn is a group of write commands that the server commits "
+      "together.");
+  add("writes_refused", "writes_refused_total", m.writes_refused,
+      "Number of writes that the server rejected because the disk was full or had failed.");
+  add("writes_unknown", "writes_unknown_total", m.writes_unknown,
+      "Number of writes that got the error UNKNOWN, which means that they may or may not have "
+      "been applied.");
+  add("deadlines_passed", "deadlines_passed_total", m.deadlines_passed,
+      "Number of commands and HTTP requests that timed out.");
+  add("refused_for_memory", "refused_for_memory_total", service.memory.refusals(),
+      "Number of requests and replies that the server rejected because they did not fit into "
+      "client-memory.");
+  add("refused_for_size", "refused_for_size_total", m.too_large,
+      "Number of commands that failed because they exceeded max-value-size, max-request-size or "
+      "the work limit.");
+  add("clients_paused", "connections_paused_total", m.paused,
+      "Number of times that the server paused a connection because the client had too many "
+      "unread replies (see connection-window).");
+  add("clients_stalled", "connections_stalled_total", m.dropped_stalled,
+      "Number of connections that the server closed after stall-timeout, or because a subscriber "
+      "read its messages too slowly.");
+  add("clients_idle", "connections_idle_total", m.dropped_idle,
+      "Number of connections that the server closed after idle-timeout.");
+  add("scans_timed_out", "scans_timed_out_total", m.scans_timed_out,
+      "Number of open scans that the server closed after scan-timeout.");
+  add("protocol_errors", "protocol_errors_total", m.protocol_errors,
+      "Number of connections that the server closed because it could not parse or accept a "
+      "request, or because the TLS handshake failed.");
+  add("acl_access_denied_auth", "logins_failed_total", m.logins_failed,
+      "Number of authentication attempts with a wrong user name or password.");
+  add("slow_requests", "slow_requests_total", service.slow_log.count(),
+      "Number of requests that took longer than the option slow-request.");
   section = "CPU";
-  add("used_cpu_user", "cpu_user_seconds_total", seconds(process.user_micros), "processor time in the program");
-  add("used_cpu_sys", "cpu_system_seconds_total", seconds(process.system_micros), "processor time in the kernel");
+  add("used_cpu_user", "cpu_user_seconds_total", seconds(process.user_micros),
+      "Total user CPU time of the process, in seconds.");
+  add("used_cpu_sys", "cpu_system_seconds_total", seconds(process.system_micros),
+      "Total system CPU time of the process, in seconds.");
   section = "Engine";
-  add("table_bytes", "table_bytes", table_bytes, "on disk");
-  add("compaction_debt_bytes", "compaction_debt_bytes", stats.pending_compaction_bytes, "that compactions are behind");
-  add("write_stalls", "write_stalls_total", stats.stalls, "times that the engine slowed the sequencer down");
-  add("write_stall_seconds", "write_stall_seconds_total", seconds(stats.stall_micros), "for how long");
-  add("wal_syncs", "wal_syncs_total", stats.wal_syncs, "of the write-ahead log");
-  add("wal_sync_p99_seconds", "wal_sync_p99_seconds", seconds(stats.wal_sync_micros_p99), "since the start");
-  add("block_cache_hits", "block_cache_hits_total", stats.block_cache_hits, "blocks found in the cache");
-  add("block_cache_misses", "block_cache_misses_total", stats.block_cache_misses, "blocks not found there");
-  add("write_amplification", "write_amplification", stats.write_amplification, "bytes of tables for each byte written");
+  add("table_bytes", "table_bytes", table_bytes,
+      "Total size of the table files (SSTables) on disk, in bytes.");
+  add("compaction_debt_bytes", "compaction_debt_bytes", stats.pending_compaction_bytes,
+      "Estimated amount of data that is waiting for compaction, in bytes.");
+  add("write_stalls", "write_stalls_total", stats.stalls,
+      "Number of times that the engine stalled writes because flushes or compactions could not "
+      "keep up.");
+  add("write_stall_seconds", "write_stall_seconds_total", seconds(stats.stall_micros),
+      "Total time that the engine stalled writes, in seconds.");
+  add("wal_syncs", "wal_syncs_total", stats.wal_syncs,
+      "Number of syncs of the write-ahead log (WAL).");
+  add("wal_sync_p99_seconds", "wal_sync_p99_seconds", seconds(stats.wal_sync_micros_p99),
+      "99th percentile of the WAL sync latency since the database was opened, in seconds.");
+  add("block_cache_hits", "block_cache_hits_total", stats.block_cache_hits,
+      "Number of block reads that the block cache served.");
+  add("block_cache_misses", "block_cache_misses_total", stats.block_cache_misses,
+      "Number of block reads that missed the block cache.");
+  add("write_amplification", "write_amplification", stats.write_amplification,
+      "Bytes written to table files per byte of user data, since the database was opened.");
   // clang-format on
   return all;
 }
@@ -141,13 +203,17 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats)
 std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) {
   std::vector<std::string> messages = service.health.Messages();
   if (!stats.background_error.empty() && service.health.halted().ok()) {
-    messages.push_back("a flush or a compaction has failed, and is tried again: " +
+    messages.push_back("a flush or compaction failed and will be retried: " +
                        stats.background_error);
   }
   if (service.memory.left() == 0)
-    messages.emplace_back("clients hold all of client-memory: large requests are refused");
+    messages.emplace_back(
+        "client-memory is used up, so large requests are rejected; raise it, or find the clients "
+        "that use it with CLIENT LIST");
   if (service.metrics.connections >= service.ConnectionsMax()) {
-    messages.emplace_back("new connections are refused: raise max-connections, or ulimit -n");
+    messages.emplace_back(
+        "the connection limit is reached, so new connections are rejected; raise max-connections "
+        "or the open file limit (ulimit -n)");
   }
   return messages;
 }
@@ -187,16 +253,22 @@ std::string MetricsText(Service& service) {
       if (value > 0) out.Add(fmt::format("{{verb=\"{}\"}}", spec.name), static_cast<double>(value));
     }
   };
-  by_command("commands_total", "by verb", [](const CommandMetrics& m) { return m.calls; });
-  by_command("commands_failed_total", "by verb",
+  by_command("commands_total", "Number of commands that the server accepted, by command name.",
+             [](const CommandMetrics& m) { return m.calls; });
+  by_command("commands_failed_total",
+             "Number of commands that were rejected before they ran or that failed while running, "
+             "by command name.",
              [](const CommandMetrics& m) { return m.failed + m.rejected; });
-  const auto by_level = [&](const char* metric, std::uint64_t LevelStats::*value) {
-    out.Begin(metric, "of each level of the tree");
+  const auto by_level = [&](const char* metric, const char* help,
+                            std::uint64_t LevelStats::*value) {
+    out.Begin(metric, help);
     for (const LevelStats& level : stats.levels)
       out.Add(fmt::format("{{level=\"{}\"}}", level.level), static_cast<double>(level.*value));
   };
-  by_level("level_files", &LevelStats::files);
-  by_level("level_bytes", &LevelStats::bytes);
+  by_level("level_files", "Number of table files in each level of the LSM tree.",
+           &LevelStats::files);
+  by_level("level_bytes", "Size of the table files in each level of the LSM tree, in bytes.",
+           &LevelStats::bytes);
   AddLatencies(service.metrics, out);
   return out.text();
 }
