@@ -1,5 +1,6 @@
 #include "daemon/usage.h"
 
+#include <algorithm>
 #include <string_view>
 #include <vector>
 
@@ -13,18 +14,29 @@ namespace beachdb::server {
 namespace {
 
 constexpr std::string_view kAbout =
-    R"(Serves a BeachDB database to Redis clients, to beach --connect, and to curl.
-A write is on stable storage before it is answered.
+    R"(Serves a BeachDB database to Redis clients, to beach --connect, and over HTTP.
+By default, the server acknowledges a write only after it is on stable storage.
 )";
 
 constexpr std::string_view kRules =
-    R"(An option comes from its flag, else from the environment (BEACHD_HTTP_PORT), else from the
-file (http-port = 8379). Sizes have kb, mb or gb; times us, ms, s, m or h. CONFIG SET changes
-those marked (live). SIGHUP reads all that are marked again, with users and certificates.
-SIGTERM answers what is under way, syncs, and ends.
+    R"(Each option can be set by a flag (--http-port 8379), an environment variable
+(BEACHD_HTTP_PORT=8379) or a line in the configuration file (http-port = 8379).
+A flag overrides the variable, and the variable overrides the file. Defaults are
+shown in brackets. A SIZE is a number of bytes or has the unit kb, mb, gb or tb
+(powers of 1024). A TIME has the unit us, ms, s, m or h.
 
-Exit codes: 0 stopped; 2 a wrong option or file; 3 corruption; 4 I/O error, disk full or no such address;
-5 the database or a port is in use; 6 the files are of a newer version.
+Options marked (live) can be changed at run time with CONFIG SET. SIGHUP reloads
+the options marked (live) or (SIGHUP), the users and the TLS certificates. All
+other options need a restart. On SIGTERM the server answers the requests in
+progress, syncs the database and exits.
+
+Exit codes:
+  0  The server stopped normally.
+  2  An option or a configuration file is invalid.
+  3  The database is corrupt.
+  4  An I/O operation failed, the disk is full, or an address is unavailable.
+  5  The database or a port is in use by another process.
+  6  The database files need a newer version of BeachDB.
 )";
 
 struct FlagHelp {
@@ -34,19 +46,40 @@ struct FlagHelp {
 
 std::vector<FlagHelp> AllFlags() {
   std::vector<FlagHelp> flags = {
-      {"--help, --version, --man", "print that, and end"},
-      {"--config FILE", "options in TOML; also BEACHD_CONFIG"},
-      {"--check-config", "read all options and their files, print them, and end"},
-      {"--hash-password", "read a password from standard input, print its hash, and end"}};
+      {"--help", "Prints this help and exits."},
+      {"--version", "Prints the version and exits."},
+      {"--man", "Prints the manual page in roff format and exits."},
+      {"--config FILE",
+       "Reads options from a TOML file. The environment variable BEACHD_CONFIG can also name the "
+       "file."},
+      {"--check-config",
+       "Validates the options and the files that they name, prints the resulting configuration, "
+       "and exits."},
+      {"--hash-password", "Reads a password from standard input, prints its hash, and exits."}};
   for (const service::Setting& setting : service::AllSettings()) {
     constexpr const char* kMarks[] = {"", " (SIGHUP)", " (live)"};
-    const std::string usual = setting.Get({});
+    const std::string default_value = setting.Get({});
     std::string flag = std::string("--") + setting.name;
     if (!setting.is_switch())
-      flag += fmt::format(" {}{}", setting.form, usual.empty() ? "" : " [" + usual + "]");
+      flag += fmt::format(" {}{}", setting.form,
+                          default_value.empty() ? "" : " [" + default_value + "]");
     flags.push_back({flag + kMarks[static_cast<int>(setting.changes)], setting.help});
   }
   return flags;
+}
+
+// Breaks a flag's description at spaces into indented lines that fit an 80-column terminal.
+std::string IndentedLines(std::string_view text) {
+  constexpr std::string_view kIndent = "      ";
+  constexpr std::size_t kWidth = 80 - kIndent.size();
+  std::string lines;
+  while (!text.empty()) {
+    const std::string_view line =
+        text.size() <= kWidth ? text : text.substr(0, text.rfind(' ', kWidth));
+    lines += fmt::format("{}{}\n", kIndent, line);
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
+  }
+  return lines;
 }
 
 std::string Roff(std::string_view text) {
@@ -60,7 +93,7 @@ std::string Roff(std::string_view text) {
 std::string HelpText() {
   std::string text = fmt::format("{}\nUsage: beachd [OPTIONS]\n\n", kAbout);
   for (const FlagHelp& flag : AllFlags())
-    text += fmt::format("  {}\n      {}\n", flag.flag, flag.text);
+    text += fmt::format("  {}\n{}", flag.flag, IndentedLines(flag.text));
   return fmt::format("{}\n{}", text, kRules);
 }
 

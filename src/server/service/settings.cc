@@ -49,67 +49,90 @@ constexpr Setting Duration(const char* name, Relaxed Settings::*number, std::uin
 // clang-format off
 constexpr Setting kSettings[] = {
     Text("dir", "DIR", &Settings::dir, kAtStart,
-         "the database; made if it is missing"),
+         "Directory of the database. The server creates it if it does not exist."),
     Text("bind", "HOSTS", &Settings::bind, kAtStart,
-         "addresses to listen on, with commas between them"),
+         "Host names or IP addresses to listen on, separated by commas."),
     Port("port", &Settings::port,
-         "for Redis clients and the native protocol; 0: any free one; off"),
+         "TCP port for Redis clients and the native protocol. Use 0 to pick a free port, or off "
+         "to serve them only on unix-socket."),
     Port("http-port", &Settings::http_port,
-         "for health, metrics, status and reading as JSON; 0: any free one; off"),
+         "TCP port for HTTP, which serves health probes, metrics and read-only JSON. Use 0 to "
+         "pick a free port, or off to disable HTTP."),
     Text("unix-socket", "PATH", &Settings::unix_socket, kAtStart,
-         "listen there, too, for owner and group, without TLS"),
+         "Path of a Unix socket to listen on in addition to the TCP port. Only the socket's "
+         "owner and group can connect, and it never uses TLS."),
     Choice("insecure", "no|yes", &Settings::insecure, kAtStart,
-           "listen beyond loopback although anybody may log in"),
+           "Allows the server to listen on addresses other than loopback without authentication. "
+           "Anyone who can connect can then read and delete all data."),
     Text("password-hash", "HASH", &Settings::password_hash, kByReload,
-         "of the user default, who may do everything; from beachd --hash-password"),
+         "Password hash of the user 'default', who is an admin. Create the hash with beachd "
+         "--hash-password."),
     Text("users-file", "FILE", &Settings::users_file, kByReload,
-         "users, and the prefixes of keys that each may read and write"),
+         "TOML file that defines users and their access control lists (ACLs): the key prefixes "
+         "that each user may read and write."),
     Text("tls-cert", "FILE", &Settings::tls_cert, kByReload,
-         "certificate and chain in PEM: both ports speak TLS alone"),
+         "PEM file with the server's certificate and its chain. When this option is set, both "
+         "TCP ports accept only TLS connections."),
     Text("tls-key", "FILE", &Settings::tls_key, kByReload,
-         "its key in PEM"),
+         "PEM file with the private key of the server's certificate."),
     Text("tls-client-ca", "FILE", &Settings::tls_client_ca, kByReload,
-         "mutual TLS: clients need a certificate that one of these has signed"),
+         "PEM file with CA certificates for mutual TLS. When this option is set, each client "
+         "must present a certificate that one of these CAs has signed."),
     Size("memory", &Settings::memory, 4 * kMiB, 16 * kTiB, kAtStart,
-         "of the engine: memtables, cache, indexes; the data may be larger"),
+         "Memory limit of the storage engine, which covers memtables, the block cache, indexes "
+         "and filters. The data on disk may be much larger."),
     Size("write-buffer", &Settings::write_buffer, 64 * kKiB, kTiB, kAtStart,
-         "of that, for new writes; a quarter at most"),
+         "Amount of the engine's memory that holds new writes (memtables). The engine uses at "
+         "most a quarter of the option memory for them."),
     Choice("direct-reads", "no|yes", &Settings::direct_reads, kAtStart,
-           "read tables past the page cache"),
+           "Reads table files with direct I/O (O_DIRECT), which bypasses the page cache of the "
+           "operating system."),
     Count("compaction-threads", &Settings::compaction_threads, 1, 64, kAtStart,
-          "threads that compact"),
+          "Number of threads that run compactions."),
     Count("reactors", &Settings::reactors, 0, 256, kAtStart,
-          "threads that serve connections; 0: a third of the processors"),
+          "Number of event loop threads that serve connections. The value 0 means a third of the "
+          "available processors, and at least one."),
     Count("read-threads", &Settings::read_threads, 1, 256, kAtStart,
-          "threads for reads that wait for the device"),
+          "Number of threads for reads that must wait for the disk. Half as many additional "
+          "threads run scans."),
     Count("max-connections", &Settings::max_connections, 1, 10'000'000, kAnyTime,
-          "more are refused, as are those beyond 3/4 of the limit of open files"),
+          "Maximum number of client connections; the server rejects further ones. The effective "
+          "limit is lower if the open file limit is low, because the server reserves a quarter "
+          "of the file descriptors for the database and up to 1,024 for HTTP."),
     Size("client-memory", &Settings::client_memory, kMiB, kTiB, kAnyTime,
-         "of all requests, replies and scans; beyond it large ones are refused"),
+         "Memory limit for the requests, replies, transactions, subscriptions and open scans of "
+         "all clients together. A large request that does not fit gets the error TRYAGAIN."),
     Size("connection-window", &Settings::connection_window, 16 * kKiB, kGiB, kAnyTime,
-         "unread replies at which a client is paused, and a subscriber dropped"),
+         "Maximum size of the replies that one client has not read yet. At this limit the server "
+         "pauses the connection (backpressure), or closes it if the client is a subscriber."),
     Size("max-value-size", &Settings::max_value_size, kKiB, 512 * kMiB, kAnyTime,
-         "the largest value"),
+         "Maximum size of a value."),
     Size("max-request-size", &Settings::max_request_size, 16 * kKiB, kGiB, kAnyTime,
-         "the largest request, transaction or reply"),
+         "Maximum size of a request, a transaction or a reply."),
     Duration("gather-time", &Settings::gather_time, 0,
- "how long a busy server may keep a write, for others to share its sync"),
+             "Maximum time that a busy server delays a write so that more writes can share one "
+             "sync (group commit). The value 0 disables the delay."),
     Duration("deadline", &Settings::deadline, kMillisecond,
-             "how long a request may take, unless its client says otherwise"),
+             "Default timeout of a request. A client can set its own with BEACH.DEADLINE. "
+             "Maintenance commands such as BEACH.COMPACT have no default timeout."),
     Duration("stall-timeout", &Settings::stall_timeout, kMillisecond,
-             "drop who reads no replies, ends no request or does not log in for so long"),
+             "Time after which the server closes a connection whose client does not read its "
+             "replies, does not finish sending a request, or does not authenticate."),
     Duration("idle-timeout", &Settings::idle_timeout, 0,
-             "drop who is silent for so long, subscribers apart; 0: never"),
+             "Time after which the server closes an idle connection, unless the client is a "
+             "subscriber. The value 0 disables this timeout."),
     Duration("scan-timeout", &Settings::scan_timeout, kMillisecond,
-             "close an open scan of which no page is fetched for so long"),
+             "Time after which the server closes an open scan (BEACH.OPEN) from which the client "
+             "has fetched no page."),
     Duration("drain-time", &Settings::drain_time, 0,
-             "after SIGTERM: how long to serve on, not ready, for a balancer to notice"),
+             "Time for which the server keeps serving after SIGTERM while /ready reports 503, so "
+             "that a load balancer can stop sending it clients."),
     Duration("slow-request", &Settings::slow_request, 0,
-             "what takes longer comes into the slow log"),
+             "Requests that take longer than this time are recorded in the slow log."),
     Choice("log-level", "debug|info|warning|error", &Settings::log_level, kAnyTime,
-           "the least that is logged"),
+           "Lowest severity of the messages that the server logs."),
     Choice("log-format", "text|json", &Settings::log_format, kAnyTime,
-           "of the lines on standard error"),
+           "Format of the log, which the server writes to standard error."),
 };
 // clang-format on
 
@@ -174,9 +197,9 @@ std::optional<std::uint64_t> NumberOf(const Setting& setting, std::string_view t
 
 std::string Wanted(const Setting& setting) {
   if (setting.type == Type::kChoice) return fmt::format("one of {}", setting.form);
-  if (setting.type == Type::kPort) return "0 to 65535, or off";
-  const char* units = setting.type == Type::kDuration ? " of us, ms, s, m or h" : "";
-  if (setting.type == Type::kSize) units = " of bytes, kb, mb or gb";
+  if (setting.type == Type::kPort) return "a port number from 0 to 65535, or off";
+  const char* units = setting.type == Type::kDuration ? " with a unit (us, ms, s, m or h)" : "";
+  if (setting.type == Type::kSize) units = " with an optional unit (kb, mb, gb or tb)";
   return fmt::format("a whole number{} from {} to {}", units, Shown(setting, setting.min),
                      Shown(setting, setting.max));
 }
@@ -199,7 +222,7 @@ constexpr std::pair<std::string_view, std::string_view> kOptionHints[] = {
     {"client-query-buffer-limit", "use max-request-size"},
     {"client-output-buffer-limit", "use connection-window"},
     {"slowlog-log-slower-than", "use slow-request"},
-    {"tls-port", "use port, which speaks TLS when tls-cert is set"},
+    {"tls-port", "use port, which uses TLS when tls-cert is set"},
     {"tls-cert-file", "use tls-cert"},
     {"tls-key-file", "use tls-key"},
     {"tls-ca-cert-file", "use tls-client-ca"},
@@ -237,7 +260,7 @@ Result<const Setting*> FindSetting(std::string_view name) {
   for (const Setting& setting : kSettings) {
     if (plain == setting.name) return &setting;
   }
-  std::string_view hint = "beachd --help lists them";
+  std::string_view hint = "beachd --help lists the options";
   for (const auto& [other, advice] : kOptionHints) {
     if (plain == other) hint = advice;
   }
