@@ -157,6 +157,12 @@ format: ## rewrite the sources in the house format
 	@scripts/install-packages check
 	@scripts/check-format --fix
 
+.PHONY: reference
+reference: ## regenerate the pages of commands, options and metrics in docs/reference
+	@scripts/install-packages test
+	@scripts/build dev tests_server
+	@BEACHDB_UPDATE_REFERENCE=1 build/dev/tests_server --gtest_brief=1 --gtest_filter='ReferenceTest.*'
+
 .PHONY: clean
 clean: ## remove everything that a build has made
 	rm -rf build bin

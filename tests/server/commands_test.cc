@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 
 #include "commands/table.h"
-#include "protocol/words.h"
 #include "tests/server/sim_server.h"
 
 namespace beachdb::server_test {
@@ -33,18 +32,6 @@ SIM_TEST(CommandsTest, EachAnswersAsTheScriptSays) {
   }
   for (const service::CommandSpec& spec : service::BuiltinCommands().all())
     EXPECT_TRUE(used.contains(&spec)) << spec.name;
-}
-
-TEST(CommandsTest, TheManualHasEveryCommandAndEveryOption) {
-  const std::string commands = protocol::Lower(TextOf("docs/reference/resp.md"));
-  for (const service::CommandSpec& spec : service::BuiltinCommands().all()) {
-    EXPECT_NE(commands.find("`" + std::string(spec.name)), std::string::npos) << spec.name;
-  }
-  const std::string options = TextOf("docs/operations/server.md");
-  for (const service::Setting& setting : service::AllSettings()) {
-    const std::string row = std::string("| `") + setting.name + "` | " + setting.Get({});
-    EXPECT_NE(options.find(row), std::string::npos) << row;
-  }
 }
 
 SIM_TEST(CommandsTest, KeysStandInTheEngineAsTheyWereSentAndTheClustersAreOutOfReach) {
