@@ -163,7 +163,7 @@ std::vector<std::string_view> ChoicesOf(std::string_view form) {
   return words;
 }
 
-std::string Shown(const Setting& setting, std::uint64_t number) {
+std::string FormatSettingValue(const Setting& setting, std::uint64_t number) {
   if (setting.type == Type::kChoice) return std::string(ChoicesOf(setting.form)[number]);
   if (setting.type == Type::kPort && number == kPortOff) return "off";
   for (const Unit& unit : UnitsOf(setting.type)) {
@@ -173,7 +173,7 @@ std::string Shown(const Setting& setting, std::uint64_t number) {
   return "0";
 }
 
-std::optional<std::uint64_t> NumberOf(const Setting& setting, std::string_view text) {
+std::optional<std::uint64_t> ParseSettingValue(const Setting& setting, std::string_view text) {
   if (setting.is_switch() && (text == "true" || text == "1")) return 1;
   if (setting.is_switch() && (text == "false" || text == "0")) return 0;
   if (setting.type == Type::kChoice) {
@@ -195,13 +195,13 @@ std::optional<std::uint64_t> NumberOf(const Setting& setting, std::string_view t
   return std::nullopt;
 }
 
-std::string Wanted(const Setting& setting) {
+std::string DescribeAcceptedValues(const Setting& setting) {
   if (setting.type == Type::kChoice) return fmt::format("one of {}", setting.form);
   if (setting.type == Type::kPort) return "a port number from 0 to 65535, or off";
   const char* units = setting.type == Type::kDuration ? " with a unit (us, ms, s, m or h)" : "";
   if (setting.type == Type::kSize) units = " with an optional unit (kb, mb, gb or tb)";
-  return fmt::format("a whole number{} from {} to {}", units, Shown(setting, setting.min),
-                     Shown(setting, setting.max));
+  return fmt::format("a whole number{} from {} to {}", units, FormatSettingValue(setting, setting.min),
+                     FormatSettingValue(setting, setting.max));
 }
 
 // Options of Redis, and other likely guesses, with the advice for each.
@@ -239,17 +239,17 @@ Status Setting::Set(Settings& settings, std::string_view value) const {
     settings.*text = value;
     return OkStatus();
   }
-  const std::optional<std::uint64_t> read = NumberOf(*this, protocol::Lower(value));
+  const std::optional<std::uint64_t> read = ParseSettingValue(*this, protocol::Lower(value));
   if (!read || *read < min || *read > max) {
     return Error(Code::kInvalidArgument, fmt::format("{}: expected {}, found '{}'", name,
-                                                     Wanted(*this), EscapeBytes(value)));
+                                                     DescribeAcceptedValues(*this), EscapeBytes(value)));
   }
   settings.*number = *read;
   return OkStatus();
 }
 
 std::string Setting::Get(const Settings& settings) const {
-  return type == Type::kText ? settings.*text : Shown(*this, settings.*number);
+  return type == Type::kText ? settings.*text : FormatSettingValue(*this, settings.*number);
 }
 
 std::span<const Setting> AllSettings() { return kSettings; }
