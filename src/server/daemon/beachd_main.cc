@@ -1,4 +1,4 @@
-// beachd: the server of BeachDB. `beachd --help`.
+// The entry point of beachd, the BeachDB server. `beachd --help` describes its options.
 #include "daemon/daemon.h"
 
 int main(int argc, char** argv) { return beachdb::server::RunBeachd(argc, argv); }

@@ -44,6 +44,8 @@ struct FlagHelp {
   std::string text;
 };
 
+// Returns the synopsis and the description of every flag. The synopsis of an option includes its
+// default, and a mark if the option can be changed without a restart.
 std::vector<FlagHelp> AllFlags() {
   std::vector<FlagHelp> flags = {
       {"--help", "Prints this help and exits."},
@@ -82,6 +84,8 @@ std::string IndentedLines(std::string_view text) {
   return lines;
 }
 
+// Escapes the hyphens in `text`, so that roff prints them as ASCII characters that can be copied
+// into a shell.
 std::string Roff(std::string_view text) {
   std::string escaped;
   for (const char c : text) escaped += c == '-' ? "\\-" : std::string(1, c);

@@ -1,4 +1,5 @@
-// What beachd says of itself, from the table of settings.
+// Generates the help text, the manual page and the printed configuration of beachd from the table
+// of options in service/settings.cc.
 #pragma once
 
 #include <string>
@@ -7,9 +8,12 @@
 
 namespace beachdb::server {
 
+// Returns the output of --help.
 std::string HelpText();
+// Returns the output of --man, which is the manual page in roff format.
 std::string ManualPage();
-// As a file that --config reads; without the hash of the password.
+// Returns the settings as a TOML file that --config can read. The password hash is secret, so a
+// comment replaces it.
 std::string SettingsAsToml(const service::Settings& settings);
 
 }  // namespace beachdb::server

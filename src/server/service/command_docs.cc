@@ -9,6 +9,8 @@ namespace beachdb::service {
 namespace {
 
 constexpr unsigned kFastRead = kDocReads | kDocFast, kFastWrite = kDocWrites | kDocFast;
+// These are the flags of Redis's key specifications. RO means read-only, RW read-write, OW
+// overwrite and RM remove. The other words say what the command does with the value.
 constexpr std::string_view kReadsValue = "RO access", kInspectsKey = "RO",
                            kReplacesValue = "OW update", kCreatesKey = "OW insert",
                            kEditsValue = "RW update", kExchangesValue = "RW access update",
@@ -132,8 +134,8 @@ constexpr CommandDoc kCommandDocs[] = {
     {"beach.verify", "beach", 0, "Checks the files of the database for corruption."},
 };
 
-// The rows of one command must be adjacent.
 constexpr const char* kHelpSummary = "Lists the subcommands.";
+// The rows of one command must be adjacent, because SubcommandsOf returns them as one span.
 constexpr SubcommandDoc kSubcommandDocs[] = {
     {"client", "id", 2, 0, "", "Returns the ID of this connection."},
     {"client", "info", 2, 0, "", "Describes this connection."},

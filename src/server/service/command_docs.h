@@ -1,5 +1,7 @@
-// Describes each command and subcommand for COMMAND and HELP. The table of subcommands also decides
-// which subcommands exist, how many arguments they take, and whether they need an admin.
+// Describes each command and subcommand for the replies of COMMAND and HELP, and for
+// docs/reference/commands.md (run `make reference` after a change). The server also uses the table
+// of subcommands to check that a subcommand exists, that it has the right number of arguments, and
+// that the user may run it.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +14,11 @@ namespace beachdb::service {
 
 // These flags have the meaning that COMMAND INFO gives them in Redis.
 enum DocFlag : std::uint8_t {
-  kDocReads = 1,   // It reads keys and writes none, so a proxy may send it to a replica.
-  kDocWrites = 2,  // It may change keys.
+  kDocReads = 1,   // The command only reads keys, so a proxy may send it to a replica.
+  kDocWrites = 2,  // The command may change keys.
   kDocFast = 4,
-  kDocAdmin = 8,  // Only for subcommands: a command has CommandFlag::kAdmin.
+  // The subcommand requires an admin. A top-level command uses CommandFlag::kAdmin instead.
+  kDocAdmin = 8,
   kDocDangerous = 16,
   kDocPubsub = 32,
 };
@@ -25,26 +28,30 @@ struct CommandDoc {
   std::string_view group;
   unsigned flags;
   const char* summary;
-  std::string_view key_flags = {};         // of its key specification, separated by spaces
-  std::string_view second_key_flags = {};  // if its second key is used differently
+  // The flags of the command's key specification in COMMAND INFO, separated by spaces.
+  std::string_view key_flags = {};
+  // The flags of the second key, if they differ from those of the first key (as in RENAME).
+  std::string_view second_key_flags = {};
 };
 
 struct SubcommandDoc {
   std::string_view command;
   std::string_view name;
-  int arity;  // as in CommandSpec; the command's name counts
+  int arity;  // as CommandSpec::arity; includes the names of the command and the subcommand
   unsigned flags;
   const char* syntax;
   const char* summary;
-  std::string_view key_flags = {};  // not empty if argument 2 is a key
+  // The flags of the key specification, or empty if the subcommand takes no key.
+  std::string_view key_flags = {};
 };
 
-// Returns nullptr if the command has no row, which a test rules out.
+// Returns the description of the command with this lower-case name, or nullptr if there is none. A
+// test ensures that every command has a description.
 const CommandDoc* FindCommandDoc(std::string_view name);
 std::span<const SubcommandDoc> AllSubcommands();
-// Returns an empty span for a command without subcommands.
+// Returns the subcommands of a command, or an empty span if it has none.
 std::span<const SubcommandDoc> SubcommandsOf(const CommandSpec& spec);
-// Accepts `name` in any case, and returns nullptr if there is no such subcommand.
+// Returns the subcommand with this name, ignoring case, or nullptr if there is none.
 const SubcommandDoc* FindSubcommand(const CommandSpec& spec, std::string_view name);
 
 }  // namespace beachdb::service

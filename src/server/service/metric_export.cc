@@ -12,17 +12,23 @@
 namespace beachdb::service {
 namespace {
 
+// The values of the label "route", in the order of the enum Route. They are released, so "walk"
+// (kScan) and "chore" (kMaintenance) must keep these names.
 constexpr const char* kRouteNames[kRoutes] = {"read",  "write",    "walk",
                                               "chore", "password", "session"};
 
+// Builds a response in the Prometheus text format.
 class Exposition {
  public:
+  // Starts a new metric by writing its HELP and TYPE lines. If `type` is empty, a name that ends in
+  // "_total" is a counter and any other name is a gauge.
   void Begin(std::string_view metric, std::string_view help, std::string_view type = {}) {
     metric_ = fmt::format("beachd_{}", metric);
     if (type.empty()) type = metric.ends_with("_total") ? "counter" : "gauge";
     text_ += fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", metric_, help, type);
   }
-  // `rest`: a suffix, labels, or both.
+  // Adds a sample to the current metric. `rest` is appended to the metric's name, and may hold a
+  // suffix such as "_sum", labels in braces, or both.
   void Add(std::string_view rest, double value) {
     text_ += fmt::format("{}{} {}\n", metric_, rest, value);
   }
@@ -33,6 +39,7 @@ class Exposition {
   std::string text_;
 };
 
+// Adds the request latency histogram of each route. Prometheus expects cumulative bucket counts.
 void AddLatencies(const Metrics& metrics, Exposition& out) {
   out.Begin("request_duration_seconds",
             "Time from reading a request until its reply is ready, in seconds. Pipelined commands "
@@ -53,7 +60,8 @@ void AddLatencies(const Metrics& metrics, Exposition& out) {
   }
 }
 
-// Passes each counter of a command, with its name in the baseline, through `adjust`.
+// Returns the counters of a command after passing each through `adjust(name, value)`, where `name`
+// is the counter's key in the StatsBaseline.
 template <typename Adjust>
 CommandCounts AdjustedCommandCounts(const Metrics& metrics, const CommandSpec& spec,
                                     Adjust adjust) {
@@ -226,7 +234,8 @@ CommandCounts CommandCountsSinceReset(const Metrics& metrics, const CommandSpec&
 
 void ResetInfoCounters(Service& service) {
   StatsBaseline::Counters counters;
-  // No counter that is reset comes from Stats, which would take too long to collect on a reactor.
+  // An empty Stats is enough here, because RESETSTAT resets none of the engine's metrics.
+  // Collecting the real statistics would block the reactor for too long.
   for (const ExportedMetric& metric : CollectMetrics(service, Stats())) {
     if (metric.is_reset_by_resetstat())
       counters[metric.name] = static_cast<std::uint64_t>(metric.value);

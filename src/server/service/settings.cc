@@ -46,6 +46,8 @@ constexpr Setting Duration(const char* name, Relaxed Settings::*number, std::uin
   return {name, "TIME", Type::kDuration, kAnyTime, nullptr, number, min, 1000 * kHour, help};
 }
 
+// The table of all options. Their defaults are in struct Settings. Run `make reference` after
+// changing either, to update docs/reference/options.md.
 // clang-format off
 constexpr Setting kSettings[] = {
     Text("dir", "DIR", &Settings::dir, kAtStart,
@@ -140,7 +142,8 @@ struct Unit {
   std::string_view name;
   std::uint64_t factor;
 };
-// A number is shown in the first that divides it.
+// The parser accepts all of these units. A value is printed with the first unit that divides it
+// evenly, so the order matters.
 constexpr Unit kSizeUnits[] = {
     {"tb", kTiB},  {"gb", kGiB},  {"mb", kMiB},  {"kb", kKiB},  {"", 1},     {"b", 1},
     {"tib", kTiB}, {"gib", kGiB}, {"mib", kMiB}, {"kib", kKiB}, {"g", kGiB}, {"m", kMiB},
@@ -155,6 +158,7 @@ std::span<const Unit> UnitsOf(Type type) {
   return kNoUnit;
 }
 
+// Splits a list of choices such as "text|json" into its words.
 std::vector<std::string_view> ChoicesOf(std::string_view form) {
   std::vector<std::string_view> words;
   for (std::size_t at = 0; at < form.size(); at += words.back().size() + 1) {
@@ -163,6 +167,7 @@ std::vector<std::string_view> ChoicesOf(std::string_view form) {
   return words;
 }
 
+// Returns the text of a numeric option's value, in a form that ParseSettingValue accepts.
 std::string FormatSettingValue(const Setting& setting, std::uint64_t number) {
   if (setting.type == Type::kChoice) return std::string(ChoicesOf(setting.form)[number]);
   if (setting.type == Type::kPort && number == kPortOff) return "off";
@@ -173,6 +178,8 @@ std::string FormatSettingValue(const Setting& setting, std::uint64_t number) {
   return "0";
 }
 
+// Parses the lower-case text of a numeric option's value, and returns nullopt if it is malformed. A
+// choice yields the index of its word. The caller checks the option's minimum and maximum.
 std::optional<std::uint64_t> ParseSettingValue(const Setting& setting, std::string_view text) {
   if (setting.is_switch() && (text == "true" || text == "1")) return 1;
   if (setting.is_switch() && (text == "false" || text == "0")) return 0;
@@ -195,16 +202,19 @@ std::optional<std::uint64_t> ParseSettingValue(const Setting& setting, std::stri
   return std::nullopt;
 }
 
+// Returns a description of the values that an option accepts, for an error message.
 std::string DescribeAcceptedValues(const Setting& setting) {
   if (setting.type == Type::kChoice) return fmt::format("one of {}", setting.form);
   if (setting.type == Type::kPort) return "a port number from 0 to 65535, or off";
   const char* units = setting.type == Type::kDuration ? " with a unit (us, ms, s, m or h)" : "";
   if (setting.type == Type::kSize) units = " with an optional unit (kb, mb, gb or tb)";
-  return fmt::format("a whole number{} from {} to {}", units, FormatSettingValue(setting, setting.min),
+  return fmt::format("a whole number{} from {} to {}", units,
+                     FormatSettingValue(setting, setting.min),
                      FormatSettingValue(setting, setting.max));
 }
 
-// Options of Redis, and other likely guesses, with the advice for each.
+// Maps the names of Redis options, and other names that users are likely to try, to the advice that
+// the error "no such option" includes.
 constexpr std::pair<std::string_view, std::string_view> kOptionHints[] = {
     {"requirepass", "use password-hash, with the output of beachd --hash-password"},
     {"password", "use password-hash, with the output of beachd --hash-password"},
@@ -241,8 +251,9 @@ Status Setting::Set(Settings& settings, std::string_view value) const {
   }
   const std::optional<std::uint64_t> read = ParseSettingValue(*this, protocol::Lower(value));
   if (!read || *read < min || *read > max) {
-    return Error(Code::kInvalidArgument, fmt::format("{}: expected {}, found '{}'", name,
-                                                     DescribeAcceptedValues(*this), EscapeBytes(value)));
+    return Error(Code::kInvalidArgument,
+                 fmt::format("{}: expected {}, found '{}'", name, DescribeAcceptedValues(*this),
+                             EscapeBytes(value)));
   }
   settings.*number = *read;
   return OkStatus();
