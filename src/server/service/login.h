@@ -23,6 +23,8 @@ struct Login {
     return true;
   }
   void Resolve(const Users& users);
+  // Makes the next Refresh determine the user again.
+  void Invalidate() { generation = 0; }
 
   UserRef user;  // nullptr: not logged in
   bool by_password = false;

@@ -1,6 +1,6 @@
 #include "service/session.h"
 
-#include <algorithm>
+#include <optional>
 #include <utility>
 
 #include <fmt/format.h>
@@ -62,12 +62,12 @@ Session::~Session() {
 
 void Session::Reset() {
   while (!subscriptions_.empty()) Unsubscribe(Subscription(*subscriptions_.begin()));
-  transaction_.reset();
-  watch_.reset();
+  transaction_.Reset();
+  authenticator_.LogOut();
   scans_.reset();
   if (dialect == protocol::Dialect::kResp3) dialect = protocol::Dialect::kResp2;
-  buffered = login_.by_password = false;
-  deadline = login_.generation = database_ = 0;
+  buffered = false;
+  deadline = database_ = 0;
   service_.clients.Update(id_, [](ClientInfo& info) { info.Reset(); });
   CurrentUser();
 }
@@ -75,36 +75,20 @@ void Session::Reset() {
 // ---- users --------------------------------------------------------------------------------------
 
 const UserRef& Session::CurrentUser() {
-  const UserRef& user = login_.user;
-  if (!login_.Refresh(service_.users)) return user;
-  service_.clients.Update(id_,
-                          [&](ClientInfo& info) { info.user = user != nullptr ? user->name : ""; });
-  if (transaction_ != nullptr && (user == nullptr || *user != *transaction_->user))
-    transaction_->failed = true;
-  return user;
+  if (authenticator_.Refresh()) transaction_.NoteUser(authenticator_.user());
+  return authenticator_.user();
 }
 
 void Session::SetCertifiedName(std::string name) {
-  login_.certified_name = std::move(name);
-  login_.generation = 0;
+  authenticator_.SetCertifiedName(std::move(name));
   CurrentUser();
 }
 
-const std::shared_ptr<FailedLogins>& Session::failed_logins() {
-  if (failed_logins_ == nullptr)
-    failed_logins_ =
-        std::make_shared<FailedLogins>(FailedLogins{service_.clients.InfoOf(id_).address});
-  return failed_logins_;
-}
-
 Status Session::LogIn(UserRef user) {
-  if (user == nullptr) {
+  if (Status status = authenticator_.LogIn(std::move(user)); !status.ok()) {
     closing = failed_logins()->too_many();
-    return InvalidArgument("WRONGPASS invalid username-password pair or user is disabled.");
+    return status;
   }
-  login_.user = std::move(user);
-  login_.by_password = true;
-  login_.generation = 0;
   CurrentUser();
   return OkStatus();
 }
@@ -130,34 +114,16 @@ Status Session::Check(const CommandSpec* spec, Arguments args) {
     RETURN_IF_ERROR(CheckKey(NextDatabase(), args[i]));
     RETURN_IF_ERROR(CheckKeyRight(*user, *spec, i, args[i]));
   }
-  if (transaction_ != nullptr) return CheckInTransaction(*spec, args);
+  if (transaction_.active()) return transaction_.Check(*spec, args);
   if (spec->is(Special::kSelect)) RETURN_IF_ERROR(SelectedBy(args));
   if (spec->is(Special::kExec)) return InvalidArgument("EXEC without MULTI");
   if (spec->is(Special::kDiscard)) return InvalidArgument("DISCARD without MULTI");
   return OkStatus();
 }
 
-Status Session::CheckInTransaction(const CommandSpec& spec, Arguments args) {
-  if (spec.is(Special::kExec) && transaction_->failed) {
-    return InvalidArgument("EXECABORT Transaction discarded because of previous errors.");
-  }
-  if (spec.has(kNotQueued)) return OkStatus();
-  if (spec.is(Special::kMulti) || spec.is(Special::kWatch) ||
-      (!IsBatchable(spec.route) && !spec.has(kInMulti))) {
-    return InvalidArgument(
-        fmt::format("Command not allowed inside a transaction: '{}'", spec.name));
-  }
-  std::size_t bytes = transaction_->members.size();
-  for (const std::string_view arg : args) bytes += arg.size();
-  if (bytes <= service_.settings.max_request_size) return OkStatus();
-  service_.metrics.too_large.Add();
-  return InvalidArgument("a transaction may have " +
-                         FormatBytes(service_.settings.max_request_size) + " (max-request-size)");
-}
-
 // These depend on no key, so they need not wait for the writes before them.
 bool Session::IsAnsweredHere(const CommandSpec& spec) const {
-  if (transaction_ != nullptr) return !spec.has(kNotQueued) || spec.is(Special::kDiscard);
+  if (transaction_.active()) return !spec.has(kNotQueued) || spec.is(Special::kDiscard);
   return spec.is(Special::kMulti) || spec.is(Special::kUnwatch) || spec.is(Special::kSelect) ||
          (in_subscribed_mode() && spec.is(Special::kPing));
 }
@@ -171,31 +137,30 @@ bool Session::DependsOnDatabase(const CommandSpec* spec, Arguments args) const {
   if (spec == nullptr || !spec->CheckArity(args).ok()) return false;
   if (spec->is(Special::kMulti) || spec->is(Special::kSelect) || spec->is(Special::kExec))
     return false;
-  return transaction_ == nullptr || !transaction_->database;
+  return !transaction_.selected_database();
 }
 
 Status Session::ReserveMemory(const CommandSpec& spec, Arguments args, Pipeline& pipeline) {
+  if (transaction_.Queues(spec)) return transaction_.Reserve(args);
   // The commands after a SELECT, MULTI or DISCARD depend on it, so it is never refused.
-  if (IsAnsweredHere(spec) && (transaction_ == nullptr || spec.has(kNotQueued))) return OkStatus();
-  if (transaction_ == nullptr) return pipeline.Reserve(args);
-  if (spec.is(Special::kExec)) return pipeline.ReserveFor(transaction_->members);
-  if (spec.has(kNotQueued)) return pipeline.Reserve(args);
-  return transaction_->failed ? OkStatus() : transaction_->members.Reserve(args);
+  if (IsAnsweredHere(spec)) return OkStatus();
+  return spec.is(Special::kExec) ? transaction_.ReserveExec(pipeline) : pipeline.Reserve(args);
 }
 
 bool Session::Fit(Pipeline& pipeline, Route route, const protocol::Request& request) {
   std::uint64_t timeout = request.deadline_ms != 0 ? request.deadline_ms * kMillisecond : deadline;
   if (timeout == 0)
     timeout = route == Route::kMaintenance ? kForever : std::uint64_t{service_.settings.deadline};
-  const bool unordered = request.unordered && !ChangesSession(route) && transaction_ == nullptr;
+  const Login& login = authenticator_.login();
+  const bool unordered = request.unordered && !ChangesSession(route) && !transaction_.active();
   if (!pipeline.commands().empty()) {
     return CanJoin(route, pipeline.route) && timeout == pipeline.timeout && !unordered &&
-           pipeline.login.user == login_.user;
+           pipeline.login.user == login.user;
   }
   if (route == Route::kScan && scans_ == nullptr) scans_ = std::make_shared<OpenScans>();
-  if (pipeline.login.user != login_.user || pipeline.login.generation != login_.generation ||
-      pipeline.login.by_password != login_.by_password)
-    pipeline.login = login_;
+  if (pipeline.login.user != login.user || pipeline.login.generation != login.generation ||
+      pipeline.login.by_password != login.by_password)
+    pipeline.login = login;
   if (route == Route::kPassword) pipeline.failed_logins = failed_logins();
   pipeline.scans = route == Route::kScan ? scans_ : nullptr;
   pipeline.dialect = dialect;
@@ -226,7 +191,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
     // A small request is refused only because of the others in its pipeline.
     if (!pipeline.commands().empty()) return false;
     pipeline.route = Route::kRead;
-    if (spec->is(Special::kWatch)) CurrentWatch()->broken = true;
+    if (spec->is(Special::kWatch)) transaction_.CurrentWatch()->broken = true;
   }
   if (route == Route::kPassword) closing = closing || failed_logins()->too_many();
 
@@ -250,22 +215,15 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
 
 void Session::Reject(const CommandSpec* spec, const Error& why, protocol::Reply& reply) {
   reply.Failure(why);
-  if (transaction_ == nullptr) return;
-  transaction_->failed = true;
-  transaction_->members.Clear();
-  if (spec == nullptr || !spec->is(Special::kExec)) return;
-  transaction_.reset();
-  watch_.reset();
+  if (!transaction_.active()) return;
+  spec != nullptr && spec->is(Special::kExec) ? transaction_.Reset() : transaction_.Fail();
 }
 
 void Session::AnswerHere(const CommandSpec& spec, Arguments args, std::size_t index,
                          protocol::Reply& reply) {
-  if (transaction_ != nullptr && !spec.has(kNotQueued)) {
-    if (!transaction_->failed)
-      transaction_->members.Add({.spec = &spec, .database = NextDatabase()}, args);
-    transaction_->members.Account();
-    if (spec.is(Special::kSelect) && SelectedBy(args).ok())
-      transaction_->database = *SelectedBy(args);
+  if (transaction_.Queues(spec)) {
+    transaction_.Queue(spec, args, NextDatabase());
+    if (spec.is(Special::kSelect) && SelectedBy(args).ok()) transaction_.Select(*SelectedBy(args));
     reply.Word("QUEUED");
   } else if (spec.is(Special::kSelect)) {
     SetDatabase(*SelectedBy(args));
@@ -275,40 +233,27 @@ void Session::AnswerHere(const CommandSpec& spec, Arguments args, std::size_t in
   } else if (spec.is(Special::kPing)) {
     reply.Array(2).Bytes("pong").Bytes(args.size() > 1 ? args[1] : "");
   } else if (spec.is(Special::kMulti)) {
-    transaction_ = std::make_unique<Transaction>(service_.memory, memory_, login_.user);
+    transaction_.Begin(authenticator_.user());
     reply.Ok();
   } else {  // DISCARD, UNWATCH
-    transaction_.reset();
-    watch_.reset();
+    transaction_.Reset();
     reply.Ok();
   }
 }
 
-const std::shared_ptr<Watch>& Session::CurrentWatch() {
-  if (watch_ == nullptr) watch_ = service_.watches.Begin(service_.memory, memory_);
-  return watch_;
-}
-
 void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pipeline& pipeline) {
   Command command{&spec, request.id, database_, buffered || request.buffered};
-  if (spec.is(Special::kWatch)) command.watch = CurrentWatch();
+  if (spec.is(Special::kWatch)) command.watch = transaction_.CurrentWatch();
   if (!spec.is(Special::kExec)) return pipeline.Add(std::move(command), request.args);
-  const std::unique_ptr<Transaction> transaction = std::move(transaction_);
-  command.watch = std::move(watch_);
-  command.members = static_cast<std::uint32_t>(transaction->members.commands().size());
-  pipeline.Add(std::move(command), request.args);
-  pipeline.AddAllOf(transaction->members);
-  database_undecided_ =
-      database_undecided_ || transaction->database.value_or(database_) != database_;
+  database_undecided_ = database_undecided_ || NextDatabase() != database_;
+  transaction_.AddExec(std::move(command), request.args, pipeline);
 }
 
 void Session::NoteAnswered(Pipeline& pipeline, std::uint64_t now) {
   if (const auto selected = std::exchange(pipeline.selected, std::nullopt);
       selected && selected->command > selected_at_)
     SetDatabase(selected->database);
-  activity_->NoteTransaction(transaction_ != nullptr
-                                 ? std::optional(transaction_->members.commands().size())
-                                 : std::nullopt);
+  activity_->NoteTransaction(transaction_.queued_count());
   const std::uint64_t nanos = now - pipeline.timing.sent;
   service_.metrics.latencies[static_cast<std::size_t>(pipeline.route)].Add(nanos);
   if (nanos <= service_.settings.slow_request) return;
@@ -357,7 +302,7 @@ void Session::Unsubscribe(const Subscription& subscription) {
 
 bool Session::Wants(const Subscription& subscription, const Message& message) {
   return subscriptions_.contains(subscription) && logged_in() &&
-         login_.user->May(Right::kRead, message.channel);
+         authenticator_.user()->May(Right::kRead, message.channel);
 }
 
 }  // namespace beachdb::service

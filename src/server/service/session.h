@@ -9,15 +9,16 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 
 #include "protocol/reply.h"
 #include "protocol/request.h"
+#include "service/authenticator.h"
 #include "service/pipeline.h"
 #include "service/service.h"
+#include "service/transaction_state.h"
 
 namespace beachdb::service {
 
@@ -43,7 +44,7 @@ class Session {
   void SetCertifiedName(std::string name);
   // Takes the result of VerifyPassword. Returns WRONGPASS for nullptr.
   Status LogIn(UserRef user);
-  const std::shared_ptr<FailedLogins>& failed_logins();
+  const std::shared_ptr<FailedLogins>& failed_logins() { return authenticator_.failed_logins(); }
   const std::shared_ptr<ConnectionMemory>& memory() const { return memory_; }
   bool logged_in() { return CurrentUser() != nullptr; }
   // As at the beginning.
@@ -61,29 +62,15 @@ class Session {
   bool closing = false;        // to be closed once its replies are sent
 
  private:
-  // Between MULTI and EXEC.
-  struct Transaction {
-    Transaction(Budget& budget, const std::shared_ptr<ConnectionMemory>& memory, UserRef its_user)
-        : members(0, budget, memory, Charge::Kind::kRetained), user(std::move(its_user)) {}
-    Pipeline members;
-    UserRef user;                          // by whose rights they were admitted
-    std::optional<std::uint8_t> database;  // set by its latest SELECT
-    bool failed = false;
-  };
-
   const UserRef& CurrentUser();
   Status Check(const CommandSpec* spec, Arguments args);
-  Status CheckInTransaction(const CommandSpec& spec, Arguments args);
   bool in_subscribed_mode() const {
     return dialect == protocol::Dialect::kResp2 && !subscriptions_.empty();
   }
-  std::uint8_t NextDatabase() const {
-    return transaction_ != nullptr ? transaction_->database.value_or(database_) : database_;
-  }
+  std::uint8_t NextDatabase() const { return transaction_.selected_database().value_or(database_); }
   void SetDatabase(std::uint8_t database);
   bool DependsOnDatabase(const CommandSpec* spec, Arguments args) const;
   Status ReserveMemory(const CommandSpec& spec, Arguments args, Pipeline& pipeline);
-  const std::shared_ptr<Watch>& CurrentWatch();
   bool IsAnsweredHere(const CommandSpec& spec) const;
   bool Fit(Pipeline& pipeline, Route route, const protocol::Request& request);
   void Reject(const CommandSpec* spec, const Error& why, protocol::Reply& reply);
@@ -103,11 +90,8 @@ class Session {
   std::size_t selected_at_ =
       0;  // the place in the current pipeline of a SELECT that has decided it
 
-  Login login_;
-  std::shared_ptr<FailedLogins> failed_logins_;
-
-  std::unique_ptr<Transaction> transaction_;
-  std::shared_ptr<Watch> watch_;
+  Authenticator authenticator_{service_, id_};
+  TransactionState transaction_{service_, memory_};
   std::shared_ptr<OpenScans> scans_;
   std::set<Subscription> subscriptions_;
   std::size_t wildcard_bytes_ = 0;  // of its patterns

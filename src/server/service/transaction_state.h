@@ -1,0 +1,85 @@
+// The transaction state of one connection: the commands queued since MULTI, and the watched keys.
+//
+// Nothing runs while it is queued. EXEC copies the queued commands into the connection's pipeline,
+// and the sequencer then runs them together in one turn. As in Redis, an error while queueing makes
+// the later EXEC fail with EXECABORT.
+//
+// Thread safety: none. Only the thread that owns the session uses it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "beachdb/result.h"
+#include "service/pipeline.h"
+#include "service/service.h"
+
+namespace beachdb::service {
+
+class TransactionState {
+ public:
+  TransactionState(Service& service, std::shared_ptr<ConnectionMemory> memory)
+      : service_(service), memory_(std::move(memory)) {}
+
+  // Returns whether the connection is between MULTI and EXEC.
+  bool active() const { return queue_ != nullptr; }
+  // Returns whether `spec` would be queued now instead of run.
+  bool Queues(const CommandSpec& spec) const { return active() && !spec.has(kNotQueued); }
+  // Returns the number of queued commands, or nullopt outside a transaction.
+  std::optional<std::size_t> queued_count() const {
+    return active() ? std::optional(queue_->commands.commands().size()) : std::nullopt;
+  }
+  // Returns the database of the latest queued SELECT, or nullopt if none is queued.
+  std::optional<std::uint8_t> selected_database() const {
+    return active() ? queue_->database : std::nullopt;
+  }
+
+  // Starts a transaction (MULTI). Its commands are authorized with the rights of `user`.
+  void Begin(UserRef user);
+  // Discards the queued commands and stops watching all keys.
+  void Reset();
+  // Makes an active transaction fail at EXEC if `user` differs from the user who began it, even if
+  // only in its rights.
+  void NoteUser(const UserRef& user);
+  // Returns the connection's watch, and creates it if there is none.
+  const std::shared_ptr<Watch>& CurrentWatch();
+
+  // All remaining functions require active().
+
+  // Returns an error if the command is not allowed in a transaction, if it would make the
+  // transaction larger than max-request-size, or if it is the EXEC of a failed transaction.
+  Status Check(const CommandSpec& spec, Arguments args) const;
+  // Reserves the memory that Queue needs for the command, or returns TRYAGAIN.
+  Status Reserve(Arguments args);
+  // Queues a command that is to run in `database`.
+  void Queue(const CommandSpec& spec, Arguments args, std::uint8_t database);
+  // Records that a queued SELECT changes the database for the commands after it.
+  void Select(std::uint8_t database) { queue_->database = database; }
+  // Makes the transaction fail at EXEC, and frees its commands.
+  void Fail();
+  // Reserves the memory that AddExec needs in `pipeline`, or returns TRYAGAIN.
+  Status ReserveExec(Pipeline& pipeline) const { return pipeline.ReserveFor(queue_->commands); }
+  // Ends the transaction. Appends `exec` to `pipeline`, followed by the queued commands, and hands
+  // the watch over to `exec`.
+  void AddExec(Command exec, Arguments args, Pipeline& pipeline);
+
+ private:
+  struct CommandQueue {
+    CommandQueue(Budget& budget, const std::shared_ptr<ConnectionMemory>& memory, UserRef its_user)
+        : commands(0, budget, memory, Charge::Kind::kRetained), user(std::move(its_user)) {}
+    Pipeline commands;
+    UserRef user;                          // the user who sent MULTI
+    std::optional<std::uint8_t> database;  // set by the latest queued SELECT
+    bool failed = false;
+  };
+
+  Service& service_;
+  const std::shared_ptr<ConnectionMemory> memory_;
+  std::unique_ptr<CommandQueue> queue_;  // null outside a transaction
+  std::shared_ptr<Watch> watch_;         // null before the first WATCH
+};
+
+}  // namespace beachdb::service
