@@ -50,6 +50,30 @@ SIM_TEST(MemoryTest, IdleConnectionsCannotHoldAllOfIt) {
   EXPECT_EQ(Ask("GET page").size(), 20'003u);
 }
 
+SIM_TEST(MemoryTest, ATransactionMayFillTheShareOfItsConnection) {
+  settings.client_memory = 2u << 20;  // A connection may retain 512 KiB of this.
+  RespClient client = Connect();
+  // A queued INCR takes about 100 bytes, so this queues about 10 KB.
+  const auto queue_100_commands = [&] {
+    std::string lines = "INCR n";
+    for (int i = 1; i < 100; ++i) lines += "\nINCR n";
+    return client.Ask(lines);
+  };
+  client.Ask("MULTI");
+  for (int i = 0; i < 44; ++i)
+    ASSERT_THAT(queue_100_commands(), testing::Not(HasSubstr("TRYAGAIN"))) << "batch " << i;
+  EXPECT_THAT(client.Ask("EXEC"), testing::EndsWith(" 4399 4400]"));
+  EXPECT_EQ(service().memory.refusals(), 0u);
+
+  // The limit still applies: it is reached at 98% of the share or more, and is counted once.
+  client.Ask("MULTI");
+  int batches = 0;
+  while (batches < 60 && queue_100_commands().find("TRYAGAIN") == std::string::npos) ++batches;
+  EXPECT_THAT(batches, testing::AllOf(testing::Ge(51), testing::Le(52)));
+  EXPECT_EQ(service().memory.refusals(), 1u);
+  EXPECT_THAT(client.Ask("EXEC"), StartsWith("-EXECABORT"));
+}
+
 SIM_TEST(MemoryTest, WithoutFreeMemorySmallRequestsAreServedAndSelectHolds) {
   settings.client_memory = 1;
   RespClient client = Connect();

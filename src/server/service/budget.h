@@ -82,13 +82,20 @@ class Charge {
     budget_.retained_.Add(change);
     owner_->retained.Add(change);
   }
-  // Charges `more` bytes before they are allocated, or returns TRYAGAIN.
-  Status Grow(std::size_t more) {
-    Set(bytes_ + more);
-    if (IsAllowed()) return OkStatus();
-    Set(bytes_ - more);
-    return budget_.Refusal();
+  // Sets the charge to `bytes` if the limits allow that, and returns whether they did. A failure is
+  // not counted as a refusal, so the caller can try again with a smaller size.
+  bool TrySet(std::size_t bytes) {
+    const std::size_t before = bytes_;
+    Set(bytes);
+    if (IsAllowed()) return true;
+    Set(before);
+    return false;
   }
+  // Charges `more` bytes before they are allocated, or counts a refusal and returns TRYAGAIN.
+  Status Grow(std::size_t more) { return TrySet(bytes_ + more) ? OkStatus() : Refusal(); }
+  // Counts a refusal and returns its TRYAGAIN error.
+  Error Refusal() { return budget_.Refusal(); }
+  Kind kind() const { return kind_; }
   std::size_t bytes() const { return bytes_; }
   const std::shared_ptr<ConnectionMemory>& owner() const { return owner_; }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <utility>
 
 #include "base/try.h"
@@ -12,14 +13,63 @@
 
 namespace beachdb::service {
 
+namespace {
+
+// Gives the vector the new capacity, which may be smaller than its current one.
+template <typename T>
+void SetCapacity(std::vector<T>& vector, std::size_t capacity) {
+  if (capacity == vector.capacity()) return;
+  std::vector<T> resized;
+  resized.reserve(capacity);
+  std::move(vector.begin(), vector.end(), std::back_inserter(resized));
+  vector.swap(resized);
+}
+
+}  // namespace
+
+void Pipeline::SetByteCapacity(std::size_t capacity) {
+  std::vector<char> resized;
+  resized.reserve(capacity);
+  resized.assign(bytes_.begin(), bytes_.end());
+  for (std::string_view& arg : args_)
+    arg = {resized.data() + (arg.data() - bytes_.data()), arg.size()};
+  bytes_.swap(resized);
+}
+
 void Pipeline::EnsureByteCapacity(std::size_t bytes) {
   if (bytes_.size() + bytes <= bytes_.capacity()) return;
-  std::vector<char> larger;
-  larger.reserve(std::max(bytes_.size() + bytes, 2 * bytes_.size()));
-  larger.assign(bytes_.begin(), bytes_.end());
-  for (std::string_view& arg : args_)
-    arg = {larger.data() + (arg.data() - bytes_.data()), arg.size()};
-  bytes_.swap(larger);
+  SetByteCapacity(std::max(bytes_.size() + bytes, 2 * bytes_.size()));
+}
+
+std::size_t Pipeline::MemoryWith(std::size_t command_capacity, std::size_t arg_capacity,
+                                 std::size_t byte_capacity) const {
+  return sizeof *this + byte_capacity + replies.capacity() + command_capacity * sizeof(Command) +
+         arg_capacity * (sizeof(std::string_view) + sizeof lookups_[0]);
+}
+
+// This tries a spare capacity of 1/2, 1/4, ... of the size, and takes the first that the budget
+// allows. Buffers with more spare capacity than that are shrunk, so that unused space in one buffer
+// cannot keep another from growing. The smallest step is still a fixed fraction of the size, which
+// keeps the cost of copying amortised. Only the new capacities are charged, because the old buffers
+// are freed before this function returns.
+Status Pipeline::ReserveTightly(std::size_t commands, std::size_t args, std::size_t bytes) {
+  constexpr std::size_t kDivisorMax = 1024;
+  for (std::size_t divisor = 2; divisor <= kDivisorMax; divisor *= 2) {
+    const auto capacity_for = [divisor](const auto& vector, std::size_t more) {
+      const std::size_t needed = vector.size() + more;
+      const std::size_t wanted = needed + needed / divisor;
+      return needed <= vector.capacity() ? std::min(wanted, vector.capacity()) : wanted;
+    };
+    const std::size_t command_capacity = capacity_for(commands_, commands);
+    const std::size_t arg_capacity = capacity_for(args_, args);
+    const std::size_t byte_capacity = capacity_for(bytes_, bytes);
+    if (!charge_.TrySet(MemoryWith(command_capacity, arg_capacity, byte_capacity))) continue;
+    SetCapacity(commands_, command_capacity);
+    SetCapacity(args_, arg_capacity);
+    if (byte_capacity != bytes_.capacity()) SetByteCapacity(byte_capacity);
+    return OkStatus();
+  }
+  return charge_.Refusal();
 }
 
 Status Pipeline::Reserve(std::size_t commands, std::size_t args, std::size_t bytes) {
@@ -34,8 +84,13 @@ Status Pipeline::Reserve(std::size_t commands, std::size_t args, std::size_t byt
                                 arg_capacity * (sizeof(std::string_view) + sizeof lookups_[0]);
   if (allocated == 0) return OkStatus();
   // The buffers that Clear has kept must not cause the refusal of a small request.
-  if (!commands_.empty() || bytes + args * sizeof(std::string_view) > Budget::kSmall)
-    RETURN_IF_ERROR(charge_.Grow(allocated));
+  const bool is_small =
+      commands_.empty() && bytes + args * sizeof(std::string_view) <= Budget::kSmall;
+  if (!is_small && !charge_.TrySet(charge_.bytes() + allocated)) {
+    // A transaction cannot be split as other pipelines can, so it tries to grow by less.
+    if (charge_.kind() == Charge::Kind::kRetained) return ReserveTightly(commands, args, bytes);
+    return charge_.Refusal();
+  }
   EnsureByteCapacity(bytes);
   commands_.reserve(command_capacity);
   args_.reserve(arg_capacity);
@@ -107,9 +162,7 @@ void Pipeline::Clear() {
 }
 
 void Pipeline::Account() {
-  charge_.Set(sizeof *this + bytes_.capacity() + replies.capacity() +
-              commands_.capacity() * sizeof(Command) +
-              args_.capacity() * (sizeof(std::string_view) + sizeof lookups_[0]));
+  charge_.Set(MemoryWith(commands_.capacity(), args_.capacity(), bytes_.capacity()));
 }
 
 bool Pipeline::Holds(std::string_view bytes) const {

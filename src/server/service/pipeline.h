@@ -132,8 +132,18 @@ class Pipeline {
   enum class State : std::uint32_t { kWaiting, kTaken, kAbandoned };
   enum class Keys : std::uint8_t { kAsSent, kAsStored };
   void Append(Command command, Arguments args, Keys keys);
+  // Moves bytes_ to a buffer of this capacity, and points args_ at the new buffer.
+  void SetByteCapacity(std::size_t capacity);
+  // Grows bytes_ if it cannot take `bytes` more.
   void EnsureByteCapacity(std::size_t bytes);
+  // Returns the memory that the pipeline uses if its buffers have these capacities.
+  std::size_t MemoryWith(std::size_t command_capacity, std::size_t arg_capacity,
+                         std::size_t byte_capacity) const;
+  // Reserves space for this many more commands, arguments and bytes, by doubling the buffers that
+  // are too small. Returns TRYAGAIN if the budget does not allow it.
   Status Reserve(std::size_t commands, std::size_t args, std::size_t bytes);
+  // Works like Reserve, but with less spare capacity. It is used when doubling was refused.
+  Status ReserveTightly(std::size_t commands, std::size_t args, std::size_t bytes);
 
   std::vector<Command> commands_;
   std::vector<char> bytes_;
