@@ -93,7 +93,7 @@ SIM_TEST(CommandsTest, PatternsThatWouldHoldUpWritersAreRefused) {
   RespClient client = Connect();
   const std::string tail(1000, 'a');
   for (const char* head : {"a*", "b*", "c*", "d*"}) client.Ask("PSUBSCRIBE " + (head + tail));
-  EXPECT_THAT(client.Ask("PSUBSCRIBE e*" + tail), HasSubstr("4 KiB behind"));
+  EXPECT_THAT(client.Ask("PSUBSCRIBE e*" + tail), HasSubstr("the limit is 4 KiB"));
   EXPECT_THAT(client.Ask("PSUBSCRIBE " + tail + "*"), testing::EndsWith(" 5]"));
   client.Ask("PUNSUBSCRIBE a*" + tail);
   EXPECT_THAT(client.Ask("PSUBSCRIBE e*" + tail), testing::EndsWith(" 5]"));

@@ -11,8 +11,9 @@ Status ServedDb::Open() {
   constexpr std::uint64_t kNameMax = 256;
   ASSIGN_OR_RETURN(const std::string line, fs_.ReadFile(file, kNameMax));
   if (line.size() < 2 || line.find_first_of("/\n") != line.size() - 1) {
-    return Error(Code::kCorruption,
-                 file + ": expected one line with the name of a folder beside it");
+    return Error(
+        Code::kCorruption,
+        file + ": expected one line with the name of a subdirectory of the data directory");
   }
   return Serve(line.substr(0, line.size() - 1), OkStatus);
 }

@@ -113,8 +113,9 @@ Status Call::ForEachKey(Result<bool> (*visit)(Call&, std::size_t),
 
 Status Call::RequireUnboundedPool() {
   evaluator_.needs_ = WorkClass::kUnbounded;
-  return pipeline.work_class == WorkClass::kUnbounded ? OkStatus()
-                                                      : TryAgain("the command must wait");
+  return pipeline.work_class == WorkClass::kUnbounded
+             ? OkStatus()
+             : TryAgain("the command must run on another thread");
 }
 
 Result<std::string*> Call::NewBuffer(std::size_t bytes) {
@@ -204,7 +205,7 @@ Status Call::DeleteRange(int database, const KeyRange& range) {
   RETURN_IF_ERROR(user().Check(Right::kWrite, range));
   for (const KeyRange& stored : StoredRanges(database, range)) {
     if (stored.from.size() > kMaxKeySize || stored.to.size() > kMaxKeySize)
-      return InvalidArgument("a bound is longer than any key");
+      return InvalidArgument("a range bound is longer than the maximum key size");
     RETURN_IF_ERROR(Write({Change::What::kDeleteRange, stored.from, stored.to}));
   }
   return OkStatus();

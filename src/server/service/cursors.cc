@@ -32,7 +32,8 @@ Result<std::int64_t> OpenScans::Add(std::unique_ptr<Scan> scan) {
   constexpr std::size_t kOpenMax = 64;
   MutexLock lock(mu_);
   if (scans_.size() >= kOpenMax)
-    return InvalidArgument("a connection may have 64 scans open: close one");
+    return InvalidArgument(
+        "too many open scans: the limit is 64 per connection; close one with BEACH.CLOSE");
   scans_[++last_] = std::move(scan);
   return last_;
 }

@@ -104,7 +104,7 @@ Status Evaluator::ReplyError() const {
   service_.metrics.too_large.Add();
   return InvalidArgument("the reply would have more than " +
                          FormatBytes(service_.settings.max_request_size) +
-                         " (max-request-size): ask for less, keys by SCAN");
+                         " (max-request-size): request less data, or use SCAN to list keys");
 }
 
 void Evaluator::Suspend(Pipeline& pipeline, std::size_t reply_begin, std::size_t reply_mark) {
@@ -175,7 +175,7 @@ void Evaluator::NoteTime(Pipeline& pipeline) {
   if (nanos > service_.settings.slow_request && in_pool &&
       pipeline.work_class == WorkClass::kShort && command.first_lookup < pipeline.lookups()) {
     const auto explained = db_->Explain(pipeline.Lookup(command.first_lookup));
-    timing.explanation = "it was not in memory; its way, gone once more:\n" +
+    timing.explanation = "The key was not in memory. Trace of a repeated lookup:\n" +
                          (explained.ok() ? explained->ToString() : explained.error().ToString());
   }
 }

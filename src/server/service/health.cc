@@ -6,13 +6,14 @@ namespace beachdb::service {
 namespace {
 
 std::string WriteFailureText(const Error& error) {
-  if (error.code() != Code::kNoSpace) return "the latest write has failed: " + error.ToString();
-  return "the disk is full: reads and deletions go on, and writes resume once there is room (" +
+  if (error.code() != Code::kNoSpace) return "the latest write failed: " + error.ToString();
+  return "the disk is full: reads and deletes still work, and writes resume when there is free "
+         "space (" +
          error.message() + ")";
 }
 
 std::string ClockText(std::uint64_t lead_ms) {
-  return "the system clock was set back, and the time of TTLs is " +
+  return "the system clock was set back, and the clock used for TTLs is " +
          std::to_string(lead_ms / 1000) +
          " s ahead of it; check the clock, and read \"Time\" in docs/operations/server.md before a "
          "restart";
@@ -26,13 +27,13 @@ void Health::NoteClockLead(std::uint64_t lead_ms) {
     if ((std::exchange(clock_lead_ms_, lead_ms) > 0) == (lead_ms > 0)) return;
   }
   lead_ms > 0 ? logger_.Warning(ClockText(lead_ms))
-              : logger_.Info("the system clock has caught up with the time of TTLs");
+              : logger_.Info("the system clock has caught up with the clock used for TTLs");
 }
 
 void Health::Halt(const Error& cause) {
   const Error halt_error(
       Code::kShutDown,
-      "beachd needs a restart to write again; look at its disk first: " + cause.message());
+      "beachd needs a restart to accept writes again; check its disk first: " + cause.message());
   {
     MutexLock lock(mu_);
     if (!std::exchange(halted_, halt_error).ok()) return;
@@ -50,7 +51,7 @@ void Health::NoteWrite(const Status& outcome) {
     MutexLock lock(mu_);
     if (std::exchange(latest_write_, outcome).ok() == outcome.ok()) return;
   }
-  outcome.ok() ? logger_.Info("a write has gone through again")
+  outcome.ok() ? logger_.Info("writes are succeeding again")
                : logger_.Warning(WriteFailureText(outcome.error()));
 }
 

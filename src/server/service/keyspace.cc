@@ -31,12 +31,13 @@ std::string_view ClientKey(std::string_view stored) {
 
 Status CheckKey(int database, std::string_view key) {
   if (const std::size_t max = kMaxKeySize - PrefixOf(database, key).size(); key.size() > max) {
-    return Error(Code::kInvalidArgument,
-                 fmt::format("key of {} bytes: it may have {}", key.size(), max));
+    return Error(
+        Code::kInvalidArgument,
+        fmt::format("key of {} bytes is too long: the limit is {} bytes", key.size(), max));
   }
   if (database == 0 && key.starts_with(kReservedPrefix)) {
     return Error(Code::kInvalidArgument,
-                 R"(in database 0 keys that begin with \xff\xff are the server's own)");
+                 R"(in database 0 keys that begin with \xff\xff are reserved for the server)");
   }
   return OkStatus();
 }

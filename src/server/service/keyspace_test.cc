@@ -23,12 +23,23 @@ using Keys = std::vector<std::string>;
 
 constexpr int kTestedDatabases[] = {0, 1, 2, kDatabases - 1};
 // Stands for the keys that are reserved for the cluster.
-constexpr std::string_view kClusterKey = "\xff\xff" "cluster";
+constexpr std::string_view kClusterKey =
+    "\xff\xff"
+    "cluster";
 
 // Returns keys in ascending order, including those at the edges of the reserved prefix.
 Keys EdgeKeys() {
-  return {"",     std::string(1, '\0'), "a",        "a\xff",        "b",
-          "\xff", "\xff\xfe\xff",       "\xff\xff", "\xff\xff" "d\x01", "\xff\xff\xff"};
+  return {"",
+          std::string(1, '\0'),
+          "a",
+          "a\xff",
+          "b",
+          "\xff",
+          "\xff\xfe\xff",
+          "\xff\xff",
+          "\xff\xff"
+          "d\x01",
+          "\xff\xff\xff"};
 }
 
 // Returns the edge keys that are valid in the database and are inside the range.
@@ -43,9 +54,16 @@ Keys ExpectedKeys(int database, const KeyRange& range) {
 
 TEST(KeyspaceTest, KeysAreStoredInTheDocumentedFormat) {
   EXPECT_EQ(StoredKey(0, "key"), "key");
-  EXPECT_EQ(StoredKey(0, ""), std::string("\xff\xff" "d\0", 4));
-  EXPECT_EQ(StoredKey(1, ""), "\xff\xff" "d\x01");
-  EXPECT_EQ(StoredKey(15, "key"), "\xff\xff" "d\x0f" "key");
+  EXPECT_EQ(StoredKey(0, ""), std::string("\xff\xff"
+                                          "d\0",
+                                          4));
+  EXPECT_EQ(StoredKey(1, ""),
+            "\xff\xff"
+            "d\x01");
+  EXPECT_EQ(StoredKey(15, "key"),
+            "\xff\xff"
+            "d\x0f"
+            "key");
 }
 
 TEST(KeyspaceTest, ClientKeyReversesStoredKey) {

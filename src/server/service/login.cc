@@ -30,7 +30,7 @@ UserRef VerifyPassword(Service& service, const Credentials& given, FailedLogins&
   if (UserRef user = service.users.Verify(given.name, given.password)) return user;
   service.metrics.logins_failed.Add();
   if (failures.count.Add() == 1)
-    service.logger.Warning("a wrong password from " + failures.address);
+    service.logger.Warning("authentication failed: wrong password from " + failures.address);
   return nullptr;
 }
 

@@ -283,7 +283,8 @@ Status Session::Subscribe(const Subscription& subscription) {
   if (subscriptions_.contains(subscription)) return OkStatus();
   if (wildcard_bytes_ + WildcardBytesOf(subscription) > kWildcardBytesMax)
     return InvalidArgument(
-        "the patterns of a connection may have 4 KiB behind their first *, together");
+        "subscription patterns are too long: the limit is 4 KiB per connection, counted after each "
+        "pattern's first '*'");
   RETURN_IF_ERROR(subscriptions_charge_.Grow(BytesOf(subscription)));
   wildcard_bytes_ += WildcardBytesOf(subscription);
   subscriptions_.insert(subscription);

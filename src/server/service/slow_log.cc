@@ -13,7 +13,8 @@ std::string TimeBreakdown(const Pipeline& pipeline, std::uint64_t now) {
       "{} us in a queue, {} us running, {} us for the rest of its pipeline, {} us {}\n{}",
       (timing.taken - timing.sent) / 1000, timing.slowest_nanos / 1000,
       (timing.run - timing.taken - timing.slowest_nanos) / 1000, (now - timing.run) / 1000,
-      pipeline.route == Route::kWrite ? "until its turn was committed" : "on its way back",
+      pipeline.route == Route::kWrite ? "until its turn was committed"
+                                      : "until its reply was picked up",
       timing.explanation);
 }
 

@@ -41,8 +41,9 @@ Status TransactionState::Check(const CommandSpec& spec, Arguments args) const {
   for (const std::string_view arg : args) bytes += arg.size();
   if (bytes <= service_.settings.max_request_size) return OkStatus();
   service_.metrics.too_large.Add();
-  return InvalidArgument("a transaction may have " +
-                         FormatBytes(service_.settings.max_request_size) + " (max-request-size)");
+  return InvalidArgument("transaction is too large: the limit is " +
+                         FormatBytes(service_.settings.max_request_size) +
+                         " (max-request-size); split it, or raise that option");
 }
 
 Status TransactionState::Reserve(Arguments args) {

@@ -41,7 +41,7 @@ Result<std::string> Scrypt(std::string_view password, const ScryptParams& params
                      reinterpret_cast<const unsigned char*>(params.salt.data()), params.salt.size(),
                      std::uint64_t{1} << params.cost, 8, 1, std::uint64_t{2048} << kCostMax,
                      reinterpret_cast<unsigned char*>(hash.data()), hash.size()) != 1) {
-    return Error(Code::kIoError, "scrypt has failed");
+    return Error(Code::kIoError, "cannot hash the password: scrypt failed");
   }
   return fmt::format("scrypt:{}:{}:{}", params.cost, HexEncode(params.salt), HexEncode(hash));
 }
@@ -87,15 +87,17 @@ Result<std::string> HashPassword(std::string_view password, int cost) {
     return Error(Code::kInvalidArgument, "a password must not contain a zero byte");
   ScryptParams params{cost};
   if (RAND_bytes(reinterpret_cast<unsigned char*>(params.salt.data()), kSaltSize) != 1) {
-    return Error(Code::kIoError, "the system gives no random bytes");
+    return Error(Code::kIoError,
+                 "cannot hash the password: no random bytes are available for its salt");
   }
   return Scrypt(password, params);
 }
 
 Status CheckPasswordHash(std::string_view hash) {
   if (ParseScryptParams(hash)) return OkStatus();
-  return Error(Code::kInvalidArgument,
-               "password-hash: expected what beachd --hash-password prints, not the password");
+  return Error(
+      Code::kInvalidArgument,
+      "password-hash: expected the output of beachd --hash-password, not the password itself");
 }
 
 void Users::Replace(const std::vector<User>& users) {

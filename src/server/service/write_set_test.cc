@@ -122,14 +122,15 @@ class RandomRun {
 
     WriteBatch batch;
     ASSERT_TRUE(layer.writes.WriteTo(batch).ok());
-    const Status visited = protocol::VisitBatch(batch.bytes(), [&](const protocol::BatchStep& step) {
-      using StepKind = protocol::BatchStep::What;
-      const What what = step.what == StepKind::kPut      ? What::kPut
-                        : step.what == StepKind::kDelete ? What::kDelete
-                                                         : What::kDeleteRange;
-      Apply({what, step.key, step.value, step.expires_at_ms}, actual);
-      return OkStatus();
-    });
+    const Status visited =
+        protocol::VisitBatch(batch.bytes(), [&](const protocol::BatchStep& step) {
+          using StepKind = protocol::BatchStep::What;
+          const What what = step.what == StepKind::kPut      ? What::kPut
+                            : step.what == StepKind::kDelete ? What::kDelete
+                                                             : What::kDeleteRange;
+          Apply({what, step.key, step.value, step.expires_at_ms}, actual);
+          return OkStatus();
+        });
     ASSERT_TRUE(visited.ok());
     EXPECT_EQ(actual, expected);
   }
@@ -172,8 +173,14 @@ TEST_F(WriteSetTest, ACounterThatIsReadAndWrittenOftenEntersTheBatchAtMostTwice)
 TEST_F(WriteSetTest, RewindRunsRollbackHooksNewestFirstAndDropsTheirCommitHooks) {
   std::string calls;
   const auto add_hook = [&](char name) {
-    writes.AddHook({.on_commit = [&calls, name] { calls += {'+', name}; },
-                    .on_rollback = [&calls, name] { calls += {'-', name}; }});
+    writes.AddHook({.on_commit =
+                        [&calls, name] {
+                          calls += {'+', name};
+                        },
+                    .on_rollback =
+                        [&calls, name] {
+                          calls += {'-', name};
+                        }});
   };
   add_hook('a');
   const WriteSet::Mark mark = writes.mark();
