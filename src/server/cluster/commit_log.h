@@ -1,7 +1,9 @@
-// Who decides that a turn of the sequencer has happened, that a read is not stale, and what time it
-// is. It answers later, so that a replicated log can stand behind it.
+// The interface through which the server commits writes, makes reads linearizable, and gets the
+// time that it uses for TTLs. The sequencer proposes one batch per turn. Results arrive
+// asynchronously, so that a replicated log can implement this interface.
 //
-// Thread safety: turns from the sequencer's thread; barriers and time from any.
+// Thread safety: only the sequencer's thread calls BeginTurn, Propose, TakeResult and NoteIdle. The
+// functions for barriers and time are thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -15,44 +17,51 @@
 namespace beachdb {
 
 enum class ProposalOutcome : std::uint8_t {
-  kCommitted,  // the sequencer applies it to the database
-  kReplaced,   // it never happened
-  kUnknown,    // it may have happened, or happen yet
+  kCommitted,  // The sequencer must now apply the batch to the database.
+  kReplaced,   // The batch was not committed and never will be.
+  kUnknown,    // The batch may have been committed, or may still be committed later.
 };
 
 struct ProposalResult {
   ProposalOutcome outcome = ProposalOutcome::kCommitted;
-  std::uint64_t index = 0;  // kCommitted: its applied index; 0: the log is the engine's own
-  Status why = {};          // of the others
+  // The log index of a committed batch, which the database records as its applied index. It is 0 if
+  // the engine's WAL serves as the log.
+  std::uint64_t index = 0;
+  Status why = {};  // the cause, if the outcome is not kCommitted
 };
 
 class CommitLog {
  public:
   virtual ~CommitLog() = default;
 
-  // Who is told, on any thread, that there is a verdict or that a barrier has passed.
+  // Registers a callback that is called, on any thread, when a proposal has a result or a barrier
+  // has passed.
   virtual void OnProgress(std::function<void()> wake) = 0;
 
-  // How many turns may be without a verdict.
+  // Returns the maximum number of proposals that may be pending at once.
   virtual std::size_t depth() const = 0;
-  // The time of the turn that is about to be evaluated.
+  // Starts a turn. Returns the time, in milliseconds since 1970, that all commands of the turn use
+  // as the current time.
   virtual std::uint64_t BeginTurn() = 0;
-  // An empty batch, too: what its turn has read holds only if that is committed.
+  // Proposes the turn's batch. An empty batch must be proposed too, because the turn's reads are
+  // valid only if its proposal commits.
   virtual void Propose(const WriteBatch& batch) = 0;
-  // Of the oldest turn. One that is not committed is that of all later turns, too.
+  // Returns the result of the oldest pending proposal, or nullopt if it is undecided. If that
+  // proposal did not commit, the same result applies to all later proposals.
   virtual std::optional<ProposalResult> TakeResult() = 0;
-  // No turn is under way any more.
+  // Tells the log that no proposal is pending any more.
   virtual void NoteIdle() = 0;
 
-  // Once a barrier has passed, the database holds all that was acknowledged before it was asked
-  // for.
+  // Requests a read barrier and returns its number. Once the barrier has passed, the database
+  // contains every write that was acknowledged before this call.
   virtual std::uint64_t RequestBarrier() = 0;
   virtual bool HasPassed(std::uint64_t barrier) const = 0;
 
-  // Milliseconds since 1970, by which keys end. Never goes back.
+  // Returns the time that decides whether keys have expired, in milliseconds since 1970. This time
+  // never decreases.
   virtual std::uint64_t NowMs() = 0;
-  // Returns how far NowMs is ahead of the system clock because that clock was set back. A
-  // difference below one second counts as 0.
+  // Returns how many milliseconds NowMs is ahead of the system clock because the system clock was
+  // set back. Returns 0 if the difference is less than one second.
   virtual std::uint64_t ClockLeadMs() = 0;
 };
 

@@ -1,13 +1,13 @@
-// The commit log of a single node. Every turn is committed at once, and becomes durable through the
-// engine's own log when the sequencer applies it.
+// The commit log of a single node. Every proposal commits immediately, and becomes durable through
+// the engine's WAL when the sequencer applies it.
 //
-// Its time follows the system clock, with three exceptions:
-//   - While a turn is evaluated, time stands still, so that no compaction removes a key that the
-//     turn still considers alive.
-//   - While a turn waits for its sync, time lags by up to kLagMsMax, so that readers do not see a
-//     key expire whose TTL that turn extends.
-//   - After the system clock was set back, time runs on by the monotonic clock, 1% slower, until
-//     the system clock has caught up. An expired key therefore stays expired.
+// The time that this log reports follows the system clock, with three exceptions:
+//   - While a turn is evaluated, the time does not advance. Otherwise a compaction could remove a
+//     key that the turn still considers unexpired.
+//   - While a turn waits for its sync, the time lags by up to kLagMsMax. Otherwise a reader could
+//     see a key expire although that turn extends its TTL.
+//   - After the system clock was set back, the time advances with the monotonic clock, 1% slower,
+//     until the system clock has caught up. An expired key therefore stays expired.
 #pragma once
 
 #include <algorithm>
@@ -53,10 +53,12 @@ class LocalCommitLog : public CommitLog {
 
  private:
   static constexpr std::uint64_t kLagMsMax = 100;
-  static constexpr std::uint64_t kFrozen = std::uint64_t{1} << 63;  // a bit of latest_ms_
+  // This bit of latest_ms_ is set while a turn is evaluated.
+  static constexpr std::uint64_t kFrozen = std::uint64_t{1} << 63;
 
-  // Returns the system time, or the time that has run on since the system clock was set back. The
-  // system clock is read first, so a delay between the two readings cannot raise the offset.
+  // Returns the system time in milliseconds. If the system clock was set back, returns a time that
+  // has continued from the earlier value instead. The system clock is read before the monotonic
+  // clock, so that a delay between the two readings cannot increase offset_ms_.
   std::uint64_t SteadyMs() {
     const auto wall = static_cast<std::int64_t>(clock_.WallMicros() / 1000);
     const auto slow = static_cast<std::int64_t>(clock_.MonotonicNanos() / 1'010'000);
@@ -67,7 +69,8 @@ class LocalCommitLog : public CommitLog {
     return static_cast<std::uint64_t>(std::max(wall, slow + offset));
   }
 
-  // Moves the time forward to `now`, unless it is frozen, and returns the time.
+  // Advances the reported time to `now`, unless it is frozen or already later. Returns the reported
+  // time.
   std::uint64_t Advance(std::uint64_t now) {
     std::uint64_t latest = latest_ms_.load();
     while (latest < now) {

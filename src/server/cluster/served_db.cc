@@ -33,7 +33,8 @@ Status ServedDb::Serve(const std::string& folder, const std::function<Status()>&
   ASSIGN_OR_RETURN(Db opened, Db::Open(path, options));
   RETURN_IF_ERROR(prepare_(opened));
   RETURN_IF_ERROR(before());
-  auto db = std::make_shared<Db>(std::move(opened));  // the old one goes behind the lock
+  // `db` is declared before the lock, so the old database is released after the mutex is unlocked.
+  auto db = std::make_shared<Db>(std::move(opened));
   MutexLock lock(mu_);
   db_.swap(db);
   path_.swap(path);

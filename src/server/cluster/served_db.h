@@ -1,10 +1,13 @@
-// The database of a server. It can be replaced while it is read: readers hold a reference, finish
-// on the old one, and the last of them closes it.
+// Owns the server's database, and allows it to be replaced while it is being read. Each reader
+// holds a shared pointer and finishes its work on the old database, which closes when the last
+// reader releases it.
 //
-// The data directory is the database itself, so `beach` and the library open it as any other, until
-// it is replaced: from then on the file ENGINE names the folder in it that is.
+// Initially the database is the data directory itself, so the `beach` tool and the library can open
+// it like any other database. After a replacement, the file ENGINE in the data directory names the
+// subdirectory that holds the current database.
 //
-// Thread safety: all of it; Replace by whoever writes. Errors: those of Db::Open.
+// Thread safety: thread-safe, but only the thread that writes to the database may call Replace.
+// Errors: Open and Replace return the errors of Db::Open.
 #pragma once
 
 #include <functional>
@@ -20,7 +23,7 @@ namespace beachdb {
 
 class ServedDb {
  public:
-  // `prepare` gets each database before any reader does.
+  // `prepare` is called for each newly opened database, before any reader can access it.
   ServedDb(FileSystem& fs, std::string directory, Options options,
            std::function<Status(Db&)> prepare)
       : fs_(fs),
@@ -29,16 +32,18 @@ class ServedDb {
         prepare_(std::move(prepare)) {}
 
   Status Open();
-  // Serves the database in that folder of the data directory from now on, after a crash, too. The
-  // files of the old one are the caller's to remove.
+  // Switches to the database in the subdirectory `folder` of the data directory. The switch is
+  // durable, so it survives a crash. The caller must remove the files of the old database.
   Status Replace(const std::string& folder);
 
   std::shared_ptr<Db> Current() const EXCLUDES(mu_);
-  std::string path() const EXCLUDES(mu_);  // of the current one
+  std::string path() const EXCLUDES(mu_);  // the directory of the current database
   FileSystem& fs() const { return fs_; }
 
  private:
-  // `folder` empty: the data directory. `before` runs between the opening and the first reader.
+  // Opens the database in the subdirectory `folder`, or in the data directory if `folder` is empty,
+  // and makes it the current one. Calls `before` after opening the database and before readers can
+  // see it.
   Status Serve(const std::string& folder, const std::function<Status()>& before) EXCLUDES(mu_);
 
   FileSystem& fs_;

@@ -1,10 +1,11 @@
-// The messages of one committed turn, on their way to the subscribers. All reactors share it, and
-// each delivers to its own connections.
+// The pub/sub messages of one committed turn, while they are delivered to subscribers. All reactors
+// share one Broadcast, and each reactor delivers to its own connections.
 //
-// The publishers get their replies only after every reactor has finished. So a publisher cannot
-// outrun the delivery, and a client that publishes to itself receives the message first.
+// The publishers get their replies only after every reactor has finished. A publisher therefore
+// cannot send faster than its messages are delivered, and a client that publishes to itself
+// receives the message before the reply.
 //
-// Thread safety: `deliveries` does not change. The reactor that finishes last takes `publishers`.
+// Thread safety: `deliveries` is read-only. The reactor that finishes last takes `publishers`.
 #pragma once
 
 #include <atomic>

@@ -1,13 +1,15 @@
-// The memory that clients hold in the server, measured against the option client-memory.
+// Tracks the memory that the server uses on behalf of clients, and limits it to the option
+// client-memory.
 //
-// Memory is charged before it is allocated. Three rules leave memory for other clients:
-//   - A connection may hold half of the memory that the other connections leave.
-//   - Retained memory, which an idle connection can keep for ever, is limited to a quarter of
-//     client-memory for each connection and to a half for all of them.
+// Code charges memory to the budget before it allocates that memory. Three rules keep one client
+// from starving the others:
+//   - A connection may use at most half of the memory that the other connections have left free.
+//   - Retained memory is memory that an idle connection can keep indefinitely. It is limited to a
+//     quarter of client-memory per connection, and to half of client-memory in total.
 //   - A charge of at most Budget::kSmall is never refused.
 //
-// Thread safety: a Budget and a ConnectionMemory are thread-safe. A Charge belongs to one thread at
-// a time.
+// Thread safety: Budget and ConnectionMemory are thread-safe. Only one thread at a time may use a
+// Charge.
 #pragma once
 
 #include <cstddef>
@@ -33,7 +35,7 @@ class Budget {
     const std::uint64_t used = used_, limit = limit_;
     return used < limit ? limit - used : 0;
   }
-  // Counts a refusal, and returns its error.
+  // Counts a refused request in the metrics, and returns the TRYAGAIN error for it.
   Error Refusal() {
     refusals_.Add();
     return RefusalError();
@@ -52,19 +54,21 @@ class Budget {
   Relaxed refusals_;
 };
 
-// The part of the budget that one connection holds.
+// The number of bytes that one connection has charged to the budget.
 struct ConnectionMemory {
   Relaxed used;
   Relaxed retained;
 };
 
-// The memory of one buffer or table.
+// The bytes that one buffer or data structure has charged to the budget. The destructor releases
+// them.
 class Charge {
  public:
-  // Watches, subscriptions, open scans and queued transactions are retained.
+  // Watches, subscriptions, open scans and queued transactions use retained memory. All other
+  // memory is transient.
   enum class Kind : std::uint8_t { kTransient, kRetained };
 
-  // REQUIRES: a retained charge has an owner.
+  // REQUIRES: `owner` is not null if `kind` is kRetained.
   explicit Charge(Budget& budget, std::shared_ptr<ConnectionMemory> owner = nullptr,
                   Kind kind = Kind::kTransient)
       : budget_(budget), owner_(std::move(owner)), kind_(kind) {}
@@ -72,7 +76,8 @@ class Charge {
   Charge& operator=(const Charge&) = delete;
   ~Charge() { Set(0); }
 
-  // Records what is allocated, without a check.
+  // Sets the charge to `bytes` without checking any limit. Use it for memory that is already
+  // allocated.
   void Set(std::size_t bytes) {
     if (bytes == bytes_) return;
     const std::uint64_t change = bytes - std::exchange(bytes_, bytes);

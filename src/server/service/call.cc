@@ -11,6 +11,7 @@
 namespace beachdb::service {
 namespace {
 
+// The task behind Call::ForEachKey. It remembers its position between slices.
 class EachKey final : public Task {
  public:
   using Visit = Result<bool> (*)(Call&, std::size_t);
@@ -52,7 +53,8 @@ Call::Call(Evaluator& evaluator, Pipeline& its_pipeline, std::size_t index, std:
 
 Status Call::Run() {
   if (command.spec == nullptr) return Replied(reply.Raw(args[0]));
-  // The arguments are adjacent in their pipeline.
+  // A pipeline stores a command's arguments contiguously, so one subtraction gives their total
+  // size.
   const auto arg_bytes = static_cast<std::uint64_t>(args.back().end() - args.front().begin());
   RETURN_IF_ERROR(Spend(kEntryWork + arg_bytes + args.size() * sizeof(std::string_view)));
   Status done = command.spec->run(*this);
@@ -67,7 +69,8 @@ void Call::Undo() {
 
 void Call::Fail(const Error& error) {
   service.metrics.Of(*command.spec).failed.Add();
-  // An EXEC may follow a failed WATCH in a pipeline, and must not run unwatched.
+  // An EXEC may already follow this failed WATCH in the pipeline. Mark the watch as broken, so that
+  // the EXEC aborts instead of running without protection.
   if (command.watch != nullptr) command.watch->broken = true;
   Undo();
   reply.Failure(error);
@@ -80,17 +83,20 @@ Status Call::RunMember(std::size_t i) {
   const std::uint64_t loaded_before = evaluator_.bytes_loaded_;
   const std::uint64_t began = service.clock.MonotonicNanos();
   const Status done = member.Run();
-  // The elapsed time catches work that nothing has counted. A wait for the device is not work.
+  // Charge at least half a unit per elapsed nanosecond, to cover work that the command did not
+  // count. Skip this if the command read from disk, because waiting for the disk is not work.
   if (evaluator_.bytes_loaded_ == loaded_before)
     work() = std::max(work(), work_before + (service.clock.MonotonicNanos() - began) / 2);
   if (done.ok()) return done;
+  // An exceeded limit (kNotSupported) or a lack of memory (kBusy) fails the whole transaction.
   if (done.error().code() == Code::kNotSupported || done.error().code() == Code::kBusy) return done;
   member.Fail(done.error());
   return OkStatus();
 }
 
 Status Call::RunInSlices(std::unique_ptr<Task> task) {
-  // Slices limit a task in a pool. Elsewhere the command's budget does.
+  // In a worker pool, a scan or a long command yields after each slice, so it needs no work limit.
+  // In all other cases the command's work budget applies.
   const bool in_pool = !in_turn() && evaluator_.place_.session == nullptr;
   if (in_pool && (pipeline.route == Route::kScan || pipeline.work_class != WorkClass::kShort))
     evaluator_.command_work_end_ = UINT64_MAX;
@@ -222,7 +228,8 @@ Status Call::Write(Change change) {
   const std::size_t size = change.key.size() + change.value.size();
   RETURN_IF_ERROR(
       Spend(size + (change.what == Change::What::kDeleteRange ? kRangeDeleteWork : kEntryWork)));
-  // This pays for the change, its index entries, and its copy in the batch or in a message.
+  // kChangeBytes covers the Change object, its index entries, and the overhead of its copy in the
+  // batch or in a pub/sub message.
   constexpr std::size_t kChangeBytes = 192;
   RETURN_IF_ERROR(writes().Reserve(size + kChangeBytes));
   for (std::string_view* bytes : {&change.value, &change.key}) {

@@ -1,10 +1,11 @@
-// One command as its command sees it: arguments, keys to read and write, and a reply to give.
+// The interface that a command handler uses to read its arguments, read and write keys, and write
+// its reply. A Call represents one execution of one command.
 //
-// Keys are as they are stored (keyspace.h), in the arguments already. Only the two most recently
-// read values remain valid.
+// All keys, including those in `args`, are in their stored form (keyspace.h). Only the two most
+// recently read values remain valid. Copy a value to keep it longer.
 //
-// A command may be undone and run again, so a side effect outside the database goes through
-// AfterCommit or OnRollback.
+// A command may be undone and run again. A handler must therefore use AfterCommit or OnRollback for
+// any side effect outside the database.
 #pragma once
 
 #include <cstddef>
@@ -26,77 +27,92 @@ class Call {
   Call(Evaluator& evaluator, Pipeline& its_pipeline, std::size_t index, std::size_t planned,
        protocol::Reply& its_reply, std::size_t reply_mark);
 
+  // Runs the command's handler and returns its status.
   Status Run();
-  // Undoes what it has written, and replies with the error.
+  // Undoes the command's writes and its partial reply, and replies with `error` instead.
   void Fail(const Error& error);
+  // Undoes the command's writes and its partial reply.
   void Undo();
-  // Runs the i-th command of its transaction. Returns only an error that fails the transaction.
+  // Runs the i-th queued command of this EXEC. Returns an error only if the whole transaction must
+  // fail. Any other error becomes the reply of that queued command.
   Status RunMember(std::size_t i);
 
-  // Work (work.h). Lookups, writes, arguments and replies are counted without these calls.
+  // Adds `units` of work (work.h) to the command, or returns an error if that exceeds its budget.
+  // Lookups, writes, arguments and replies are counted automatically.
   Status Spend(std::uint64_t units) { return evaluator_.Spend(units); }
   std::uint64_t& work() const { return evaluator_.work_; }
   std::uint64_t work_max() const { return evaluator_.command_work_end_; }
-  // Runs the task, in slices if this is a pool. The command must return the result at once.
+  // Runs the task. In a worker pool the task may be suspended after a slice and resumed later, so
+  // the handler must return this function's result immediately.
   Status RunInSlices(std::unique_ptr<Task> task);
-  // Returns whether a Task should stop now, so that other connections are served.
+  // Returns whether the running Task should return now, so that the thread can serve other
+  // connections.
   bool ShouldYield();
-  // Returns an error, which the command must return, until the command runs in the pool for work
-  // without a bound.
+  // Returns OK if the command is running as WorkClass::kUnbounded. Otherwise it returns an error
+  // that the handler must pass on, and the command is then run again in the pool for unbounded
+  // work.
   Status RequireUnboundedPool();
-  // Charges `bytes` of memory and work, and returns an empty string that outlives the command. Put
-  // does not copy the newest one.
+  // Charges `bytes` of memory and of work, and returns an empty string for the handler to fill. The
+  // string stays valid until the turn ends, so Put does not need to copy the newest buffer. Outside
+  // a turn, it stays valid until the next NewBuffer or the end of the Call.
   Result<std::string*> NewBuffer(std::size_t bytes);
 
-  // Runs `effect` when the command's turn has committed, or at once outside a turn.
+  // Runs `effect` after the command's turn has committed. Outside a turn, runs it immediately.
   void AfterCommit(std::function<void()> effect) const;
-  // Runs `undo` if the command is undone.
+  // Registers `undo` to run if the command is undone. Does nothing outside a turn.
   void OnRollback(std::function<void()> undo) const;
-  std::size_t index() const { return index_; }  // in its pipeline
+  std::size_t index() const { return index_; }  // the command's position in its pipeline
   bool in_turn() const { return evaluator_.place_.writes != nullptr; }
 
-  // Arguments.
+  // Returns whether argument i exists and equals `lower`, ignoring case.
   bool Is(std::size_t i, std::string_view lower) const {
     return i < args.size() && protocol::Is(args[i], lower);
   }
   Result<std::int64_t> Integer(std::size_t i) const;
   Result<std::uint8_t> Database(std::size_t i) const;
-  // Whether argument 1 is this, with so many behind it.
+  // Returns whether argument 1 is the subcommand `lower`, and is followed by `min` to `max` further
+  // arguments.
   bool IsSubcommand(std::string_view lower, std::size_t min, std::size_t max) const {
     return Is(1, lower) && args.size() - 2 >= min && args.size() - 2 <= max;
   }
   Error NoSubcommand() const;
-  Status CheckAdmin() const;  // for a subcommand
+  // Returns NOPERM, naming the subcommand in argument 1, unless the user is an admin.
+  Status CheckAdmin() const;
 
-  // Keys. Get: the one that is argument i.
+  // Returns the value of the key in argument i, or nullopt if the key does not exist.
   Result<Found> Get(std::size_t i);
+  // Works like Get, for a stored key that is not one of the command's arguments.
   Result<Found> Find(std::string_view key);
-  // Returns whether argument i has a value. Unlike Get it does not count the value's bytes.
+  // Returns whether the key in argument i exists. Unlike Get, it does not count the size of the
+  // value as work.
   Result<bool> Exists(std::size_t i);
-  // Calls `visit` for each argument from 1 on, in slices, and then `finish` with the number of
-  // calls that returned true.
+  // Calls `visit` with the index of each argument after the command name, yielding between slices.
+  // Then calls `finish` with the number of visits that returned true.
   Status ForEachKey(Result<bool> (*visit)(Call&, std::size_t),
                     Status (*finish)(Call&, std::int64_t));
-  // Counts a keyspace hit or miss. Get does this for Route::kRead; a command that writes calls it
-  // if it also returns the old value.
+  // Counts a keyspace hit or miss. Get does this automatically for commands of Route::kRead. A
+  // write command calls it if it returns the old value to the client.
   void CountRead(const Found& value) {
     ++(value ? evaluator_.key_reads_.hits : evaluator_.key_reads_.misses);
   }
-  // REQUIRES, for these: Route::kWrite. A value that has ended deletes.
+  // Put, Delete, DeleteRange and Write add a change to the turn's write set. A Put whose value has
+  // already expired deletes the key. REQUIRES: the command has Route::kWrite.
   Status Put(std::string_view key, Value value);
   Status Delete(std::string_view key) { return Write({Change::What::kDelete, key}); }
   Status DeleteRange(int database, const KeyRange& range);
   Status Write(Change change);
   Status CheckValueSize(std::uint64_t bytes) const;
 
-  // The last words of most commands.
+  // These functions write a reply and return OK, so that a handler can end with `return
+  // call.ReplyOk();`.
   Status ReplyOk() { return Replied(reply.Ok()); }
   Status ReplyInteger(std::int64_t number) { return Replied(reply.Integer(number)); }
   Status ReplyValue(const Found& value) {
     return Replied(value ? reply.Bytes(value->bytes) : reply.Null());
   }
   static Status Replied(const protocol::Reply& /*reply*/) { return OkStatus(); }
-  // Whether a long walk should end: nobody will get its reply.
+  // Returns whether the client will never get the reply, because the reply is too large or the
+  // pipeline was abandoned. A long scan should then stop.
   bool reply_unwanted() const { return reply.overflowed() || pipeline.abandoned(); }
 
   const std::shared_ptr<Db>& db() const { return evaluator_.db_; }
@@ -125,8 +141,9 @@ class Call {
     Charge charge;
     std::string bytes;
   };
-  std::unique_ptr<Buffer> buffer_;            // outside a turn
-  std::size_t write_set_bytes_at_start_ = 0;  // when it began, or its transaction did
+  std::unique_ptr<Buffer> buffer_;  // the result of NewBuffer outside a turn
+  // WriteSet::bytes() when this command, or its transaction, started.
+  std::size_t write_set_bytes_at_start_ = 0;
 };
 
 }  // namespace beachdb::service

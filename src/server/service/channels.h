@@ -1,4 +1,4 @@
-// Who has subscribed to what, within this process. Thread safety: all of it.
+// The pub/sub subscriptions of all connections of this process. Thread safety: thread-safe.
 #pragma once
 
 #include <array>
@@ -26,9 +26,10 @@ struct Subscription {
   }
 };
 
-// A published message, shared by all its subscribers.
+// A published message. All subscribers that receive it share one object.
 struct Message {
-  // A longer text is sent from the message itself, and not copied for each subscriber.
+  // A text of up to this size is copied into each subscriber's output buffer. A longer text is sent
+  // directly from this object.
   static constexpr std::size_t kCopiedBytesMax = 4096;
 
   Message(Budget& budget, std::string_view its_channel, std::string_view its_text)
@@ -41,7 +42,7 @@ struct Message {
   Charge charge;
 };
 
-// The connections that had a subscription at one moment.
+// An immutable list of the connections that had one subscription at some point in time.
 struct Audience {
   Subscription subscription;
   std::vector<std::uint64_t> connections;
@@ -52,25 +53,30 @@ class Channels {
  public:
   void Add(const Subscription& subscription, std::uint64_t connection) EXCLUDES(mu_);
   void Remove(const Subscription& subscription, std::uint64_t connection) EXCLUDES(mu_);
-  // Returns the subscribers of the channel, and adds the cost of the search to `work`. The search
-  // stops, with an incomplete result, once `work` exceeds `work_max`.
+  // Returns the subscribers of the channel and of all patterns that match it, and adds the cost of
+  // the search to `work`. Once `work` exceeds `work_max`, the search stops and the result is
+  // incomplete.
   Audiences AudiencesOf(std::string_view channel, std::uint64_t& work, std::uint64_t work_max)
       EXCLUDES(mu_);
-  std::size_t CountOf(const Subscription& subscription) const EXCLUDES(mu_);  // connections
-  // The first that anybody has, from this one on: a walk holds up no publisher.
+  // Returns the number of connections that have exactly this subscription.
+  std::size_t CountOf(const Subscription& subscription) const EXCLUDES(mu_);
+  // Returns the first subscription that sorts at or after `first`, or nullopt if there is none. A
+  // caller iterates with repeated calls, so that it does not block publishers by holding the lock.
   std::optional<Subscription> From(const Subscription& first) const EXCLUDES(mu_);
-  // Returns the number of distinct channels, or patterns, that have a subscriber.
+  // Returns the number of distinct patterns that have a subscriber, or the number of such channels
+  // if `patterns` is false.
   std::size_t CountDistinct(bool patterns) const EXCLUDES(mu_);
 
  private:
   struct Subscribers {
     std::set<std::uint64_t> all;
-    std::shared_ptr<const Audience> audience;  // a copy of `all`, made when a message needs it
+    // A cached copy of `all`. It is built when a message needs it, and dropped when `all` changes.
+    std::shared_ptr<const Audience> audience;
   };
 
   mutable Mutex mu_;
   std::map<Subscription, Subscribers> connections_ GUARDED_BY(mu_);
-  std::size_t patterns_ GUARDED_BY(mu_) = 0;  // among the keys of connections_
+  std::size_t patterns_ GUARDED_BY(mu_) = 0;  // the number of patterns in connections_
 };
 
 }  // namespace beachdb::service

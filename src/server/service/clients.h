@@ -1,5 +1,8 @@
-// The registry of connections, which CLIENT LIST, INFO and the slow log read from other threads.
-// Thread safety: Clients is thread-safe. Only a connection's own thread writes its ClientActivity.
+// The registry of open connections. CLIENT LIST, INFO and the slow log use it to read the state of
+// connections that belong to other threads.
+//
+// Thread safety: Clients is thread-safe. Any thread may read a ClientActivity, but only the
+// connection's own thread writes to it.
 #pragma once
 
 #include <cstddef>
@@ -17,9 +20,10 @@
 
 namespace beachdb::service {
 
-// The state of a connection that changes with its requests. It is updated without a lock.
+// The part of a connection's state that can change with every request. It is updated without a
+// lock.
 struct ClientActivity {
-  // Records the latest command; `command` is nullptr for an unknown one.
+  // Records the connection's latest command. `spec` is nullptr for an unknown command.
   void NoteCommand(const CommandTable& table, const CommandSpec* spec, Arguments args);
   // Returns the name of the latest command, or "NULL" if it was unknown or there was none.
   std::string LatestCommand(const CommandTable& table) const;
@@ -45,19 +49,21 @@ struct ClientActivity {
   Relaxed unparsed_bytes, input_capacity_bytes, unsent_bytes, memory_bytes;
 
  private:
-  // Most requests change nothing, and a skipped store keeps the cache line clean.
+  // Stores the value only if it differs. Most requests change nothing, and skipping the store
+  // avoids dirtying the cache line.
   static void Update(Relaxed& field, std::uint64_t value) {
     if (field != value) field = value;
   }
 
-  Relaxed command_;     // 1 + an index into the command table; 0 for none
-  Relaxed subcommand_;  // 1 + an index into AllSubcommands; 0 for none
+  Relaxed command_;     // 1 + the index in the command table; 0 if there is none
+  Relaxed subcommand_;  // 1 + the index in AllSubcommands(); 0 if there is none
 };
 
+// The properties of a connection that CLIENT INFO and CLIENT LIST report.
 struct ClientInfo {
   std::uint64_t id = 0;
   std::string address = {};
-  std::uint64_t since = 0;  // nanoseconds, monotonic
+  std::uint64_t since = 0;  // when the client connected, in monotonic nanoseconds
   std::string local_address = {};
   int descriptor = -1;
   std::string name = {};
@@ -70,7 +76,7 @@ struct ClientInfo {
   bool no_touch = false;
   std::shared_ptr<ClientActivity> activity = std::make_shared<ClientActivity>();
 
-  // Restores the settings of a new connection.
+  // Restores the properties that a client can change to their defaults.
   void Reset();
 };
 
@@ -80,7 +86,8 @@ class Clients {
     MutexLock lock(mu_);
     clients_.insert_or_assign(info.id, info);
   }
-  // Does nothing if the connection is closed, because a transaction may outlive its connection.
+  // Calls `edit` with the connection's entry, under the lock. Does nothing if the connection is
+  // closed, which can happen because a transaction may outlive its connection.
   template <typename Edit>
   void Update(std::uint64_t id, Edit edit) EXCLUDES(mu_) {
     MutexLock lock(mu_);
@@ -90,14 +97,16 @@ class Clients {
     MutexLock lock(mu_);
     clients_.erase(id);
   }
-  // Returns an empty card if the connection is closed.
+  // Returns a copy of the connection's entry. If the connection is closed, the result contains only
+  // the ID.
   ClientInfo InfoOf(std::uint64_t id) const EXCLUDES(mu_) {
     MutexLock lock(mu_);
     return clients_.contains(id) ? clients_.at(id) : ClientInfo{id};
   }
   std::vector<ClientInfo> All() const EXCLUDES(mu_);
-  // Visits the cards with IDs from `first` to `last` in order, until `visit` returns false. The
-  // lock is held for a few visits at a time, so `visit` must not use the registry.
+  // Calls `visit` for the connections with IDs from `first` to `last` inclusive, in order, until it
+  // returns false. The lock is held during each call, so `visit` must not use the registry. The
+  // lock is released after every 64 connections.
   void Visit(std::uint64_t first, std::uint64_t last,
              const std::function<bool(const ClientInfo&)>& visit) const EXCLUDES(mu_);
 

@@ -1,5 +1,5 @@
-// The table of commands: what each is called, where it runs, and which of its arguments are keys.
-// The sequencer's lookups, COMMAND and the rights of users all go by it.
+// The command table. For each command it gives the name, the thread that runs it, and the arguments
+// that are keys. Key lookups, the COMMAND command and the ACL checks all use this table.
 #pragma once
 
 #include <cstddef>
@@ -17,14 +17,22 @@ namespace beachdb::service {
 using protocol::Arguments;
 class Call;
 
-// Where a command runs.
+// Determines which thread runs a command.
 enum class Route : std::uint8_t {
-  kRead,         // on the reactor; in a pool if it needs the device; behind a write, in its turn
-  kWrite,        // in a turn of the sequencer
-  kScan,         // over many keys: in a pool
-  kMaintenance,  // for minutes, without a default deadline: in a pool of its own
-  kPassword,     // first hashed in a pool, then as kSession
-  kSession,      // on the reactor, when all before it is answered: it changes its connection
+  // Runs on the reactor, or in a worker pool if it must read from disk. After a write in the same
+  // pipeline, it runs in the sequencer's turn.
+  kRead,
+  // Runs in a turn of the sequencer.
+  kWrite,
+  // Reads many keys, and runs in a worker pool.
+  kScan,
+  // May take minutes. It runs in a separate pool and has no default deadline.
+  kMaintenance,
+  // Has its password verified in a worker pool, and then runs like kSession.
+  kPassword,
+  // Changes the state of its connection. It runs on the reactor after all earlier commands have
+  // been answered.
+  kSession,
 };
 inline constexpr std::size_t kRoutes = 6;
 
@@ -63,22 +71,26 @@ enum class Special : std::uint8_t {
 
 enum CommandFlag : std::uint16_t {
   kNoFlags = 0,
-  kBlind = 1,         // looks no key up
-  kAdmin = 2,         // for admins alone
-  kReadsAllKeys = 4,  // for who may read every key
-  kOnlyReads = 8,     // although it goes to the sequencer
+  kBlind = 1,         // It writes without reading its keys.
+  kAdmin = 2,         // Only admins may run it.
+  kReadsAllKeys = 4,  // It requires read access to all keys.
+  kOnlyReads = 8,     // It runs on the sequencer, but does not write.
   kBeforeLogin = 16,
-  kInMulti = 32,       // may be part of a transaction, whatever its route
-  kSubscribed = 64,    // may be sent by a subscriber in RESP2
-  kNotQueued = 128,    // acts at once between MULTI and EXEC
-  kKeepsSource = 256,  // writes, but not to its first key
+  kInMulti = 32,       // It may be queued in a transaction, regardless of its route.
+  kSubscribed = 64,    // It is allowed on a RESP2 connection that has subscriptions.
+  kNotQueued = 128,    // It runs immediately between MULTI and EXEC, and is not queued.
+  kKeepsSource = 256,  // It writes, but only reads its first key.
 };
 
-// Arguments first, first + step, ... up to last.
+// Describes which arguments are keys. They are the arguments at first, first + step, and so on, up
+// to and including last.
 struct KeySpec {
+  // As the value of `last`, this means that the keys continue to the last argument.
   static constexpr int kToTheEnd = -1;
-  static constexpr int kCounted = -2;  // the argument before the first says how many there are
-  int first = 0;                       // 0: none
+  // As the value of `last`, this means that the argument before the first key gives the number of
+  // keys.
+  static constexpr int kCounted = -2;
+  int first = 0;  // 0 if the command has no keys
   int last = 0;
   int step = 1;
 };
@@ -86,12 +98,13 @@ inline constexpr KeySpec kNoKey, kOneKey{1, 1}, kTwoKeys{1, 2}, kAllKeys{1, KeyS
 
 struct CommandSpec {
   std::string_view name;  // in lower case
-  int arity;              // arguments, the name among them; -n: n or more
+  int arity;              // the number of arguments including the name; -n means at least n
   Route route;
   KeySpec keys;
-  // Writes the reply. After an error nothing that it has written counts, to keys or as a reply.
+  // The handler, which writes the reply. If it returns an error, its writes and its partial reply
+  // are discarded.
   Status (*run)(Call& call);
-  const char* syntax;  // of its arguments, for COMMAND DOCS
+  const char* syntax;  // the syntax of the arguments, for COMMAND DOCS
   unsigned flags = kNoFlags;
   Special special = Special::kNone;
 
@@ -99,16 +112,18 @@ struct CommandSpec {
   bool has(CommandFlag flag) const { return (flags & flag) != 0; }
   bool writes() const { return route == Route::kWrite && !has(kOnlyReads); }
   Status CheckArity(Arguments args) const;
-  // Behind the last argument that is a key.
+  // Returns the index after the last key argument, or 0 if the command has no keys.
   std::size_t KeysEnd(Arguments args) const;
-  // Whether it is worth looking its keys up before it runs.
+  // Returns whether the command's keys should be looked up in advance. This is false for blind
+  // writes, such as a SET without conditions.
   bool LooksUp(Arguments args) const;
 };
 
-// Returns whether the number of arguments fits an arity as CommandSpec defines it.
+// Returns whether the number of arguments matches `arity`, as defined by CommandSpec::arity.
 bool FitsArity(int arity, Arguments args);
 
-// The commands that a server knows. Thread safety: a table is immutable.
+// The set of commands that a server supports. Thread safety: a table is immutable, and therefore
+// thread-safe.
 class CommandTable {
  public:
   explicit CommandTable(std::vector<CommandSpec> commands);

@@ -1,4 +1,4 @@
-// Where walks go on that take several requests. Thread safety: all of it.
+// The positions of scans that span several requests. Thread safety: both classes are thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -17,16 +17,26 @@
 
 namespace beachdb::service {
 
-// Those of SCAN. Clients take a cursor for a number, below 2^53 in JavaScript, and bring it back on
-// any connection: so it names a key in this table. When that is full, the oldest cursors go.
-// Used ones go first, but keep half of the table, because a client repeats a call whose reply it
-// lost.
+// Maps the cursors of SCAN to the keys at which their scans continue.
+//
+// A cursor cannot simply contain the key, because client libraries parse it as a number, which must
+// be below 2^53 in JavaScript. Clients may also send it on any connection, so the table is shared
+// by the whole server.
+//
+// When the table is full, the oldest cursors are evicted. Cursors that a client has already used
+// are evicted first, but only while they are more than half of the entries, because a client that
+// lost a reply repeats its call with the same cursor.
 class ScanCursors {
  public:
-  // Numbers begin at a random one, so that a cursor from before a restart is unknown.
+  // Cursor numbers start at a random value, so that a cursor from before a restart is rejected as
+  // unknown.
   ScanCursors(std::uint64_t seed, Budget& budget) : last_(seed >> 12), charge_(budget) {}
 
+  // Stores `key` and returns a new cursor for it. First evicts old cursors until the table uses at
+  // most `bytes_max` bytes.
   std::uint64_t Remember(std::string key, std::size_t bytes_max) EXCLUDES(mu_);
+  // Returns the cursor's key and marks the cursor as used. Returns nullopt if the cursor is unknown
+  // or was evicted.
   std::optional<std::string> Recall(std::uint64_t cursor) EXCLUDES(mu_);
 
  private:
@@ -39,14 +49,15 @@ class ScanCursors {
 
   Mutex mu_;
   std::uint64_t last_ GUARDED_BY(mu_);
-  Entries unused_ GUARDED_BY(mu_);  // the oldest first
+  Entries unused_ GUARDED_BY(mu_);  // oldest first
   Entries used_ GUARDED_BY(mu_);
   std::unordered_map<std::uint64_t, Entries::iterator> by_cursor_ GUARDED_BY(mu_);
   Charge charge_ GUARDED_BY(mu_);
 };
 
-// Those of BEACH.OPEN, of one connection: each holds its state of the database, but no iterator,
-// which would hold the value that it stands on, however large.
+// The scans that one connection has opened with BEACH.OPEN. Each scan holds a snapshot, but no
+// iterator, because an iterator would keep its current value in memory, however large that value
+// is.
 class OpenScans {
  public:
   struct Scan {
@@ -56,24 +67,29 @@ class OpenScans {
     KeyRange rest;
     ScanOrder order = ScanOrder::kForward;
     Charge charge;
-    std::uint64_t used = 0;  // nanoseconds, monotonic
+    std::uint64_t used = 0;  // time of the last use, in monotonic nanoseconds
     bool exhausted = false;
   };
 
-  // Its number. An error: the connection has too many.
+  // Registers the scan and returns its number. Returns an error if the connection has too many open
+  // scans.
   Result<std::int64_t> Add(std::unique_ptr<Scan> scan) EXCLUDES(mu_);
-  // For as long as a page is read. nullptr: there is none.
+  // Hands the scan to the caller, which reads a page and then calls PutBack. Returns nullptr if no
+  // such scan is open or if it is already taken out.
   std::unique_ptr<Scan> TakeOut(std::int64_t number) EXCLUDES(mu_);
-  // Returns whether the scan was open. A scan that is taken out is closed instead of put back.
+  // Closes the scan, and returns whether it was open. If the scan is currently taken out, PutBack
+  // will discard it.
   bool Close(std::int64_t number) EXCLUDES(mu_);
   void PutBack(std::int64_t number, std::unique_ptr<Scan> scan) EXCLUDES(mu_);
-  // How many they were.
+  // Closes the scans that were last used before the monotonic time `nanos`, and returns their
+  // number.
   std::size_t CloseUnusedSince(std::uint64_t nanos) EXCLUDES(mu_);
 
  private:
   Mutex mu_;
   std::int64_t last_ GUARDED_BY(mu_) = 0;
-  std::map<std::int64_t, std::unique_ptr<Scan>> scans_ GUARDED_BY(mu_);  // null: taken out
+  // The pointer is null while the scan is taken out.
+  std::map<std::int64_t, std::unique_ptr<Scan>> scans_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb::service

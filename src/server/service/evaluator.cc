@@ -28,7 +28,8 @@ Status Evaluator::ExceedBudget() {
 }
 
 bool Evaluator::Allows(std::size_t reply_bytes, std::size_t capacity) {
-  // A command that has changed its session cannot be undone, so its reply is not refused.
+  // SUBSCRIBE and similar commands have already changed their session and cannot be undone, so the
+  // memory for their replies is never refused.
   const CommandSpec* const spec = pipeline_->commands()[pipeline_->next].spec;
   const bool subscribes =
       spec != nullptr && spec->route == Route::kSession && spec->has(kSubscribed);
@@ -65,6 +66,8 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
     std::swap(held_[0], held_[1]);
     LookUp(key, planned, kLookaheadBytes);
   }
+  // A lookup fails with kBusy if it needs the disk on a reactor, or if it would load more bytes
+  // than its limit allows.
   const auto was_refused = [&] {
     const Status& status = held_[0][planned - held_from_].status;
     return !status.ok() && status.error().code() == Code::kBusy;
@@ -72,7 +75,8 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
   if (was_refused() && place_.session != nullptr) {
     needs_disk_ = true;
   } else if (was_refused()) {
-    // Other keys may have used up the limit of the lookup ahead, so this key is tried alone.
+    // Other keys of the same batch may have used up the limit on loaded bytes, so look this key up
+    // again on its own.
     const bool is_short = pipeline_->work_class == WorkClass::kShort;
     if (is_held) std::swap(held_[0], held_[1]);
     LookUp(key, planned, is_short ? kShortCommandWork : UINT64_MAX);
@@ -83,7 +87,8 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
   return lookup.value ? Found({lookup.value->view(), lookup.expires_at_ms}) : Found();
 }
 
-// The session has checked the commands, but with the rights that their user had at that time.
+// The session authorized these commands when it admitted them. This check is needed when a reload
+// has changed the user's rights since then.
 Status Evaluator::CheckRights(const Pipeline& pipeline) const {
   const User* const user = pipeline.login.user.get();
   for (std::size_t i = pipeline.next; i < pipeline.After(pipeline.next); ++i) {
@@ -140,7 +145,7 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   }
   unfinished_.reset();
   if (needs_disk_ || needs_ > pipeline.work_class) {
-    key_reads_ = reads_before;  // The command runs again, and counts its reads then.
+    key_reads_ = reads_before;  // The command will run again and count its reads then.
     call.Undo();
     out.resize(begin);
     pipeline.work_class = needs_;
@@ -159,7 +164,8 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
 void Evaluator::NoteTime(Pipeline& pipeline) {
   const Command& command = pipeline.commands()[pipeline.next];
   if (command.spec == nullptr) return;
-  // Up to 16 equal commands are timed as one, to spare the clock; but not where one may wait.
+  // To save clock reads, up to 16 consecutive commands of the same kind are timed together. In a
+  // worker pool each command is timed separately, because it may wait for the disk.
   const bool in_pool = place_.session == nullptr && place_.writes == nullptr;
   const std::size_t next = pipeline.After(pipeline.next);
   if (!in_pool && next % 16 != 0 && next < pipeline.commands().size() &&
@@ -192,6 +198,8 @@ bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& ou
   } else if (is_long || (pipeline.lookups() > kLookahead &&
                          std::any_of(pipeline.commands().begin(), pipeline.commands().end(),
                                      has_several_keys))) {
+    // A long command, or a multi-key command whose keys may span several batches of lookups, needs
+    // a snapshot to see one consistent state.
     snapshot_ = db_->GetSnapshot();
   }
   BeginSlice();

@@ -1,15 +1,17 @@
-// Runs the commands of pipelines against a database: on a reactor, in a pool, or in a turn. It is
-// the one place that enforces the work budget (work.h).
+// Runs the commands of pipelines against the database. Reactors, worker pools and the sequencer all
+// use it, and it is the only place that enforces the work budget (work.h).
 //
-// A command first runs with the budget of a short command. If it exceeds that, it is undone and
-// marked as long, and the caller queues it behind other connections. A long command runs in slices
-// if it is a Task outside a turn. Otherwise it runs to its end, or fails at LongCommandWork.
+// A command first runs with the small budget of a short command. If it exceeds that budget, it is
+// undone and marked as long, and the caller queues it again so that other connections go first. A
+// long command runs in slices if it is a Task and is not part of a turn. Any other long command
+// runs to completion, or fails when it exceeds LongCommandWork.
 //
-// Keys are looked up ahead, kLookahead at a time and across commands and pipelines, so that their
-// cache misses overlap. A lookup ahead loads at most kLookaheadBytes, so large values are read one
-// by one.
+// Keys are looked up in advance, in batches of kLookahead keys that may span commands and
+// pipelines, so that their cache misses overlap. One batch loads at most kLookaheadBytes, so large
+// values are read one at a time.
 //
-// Thread safety: none. Lifetime: one slice or turn; it pins values, and the pipelines outlive it.
+// Thread safety: none. Lifetime: an Evaluator is used for one slice or one turn, because it pins
+// the values that it has read. The pipelines must outlive it.
 #pragma once
 
 #include <array>
@@ -34,19 +36,21 @@ class Session;
 
 struct Value {
   std::string_view bytes;
-  std::uint64_t expires_at_ms = 0;  // 0: never
+  std::uint64_t expires_at_ms = 0;  // in milliseconds since 1970; 0 if the key has no TTL
 };
 using Found = std::optional<Value>;
 
-// The part of a command that can run in slices (Call::RunInSlices).
+// The part of a command that can be suspended and resumed, so that it runs in slices. See
+// Call::RunInSlices.
 class Task {
  public:
   virtual ~Task() = default;
-  // Works until it is done, and returns true; or until Call::ShouldYield, and returns false.
+  // Continues the work. Returns true when the work is complete, or false if it stopped early
+  // because Call::ShouldYield returned true.
   virtual Result<bool> Run(Call& call) = 0;
 };
 
-// What a command keeps between two slices.
+// The state that a suspended command needs to continue in its next slice.
 struct Suspension {
   std::shared_ptr<Db> db;
   std::optional<Snapshot> snapshot;
@@ -58,13 +62,18 @@ struct Suspension {
 
 class Evaluator final : private protocol::ReplyMemory {
  public:
-  static constexpr std::size_t kLookahead = 16;  // as many as the engine has in flight
+  // The number of keys that are looked up together. It matches the number of reads that the engine
+  // keeps in flight.
+  static constexpr std::size_t kLookahead = 16;
 
-  // The thread that runs a command decides which state it may use. A pool has no session or turn.
+  // Describes the thread that runs the commands, which determines the state that they may use. A
+  // worker pool has neither a session nor a write set.
   struct Place {
-    Session* session = nullptr;        // its reactor, which must not wait for the device
-    WriteSet* writes = nullptr;        // the sequencer
-    const Relaxed* waiting = nullptr;  // the pipelines that wait for the pool; null: always yield
+    Session* session = nullptr;  // Set on a reactor, which must not wait for the disk.
+    WriteSet* writes = nullptr;  // Set on the sequencer's thread.
+    // The number of pipelines that are waiting for this worker pool. A task yields only if it is
+    // above 0, or if this pointer is null.
+    const Relaxed* waiting = nullptr;
   };
 
   Evaluator(Service& service, Place place, std::uint64_t now_ms)
@@ -73,14 +82,17 @@ class Evaluator final : private protocol::ReplyMemory {
   Evaluator& operator=(const Evaluator&) = delete;
   ~Evaluator() override { service_.metrics.Add(key_reads_); }
 
-  // Notes the keys of a pipeline that is going to be run. Returns what Run wants to know of it.
+  // Appends the keys that the pipeline will look up to the plan, which is the list of keys to look
+  // up in advance. Returns the position of the pipeline's first key in the plan. Pass it to Run as
+  // `planned`.
   std::size_t Plan(const Pipeline& pipeline);
-  // Runs the pipeline's next command and appends its reply. Returns false if the command has not
-  // finished: it needs the device, which a reactor must not wait for, or its work_class has risen,
-  // or it is suspended.
+  // Runs the pipeline's next command and appends its reply to `out`. Returns false if the command
+  // has not finished, which has one of three causes: it needs to read from disk but runs on a
+  // reactor, it needs a higher work_class, or it was suspended at the end of a slice.
   bool Run(Pipeline& pipeline, std::size_t planned, std::string& out);
-  // Calls Run for one slice. Returns false if Run does.
-  // REQUIRES: it is planned alone, or all that is planned has kLookahead keys at most.
+  // Runs the pipeline's commands for at most one slice. Returns false if a command did not finish
+  // (see Run). REQUIRES: this is the only planned pipeline, or all planned pipelines together have
+  // at most kLookahead keys.
   bool RunSome(Pipeline& pipeline, std::size_t planned, std::string& out);
   bool RunSome(Pipeline& pipeline, std::string& out) {
     return RunSome(pipeline, Plan(pipeline), out);
@@ -98,7 +110,8 @@ class Evaluator final : private protocol::ReplyMemory {
   static constexpr std::uint64_t kLookaheadBytes = kShortCommandWork / 2;
 
   bool Allows(std::size_t reply_bytes, std::size_t capacity) override;
-  // Adds work to the running command. Returns an error instead if that exceeds its budget.
+  // Adds `units` of work to the running command, or returns an error if that would exceed its
+  // budget.
   Status Spend(std::uint64_t units) {
     if (work_ + units > command_work_end_) return ExceedBudget();
     work_ += units;
@@ -117,16 +130,20 @@ class Evaluator final : private protocol::ReplyMemory {
   const Place place_;
   std::uint64_t now_ms_;
   std::vector<std::string_view> plan_;
-  std::optional<Snapshot> snapshot_;  // for a command whose keys take several lookups
-  // The latest two lookups, the newer one first, and where it begins in the plan.
+  // Set if a command's keys may need more than one batch of lookups, so that all batches see the
+  // same state.
+  std::optional<Snapshot> snapshot_;
+  // The results of the two latest batches of lookups, the newer one first. They pin the values.
+  // held_from_ is the position in plan_ at which the newer batch starts.
   std::array<std::vector<KeyLookup>, 2> held_;
   std::size_t held_from_ = kUnplanned;
-  KeyReads key_reads_;  // published at the end, to spare each command an atomic addition
+  // The destructor adds these counts to the metrics, which saves an atomic addition per command.
+  KeyReads key_reads_;
   std::uint64_t work_ = 0;
   std::uint64_t slice_work_end_ = kSliceWork;
   std::uint64_t bytes_loaded_ = 0;
 
-  // The state of the running command.
+  // The remaining fields describe the running command.
   Pipeline* pipeline_ = nullptr;
   std::uint64_t command_work_end_ = 0;
   WorkClass needs_ = WorkClass::kShort;

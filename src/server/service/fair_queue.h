@@ -1,5 +1,5 @@
-// The pipelines that wait for a thread. Short work leaves in the order of its arrival. Long work
-// waits apart, and its connections are served in rotation.
+// A queue of pipelines that are waiting for a thread. Short work is served in FIFO order. Long work
+// is queued separately and is served round-robin by connection.
 //
 // Thread safety: none.
 #pragma once
@@ -21,7 +21,8 @@ class FairQueue {
     const std::uint64_t connection = pipeline->connection;
     long_.emplace(connection, std::move(pipeline));
   }
-  // Alternates between short and long work. REQUIRES: the queue is not empty.
+  // Removes and returns the next pipeline, alternating between short and long work. REQUIRES: the
+  // queue is not empty.
   PipelineRef Pop() {
     if (short_.empty() || (has_long() && std::exchange(long_is_next_, !long_is_next_)))
       return PopLong();
@@ -29,7 +30,8 @@ class FairQueue {
     short_.pop_front();
     return first;
   }
-  // REQUIRES: has_long().
+  // Removes and returns a long pipeline of the next connection in round-robin order. REQUIRES:
+  // has_long().
   PipelineRef PopLong() {
     auto next = long_.upper_bound(latest_long_);
     if (next == long_.end()) next = long_.begin();
@@ -48,7 +50,7 @@ class FairQueue {
 
  private:
   std::deque<PipelineRef> short_;
-  std::multimap<std::uint64_t, PipelineRef> long_;  // by connection
+  std::multimap<std::uint64_t, PipelineRef> long_;  // keyed by connection ID
   std::uint64_t latest_long_ = 0;
   bool long_is_next_ = false;
 };

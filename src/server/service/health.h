@@ -1,5 +1,5 @@
-// Whether the server takes writes, and why not. Each change is logged once. Thread safety: all of
-// it.
+// Tracks whether the server can accept writes, and the reason if it cannot. Each change of state is
+// logged once. Thread safety: thread-safe.
 #pragma once
 
 #include <atomic>
@@ -17,23 +17,27 @@ class Health {
  public:
   explicit Health(const Logger& logger) : logger_(logger) {}
 
-  // The database is read-only until a restart.
+  // Records that the database is read-only until the server restarts.
   void Halt(const Error& cause) EXCLUDES(mu_);
+  // Returns the error that writes get after Halt, or OK if Halt was not called.
   Status halted() const EXCLUDES(mu_);
-  // How the latest turn has ended.
+  // Records whether the latest write to the database succeeded.
   void NoteWrite(const Status& outcome) EXCLUDES(mu_);
-  // Records how far the time of TTLs is ahead of the system clock (CommitLog::ClockLeadMs).
+  // Records how far the clock used for TTLs is ahead of the system clock (see
+  // CommitLog::ClockLeadMs).
   void NoteClockLead(std::uint64_t lead_ms) EXCLUDES(mu_);
   void BeginStopping() { stopping_.store(true); }
 
-  // Whether a balancer should send clients here. With a full disk: yes, reads and deletions work.
+  // Returns whether a load balancer should send clients to this server. It returns true if the disk
+  // is full, because reads and deletes still work.
   bool ready() const { return !stopping_.load() && halted().ok(); }
   // Returns false if the database is read-only or the latest write failed.
   bool writes_work() const EXCLUDES(mu_) {
     MutexLock lock(mu_);
     return halted_.ok() && latest_write_.ok();
   }
-  // What an operator should know, in plain words; none: all is well.
+  // Returns a description of each current problem, for operators. The result is empty if the server
+  // is healthy.
   std::vector<std::string> Messages() const EXCLUDES(mu_);
 
  private:

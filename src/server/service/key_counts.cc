@@ -14,6 +14,8 @@ namespace {
 constexpr std::uint64_t kQuickCountWork = 256u << 10;
 constexpr std::uint64_t kThoroughCountWork = 192u << 20;
 
+// Counts the keys of the database until that has cost `work_max`. The result is marked as inexact
+// if keys remain.
 Result<KeyCount> CountWithin(const Db& db, int database, std::uint64_t work_max,
                              std::uint64_t now_ms, std::uint64_t& work) {
   const std::uint64_t work_end = work + work_max;
@@ -26,8 +28,9 @@ Result<KeyCount> CountWithin(const Db& db, int database, std::uint64_t work_max,
   return count;
 }
 
-// Returns the share of the puts that are alive, measured at the starts of some tables. Puts that
-// tombstones hide are left out, because the caller subtracts them.
+// Estimates the fraction of stored puts that are still visible, by sampling the first entries of a
+// few tables. The estimate ignores puts that are hidden by tombstones, because the caller subtracts
+// those itself.
 Result<double> LiveFraction(const Db& db, const KeyRange& stored,
                             const std::vector<const TableStats*>& tables) {
   constexpr std::size_t kSamplesMax = 8;
@@ -65,7 +68,9 @@ void KeyCount::Add(const Iterator& entry, std::uint64_t now_ms) {
 Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint64_t counted) {
   const KeyRange stored = StoredRanges(database, {}).back();
   const Stats stats = db.GetStats();
-  // The memtables and the tables that reach beyond the range are shared with other databases.
+  // `own` counts the entries of tables that lie entirely within this database's key range. `shared`
+  // counts the entries of memtables and of other overlapping tables, which may also belong to other
+  // databases.
   double own = 0;
   double shared = 0;
   ASSIGN_OR_RETURN(const GetExplanation explanation, db.Explain(kReservedPrefix));
@@ -117,7 +122,8 @@ Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock&
   const bool thorough = effort == Effort::kThorough && !counting_.exchange(true);
   if (!thorough && cached) return cached->count;
   if (thorough) {
-    // One thread at a time counts, so this work is not charged to the command.
+    // Only one thread at a time runs a thorough count, and its result is cached for all clients, so
+    // the work is not charged to this command.
     std::uint64_t shared_work = 0;
     count = CountWithin(db, database, kThoroughCountWork, now_ms, shared_work);
     counting_ = false;

@@ -1,9 +1,10 @@
-// The number of keys in each database, for INFO and DBSIZE.
+// Counts or estimates the number of keys in each database, for INFO and DBSIZE.
 //
-// A small database is counted on every call. A larger one is counted at most once a second, by one
-// thread at a time. Beyond the limits of a count, the sizes of the tables give an estimate.
+// A small database is counted on every call. A larger one is counted by one thread at a time, and
+// the result is cached for at least a second unless many writes occur. If a database is too large
+// to count within the work limit, the number is estimated from the statistics of its SSTables.
 //
-// Thread-safe.
+// Thread safety: thread-safe.
 #pragma once
 
 #include <array>
@@ -31,17 +32,18 @@ class KeyCounts {
   static constexpr std::uint64_t kKeysCountedMax = 1'000'000;
   enum class Effort : std::uint8_t { kQuick, kThorough };
 
-  // Returns the figures of a database, and adds the cost of finding them to `work`.
+  // Returns the key statistics of a database, and adds the cost of computing them to `work`.
   Result<KeyCount> Of(const Db& db, int database, Effort effort, Clock& clock, std::uint64_t now_ms,
                       std::uint64_t& work) EXCLUDES(mu_);
-  // Estimates the keys of a database that has more than `counted` of them.
+  // Returns an estimate of the number of keys in a database that is known to have more than
+  // `counted` keys.
   Result<std::uint64_t> Estimate(const Db& db, int database, std::uint64_t counted) EXCLUDES(mu_);
 
  private:
   struct CachedCount {
     KeyCount count;
     std::uint64_t seqno = 0;
-    std::uint64_t valid_until = 0;  // monotonic nanoseconds
+    std::uint64_t valid_until = 0;  // in monotonic nanoseconds
   };
 
   std::atomic<bool> counting_{false};

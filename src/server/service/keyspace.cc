@@ -87,7 +87,9 @@ void KeyIterator::Next() {
 }
 
 void KeyIterator::Seek(std::string_view key) {
-  if (parts_.size() > 1) parts_.pop_back();  // That part holds only the empty key.
+  // If two parts remain, the current one holds only the empty key of database 0, which is before
+  // `key`.
+  if (parts_.size() > 1) parts_.pop_back();
   parts_.back().Seek(StoredKey(database_, key));
   work_ += kSeekWork;
   FinishMove();

@@ -1,8 +1,12 @@
-// Where the keys of clients stand in the engine.
+// Maps the keys that clients use in the 16 logical databases to the keys that are stored in the
+// engine.
 //
-//   key                   database 0: as it was sent, so the library and `beach` see the same
-//   \xff\xff d <n> key    databases 1 to 15, and the empty key of database 0
-//   \xff\xff c ...        the cluster's: no range of this file reaches it
+//   Stored key            Use
+//   key                   A key of database 0. It is stored unchanged, so the library and the
+//                         `beach` tool see the same key as the client.
+//   \xff\xff d <n> key    A key of database n, from 1 to 15. The empty key of database 0 is also
+//                         stored in this form.
+//   \xff\xff c ...        Reserved for the cluster. No range that this file returns includes it.
 #pragma once
 
 #include <cstddef>
@@ -18,32 +22,38 @@ namespace beachdb::service {
 inline constexpr int kDatabases = 16;
 inline constexpr std::string_view kReservedPrefix = "\xff\xff";
 
-// What stands before the key in the engine.
+// Returns the prefix that is stored before `key`. It is empty for the non-empty keys of database 0.
 std::string_view PrefixOf(int database, std::string_view key);
 inline std::string StoredKey(int database, std::string_view key) {
   return std::string(PrefixOf(database, key)).append(key);
 }
+// Returns the key as the client knows it, without the prefix of its database.
 std::string_view ClientKey(std::string_view stored);
-// kInvalidArgument: it is too long, or one of the server's own.
+// Returns kInvalidArgument if the key is too long, or if it is in database 0 and starts with
+// kReservedPrefix.
 Status CheckKey(int database, std::string_view key);
 
-// The keys in [from, to). `to` empty: no end.
+// The keys in [from, to). An empty `to` means that the range has no upper bound.
 struct KeyRange {
   std::string from;
   std::string to;
 
+  // Returns the range of all keys that start with `prefix`.
   static KeyRange OfPrefix(std::string_view prefix);
+  // Reduces this range to its intersection with `other`.
   void NarrowTo(const KeyRange& other);
   bool Contains(const KeyRange& other) const {
     return from <= other.from && (to.empty() || (!other.to.empty() && other.to <= to));
   }
 };
 
-// The ranges of the engine that hold those keys of the database, in the keys' order. None is empty.
+// Returns the ranges of stored keys that hold the given range of client keys, in the order of the
+// client keys. No returned range is empty. There are two ranges if `range` includes both the empty
+// key and other keys of database 0.
 std::vector<KeyRange> StoredRanges(int database, const KeyRange& range);
 
-// Iterates over a range of a client's keys at one state, and adds the cost of each move to `work`.
-// Lifetime: as an Iterator; `work` outlives it.
+// Iterates over a range of client keys in one database at a snapshot, and adds the cost of each
+// move to `work`. Lifetime: the rules of Iterator apply, and `work` must outlive this object.
 class KeyIterator {
  public:
   KeyIterator(const Db& db, const Snapshot& state, int database, const KeyRange& range,
@@ -51,7 +61,8 @@ class KeyIterator {
 
   bool Valid() const { return !parts_.empty() && parts_.back().Valid(); }
   void Next();
-  // Moves forward to the first key at or after `key`. REQUIRES: Valid, and `key` is after key().
+  // Moves forward to the first key at or after `key`. REQUIRES: the iterator is valid and its order
+  // is forward, and `key` is after key().
   void Seek(std::string_view key);
   std::string_view key() const { return ClientKey(parts_.back().key()); }
   const Iterator& at() const { return parts_.back(); }
@@ -63,7 +74,7 @@ class KeyIterator {
   int database_;
   ScanOrder order_;
   std::uint64_t& work_;
-  std::vector<Iterator> parts_;  // the next one last
+  std::vector<Iterator> parts_;  // one per remaining stored range; the current one is last
 };
 
 }  // namespace beachdb::service

@@ -1,4 +1,5 @@
-// The user of a connection, and the checks of that user's rights.
+// The identity of an authenticated client, password verification, and the ACL checks for commands
+// and keys.
 #pragma once
 
 #include <cstdint>
@@ -12,11 +13,13 @@
 
 namespace beachdb::service {
 
-// A session and each of its pipelines have their own copy, so that a reload also reaches commands
-// that are waiting. Thread safety: none.
+// The user that a connection is authenticated as. The session and each of its pipelines hold their
+// own copy and refresh it themselves, so a reload of the users also applies to commands that are
+// already queued. Thread safety: none.
 struct Login {
-  // Applies a reload: the user gets the new rights, or is logged out if the password has changed.
-  // Returns false if the login was up to date.
+  // Applies the latest reload of the users. The user gets the new rights, or is logged out if the
+  // password has changed or the user was removed. Returns false if the login was already up to
+  // date.
   bool Refresh(const Users& users) {
     if (generation == users.generation()) return false;
     Resolve(users);
@@ -26,13 +29,13 @@ struct Login {
   // Makes the next Refresh determine the user again.
   void Invalidate() { generation = 0; }
 
-  UserRef user;  // nullptr: not logged in
+  UserRef user;  // null if the client is not authenticated
   bool by_password = false;
   std::string certified_name;
-  std::uint64_t generation = 0;  // Users::generation when `user` was resolved
+  std::uint64_t generation = 0;  // the value of Users::generation() when `user` was set
 };
 
-// Counts the wrong passwords of one connection. Thread-safe.
+// Counts the failed login attempts of one connection. Thread safety: thread-safe.
 struct FailedLogins {
   bool too_many() const { return count >= 10; }
 
@@ -44,16 +47,20 @@ struct Credentials {
   std::string_view name;
   std::string_view password;
 };
-// Returns the name and the password in an AUTH or a HELLO, or nullopt if it has none.
+// Returns the user name and password from an AUTH or HELLO command, or nullopt if the command
+// contains none.
 std::optional<Credentials> CredentialsIn(const CommandSpec& spec, Arguments args);
 
 struct Service;
-// Returns the user, or nullptr after it has counted the failure. It may take the time of a hash.
+// Returns the user if the credentials are correct. Otherwise counts the failure and returns
+// nullptr. After too many failures it returns nullptr without checking. It may compute a slow
+// password hash, so do not call it on a reactor.
 UserRef VerifyPassword(Service& service, const Credentials& given, FailedLogins& failures);
 
-// Returns NOAUTH or NOPERM if the user, which may be null, must not run the command.
+// Returns NOAUTH or NOPERM if the user is not allowed to run the command. `user` is null for a
+// client that is not authenticated.
 Status CheckCommandRight(const User* user, const CommandSpec& spec);
-// Returns NOPERM if the user must not use `key` as argument i of the command.
+// Returns NOPERM if the user is not allowed to access `key`, which is argument i of the command.
 inline Status CheckKeyRight(const User& user, const CommandSpec& spec, std::size_t i,
                             std::string_view key) {
   const bool writes = spec.writes() && (i > 1 || !spec.has(kKeepsSource));

@@ -1,4 +1,5 @@
-// What the server counts; metric_export.cc says what each means. Thread safety: all of it.
+// The server's counters and latency histograms. metric_export.cc describes each one. Thread safety:
+// thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +15,8 @@
 
 namespace beachdb::service {
 
-// How long trips took, in buckets that double from 8 microseconds on; the last one has no end.
+// A latency histogram. The first bucket ends at 8 microseconds, each further bound is twice the
+// previous one, and the last bucket has no upper bound.
 struct alignas(64) Latencies {
   static constexpr std::size_t kBuckets = 22;
   static constexpr std::uint64_t kFirstNanos = 8000;
@@ -27,16 +29,17 @@ struct alignas(64) Latencies {
   Relaxed sum_nanos;
 };
 
-// What reactors count lies in another cache line than what the sequencer does.
+// The counters of one command. The fields that reactors update and the fields that the sequencer
+// updates are in separate cache lines, to avoid false sharing.
 struct CommandMetrics {
   alignas(64) Relaxed calls;
-  Relaxed rejected;  // before they ran
+  Relaxed rejected;  // calls that were rejected before they ran
   alignas(64) Relaxed failed;
   Relaxed nanos;
 };
 
-// The keys that commands have read for their clients. A lookup that only serves a write is not
-// counted.
+// The keyspace hits and misses of keys that were read for a client. A lookup that a write command
+// makes only for its own use is not counted.
 struct KeyReads {
   std::uint64_t hits = 0;
   std::uint64_t misses = 0;
@@ -46,7 +49,7 @@ struct Metrics {
   explicit Metrics(const CommandTable& its_table) : table(its_table) {}
 
   CommandMetrics& Of(const CommandSpec& spec) { return commands[table.IndexOf(spec)]; }
-  // Records a committed turn. Only the sequencer calls it.
+  // Updates changes_since_sync after a turn has committed. Only the sequencer calls this function.
   void NoteCommitted(std::uint64_t changes, bool synced) {
     changes_since_sync = synced ? 0 : changes_since_sync + changes;
   }

@@ -83,7 +83,8 @@ Status Pipeline::Reserve(std::size_t commands, std::size_t args, std::size_t byt
   const std::size_t allocated = new_capacity(bytes_, bytes) + command_capacity * sizeof(Command) +
                                 arg_capacity * (sizeof(std::string_view) + sizeof lookups_[0]);
   if (allocated == 0) return OkStatus();
-  // The buffers that Clear has kept must not cause the refusal of a small request.
+  // A small request in an empty pipeline is never refused. It skips the check, because the buffers
+  // that Clear has kept are still charged and could make the check fail.
   const bool is_small =
       commands_.empty() && bytes + args * sizeof(std::string_view) <= Budget::kSmall;
   if (!is_small && !charge_.TrySet(charge_.bytes() + allocated)) {
@@ -182,9 +183,11 @@ bool Pipeline::Take() {
 
 void Pipeline::Refuse(std::size_t i, const Error& why, std::string& out) const {
   const Command& command = commands_[i];
-  // An EXEC may be on its way behind a WATCH, and must not go through unwatched.
+  // An EXEC may already have been sent after this refused WATCH. Mark the watch as broken, so that
+  // the EXEC aborts instead of running without protection.
   if (command.watch != nullptr) command.watch->broken = true;
-  // A page may have been read for nobody, and its scan must not go on behind the hole.
+  // A refused BEACH.NEXT may already have advanced its scan past a page that the client will never
+  // get. Close the scan, so that the client cannot continue and silently miss those keys.
   if (scans != nullptr && command.spec != nullptr && command.spec->is(Special::kScanNext)) {
     scans->Close(protocol::ParseInteger(ArgsOf(command)[1]).value_or(0));
   }

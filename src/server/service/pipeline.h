@@ -1,13 +1,16 @@
-// Successive commands of one connection that go the same way, with room for their replies. It is
-// what travels between a reactor, the sequencer and the pools.
+// A batch of consecutive commands from one connection that run on the same route, together with a
+// buffer for their replies. It is the unit of work that a reactor submits to the sequencer or to a
+// worker pool. A pipeline is submitted again if some of its commands are left when it comes back.
 //
-//   state       means                          left by
-//   kWaiting    in a queue                     Take: a worker; Abandon: its reactor
-//   kTaken      being run, or on its way back  Abandon; Send, for a further trip; Requeue
-//   kAbandoned  its reactor has answered       -
+//   State       Meaning                                   Transitions
+//   kWaiting    It is in a queue.                         Take (by a worker), Abandon
+//   kTaken      A worker or the reactor owns it.          Send, Requeue, Abandon
+//   kAbandoned  The reactor no longer waits for it, for   None
+//               example because its deadline has passed.
 //
-// Thread safety: the commands do not change once it was sent, and may be read by all. The rest
-// belongs to whoever has it; who abandons it never has it again.
+// Thread safety: the commands do not change after Send, so any thread may read them. Only the
+// thread that currently owns the pipeline may use the other fields. A reactor that abandons a
+// pipeline never owns it again.
 #pragma once
 
 #include <cstddef>
@@ -33,15 +36,19 @@ struct Suspension;
 struct Watch;
 
 struct Command {
-  const CommandSpec* spec =
-      nullptr;           // nullptr: it is answered already, and its one argument is the reply
-  std::uint32_t id = 0;  // of its frame
+  // Null if the session has already answered the request. The only argument is then the encoded
+  // reply.
+  const CommandSpec* spec = nullptr;
+  std::uint32_t id = 0;  // the request ID in the native protocol
   std::uint8_t database = 0;
+  // If true, the reply does not wait for the write to be synced.
   bool buffered = false;
+  // If true, the command's keys are looked up in advance (see Evaluator).
   bool looks_up = false;
-  std::uint32_t members = 0;          // EXEC: so many commands behind it are its transaction
-  std::shared_ptr<Watch> watch = {};  // WATCH, EXEC
-  // Its place in the pipeline.
+  // For EXEC, the number of commands after it that belong to its transaction.
+  std::uint32_t members = 0;
+  std::shared_ptr<Watch> watch = {};  // set only for WATCH and EXEC
+  // The positions of the command's arguments and lookups in the pipeline's arrays.
   std::uint32_t first_arg = 0;
   std::uint32_t arg_count = 0;
   std::uint32_t first_lookup = 0;
@@ -49,35 +56,42 @@ struct Command {
 
 class Pipeline {
  public:
-  // A fair share of a turn.
+  // A pipeline accepts no more commands once it reaches one of these limits, so that one connection
+  // cannot take up a whole turn.
   static constexpr std::size_t kCommandsMax = 1024;
-  static constexpr std::size_t kBytesMax = 256u << 10;  // of arguments; of replies on one trip
+  // This limit also applies to the replies that one submission produces.
+  static constexpr std::size_t kBytesMax = 256u << 10;
 
   Pipeline(std::uint64_t connection_id, Budget& budget,
            std::shared_ptr<ConnectionMemory> owner = nullptr,
            Charge::Kind kind = Charge::Kind::kTransient)
       : connection(connection_id), charge_(budget, std::move(owner), kind) {}
 
-  // Charges and allocates the memory that Add or AddAllOf needs, or returns TRYAGAIN.
+  // Reserve and ReserveFor charge and allocate the memory that Add and AddAllOf need. They return
+  // TRYAGAIN if the budget does not allow it. ReserveFor includes space for an EXEC.
   Status Reserve(Arguments args);
   Status ReserveFor(const Pipeline& other);
-  // Copies the arguments, keys as they are stored (keyspace.h).
+  // Appends a command. Copies its arguments, and converts its keys to their stored form
+  // (keyspace.h).
   void Add(Command command, Arguments args);
   void AddAllOf(const Pipeline& other);
-  // Empty again, with the memory that it had, unless that is much.
+  // Removes all commands and replies. Keeps the buffers for reuse, unless they are large.
   void Clear();
-  void Account();  // tells the budget
+  void Account();  // Updates the charge to the memory that the pipeline currently uses.
   Charge& charge() { return charge_; }
 
   const std::vector<Command>& commands() const { return commands_; }
   Arguments ArgsOf(const Command& command) const {
     return Arguments(args_).subspan(command.first_arg, command.arg_count);
   }
-  // The command behind command i and its members.
+  // Returns the index of the command after command i. If command i is an EXEC, this skips the
+  // commands of its transaction.
   std::size_t After(std::size_t i) const { return i + 1 + commands_[i].members; }
-  // The keys that its commands are going to look up, in their order.
+  // lookups() returns the number of keys that the commands will look up, and Lookup(i) returns the
+  // i-th of those keys.
   std::size_t lookups() const { return lookups_.size(); }
   std::string_view Lookup(std::size_t i) const { return args_[lookups_[i]]; }
+  // Returns whether `bytes` points into this pipeline's copy of the arguments.
   bool Holds(std::string_view bytes) const;
   std::size_t size() const {
     return bytes_.size() + args_.size() * sizeof(std::string_view) +
@@ -85,47 +99,57 @@ class Pipeline {
   }
   bool done() const { return next == commands_.size(); }
 
+  // Marks the pipeline as waiting. The reactor calls this before it submits the pipeline.
   void Send() { state_.store(State::kWaiting); }
-  // Returns a taken pipeline to a queue. Returns false if it was abandoned.
+  // Marks a taken pipeline as waiting again. Returns false if it was abandoned.
   bool Requeue();
-  bool Take();  // false: it was abandoned
-  // True: nobody has taken it, or ever will.
+  // Claims a waiting pipeline for the calling worker. Returns false if it was abandoned.
+  bool Take();
+  // Marks the pipeline as abandoned. Returns true if it was still waiting, which guarantees that
+  // its remaining commands will never run.
   bool Abandon() { return state_.exchange(State::kAbandoned) == State::kWaiting; }
   bool abandoned() const { return state_.load(std::memory_order_relaxed) == State::kAbandoned; }
 
-  // Answers command i with an error in place of running it.
+  // Appends the error `why` to `out` as the reply to command i, without running the command. A
+  // request that the session has already answered keeps its own reply.
   void Refuse(std::size_t i, const Error& why, std::string& out) const;
 
-  // Of its session, when it was begun.
+  // The session sets these fields when it adds the first command.
   const std::uint64_t connection;
   protocol::Dialect dialect = protocol::Dialect::kResp2;
   Login login;
-  std::shared_ptr<FailedLogins> failed_logins;  // for Route::kPassword
+  std::shared_ptr<FailedLogins> failed_logins;  // set only for Route::kPassword
   std::shared_ptr<OpenScans> scans;
   Route route = Route::kRead;
+  // If true, the client accepts this pipeline's reply out of order.
   bool unordered = false;
-  bool closed = false;        // takes no more commands
-  std::uint64_t timeout = 0;  // nanoseconds for a trip
+  bool closed = false;        // If true, no more commands may be added.
+  std::uint64_t timeout = 0;  // for each submission, in nanoseconds
 
-  // What running it has left.
-  std::size_t next = 0;  // the first command without a reply
+  // These fields hold the progress and the results of running the commands.
+  std::size_t next = 0;  // the index of the first command that has no reply yet
   std::string replies;
-  WorkClass work_class = WorkClass::kShort;  // the class of command `next`
-  std::shared_ptr<Suspension> suspension;    // the state of command `next` between two slices
-  bool rights_changed = false;  // The user's rights have changed since the commands were admitted.
+  WorkClass work_class = WorkClass::kShort;  // the work class of command `next`
+  // Set while command `next` is suspended between two slices.
+  std::shared_ptr<Suspension> suspension;
+  // True if the user's rights may have changed since the commands were admitted.
+  bool rights_changed = false;
   struct Selection {
     std::size_t command;
     std::uint8_t database;
   };
-  std::optional<Selection> selected;  // the latest SELECT of a committed transaction
-  UserRef verified;                   // whose password it has
+  std::optional<Selection> selected;  // the latest SELECT inside a committed transaction
+  // For Route::kPassword, the user whose password was verified, or null if verification failed.
+  UserRef verified;
+  // Timestamps in monotonic nanoseconds, and the slowest command, for the latency metrics and the
+  // slow log.
   struct Timing {
     std::uint64_t sent = 0;
     std::uint64_t taken = 0;
-    std::uint64_t run = 0;  // when its last command had run
+    std::uint64_t run = 0;  // when the latest command finished
     std::size_t slowest = 0;
     std::uint64_t slowest_nanos = 0;
-    std::string explanation = {};  // of that one, if it was slow
+    std::string explanation = {};  // a lookup trace of the slowest command, if it was slow
   } timing;
 
  private:
@@ -148,7 +172,7 @@ class Pipeline {
   std::vector<Command> commands_;
   std::vector<char> bytes_;
   std::vector<std::string_view> args_;
-  std::vector<std::uint32_t> lookups_;  // places in args_
+  std::vector<std::uint32_t> lookups_;  // indexes into args_
   SharedAtomic<State> state_{State::kTaken};
   Charge charge_;
 };

@@ -1,6 +1,7 @@
-// Finds the latest range delete that covers a key, in logarithmic time. Additions can be undone.
+// An index of the range deletes in a write set. It finds the latest range that covers a key in
+// logarithmic time, and it can undo additions.
 //
-// Thread safety: none. Lifetime: the bounds outlive it.
+// Thread safety: none. Lifetime: the index does not copy the bounds, so they must outlive it.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +17,8 @@ class RangeIndex {
  public:
   using Number = std::optional<std::size_t>;
 
-  // Covers [from, to) with range `number`, which is larger than all earlier ones.
+  // Adds the range [from, to) under the given number. REQUIRES: `number` is larger than the numbers
+  // of all ranges in the index.
   void Add(std::string_view from, std::string_view to, std::size_t number) {
     const Number after = Find(to);
     auto inside = starts_.lower_bound(from);
@@ -27,11 +29,12 @@ class RangeIndex {
     undo_.push_back({number, from, false});
     undo_.push_back({number, to, false});
   }
+  // Returns the number of the latest range that covers `key`, or nullopt if no range does.
   Number Find(std::string_view key) const {
     const auto next = starts_.upper_bound(key);
     return next == starts_.begin() ? std::nullopt : std::prev(next)->second;
   }
-  // Removes the ranges from `number` on.
+  // Removes all ranges whose number is `number` or larger.
   void RemoveFrom(std::size_t number) {
     for (; !undo_.empty() && undo_.back().by >= number; undo_.pop_back()) {
       const Edit& edit = undo_.back();
@@ -51,7 +54,8 @@ class RangeIndex {
     Number before = {};
   };
 
-  // Each entry holds from its key up to the key of the next entry.
+  // Each entry gives the latest range that covers the keys from this entry's key up to, but not
+  // including, the next entry's key.
   std::map<std::string_view, Number> starts_;
   std::vector<Edit> undo_;
 };

@@ -1,5 +1,5 @@
-// The rates that INFO reports as instantaneous, from periodic samples of their counters.
-// Thread safety: thread-safe.
+// Computes the per-second rates that INFO reports in its instantaneous_* fields, from periodic
+// samples of the counters. Thread safety: thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@ namespace beachdb::service {
 class Rates {
  public:
   struct Sample {
-    std::uint64_t at = 0;  // monotonic nanoseconds
+    std::uint64_t at = 0;  // in monotonic nanoseconds
     std::uint64_t commands = 0;
     std::uint64_t bytes_received = 0;
     std::uint64_t bytes_sent = 0;
@@ -23,15 +23,15 @@ class Rates {
     double bytes_sent = 0;
   };
 
-  // Keeps the sample, unless the previous one is very recent.
+  // Stores the sample, unless the previous sample is less than 250 ms older.
   void Add(const Sample& sample) EXCLUDES(mu_);
-  // Returns the averages between `now` and the newest sample that is at least a second older, or
-  // the oldest sample if there is no such sample yet.
+  // Returns the average rates between an earlier sample and `now`. It uses the newest sample that
+  // is at least one second old, or the oldest sample if none is that old.
   PerSecond Until(const Sample& now) const EXCLUDES(mu_);
 
  private:
   mutable Mutex mu_;
-  std::deque<Sample> samples_ GUARDED_BY(mu_);  // the oldest first
+  std::deque<Sample> samples_ GUARDED_BY(mu_);  // oldest first
 };
 
 }  // namespace beachdb::service

@@ -11,7 +11,8 @@
 namespace beachdb::service {
 namespace {
 
-// Whatever has caused it, it says that the command was not applied.
+// Returns the error for a command that was not applied because of `cause`. A full disk and a
+// shutdown keep their own error codes, and any other cause becomes TRYAGAIN.
 Error RefusalFor(const Error& cause) {
   const bool persistent = cause.code() == Code::kNoSpace || cause.code() == Code::kShutDown;
   return persistent ? cause : TryAgain(cause.ToString());
@@ -67,7 +68,8 @@ void Sequencer::Begin(FairQueue& waiting) {
 void Sequencer::RunSlice(Evaluator& evaluator, Proposal& proposal, PipelineRef taken,
                          std::size_t planned, FairQueue& waiting) {
   Pipeline& pipeline = *taken;
-  // The evaluator's plan points into the pipeline, even if none of its commands runs.
+  // Keep the pipeline alive until the turn ends, even if none of its commands runs, because the
+  // evaluator's plan points to its keys.
   if (!pipeline.Take()) return proposal.skipped.push_back(std::move(taken));
   pipeline.timing.taken = pipeline.timing.run = service_.clock.MonotonicNanos();
   evaluator.BeginSlice();
@@ -106,6 +108,7 @@ std::optional<Sequencer::Effect> Sequencer::RunNext(Evaluator& evaluator, Propos
     syncs = syncs || change.what == Change::What::kSync;
   }
   if (!stores) {
+    // A durable write that changed nothing must still make earlier writes durable (invariant 4).
     const CommandSpec* const spec = pipeline.commands()[index].spec;
     if (spec == nullptr || !spec->writes() || !syncs) return Effect::kNone;
     if (proposal.may_write != MayWrite::kNothing) proposal.sync = true;
@@ -116,6 +119,7 @@ std::optional<Sequencer::Effect> Sequencer::RunNext(Evaluator& evaluator, Propos
     proposal.puts = proposal.puts || puts;
     return Effect::kWrote;
   }
+  // The turn is not allowed to make this write, so undo the command and reply with an error.
   proposal.writes.Rewind(mark);
   pipeline.replies.resize(replied);
   pipeline.Refuse(index, RefusalFor(proposal.failure.error()), pipeline.replies);
@@ -125,7 +129,7 @@ std::optional<Sequencer::Effect> Sequencer::RunNext(Evaluator& evaluator, Propos
 
 void Sequencer::Propose(Proposal& proposal) {
   const Status built = proposal.writes.WriteTo(proposal.batch);
-  CHECK(built.ok());  // the limits of the server lie within those of a batch
+  CHECK(built.ok());  // The server's size limits are below those of a WriteBatch.
   service_.log.Propose(proposal.batch);
 }
 
@@ -137,18 +141,22 @@ ProposalResult Sequencer::Apply(const Proposal& proposal, std::uint64_t index) {
   if (write.result.ok() && proposal.sync && proposal.batch.empty() && unsynced_)
     write.result = db->SyncWal();
   if (write.result.ok()) unsynced_ = !proposal.sync && (unsynced_ || !proposal.batch.empty());
-  // That deletions get through says nothing about the disk.
+  // A successful batch without puts is not reported, because deletes can succeed on a full disk.
   if (proposal.puts || !write.result.ok()) service_.health.NoteWrite(write.result);
   if (write.result.ok()) return {};
-  CHECK(proposals_.size() == 1);  // a replica cannot take back what its log has committed
+  // Only a single node gets here, with one pending proposal. A replica could not undo a batch that
+  // its log has already committed.
+  CHECK(proposals_.size() == 1);
   if (const Code code = write.result.error().code(); code == Code::kNoSpace || code == Code::kBusy)
     return {.outcome = ProposalOutcome::kReplaced, .why = write.result};
-  // An append that has failed is got over, a sync is not: the next call tells which it was.
+  // The engine recovers from a failed WAL append, but not from a failed sync. Another sync shows
+  // which of the two happened.
   if (const Status probe = db->SyncWal(); !probe.ok() && probe.error().code() == Code::kShutDown) {
     service_.health.Halt(probe.error());
   }
-  unsynced_ =
-      true;  // The log may hold the batch, so not even a write that changes nothing is safe.
+  // The WAL may contain the failed batch, so even a write that changes nothing needs a successful
+  // sync before it is acknowledged.
+  unsynced_ = true;
   return {.outcome = ProposalOutcome::kUnknown, .why = write.result};
 }
 
@@ -168,6 +176,8 @@ void Sequencer::Finish(ProposalResult result, std::vector<PipelineRef>& answered
     if (!proposals_.empty()) proposals_.front().writes.below = nullptr;
     return;
   }
+  // The proposal failed, and so did all later ones. Undo them, newest first, and then evaluate them
+  // again in their original order.
   for (auto proposal = proposals_.rbegin(); proposal != proposals_.rend(); ++proposal)
     proposal->writes.Rewind({});
   WriteSet* below = nullptr;
@@ -203,7 +213,9 @@ bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {
         service_.metrics.writes_unknown.Add();
       }
       if (*effect != Effect::kUnknown && !gives_up) {
-        pipeline.work_class = WorkClass::kLong;  // The command keeps its place in the turn.
+        // Use the budget of a long command, so that the command finishes here and keeps its
+        // position in the turn.
+        pipeline.work_class = WorkClass::kLong;
         *effect = *RunNext(evaluator, proposal, pipeline, planned);
         continue;
       }
@@ -223,7 +235,8 @@ void Sequencer::Publish(Proposal& proposal) {
   std::shared_ptr<Broadcast> broadcast;
   for (const Change& change : proposal.writes.changes()) {
     if (change.what != Change::What::kPublish) continue;
-    // The subscribers are found only now: one that has read the old values must get the message.
+    // Look up the subscribers only now, after the commit. A client that subscribed during the turn
+    // and then read the old values must still get the message.
     std::uint64_t work = 0;
     Audiences audiences = service_.channels.AudiencesOf(change.key, work, UINT64_MAX);
     if (audiences.empty()) continue;

@@ -1,28 +1,34 @@
-// Turns the write commands of all connections into batches: no locks on keys, and no retry.
+// Runs the write commands of all connections on one thread, and commits them in batches. Because
+// commands run one after another, they need no locks on keys and never conflict. One round of the
+// sequencer is called a turn, and has these steps:
 //
-//   Begin     takes pipelines, reads the clock once, evaluates them in order against the database
-//   and
-//             the turns under way, and proposes what they have written as one batch
-//   Finish    a verdict has come: applies the batch, with one sync, and lets the replies go
-//   Redo      the turn is lost, and so are all later ones: their commands are evaluated again
+//   Begin   Takes waiting pipelines, reads the clock once, and evaluates their commands in order
+//           against the database and the writes of all pending turns. It then proposes the turn's
+//           writes to the commit log as one batch.
+//   Finish  Runs when the proposal has a result. It applies a committed batch to the database, with
+//           at most one sync, and releases the replies.
+//   Redo    Runs if the proposal failed, which also fails all later proposals. It evaluates their
+//           commands again.
 //
-// What a turn may write, and what a loss makes of it:
+// Each failure restricts what the next attempt of the turn may write (MayWrite):
 //
-//   kAll        the disk is full              kDeletions
-//               it was replaced               kAll, once; then kNothing
-//               its outcome is unknown        kNothing; who wrote in it hears UNKNOWN
-//   kDeletions  any loss                      kNothing
-//   kNothing    any loss                      every command is refused
+//   Attempt     Failure                    Next attempt
+//   kAll        The disk is full.          kDeletions
+//   kAll        The proposal was replaced. kAll after the first failure, kNothing after the second
+//   kAll        The outcome is unknown.    kNothing; commands that wrote get an UNKNOWN error
+//   kDeletions  Any failure.               kNothing
+//   kNothing    Any failure.               None; every command gets an error
 //
 // Invariants:
-//   1. Nobody else writes to the database, so what a turn reads holds until it is applied.
-//   2. No reply leaves before its turn is committed and applied, of a command that wrote nothing
-//      neither: it may rest on what another has written.
-//   3. A command whose writes may have happened is never evaluated again.
-//   4. A durable write that changes nothing still makes the writes before it durable, because its
+//   1. Only the sequencer writes to the database, so the values that a turn has read stay current
+//      until the turn is applied.
+//   2. No reply is sent until its turn is committed and applied. This includes commands that wrote
+//      nothing, because they may have read another command's uncommitted write.
+//   3. A command whose writes may have been applied is never evaluated again.
+//   4. A durable write that changes nothing still makes all earlier writes durable, because its
 //      reply depends on them.
 //
-// Thread safety: none; one thread calls Step.
+// Thread safety: none. One thread calls Step.
 #pragma once
 
 #include <cstddef>
@@ -41,57 +47,68 @@ namespace beachdb::service {
 class Sequencer {
  public:
   static constexpr std::size_t kTurnCommandsMax = 4096;
-  // A turn takes short commands up to this much work, and then long ones: at least one.
+  // A turn runs short commands until it has done this much work. It then runs long commands within
+  // the same limit, but always at least one if any is waiting, so that they do not starve.
   static constexpr std::uint64_t kTurnWorkMax = 2 * kSliceWork;
 
   explicit Sequencer(Service& service) : service_(service) {}
 
-  // Begins a turn with pipelines from the front of `waiting`, and finishes the oldest, as far as
-  // the commit log lets it. An answered pipeline may have commands left. False: there was nothing
-  // to do.
+  // Begins a turn with pipelines from `waiting` if the commit log accepts another proposal, and
+  // finishes the oldest turn if its proposal has a result. Appends the pipelines of a finished turn
+  // to `answered`; they may still have commands left to run. Returns false if there was nothing to
+  // do.
   bool Step(FairQueue& waiting, std::vector<PipelineRef>& answered);
 
  private:
   enum class MayWrite : std::uint8_t { kAll, kDeletions, kNothing };
-  // The commands [from, to) of a pipeline.
+  // The commands of one pipeline that ran in a turn. Their indexes are [from, to).
   struct PipelineSlice {
     PipelineRef pipeline;
     std::size_t from = 0;
     std::size_t to = 0;
     bool publishes = false;
   };
+  // Records whether a command wrote in its turn. kUnknown means that its writes may or may not have
+  // been applied.
   enum class Effect : std::uint8_t { kNone, kWrote, kUnknown };
   struct Proposal {
     explicit Proposal(Service& service) : writes(service.watches, service.memory) {}
     WriteSet writes;
     std::vector<PipelineSlice> slices;
-    std::vector<PipelineRef> skipped;  // planned, but without a share
-    std::vector<Effect> effects;       // of each command of the shares
+    // Pipelines of which no command ran. They are kept alive because the evaluator's plan points to
+    // their keys.
+    std::vector<PipelineRef> skipped;
+    std::vector<Effect> effects;  // one for each command in `slices`, in order
     WriteBatch batch;
     bool sync = false;
     bool puts = false;
     MayWrite may_write = MayWrite::kAll;
-    Status failure;  // the latest
+    Status failure;  // why the latest attempt failed; OK if none has failed
   };
 
   void Begin(FairQueue& waiting);
   void RunSlice(Evaluator& evaluator, Proposal& proposal, PipelineRef taken, std::size_t planned,
                 FairQueue& waiting);
-  // Returns nullopt if the command is too long for now, and has been undone.
+  // Runs the pipeline's next command and returns its effect. Returns nullopt if the command
+  // exceeded the budget of a short command and was undone.
   std::optional<Effect> RunNext(Evaluator& evaluator, Proposal& proposal, Pipeline& pipeline,
                                 std::size_t planned);
   void Propose(Proposal& proposal);
   void Finish(ProposalResult result, std::vector<PipelineRef>& answered);
+  // Writes a committed batch to the database. If that fails, the result tells whether the batch may
+  // have been applied.
   ProposalResult Apply(const Proposal& proposal, std::uint64_t index);
-  // False: it is given up, and its replies say so.
+  // Evaluates a failed turn again and proposes it again. Returns false if the turn is given up
+  // instead, in which case all its commands have error replies.
   bool Redo(Proposal& proposal, const ProposalResult& result);
-  // Sends the turn's messages on their way, together with the pipelines of their publishers.
+  // Passes the turn's pub/sub messages to the reactors. The publishers' pipelines go with the
+  // messages, and are answered after the delivery.
   void Publish(Proposal& proposal);
   static void Complete(Proposal& proposal, std::vector<PipelineRef>& answered);
 
   Service& service_;
-  bool unsynced_ = false;          // The database may hold writes that are not durable yet.
-  std::list<Proposal> proposals_;  // without a verdict, the oldest first
+  bool unsynced_ = false;  // True if the database may contain writes that are not durable yet.
+  std::list<Proposal> proposals_;  // the pending proposals, oldest first
 };
 
 }  // namespace beachdb::service

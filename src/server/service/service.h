@@ -1,4 +1,4 @@
-// What the connections of one server share. Thread safety: all of it.
+// The state that all connections of one server share. Thread safety: thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +26,8 @@
 namespace beachdb::service {
 
 std::string_view Version();
-// What Valkey says, too: some clients refuse an older one.
+// The Redis version that the server reports. Valkey reports the same version, and some clients
+// reject an older one.
 inline constexpr std::string_view kRedisVersion = "7.2.4";
 
 struct ProcessUsage {
@@ -36,7 +37,8 @@ struct ProcessUsage {
   std::uint64_t system_micros = 0;
 };
 
-// What commands ask of whoever owns the connections and the process. From any thread; none blocks.
+// The operations that commands need from the layer that owns the connections and the process. All
+// functions are thread-safe and do not block.
 class Host {
  public:
   virtual ~Host() = default;
@@ -47,12 +49,12 @@ class Host {
 };
 
 struct Service {
-  // The database is opened by db.Open().
+  // The constructor does not open the database. Call db.Open() afterwards.
   Service(const CommandTable& its_commands, Settings& its_settings, Environment& its_environment,
           CommitLog& its_log, Host& its_host, const Logger::Sink& sink);
 
-  // Return the connection limits of the main port and of HTTP. Together they leave a quarter of
-  // the file descriptors to the engine.
+  // These functions return the connection limits of the main port and of the HTTP port. Together
+  // the limits leave a quarter of the process's file descriptors for the storage engine.
   std::uint64_t ConnectionsMax() const;
   std::uint64_t HttpConnectionsMax() const;
 
@@ -65,7 +67,9 @@ struct Service {
   const Logger logger;
   const std::uint64_t started = clock.MonotonicNanos();
   const std::uint64_t run_id = environment.Seed();
-  Relaxed last_save = clock.WallMicros() / 1'000'000;  // the second
+  // The time that LASTSAVE reports, in seconds since 1970.
+  Relaxed last_save = clock.WallMicros() / 1'000'000;
+  // The most recently assigned connection ID.
   Relaxed last_connection;
 
   Metrics metrics{commands};

@@ -15,7 +15,7 @@
 namespace beachdb::service {
 namespace {
 
-// Returns the database that a SELECT names.
+// Parses the argument of a SELECT, and returns the database number.
 Result<std::uint8_t> SelectedBy(Arguments args) {
   const std::optional<std::int64_t> number = protocol::ParseInteger(args[1]);
   if (!number) return InvalidArgument("value is not an integer or out of range");
@@ -32,9 +32,12 @@ Error NoSuchCommand(Arguments args) {
                                      EscapeBytes(args[0]), shown));
 }
 
+// Returns the memory that is charged for a subscription.
 std::size_t BytesOf(const Subscription& subscription) { return 2 * subscription.name.size() + 384; }
 
-// Each of them may be tried at every byte of a channel, by the sequencer, while writers wait.
+// Limits the pattern bytes after the first '*', summed over a connection's patterns. Matching may
+// compare each of those bytes with every byte of a channel name, and it runs on the sequencer's
+// thread, where it delays all writes.
 constexpr std::size_t kWildcardBytesMax = 4096;
 std::size_t WildcardBytesOf(const Subscription& subscription) {
   const std::size_t star = subscription.name.find('*');
@@ -52,7 +55,9 @@ Session::Session(Service& service, std::uint64_t id, std::string address)
                         .address = std::move(address),
                         .since = service_.clock.MonotonicNanos(),
                         .activity = activity_});
-  CurrentUser();  // This puts the user on the card, where CLIENT KILL USER looks for it.
+  // Store the user's name in the client registry now, so that CLIENT KILL USER finds this
+  // connection.
+  CurrentUser();
 }
 
 Session::~Session() {
@@ -121,7 +126,8 @@ Status Session::Check(const CommandSpec* spec, Arguments args) {
   return OkStatus();
 }
 
-// These depend on no key, so they need not wait for the writes before them.
+// Returns whether the session answers the command itself, at admission. Such commands do not access
+// keys, so they need not wait for earlier writes.
 bool Session::IsAnsweredHere(const CommandSpec& spec) const {
   if (transaction_.active()) return !spec.has(kNotQueued) || spec.is(Special::kDiscard);
   return spec.is(Special::kMulti) || spec.is(Special::kUnwatch) || spec.is(Special::kSelect) ||
@@ -142,7 +148,8 @@ bool Session::DependsOnDatabase(const CommandSpec* spec, Arguments args) const {
 
 Status Session::ReserveMemory(const CommandSpec& spec, Arguments args, Pipeline& pipeline) {
   if (transaction_.Queues(spec)) return transaction_.Reserve(args);
-  // The commands after a SELECT, MULTI or DISCARD depend on it, so it is never refused.
+  // Commands such as SELECT, MULTI and DISCARD are never refused for lack of memory, because the
+  // meaning of the following commands depends on them.
   if (IsAnsweredHere(spec)) return OkStatus();
   return spec.is(Special::kExec) ? transaction_.ReserveExec(pipeline) : pipeline.Reserve(args);
 }
@@ -188,7 +195,8 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   if (!Fit(pipeline, route, request)) return false;
   if (allowed.ok()) allowed = ReserveMemory(*spec, args, pipeline);
   if (!allowed.ok() && !answered_here) {
-    // A small request is refused only because of the others in its pipeline.
+    // Memory was refused. Let the request try again in an empty pipeline, where a small request is
+    // always accepted.
     if (!pipeline.commands().empty()) return false;
     pipeline.route = Route::kRead;
     if (spec->is(Special::kWatch)) transaction_.CurrentWatch()->broken = true;
@@ -235,7 +243,7 @@ void Session::AnswerHere(const CommandSpec& spec, Arguments args, std::size_t in
   } else if (spec.is(Special::kMulti)) {
     transaction_.Begin(authenticator_.user());
     reply.Ok();
-  } else {  // DISCARD, UNWATCH
+  } else {  // DISCARD or UNWATCH
     transaction_.Reset();
     reply.Ok();
   }

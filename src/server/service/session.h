@@ -1,10 +1,12 @@
-// What one connection has said of itself, and the gate through which its requests become commands:
-// the command must exist, with so many arguments, and its user must have the right.
+// The state of one client connection, such as its protocol, database, user, transaction and
+// subscriptions. The session also admits the connection's requests into pipelines, after checking
+// that the command exists, has the right number of arguments, and is allowed by the user's ACL.
 //
-// From a write on, reads join its pipeline: `SET a 1, GET a, SET a 2, GET a` in one packet gives 1
-// and 2, with one sync. Whatever else comes is a pipeline by itself.
+// Consecutive reads share a pipeline. A pipeline that starts with a write accepts both reads and
+// writes, so `SET a 1, GET a, SET a 2, GET a` in one packet returns 1 and 2 and needs only one
+// sync. Any other command gets a pipeline of its own.
 //
-// Thread safety: its reactor's alone.
+// Thread safety: none. Only the thread that owns the connection uses its session.
 #pragma once
 
 #include <cstdint>
@@ -29,25 +31,31 @@ class Session {
   Session& operator=(const Session&) = delete;
   ~Session();
 
-  // Adds the request to the pipeline, as a command or as its answer. False: it must begin the next
-  // pipeline, and nothing has changed.
+  // Adds the request to the pipeline, either as a command to run or as a finished reply. Returns
+  // false, without adding it, if the request cannot join this pipeline. The caller must then offer
+  // it again with an empty pipeline.
   bool Admit(const protocol::Request& request, Pipeline& pipeline);
-  // A trip of the pipeline has ended, with replies.
+  // Updates the session, the latency metrics and the slow log after the pipeline has come back with
+  // replies.
   void NoteAnswered(Pipeline& pipeline, std::uint64_t now);
-  // Records a trip that has passed its deadline. `from` is its first command without a reply.
+  // Records in the latency metrics and the slow log that a submitted pipeline has missed its
+  // deadline. `from` is the index of its first command without a reply.
   void NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t sent, std::uint64_t now);
-  // Returns whether the session still wants the message and may receive it.
+  // Returns whether the session still has the subscription and its user may read the message's
+  // channel.
   bool Wants(const Subscription& subscription, const Message& message);
+  // Closes the scans that have not been used for longer than the option scan-timeout.
   void CloseUnusedScans(std::uint64_t now);
 
-  // Whom the peer's certificate names.
+  // Sets the name from the client's TLS certificate. A user with that name needs no password.
   void SetCertifiedName(std::string name);
-  // Takes the result of VerifyPassword. Returns WRONGPASS for nullptr.
+  // Logs in as `user`, which is the result of VerifyPassword. Returns WRONGPASS if `user` is
+  // nullptr, and sets `closing` after too many failures.
   Status LogIn(UserRef user);
   const std::shared_ptr<FailedLogins>& failed_logins() { return authenticator_.failed_logins(); }
   const std::shared_ptr<ConnectionMemory>& memory() const { return memory_; }
   bool logged_in() { return CurrentUser() != nullptr; }
-  // As at the beginning.
+  // Restores the state of a new connection, as the RESET command requires.
   void Reset();
 
   Status Subscribe(const Subscription& subscription);
@@ -57,21 +65,30 @@ class Session {
   ClientActivity& activity() { return *activity_; }
 
   protocol::Dialect dialect = protocol::Dialect::kResp2;
-  bool buffered = false;
-  std::uint64_t deadline = 0;  // nanoseconds; 0: the server's
-  bool closing = false;        // to be closed once its replies are sent
+  bool buffered = false;  // If true, writes are acknowledged before they are synced.
+  // The timeout of requests, in nanoseconds; 0 for the server's default.
+  std::uint64_t deadline = 0;
+  bool closing = false;  // If true, the connection closes after sending its pending replies.
 
  private:
+  // Returns the user after applying any reload of the users, or nullptr if the client is not
+  // authenticated.
   const UserRef& CurrentUser();
+  // Returns an error if the command must be rejected without running. `spec` is null for an unknown
+  // command.
   Status Check(const CommandSpec* spec, Arguments args);
   bool in_subscribed_mode() const {
     return dialect == protocol::Dialect::kResp2 && !subscriptions_.empty();
   }
+  // Returns the database that the next command uses, which a queued SELECT may have changed.
   std::uint8_t NextDatabase() const { return transaction_.selected_database().value_or(database_); }
   void SetDatabase(std::uint8_t database);
+  // Returns whether the command must wait while database_undecided_ is set.
   bool DependsOnDatabase(const CommandSpec* spec, Arguments args) const;
   Status ReserveMemory(const CommandSpec& spec, Arguments args, Pipeline& pipeline);
   bool IsAnsweredHere(const CommandSpec& spec) const;
+  // Returns whether a request of this route can join the pipeline. If the pipeline is empty,
+  // configures it for the request and returns true.
   bool Fit(Pipeline& pipeline, Route route, const protocol::Request& request);
   void Reject(const CommandSpec* spec, const Error& why, protocol::Reply& reply);
   void AnswerHere(const CommandSpec& spec, Arguments args, std::size_t index,
@@ -81,20 +98,21 @@ class Session {
   Service& service_;
   const std::uint64_t id_;
   const std::shared_ptr<ClientActivity> activity_ = std::make_shared<ClientActivity>();
-  const CommandSpec* latest_spec_ = nullptr;
+  const CommandSpec* latest_spec_ = nullptr;  // caches the latest lookup in the command table
   const std::shared_ptr<ConnectionMemory> memory_ = std::make_shared<ConnectionMemory>();
   std::uint8_t database_ = 0;
-  // The current pipeline has an EXEC with a SELECT, so the database depends on whether that
-  // commits.
+  // True if the current pipeline contains a transaction with a SELECT. The database of later
+  // commands then depends on whether that transaction commits.
   bool database_undecided_ = false;
-  std::size_t selected_at_ =
-      0;  // the place in the current pipeline of a SELECT that has decided it
+  // The index in the current pipeline of the latest SELECT outside a transaction. That SELECT
+  // overrides those of earlier transactions.
+  std::size_t selected_at_ = 0;
 
   Authenticator authenticator_{service_, id_};
   TransactionState transaction_{service_, memory_};
   std::shared_ptr<OpenScans> scans_;
   std::set<Subscription> subscriptions_;
-  std::size_t wildcard_bytes_ = 0;  // of its patterns
+  std::size_t wildcard_bytes_ = 0;  // the sum of WildcardBytesOf over subscriptions_
   Charge subscriptions_charge_;
 };
 

@@ -1,7 +1,8 @@
-// Every option of the server, and one table of them: for flags, the environment, the file, CONFIG,
-// --help and the manual page.
+// The server's options, and the table that describes them. Command-line flags, environment
+// variables, the configuration file, CONFIG, --help and the manual page all use that table.
 //
-// Thread safety: numbers may be read and set by any thread; texts stay as they were at the start.
+// Thread safety: any thread may read and set the numeric options. The string options do not change
+// after startup.
 #pragma once
 
 #include <cstdint>
@@ -15,9 +16,10 @@
 
 namespace beachdb::service {
 
+// The value of a port option that is set to "off".
 inline constexpr std::uint64_t kPortOff = 65536;
 
-// settings.cc says what each is for.
+// The values of all options. The table in settings.cc describes each one.
 struct Settings {
   std::string dir = "beachd-data";
   std::string bind = "localhost";
@@ -52,16 +54,19 @@ struct Settings {
   Relaxed drain_time;
 
   Relaxed slow_request = 10 * kMillisecond;
-  Relaxed log_level = 1;  // a LogLevel
-  Relaxed log_format;     // 1: JSON
+  Relaxed log_level = 1;  // the numeric value of a LogLevel
+  Relaxed log_format;     // 0 for text, 1 for JSON
 };
 
+// Describes one option. Either `text` or `number` points to the option's field in Settings.
 struct Setting {
   enum class Type : std::uint8_t { kText, kChoice, kCount, kPort, kSize, kDuration };
   enum class Changes : std::uint8_t { kAtStart, kByReload, kAnyTime };
 
   const char* name;
-  const char* form;  // of its value, in the help; of a choice its words: "text|json"
+  // The placeholder for the value in the help text. For a choice, it lists the allowed words, such
+  // as "text|json".
+  const char* form;
   Type type;
   Changes changes;
   std::string Settings::*text;
@@ -71,14 +76,16 @@ struct Setting {
   const char* help;
 
   bool is_switch() const { return std::string_view(form) == "no|yes"; }
-  // kInvalidArgument says what it takes.
+  // Parses `value` and stores it in `settings`. Returns kInvalidArgument, with a description of the
+  // accepted values, if it is invalid.
   Status Set(Settings& settings, std::string_view value) const;
-  // As Set reads it.
+  // Returns the option's current value, in a format that Set accepts.
   std::string Get(const Settings& settings) const;
 };
 
 std::span<const Setting> AllSettings();
-// In any case, with dashes or underscores.
+// Returns the option with this name, or an error if there is none. Case is ignored, and underscores
+// may be used for dashes.
 Result<const Setting*> FindSetting(std::string_view name);
 
 }  // namespace beachdb::service

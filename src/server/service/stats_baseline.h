@@ -1,5 +1,6 @@
-// The values of the counters at the latest CONFIG RESETSTAT. INFO subtracts them, so the counters
-// themselves never decrease and Prometheus sees no reset. Thread safety: thread-safe.
+// The values that the counters had at the latest CONFIG RESETSTAT. INFO subtracts these values from
+// the current ones. The counters themselves never decrease, so Prometheus does not see a reset.
+// Thread safety: thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -21,13 +22,15 @@ class StatsBaseline {
     counters_ = std::move(counters);
     memory_peak_ = 0;
   }
-  // Returns how much the named counter has grown since the reset; `value` if it was never reset.
+  // Returns how much the named counter, which is now at `value`, has grown since the latest reset.
+  // Returns `value` if there was no reset.
   std::uint64_t Since(const std::string& name, std::uint64_t value) const EXCLUDES(mu_) {
     MutexLock lock(mu_);
     const auto found = counters_.find(name);
     return found == counters_.end() ? value : value - std::min(value, found->second);
   }
-  // Records a measurement of used_memory, and returns the largest one since the reset.
+  // Records a measurement of used_memory, and returns the largest measurement since the latest
+  // reset.
   std::uint64_t NoteMemory(std::uint64_t bytes) EXCLUDES(mu_) {
     MutexLock lock(mu_);
     return memory_peak_ = std::max(memory_peak_, bytes);

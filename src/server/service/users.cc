@@ -46,7 +46,7 @@ Result<std::string> Scrypt(std::string_view password, const ScryptParams& params
   return fmt::format("scrypt:{}:{}:{}", params.cost, HexEncode(params.salt), HexEncode(hash));
 }
 
-// In the same time wherever they differ.
+// Compares two hashes in constant time, so that timing does not reveal where they differ.
 bool IsSameSecret(const Result<std::string>& a, std::string_view b) {
   return a.ok() && a->size() == b.size() && CRYPTO_memcmp(a->data(), b.data(), b.size()) == 0;
 }
@@ -124,9 +124,10 @@ UserRef Users::WithoutPassword(std::string_view certified_name) const {
 
 UserRef Users::Verify(std::string_view name, std::string_view password) {
   if (UserRef anonymous = WithoutPassword("")) return name == anonymous->name ? anonymous : nullptr;
-  // HMAC pads its key with zero bytes, so scrypt would accept the password with any appended.
+  // Reject a password that ends with a zero byte. HMAC pads its key with zero bytes, so scrypt
+  // would otherwise accept the correct password followed by zero bytes.
   if (password.ends_with('\0')) return nullptr;
-  // A name that nobody has takes as long as a wrong password.
+  // Compute a hash even for an unknown user, so that timing does not reveal which user names exist.
   UserRef user = Find(name);
   const std::string hash = user != nullptr ? user->password_hash : "";
   const ScryptParams params = ParseScryptParams(hash).value_or(ScryptParams());

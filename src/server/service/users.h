@@ -1,8 +1,9 @@
-// Who may log in, and do what.
+// The server's users, with their password hashes and ACLs.
 //
-// A password is kept as "scrypt:COST:SALT:HASH": 2^COST rounds of 1 KiB, salt and hash in hex.
+// A password is stored as "scrypt:COST:SALT:HASH". scrypt runs with 2^COST blocks of 1 KiB, and
+// SALT and HASH are hexadecimal.
 //
-// Thread safety: all of it. A User never changes: a reload makes new ones.
+// Thread safety: thread-safe. A User is immutable, and a reload creates new User objects.
 #pragma once
 
 #include <cstdint>
@@ -23,13 +24,15 @@ enum class Right : std::uint8_t { kRead, kWrite };
 
 struct User {
   std::string name;
-  std::string password_hash;  // empty: no password logs in as this one
-  // Prefixes of keys and channels, in every database; "" is all. Who may write may read.
+  std::string password_hash;  // If empty, the user cannot log in with a password.
+  // The prefixes of the keys and channels that the user may read and write, in every database. The
+  // empty prefix matches everything. Write access includes read access.
   std::vector<std::string> reads;
   std::vector<std::string> writes;
-  bool admin = false;  // may do everything
+  bool admin = false;  // An admin may run every command on every key.
 
-  // The error is NOPERM.
+  // Check returns NOPERM unless the user has the right for the key, or for the whole range. May
+  // returns the same decision as a bool.
   Status Check(Right right, std::string_view key) const;
   Status Check(Right right, const KeyRange& range) const;
   bool May(Right right, std::string_view key) const;
@@ -37,22 +40,28 @@ struct User {
 };
 using UserRef = std::shared_ptr<const User>;
 
-inline constexpr int kPasswordCost = 14;  // 16 MiB, some 50 ms
+inline constexpr int kPasswordCost = 14;  // A hash at this cost takes 16 MiB and about 50 ms.
+// Returns the hash of `password` with a new random salt, in the format above.
 Result<std::string> HashPassword(std::string_view password, int cost = kPasswordCost);
+// Returns kInvalidArgument if `hash` is not in the format above.
 Status CheckPasswordHash(std::string_view hash);
 
 class Users {
  public:
-  // None: everybody is the user default, and admin.
+  // Replaces all users. An empty list turns authentication off, and every client is then the admin
+  // user "default".
   void Replace(const std::vector<User>& users) EXCLUDES(mu_);
-  // Changes with each Replace.
+  // Returns a number that increases with each call of Replace.
   std::uint64_t generation() const { return generation_; }
 
   UserRef Find(std::string_view name) const EXCLUDES(mu_);
-  // Who a connection is before it has sent a password; nullptr: nobody.
+  // Returns the user of a connection that has not sent a password. That is the user named in its
+  // TLS certificate, or "default" if authentication is off. Returns nullptr if the connection must
+  // log in first.
   UserRef WithoutPassword(std::string_view certified_name) const EXCLUDES(mu_);
-  // nullptr: wrong. Takes the time of a hash, unless that very password was right before: a
-  // thousand clients that come back together cost one.
+  // Returns the user if the password is correct, and nullptr otherwise. This computes a slow hash,
+  // unless the same password was verified before. Many clients that reconnect at once therefore
+  // cost only one slow hash.
   UserRef Verify(std::string_view name, std::string_view password) EXCLUDES(mu_);
 
  private:
@@ -60,7 +69,8 @@ class Users {
   mutable Mutex mu_;
   std::map<std::string, UserRef, std::less<>> users_ GUARDED_BY(mu_);
   UserRef anonymous_ GUARDED_BY(mu_);
-  std::map<std::string, std::string> verified_ GUARDED_BY(mu_);  // by hash: a quick one of the same
+  // Maps a stored password hash to a fast hash of the password that was verified against it.
+  std::map<std::string, std::string> verified_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb::service

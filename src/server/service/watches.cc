@@ -6,7 +6,8 @@ namespace beachdb::service {
 
 std::shared_ptr<Watch> Watches::Begin(Budget& budget,
                                       const std::shared_ptr<ConnectionMemory>& owner) {
-  // The log of a turn may keep the object alive after the watch has ended.
+  // A turn's undo log may still need the Watch after the watch has ended. The returned pointer
+  // therefore has its own reference count, and its deleter only ends the watch.
   auto object = std::make_shared<Watch>(budget, owner);
   open_.Add();
   return {object.get(), [this, object](Watch* watch) { End(*watch); }};

@@ -1,10 +1,10 @@
-// The keys that connections watch (WATCH). The sequencer marks a watch when it writes one of its
-// keys, so an idle client holds no snapshot and keeps no old version on disk.
+// Implements WATCH. The sequencer marks a watch as touched when it writes one of the watched keys.
+// This needs no snapshot, so an idle client does not keep old versions on disk.
 //
-// A key leaves the table when it is written, so each write visits only watches that it affects for
-// the first time.
+// A key is removed from the table when it is written. Later writes to that key therefore do not
+// visit the watches that are already marked.
 //
-// Thread safety: only the sequencer calls Add, Touch and Undo. A watch may end on any thread.
+// Thread safety: only the sequencer calls Add, Touch and Undo. Any thread may begin or end a watch.
 #pragma once
 
 #include <atomic>
@@ -29,11 +29,14 @@ struct Watch : std::enable_shared_from_this<Watch> {
   Watch(Budget& budget, const std::shared_ptr<ConnectionMemory>& owner)
       : charge(budget, owner, Charge::Kind::kRetained) {}
 
-  std::size_t touches = 0;                   // writes to its keys
-  std::uint64_t first_expiry_ms = kForever;  // the earliest expiry of the values that its keys had
-  std::atomic<bool> broken{false};           // Any thread sets this if a key could not be watched.
+  // The number of watched keys that were written. EXEC aborts if it is above 0.
+  std::size_t touches = 0;
+  // The earliest time at which a watched key expires. EXEC aborts from that time on.
+  std::uint64_t first_expiry_ms = kForever;
+  // Set, by any thread, if a WATCH command failed. EXEC then aborts.
+  std::atomic<bool> broken{false};
   Charge charge;
-  // The mutex of Watches guards these.
+  // The mutex of Watches guards the following two fields.
   std::set<std::string, std::less<>> keys;
   bool ended = false;
 };
@@ -41,19 +44,23 @@ struct Watch : std::enable_shared_from_this<Watch> {
 class Watches {
  public:
   enum class KeyState : std::uint8_t { kAbsent, kPresent };
-  // One change of the table, with what Undo needs.
+  // One change to the table of watched keys, with the information that Undo needs to reverse it.
   struct Step {
     std::shared_ptr<Watch> watch;
     std::string_view key;
     KeyState state;
-    bool added;  // false: the key was touched
+    bool added;  // true if the key was added, false if it was touched
   };
   using Log = std::vector<Step>;
 
-  // Returns an empty watch. It ends, and frees its keys, with the last copy of the pointer.
+  // Returns a new watch without keys. The watch ends, and its keys are removed from the table, when
+  // the last copy of the pointer is destroyed.
   std::shared_ptr<Watch> Begin(Budget& budget, const std::shared_ptr<ConnectionMemory>& owner);
+  // Adds `key` to the watch, and records the change in `log`. `state` tells whether the key
+  // currently exists. Returns TRYAGAIN if the memory budget does not allow it.
   Status Add(Watch& watch, std::string_view key, KeyState state, Log& log) EXCLUDES(mu_);
-  // Mark the watches of the key, or of the keys in [from, to) that have a value.
+  // Touch marks the watches on one key, or the watches on the existing keys in [from, to). It
+  // records its changes in `log`.
   void Touch(std::string_view key, Log& log) EXCLUDES(mu_);
   void Touch(std::string_view from, std::string_view to, Log& log) EXCLUDES(mu_);
   void Undo(const Step& step) EXCLUDES(mu_);
@@ -67,7 +74,8 @@ class Watches {
   Table::iterator TouchEntry(KeyState state, Table::iterator entry, Log& log) REQUIRES(mu_);
   void End(Watch& watch) EXCLUDES(mu_);
 
-  Relaxed open_;  // Without an open watch, a write takes no lock.
+  // The number of open watches. While it is 0, a write to a single key does not take the lock.
+  Relaxed open_;
   Mutex mu_;
   Table absent_ GUARDED_BY(mu_);
   Table present_ GUARDED_BY(mu_);

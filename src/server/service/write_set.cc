@@ -66,7 +66,9 @@ void WriteSet::Rewind(Mark mark) {
   }
 }
 
-// Nobody sees a part of the batch, so a hot counter goes into it once or twice.
+// The batch is applied atomically, so a change can be left out if the index shows that a later
+// change overwrites it. A counter that is incremented many times in a turn thus enters the batch at
+// most twice.
 Status WriteSet::WriteTo(WriteBatch& batch) const {
   std::vector<bool> replaced(changes_.size());
   for (const std::size_t i : replaced_) {

@@ -1,11 +1,12 @@
-// What one turn of the sequencer has written and is not in the database yet: a layer of the overlay
-// that its later commands read, and in the end one batch, which the engine takes or refuses whole.
+// The writes of one turn of the sequencer that are not in the database yet. Later commands read
+// them as an overlay on the database. At the end of the turn they become one batch, which the
+// engine applies atomically.
 //
-// It is a list of changes, so a command that fails is undone by cutting it. The index over that
-// list is made when somebody reads: blind writes pay for none.
+// The writes are kept as a list of changes, so a failed command is undone by truncating the list.
+// The index for lookups is built lazily on the first read, so blind writes do not pay for it.
 //
-// Thread safety: the sequencer's alone. Lifetime: the bytes of a change outlive it; Keep sees to
-// that.
+// Thread safety: only the sequencer uses a WriteSet. Lifetime: the key and value of a change must
+// outlive the WriteSet. Use Keep to copy bytes that would not.
 #pragma once
 
 #include <cstddef>
@@ -28,25 +29,26 @@ struct Change {
   enum class What : std::uint8_t {
     kPut,
     kDelete,
-    kDeleteRange,  // the value is its end
-    kPublish,      // the key is a channel: told when the turn is committed
-    kSync,         // all that was written before becomes durable
+    kDeleteRange,  // Deletes the keys in [key, value).
+    kPublish,      // Publishes `value` on the channel `key` after the turn has committed.
+    kSync,         // Makes all earlier writes durable.
   };
   What what = What::kPut;
   std::string_view key = {};
   std::string_view value = {};
-  std::uint64_t expires_at_ms = 0;  // 0: never
+  std::uint64_t expires_at_ms = 0;  // in milliseconds since 1970; 0 if the key has no TTL
 };
 
 class WriteSet {
  public:
+  // A savepoint to which Rewind can return.
   struct Mark {
     std::size_t changes = 0;
     std::size_t watch_steps = 0;
     std::size_t hooks = 0;
   };
 
-  // The side effect of a command outside the database. Either function may be empty.
+  // A command's side effect outside the database. Either function may be empty.
   struct Hook {
     std::function<void()> on_commit = {};
     std::function<void()> on_rollback = {};
@@ -54,32 +56,40 @@ class WriteSet {
 
   WriteSet(Watches& watches, Budget& budget) : watches_(watches), charge_(budget) {}
 
-  // Charges memory that the turn is about to allocate. The first kFreeBytes are never refused.
+  // Charges `bytes` of memory that the turn is about to allocate, or returns TRYAGAIN. The first
+  // kFreeBytes of a turn are not charged, and so are never refused.
   Status Reserve(std::size_t bytes);
   void AddHook(Hook hook) { hooks_.push_back(std::move(hook)); }
   void RunCommitHooks();
   Status WatchKey(Watch& watch, std::string_view key, Watches::KeyState state) {
     return watches_.Add(watch, key, state, watch_log_);
   }
-  // Returns an empty string that lives as long as the turn.
+  // Returns a new empty string that lives as long as the WriteSet.
   std::string& NewBuffer() { return kept_.emplace_front(); }
   bool IsNewestBuffer(std::string_view bytes) const {
     return !kept_.empty() && kept_.front().data() == bytes.data();
   }
+  // Appends a change, and marks the watches on the keys that it writes.
   void Add(const Change& change);
+  // Returns a copy of `bytes` that lives as long as the WriteSet.
   std::string_view Keep(std::string_view bytes) { return kept_.emplace_front(bytes); }
-  // The latest change of the key, in this turn or one below; nullptr: the database knows.
+  // Returns the latest put, delete or range delete that affects `key`, in this write set or in one
+  // below it. Returns nullptr if there is none, and the caller must then read the database.
   const Change* Find(std::string_view key);
 
   Mark mark() const { return {changes_.size(), watch_log_.size(), hooks_.size()}; }
+  // Undoes all changes and watch updates since `mark`, and runs the rollback hooks that were added
+  // since then, newest first.
   void Rewind(Mark mark);
 
   const std::vector<Change>& changes() const { return changes_; }
-  std::size_t bytes() const { return bytes_; }  // that were added, undone or not
-  // Adds its changes to the batch.
+  // Returns the total size of all changes that were added, including those undone by Rewind.
+  std::size_t bytes() const { return bytes_; }
+  // Appends the puts, deletes and range deletes to `batch`.
   Status WriteTo(WriteBatch& batch) const;
 
-  WriteSet* below = nullptr;  // the turn before it, until that is applied
+  // The write set of the previous turn while that turn is pending, and null otherwise.
+  WriteSet* below = nullptr;
 
  private:
   static constexpr std::size_t kNone = SIZE_MAX;
@@ -94,9 +104,11 @@ class WriteSet {
   std::vector<Change> changes_;
   std::size_t bytes_ = 0;
   std::forward_list<std::string> kept_;
-  // Of the changes that are indexed.
+  // The index. It covers the first replaced_.size() changes. latest_ maps each key to the position
+  // of its latest put or delete.
   std::unordered_map<std::string_view, std::size_t> latest_;
-  std::vector<std::size_t> replaced_;  // for each: the change of its key before it, or kNone
+  // For each indexed change, the position of the previous put or delete of the same key, or kNone.
+  std::vector<std::size_t> replaced_;
   RangeIndex ranges_;
 };
 
