@@ -21,7 +21,8 @@ bool HasSeqno(Guard::Condition condition) {
 
 bool IsKind(Kind kind) { return kind >= Kind::kDelete && kind <= kLastKind; }
 
-// nullptr: what an operation of this kind may carry.
+// Returns the reason why `value` is invalid for an operation of this kind, or nullptr if it is
+// valid.
 const char* ValueFault(Kind kind, std::string_view key, std::string_view value) {
   const auto is_key = [](std::string_view bytes) {
     return bytes.size() >= kMinKeySize && bytes.size() <= kMaxKeySize;
@@ -59,7 +60,7 @@ const char* ValueFault(Kind kind, std::string_view key, std::string_view value) 
 
 Error Invalid(std::string message) { return Error(Code::kInvalidArgument, std::move(message)); }
 
-// Takes the operations off the front of a batch, one at a time, trusting nothing.
+// Parses and validates the operations of an untrusted batch, one at a time.
 class BatchChecker {
  public:
   explicit BatchChecker(std::string_view batch)
@@ -94,7 +95,8 @@ class BatchChecker {
   std::size_t Offset() const { return size_ - rest_.size(); }
 
  private:
-  // A size and as many bytes.
+  // Reads a varint length between `min` and `max`, and then that many bytes into `bytes`. `what`
+  // names the field in the error message.
   Status TakeSized(std::string_view what, std::size_t min, std::size_t max,
                    std::string_view& bytes) {
     const std::size_t offset = Offset();
@@ -183,7 +185,8 @@ Status AppendBatchOp(std::string& batch, const BatchOp& op) {
   if (count == std::numeric_limits<std::uint32_t>::max()) {
     return Invalid("batch: too many operations; split it");
   }
-  // Room for all of it first: where memory runs out, the batch stays whole.
+  // Reserve the space first, so that a failed allocation cannot leave a partial operation in the
+  // batch.
   if (batch.capacity() < size_max) batch.reserve(std::max(size_max, 2 * batch.capacity()));
   batch.push_back(static_cast<char>(op.kind));
   PutLengthPrefixed(batch, op.key);

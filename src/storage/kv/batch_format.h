@@ -1,24 +1,25 @@
-// The bytes of a batch: the same in a WriteBatch, in the write-ahead log and on the wire.
-// Specified in docs/reference/formats/batch.md; that table is checked by batch_format_test.cc.
+// Defines the encoding of a write batch. The same bytes are used in a WriteBatch, in the WAL and on
+// the network. docs/reference/formats/batch.md specifies the format, and batch_format_test.cc
+// checks the table on that page.
 //
 //   offset  size  field
 //        0     4  operation count
 //        4     n  operations, back to back:
-//                   1       kind            kv/internal_key.h
+//                   1       kind            see kv/internal_key.h
 //                   varint  key size        1 to kMaxKeySize
 //                   k       key
-//                   varint  value size      of every kind but kDelete; 0 to kMaxValueSize
+//                   varint  value size      0 to kMaxValueSize; omitted for kDelete
 //                   v       value
 //
-//   kind          key                value
-//   kDelete       deleted            none
-//   kPut          written            what it becomes
-//   kDeleteRange  first deleted      the key behind the last one deleted: above the first
-//   kPutExpiring  written            expiry and value (expiry.h)
-//   kPutExpiringMs                   the same
-//   kGuard        looked at          a condition (Guard); guards stand before all else
+//   kind            key                 value
+//   kDelete         key to delete       none
+//   kPut            key to write        new value
+//   kDeleteRange    start of the range  exclusive end of the range; greater than the start
+//   kPutExpiring    key to write        expiry time in seconds, then the value (see expiry.h)
+//   kPutExpiringMs  key to write        expiry time in milliseconds, then the value
+//   kGuard          key to check        an encoded Guard; guards precede all other operations
 //
-// The i-th operation of a batch that commits at first seqno s gets seqno s + i.
+// If a batch commits with the first sequence number s, its i-th operation gets the number s + i.
 #pragma once
 
 #include <cstdint>
@@ -38,38 +39,43 @@ struct BatchOp {
   std::string_view value;  // empty for kDelete
 };
 
-// What must be true of a key for the batch to commit.
+// A guard is a precondition on one key. The batch commits only if all of its guards hold.
 //
 //   offset  size  field
 //        0     1  condition           Condition
-//        1     n  operand             kEqual: the value; kUnchanged, kVersion: 8 bytes, a seqno
+//        1     n  operand             the value for kEqual; an 8-byte sequence number for
+//                                     kUnchanged and kVersion
 struct Guard {
   enum class Condition : std::uint8_t {
-    kAbsent = 1,  // there is no value
-    kEqual = 2,   // the value is this
-    // Nothing was written to it behind this seqno. Of batches from before kVersion: what was
-    // deleted meanwhile is told by a tombstone alone, which a compaction may have dropped.
+    kAbsent = 1,  // the key has no value
+    kEqual = 2,   // the key's value equals `value`
+    // The key was not written after `seqno`. Only batches that predate kVersion use this condition.
+    // It can miss a deletion, because the only evidence of a deletion is a tombstone, which a
+    // compaction may have dropped.
     kUnchanged = 3,
-    kVersion = 4,  // the value is the one that was written with this seqno; 0: there is none
+    // The key's current value was written with `seqno`. If `seqno` is 0, the key has no value.
+    kVersion = 4,
   };
   Condition condition = Condition::kAbsent;
   std::string_view value;
   Seqno seqno = 0;
 };
 std::string EncodeGuard(const Guard& guard);
-// REQUIRES: of a batch that was validated.
+// Decodes the value of a kGuard operation. REQUIRES: the operation belongs to a validated batch.
 Guard DecodeGuard(std::string_view encoded);
 
 inline std::size_t BatchOpSizeMax(std::string_view key, std::string_view value) {
   return 1 + 5 + key.size() + 5 + value.size();
 }
 
-// kInvalidArgument, and `batch` unchanged, when a limit would be passed.
+// Appends `op` to `batch`. Returns kInvalidArgument and leaves `batch` unchanged if the operation
+// is invalid or would exceed a size limit.
 Status AppendBatchOp(std::string& batch, const BatchOp& op);
-// The same at offset `at`, where an operation begins or the batch ends.
+// Works like AppendBatchOp, but inserts `op` at offset `at`, which must be the start of an
+// operation or the end of the batch.
 Status InsertBatchOp(std::string& batch, std::size_t at, const BatchOp& op);
 
-// Where the guards of a valid batch end, and how many there are.
+// Returns the offset just after the last guard of a valid batch.
 std::size_t GuardsEnd(std::string_view batch);
 std::uint32_t CountGuards(std::string_view batch);
 inline bool HasGuards(std::string_view batch) {
@@ -79,12 +85,14 @@ inline bool HasGuards(std::string_view batch) {
 
 std::uint32_t BatchCount(std::string_view batch);
 
-// Checks every byte: counts, kinds, sizes, nothing left over. kCorruption names the operation and
-// its offset.
+// Checks the whole encoding of `batch`: the operation count, the kinds, the sizes, and that no
+// bytes are left over. Returns kCorruption with the index and offset of the first invalid
+// operation.
 Status ValidateBatch(std::string_view batch);
 
-// The operation at `p`, which is left behind it. The hot path from the log to the memtable, so it
-// checks nothing. REQUIRES: of a batch that was validated, or that we made.
+// Decodes and returns the operation at `p`, and advances `p` past it. This function is on the hot
+// path from the WAL to the memtable, so it checks nothing.
+// REQUIRES: the batch was validated, or was built by this library.
 inline BatchOp TakeBatchOp(const char*& p) {
   const auto take_sized = [&p] {
     std::uint32_t size = 0;
@@ -104,13 +112,13 @@ inline BatchOp TakeBatchOp(const char*& p) {
   return op;
 }
 
-// Walks such a batch. `Next` returns false at the end.
+// Iterates over the operations of a validated batch. Next returns false at the end of the batch.
 class BatchReader {
  public:
   explicit BatchReader(std::string_view validated)
       : p_(validated.data() + kBatchHeaderSize), end_(validated.data() + validated.size()) {}
 
-  // Where the next operation begins.
+  // Returns the address of the next operation.
   const char* position() const { return p_; }
 
   bool Next(BatchOp& op) {

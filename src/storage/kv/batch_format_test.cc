@@ -28,7 +28,7 @@ std::vector<std::string> Walk(std::string_view batch) {
   return ops;
 }
 
-// The same of every kind, with bytes that are no text escaped.
+// Returns one line of text for each operation of any kind, with unprintable bytes escaped.
 std::vector<std::string> WalkAll(std::string_view batch) {
   std::vector<std::string> ops;
   BatchReader reader(batch);
@@ -39,7 +39,7 @@ std::vector<std::string> WalkAll(std::string_view batch) {
   return ops;
 }
 
-// A batch header that counts `count` operations, then `bytes`.
+// Returns a batch header with the operation count `count`, followed by `bytes`.
 std::string Raw(std::uint32_t count, std::string_view bytes) {
   std::string batch;
   PutFixed32(batch, count);
@@ -65,7 +65,8 @@ TEST(WriteBatchTest, KeysAndValuesAtTheLimitsPassAndBeyondThemAreRefused) {
   ASSERT_TRUE(batch.Put(std::string(kMaxKeySize, 'k'), std::string(200, 'v')).ok());
   ASSERT_TRUE(batch.Put("k", "").ok());
   const std::string before(batch.bytes());
-  const std::string_view huge(before.data(), kMaxValueSize + 1);  // never read
+  // This view extends past its buffer, but Put rejects it by its size and never reads it.
+  const std::string_view huge(before.data(), kMaxValueSize + 1);
   const struct {
     const char* want;
     Status status;

@@ -1,11 +1,11 @@
-// Values with an end: what a put with expiry stores, in batches, memtables and tables.
+// Defines the encoding of a value with a TTL, which is the same in batches, memtables and tables.
 //
 //   offset  size  field
-//        0     8  expires at          by the database's clock, little-endian: seconds
-//                                     (kPutExpiring) or milliseconds (kPutExpiringMs)
+//        0     8  expiry time         on the database's clock, little-endian; in seconds for
+//                                     kPutExpiring and in milliseconds for kPutExpiringMs
 //        8     n  value
 //
-// From that moment on the entry is as good as a tombstone to every reader, snapshots included.
+// From its expiry time on, the entry acts as a tombstone for every reader, including snapshots.
 #pragma once
 
 #include <cstddef>
@@ -21,16 +21,17 @@ namespace beachdb {
 
 inline constexpr std::size_t kExpirySize = 8;
 
-// A time by the database's clock. Its seconds take all of 64 bits: clocks may be of any era.
+// A time on the database's clock. Seconds and milliseconds are separate fields, because a clock may
+// use any origin and its seconds may need all 64 bits.
 struct Moment {
   std::uint64_t second = 0;
-  std::uint32_t milli = 0;  // below 1000
+  std::uint32_t milli = 0;  // 0 to 999
 
   static Moment OfMs(std::uint64_t ms) {
     return {ms / 1000, static_cast<std::uint32_t>(ms % 1000)};
   }
   std::uint64_t SecondRoundedUp() const { return second + (milli > 0 ? 1 : 0); }
-  // The largest number there is, for what lies beyond it.
+  // Returns the time in milliseconds, or UINT64_MAX if that would overflow.
   std::uint64_t Ms() const {
     return second > (UINT64_MAX - milli) / 1000 ? UINT64_MAX : second * 1000 + milli;
   }
@@ -39,17 +40,19 @@ struct Moment {
   }
 };
 
-// REQUIRES: at least kExpirySize bytes, here and below.
+// Returns the expiry time of a stored value, in the unit of its kind. This function and the others
+// that take `stored` require it to have at least kExpirySize bytes.
 inline std::uint64_t ExpiresAt(std::string_view stored) { return LoadFixed64(stored.data()); }
-// REQUIRES: IsExpiring(kind).
+// Returns the expiry time of a stored value as a Moment. REQUIRES: IsExpiring(kind).
 inline Moment EndOf(Kind kind, std::string_view stored) {
   return kind == Kind::kPutExpiring ? Moment{ExpiresAt(stored)} : Moment::OfMs(ExpiresAt(stored));
 }
-// The first whole second at which it has ended: what tables note, and compactions go by.
+// Returns the expiry time, rounded up to a whole second. Table metadata and compactions use this
+// rounded time.
 inline std::uint64_t EndSecond(std::uint64_t trailer, std::string_view stored) {
   return EndOf(TrailerKind(trailer), stored).SecondRoundedUp();
 }
-// What dumps call the number.
+// Returns the field name under which the dump tools print the expiry time.
 inline const char* ExpiryName(Kind kind) {
   return kind == Kind::kPutExpiring ? "expires_at" : "expires_at_ms";
 }
@@ -64,14 +67,15 @@ inline std::string WithExpiry(std::uint64_t expires_at, std::string_view value) 
   return stored.append(value);
 }
 
-// When the puts with an end of one table end: how much of it is dead, told without reading it.
+// Summarizes the expiry times in one table, so that the engine can estimate how much of the table
+// has expired without reading it. All times are in seconds.
 struct Endings {
-  std::uint64_t count = 0;   // of such puts
-  std::uint64_t first = 0;   // seconds, here and below; 0 if there are none
-  std::uint64_t middle = 0;  // by then half of them have ended
+  std::uint64_t count = 0;   // number of entries with a TTL
+  std::uint64_t first = 0;   // earliest expiry time; 0 if no entry has a TTL
+  std::uint64_t middle = 0;  // median expiry time
   std::uint64_t last = 0;
 
-  // How many of them have ended by `now`, at least.
+  // Returns a lower bound on the number of entries that have expired at time `now`.
   std::uint64_t EndedBy(std::uint64_t now) const {
     if (count == 0 || now < first) return 0;
     if (now >= last) return count;
@@ -79,7 +83,8 @@ struct Endings {
   }
   friend bool operator==(const Endings&, const Endings&) = default;
 };
-// Of puts that end at these seconds, in any order; they are reordered.
+// Returns the summary of the expiry times in `ends`, which are in seconds and need not be sorted.
+// Reorders `ends`.
 Endings EndingsOf(std::vector<std::uint64_t>& ends);
 
 }  // namespace beachdb

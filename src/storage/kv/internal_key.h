@@ -1,12 +1,13 @@
-// An internal key: a user key and the version of it that an entry holds.
-// Specified in docs/reference/formats/internal_key.md.
+// An internal key identifies one version of a user key. docs/reference/formats/internal_key.md
+// specifies the format.
 //
 //   offset    size  field
 //        0       n  user key
 //        n       8  trailer: seqno << 8 | kind, little-endian
 //
-// Order: user key ascending by unsigned byte, then trailer descending: the newest version first.
-// Seqnos have 56 bits.
+// Internal keys are ordered by user key, ascending and compared as unsigned bytes, and then by
+// trailer, descending. The newest version of a key therefore comes first. Sequence numbers (seqnos)
+// have 56 bits.
 #pragma once
 
 #include <cstdint>
@@ -18,27 +19,30 @@ using Seqno = std::uint64_t;
 
 inline constexpr Seqno kMaxSeqno = (Seqno{1} << 56) - 1;
 
-// Stored in logs and tables. 0 is never valid, so that zeros are never an entry.
+// The type of an operation or entry. These values are stored in WAL files and tables. No kind has
+// the value 0, so zeroed bytes never parse as an entry.
 enum class Kind : std::uint8_t {
   kDelete = 1,
   kPut = 2,
-  kDeleteRange = 3,    // a range tombstone (range_tombstones.h): never an entry of its own
-  kGuard = 4,          // a precondition: in batches only
-  kPutExpiring = 5,    // a put whose value begins with the time of its end (expiry.h)
-  kPutExpiringMs = 6,  // the same in milliseconds
+  kDeleteRange = 3,    // a range tombstone, stored apart from the entries (range_tombstones.h)
+  kGuard = 4,          // a precondition; occurs only in batches
+  kPutExpiring = 5,    // a put whose value starts with its expiry time in seconds (expiry.h)
+  kPutExpiringMs = 6,  // a put whose value starts with its expiry time in milliseconds
 };
 inline constexpr Kind kLastKind = Kind::kPutExpiringMs;
 inline constexpr bool IsExpiring(Kind kind) {
   return kind >= Kind::kPutExpiring && kind <= kLastKind;
 }
-// "put", "delete_range": as dumps and labels call it; "unknown".
+// Returns the name that the dump tools print for `kind`, such as "put" or "delete_range". Returns
+// "unknown" for an invalid kind.
 inline constexpr std::string_view KindName(Kind kind) {
   constexpr std::string_view kNames[] = {
       "unknown", "delete", "put", "delete_range", "guard", "put_expiring", "put_expiring_ms"};
   const auto i = static_cast<std::uint8_t>(kind);
   return kNames[i <= static_cast<std::uint8_t>(kLastKind) ? i : 0];
 }
-// The largest kind: a trailer made of it sorts before every other of its seqno.
+// The largest possible kind. A trailer with this kind sorts before all other trailers that have the
+// same sequence number.
 inline constexpr Kind kKindForSeek = Kind{255};
 
 inline constexpr std::uint64_t PackTrailer(Seqno seqno, Kind kind) {
@@ -48,12 +52,13 @@ inline constexpr Seqno TrailerSeqno(std::uint64_t trailer) { return trailer >> 8
 inline constexpr Kind TrailerKind(std::uint64_t trailer) {
   return static_cast<Kind>(trailer & 0xff);
 }
-// What to seek to for the newest version that a reader at `snapshot` may see.
+// Returns the trailer to seek to in order to find the newest version that is visible at `snapshot`.
 inline constexpr std::uint64_t SeekTrailer(Seqno snapshot) {
   return PackTrailer(snapshot, kKindForSeek);
 }
 
-// Negative, zero, positive: a before, equal to, after b.
+// Compares two internal keys. Returns a negative number if a sorts before b, zero if they are
+// equal, and a positive number if a sorts after b.
 inline int CompareInternal(std::string_view a_key, std::uint64_t a_trailer, std::string_view b_key,
                            std::uint64_t b_trailer) {
   if (const int order = a_key.compare(b_key); order != 0) return order;

@@ -32,7 +32,7 @@ TEST(InternalKeyTest, OrderIsByUserKeyThenNewestFirst) {
       {"aa", PackTrailer(5, Kind::kPut)},
       {"b", PackTrailer(5, Kind::kPut)},
       {"\x7f", PackTrailer(5, Kind::kPut)},
-      {"\x80", PackTrailer(5, Kind::kPut)},  // bytes are unsigned
+      {"\x80", PackTrailer(5, Kind::kPut)},  // bytes compare as unsigned
       {"\xff", PackTrailer(5, Kind::kPut)},
   };
   for (std::size_t i = 0; i < in_order.size(); ++i) {

@@ -1,11 +1,12 @@
-// What every source of entries (memtable, table, level, merge) offers to walk it. A concept, not a
-// base class: the merge is a template over its sources, and the compiler sees through every call.
-// Who only makes tables of it needs a source that goes forward, an EntryStream.
+// Defines the iterator interface of memtables, tables, levels and merging iterators. The interface
+// is a concept and not a base class, so that the merging iterator can be a template and the
+// compiler can inline every call. EntryStream is the forward-only subset, which is enough to build
+// a table.
 //
-// Entries come in internal key order (kv/internal_key.h): all versions, tombstones included. Views
-// stay good until the iterator moves. Seek(key, trailer) goes to the first entry at or after that
-// internal key, SeekForPrev to the last one at or before it. An error makes the iterator invalid
-// and shows in status().
+// An iterator yields entries in internal key order (kv/internal_key.h), including all versions of a
+// key and all tombstones. The views that it returns remain valid until it moves. Seek(key, trailer)
+// moves to the first entry at or after that internal key, and SeekForPrev moves to the last entry
+// at or before it. After an error, Valid() returns false and status() returns the error.
 #pragma once
 
 #include <concepts>

@@ -1,6 +1,7 @@
-// A copy of a key, made again and again: no allocation while keys are short, no call of the C
-// library.
-// Thread safety: none. Views stay good until the next Assign.
+// A reusable buffer that holds a copy of one key. Copying a short key needs no allocation and no
+// call to the C library.
+//
+// This class is not thread-safe. A view remains valid until the next call to Assign.
 #pragma once
 
 #include <array>
@@ -20,7 +21,7 @@ class KeyBuffer {
 
   std::string_view view() const { return {data_, size_}; }
   bool operator==(std::string_view key) const { return EqualBytes(view(), key); }
-  // `key` must not lie in this buffer.
+  // Replaces the contents with a copy of `key`, which must not point into this buffer.
   void Assign(std::string_view key) {
     if (key.size() > capacity_) [[unlikely]]
       Grow(key.size());

@@ -10,7 +10,7 @@ namespace {
 TEST(KeyBufferTest, HoldsWhatItWasGivenLast) {
   KeyBuffer buffer;
   EXPECT_EQ(buffer.view(), "");
-  // Growing, shrinking, across the size that still fits inside.
+  // The sizes grow and shrink across the 64-byte limit of the inline buffer.
   for (const std::size_t size : {1, 16, 63, 64, 65, 1000, 10, 2000, 0, 64}) {
     const std::string key(size, static_cast<char>('a' + size % 26));
     buffer.Assign(key);

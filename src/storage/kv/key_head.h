@@ -1,6 +1,7 @@
-// The first 16 bytes of a key as a number that orders as the bytes do: most comparisons of a merge
-// are settled by it, those of keys up to that length almost always. Short keys are padded with
-// zeros, so equal heads still need the full comparison.
+// The head of a key is its first 16 bytes as an integer that sorts like those bytes. Comparing
+// heads decides most comparisons in a merging iterator, and nearly all of them for keys of up to 16
+// bytes. Shorter keys are padded with zeros, so two keys with equal heads still need a full
+// comparison.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +25,7 @@ inline KeyHead128 HeadOf(std::string_view key) {
     low = __builtin_bswap64(LoadFixed64(p + 8));
   } else if (size > 8) {
     high = __builtin_bswap64(LoadFixed64(p));
-    // The last 8 bytes, of which those that `high` has already are shifted out.
+    // Load the last 8 bytes of the key, and shift out the bytes that are already in `high`.
     low = __builtin_bswap64(LoadFixed64(p + size - 8)) << (8 * (16 - size));
   } else {
     high = KeyHead64(key);

@@ -23,7 +23,8 @@ using namespace std::string_literals;
 constexpr std::int64_t kLeast = std::numeric_limits<std::int64_t>::min();
 constexpr std::uint64_t kMost = std::numeric_limits<std::uint64_t>::max();
 
-// A part as a value whose order is the one that is promised: numbers first, each by its kind.
+// Part models one part of a key. Its built-in order is the documented key order: numbers sort
+// before strings, and parts of the same type sort by value.
 __extension__ using Wide = __int128;
 using Part = std::variant<Wide, std::string>;
 using Parts = std::vector<Part>;
@@ -42,7 +43,8 @@ std::string Encoded(const Parts& parts) {
   return writer.key();
 }
 
-// Numbers around the places where their length changes, strings of the bytes that mean something.
+// Returns a random number near a power of two, where the encoded length can change, or a random
+// string of bytes that are special in the encoding.
 Part RandomPart(Random& random) {
   if (random.OneIn(2)) {
     std::string bytes;

@@ -1,20 +1,22 @@
-// Several sorted sources seen as one: the merge behind every scan and every compaction.
+// Merges several sorted iterators, called sources, into one. Every scan and compaction uses it.
 //
-// A tournament tree of losers (Knuth, TAOCP 3, 5.4.1) over the sources. Each source has a front:
-// the first 16 bytes of its current key as a number, so that most comparisons are one of integers.
-// Which source wins next is anyone's guess where their keys are mixed well, so the path to the root
-// is replayed without branches. Where one source wins many times in a row (the deepest level, a
-// dense range) it is compared with the runner-up alone, until it loses. A single source is passed
-// through.
+// The algorithm is a tournament tree of losers (Knuth, TAOCP 3, 5.4.1). The iterator caches the
+// first 16 bytes of each source's current key as an integer (the head), so most comparisons are
+// integer comparisons. When the keys of the sources are interleaved, the next winner is
+// unpredictable, so the path to the root is replayed without branches. When one source wins many
+// times in a row, as the deepest level or a dense key range does, it is compared only with the
+// runner-up until it loses. A single source needs no comparisons.
 //
-// Sources stand in order of age, newest first. Internal keys are unique across sources; should two
-// be equal all the same, the newer source comes first, so that the outcome is at least certain.
+// The sources must be ordered by age, newest first. Internal keys should be unique across sources.
+// If two are equal anyway, the newer source comes first, which keeps the order deterministic.
 //
-// A walk goes one way: to turn round, seek.
+// To change the direction of iteration, the caller must seek.
 //
-// Thread safety: none. Lifetime: owns its sources; movable when they are. Allocates only when made.
-// Errors: as soon as any source fails, the merge is invalid and status() is that error, until the
-// next seek: to go on without the source would skip its keys in silence.
+// This class is not thread-safe. It owns its sources, is movable if they are, and allocates only in
+// its constructor.
+//
+// If any source fails, the iterator becomes invalid and status() returns that error until the next
+// seek. Continuing without the failed source would silently skip its keys.
 #pragma once
 
 #include <cstdint>
@@ -48,7 +50,7 @@ class MergingIterator {
   std::string_view value() const { return current_->value(); }
   Status status() const { return status_; }
 
-  // Which source the current entry comes from. REQUIRES: Valid().
+  // Returns the index of the source of the current entry. REQUIRES: Valid().
   std::size_t source() const { return static_cast<std::size_t>(current_ - sources_.data()); }
   const Source& current() const { return *current_; }
   const std::vector<Source>& sources() const { return sources_; }
@@ -59,7 +61,8 @@ class MergingIterator {
   void SeekToLast() {
     Restart<Direction::kReverse>([](Source& source) { source.SeekToLast(); });
   }
-  // Sources that can seek in steps all take one before any takes the next: their cache misses
+  // Moves to the first entry at or after the given internal key. If the sources can seek in stages,
+  // all of them finish one stage before any starts the next, so that their CPU cache misses
   // overlap.
   void Seek(std::string_view key, std::uint64_t trailer) {
     if constexpr (requires(Source source) { source.Locate(key, trailer); }) {
@@ -77,12 +80,13 @@ class MergingIterator {
     }
     Restart<Direction::kReverse>([&](Source& source) { source.SeekForPrev(key, trailer); });
   }
-  // REQUIRES: Valid(), and that the last seek was forward.
+  // Moves to the next entry. REQUIRES: Valid(), and the last seek was Seek or SeekToFirst.
   void Next() { Step<Direction::kForward>(); }
-  // The source of the current entry, if its wins come in rows; else nullptr. The others have no say
-  // before `end`: the caller may step the source forward by itself, and takes the step that leads
-  // there with Next(). `end` comes as the caller's own bound; empty: none. REQUIRES: Valid(), on
-  // the way forward.
+  // Returns the source of the current entry if it is the only source or has won several times in a
+  // row, and nullptr otherwise. On input, `*end` is the caller's upper bound, or empty for no
+  // bound. Leader lowers it to the next user key of any other source. The caller may then advance
+  // the returned source directly, but must use Next() for the step that reaches or passes `*end`.
+  // REQUIRES: Valid(), and the iterator is moving forward.
   Source* Leader(std::string_view* end) {
     if (count_ == 1) return current_;
     if (runner_up_ == kNone) return nullptr;
@@ -92,10 +96,12 @@ class MergingIterator {
     }
     return current_;
   }
-  // REQUIRES: Valid(), and that the last seek was backward.
+  // Moves to the previous entry. REQUIRES: Valid(), and the last seek was SeekForPrev or
+  // SeekToLast.
   void Prev() { Step<Direction::kReverse>(); }
-  // Moves the source of the current entry on by other means than a step, in the direction of
-  // travel: `move(source)` leaves it beyond where it stands. REQUIRES: Valid().
+  // Calls `move(source)` to reposition the source of the current entry, for example with a seek,
+  // and then finds the new current entry. `move` must take the source past its current entry in the
+  // direction of iteration. REQUIRES: Valid().
   template <typename MoveSource>
   void Skip(MoveSource move) {
     move(*current_);
@@ -111,11 +117,12 @@ class MergingIterator {
 
   struct Front {
     KeyHead128 head = 0;
-    bool live = false;  // false: the source has no entry on this side
+    bool live = false;  // false if the source is exhausted in the current direction
   };
 
   static constexpr std::uint32_t kNone = ~std::uint32_t{0};
-  static constexpr std::uint32_t kStreak = 2;  // wins in a row that suggest more of them
+  // After this many consecutive wins, a source is compared only with the runner-up.
+  static constexpr std::uint32_t kStreak = 2;
 
   template <Direction kDirection>
   static void Move(Source& source) {
@@ -126,8 +133,9 @@ class MergingIterator {
     }
   }
 
-  // Whether the front of source `a` comes before that of `b` in the direction of travel. An
-  // exhausted source comes last: its head is the extreme one, and the tie is settled below.
+  // Returns whether the current entry of source `a` comes before that of source `b` in the
+  // direction of iteration. An exhausted source comes last, because it has the last possible head
+  // and loses ties in BeforeBeyondHead.
   template <Direction kDirection>
   bool Before(std::uint32_t a, std::uint32_t b) const {
     const KeyHead128 head_a = fronts_[a].head;
@@ -152,7 +160,8 @@ class MergingIterator {
     return kDirection == Direction::kForward ? order < 0 : order > 0;
   }
 
-  // Takes the front of a source anew. False: the source has failed.
+  // Updates the cached head of source `s` after the source has moved. Returns false if the source
+  // has failed.
   template <Direction kDirection>
   bool Refill(std::uint32_t s) {
     const Source& source = sources_[s];
@@ -171,7 +180,7 @@ class MergingIterator {
     return false;
   }
 
-  // Every source has been moved: plays the whole tournament.
+  // Rebuilds the whole tournament tree from the current positions of all sources.
   template <Direction kDirection>
   void Build() {
     current_ = nullptr;
@@ -182,8 +191,8 @@ class MergingIterator {
     for (std::uint32_t s = 0; s < count_; ++s) {
       if (!Refill<kDirection>(s)) return;
     }
-    // Node i has the children 2i and 2i + 1; source s is leaf count + s. The first to come to a
-    // node waits there for its opponent.
+    // Node i has the children 2i and 2i + 1, and source s is leaf count_ + s. The first source to
+    // reach a node is stored there until the second one arrives and is compared with it.
     for (std::uint32_t& loser : losers_) loser = kNone;
     for (std::uint32_t s = 0; s < count_; ++s) {
       std::uint32_t climber = s;
@@ -201,7 +210,8 @@ class MergingIterator {
     current_ = winner_ != kNone && fronts_[winner_].live ? &sources_[winner_] : nullptr;
   }
 
-  // The front of the winner has changed: settles who wins now.
+  // Finds the new winner after the previous winner has moved, by replaying the comparisons on the
+  // path from its leaf to the root.
   template <Direction kDirection>
   void Replay() {
     const std::uint32_t s = winner_;
@@ -209,7 +219,7 @@ class MergingIterator {
     for (std::uint32_t node = (count_ + s) / 2; node > 0; node /= 2) {
       const std::uint32_t waiting = losers_[node];
       const bool wins = Before<kDirection>(waiting, climber);
-      // By arithmetic, as compilers tend to make a branch of a conditional swap.
+      // Swap with bit operations, because compilers tend to turn a conditional swap into a branch.
       const std::uint32_t swap = (waiting ^ climber) & (0u - std::uint32_t{wins});
       losers_[node] = waiting ^ swap;
       climber ^= swap;
@@ -221,7 +231,8 @@ class MergingIterator {
       return;
     }
     if (++streak_ < kStreak) return;
-    // It may go on to win: the runner-up is the best of those that lost to it.
+    // This source is likely to keep winning, so find the runner-up, which is the best of the
+    // sources that lost directly to it.
     for (std::uint32_t node = (count_ + climber) / 2; node > 0; node /= 2) {
       if (runner_up_ == kNone || Before<kDirection>(losers_[node], runner_up_)) {
         runner_up_ = losers_[node];
@@ -257,13 +268,13 @@ class MergingIterator {
   }
 
   std::vector<Source> sources_;
-  std::uint32_t count_;                // of them
-  std::vector<Front> fronts_;          // by source
-  std::vector<std::uint32_t> losers_;  // by node, from 1: who lost there
-  Source* current_ = nullptr;          // the winner, if it is live
+  std::uint32_t count_;                // number of sources
+  std::vector<Front> fronts_;          // indexed by source
+  std::vector<std::uint32_t> losers_;  // the source that lost at each tree node; the root is node 1
+  Source* current_ = nullptr;          // the winning source; nullptr if the iterator is invalid
   std::uint32_t winner_ = kNone;
-  std::uint32_t runner_up_ = kNone;  // kNone: not known
-  std::uint32_t streak_ = 0;         // how often the winner has won again
+  std::uint32_t runner_up_ = kNone;  // the second-best source; kNone if not computed
+  std::uint32_t streak_ = 0;         // number of consecutive repeat wins of the winner
   Direction direction_ = Direction::kForward;
   Status status_;
 };

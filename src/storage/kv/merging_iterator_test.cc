@@ -25,7 +25,8 @@ std::uint64_t FirstSeed() {
 }
 int Seeds(int count) { return std::getenv("BEACHDB_SEED") != nullptr ? 1 : count; }
 
-// Short keys, keys that are prefixes of others, long common prefixes, all byte values.
+// Returns a random key. The keys include short keys, prefixes of other keys, long common prefixes
+// and extreme byte values.
 std::string RandomKey(Random& random) {
   static const std::string kPrefixes[] = {"", "user", "a-prefix-of-more-than-16-bytes/",
                                           std::string(9, '\xff'), std::string(3, '\0')};
@@ -38,7 +39,8 @@ std::string RandomKey(Random& random) {
   return key;
 }
 
-// `count` sources over distinct internal keys; some are empty, some win long runs.
+// Returns `count` sorted sources with distinct internal keys. Some sources are empty, and some hold
+// long runs of consecutive keys.
 std::vector<std::vector<Entry>> RandomSources(Random& random, std::size_t count) {
   std::vector<std::vector<Entry>> sources(count);
   const std::uint64_t entries = random.Uniform(200);
@@ -75,7 +77,7 @@ Entry Current(const Iterator& it) {
   return {std::string(it.user_key()), it.trailer(), std::string(it.value())};
 }
 
-// Half of the seeks go to where an entry is.
+// Makes the same random move in `model` and `it`. Half of the seeks target an existing entry.
 template <typename Model, typename Iterator>
 void RandomMoveAmong(Random& random, const std::vector<Entry>& all, Model& model, Iterator& it) {
   if (!all.empty() && random.OneIn(2)) {
@@ -86,7 +88,8 @@ void RandomMoveAmong(Random& random, const std::vector<Entry>& all, Model& model
   }
 }
 
-// A merge that may turn round: by a seek to where it stands, as the iterators of a database do.
+// Wraps a merging iterator so that it can change direction. Like the database's iterators, it does
+// so by seeking to the current entry.
 template <typename Source>
 class Turning {
  public:
@@ -213,7 +216,7 @@ TEST(MergingIteratorTest, TheErrorOfAnySourceEndsTheMergeRatherThanHidingItsKeys
     }
     EXPECT_FALSE(merge.status().ok());
 
-    // A seek that stays clear of the bad entry works again.
+    // A seek that does not touch the bad entry clears the error.
     if (bad_index + 1 < sources[bad].size()) {
       const Entry& good = sources[bad].back();
       merge.Seek(good.key, good.trailer);
@@ -224,7 +227,7 @@ TEST(MergingIteratorTest, TheErrorOfAnySourceEndsTheMergeRatherThanHidingItsKeys
   }
 }
 
-// Counts the moves of its source, to see how much a merge really does.
+// Counts the seeks and steps that the merging iterator makes in its sources.
 struct CountedMoves {
   int seeks = 0;
   int steps = 0;
@@ -264,7 +267,7 @@ TEST(MergingIteratorTest, AStepMovesOneSource) {
   EXPECT_EQ(merge.user_key(), "U");
 }
 
-// Walks a set that grows under it, as a memtable does.
+// Iterates over a set that receives inserts during the iteration, as a memtable does.
 class GrowingIterator {
  public:
   struct Less {
@@ -316,7 +319,7 @@ TEST(MergingIteratorTest, SourcesThatGrowNeverPutTheMergeOutOfOrder) {
     std::vector<GrowingIterator> iterators;
     for (const auto& set : sets) iterators.emplace_back(set);
     Turning merge(MergingIterator<GrowingIterator>(std::move(iterators)));
-    // What was there at the start is met in order and none of it is missed, whatever is added.
+    // The iterator must yield all the initial entries in order, regardless of later inserts.
     VectorIterator model(at_start);
     merge.SeekToFirst();
     model.SeekToFirst();

@@ -1,4 +1,4 @@
-// For tests: the same move, drawn at random, in an iterator and in the model that it must equal.
+// A test helper that makes the same random move in an iterator and in its reference model.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,8 @@
 
 namespace beachdb {
 
-// Seeks go to `key` and `trailer`. A model that stands nowhere is not stepped.
+// Makes one random seek or step. Seek and SeekForPrev use `key` and `trailer`. A step is skipped if
+// the model is not positioned at an entry.
 template <typename Model, typename Iterator>
 void RandomMove(Random& random, std::string_view key, std::uint64_t trailer, Model& model,
                 Iterator& it) {

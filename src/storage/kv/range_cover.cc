@@ -7,7 +7,8 @@
 namespace beachdb {
 namespace {
 
-// Those that have begun, the newest on top; those that have ended leave when they come up.
+// Orders the heap of tombstones that start at or before the current key, with the newest on top. A
+// tombstone that has already ended is removed only when it reaches the top.
 struct ByAge {
   bool operator()(const RangeTombstone* a, const RangeTombstone* b) const {
     return a->seqno < b->seqno;
@@ -50,7 +51,7 @@ RangeCover::RangeCover(std::vector<RangeTombstone> tombstones) {
       fragments_.push_back({begin, end, seqno});
     }
   }
-  here_.last = false;  // nowhere: the first question finds its place
+  here_.last = false;  // Make the cached range empty, so that the first call to At does a search.
   here_.first = false;
 }
 

@@ -1,12 +1,15 @@
-// What range tombstones add up to: for every key, the newest of them that covers it.
+// Combines range tombstones from any number of sorted runs, and finds the newest tombstone that
+// covers a key.
 //
-// The tombstones may come from any number of runs. Of those that a snapshot sees (or that lie
-// between two snapshots) only the newest at each key matters, so they are cut where one begins or
-// ends and become a row of fragments that do not overlap: at most twice as many as there were.
+// The caller passes the tombstones that are visible to one snapshot, or that were written between
+// two adjacent snapshots. Only the newest of them matters for each key. The constructor therefore
+// splits the tombstones at every start and end key into sorted fragments that do not overlap. There
+// are at most twice as many fragments as tombstones. RocksDB and Pebble fragment range tombstones
+// too, but this class keeps only the newest sequence number of each fragment, because the snapshot
+// is already known.
 //
-// Thread safety: none; it remembers where the last question was, so that walks ask in O(1).
-// Lifetime: owns its keys. Source: fragmented range tombstones, as in RocksDB and Pebble; here only
-// the newest seqno of a fragment is kept, as the snapshot is known.
+// This class is not thread-safe, because it caches the result of the last lookup to make lookups
+// during a scan O(1). It keeps its own copies of the keys.
 #pragma once
 
 #include <cstddef>
@@ -23,34 +26,37 @@ namespace beachdb {
 class RangeCover {
  public:
   RangeCover() = default;
-  // In any order.
+  // Builds the fragments from `tombstones`, which need not be sorted.
   explicit RangeCover(std::vector<RangeTombstone> tombstones);
   RangeCover(RangeCover&&) = default;
   RangeCover& operator=(RangeCover&&) = default;
 
   bool empty() const { return fragments_.empty(); }
-  // In key order, disjoint; of neighbours that touch, the seqnos differ.
+  // Returns the fragments in key order. They do not overlap, and two fragments that touch have
+  // different sequence numbers.
   const std::vector<RangeTombstone>& fragments() const { return fragments_; }
 
-  // The seqno of the newest tombstone that covers `key`; 0: none does.
+  // Returns the sequence number of the newest tombstone that covers `key`, or 0 if none covers it.
   Seqno At(std::string_view key) {
     if (!here_.Holds(key)) [[unlikely]]
       Find(key);
     return here_.seqno;
   }
-  // Where the fragment begins and ends that the last At has found. REQUIRES: it found one.
+  // Return the bounds of the fragment that the last call to At found.
+  // REQUIRES: that call returned a nonzero sequence number.
   std::string_view BeginHere() const { return here_.begin; }
   std::string_view EndHere() const { return here_.end; }
 
-  // The oldest seqno that covers [first, last], both inclusive; 0: a part of it is bare.
+  // Returns the lowest sequence number among the fragments that cover the inclusive range [first,
+  // last], or 0 if any part of the range is not covered.
   Seqno OldestOver(std::string_view first, std::string_view last) const;
 
  private:
-  // A fragment, or the gap between two.
+  // A key range that is either a fragment or a gap between fragments.
   struct Place {
     std::string_view begin;  // inclusive
-    std::string_view end;    // exclusive, unless it is the last
-    bool first = false;      // nothing lies before it
+    std::string_view end;    // exclusive; ignored if `last` is set
+    bool first = false;      // true if the range has no lower bound
     bool last = false;
     Seqno seqno = 0;
 
@@ -58,10 +64,11 @@ class RangeCover {
       return (first || begin <= key) && (last || key < end);
     }
   };
-  std::size_t FirstReaching(std::string_view key) const;  // the first fragment that ends behind it
+  // Returns the index of the first fragment whose end is greater than `key`.
+  std::size_t FirstReaching(std::string_view key) const;
   void Find(std::string_view key);
 
-  std::deque<std::string> keys_;  // that the fragments are made of
+  std::deque<std::string> keys_;  // owns the keys that the fragments point to
   std::vector<RangeTombstone> fragments_;
   Place here_{.begin = {}, .end = {}, .first = true, .last = true, .seqno = 0};
 };

@@ -47,7 +47,8 @@ RangeTombstones::RangeTombstones(std::vector<RangeTombstone> tombstones) {
   Summarize(0, nodes_.size());
 }
 
-// The middle of a part of the array is its root, the halves are its children.
+// Computes the subtree summaries of the nodes in [first, end). The middle element of a range is the
+// root of its subtree, and the two halves are the children.
 void RangeTombstones::Summarize(std::size_t first, std::size_t end) {
   if (first == end) return;
   const std::size_t middle = first + (end - first) / 2;
@@ -77,7 +78,8 @@ void RangeTombstones::Search(std::size_t first, std::size_t end, std::string_vie
   while (first != end) {
     const std::size_t middle = first + (end - first) / 2;
     const Node& root = nodes_[middle];
-    // Nothing below it reaches the key, is seen, or is newer than what was found.
+    // Skip this subtree if all of its tombstones end at or before the key, are invisible to the
+    // snapshot, or are no newer than the best match so far.
     if (root.end_max <= key || root.seqno_min > snapshot) return;
     if (*newest != nullptr && root.seqno_max <= (*newest)->seqno) return;
     Search(first, middle, key, snapshot, newest);
@@ -113,7 +115,8 @@ RangeStretch RangeTombstones::Around(std::string_view key, Seqno snapshot) const
   RangeStretch stretch;
   const RangeTombstone* newest = Newest(key, snapshot);
   if (newest != nullptr) stretch = {newest->begin, newest->end, newest->seqno};
-  // Forwards nothing changes before the next one begins, backwards before the last one ends.
+  // The result cannot change between the last tombstone end at or before `key` and the first
+  // tombstone start after `key`.
   const auto next = std::partition_point(
       nodes_.begin(), nodes_.end(), [&](const Node& node) { return node.tombstone.begin <= key; });
   if (next != nodes_.end() && (stretch.end.empty() || next->tombstone.begin < stretch.end)) {

@@ -1,15 +1,16 @@
-// Deletions of key ranges: what DeleteRange leaves behind until nothing is left for it to hide.
+// A range tombstone records a DeleteRange. It is kept until no data remains for it to hide.
 //
-// A range tombstone hides every version of every key in [begin, end) that is older than itself.
-// Like a tombstone of one key it lives in one run (a memtable, a table); runs are ordered by age,
-// so a lookup asks each run it comes to, newest first, and is done when one covers its key.
+// A range tombstone hides all older versions of all keys in [begin, end). Like a point tombstone,
+// it is stored in one sorted run (a memtable or a table). A lookup checks the runs from newest to
+// oldest, and stops at the first run with a tombstone that covers the key.
 //
-// RangeTombstones is the set of one run, for lookups and walks at any snapshot. RangeCover
-// (range_cover.h) is what the sets of many runs add up to, for who merges them.
+// RangeTombstones holds the tombstones of one run, and serves lookups and scans at any snapshot.
+// RangeCover (range_cover.h) combines the tombstones of many runs for callers that merge runs.
 //
-// Thread safety: immutable once made. Lifetime: keys are views of bytes that the run owns.
-// Technique: an interval tree laid out as a sorted array, whose nodes know the last end and the
-// newest seqno below them (Cormen et al., "Augmenting data structures").
+// RangeTombstones is an interval tree stored as a sorted array. Each node records the largest end
+// key and the range of sequence numbers in its subtree (Cormen et al., "Augmenting data
+// structures"). It is immutable after construction and therefore thread-safe. Its keys are views of
+// memory that the run owns.
 #pragma once
 
 #include <algorithm>
@@ -26,38 +27,41 @@ namespace beachdb {
 
 struct RangeTombstone {
   std::string_view begin;  // inclusive
-  std::string_view end;    // exclusive; above begin
+  std::string_view end;    // exclusive; greater than `begin`
   Seqno seqno = 0;
 
   bool Covers(std::string_view key) const { return begin <= key && key < end; }
   friend bool operator==(const RangeTombstone&, const RangeTombstone&) = default;
 };
 
-// Keys side by side that the same tombstone hides, or none.
+// A contiguous key range in which all keys are hidden by the same tombstone, or by none.
 struct RangeStretch {
-  std::string_view begin;  // inclusive; empty: from the first key on
-  std::string_view end;    // exclusive; empty: up to the last
-  Seqno seqno = 0;         // of the newest tombstone that covers them; 0: none does
+  std::string_view begin;  // inclusive; empty if there is no lower bound
+  std::string_view end;    // exclusive; empty if there is no upper bound
+  Seqno seqno = 0;         // sequence number of the newest covering tombstone; 0 if there is none
 
   bool Holds(std::string_view key) const { return begin <= key && (end.empty() || key < end); }
-  // To the keys that `other` holds, too, with the newer tombstone of the two.
+  // Intersects this range with `other`, and keeps the higher of the two sequence numbers.
   void Narrow(const RangeStretch& other) {
     begin = std::max(begin, other.begin);
     if (end.empty() || (!other.end.empty() && other.end < end)) end = other.end;
     seqno = std::max(seqno, other.seqno);
   }
 };
-// What one tombstone says of the keys around `key` to a reader at `snapshot`.
+// Returns the range around `key` that is entirely inside or entirely outside `tombstone`. Its
+// sequence number is 0 unless the tombstone covers `key` and is visible at `snapshot`.
 RangeStretch StretchAround(std::string_view key, const RangeTombstone& tombstone, Seqno snapshot);
 
-// The order in which they are stored: by begin, the newest first, then by end.
+// Returns whether `a` is stored before `b`. Tombstones are sorted by start key, then newest first,
+// then by end key.
 bool StoredBefore(const RangeTombstone& a, const RangeTombstone& b);
 
-// The smallest key behind `key`; empty: there is none. Keys have at most kMaxKeySize bytes.
+// Returns the smallest valid key that is greater than `key`, or an empty string if there is none. A
+// valid key has at most kMaxKeySize bytes.
 std::string KeySuccessor(std::string_view key);
-// No range that ends at `end` covers a key behind this one. It is the last key before the end where
-// that is a short one, as before an end that KeySuccessor has made; else the end, which is not
-// covered.
+// Returns an inclusive upper bound for the keys that are less than `end`. If `end` ends in a zero
+// byte, as most results of KeySuccessor do, the bound is the exact predecessor of `end`. Otherwise
+// the predecessor would be a key of the maximum length, so the function returns `end` itself.
 std::string_view LastBefore(std::string_view end);
 
 class RangeTombstones {
@@ -67,19 +71,20 @@ class RangeTombstones {
 
   bool empty() const { return nodes_.empty(); }
   std::size_t size() const { return nodes_.size(); }
-  // The i-th in stored order.
+  // Returns the i-th tombstone in the order of StoredBefore.
   const RangeTombstone& operator[](std::size_t i) const { return nodes_[i].tombstone; }
   std::size_t MemoryUsage() const { return nodes_.capacity() * sizeof(Node); }
 
-  // The seqno of the newest one that covers `key` and that the snapshot sees; 0: none does.
+  // Returns the sequence number of the newest tombstone that covers `key` and is visible at
+  // `snapshot`, or 0 if there is none.
   Seqno Covering(std::string_view key, Seqno snapshot) const {
     const RangeTombstone* newest = Newest(key, snapshot);
     return newest != nullptr ? newest->seqno : 0;
   }
-  // The same, and how far around `key` it holds good: at least up to where one of them begins or
-  // ends.
+  // Returns the result of Covering together with a range around `key` in which that result is the
+  // same. The range extends at least to the nearest start or end of a tombstone on each side.
   RangeStretch Around(std::string_view key, Seqno snapshot) const;
-  // Calls `visit(tombstone)` for each that covers `key`, in stored order.
+  // Calls `visit(tombstone)` for each tombstone that covers `key`, in the order of StoredBefore.
   template <typename Visit>
   void VisitCovering(std::string_view key, Visit visit) const {
     VisitCovering(0, nodes_.size(), key, visit);
@@ -88,7 +93,7 @@ class RangeTombstones {
  private:
   struct Node {
     RangeTombstone tombstone;
-    // Of the node and of what the search below it may reach.
+    // These three fields summarize the subtree of this node, including the node itself.
     std::string_view end_max;
     Seqno seqno_min = 0;
     Seqno seqno_max = 0;
@@ -97,7 +102,7 @@ class RangeTombstones {
   const RangeTombstone* Newest(std::string_view key, Seqno snapshot) const;
   void Search(std::size_t first, std::size_t end, std::string_view key, Seqno snapshot,
               const RangeTombstone** newest) const;
-  // Raises `last` to the last end that is not behind `key`.
+  // Raises `*last` to the largest end key that is at most `key`, among the nodes in [first, end).
   void SearchEnd(std::size_t first, std::size_t end, std::string_view key,
                  std::string_view* last) const;
   template <typename Visit>
@@ -116,18 +121,20 @@ class RangeTombstones {
   std::vector<Node> nodes_;
 };
 
-// How a set of them is stored in a table (docs/reference/formats/sstable.md), in stored order:
+// Returns the encoding of `tombstones` for a table file (docs/reference/formats/sstable.md). The
+// tombstones must be in the order of StoredBefore.
 //
 //   offset  size  field
 //        0     4  count             at least 1
-//   then, back to back:
-//       varint    begin size        then as many bytes
-//       varint    end size          then as many bytes
+//   then, for each tombstone:
+//       varint    begin size        followed by the start key
+//       varint    end size          followed by the end key
 //            8    seqno
 std::string EncodeRangeTombstones(std::span<const RangeTombstone> tombstones);
 
-// Views into `bytes`. kCorruption: anything but what EncodeRangeTombstones makes of at least one
-// valid tombstone in stored order; names the tombstone and the offset.
+// Decodes the output of EncodeRangeTombstones. The returned keys are views into `bytes`. Returns
+// kCorruption, with the index and offset of the bad tombstone, unless `bytes` holds one or more
+// valid tombstones in the right order and nothing else.
 Result<std::vector<RangeTombstone>> DecodeRangeTombstones(std::string_view bytes);
 
 }  // namespace beachdb

@@ -20,7 +20,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-// Tombstones over keys of one letter and the bytes that they are views of.
+// Holds random tombstones over short keys, and the strings that their views point to.
 struct RandomSet {
   std::vector<std::string> keys;
   std::vector<RangeTombstone> tombstones;
@@ -203,7 +203,8 @@ TEST(RangeCoverTest, APartIsCoveredOnlyIfNoKeyOfItIsBare) {
     std::uint64_t from = random.Uniform(60);
     std::uint64_t to = random.Uniform(60);
     if (to < from) std::swap(from, to);
-    // Every key that can matter: those that bound something, and the ones right behind them.
+    // Check every key at which the result can change: each possible tombstone bound, and the keys
+    // just after it.
     Seqno want = kMaxSeqno;
     const auto look = [&](const std::string& key) {
       if (key < RandomSet::KeyOf(from) || key > RandomSet::KeyOf(to)) return;

@@ -14,7 +14,7 @@ void SortedBatches::Add(std::string_view batch, Seqno first_seqno) {
   BatchReader reader(batch);
   const char* at = reader.position();
   for (BatchOp op; reader.Next(op); at = reader.position(), ++seqno) {
-    if (op.kind == Kind::kGuard) continue;  // was asked when the batch was committed
+    if (op.kind == Kind::kGuard) continue;  // guards were checked when the batch was committed
     if (op.kind == Kind::kDeleteRange) {
       ranges_.push_back({op.key, op.value, seqno});
       continue;

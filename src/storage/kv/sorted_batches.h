@@ -1,13 +1,13 @@
-// The operations of many batches in internal key order, sorted all at once: what recovery makes
-// tables of. A memtable would keep them in order after every single one, which nobody asks for
-// here.
+// Sorts the operations of many batches into internal key order in a single sort. Recovery uses this
+// class to build tables from the WAL. A memtable would do more work, because it keeps its entries
+// sorted after every insertion.
 //
-// What is sorted are small items: where an operation lies, and the eight bytes of its key behind
-// what all keys have in common. The operations themselves are touched twice: when they are added,
-// and in their order, with those that come next asked for ahead.
+// The sort moves only small items. Each item holds the address of an operation and the 8 key bytes
+// that follow the common prefix of all keys. The operations themselves are read when they are added
+// and prepared for sorting, and again, with prefetching, during iteration.
 //
-// Thread safety: none. Lifetime: the bytes of the batches must outlive it. An EntryStream
-// (kv/iterator.h); its errors: none.
+// This class is an EntryStream (kv/iterator.h) that never fails. It is not thread-safe. The bytes
+// of the batches must outlive it.
 #pragma once
 
 #include <cstddef>
@@ -24,12 +24,13 @@ namespace beachdb {
 
 class SortedBatches {
  public:
-  // REQUIRES: in commit order; a validated batch.
+  // Adds the operations of `batch`. REQUIRES: `batch` is validated, and batches are added in commit
+  // order.
   void Add(std::string_view batch, Seqno first_seqno);
-  // After the last one, before the first entry.
+  // Sorts the entries. Call it after the last Add and before iterating.
   void Sort();
 
-  // Beside the entries, in commit order.
+  // Returns the range tombstones in commit order. The iterator does not yield them.
   const std::vector<RangeTombstone>& ranges() const { return ranges_; }
   std::size_t MemoryUsage() const { return items_.capacity() * sizeof(Item); }
 
@@ -50,7 +51,7 @@ class SortedBatches {
     seqno_ = item.seqno;
   }
   bool Valid() const { return valid_; }
-  // REQUIRES: Valid(), here and below.
+  // The following accessors require Valid().
   std::string_view user_key() const { return op_.key; }
   std::uint64_t trailer() const { return PackTrailer(seqno_, op_.kind); }
   std::string_view value() const { return op_.value; }
@@ -58,14 +59,14 @@ class SortedBatches {
 
  private:
   struct Item {
-    std::uint64_t head;  // of the key behind common_
+    std::uint64_t head;  // the 8 key bytes after common_, as an integer
     const char* op;
     Seqno seqno;
   };
-  static constexpr std::size_t kAhead = 8;  // items
+  static constexpr std::size_t kAhead = 8;  // prefetch distance, in items
 
   std::vector<Item> items_;
-  std::string_view common_;  // what all keys begin with
+  std::string_view common_;  // the common prefix of all keys
   std::vector<RangeTombstone> ranges_;
   std::size_t next_ = 0;
   bool valid_ = false;

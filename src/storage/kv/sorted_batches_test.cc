@@ -22,8 +22,8 @@ std::vector<Entry> Walk(SortedBatches& batches) {
   return entries;
 }
 
-// Keys of which many are equal, or the beginning of another one, or differ only far behind; with
-// zeros, which short keys are padded with.
+// Returns a random key. Many of the keys are equal, are prefixes of each other, or differ only near
+// their end. They contain zero bytes, because the sort pads short keys with zeros.
 std::string RandomKey(Random& random, const std::string& common) {
   std::string key = common;
   if (random.OneIn(3)) key += "0123456789";

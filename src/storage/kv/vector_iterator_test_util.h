@@ -1,8 +1,7 @@
-// Walks entries that lie sorted in a vector: the plainest EntryIterator, what tests and benchmarks
-// put in place of a table or a memtable.
+// An EntryIterator over a sorted vector. Tests and benchmarks use it in place of a table or a
+// memtable. FailAt injects an error, to test how callers handle a source that fails.
 //
-// Thread safety: none. Lifetime: the entries must outlive it.
-// Errors: fails on request (FailAt), to show what stands above it that sources do fail.
+// This class is not thread-safe. The vector must outlive the iterator.
 #pragma once
 
 #include <algorithm>
@@ -33,10 +32,10 @@ inline bool EntryBefore(const Entry& a, const Entry& b) { return CompareEntries(
 
 class VectorIterator {
  public:
-  // REQUIRES: in internal key order.
+  // REQUIRES: `sorted` is in internal key order.
   explicit VectorIterator(const std::vector<Entry>& sorted) : entries_(&sorted) {}
 
-  // From now on, to step on the entry at `index` is an error, not an entry.
+  // Makes the iterator report an error whenever it is positioned at the entry at `index`.
   void FailAt(std::size_t index) { fail_at_ = index; }
 
   bool Valid() const { return position_ < entries_->size() && position_ != fail_at_; }

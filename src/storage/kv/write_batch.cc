@@ -1,4 +1,5 @@
-// RequireUnchanged reads the database: write/guard_check.cc.
+// Implements WriteBatch, except for RequireUnchanged. That method reads the database, so it is
+// defined in write/guard_check.cc.
 #include "beachdb/write_batch.h"
 
 #include <limits>
@@ -93,7 +94,8 @@ Status WriteBatch::Append(const WriteBatch& other) {
                  fmt::format("batch: expected at most {} bytes, would be {} with {} operations",
                              kMaxBatchSize, size, operations));
   }
-  rep_.reserve(size);  // so that a batch may be appended to itself
+  // Reserve first, so that `other.rep_` is not reallocated if a batch is appended to itself.
+  rep_.reserve(size);
   const std::size_t guards = other.guards_end() - kBatchHeaderSize;
   rep_.append(other.rep_.data() + other.guards_end(), other.rep_.size() - other.guards_end());
   if (guards > 0) {
