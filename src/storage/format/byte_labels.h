@@ -1,15 +1,14 @@
-// Takes the bytes of a file apart for people: every byte is shown once, in order, with its meaning
-// (DumpLine::Hex). What a format's own labels are made of: wal/log_labels.h,
-// sstable/table_labels.h.
+// Produces an annotated hex dump, which shows every byte once, in order, next to its meaning (see
+// DumpLine::Hex). wal/log_labels.h and sstable/table_labels.h use it to annotate their formats.
 //
 //   ByteLabels bytes(out, 4096, record);
 //   bytes.TakeFixed32("checksum", ByteLabels::Base::kHex);
 //   const auto length = bytes.TakeFixed32("length");
 //
-// Nothing is trusted: a Take that wants more than is left shows what is left as cut short, and
-// returns nothing. Memory: one line.
+// The input may be corrupt. If a Take method needs more bytes than remain, it labels the remaining
+// bytes as cut short and returns false or nullopt. Only one output line is in memory at a time.
 //
-// Thread safety: none. Lifetime: sink and bytes must outlive it.
+// This class is not thread-safe. The sink and the bytes must outlive it.
 #pragma once
 
 #include <cstddef>
@@ -25,26 +24,27 @@ class ByteLabels {
  public:
   enum class Base : std::uint8_t { kDecimal, kHex };
 
-  // `offset`: of the first byte, in the file or in whatever the caller has announced.
+  // `offset` is the offset to print for the first byte. It is relative to the file, or to a part of
+  // the file that the caller has named in its output.
   ByteLabels(const DumpSink& out, std::uint64_t offset, std::string_view bytes)
       : out_(out), offset_(offset), rest_(bytes) {}
 
-  // Where the next Take begins, and what it finds.
+  // Return the offset of the next byte to label, and the bytes that are not labelled yet.
   std::uint64_t offset() const { return offset_; }
   std::string_view rest() const { return rest_; }
 
-  // The next `size` bytes, told as `meaning`. False: fewer are left.
+  // Prints the next `size` bytes with the label `meaning`. Returns false if fewer bytes remain.
   bool Take(std::size_t size, std::string_view meaning);
-  // Bytes that must be zero; others are told as such.
+  // Prints `size` bytes that should be zero. If any is not, the label is "expected zeros".
   bool TakeZeros(std::size_t size);
-  // `size` bytes of text, told as `name` and the text.
+  // Prints `size` bytes, labelled with `name` and the bytes as text.
   bool TakeText(std::size_t size, std::string_view name);
-  // A number, told as `name` and its value.
+  // Each of these methods prints one integer, labelled with `name` and its value, and returns it.
   std::optional<std::uint8_t> TakeByte(std::string_view name);
   std::optional<std::uint32_t> TakeFixed32(std::string_view name, Base base = Base::kDecimal);
   std::optional<std::uint64_t> TakeFixed64(std::string_view name);
   std::optional<std::uint64_t> TakeVarint(std::string_view name);
-  // Whatever is left.
+  // Prints all remaining bytes with the label `meaning`.
   void TakeRest(std::string_view meaning) { Take(rest_.size(), meaning); }
 
  private:
@@ -53,7 +53,7 @@ class ByteLabels {
   std::string_view rest_;
 };
 
-// The 64 bytes of format/file_header.h, right or wrong.
+// Prints the fields of the 64-byte file header (format/file_header.h), even if it is corrupt.
 void LabelFileHeader(ByteLabels& bytes);
 
 }  // namespace beachdb

@@ -1,10 +1,11 @@
-// CURRENT: the one file of a fixed name that says which MANIFEST is alive.
-// Specified in docs/reference/formats/current.md.
+// Encodes and decodes the CURRENT file, which holds the name of the live MANIFEST.
+// docs/reference/formats/current.md specifies the format.
 //
 //   MANIFEST-000009 <8 hex digits: CRC-32C of the name>\n
 //
-// It is replaced by writing CURRENT.tmp, syncing it, renaming it over CURRENT and syncing the
-// directory, so that after a crash it is the old line or the new one, never a mixture.
+// The engine replaces the file by writing CURRENT.tmp, syncing it, renaming it to CURRENT and
+// syncing the directory. After a crash, the file therefore holds either the old line or the new
+// one.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,8 @@
 namespace beachdb {
 
 std::string EncodeCurrent(std::uint64_t manifest_number);
-// The number of the manifest. kCorruption says what was wanted and what was found.
+// Returns the file number of the MANIFEST, or kCorruption with the expected and the actual
+// contents.
 Result<std::uint64_t> DecodeCurrent(std::string_view contents);
 
 }  // namespace beachdb

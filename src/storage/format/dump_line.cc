@@ -12,7 +12,7 @@ namespace {
 constexpr std::string_view kHexLabel = "hex";
 constexpr std::size_t kPartIndent = 2;
 constexpr std::size_t kLabelWidth = 9;         // columns before the first value
-constexpr std::size_t kHexWidth = 16 * 3 - 1;  // of 16 bytes
+constexpr std::size_t kHexWidth = 16 * 3 - 1;  // columns needed for 16 bytes in hex
 
 std::string Spaced(std::string_view name) {
   std::string words(name);
@@ -95,7 +95,7 @@ std::string DumpLine::ToText(std::size_t bytes_limit) const {
   return text;
 }
 
-// The values of Hex and HexZeros, in their order.
+// Formats a line made by Hex or HexZeros. It relies on the order in which they add their values.
 std::string DumpLine::HexText() const {
   const std::string& digits = values_[1].text;
   std::string bytes;

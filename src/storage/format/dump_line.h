@@ -1,15 +1,15 @@
-// The lines that dumps are made of, whatever the file: what a line tells of, then named values.
-// A program prints them for people or for programs, a test looks at them:
+// A DumpLine is one line of output of the dump tools, for any file type. It has a label and a list
+// of named values. The tools print it as text or as JSON, and tests inspect it directly:
 //
 //   out(DumpLine("record").Number("offset", 4096).Bytes("key", key));
 //
 //   text   record   offset 4096  key "conch"
 //   JSON   {"line":"record","offset":4096,"key":"conch"}       (tools/dump/dump_json.h)
 //
-// Names are lower case with underscores, which text shows as spaces.
+// Names are lower case with underscores. The text format prints the underscores as spaces.
 //
-// Thread safety: none. Lifetime: names and bytes are views and must outlive the line, which a sink
-// takes apart before it returns.
+// This class is not thread-safe. Names and byte strings are stored as views and must outlive the
+// line. A sink must finish using the line before it returns.
 #pragma once
 
 #include <cstddef>
@@ -25,32 +25,33 @@ class DumpLine {
  public:
   enum class Kind : std::uint8_t {
     kInteger,
-    kText,   // a name or a sum of ours
-    kWords,  // a sentence: text shows it without its name
-    kBytes,  // a user's: anything may be in it, of any length
+    kText,   // a name or checksum that BeachDB generated
+    kWords,  // a sentence; the text format omits its name
+    kBytes,  // user data, of any content and length
   };
   struct Value {
     std::string_view name;
     Kind kind = Kind::kInteger;
-    std::uint64_t number = 0;  // kInteger
-    std::string text;          // kText, kWords
-    std::string_view bytes;    // kBytes
+    std::uint64_t number = 0;  // used by kInteger
+    std::string text;          // used by kText and kWords
+    std::string_view bytes;    // used by kBytes
   };
 
   explicit DumpLine(std::string_view label) : label_(label) {}
-  // Tells of a part of what the line before it tells of: text is set in.
+  // Returns a line that describes a part of the item on the preceding line. The text format indents
+  // it.
   static DumpLine PartOf(std::string_view label);
-  // `bytes` of the file at `offset`, and what they mean, as in the hex examples of
-  // docs/reference/formats:
+  // Returns a hex dump line that shows `bytes`, their file offset and their meaning. It looks like
+  // the examples in docs/reference/formats:
   //   text   00001000: 70 6e 2e e2                                      | checksum e22e6e70
   //   JSON   {"line":"hex","offset":4096,"hex":"706e2ee2","meaning":"checksum e22e6e70"}
   static DumpLine Hex(std::uint64_t offset, std::string_view bytes, std::string_view meaning);
-  // The same for `times` zeros, which are shown as one.
+  // Returns a hex dump line for a run of `times` zero bytes, shown as one byte and a count.
   static DumpLine HexZeros(std::uint64_t offset, std::uint64_t times, std::string_view meaning);
 
   DumpLine& Number(std::string_view name, std::uint64_t number);
   DumpLine& Text(std::string_view name, std::string_view text);
-  // Eight hex digits.
+  // Adds a checksum, formatted as eight hex digits.
   DumpLine& Checksum(std::string_view name, std::uint32_t checksum);
   DumpLine& Words(std::string_view name, std::string_view words);
   DumpLine& Bytes(std::string_view name, std::string_view bytes);
@@ -58,8 +59,8 @@ class DumpLine {
   std::string_view label() const { return label_; }
   const std::vector<Value>& values() const { return values_; }
 
-  // The line for people, without the newline. At most `bytes_limit` bytes of each key or value are
-  // shown; what is cut says how many there are.
+  // Returns the line as text, without a newline. A key or value longer than `bytes_limit` is
+  // truncated and followed by its full size.
   std::string ToText(std::size_t bytes_limit) const;
 
  private:
@@ -72,18 +73,18 @@ class DumpLine {
 
 using DumpSink = std::function<void(const DumpLine& line)>;
 
-// Where one dump tells its lines, and how many of them tell of damage.
+// Sends the lines of one file's dump to a sink, and counts the lines that report corruption.
 class DumpReport {
  public:
-  // `sink` must outlive it; `path` is the file's.
+  // `sink` must outlive this object. `path` is the path of the dumped file.
   DumpReport(const DumpSink& sink, std::string_view path) : sink_(sink), path_(path) {}
 
   void Tell(const DumpLine& line) const { sink_(line); }
-  // The line "file": its path, whole, and its size in bytes.
+  // Emits the "file" line, which has the full path and the file size in bytes.
   void TellFile(std::uint64_t bytes) const;
-  // A line "problem": what is damaged ("record 3"), at which offset of the file, and what was
-  // expected and found. A message that begins with the file's name or that offset does not say them
-  // twice.
+  // Emits a "problem" line. `where` names the corrupt item (such as "record 3"), `offset` is its
+  // file offset, and `message` says what was expected and what was found. If `message` starts with
+  // the file's path or that offset, the prefix is removed to avoid repeating it.
   void Problem(std::string_view where, std::uint64_t offset, std::string_view message);
 
   std::uint64_t problems() const { return problems_; }

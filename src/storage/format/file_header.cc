@@ -12,7 +12,7 @@ namespace beachdb {
 
 namespace {
 
-// Where each field stands; the table is in the header.
+// The offsets of the fields. file_header.h shows the layout.
 constexpr std::size_t kMagicSize = 8;
 constexpr std::size_t kVersionAt = 8;
 constexpr std::size_t kIncompatibleAt = 12;
@@ -24,10 +24,10 @@ constexpr std::size_t kCreatedAt = 48;
 constexpr std::size_t kSecondZeroAt = 56;
 constexpr std::size_t kChecksumAt = 60;
 
-// Bits that this build understands.
+// The incompatible feature bits that this build supports.
 constexpr std::uint32_t kKnownIncompatible = kFeatureMillisecondTtl;
 
-// The dashes of 8-4-4-4-12 stand before these bytes of the identity.
+// Returns whether the 8-4-4-4-12 UUID notation has a dash before the byte with this index.
 constexpr bool DashBefore(std::size_t byte) {
   return byte == 4 || byte == 6 || byte == 8 || byte == 10;
 }
@@ -115,8 +115,8 @@ std::string EncodeFileHeader(const FileHeader& header) {
   return out;
 }
 
-// The magic comes first, since "this is no table at all" is the better message for a stray file;
-// nothing else is believed before the checksum is right.
+// The magic is checked first, because "bad magic" is the most helpful error for a file of another
+// type. No other field is used until the checksum has been verified.
 Result<FileHeader> DecodeFileHeader(std::string_view bytes, std::string_view want_magic) {
   if (bytes.size() < kFileHeaderSize) {
     return Corruption(fmt::format("file header is cut short: want {} bytes, found {}",

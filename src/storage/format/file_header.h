@@ -1,17 +1,17 @@
-// The first 64 bytes of every file: what it is, whose it is, which it is.
-// Specified in docs/reference/formats/file_header.md.
+// Defines the 64-byte header of WAL, MANIFEST and table files. The header identifies the file type,
+// the database and the file number. docs/reference/formats/file_header.md specifies the format.
 //
 //   offset  size  field
-//        0     8  magic                 BEACHWAL, BEACHMAN, BEACHSST: legible in a hex dump
+//        0     8  magic                 BEACHWAL, BEACHMAN or BEACHSST
 //        8     4  format version        1
-//       12     4  incompatible features unknown bit: refuse to read
-//       16     4  compatible features   unknown bit: read on
+//       12     4  incompatible features a reader rejects the file if it sees an unknown bit
+//       16     4  compatible features   a reader ignores unknown bits
 //       20     4  zero
-//       24    16  database identity     of the database that wrote it
-//       40     8  file number           the one in its name
-//       48     8  creation time         microseconds since 1970, UTC; for people only
+//       24    16  database identity     UUID of the database that wrote the file
+//       40     8  file number           the number in the file name
+//       48     8  creation time         microseconds since 1970, UTC; informational only
 //       56     4  zero
-//       60     4  checksum              CRC-32C of the 60 bytes before
+//       60     4  checksum              CRC-32C of the preceding 60 bytes
 #pragma once
 
 #include <array>
@@ -25,13 +25,13 @@ namespace beachdb {
 
 using DatabaseId = std::array<unsigned char, 16>;
 
-// "b3f0c2d1-...": 8-4-4-4-12 hex digits.
+// Returns `id` in the usual UUID notation of 8-4-4-4-12 hex digits.
 std::string FormatDatabaseId(const DatabaseId& id);
 Result<DatabaseId> ParseDatabaseId(std::string_view text);
 
-// Which file: of which database, under which number. Every checksum inside a file is bound to it
-// and to the offset of what it covers, so that a block or record that stands where another
-// belongs, in another file or in another database, never passes for it.
+// Identifies a file by its database and its file number. The checksum of every block and record
+// includes this identity and the offset of the data. A block or record at the wrong offset, in the
+// wrong file or in the wrong database therefore fails its checksum.
 struct FileIdentity {
   DatabaseId database{};
   std::uint64_t number = 0;
@@ -39,19 +39,21 @@ struct FileIdentity {
   friend bool operator==(const FileIdentity&, const FileIdentity&) = default;
 };
 
-// The checksum of `bytes` at `offset` of that file: CRC-32C of identity, number (8 bytes), offset
-// (8 bytes), bytes. `seed` is IdentityChecksum of the file, computed once. A sum of 0 is stored as
-// kZeroChecksumStandIn, so that a checksum field of zeros is never right: zeroed blocks are damage.
+// BoundChecksum returns the checksum of `bytes` stored at `offset` of a file. It is the CRC-32C of
+// the database identity, the file number (8 bytes), the offset (8 bytes) and `bytes`. `seed` is the
+// file's IdentityChecksum, which the caller computes once. A CRC of 0 is replaced by
+// kZeroChecksumStandIn, so a zeroed block is always detected as corruption.
 inline constexpr std::uint32_t kZeroChecksumStandIn = 0xffffffff;
 std::uint32_t IdentityChecksum(const FileIdentity& file);
 std::uint32_t BoundChecksum(std::uint32_t seed, std::uint64_t offset, std::string_view bytes);
-// The same of `bytes` and `more`, as if they stood in one piece.
+// Returns the checksum of the concatenation of `bytes` and `more`.
 std::uint32_t BoundChecksum(std::uint32_t seed, std::uint64_t offset, std::string_view bytes,
                             std::string_view more);
 
 inline constexpr std::size_t kFileHeaderSize = 64;
 inline constexpr std::uint32_t kFormatVersion = 1;
-// An incompatible feature: the file, or the database of a MANIFEST, may hold entries of kind 6.
+// An incompatible feature bit, set if the file may contain entries of Kind::kPutExpiringMs. In a
+// MANIFEST, the bit applies to the whole database.
 inline constexpr std::uint32_t kFeatureMillisecondTtl = 1;
 inline constexpr std::string_view kWalMagic = "BEACHWAL";
 inline constexpr std::string_view kManifestMagic = "BEACHMAN";
@@ -67,10 +69,12 @@ struct FileHeader {
 };
 
 std::string EncodeFileHeader(const FileHeader& header);
-// kCorruption: short, bad checksum, wrong magic. kNotSupported: newer version, unknown incompatible
-// feature. Each message says what was wanted and what was found.
+// Parses and validates a header. Returns kCorruption if it is truncated or has the wrong magic or
+// checksum. Returns kNotSupported if it has a newer version or an unknown incompatible feature.
+// Each message gives the expected and the actual value.
 Result<FileHeader> DecodeFileHeader(std::string_view bytes, std::string_view want_magic);
-// The same, and checks that the header names `want`: kCorruption says whose file it is instead.
+// Works like DecodeFileHeader, and also checks that the header has the identity `want`. If it does
+// not, returns kCorruption with the identity that was found.
 Result<FileHeader> CheckFileHeader(std::string_view bytes, std::string_view want_magic,
                                    const FileIdentity& want);
 

@@ -24,7 +24,7 @@ FileHeader ExampleHeader() {
   return header;
 }
 
-// Overwrites a 32-bit field and makes the checksum right again: a file that somebody wrote so.
+// Overwrites a 32-bit field and recomputes the checksum, as if the file had been written that way.
 std::string WithField(std::string bytes, std::size_t offset, std::uint32_t value) {
   StoreFixed32(bytes.data() + offset, value);
   StoreFixed32(bytes.data() + 60, crc32c::Value(bytes.substr(0, 60)));
@@ -44,7 +44,8 @@ TEST(FileHeaderTest, ThePageOfTheFormatIsTrue) {
     end = row.offset + row.size;
   }
   EXPECT_EQ(end, kFileHeaderSize);
-  // Each field stands where the table says: only its bytes change when it changes.
+  // Check each field's position against the documented table. Changing a field must change only the
+  // bytes that the table assigns to it.
   const struct {
     const char* field;
     void (*change)(FileHeader&);
@@ -186,11 +187,11 @@ TEST(BoundChecksumTest, TheSameBytesInAnotherPlaceFileOrDatabaseHaveAnother) {
 }
 
 TEST(BoundChecksumTest, IsNeverZero) {
-  // Four bytes can bring a CRC to any value: find those that bring it to zero by undoing it
-  // bit by bit.
+  // Four appended bytes can give a CRC any value. Run the CRC backwards, bit by bit, to find the
+  // four bytes that make it zero.
   const std::uint32_t seed = IdentityChecksum(ExampleHeader().identity);
   char offset[8] = {};
-  std::uint32_t state = 0xffffffff;  // the register that is inverted to zero
+  std::uint32_t state = 0xffffffff;  // the CRC register whose final inversion gives zero
   for (int bit = 0; bit < 32; ++bit) {
     state = (state & 0x80000000) != 0 ? ((state ^ 0x82f63b78) << 1 | 1) : state << 1;
   }

@@ -14,7 +14,8 @@ constexpr std::string_view kNextCurrentPrefix = "CURRENT-";
 constexpr std::string_view kNextCurrentSuffix = ".tmp";
 constexpr std::size_t kDigitsMin = 6;
 
-// Exactly what "{:06}" makes, and nothing else, so that a name and a number are one to one.
+// Parses a file number, or returns nullopt. Accepts only the exact output of the format "{:06}", so
+// that each number has exactly one name.
 std::optional<std::uint64_t> ParseNumber(std::string_view digits) {
   if (digits.size() < kDigitsMin || digits.size() > 20) return std::nullopt;
   if (digits.size() > kDigitsMin && digits[0] == '0') return std::nullopt;

@@ -1,5 +1,6 @@
-// The names in a database directory. The table of who creates and deletes each, and which sync
-// makes it durable, is in docs/reference/formats/README.md. Numbers are never reused.
+// Builds and parses the names of the files in a database directory. File numbers are never reused.
+// docs/reference/formats/README.md lists, for each file, when it is created and deleted and which
+// sync makes it durable.
 #pragma once
 
 #include <cstdint>
@@ -16,15 +17,15 @@ enum class FileType : std::uint8_t {
   kCurrent,    // CURRENT: the name of the live manifest
   kIdentity,   // IDENTITY: the database's UUID
   kLock,       // LOCK
-  kEvents,     // EVENTS.log: what the database did, for people
-  kReserve,    // RESERVE: room for the day when the disk is full
-  kIngested,   // INGESTED: which tables were made elsewhere
-  kTemporary,  // CURRENT.tmp, CURRENT-000009.tmp, RESTORING.tmp: half-made; removed at open
+  kEvents,     // EVENTS.log: a log of the database's activity, for operators
+  kReserve,    // RESERVE: preallocated space that is released when the disk is full
+  kIngested,   // INGESTED: lists the tables that were ingested from outside the database
+  kTemporary,  // CURRENT.tmp, CURRENT-000009.tmp, RESTORING.tmp: removed when the database opens
 };
 
 struct ParsedName {
   FileType type;
-  std::uint64_t number = 0;  // kTable, kLog, kManifest
+  std::uint64_t number = 0;  // set only for kTable, kLog and kManifest
 };
 
 inline constexpr std::string_view kCurrentName = "CURRENT";
@@ -33,9 +34,10 @@ inline constexpr std::string_view kLockName = "LOCK";
 inline constexpr std::string_view kEventsName = "EVENTS.log";
 inline constexpr std::string_view kReserveName = "RESERVE";
 inline constexpr std::string_view kIngestedName = "INGESTED";
-// The next CURRENT, until it is renamed.
+// The temporary file that is written and then renamed to CURRENT.
 inline constexpr std::string_view kNextCurrentName = "CURRENT.tmp";
-// Says that a backup is being restored here: no database until it is gone, or CURRENT is there.
+// This marker file exists while a backup is being restored. The directory does not count as a
+// database until the marker is removed or CURRENT exists.
 inline constexpr std::string_view kRestoringName = "RESTORING.tmp";
 
 inline constexpr std::string_view kManifestPrefix = "MANIFEST-";
@@ -43,12 +45,14 @@ inline constexpr std::string_view kManifestPrefix = "MANIFEST-";
 std::string TableName(std::uint64_t number);
 std::string LogName(std::uint64_t number);
 std::string ManifestName(std::uint64_t number);
-// The next CURRENT, which will name that manifest, where kNextCurrentName is somebody else's.
+// Returns an alternative temporary name for a CURRENT file that points to the given MANIFEST. It is
+// used when a file that does not belong to the database already has the name kNextCurrentName.
 std::string OtherNextCurrentName(std::uint64_t manifest_number);
 std::string JoinPath(std::string_view directory, std::string_view name);
 
-// nullopt: not a name of ours, so never touched. A name of ours may still stand for a file of
-// somebody else (background/file_owner.h).
+// Returns the type and number of a file name, or nullopt if BeachDB does not use such a name. The
+// engine never touches such files. A file whose name does parse may still belong to another program
+// (see background/file_owner.h).
 std::optional<ParsedName> ParseFileName(std::string_view name);
 
 }  // namespace beachdb

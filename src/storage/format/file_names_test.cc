@@ -45,7 +45,8 @@ TEST(FileNamesTest, TheFixedNamesAndTemporariesAreOurs) {
   EXPECT_EQ(ParseFileName(OtherNextCurrentName(9))->type, FileType::kTemporary);
 }
 
-// What does not parse is never touched, so a name that is nearly ours must not parse.
+// The engine leaves a file alone only if its name does not parse, so a name that merely resembles a
+// BeachDB file name must not parse.
 TEST(FileNamesTest, WhateverWeWouldNotHaveWrittenIsNotOurs) {
   for (const char* name : {"",
                            ".",

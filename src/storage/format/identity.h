@@ -1,9 +1,9 @@
-// IDENTITY: the UUID of the database, which stands in the header of every file that it writes.
-// Specified in docs/reference/formats/identity.md.
+// Encodes and decodes the IDENTITY file, which holds the database's UUID. The UUID also appears in
+// every file header. docs/reference/formats/identity.md specifies the format.
 //
-//   beachdb-identity 1 <UUID, 8-4-4-4-12> <8 hex digits: CRC-32C of what is before>\n
+//   beachdb-identity 1 <UUID, 8-4-4-4-12> <8 hex digits: CRC-32C of the preceding text>\n
 //
-// Written once, when the database is created, and never changed.
+// The file is written when the database is created, and never changes.
 #pragma once
 
 #include <cstdint>
@@ -15,14 +15,15 @@
 
 namespace beachdb {
 
-// What the line begins with.
+// The prefix of the line in the IDENTITY file.
 inline constexpr std::string_view kIdentityLabel = "beachdb-identity ";
 
-// A new identity out of 128 random bits, marked as a random UUID (RFC 9562, version 4).
+// Returns a random UUID (RFC 9562, version 4) built from 128 random bits.
 DatabaseId MakeDatabaseId(std::uint64_t random_high, std::uint64_t random_low);
 
 std::string EncodeIdentity(const DatabaseId& id);
-// kCorruption says what was wanted and what was found; kNotSupported: a newer version of the line.
+// Returns the UUID in an IDENTITY file. Returns kNotSupported if the line has a newer version, and
+// kCorruption, with the expected and the actual contents, if it is malformed.
 Result<DatabaseId> DecodeIdentity(std::string_view contents);
 
 }  // namespace beachdb

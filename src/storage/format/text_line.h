@@ -1,5 +1,5 @@
-// A file of one line that ends in its own checksum: CURRENT and IDENTITY, which people open in an
-// editor and scripts read with `cat`.
+// Encodes and decodes a one-line text file that ends in its own checksum. CURRENT and IDENTITY use
+// this format, so that people and scripts can read them with ordinary tools.
 //
 //   <words> <8 lower-case hex digits: CRC-32C of the words>\n
 #pragma once
@@ -12,16 +12,18 @@
 
 namespace beachdb {
 
-inline constexpr std::size_t kTextLineSizeMax = 256;  // bytes, newline included
+inline constexpr std::size_t kTextLineSizeMax = 256;  // in bytes, including the newline
 
-// REQUIRES: no newline in `words`, and the line fits into kTextLineSizeMax.
+// Returns `words` followed by its checksum and a newline.
+// REQUIRES: `words` contains no newline, and the result fits in kTextLineSizeMax bytes.
 std::string EncodeTextLine(std::string_view words);
-// The words. kCorruption: too long, no single line, or the checksum does not match; the message
-// begins with `what`, the name of the file.
+// Returns the text before the checksum. Returns kCorruption if `contents` is too long, is not
+// exactly one line, or fails its checksum. The error message starts with the file name `what`.
 Result<std::string> DecodeTextLine(std::string_view contents, std::string_view what);
 
-// Whether a crash may have left `contents` of a file that was being made to begin with `label`:
-// that, as far as they go, or zeros, or nothing.
+// Returns whether `contents` could remain after a crash while writing a file that starts with
+// `label`. This is true if `contents` is empty, matches `label` as far as both extend, or has only
+// zeros in that part.
 bool MayBeginWith(std::string_view contents, std::string_view label);
 
 }  // namespace beachdb

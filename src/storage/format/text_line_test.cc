@@ -1,4 +1,4 @@
-// CURRENT and IDENTITY: what they have in common, and what each says.
+// Tests the checksummed line format, and the CURRENT and IDENTITY files that use it.
 #include "format/text_line.h"
 
 #include <string>
