@@ -1,4 +1,4 @@
-// docs/reference/formats/record.md is what the code does.
+// Checks that docs/reference/formats/record.md matches the code.
 #include <gtest/gtest.h>
 
 #include "record/record_reader.h"
@@ -32,7 +32,8 @@ TEST(RecordDocTest, TheExampleIsWhatTheWriterMakesAndTheReaderReads) {
 
 TEST(RecordDocTest, TheTableNamesTheFieldsOfTheHeader) {
   const DocPage page("docs/reference/formats/record.md");
-  // One byte set at a time: the field that the table names there is the field that changes.
+  // Set the byte at the documented offset of each field, and check that the decoder reads it as
+  // that field.
   const auto set = [&](const char* field) {
     std::string header(kRecordHeaderSize, '\0');
     header[page.Row(field).offset] = 1;

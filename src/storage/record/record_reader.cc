@@ -12,8 +12,8 @@
 namespace beachdb {
 namespace {
 
-// What its header did not give away. REQUIRES: the whole record is at p. `checksum`: what it should
-// be.
+// Verifies the checksum and the padding of the record at `p`. Returns the fault, or nullopt if both
+// are valid. Stores the computed checksum in `checksum`. REQUIRES: the whole record is readable.
 std::optional<RecordFault> CheckRecordBody(const char* p, const RecordHeader& header,
                                            std::uint32_t seed, std::uint64_t offset,
                                            std::uint32_t& checksum) {
@@ -67,7 +67,8 @@ Result<const char*> RecordReader::View(std::uint64_t offset, std::uint64_t size)
   if (offset >= buffer_offset_ && offset + size <= end) {
     return static_cast<const char*>(buffer_.data() + (offset - buffer_offset_));
   }
-  // Keep what is already here of the bytes wanted, read the rest and a chunk's worth more.
+  // Keep the requested bytes that are already buffered, and read the rest. Fill at least one chunk,
+  // unless the file ends first.
   const std::uint64_t wanted =
       std::min(std::max<std::uint64_t>(size, kChunkSize), file_size_ - offset);
   std::uint64_t kept = 0;
@@ -156,7 +157,8 @@ Result<std::optional<std::uint64_t>> RecordReader::FindNextValid(std::uint64_t f
   std::uint64_t at = (from + kRecordAlignment - 1) / kRecordAlignment * kRecordAlignment;
   std::uint64_t budget = kScanBudget;
   if (at < file_size_) budget += 8 * (file_size_ - at);
-  // Whether what was read last ended so, or nothing was.
+  // Returns whether the buffer is empty or ends in zeros, which suggests that unwritten space
+  // follows.
   const auto zeros_before = [&] {
     constexpr std::uint64_t kSome = 64;
     const auto last = buffer_.begin() + static_cast<std::ptrdiff_t>(buffer_size_);
@@ -165,8 +167,9 @@ Result<std::optional<std::uint64_t>> RecordReader::FindNextValid(std::uint64_t f
   };
   while (at < file_size_ && file_size_ - at >= kRecordHeaderSize) {
     if (at + kRecordHeaderSize > buffer_offset_ + buffer_size_ && zeros_before()) {
-      // What a log has allocated and not used is not worth reading. No header is all zeros, so the
-      // first one may begin before the first byte that was written, but ends behind it.
+      // Skip the space that the WAL preallocated but never wrote. A valid header is never all
+      // zeros, so it may start before the first written byte but must include that byte or a later
+      // one.
       const std::uint64_t data = file_->SkipUnwritten(at);
       if (data >= at + kRecordHeaderSize) {
         at = (data - kRecordHeaderSize) / kRecordAlignment * kRecordAlignment + kRecordAlignment;
@@ -174,9 +177,9 @@ Result<std::optional<std::uint64_t>> RecordReader::FindNextValid(std::uint64_t f
       }
     }
     ASSIGN_OR_RETURN(const char* p, View(at, kRecordHeaderSize));
-    // Only what is in memory already: the bytes behind it are read when the search arrives there.
+    // Search only the buffered bytes. A later iteration of the loop reads the next chunk.
     const std::uint64_t size = buffer_offset_ + buffer_size_ - at;
-    // The number alone dismisses nearly everything, so it is compared first.
+    // Compare the file number first, because it rejects nearly every offset.
     std::uint64_t i = 0;
     while (i + kRecordHeaderSize <= size && LoadFixed32(p + i + 12) != number) {
       i += kRecordAlignment;

@@ -1,12 +1,16 @@
-// Reads the records of one file in order, in large chunks, and says at the first bad one where and
-// why reading stopped. What the stop means (a torn tail, damage, the end) is for the caller to
-// judge; FindNextValid tells whether anything valid stands behind it.
+// Reads the records of one file sequentially, in large chunks. At the first invalid record, it
+// stops and reports the offset and the reason. The caller decides whether that means a torn write,
+// corruption or the normal end of the file. FindNextValid helps by searching for later valid
+// records.
 //
-// Thread safety: none. Lifetime: the File must outlive the reader; a payload is a view that stays
-// good until the next call.
-// Limits: memory is one chunk (1 MiB), or one record if that is larger. Nothing is allocated beyond
-// the bytes that the file really has, whatever a length field says.
-// Errors: a Result is an error only when the file cannot be read; bad bytes are a RecordStop.
+// A method returns an error when the file cannot be read. Invalid bytes are reported as a
+// RecordStop instead.
+//
+// The reader buffers one chunk (1 MiB), or one record if that is larger. It never allocates more
+// than the size of the file, even if a length field is corrupt.
+//
+// This class is not thread-safe. The File must outlive the reader. A payload view remains valid
+// until the next call.
 #pragma once
 
 #include <cstddef>
@@ -29,41 +33,47 @@ struct Record {
   std::string_view payload;
 };
 
-// The first place where no record could be read.
+// Describes the first offset at which no valid record could be read.
 struct RecordStop {
   RecordFault fault = RecordFault::kEndOfFile;
   std::uint64_t offset = 0;
-  RecordHeader header;  // what stood there; all zero if there was no room for one
-  // "db/000007.wal: offset 4096: record checksum mismatch: expected ..., found ..."
+  RecordHeader header;  // the header at that offset; all zero if too few bytes remain for a header
+  // A description for error messages, such as "db/000007.wal: offset 4096: record checksum
+  // mismatch: expected ..., found ...".
   std::string message;
 };
 
-// How many of `bytes`, which are meant for `offset` of a file, are valid records back to back.
+// Returns the length of the longest prefix of `bytes` that consists of valid records, assuming that
+// `bytes` is stored at `offset` of the file `identity`.
 std::size_t ValidRecordBytes(const FileIdentity& identity, std::uint64_t offset,
                              std::string_view bytes);
 
 class RecordReader {
  public:
-  // Records begin at `start`. The size of the file is taken now; later growth is not seen.
+  // Returns a reader whose first record is at offset `start`. The reader gets the file size once,
+  // here, and ignores data that is appended later.
   static Result<RecordReader> Open(File& file, const FileIdentity& identity, std::uint64_t start);
 
-  // True: `record` is the next one. False: see stop(); calling again says the same.
+  // Reads the next record into `record` and returns true. Returns false if there is no valid record
+  // at the current offset, and stop() then gives the reason. Further calls return false again.
   Result<bool> Next(Record& record);
-  // Of the record that Next has just returned.
+  // Returns the header of the record that Next has just read.
   const RecordHeader& header() const { return found_; }
-  // REQUIRES: Next has returned false.
+  // Returns where and why reading stopped. REQUIRES: Next has returned false.
   const RecordStop& stop() const { return stop_; }
 
-  // The offset where the next call of Next reads.
+  // Returns the offset at which the next call to Next reads.
   std::uint64_t offset() const { return offset_; }
   std::uint64_t file_size() const { return file_size_; }
   void Seek(std::uint64_t offset) { offset_ = offset; }
 
-  // The offset of the first valid record at or after `from`, looking at every multiple of
-  // kRecordAlignment; nullopt: there is none. Moves the reader to it.
-  // Almost every place is dismissed by its header. Checksums are computed over at most
-  // kScanBudget + 8 bytes per byte searched: values may hold look-alikes of records, nested at
-  // will. kCorruption: the budget is spent, so nobody knows what stands behind.
+  // Searches every multiple of kRecordAlignment at or after `from` for a valid record. Moves the
+  // reader to the first one and returns its offset, or returns nullopt if there is none.
+  //
+  // The header check rejects almost every offset. However, user values may contain any number of
+  // nested byte sequences that look like records, so the search limits its checksum work to
+  // kScanBudget bytes plus 8 times the size of the searched range. It returns kCorruption if it
+  // reaches that limit, because it cannot tell whether valid records follow.
   Result<std::optional<std::uint64_t>> FindNextValid(std::uint64_t from);
 
   static constexpr std::size_t kChunkSize = 1u << 20;      // bytes
@@ -73,9 +83,10 @@ class RecordReader {
   RecordReader(File& file, const FileIdentity& identity, std::uint64_t start,
                std::uint64_t file_size);
 
-  // Makes [offset, offset + size) readable at the returned address. REQUIRES: within the file.
+  // Returns a pointer to the file's bytes in [offset, offset + size), and reads them into the
+  // buffer if necessary. REQUIRES: the range is within the file.
   Result<const char*> View(std::uint64_t offset, std::uint64_t size);
-  // The fault of the record at `offset`, or nullopt and the record.
+  // Reads the record at `offset` into `record` and returns nullopt, or returns the record's fault.
   Result<std::optional<RecordFault>> ReadAt(std::uint64_t offset, Record& record);
   std::string Describe(RecordFault fault, std::uint64_t offset) const;
 
@@ -89,7 +100,7 @@ class RecordReader {
   std::vector<char> buffer_;  // holds [buffer_offset_, buffer_offset_ + buffer_size_)
   std::uint64_t buffer_offset_ = 0;
   std::uint64_t buffer_size_ = 0;
-  RecordHeader found_;  // the header last looked at, for messages
+  RecordHeader found_;  // the most recently read header, kept for error messages
   std::uint32_t expected_checksum_ = 0;
 };
 

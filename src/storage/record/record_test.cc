@@ -1,4 +1,5 @@
-// The frame: what is written is read back, and every kind of damage is named, never returned.
+// Tests that records can be read back, and that every kind of corruption is reported and never
+// returned as data.
 #include <functional>
 #include <string>
 #include <vector>
@@ -25,7 +26,7 @@ const std::string kPath = "db/000007.wal";
 
 class RecordTest : public ::testing::Test {
  protected:
-  // Opens a file of these bytes; records begin at its start.
+  // Writes `bytes` to a file and returns a reader that starts at offset 0.
   RecordReader Open(const std::string& bytes, const FileIdentity& identity = kFile) {
     EXPECT_TRUE(fs_.WriteFileSynced(kPath, bytes).ok());
     auto file = fs_.Open(kPath, OpenMode::kRead, IoMode::kBuffered);
@@ -59,7 +60,7 @@ TEST_F(RecordTest, RecordsOfEverySizeComeBackAtTheirOffsets) {
   std::vector<std::string> payloads;
   for (std::size_t size = 0; size < 70; ++size)
     payloads.emplace_back(size, static_cast<char>(size));
-  payloads.emplace_back(RecordReader::kChunkSize - 5, 'x');  // straddles the reader's chunks
+  payloads.emplace_back(RecordReader::kChunkSize - 5, 'x');  // spans two of the reader's chunks
   payloads.emplace_back(3 * RecordReader::kChunkSize + 1, 'y');
   payloads.emplace_back("z");
   std::vector<std::uint64_t> offsets;
@@ -150,7 +151,7 @@ TEST_F(RecordTest, ARecordPassesOnlyInItsOwnFileAtItsOwnOffset) {
   EXPECT_TRUE(ReadAll(elsewhere).empty());
   EXPECT_EQ(elsewhere.stop().fault, RecordFault::kBadChecksum);
 
-  // The same low 32 bits of the number.
+  // This file number differs only in its high 32 bits, which the record header does not store.
   other = kFile;
   other.number += std::uint64_t{1} << 32;
   RecordReader renumbered = Open(bytes, other);
@@ -162,7 +163,7 @@ TEST_F(RecordTest, ARecordPassesOnlyInItsOwnFileAtItsOwnOffset) {
 }
 
 TEST_F(RecordTest, ZerosAreNeverARecordWhateverTheFilesNumber) {
-  const FileIdentity round = {kFile.database, std::uint64_t{1} << 32};  // low bits zero
+  const FileIdentity round = {kFile.database, std::uint64_t{1} << 32};  // the low 32 bits are zero
   RecordReader reader = Open(std::string(4096, '\0'), round);
   EXPECT_TRUE(ReadAll(reader).empty());
   EXPECT_EQ(reader.FindNextValid(0).value(), std::nullopt);
@@ -200,7 +201,7 @@ TEST_F(RecordTest, TheSearchSeesRecordsAcrossItsChunks) {
   }
 }
 
-// A log is allocated long before it is used.
+// A WAL file is preallocated, so most of it may be unwritten.
 TEST_F(RecordTest, TheSearchReadsNothingThatWasNeverWritten) {
   const std::uint64_t seed = SeedFromEnvironment(5);
   SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", seed));
@@ -227,7 +228,8 @@ TEST_F(RecordTest, TheSearchReadsNothingThatWasNeverWritten) {
   }
 }
 
-// Values may hold look-alikes of records, here one every 16 bytes, each claiming all that follows.
+// User values may contain bytes that look like records. This file has a plausible header every 16
+// bytes, and each header claims the rest of the file as its payload.
 TEST_F(RecordTest, TheSearchGivesUpRatherThanCheckingLookAlikesForEver) {
   std::string bytes;
   const std::size_t size = 2 << 20;
@@ -246,7 +248,8 @@ TEST_F(RecordTest, TheSearchGivesUpRatherThanCheckingLookAlikesForEver) {
   EXPECT_THAT(found.error().message(), HasSubstr("look-alikes"));
 }
 
-// Or of nothing but a record's number, in an array of numbers, say. To look at one costs no read.
+// User values may also repeat the file number, for example in an array of integers. Checking such a
+// false match must not cause another read.
 TEST_F(RecordTest, TheSearchReadsLookAlikesOnce) {
   constexpr std::size_t kChunks = 4;
   std::string bytes(kChunks * RecordReader::kChunkSize, '\0');
@@ -266,7 +269,7 @@ TEST_F(RecordTest, AnErrorWhileReadingIsAnErrorNotAnEnd) {
   std::string bytes;
   Append(bytes, "payload");
   RecordReader reader = Open(bytes);
-  fs_.Bytes(kPath).resize(8);  // between opening and reading
+  fs_.Bytes(kPath).resize(8);  // truncate the file after the reader has opened it
   Record record;
   const auto found = reader.Next(record);
   ASSERT_FALSE(found.ok());

@@ -12,7 +12,8 @@ char* RecordWriter::Encode(char* out, std::uint64_t offset, RecordType type, std
   const std::size_t length = head.size() + body.size();
   CHECK(length <= kMaxRecordPayload && offset % kRecordAlignment == 0);
   const std::size_t size = RecordSize(length);
-  // The padding first, by whole: the payload then covers what is not padding.
+  // Zero the whole last word first. The header and the payload then overwrite the part of it that
+  // is not padding.
   std::memset(out + size - kRecordAlignment, 0, kRecordAlignment);
   StoreFields(out, length, type);
   char* p = out + kRecordHeaderSize;

@@ -1,7 +1,7 @@
-// Encodes the records of one file into memory that the caller owns: a buffer, or the mapped file.
+// Encodes the records of one file into memory that the caller owns, such as a buffer or a mapping
+// of the file. A payload may have at most kMaxRecordPayload bytes.
 //
-// Thread safety: immutable once made; Encode may be called from any thread.
-// Limits: a payload of at most kMaxRecordPayload bytes.
+// This class is immutable after construction and therefore thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -18,23 +18,24 @@ class RecordWriter {
   explicit RecordWriter(const FileIdentity& file)
       : seed_(IdentityChecksum(file)), number_(static_cast<std::uint32_t>(file.number)) {}
 
-  // Writes the record that will stand at `offset` of the file, with the payload `head` followed by
-  // `body`, to `out`, which has room for RecordSize(head.size() + body.size()) bytes. Returns the
-  // end of the record. REQUIRES: offset is a multiple of kRecordAlignment.
+  // Encodes a record into `out` and returns a pointer just past it. The payload is `head` followed
+  // by `body`, and `offset` is the file offset at which the record will be stored.
+  // REQUIRES: `out` has space for RecordSize(head.size() + body.size()) bytes, and `offset` is a
+  // multiple of kRecordAlignment.
   char* Encode(char* out, std::uint64_t offset, RecordType type, std::string_view head,
                std::string_view body) const;
 
-  // The bytes of that record before `body`, for a body that is too large to be copied. Behind it
-  // come zeros up to RecordSize.
+  // Returns only the bytes that Encode would write before `body`, which avoids copying a large
+  // body. The caller writes these bytes, then `body`, and then zeros up to RecordSize.
   std::string EncodeFront(std::uint64_t offset, RecordType type, std::string_view head,
                           std::string_view body) const;
 
-  // The whole record, appended to a string.
+  // Encodes a complete record for the file offset `offset` and appends it to `out`.
   void AppendTo(std::string& out, std::uint64_t offset, RecordType type,
                 std::string_view payload) const;
 
  private:
-  // All of a header but its checksum.
+  // Writes all header fields except the checksum.
   void StoreFields(char* out, std::size_t length, RecordType type) const;
 
   std::uint32_t seed_;
