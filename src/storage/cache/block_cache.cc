@@ -9,9 +9,10 @@
 namespace beachdb {
 namespace {
 
-// Blocks of scans may hold this part of the block memory before they are the ones to go.
+// Eviction takes blocks from the probation ring while that ring holds more than 1/kProbationShare
+// of the cached bytes.
 constexpr std::size_t kProbationShare = 8;
-// Blocks of a closing table that go under one lock: some microseconds.
+// Evict processes this many slots per lock acquisition, which takes a few microseconds.
 constexpr std::size_t kEvictedTogether = 32;
 
 }  // namespace
@@ -27,7 +28,8 @@ BlockRef BlockCache::Insert(Slot& slot, BlockRef block, CachePriority priority) 
   Victims victims;
   {
     MutexLock lock(mu_);
-    // While we hold the mutex nobody can unlink it, so its reference can be taken.
+    // No thread can evict the existing block while we hold the mutex, so it is safe to take a
+    // reference to it.
     if (CachedBlock* winner = slot.load(std::memory_order_relaxed)) return BlockRef(winner);
     if (size > RoomForBlocks() / 2) return block;
     EvictUntilFits(size, victims);
@@ -36,7 +38,8 @@ BlockRef BlockCache::Insert(Slot& slot, BlockRef block, CachePriority priority) 
     cached->slot_ = &slot;
     cached->on_probation_ = priority == CachePriority::kScan;
     RingOf(*cached).Add(cached);
-    cached->Ref();  // the cache's own; not before Add, which may run out of memory
+    // Take the cache's own reference only after Add, which may throw std::bad_alloc.
+    cached->Ref();
     block_bytes_.fetch_add(size);
     slot.store(cached, std::memory_order_release);
   }
@@ -59,8 +62,9 @@ void BlockCache::Evict(std::span<Slot> slots) {
   }
 }
 
-// Insert adds block bytes and reads the charge; this adds to the charge and reads the block bytes:
-// both sequentially consistent, so that one of the two sees the other and evicts.
+// Takes the mutex only if blocks must be evicted. Insert reads charged_ before it adds to
+// block_bytes_, so a concurrent Insert and Charge can miss each other's update. The total can then
+// exceed the budget by that one block, until the next Insert or positive Charge evicts.
 void BlockCache::Charge(std::int64_t bytes) {
   charged_.fetch_add(bytes);
   if (bytes <= 0 || block_bytes_.load() <= RoomForBlocks()) return;
@@ -88,15 +92,16 @@ void BlockCache::EvictUntilFits(std::size_t more, Victims& victims) {
   }
 }
 
-// REQUIRES: at least one block. Two rounds are enough to find an unmarked block, unless readers
-// mark them faster than the hand turns: then any one goes.
+// Returns the next block to evict. Two passes of the clock hand are enough to find an unused block,
+// unless readers mark blocks faster than the hand clears them. In that case, the function returns
+// an arbitrary block. REQUIRES: the cache holds at least one block.
 CachedBlock* BlockCache::PickVictim() {
   for (std::size_t mercy = 2 * (main_.count() + probation_.count()); mercy > 0; --mercy) {
     const bool probation_goes =
         main_.count() == 0 || probation_.bytes() > block_bytes() / kProbationShare;
     CachedBlock* block = (probation_goes ? probation_ : main_).Advance();
     if (!block->TakeUsed()) return block;
-    if (probation_goes) {  // used a second time: it has earned a place among the others
+    if (probation_goes) {  // the block was used again, so promote it to the main ring
       probation_.Remove(block);
       block->on_probation_ = false;
       main_.Add(block);

@@ -1,20 +1,23 @@
-// Blocks of tables, kept in memory within one budget.
+// Caches the blocks of table files within the database's memory budget.
 //
-// A block that is cached is found by one load: each open table owns an array of slots, one atomic
-// pointer a block (no hash lookup, no list, no lock on a hit). What was used is marked by a bit in
-// the block; a CLOCK hand (Corbato 1968) passes over the cached blocks and unlinks those it finds
-// unmarked. Blocks that a scan brought in stand in a small ring of their own, which gives way
-// first, until somebody uses them a second time (the idea of S3-FIFO, Yang et al. 2023). An
-// unlinked block is freed by epochs (base/epoch.h), so a reader under an EpochGuard may use a block
-// it found without counting itself; to keep it beyond the guard it takes a BlockRef.
+// Each open table owns an array of slots, with one atomic pointer per block. A cache hit is
+// therefore one atomic load, with no hash lookup, list update or lock.
 //
-// The cache owns the budget of the whole database: what the memtables, the indexes and filters of
-// open tables and the iterators use is charged here (Charge), and blocks get the rest.
+// Eviction uses the CLOCK algorithm (Corbato 1968). A hit sets a bit in the block, and the clock
+// hand evicts blocks whose bit is clear. Blocks that scans load enter a small probation ring, which
+// is evicted first, and move to the main ring if they are used again (the idea of S3-FIFO, Yang et
+// al. 2023). A block larger than half of the memory available for blocks is never cached.
 //
-// Thread safety: all of it. A hit takes no lock and writes only to memory of its own thread, and
-// once to a block that was not marked; Insert and Evict take a mutex for a few hundred nanoseconds.
-// Lifetime: outlives every table and iterator over it; BlockRefs may outlive the cache.
-// Limits: a block that is larger than half of what is left for blocks is never cached.
+// Evicted blocks are freed by epoch-based reclamation (base/epoch.h). A reader that holds an
+// EpochGuard can thus use a block without incrementing its reference count. To keep the block after
+// releasing the guard, the reader takes a BlockRef.
+//
+// The cache also tracks the memory budget of the whole database. Memtables, iterators, and the
+// indexes and filters of open tables report their memory through Charge, and blocks get the rest.
+//
+// This class is thread-safe. A hit writes only to per-thread counters and, if it is clear, to the
+// block's used bit. Insert and Evict hold a mutex for a few hundred nanoseconds. The cache must
+// outlive every table and iterator that uses it, but a BlockRef may outlive the cache.
 #pragma once
 
 #include <atomic>
@@ -30,8 +33,8 @@
 namespace beachdb {
 
 enum class CachePriority : std::uint8_t {
-  kNormal,  // kept until the hand has passed it once without a use
-  kScan,    // first in line to go: bulk scans do not wash the hot set out
+  kNormal,  // evicted when the clock hand finds it unused since the previous pass
+  kScan,    // evicted first, so that large scans do not displace frequently used blocks
 };
 
 class BlockCache {
@@ -39,14 +42,17 @@ class BlockCache {
   using Slot = std::atomic<CachedBlock*>;
 
   explicit BlockCache(std::size_t budget) : budget_(budget) {}
-  ~BlockCache();  // REQUIRES: every slot evicted
+  ~BlockCache();  // REQUIRES: all slots have been evicted
   BlockCache(const BlockCache&) = delete;
   BlockCache& operator=(const BlockCache&) = delete;
 
-  // An empty block of `size` bytes, not yet cached, to be filled by the caller.
+  // Returns a new, uninitialized block of `size` bytes for the caller to fill. It is not cached
+  // yet.
   static BlockRef Allocate(std::size_t size) { return BlockRef::Adopt(CachedBlock::New(size)); }
 
-  // The block in `slot`, marked as used, or nullptr. REQUIRES: an EpochGuard.
+  // Returns the block in `slot` and marks it as used, or returns nullptr if the block is not
+  // cached.
+  // REQUIRES: the caller holds an EpochGuard.
   CachedBlock* Lookup(Slot& slot) const {
     CachedBlock* block = slot.load(std::memory_order_acquire);
     if (block == nullptr) {
@@ -56,49 +62,54 @@ class BlockCache {
     CountHit(*block);
     return block;
   }
-  // What a lookup leaves behind that did not find the block by Peek, and one that did.
+  // Record a miss or a hit as Lookup does, for callers that looked for the block with Peek.
   void CountMiss() const { misses_.Add(1); }
   void CountHit(CachedBlock& block) const {
     block.MarkUsed();
     hits_.Add(1);
   }
-  // The same without a trace: neither marked nor counted. For bulk work and hints.
+  // Works like Lookup, but does not mark the block as used or update the statistics. It is meant
+  // for bulk reads and prefetch hints.
   static CachedBlock* Peek(const Slot& slot) { return slot.load(std::memory_order_acquire); }
-  // Whether that many bytes of blocks fit without pushing anything out.
+  // Returns whether `size` more bytes of blocks fit without an eviction.
   bool HasRoomFor(std::size_t size) const {
     return block_bytes_.load(std::memory_order_relaxed) + size <= RoomForBlocks();
   }
-  // Whether a block of `size` bytes that the page cache can give us again is worth an insertion. A
-  // cache with room takes every block, a full one the eighth: what is asked for often gets in all
-  // the same, and the others neither push anything out nor cost the work of it (the bimodal
-  // insertion of Qureshi et al. 2007, as an admission).
+  // Returns whether to cache a block of `size` bytes that could be read again from the page cache.
+  // While the cache has free space, it admits every block. Once it is full, it admits one block in
+  // eight. Frequently read blocks still get in, and most others cause no eviction work. This is
+  // bimodal insertion (Qureshi et al. 2007), used as an admission policy.
   bool Admits(std::size_t size) const {
     constexpr unsigned kOneIn = 8;
     if (HasRoomFor(size)) return true;
     static thread_local unsigned misses = 0;
     return ++misses % kOneIn == 0;
   }
-  // Publishes a filled block in `slot`; if another thread was faster, its block wins and is
-  // returned instead. Evicts as needed. A block that cannot fit is returned uncached.
+  // Publishes the filled `block` in `slot`, evicting other blocks as needed, and returns it. If
+  // another thread filled the slot first, returns that thread's block instead. A block that is too
+  // large is returned without being cached.
   BlockRef Insert(Slot& slot, BlockRef block, CachePriority priority) EXCLUDES(mu_);
-  // Frees the blocks in these slots, but for those that a BlockRef keeps: when a table closes.
-  // REQUIRES: every guard is gone under which a block was found there, or could still be.
+  // Removes the blocks in `slots` from the cache when a table closes. Each block is freed at once,
+  // unless a BlockRef still refers to it.
+  // REQUIRES: no thread holds an EpochGuard under which it has read, or could still read, these
+  // slots.
   void Evict(std::span<Slot> slots) EXCLUDES(mu_);
 
-  // Adds (or with a negative number takes back) memory that is no block: memtables, indexes...
-  // Evicts blocks until the sum fits again.
+  // Charges `bytes` of other memory, such as memtables and indexes, against the budget. A negative
+  // number releases an earlier charge. Evicts blocks until the total fits the budget again.
   void Charge(std::int64_t bytes) EXCLUDES(mu_);
 
   std::size_t budget() const { return budget_; }
-  // Of cached blocks, their headers included.
+  // Returns the memory used by cached blocks, including their headers.
   std::size_t block_bytes() const { return block_bytes_.load(std::memory_order_relaxed); }
-  // Of everything else.
+  // Returns the memory that is currently charged through Charge.
   std::size_t charged_bytes() const;
   std::uint64_t hits() const { return hits_.Sum(); }
   std::uint64_t misses() const { return misses_.Sum(); }
 
  private:
-  // Blocks that were unlinked together and are freed together: a chain through the blocks.
+  // A list of blocks that were evicted together and will be freed together. The blocks are linked
+  // through CachedBlock::next_.
   struct Victims {
     CachedBlock* first = nullptr;
     std::size_t bytes = 0;
@@ -114,11 +125,11 @@ class BlockCache {
 
   const std::size_t budget_;
   std::atomic<std::int64_t> charged_{0};
-  std::atomic<std::size_t> block_bytes_{0};  // written under mu_
+  std::atomic<std::size_t> block_bytes_{0};  // written only while holding mu_
 
   Mutex mu_;
   ClockRing main_ GUARDED_BY(mu_);
-  ClockRing probation_ GUARDED_BY(mu_);  // what scans brought in
+  ClockRing probation_ GUARDED_BY(mu_);  // blocks loaded by scans and not yet reused
 
   mutable Counter hits_;
   mutable Counter misses_;

@@ -23,7 +23,7 @@ BlockRef Filled(std::size_t size, char fill) {
   return block;
 }
 
-// The slots of one table; evicts them at the end, as a table does.
+// Holds the slots of one table. Like a table, it evicts their blocks when it is destroyed.
 class Slots {
  public:
   Slots(BlockCache& cache, std::size_t count)
@@ -180,7 +180,8 @@ TEST(BlockCacheTest, WhatScansUseAgainEarnsItsPlace) {
   EXPECT_EQ(scanned.Cached(), 20u);
 }
 
-// Many threads, a budget for a fraction of the blocks, tables that close under them.
+// Many threads read through a cache that fits only a fraction of the blocks, while the main thread
+// keeps closing and replacing the table.
 TEST(BlockCacheTest, ThreadsSeeWholeBlocksOfTheirSlotWhateverIsEvicted) {
   constexpr std::size_t kSlots = 64;
   constexpr std::size_t kSize = 256;

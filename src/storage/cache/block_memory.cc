@@ -13,13 +13,14 @@ namespace {
 
 constexpr std::size_t kLine = 64;
 constexpr std::align_val_t kLineAlignment{kLine};
-constexpr std::size_t kSteps = 16;                // sizes to a doubling
-constexpr std::size_t kFineMax = kSteps * kLine;  // up to here they are cache lines apart
+constexpr std::size_t kSteps = 16;  // size classes per power of two
+// up to this size, classes are one cache line apart
+constexpr std::size_t kFineMax = kSteps * kLine;
 constexpr std::size_t kChunkHeader = kLine;
 constexpr std::size_t kPage = 4096;
 
-// Where the first cell of a chunk begins. One that fills a page is not to lie across two: huge
-// pages are asked for, but not every system has them to give.
+// Returns the offset of the first cell in a chunk. Cells whose size is a multiple of the page size
+// are page-aligned, so that they span no extra page if the system does not provide huge pages.
 std::size_t FirstCell(std::size_t cell_size) {
   return cell_size % kPage == 0 ? kPage : kChunkHeader;
 }
@@ -51,7 +52,8 @@ BlockMemory::~BlockMemory() {
 
 std::size_t BlockMemory::IndexOf(std::size_t bytes) {
   if (bytes <= kFineMax) return bytes == 0 ? 0 : (bytes - 1) / kLine;
-  const auto doubling = static_cast<std::size_t>(std::bit_width(bytes - 1)) - 1;  // 2^it < bytes
+  // `doubling` is the largest n for which 2^n < bytes.
+  const auto doubling = static_cast<std::size_t>(std::bit_width(bytes - 1)) - 1;
   const std::size_t step = (std::size_t{1} << doubling) / kSteps;
   const std::size_t within = (bytes - 1 - (std::size_t{1} << doubling)) / step;
   return kSteps + (doubling - 10) * kSteps + within;

@@ -1,17 +1,21 @@
-// The memory of cached blocks: cells of few sizes, cut out of huge pages. A block that is read at
-// random otherwise misses the TLB each time it misses the cache.
+// A slab allocator for cached blocks that uses huge pages. With normal pages, a random block read
+// would miss the TLB whenever it misses the CPU cache.
 //
-// A chunk of one huge page holds cells of one size. There are 16 sizes to a doubling, so a cell
-// wastes at most a sixteenth. A size gets chunks only once a chunk's worth of it is in use: until
-// then, and above 64 KiB, its cells come from the general allocator, so that a small database stays
-// small. A chunk whose last cell is freed goes back to the system, but for one of each size.
+// Each allocation is a cell of some size class. A chunk is one huge page that is divided into cells
+// of one class. There are 16 classes per power of two, so rounding up wastes at most one sixteenth
+// of a cell. A class starts to use chunks only when a whole chunk's worth of its cells is in use,
+// which keeps the memory use of a small database low. Until then, and for sizes above 64 KiB, cells
+// come from the general allocator. Empty chunks are returned to the system, except for one per
+// class.
 //
-// Under a sanitizer all cells come from the general allocator, which the sanitizer watches.
+// The free cells in a chunk do not count against the budget of any cache. New allocations use them
+// before another chunk is allocated.
 //
-// Thread safety: all of it; cells of different sizes do not share a lock.
-// Limits: chunks that are not full count for nothing in the budget of a cache. New cells of their
-// size fill them first.
-// Errors: when the system has no memory left, the process stops.
+// In sanitizer builds, all cells come from the general allocator so that the sanitizer can check
+// them.
+//
+// This class is thread-safe, with one lock per size class. New throws std::bad_alloc if the system
+// is out of memory.
 #pragma once
 
 #include <array>
@@ -33,42 +37,44 @@ class BlockMemory {
   enum class Source : std::uint8_t { kChunks, kGeneralAllocator };
 
   explicit BlockMemory(Source source = Source::kChunks) : source_(source) {}
-  ~BlockMemory();  // REQUIRES: no cell in use
+  ~BlockMemory();  // REQUIRES: all cells have been deleted
   BlockMemory(const BlockMemory&) = delete;
   BlockMemory& operator=(const BlockMemory&) = delete;
 
-  // The one of the process, which is never destroyed: a block may outlive every cache.
+  // Returns the process-wide instance. It is never destroyed, because a block may outlive every
+  // cache.
   static BlockMemory& OfProcess();
 
-  // At least `bytes` bytes, at the begin of a cache line.
+  // Returns a cell of at least `bytes` bytes that is aligned to a cache line.
   Cell New(std::size_t bytes);
-  // `bytes` as they were asked for.
+  // Frees `cell`. `bytes` must be the size that was passed to New.
   void Delete(Cell cell, std::size_t bytes);
 
-  // What a cell for `bytes` bytes takes.
+  // Returns the actual size of the cell that New allocates for `bytes` bytes.
   static std::size_t CellSize(std::size_t bytes);
-  // Taken from the system for chunks.
+  // Returns the total size of the chunks that are currently allocated.
   std::size_t chunk_bytes() const { return chunk_bytes_.load(std::memory_order_relaxed); }
 
  private:
   static constexpr std::size_t kCellMax = 64u << 10;
-  static constexpr std::size_t kSizes = 16 + 16 * 6;  // up to 1 KiB, then 6 doublings
+  // 16 classes up to 1 KiB, then 16 for each of 6 doublings
+  static constexpr std::size_t kSizes = 16 + 16 * 6;
 
   struct FreeCell {
     FreeCell* next;
   };
-  // At the begin of the huge page that it describes.
+  // The header of a chunk, stored at the start of its huge page.
   struct Chunk {
-    Chunk* previous;  // of those of its size that have room
+    Chunk* previous;  // links the chunks of this size class that have free cells
     Chunk* next;
     FreeCell* free;
-    std::uint32_t used;   // cells
-    std::uint32_t fresh;  // the first that was never used; there is none behind it
+    std::uint32_t used;   // number of cells in use
+    std::uint32_t fresh;  // index of the first cell never used; all later cells are unused too
   };
   struct Size {
     Mutex mu;
     Chunk* with_room GUARDED_BY(mu) = nullptr;
-    std::size_t outside GUARDED_BY(mu) = 0;  // bytes from the general allocator
+    std::size_t outside GUARDED_BY(mu) = 0;  // bytes of this class taken from the general allocator
   };
 
   static std::size_t IndexOf(std::size_t bytes);

@@ -17,7 +17,8 @@ namespace {
 
 constexpr std::size_t kBlock = 4200;
 
-// Cells of one memory, each filled with a byte of its own, which is looked at before it goes.
+// Allocates cells from one BlockMemory. It fills each cell with its own byte value, and verifies
+// the contents before freeing the cell.
 class Cells {
  public:
   explicit Cells(BlockMemory& memory) : memory_(memory) {}
@@ -80,7 +81,7 @@ TEST(BlockMemoryTest, FewCellsTakeNoChunkAndManyDo) {
   for (std::size_t i = 0; i < 3 * few; ++i) cells.New(kBlock);
   EXPECT_EQ(memory.chunk_bytes(), 3 * kHugePage);
   EXPECT_EQ(cells.InChunks(), 3 * few);
-  cells.New(100);  // another size stays where it is
+  cells.New(100);  // a different size class still uses the general allocator
   EXPECT_EQ(cells.InChunks(), 3 * few);
 }
 

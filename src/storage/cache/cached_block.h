@@ -1,11 +1,13 @@
-// A block in memory: a header, then the bytes, in one cell; and the handle that keeps it.
+// A CachedBlock is a header followed by the block's bytes, in one allocation. A BlockRef is a
+// counted reference to it.
 //
-// The header is half a cache line and the bytes begin right behind it, so that marking a block as
-// used costs no line that the search inside the block would not touch anyway.
+// The header fills half a cache line and the bytes follow immediately. Marking a block as used
+// therefore touches a cache line that a search in the block reads anyway.
 //
-// Thread safety: the bytes are immutable once published; references are counted atomically.
-// Lifetime: a block lives while a BlockRef or the cache refers to it, and the cache's own reference
-// outlives every EpochGuard under which the block could still be found.
+// Both classes can be shared between threads, because the bytes are immutable once the block is
+// published and the reference count is atomic. A block is freed when neither a BlockRef nor the
+// cache refers to it. The cache keeps its reference until every EpochGuard under which the block
+// could have been found is released.
 #pragma once
 
 #include <atomic>
@@ -23,9 +25,9 @@ class CachedBlock {
 
   std::string_view bytes() const { return {data(), size_}; }
   const char* data() const { return reinterpret_cast<const char*>(this) + sizeof(CachedBlock); }
-  // What a block of `size` bytes takes of the memory budget.
+  // Returns how many bytes of the memory budget a block of `size` bytes uses.
   static std::size_t FootprintOf(std::size_t size);
-  // Before it is published.
+  // Returns the bytes for writing. The caller may modify them only before the block is published.
   char* mutable_data() { return reinterpret_cast<char*>(this) + sizeof(CachedBlock); }
 
  private:
@@ -41,11 +43,12 @@ class CachedBlock {
 
   std::size_t Footprint() const { return FootprintOf(size_); }
 
-  // Stores only when there is something to change, so that a hot block stays shared by all cores.
+  // Sets the used bit. It skips the store if the bit is already set, so that the cache line of a
+  // hot block stays shared among all cores.
   void MarkUsed() {
     if (!used_.load(std::memory_order_relaxed)) used_.store(true, std::memory_order_relaxed);
   }
-  // Whether it was used since the last call.
+  // Clears the used bit and returns its previous value.
   bool TakeUsed() {
     if (!used_.load(std::memory_order_relaxed)) return false;
     used_.store(false, std::memory_order_relaxed);
@@ -58,25 +61,26 @@ class CachedBlock {
   }
 
   std::atomic<std::uint32_t> refs_{1};
-  std::uint32_t frame_ = 0;  // its place in a ring; under the cache's mutex
+  std::uint32_t frame_ = 0;  // index in its ClockRing; guarded by the cache's mutex
   const std::uint32_t size_;
   std::atomic<bool> used_{false};
-  bool on_probation_ = false;  // which ring; under the mutex
-  const bool in_chunk_;        // as BlockMemory wants to know
-  // Under the mutex:
+  bool on_probation_ = false;  // whether it is in the probation ring; guarded by the cache's mutex
+  const bool in_chunk_;        // must be passed back to BlockMemory::Delete
+  // The cache's mutex guards this union.
   union {
-    std::atomic<CachedBlock*>* slot_ = nullptr;  // where it is published,
-    CachedBlock* next_;                          // or the next of those that were unlinked with it
+    std::atomic<CachedBlock*>* slot_ = nullptr;  // while cached, the slot that points to this block
+    CachedBlock* next_;  // after eviction, the next block in the list to free
   };
-  std::atomic<void*> keeper_{nullptr};  // of references that were given away as bare pointers
+  std::atomic<void*> keeper_{nullptr};  // the `keeper` argument of BlockRef::Leak
 };
 static_assert(sizeof(CachedBlock) == 32);
 
-// Counts as a reader of a block for as long as it lives; movable and copyable.
+// A counted reference that keeps a block in memory. It can be moved and copied.
 class BlockRef {
  public:
   BlockRef() = default;
-  // Takes a reference to a block found under the EpochGuard that is still held.
+  // Takes a new reference to `block`. The caller must still hold the EpochGuard under which it
+  // found the block.
   explicit BlockRef(CachedBlock* block) : block_(block) {
     if (block_ != nullptr) block_->Ref();
   }
@@ -91,13 +95,14 @@ class BlockRef {
   }
 
   explicit operator bool() const { return block_ != nullptr; }
-  // REQUIRES: not empty, here and below.
+  // The following accessors require a non-empty reference.
   std::string_view bytes() const { return block_->bytes(); }
   CachedBlock* block() const { return block_; }
 
-  // Gives the reference away as a bare pointer, for a handle of the public API that knows nothing
-  // of blocks; ReleaseLeaked gives it back. `keeper`: who is to know of that, the same for every
-  // reference to a block.
+  // Converts this reference to an opaque pointer, for public API handles that cannot depend on the
+  // block types. The pointer must later be passed to ReleaseLeaked. `keeper` is the object to
+  // notify of that release, and KeeperOf returns it. It must be the same for all references to a
+  // block.
   void* Leak(void* keeper) && {
     block_->keeper_.store(keeper, std::memory_order_relaxed);
     return std::exchange(block_, nullptr);
@@ -109,7 +114,7 @@ class BlockRef {
 
  private:
   friend class BlockCache;
-  // Takes over the reference that the caller holds.
+  // Returns a BlockRef that takes over the caller's reference without incrementing the count.
   static BlockRef Adopt(CachedBlock* block) {
     BlockRef ref;
     ref.block_ = block;

@@ -9,7 +9,8 @@ namespace beachdb {
 void ClockRing::Add(CachedBlock* block) {
   if (free_.empty()) {
     CHECK(frames_.size() < UINT32_MAX);
-    if (frames_.size() == frames_.capacity()) {  // Remove must not run out of memory
+    // Grow free_ together with frames_, so that Remove never needs to allocate.
+    if (frames_.size() == frames_.capacity()) {
       const std::size_t more = std::max<std::size_t>(64, 2 * frames_.size());
       free_.reserve(more);
       frames_.reserve(more);
@@ -36,7 +37,8 @@ CachedBlock* ClockRing::Advance() {
   for (;;) {
     if (hand_ >= frames_.size()) hand_ = 0;
     CachedBlock* block = frames_[hand_++];
-    // The headers that come next are cold: fetch one while this one is judged.
+    // The next block's header is probably not in the CPU cache, so prefetch it while the caller
+    // examines this block.
     if (hand_ < frames_.size()) __builtin_prefetch(frames_[hand_]);
     if (block != nullptr) return block;
   }

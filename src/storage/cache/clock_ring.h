@@ -1,10 +1,10 @@
-// The frames that a CLOCK hand passes over, each holding one cached block or none.
+// The circular array of frames for CLOCK eviction. Each frame holds one cached block or is free.
 //
-// A new block takes the frame that was freed last, which is the one right behind the hand, so the
-// hand meets it after everything that was there before.
+// A new block takes the most recently freed frame, which is the frame that the hand has just
+// passed. The hand therefore visits all older blocks before it reaches the new one.
 //
-// Thread safety: none; the cache's mutex guards it.
-// Limits: 2^32 frames. Keeps 12 to 24 bytes for each block of its fullest moment.
+// This class is not thread-safe, so the cache's mutex guards it. It supports up to 2^32 frames and
+// never shrinks. It uses 12 to 24 bytes for each block that it held at its peak.
 #pragma once
 
 #include <cstddef>
@@ -18,17 +18,17 @@ namespace beachdb {
 class ClockRing {
  public:
   void Add(CachedBlock* block);
-  // REQUIRES: `block` is here.
+  // REQUIRES: `block` is in this ring.
   void Remove(CachedBlock* block);
-  // Moves the hand to the next block and returns it; nullptr: there is none.
+  // Moves the hand to the next block and returns that block. Returns nullptr if the ring is empty.
   CachedBlock* Advance();
 
   std::size_t count() const { return frames_.size() - free_.size(); }
-  std::size_t bytes() const { return bytes_; }  // of its blocks, headers included
+  std::size_t bytes() const { return bytes_; }  // total size of the blocks, including headers
 
  private:
-  std::vector<CachedBlock*> frames_;  // nullptr: free
-  std::vector<std::uint32_t> free_;   // frames, the one freed last at the end
+  std::vector<CachedBlock*> frames_;  // nullptr marks a free frame
+  std::vector<std::uint32_t> free_;   // stack of free frame indexes; the latest is at the back
   std::size_t hand_ = 0;
   std::size_t bytes_ = 0;
 };
