@@ -1,9 +1,10 @@
-// A buffer that direct I/O accepts: it begins on a page.
+// A page-aligned buffer for direct I/O.
 //
-// Large ones come straight from the system and go back to it, past malloc: its arenas would keep
-// the memory of every thread that ever ran a compaction, between what lives long.
+// Large buffers are mapped directly from the operating system and bypass malloc. Otherwise
+// long-lived allocations would fragment malloc's per-thread arenas, which would retain the buffer
+// memory of every thread that ever ran a compaction.
 //
-// Thread safety: none; movable. Errors: std::bad_alloc, as from operator new.
+// This class is movable and not thread-safe. The constructor throws std::bad_alloc if it fails.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +17,7 @@ class AlignedBuffer {
   static constexpr std::size_t kAlignment = 4096;
 
   AlignedBuffer() = default;
-  // Of at least `size` bytes, any content.
+  // Allocates at least `size` bytes. The contents are unspecified.
   explicit AlignedBuffer(std::size_t size);
   AlignedBuffer(AlignedBuffer&& other) noexcept
       : data_(std::exchange(other.data_, nullptr)), size_(std::exchange(other.size_, 0)) {}

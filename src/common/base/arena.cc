@@ -33,9 +33,10 @@ Arena::~Arena() {
 
 char* Arena::AllocateSlow(std::size_t bytes, std::size_t align) {
   CHECK(align <= kPage && (align & (align - 1)) == 0);
-  // Such a page is in memory already: small ones would have to be brought in beside it.
+  // Prefer a pooled huge page, which is already resident, to small chunks that need new memory.
   if (chunk_size_ < kChunkMax && pool_ != nullptr && pool_->HasKept()) chunk_size_ = kChunkMax;
-  // A quarter is the most that abandoning the rest of a chunk may waste.
+  // Starting a new chunk abandons the rest of the current one. Limit that waste to a quarter of a
+  // chunk, by growing the chunk size or by giving the request its own chunk.
   while (bytes > chunk_size_ / 4 && chunk_size_ < kChunkMax) chunk_size_ *= 2;
   if (bytes > chunk_size_ / 4) {
     CountUsed(bytes);
@@ -44,11 +45,12 @@ char* Arena::AllocateSlow(std::size_t bytes, std::size_t align) {
   next_ = NewChunk(chunk_size_);
   end_ = next_ + chunk_size_;
   chunk_size_ = std::min(chunk_size_ * 2, kChunkMax);
-  return Take(0, bytes);  // a chunk begins on a page: aligned
+  return Take(0, bytes);  // a chunk is page-aligned, so it needs no padding
 }
 
 char* Arena::NewChunk(std::size_t size) {
-  chunks_.push_back({nullptr, size});  // first: it may be what runs out of memory
+  // Grow the vector first, so that the chunk does not leak if push_back throws.
+  chunks_.push_back({nullptr, size});
   char* data = IsPooled(size)      ? pool_->Take()
                : size >= kHugePage ? MapHugePages(size)
                                    : MapPages(size);

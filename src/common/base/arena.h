@@ -1,14 +1,15 @@
-// Memory that is handed out in order and freed all at once, with the memtable that it belongs to.
+// A bump allocator for one memtable. All of its memory is freed at once, when it is destroyed.
 //
-// Chunks come straight from mmap. The first is 16 KiB, each next one twice as large, up to 2 MiB;
-// those lie on 2 MiB boundaries and ask for huge pages, so that a walk through a large memtable
-// misses the cache, but not the TLB as well. They may come from a pool and go back to it; while it
-// has some, the first chunk is one of these.
+// The arena maps its chunks with mmap. The first chunk is 16 KiB, and each later one is twice as
+// large, up to 2 MiB. The 2 MiB chunks are aligned and request huge pages, which avoids TLB misses
+// when searching a large memtable. They can be taken from and returned to a PagePool. If the pool
+// has a page ready, the arena starts with that page and skips the small chunks.
 //
-// Thread safety: one thread allocates; any thread may read MemoryUsage(), BytesUsed() and the
-// memory itself.
-// Limits: none; a request that would waste much of a chunk gets one of its own.
-// Errors: std::bad_alloc, and nothing has changed.
+// There is no size limit. A request that would waste much of a chunk gets a chunk of its own. A
+// failed allocation throws std::bad_alloc and leaves the arena usable.
+//
+// Only one thread may allocate at a time. Any thread may call MemoryUsage() and BytesUsed(), and
+// read the allocated memory.
 #pragma once
 
 #include <atomic>
@@ -23,13 +24,15 @@ namespace beachdb {
 
 class Arena {
  public:
-  // `pool`: where chunks of a huge page come from; it outlives the arena. nullptr: the system.
+  // `pool` supplies the 2 MiB chunks and must outlive the arena. If it is nullptr, all chunks come
+  // from the operating system.
   explicit Arena(PagePool* pool = nullptr) : pool_(pool) {}
   ~Arena();
   Arena(const Arena&) = delete;
   Arena& operator=(const Arena&) = delete;
 
-  // Memory of any content, unaligned. Never nullptr; 0 bytes are allowed.
+  // Returns `bytes` bytes of uninitialized, unaligned memory. Never returns nullptr, even for 0
+  // bytes.
   char* Allocate(std::size_t bytes) {
     if (bytes > static_cast<std::size_t>(end_ - next_)) [[unlikely]] {
       return AllocateSlow(bytes, 1);
@@ -37,7 +40,7 @@ class Arena {
     return Take(0, bytes);
   }
 
-  // The same at an address that is a multiple of `align`, a power of two up to 4096.
+  // Works like Allocate, but aligns the result to `align`, which must be a power of two up to 4096.
   char* AllocateAligned(std::size_t bytes, std::size_t align = 8) {
     const std::size_t padding = -reinterpret_cast<std::uintptr_t>(next_) & (align - 1);
     if (bytes + padding > static_cast<std::size_t>(end_ - next_)) [[unlikely]] {
@@ -46,10 +49,11 @@ class Arena {
     return Take(padding, bytes);
   }
 
-  // Bytes taken from the system: what the memory budget is charged. Grows by whole chunks, small
-  // ones first, so that an empty memtable is small.
+  // Returns the total size of the chunks, which is charged to the memory budget. The first chunks
+  // are small, so a nearly empty memtable costs little.
   std::size_t MemoryUsage() const { return usage_.load(std::memory_order_relaxed); }
-  // Bytes handed out, padding included: what decides that a memtable is full.
+  // Returns the number of bytes allocated, including padding. This number decides when a memtable
+  // is full.
   std::size_t BytesUsed() const { return used_.load(std::memory_order_relaxed); }
 
  private:
@@ -64,7 +68,7 @@ class Arena {
     CountUsed(padding + bytes);
     return result;
   }
-  // One writer: a load and a store, no locked instruction.
+  // Only one thread writes used_, so a plain load and store can replace an atomic addition.
   void CountUsed(std::size_t bytes) {
     used_.store(used_.load(std::memory_order_relaxed) + bytes, std::memory_order_relaxed);
   }
@@ -74,10 +78,10 @@ class Arena {
   char* NewChunk(std::size_t size);
 
   PagePool* const pool_;
-  char nothing_ = 0;  // so that the empty arena has an address to hand out for 0 bytes
+  char nothing_ = 0;  // gives an empty arena an address to return for 0 bytes
   char* next_ = &nothing_;
   char* end_ = &nothing_;
-  std::size_t chunk_size_ = 16u << 10;  // of the next chunk
+  std::size_t chunk_size_ = 16u << 10;  // size of the next chunk
   std::vector<Chunk> chunks_;
   std::atomic<std::size_t> usage_{0};
   std::atomic<std::size_t> used_{0};

@@ -1,4 +1,4 @@
-// Base64 as RFC 4648 has it, padded: bytes as text that survives everywhere.
+// Encodes and decodes base64 with padding, as specified in RFC 4648.
 #pragma once
 
 #include <optional>
@@ -8,8 +8,8 @@
 namespace beachdb {
 
 std::string Base64Encode(std::string_view bytes);
-// nullopt: wrong length, alphabet or padding, or bits set that no byte uses. So that every byte
-// string has one text, and every text at most one byte string.
+// Returns the decoded bytes, or nullopt if `text` has an invalid length, character or padding, or
+// if its unused bits are not zero. Each byte string therefore has exactly one accepted encoding.
 std::optional<std::string> Base64Decode(std::string_view text);
 
 }  // namespace beachdb

@@ -1,5 +1,5 @@
-// Comparing and copying short byte strings in place: a call into the C library costs more than the
-// work when they have the size of keys.
+// Inline functions that compare and copy short byte strings. For strings of the size of a typical
+// key, a call to memcmp or memcpy costs more than the work itself.
 #pragma once
 
 #include <cstddef>
@@ -10,7 +10,8 @@
 
 namespace beachdb {
 
-// The last 8 bytes are looked at first: neighbouring keys share their beginnings.
+// Returns whether `a` and `b` are equal. Compares the last 8 bytes first, because adjacent keys
+// usually share a prefix.
 inline bool EqualBytes(std::string_view a, std::string_view b) {
   const std::size_t size = a.size();
   if (size != b.size()) return false;
@@ -27,7 +28,8 @@ inline bool EqualBytes(std::string_view a, std::string_view b) {
   return true;
 }
 
-// In words, the last of which may overlap the one before. REQUIRES: `to` and `from` do not overlap.
+// Copies `from` to `to` in 8-byte words. The last word may overlap the previous one.
+// REQUIRES: `to` and `from` do not overlap.
 inline void CopyBytes(char* to, std::string_view from) {
   const std::size_t size = from.size();
   if (size < 8) {

@@ -1,6 +1,9 @@
-// CHECK stops the process on a broken assumption of our own (a bug, never bad input or a bad disk).
-// It is always on, so its condition must be cheap. INVARIANT is for the dear ones: it runs in test,
-// fuzz and simulation builds and is compiled in all of them, so that it cannot rot.
+// Assertion macros that abort the process. Use them only to detect bugs, never for bad input or
+// disk errors.
+//
+// CHECK is enabled in every build, so its condition must be cheap. INVARIANT is for expensive
+// conditions and is evaluated only in test, fuzz and simulation builds. Its condition is still
+// compiled in every build, so that it stays valid code.
 #pragma once
 
 namespace beachdb {

@@ -31,8 +31,8 @@ char* StoreVarint(char* p, T v) {
   return p;
 }
 
-// 7 bits a byte, lowest first. Refused: more bits than T has, and a last byte of zero, which would
-// be a second way to write the same number.
+// Decodes a varint, which stores 7 bits per byte with the lowest bits first. Rejects a value that
+// does not fit in T, and a trailing zero byte, which would be a longer encoding of the same number.
 template <typename T>
 bool GetVarint(std::string_view& in, T& v) {
   constexpr int kBits = 8 * sizeof(T);

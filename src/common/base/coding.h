@@ -1,8 +1,9 @@
-// Integers as bytes. Every number on disk is little-endian; varints are LEB128, at most 5 bytes for
-// 32 bits and 10 for 64, and the shortest form only (so that equal input is equal bytes).
+// Encodes and decodes integers. All fixed-size integers on disk are little-endian. Varints use
+// LEB128, with at most 5 bytes for 32 bits and 10 bytes for 64 bits. Only the shortest form of a
+// varint is valid, so each value has exactly one encoding.
 //
-// The Get functions take the number off the front of `in` and return false, `in` unchanged, if it
-// is cut short or malformed.
+// Each Get function decodes a value from the start of `in` and advances `in` past it. If the input
+// is truncated or malformed, the function returns false and leaves `in` unchanged.
 #pragma once
 
 #include <cstdint>
@@ -31,14 +32,15 @@ void PutFixed16(std::string& out, std::uint16_t v);
 void PutFixed32(std::string& out, std::uint32_t v);
 void PutFixed64(std::string& out, std::uint64_t v);
 
-// Write at p, return the end; p must have room for 5 (10) bytes.
+// Write a varint at `p` and return a pointer just past it. `p` must have space for 5 bytes
+// (StoreVarint32) or 10 bytes (StoreVarint64).
 char* StoreVarint32(char* p, std::uint32_t v);
 char* StoreVarint64(char* p, std::uint64_t v);
 int VarintLength(std::uint64_t v);
 
 void PutVarint32(std::string& out, std::uint32_t v);
 void PutVarint64(std::string& out, std::uint64_t v);
-// varint32 length, then the bytes.
+// Appends the length of `bytes` as a 32-bit varint, followed by the bytes.
 void PutLengthPrefixed(std::string& out, std::string_view bytes);
 
 bool GetFixed16(std::string_view& in, std::uint16_t& v);
@@ -48,8 +50,8 @@ bool GetVarint32(std::string_view& in, std::uint32_t& v);
 bool GetVarint64(std::string_view& in, std::uint64_t& v);
 bool GetLengthPrefixed(std::string_view& in, std::string_view& bytes);
 
-// The first 4 (8) bytes of a key as a number that orders as the bytes do; short keys are padded
-// with zeros, so equal heads still need the full comparison.
+// Return the first 4 or 8 bytes of `key` as an integer that sorts like those bytes. Shorter keys
+// are padded with zeros, so keys with equal results still need a full comparison.
 inline std::uint32_t KeyHead32(std::string_view key) {
   if (key.size() >= 4) [[likely]]
     return __builtin_bswap32(LoadFixed32(key.data()));

@@ -1,7 +1,6 @@
-// A counter that many threads bump without fighting over one cache line: a few padded cells, each
-// of which only one living thread writes, so that adding is a load and a store. Threads beyond
-// their number share the last cell. Reading sums the cells.
-// Thread safety: all of it.
+// A thread-safe counter that avoids cache line contention. Each of the first 16 threads has its own
+// padded cell, so an addition is a plain load and store. Any further threads share one more cell,
+// which they update atomically. Sum adds up all cells.
 #pragma once
 
 #include <algorithm>
@@ -16,7 +15,8 @@ namespace beachdb {
 
 class Counter {
  public:
-  // Returns the new value of the thread's cell. Who sees it in a sum sees what was done before it.
+  // Adds `n` and returns the new value of the calling thread's cell. A thread that sees this
+  // addition in Sum also sees the caller's earlier writes.
   std::uint64_t Add(std::uint64_t n) {
     const std::size_t number = ThreadNumber();
     std::atomic<std::uint64_t>& value = cells_[std::min(number, kOwnCells)].value;
@@ -27,7 +27,7 @@ class Counter {
     }
     return value.fetch_add(n, std::memory_order_release) + n;
   }
-  // From the sum: what is taken off may have been added by another thread.
+  // Subtracts `n` from the total. The amount may have been added by another thread.
   void Subtract(std::uint64_t n) { Add(0 - n); }
   std::uint64_t Sum() const {
     std::uint64_t sum = 0;

@@ -10,7 +10,7 @@ namespace {
 
 TEST(CounterTest, NothingIsLostBetweenMoreThreadsThanCells) {
   Counter counter;
-  for (int round = 0; round < 2; ++round) {  // the second time with numbers that were used before
+  for (int round = 0; round < 2; ++round) {  // the second round reuses thread numbers
     std::vector<std::thread> threads;
     for (int i = 0; i < 40; ++i) {
       threads.emplace_back([&] {

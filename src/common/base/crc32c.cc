@@ -15,11 +15,12 @@ namespace beachdb::crc32c {
 #if defined(__SSE4_2__)
 namespace {
 
-// Where ISA-L begins to be faster than the processor's own instruction: it folds long pieces side
-// by side, and takes 13 ns to get started.
+// From this input size on, ISA-L is faster than a loop over the CPU's CRC instruction. ISA-L
+// processes several parts of a long input in parallel, but has a startup cost of 13 ns.
 constexpr std::size_t kLong = 256;
 
-// As crc32_iscsi: neither the initial nor the final value is inverted.
+// Computes the CRC with SSE 4.2 instructions. Like ISA-L's crc32_iscsi, it inverts neither the
+// initial nor the final value.
 std::uint32_t ExtendShort(std::uint32_t crc, std::string_view data) {
   const char* p = data.data();
   const char* const end = p + data.size();
@@ -41,8 +42,9 @@ std::uint32_t Extend(std::uint32_t crc, std::string_view data) {
 #if defined(__SSE4_2__)
   if (data.size() < kLong) return ~ExtendShort(~crc, data);
 #endif
-  // ISA-L takes an int as the length, inverts neither the initial nor the final value (standard
-  // CRC-32C inverts both), and does not write to the buffer that it takes as mutable.
+  // ISA-L takes the length as an int, so long inputs are split. It does not invert the initial and
+  // final values as standard CRC-32C does. It takes a non-const pointer but does not write through
+  // it.
   constexpr std::size_t kPieceMax = 1u << 30;
   crc = ~crc;
   while (!data.empty()) {

@@ -1,4 +1,4 @@
-// CRC-32C (Castagnoli), by ISA-L: the checksum of every byte on disk.
+// Computes CRC-32C (Castagnoli) with the ISA-L library. All on-disk formats use this checksum.
 #pragma once
 
 #include <cstdint>
@@ -6,7 +6,8 @@
 
 namespace beachdb::crc32c {
 
-// The CRC of the bytes whose CRC so far is `crc`, followed by `data`. Extend(0, d) is the CRC of d.
+// Returns the CRC of some earlier bytes followed by `data`, where `crc` is the CRC of the earlier
+// bytes. Extend(0, data) is the CRC of `data` alone.
 std::uint32_t Extend(std::uint32_t crc, std::string_view data);
 inline std::uint32_t Value(std::string_view data) { return Extend(0, data); }
 

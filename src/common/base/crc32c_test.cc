@@ -11,7 +11,8 @@
 namespace beachdb::crc32c_test {
 namespace {
 
-// Bit by bit, from the definition: reflected polynomial 0x1edc6f41, inverted on both sides.
+// Computes CRC-32C bit by bit from its definition, which uses the reflected polynomial 0x1edc6f41
+// and inverts the initial and final values.
 std::uint32_t SlowCrc(std::string_view data) {
   std::uint32_t crc = ~0u;
   for (const char c : data) {
@@ -22,7 +23,7 @@ std::uint32_t SlowCrc(std::string_view data) {
 }
 
 TEST(Crc32cTest, IsTheStandardOne) {
-  // RFC 3720, appendix B.4, and the check value of every catalogue of CRCs.
+  // The expected values are the standard CRC-32C check value and those of RFC 3720, appendix B.4.
   EXPECT_EQ(crc32c::Value("123456789"), 0xe3069283u);
   EXPECT_EQ(crc32c::Value(std::string(32, '\0')), 0x8a9136aau);
   EXPECT_EQ(crc32c::Value(std::string(32, '\xff')), 0x62a8ab43u);
@@ -49,7 +50,8 @@ TEST(Crc32cTest, APieceAtATimeIsTheSameAsTheWhole) {
   }
 }
 
-// ISA-L's length is an int. Pages that were only mapped cost no memory.
+// ISA-L takes the length as an int, so this test uses more than 2 GiB. The input is a read-only
+// anonymous mapping, which uses no memory.
 TEST(Crc32cTest, MoreBytesThanAnIntCountsAreFedInPieces) {
   constexpr std::size_t kSize = (std::size_t{1} << 31) + 5;
   void* zeros = ::mmap(nullptr, kSize, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);

@@ -26,35 +26,40 @@ struct Retired {
   std::uint64_t tag;  // the epoch in which it was retired
 };
 
-// Objects that wait before those who retire more of them are slowed down, a little or much.
+// Retire yields the CPU when kPendingMany objects are pending, and sleeps at kPendingTooMany.
 constexpr std::uint64_t kPendingMany = 1024;
 constexpr std::uint64_t kPendingTooMany = 16 * kPendingMany;
 
-// What retirers and collectors share; readers never touch it.
+// The state shared by the threads that retire and collect objects. Creating a guard does not
+// normally access it.
 //
 // Invariants:
-//   1. `shared.epoch` changes under `mu` only, so that a tag is never older than the epoch that a
-//      reader can have found before the object was unlinked.
-//   2. `waiting` is in order of tag, and objects are freed in that order, by one thread at a time.
+//   1. `shared.epoch` changes only under `mu`. An object's tag is therefore never older than an
+//      epoch that a reader could have seen before the object was unlinked.
+//   2. `waiting` is sorted by tag. Objects are freed in that order, by one thread at a time.
 struct Domain {
   Domain() { waiting.reserve(kPendingMany); }
 
-  std::atomic<Slot*> slots{nullptr};  // a list that only grows
+  std::atomic<Slot*> slots{nullptr};  // head of the slot list, which only grows
   Mutex mu;
-  std::vector<Retired> waiting GUARDED_BY(mu);       // to retire takes no memory, as a rule
-  std::uint64_t retired GUARDED_BY(mu) = 0;          // objects ever
-  std::uint64_t retired_by_free GUARDED_BY(mu) = 0;  // the number of the last one by a `free`
+  // Capacity is reserved in advance, so that Retire rarely allocates.
+  std::vector<Retired> waiting GUARDED_BY(mu);
+  std::uint64_t retired GUARDED_BY(mu) = 0;  // total number of objects retired
+  // The value of `retired` after the latest Retire call made by a `free` function.
+  std::uint64_t retired_by_free GUARDED_BY(mu) = 0;
   std::size_t gathered_objects GUARDED_BY(mu) = 0;
   std::size_t gathered_bytes GUARDED_BY(mu) = 0;
-  std::atomic<std::uint64_t> pending{0};   // retired and not yet freed
-  std::atomic<std::uint64_t> freed{0};     // objects ever
-  std::atomic<std::uint32_t> requests{0};  // to collect; whoever makes it 1 does the work
+  std::atomic<std::uint64_t> pending{0};  // retired and not yet freed
+  std::atomic<std::uint64_t> freed{0};    // total number of objects freed
+  // The number of unanswered Collect calls. The thread that raises it from 0 does the collection.
+  std::atomic<std::uint32_t> requests{0};
 };
 
 constinit thread_local bool collecting = false;
 
-// Nobody waits for a collection to end, but many threads retire faster than one frees: without this
-// they would fill the memory. It waits for nothing either, as the caller may be under a guard.
+// Applies backpressure to Retire. Many threads can retire objects faster than the single collector
+// frees them, which would exhaust memory. This function only yields or sleeps briefly. It cannot
+// wait for the collector, because the caller may hold a guard that delays the collection.
 void GiveWay(std::uint64_t pending) {
   if (pending < kPendingMany || collecting) return;
   if (pending < kPendingTooMany) {
@@ -64,41 +69,43 @@ void GiveWay(std::uint64_t pending) {
   }
 }
 
-// Lives for ever: threads may still leave guards while the process ends.
+// Returns the process's Domain. It is never destroyed, because threads may still end guards while
+// the process exits.
 Domain& TheDomain() {
   static constinit PerProcess<Domain> domain;
   return domain.Get();
 }
 
-// In a child the slots of the parent's threads would delay everything for ever. What waits there is
-// the parent's, and stays in memory.
+// Resets the epoch state in a forked child. The slots of the parent's threads would otherwise block
+// reclamation forever. The objects that the parent retired are never freed in the child.
 void ForgetParent() {
   this_slot = nullptr;
   collecting = false;
   shared.awaited.store(0, std::memory_order_relaxed);
 }
 
-// Gives the slot back when its thread ends.
+// Releases the thread's slot when the thread exits.
 struct SlotOwner {
   SlotOwner() = default;
   SlotOwner(const SlotOwner&) = delete;
   SlotOwner& operator=(const SlotOwner&) = delete;
   ~SlotOwner() {
     Slot* const slot = std::exchange(this_slot, nullptr);
-    if (slot == nullptr) return;  // in a child process, where this thread had no guard yet
+    if (slot == nullptr) return;  // this thread has not used a guard since the process was forked
     CHECK(slot->depth == 0);
     slot->owned.store(false, std::memory_order_release);
   }
 };
 
-// The oldest epoch in which a living guard began, or UINT64_MAX. Every guard that this misses
-// begins after all that happened before the call, so it cannot find what was unlinked by then.
+// Returns the oldest epoch in which an active guard began, or UINT64_MAX if there is no guard. A
+// guard that this scan misses begins after everything that preceded the call, so it cannot reach an
+// object that was unlinked before the call.
 std::uint64_t OldestGuard(const Domain& domain) {
   std::uint64_t oldest = UINT64_MAX;
   Slot* slot = domain.slots.load(std::memory_order_seq_cst);
   for (; slot != nullptr; slot = slot->next) {
-    // A read-modify-write comes either after the guard's exchange and sees it, or before it, and
-    // then the guard sees all that we did.
+    // Use a read-modify-write, which is ordered with the guard's exchange. Either it comes later
+    // and sees the guard, or it comes earlier and the guard sees all of this thread's writes.
     const std::uint64_t epoch = slot->epoch.fetch_add(0, std::memory_order_seq_cst);
     if (epoch != 0) oldest = std::min(oldest, epoch);
   }
@@ -112,11 +119,12 @@ void CollectOnce(Domain& domain) {
     if (domain.waiting.empty()) return;
     now = shared.epoch.load(std::memory_order_relaxed);
   }
-  // Before the slots are read: a guard that leaves from here on either shows as gone, or finds this
-  // and collects.
+  // Set `awaited` before reading the slots. A guard that ends from now on is then either seen as
+  // ended, or sees `awaited` and calls Collect itself.
   shared.awaited.store(now - 1, std::memory_order_seq_cst);
   const std::uint64_t limit = std::min(now, OldestGuard(domain));
-  std::array<Retired, kRetireGatherObjects> unseen;  // no vector: memory may be short
+  // A fixed-size array avoids allocating when memory may be low.
+  std::array<Retired, kRetireGatherObjects> unseen;
   std::size_t count = 0;
   do {
     count = 0;
@@ -129,7 +137,7 @@ void CollectOnce(Domain& domain) {
       }
       domain.waiting.erase(domain.waiting.begin(),
                            domain.waiting.begin() + static_cast<std::ptrdiff_t>(count));
-      // Only the guards that delay the oldest object need to knock.
+      // Only the guards that delay the oldest object need to call Collect when they end.
       const bool delayed = !domain.waiting.empty() && domain.waiting.front().tag < now;
       shared.awaited.store(delayed ? domain.waiting.front().tag : 0, std::memory_order_seq_cst);
     }
@@ -165,14 +173,16 @@ Slot* AcquireSlot() {
     while (!domain.slots.compare_exchange_weak(slot->next, slot, std::memory_order_seq_cst)) {
     }
   }
-  thread_local const SlotOwner owner;  // only now: there may have been no memory for one
+  // Create the owner only now, because allocating the slot may have thrown.
+  thread_local const SlotOwner owner;
   this_slot = slot;
   return slot;
 }
 
-// One thread at a time; whoever finds it busy leaves a note, and the busy one goes round again. So
-// nobody waits, `free` may retire, and no request is lost. Does not throw: where memory is so short
-// that `free` cannot do its work, the process ends, as what is half freed is of no use to anybody.
+// Only one thread collects at a time. A thread that finds a collection in progress increments
+// `requests` and returns, and the collecting thread then runs another round. As a result, no caller
+// blocks, `free` may call Retire, and no request is lost. If a `free` function throws because
+// memory is exhausted, the process terminates, since a partly freed object cannot be recovered.
 void Collect() noexcept {
   Domain& domain = TheDomain();
   if (domain.requests.fetch_add(1, std::memory_order_acq_rel) != 0) return;
@@ -198,7 +208,7 @@ void Retire(void* object, void (*free)(void*), std::size_t bytes) {
     domain.retired += 1;
     if (collecting) domain.retired_by_free = domain.retired;
     domain.gathered_objects += 1;
-    domain.gathered_bytes += std::min(bytes, kRetireGatherBytes);  // cannot overflow
+    domain.gathered_bytes += std::min(bytes, kRetireGatherBytes);  // capped to prevent overflow
     if (domain.gathered_objects < kRetireGatherObjects &&
         domain.gathered_bytes < kRetireGatherBytes) {
       return;
@@ -212,7 +222,8 @@ namespace {
 
 using Deadline = std::chrono::steady_clock::time_point;
 
-// Guards last microseconds.
+// Collects until `target` objects have been freed in total, or until the deadline. Polling is
+// acceptable because guards last only microseconds.
 void AwaitFreed(epoch_internal::Domain& domain, std::uint64_t target,
                 Deadline until = Deadline::max()) {
   for (int round = 0;; ++round) {
@@ -245,7 +256,7 @@ void DrainRetired() {
     }
     AwaitFreed(domain, target);
     MutexLock lock(domain.mu);
-    // Objects are freed in order: what the first `target` of them retired comes behind them.
+    // Repeat if a `free` function retired objects that come after the first `target` objects.
     more = domain.retired_by_free > target;
   }
 }

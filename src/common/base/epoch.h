@@ -1,18 +1,20 @@
-// Epoch-based reclamation (Fraser 2004): readers announce that they are reading with one store to a
-// slot of their own thread, and what is unlinked is freed only when every reader that might still
-// see it has left. So a read pins the read state, the tables and the cached blocks it walks through
-// with a single uncontended store, and takes no lock and no reference count.
+// Epoch-based memory reclamation (Fraser 2004). A reader creates an EpochGuard, which costs one
+// uncontended store to a per-thread slot. An object that has been unlinked and passed to Retire is
+// freed only after all guards that might still see it have ended. One guard thus protects the read
+// state, the tables and the cached blocks that a read uses, without locks or reference counts.
 //
-// How: a global epoch counts up. A guard writes the epoch that it found into its thread's slot; an
-// object is tagged with the epoch in which it was retired, and freed once the epoch has moved on
-// and no slot holds a number up to the tag. docs/internals/decisions/0006-epochs.md has the
-// measurements.
+// A global epoch number increases over time. A guard records the current epoch in its thread's
+// slot, and a retired object is tagged with the epoch of its retirement. The object is freed once
+// the global epoch has advanced and no slot holds an epoch at or below the tag.
+// docs/internals/decisions/0006-epochs.md has the measurements.
 //
-// Thread safety: all of it, from any thread. A guard belongs to the thread that made it; guards
-// nest. Keep one for microseconds, never across I/O or user code: while it lives, nothing retired
-// since is freed, of no database in the process. To keep a thing longer, take a reference to it
-// under the guard, and leave that (EpochPause). Lifetime: not for the destructors of thread-local
-// objects.
+// All functions are thread-safe. A guard belongs to the thread that created it, and guards may be
+// nested. Do not use guards in the destructors of thread-local objects.
+//
+// Hold a guard only for microseconds, and never across I/O or user code. While a guard exists, no
+// object retired after its start is freed, in any database of the process. To keep an object
+// longer, take a counted reference to it under the guard, and then end or pause the guard (see
+// EpochPause).
 #pragma once
 
 #include <atomic>
@@ -24,25 +26,29 @@ namespace beachdb {
 
 namespace epoch_internal {
 
-// One per thread that ever had a guard; never freed, taken over by a new thread when its own ends.
+// Each thread that uses guards owns one slot. Slots are never freed. When a thread exits, a later
+// thread reuses its slot.
 struct alignas(64) Slot {
-  std::atomic<std::uint64_t> epoch{0};  // in which the outermost guard began; 0: none lives
-  std::uint32_t depth = 0;              // guards alive; only the owning thread looks
+  // epoch in which the outermost guard began; 0 if there is none
+  std::atomic<std::uint64_t> epoch{0};
+  std::uint32_t depth = 0;  // number of nested guards; accessed only by the owning thread
   std::atomic<bool> owned{true};
   Slot* next = nullptr;  // set before the slot is published
 };
 
 struct alignas(64) Shared {
   std::atomic<std::uint64_t> epoch{1};
-  // A guard that began in this epoch or before it delays an object: it collects when it leaves.
+  // A guard that began in this epoch or earlier is delaying a retired object, and must call Collect
+  // when it ends.
   std::atomic<std::uint64_t> awaited{0};
 };
 
 inline constinit Shared shared;
 inline constinit thread_local Slot* this_slot = nullptr;
 
-Slot* AcquireSlot();      // for this thread, which has none
-void Collect() noexcept;  // frees what no guard can see
+// Assigns a slot to the calling thread, which must not have one yet, and returns it.
+Slot* AcquireSlot();
+void Collect() noexcept;  // Frees the retired objects that no guard can still see.
 
 }  // namespace epoch_internal
 
@@ -76,14 +82,15 @@ class EpochGuard {
     }
   }
 
-  // An exchange, because whoever frees must see the store before any load that follows it is done.
+  // Publishes `epoch` in the thread's slot. It uses an exchange as a full barrier, because the
+  // store must be visible to the collector before this thread performs any later load.
   void Announce(std::uint64_t epoch) { slot_->epoch.exchange(epoch, std::memory_order_seq_cst); }
 
   epoch_internal::Slot* slot_;
 };
 
-// Leaves a guard for a while, around what may block. What was found under it is good no longer,
-// unless a reference keeps it.
+// Suspends a guard for a scope, around an operation that may block. Pointers that were obtained
+// under the guard become invalid, unless a counted reference keeps their objects alive.
 class EpochPause {
  public:
   explicit EpochPause(EpochGuard& guard) : guard_(guard) { guard_.End(); }
@@ -95,27 +102,34 @@ class EpochPause {
   EpochGuard& guard_;
 };
 
-// Calls `free(object)` once no guard that exists now is alive any more: soon, on some thread that
-// retires or leaves later, or inside DrainRetired. `free` must not block and may itself retire.
-// To look at the slots takes a cache line from each reader, so whoever retires often and little
-// says how many `bytes` freeing gives back: then 64 objects or 256 KiB are gathered first. By
-// default an object is freed as soon as the last guard that may see it leaves. Where thousands of
-// objects wait, Retire takes its time, so that many threads do not retire faster than one frees.
+// Retire schedules `free(object)` to run after all guards that exist now have ended. The call
+// happens on some thread that later retires an object, ends a guard or calls DrainRetired. `free`
+// must not block, but may call Retire.
+//
+// By default, an object is freed as soon as the last guard that might see it ends. However, each
+// collection reads every slot, which causes a cache miss for every reader. A caller that retires
+// many small objects should therefore pass the object's size in `bytes`. Collection is then
+// deferred until 64 objects or 256 KiB have accumulated.
+//
+// When thousands of objects are pending, Retire yields or sleeps briefly. This backpressure keeps
+// many threads from retiring objects faster than one thread can free them.
+//
 // REQUIRES: `object` is already unreachable for new readers.
 inline constexpr std::size_t kRetireGatherBytes = 256u << 10;
 inline constexpr std::size_t kRetireGatherObjects = 64;
 void Retire(void* object, void (*free)(void*), std::size_t bytes = kRetireGatherBytes);
 
-// Frees everything retired before the call, and what freeing it retires in turn; waits for the
-// guards that delay it. Must not be called under a guard or from a `free`. Close uses it, so that
-// nothing of a database outlives it.
+// Frees all objects that were retired before the call, and all objects that their `free` functions
+// retire. Waits for the guards that delay them. Closing a database calls this function, so that
+// none of its objects outlives it. It must not be called under a guard or from a `free` function.
 void DrainRetired();
-// The same for what was retired before the call alone, and waits no longer than so.
+// Works like DrainRetired, but waits only for the objects that were retired before the call, and
+// for at most `longest`.
 void DrainRetiredWithin(std::chrono::milliseconds longest);
-// Whether this thread has a guard, or is freeing something.
+// Returns whether the calling thread holds a guard or is running a `free` function.
 bool UnderEpochGuard();
 
-// Retired objects not yet freed.
+// Returns the number of objects that have been retired but not yet freed.
 std::uint64_t RetiredCount();
 
 }  // namespace beachdb

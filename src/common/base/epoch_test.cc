@@ -172,8 +172,8 @@ TEST_F(EpochTest, DrainWaitsForTheGuardsOfOtherThreads) {
   reader.join();
 }
 
-// A read state lets go of tables, and they are closed by a thread of their database: if Close did
-// not wait for the tables too, somebody else's guard would hand them to a thread that is gone.
+// Freeing a read state retires its tables, and a thread of their database closes them. If Close did
+// not also wait for those tables, a later guard would pass them to a thread that has exited.
 TEST_F(EpochTest, DrainWaitsForWhatFreeRetires) {
   static std::atomic<int> stage;
   static std::atomic<bool> second;
@@ -181,11 +181,13 @@ TEST_F(EpochTest, DrainWaitsForWhatFreeRetires) {
   second = false;
   std::thread reader([] {
     stage.wait(0);
-    const EpochGuard guard;  // begins while the first object is freed, so it delays the second
+    // This guard begins while the first object is being freed, so it delays the second object.
+    const EpochGuard guard;
     const std::uint64_t begun = epoch_internal::shared.epoch;
     stage = 2;
     stage.notify_all();
-    // The first advance is the second object's, the next one of a drain that goes on to wait.
+    // Wait for two epoch advances. Retiring the second object causes the first, and DrainRetired
+    // causes the second when it starts waiting for that object.
     while (epoch_internal::shared.epoch < begun + 2 && stage != 3) std::this_thread::yield();
   });
   int first = 0;
@@ -226,8 +228,8 @@ TEST_F(EpochTest, SlotsOfThreadsThatEndedAreTakenOverByNewOnes) {
   EXPECT_LE(slots.size(), 2u);
 }
 
-// A shell that is swapped and retired by writers while readers look into it. Freed too early, its
-// marks are wrong (and ASan or TSan reports the access).
+// An object that writers replace and retire while readers read it. If it is freed too early, a
+// reader sees the wrong `marks`, and ASan or TSan reports the access.
 struct Shell {
   static constexpr std::uint64_t kAlive = 0x0123456789abcdef;
   std::uint64_t marks[4] = {kAlive, kAlive, kAlive, kAlive};
@@ -284,11 +286,12 @@ TEST_F(EpochTest, AReaderNeverSeesAFreedObject) {
   EXPECT_EQ(RetiredCount(), 0u);
 }
 
-// One thread collects at a time, and nobody waits for it: those who retire faster than it frees
-// must be slowed down, or a machine with more threads than processors runs out of memory.
+// Only one thread collects at a time, and no thread waits for it. Threads that retire objects
+// faster than it frees them must be slowed down, or a machine with more threads than CPUs runs out
+// of memory.
 TEST_F(EpochTest, ManyWhoRetireAtOnceDoNotOutrunTheCollector) {
   constexpr int kThreads = 8;
-  constexpr int kObjects = 50'000;  // of each
+  constexpr int kObjects = 50'000;  // per thread
   std::atomic<std::uint64_t> most{0};
   std::vector<std::thread> threads;
   for (int t = 0; t < kThreads; ++t) {

@@ -16,13 +16,13 @@
 namespace beachdb {
 namespace {
 
-// Written by who arms, under the lock; read by who passes, without.
+// The state of one failpoint. It is armed under Registry::mu, and Pass reads it without the lock.
 struct Slot {
   std::atomic<FailpointAction> action{FailpointAction::kNone};
   std::atomic<Code> code{Code::kIoError};
   std::atomic<std::uint64_t> after{0};
   std::atomic<std::uint64_t> times{0};
-  std::atomic<std::uint64_t> passes{0};  // since it was armed, or since counting began
+  std::atomic<std::uint64_t> passes{0};  // since the failpoint was armed or counting began
   std::atomic<std::uint64_t> hits{0};
 };
 
@@ -33,7 +33,8 @@ struct Registry {
 };
 
 Registry& TheRegistry() {
-  static auto* registry = new Registry;  // never destroyed: threads may pass points at exit
+  // Never destroyed, because threads may still pass failpoints while the process exits.
+  static auto* registry = new Registry;
   return *registry;
 }
 
@@ -84,7 +85,7 @@ Result<std::uint64_t> ParseNumber(std::string_view text) {
   return number;
 }
 
-// What stands behind the "=": "crash:3", "error:enospc:1", "skip".
+// Parses the action after the "=", such as "crash:3", "error:enospc:1" or "skip".
 Result<FailpointOrder> ParseOrder(std::string_view text) {
   const std::vector<std::string_view> parts = Split(text, ':');
   FailpointOrder order;
@@ -151,7 +152,7 @@ void ArmSlot(Registry& registry, Failpoint point, const FailpointOrder& order)
 namespace failpoint_detail {
 
 void Die() {
-  // Not abort or _exit: nothing of the process may run any more, as when the kernel kills it.
+  // Use SIGKILL rather than abort or _exit, so that no more code runs, as in a kill by the kernel.
   kill(getpid(), SIGKILL);
   for (;;) pause();
 }

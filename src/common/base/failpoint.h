@@ -1,28 +1,31 @@
-// Places in the engine where the death of the process, an error, or a step left out can be ordered.
+// Failpoints are named places in the engine where a test can inject a crash or an error, or skip a
+// step.
 //
 //   CrashPoint("flush_after_publish");  // FAILPOINT: flush_after_publish
 //   RETURN_IF_ERROR(ErrorPoint("sst_publish_error"));
 //   RETURN_IF_ERROR(Step("manifest_append", [&] { return file_->WriteAt(end_, bytes); }));
 //   RETURN_IF_ERROR(SyncStep("manifest_append_sync", [&] { return file_->Sync(); }));
 //
-// The names are those of base/failpoint_list.h; another one does not compile. Every step whose
-// order recovery relies on goes through here, in every build: while nothing is armed a point costs
-// one relaxed load and a branch that is never taken.
+// base/failpoint_list.h lists the names, and an unknown name does not compile. Every step whose
+// order matters for recovery goes through a failpoint, in every build. While no failpoint is armed,
+// each one costs a relaxed load and a branch that is not taken.
 //
-// Armed through the calls below, or by the environment, if the program is no set-user-ID one:
+// Failpoints are armed with the functions below, or with an environment variable, which set-user-ID
+// programs ignore. A "pass" is one execution of a failpoint.
 //
 //   BEACHDB_FAILPOINTS="wal_after_append=crash:3;manifest_append=error:enospc:1"
 //
-//   crash[:N]                    SIGKILL to itself at the N-th pass (from 1, which is the default);
-//                                before the step where there is one
-//   crash_after[:N]              the same after the step
-//   error[:CODE[:TIMES[:AFTER]]] instead of the step; CODE is eio (default) or enospc; TIMES 0:
-//                                always (default); AFTER passes go through first
-//   skip                         the step is not done, and says that it was (kSync only)
-//   count                        alone, without a name: passes are counted, nothing else happens
+//   crash[:N]                    kills the process with SIGKILL on the N-th pass (default 1),
+//                                before the step if the failpoint has one
+//   crash_after[:N]              like crash, but kills the process after the step
+//   error[:CODE[:TIMES[:AFTER]]] returns an error instead of running the step. CODE is eio
+//                                (default) or enospc. The first AFTER passes succeed, and the
+//                                next TIMES passes fail (default 0, which means all of them).
+//   skip                         reports success without running the step (kSync only)
+//   count                        written without a name; only counts the passes of all failpoints
 //
-// Thread safety: all calls; a point that is armed while another thread passes it may be missed by
-// that pass. Errors: kInvalidArgument names what is wrong in a specification.
+// All functions are thread-safe. A pass that runs while another thread arms the failpoint may miss
+// the action. An invalid specification returns kInvalidArgument with the reason.
 #pragma once
 
 #include <atomic>
@@ -35,11 +38,11 @@
 
 namespace beachdb {
 
-// A point by its name, looked up when compiling.
+// Identifies a failpoint. Its name is resolved at compile time.
 class Failpoint {
  public:
   consteval Failpoint(const char* name) : index_(IndexOf(name)) {}  // NOLINT(*-explicit-*)
-  // For who walks over the list. REQUIRES: index < kFailpointCount.
+  // Returns the failpoint at `index` of the list. REQUIRES: index < kFailpointCount.
   static constexpr Failpoint At(std::size_t index) { return Failpoint(index); }
 
   constexpr std::size_t index() const { return index_; }
@@ -49,7 +52,8 @@ class Failpoint {
   constexpr explicit Failpoint(std::size_t index) : index_(index) {}
   static consteval std::size_t IndexOf(std::string_view name) {
     std::size_t index = 0;
-    while (kFailpoints[index].name != name) ++index;  // past the end: not a constant, no such point
+    // An unknown name runs past the end of the list, which is a compile-time error.
+    while (kFailpoints[index].name != name) ++index;
     return index;
   }
 
@@ -62,30 +66,35 @@ struct FailpointOrder {
   static constexpr std::uint64_t kAlways = UINT64_MAX;
 
   FailpointAction action = FailpointAction::kNone;
-  Code code = Code::kIoError;     // kError
-  std::uint64_t after = 0;        // passes that go through first
-  std::uint64_t times = kAlways;  // passes that are hit then
+  Code code = Code::kIoError;     // the error code for kError
+  std::uint64_t after = 0;        // number of passes to let through first
+  std::uint64_t times = kAlways;  // number of passes that then trigger the action
 };
 
-// kInvalidArgument: no such point, or an action that its kind does not have.
+// Arms one failpoint. Returns kInvalidArgument if the name is unknown or if the failpoint's kind
+// does not support the action.
 Status ArmFailpoint(std::string_view name, const FailpointOrder& order);
-// Of the grammar above. Either all of it is armed or, on an error, nothing of it.
+// Arms the failpoints in `specification`, which has the syntax of BEACHDB_FAILPOINTS. If it returns
+// an error, it has armed none of them.
 Status ArmFailpoints(std::string_view specification);
-// What BEACHDB_FAILPOINTS says; only the first call of a process arms, all return its outcome.
+// Arms the failpoints in BEACHDB_FAILPOINTS. Only the first call in a process does so, and later
+// calls return the same result.
 Status ArmFailpointsFromEnvironment();
-// Ends all orders, and the counting.
+// Disarms all failpoints and stops counting.
 void DisarmFailpoints();
 
-// Counts passes of all points from zero on, until DisarmFailpoints. They are counted too while
-// anything is armed.
+// Resets the counters of all failpoints and counts passes until DisarmFailpoints is called. Passes
+// are also counted while any failpoint is armed.
 void CountFailpoints();
 std::uint64_t FailpointPasses(Failpoint point);
-// Passes that an order has hit.
+// Returns how many passes have triggered the failpoint's action.
 std::uint64_t FailpointHits(Failpoint point);
 
 namespace failpoint_detail {
-inline constinit std::atomic<std::uint32_t> live{0};  // orders, and one while counting
-FailpointAction Pass(Failpoint point);                // the slow way; counts; dies for kCrash
+// The number of armed failpoints, plus one while counting is enabled.
+inline constinit std::atomic<std::uint32_t> live{0};
+// Counts a pass and returns the action to take. Kills the process if the action is kCrash.
+FailpointAction Pass(Failpoint point);
 [[noreturn]] void Die();
 Error InjectedError(Failpoint point);
 }  // namespace failpoint_detail
@@ -106,7 +115,8 @@ inline Status ErrorPoint(Failpoint point) {
   return OkStatus();
 }
 
-// `step` returns a Status or a Result.
+// Runs `step`, which returns a Status or a Result, and returns its result. An armed failpoint can
+// return an error instead, or crash before or after the step.
 template <typename Function>
 auto Step(Failpoint point, Function step) -> decltype(step()) {
   if (!FailpointsLive()) [[likely]]

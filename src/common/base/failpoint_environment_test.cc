@@ -1,5 +1,5 @@
-// Who starts a set-user-ID program decides about its environment, but must not order its failures:
-// a sync that is skipped, a file that is written where the program may and its user may not.
+// Tests that a set-user-ID program ignores BEACHDB_FAILPOINTS. The user controls the program's
+// environment, but must not be able to use its privileges to skip a sync or to write a file.
 #include <sys/auxv.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -20,7 +20,7 @@ constexpr ::uid_t kOwner = 65533;
 constexpr ::uid_t kUser = 65534;
 enum Outcome { kNotHeeded = 0, kHeeded = 3, kNoExtraRights = 4, kCannotStart = 5 };
 
-// Run by the test below, in a process of more rights than its user.
+// The next test runs this one in a set-user-ID copy of the test program.
 TEST(FailpointEnvironmentTest, DISABLED_OfAProgramWithMoreRights) {
   if (::getauxval(AT_SECURE) == 0) ::_exit(kNoExtraRights);
   ::_exit(ArmFailpointsFromEnvironment().ok() ? kNotHeeded : kHeeded);

@@ -1,8 +1,9 @@
-// Every failpoint there is: the one list that `beach failpoints` prints,
-// docs/internals/failpoints.md shows, and tests/failpoints compares with the marks in the sources.
+// The list of all failpoints. `beach failpoints` prints it, docs/internals/failpoints.md documents
+// it, and tests/failpoints compares it with the marks in the source files. The place in the source
+// where a failpoint is checked is called its site.
 //
 // A site carries the mark `// FAILPOINT: <name>` and calls one function of base/failpoint.h, by the
-// kind of the point; each point has exactly one site.
+// kind of the failpoint (see FailpointKind). Each failpoint has exactly one site.
 #pragma once
 
 #include <cstddef>
@@ -13,25 +14,27 @@
 namespace beachdb {
 
 enum class FailpointKind : std::uint8_t {
-  kCrash,  // CrashPoint: a place between two steps, where a process may die
-  kError,  // ErrorPoint: a place where an error may come up
-  kStep,   // Step: a write, a new name or a removal; the process may die before or after it, and
-           // it may fail
-  kSync,   // SyncStep: a sync, or a change whose place in the order is what recovery relies on; may
-           // also be left out silently, which the power-cut tests must notice
+  kCrash,  // Used with CrashPoint. The process can be killed here, between two steps.
+  kError,  // Used with ErrorPoint. An error can be injected here.
+  // Used with Step, around a write, or the creation, renaming or removal of a file. The step can be
+  // made to fail, and the process can be killed before or after it.
+  kStep,
+  // Used with SyncStep, around a sync or another step whose order matters for recovery. It works
+  // like kStep, but the step can also be skipped silently, which the power-cut tests must detect.
+  kSync,
 };
 
 struct FailpointInfo {
   std::string_view name;
   FailpointKind kind;
-  std::string_view file;  // the site, below src/
-  std::string_view
-      meaning;  // a crash: what is done; a step: what it does; a sync: what relies on it
+  std::string_view file;  // the file that contains the site, relative to src/
+  // Describes the state at a crash point, the action of a step, or the guarantee of a sync.
+  std::string_view meaning;
 };
 
 // clang-format off
 inline constexpr FailpointInfo kFailpoints[] = {
-    // A new database.
+    // Creating a database.
     {"create_directory", FailpointKind::kStep, "storage/background/database_directory.cc",
      "the database directory is created"},
     {"identity_sync", FailpointKind::kSync, "storage/background/recovery.cc",
@@ -39,7 +42,7 @@ inline constexpr FailpointInfo kFailpoints[] = {
     {"create_parent_sync", FailpointKind::kSync, "storage/background/database_directory.cc",
      "the database directory itself survives a power cut"},
 
-    // The log.
+    // The WAL.
     {"wal_allocate", FailpointKind::kStep, "storage/wal/log_writer.cc",
      "space is allocated for a new log, and its start is filled with zeros"},
     {"wal_recycle_rename", FailpointKind::kStep, "storage/wal/log_writer.cc",
@@ -153,13 +156,13 @@ inline constexpr FailpointInfo kFailpoints[] = {
     {"recovery_remove_orphan", FailpointKind::kStep, "storage/background/recovery.cc",
      "a database file that is no longer referenced is removed"},
 
-    // A checkpoint.
+    // Checkpoints.
     {"checkpoint_link", FailpointKind::kStep, "storage/engine/checkpoint.cc",
      "a table is hard-linked into the checkpoint"},
     {"checkpoint_discard", FailpointKind::kStep, "storage/engine/checkpoint.cc",
      "a hard link is removed from a checkpoint that failed"},
 
-    // Tables from outside.
+    // Building and ingesting external tables.
     {"table_file_directory_sync", FailpointKind::kSync, "storage/write/table_file.cc",
      "a finished table file survives a power cut"},
     {"table_file_discard", FailpointKind::kStep, "storage/write/table_file.cc",

@@ -1,4 +1,4 @@
-// XXH3, by xxHash: the hash of keys for filters and of bytes for sharding.
+// Wraps XXH3 from the xxHash library. Its main use is to hash keys for Bloom filters.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 namespace beachdb {
 
-// Stored in filters: must never change for a released format.
+// Returns the 64-bit hash of `bytes`. Bloom filters on disk depend on it, so it must never change.
 inline std::uint64_t Hash64(std::string_view bytes) {
   return XXH3_64bits(bytes.data(), bytes.size());
 }

@@ -5,8 +5,8 @@
 namespace beachdb::hash_test {
 namespace {
 
-// Filters on disk hold bits of these: another value here is another file format. The first is
-// XXH3's published value of the empty input, the others are what released builds computed.
+// Bloom filters on disk depend on these hashes, so changing them would change the file format. The
+// first value is XXH3's published hash of the empty input. The second comes from a released build.
 TEST(HashTest, TheHashThatFiltersAreMadeOfNeverChanges) {
   EXPECT_EQ(Hash64(""), 0x2d06800538d394c2u);
   EXPECT_EQ(Hash64("conch"), 0xfd795a9f3b413c87u);

@@ -28,7 +28,7 @@ std::uint64_t Histogram::Percentile(double percent) const {
   return max_;
 }
 
-// The inverse of BucketOf: the largest value that falls into the bucket.
+// Returns the largest value that BucketOf maps to `bucket`.
 std::uint64_t Histogram::BucketUpper(std::size_t bucket) {
   if (bucket < 2 * kParts) return bucket;
   const std::size_t shift = (bucket >> kPartBits) - 1;

@@ -1,11 +1,11 @@
-// How often each value came, with a relative error of at most 1/16: what percentiles are read from.
+// A histogram of 64-bit values, in any unit, that gives percentiles with a relative error of at
+// most 1/16.
 //
-// Buckets are log-linear: each power of two is cut into 16 equal parts, and values below 16 have a
-// bucket each. So 64-bit values need a fixed 976 buckets (8 KiB), and adding one is a few
-// instructions without a branch that misses.
+// The buckets are log-linear. Values below 16 have one bucket each, and each higher power of two is
+// divided into 16 equal buckets. That makes 976 buckets (8 KiB) in total, and adding a value takes
+// a few instructions with no unpredictable branch.
 //
-// Thread safety: none; one histogram per thread, merged afterwards.
-// Limits: any 64-bit value; the unit is the caller's.
+// This class is not thread-safe. Use one histogram per thread and merge them afterwards.
 #pragma once
 
 #include <array>
@@ -31,8 +31,8 @@ class Histogram {
   std::uint64_t Min() const { return count_ == 0 ? 0 : min_; }
   std::uint64_t Max() const { return max_; }
   double Mean() const { return count_ == 0 ? 0 : sum_ / static_cast<double>(count_); }
-  // The value that `percent` of all values do not exceed: the upper end of its bucket, but never
-  // more than Max(). 0 when empty. REQUIRES: 0 <= percent <= 100.
+  // Returns the given percentile, rounded up to the end of its bucket but never above Max().
+  // Returns 0 if the histogram is empty. REQUIRES: 0 <= percent <= 100.
   std::uint64_t Percentile(double percent) const;
 
  private:

@@ -13,11 +13,12 @@ namespace beachdb {
 namespace home_process_internal {
 namespace {
 
-// Copied by fork, so that a child counts on from its parent.
+// The last generation number assigned. A child inherits it and continues counting from there.
 constinit std::atomic<std::uint32_t> last_number{0};
 
 void EmptyInChildren() {
-  // Refused by kernels before 4.14, and where the page is not memory of its own.
+  // This fails before Linux 4.14, and if the page is not private anonymous memory. The fork handler
+  // covers those cases.
   ::madvise(&page, sizeof page, MADV_WIPEONFORK);
   ForgetInChildren([] { page.running.store(0, std::memory_order_relaxed); });
 }

@@ -1,14 +1,15 @@
-// The process in which an object was made.
+// Lets an object detect that it is being used in a forked child of the process that created it.
 //
-// A child process begins with a copy of its parent's memory, but has none of its threads, and
-// shares with it what lies outside of memory: files, locks, mappings of files, queues of the
-// kernel. An object that works with any of these is of no use in a child and must do nothing there,
-// in its destructor least of all. So it keeps a HomeProcess and asks it first.
+// A child starts with a copy of its parent's memory but without the parent's other threads. It
+// shares files, locks, file mappings and kernel queues with the parent. An object that uses any of
+// these must do nothing in the child, especially in its destructor. Such an object keeps a
+// HomeProcess and checks IsHere first.
 //
-// How: the number of the running process stands in a page that the kernel empties in every child
-// (MADV_WIPEONFORK), however it is made. Where the kernel cannot, a handler of fork(2) does it.
+// Each process stores its own generation number in a page that the kernel zeroes in every child
+// (MADV_WIPEONFORK), however the child is created. If the kernel does not support that, a fork
+// handler zeroes the number.
 //
-// Thread safety: all of it. Cost: IsHere is one load.
+// All functions are thread-safe. IsHere costs one load.
 #pragma once
 
 #include <atomic>
@@ -25,7 +26,7 @@ namespace beachdb {
 namespace home_process_internal {
 
 inline constexpr std::size_t kPageBytes = 4096;
-// 0: nobody has asked in this process yet.
+// Holds the generation number of this process, or 0 if none has been assigned yet.
 struct alignas(kPageBytes) Page {
   std::atomic<std::uint32_t> running{0};
 };
@@ -43,29 +44,30 @@ class HomeProcess {
   bool IsHere() const {
     return home_process_internal::page.running.load(std::memory_order_relaxed) == number_;
   }
-  // Why `what` cannot be used here. REQUIRES: it is another process.
+  // Returns the error which explains that `what` cannot be used in a forked child. REQUIRES:
+  // !IsHere().
   Error Refusal(std::string_view what) const;
 
  private:
-  std::uint32_t number_;  // unlike that of every process before it in the line of descent
+  std::uint32_t number_;  // generation of the creating process; unique among its ancestors
   int pid_;
 };
 
-// Lets go of an object of another process without destroying it. Its memory stays, and counts as
-// reachable for tools that look for leaks.
+// Releases an object that was inherited from the parent process without destroying it. The memory
+// stays reachable, so that leak checkers do not report it.
 template <typename T>
 void LetBe(std::unique_ptr<T> object) noexcept {
   home_process_internal::KeepReachable(object.release());
 }
 
-// Destroys an object, or lets it be where it is of another process. T::IsHere tells.
+// Destroys `object` if its IsHere method returns true. Otherwise passes it to LetBe.
 template <typename T>
 void DestroyAtHome(std::unique_ptr<T> object) noexcept {
   if (object != nullptr && !object->IsHere()) LetBe(std::move(object));
 }
 
-// Calls `forget` in every child that fork(2) makes from now on, before anything else runs there.
-// For what a thread keeps to itself; REQUIRES: it only stores to memory.
+// Registers `forget` to run first in every child that fork(2) creates from now on. It is meant for
+// resetting thread-local state. REQUIRES: `forget` does nothing but store to memory.
 void ForgetInChildren(void (*forget)());
 
 }  // namespace beachdb

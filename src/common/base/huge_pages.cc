@@ -13,11 +13,12 @@
 namespace beachdb {
 namespace {
 
-constexpr std::size_t kRangeMin = 32u << 20;  // bytes, and all that were there before up to
+// Each new address range is as large as all earlier ranges together, within these bounds in bytes.
+constexpr std::size_t kRangeMin = 32u << 20;
 constexpr std::size_t kRangeMax = 1u << 30;
 
-// Ranges of addresses, which become memory from their lower end upwards, page by page: so what is
-// memory in a range is one mapping, and what is not yet is another.
+// Allocates huge pages from reserved address ranges. Pages are made accessible in order from the
+// start of a range, so each range needs only two mappings: the accessible part and the rest.
 class HugePages {
  public:
   char* Take() {
@@ -34,26 +35,28 @@ class HugePages {
   }
 
   void GiveBack(char* page) {
-    // Refused for memory that the program has locked: then it stays, and is zeroed by hand.
+    // MADV_DONTNEED fails if the program has locked its memory. The page then stays resident and
+    // must be zeroed explicitly.
     if (::madvise(page, kHugePage, MADV_DONTNEED) != 0) std::memset(page, 0, kHugePage);
     MutexLock lock(mu_);
-    free_.push_back(page);  // there is room for all
+    free_.push_back(page);  // does not allocate, because Reserve made space for every page
   }
 
  private:
-  // Addresses cost nothing, unless their number is limited (ulimit -v): then a smaller range does.
+  // Reserves a new address range and returns whether it succeeded. If the address space is limited
+  // (ulimit -v), it retries with smaller sizes.
   bool Reserve() REQUIRES(mu_) {
     for (std::size_t size = std::clamp(reserved_, kRangeMin, kRangeMax); size >= kHugePage;
          size /= 2) {
       free_.reserve((reserved_ + size) / kHugePage);
-      // One page more than asked for, so that a boundary is among the first.
+      // Map one extra huge page, so that the start can be rounded up to a huge page boundary.
       void* p = ::mmap(nullptr, size + kHugePage, PROT_NONE,
                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
       if (p == MAP_FAILED) continue;
       next_ = static_cast<char*>(p) + (-reinterpret_cast<std::uintptr_t>(p) & (kHugePage - 1));
       end_ = next_ + size;
       reserved_ += size;
-      ::madvise(next_, size, MADV_HUGEPAGE);  // a wish: without it all is only slower
+      ::madvise(next_, size, MADV_HUGEPAGE);  // only a hint, so a failure is harmless
       return true;
     }
     return false;
@@ -61,7 +64,7 @@ class HugePages {
 
   Mutex mu_;
   std::vector<char*> free_ GUARDED_BY(mu_);
-  char* next_ GUARDED_BY(mu_) = nullptr;  // of the newest range: what is no memory yet
+  char* next_ GUARDED_BY(mu_) = nullptr;  // start of the unused part of the newest range
   char* end_ GUARDED_BY(mu_) = nullptr;
   std::size_t reserved_ GUARDED_BY(mu_) = 0;
 };
@@ -81,7 +84,7 @@ char* MapPages(std::size_t size) {
   return p == MAP_FAILED ? nullptr : static_cast<char*>(p);
 }
 
-// Maps a huge page more than asked for, and gives back what lies before and after the boundaries.
+// Maps one extra huge page, and then unmaps the parts before and after the aligned range.
 char* MapHugePages(std::size_t size) {
   char* mapped = MapPages(size + kHugePage);
   if (mapped == nullptr) return nullptr;
@@ -93,8 +96,8 @@ char* MapHugePages(std::size_t size) {
   return aligned;
 }
 
-// Mappings side by side are one to the kernel, and to take a piece out of the middle makes two. If
-// there may be no more, the memory goes and its place stays.
+// The kernel merges adjacent mappings, so unmapping a piece can split one mapping in two. That
+// fails at the mapping limit. In that case, free the memory and leave the addresses mapped.
 void UnmapPages(char* pages, std::size_t size) {
   if (::munmap(pages, size) != 0) ::madvise(pages, size, MADV_DONTNEED);
 }

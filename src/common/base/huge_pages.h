@@ -1,12 +1,13 @@
-// Memory straight from the system, in huge pages where it grants them: a walk at random through it
-// misses the cache, but not the TLB as well.
+// Allocates memory directly from the operating system, in huge pages if they are available. Huge
+// pages avoid TLB misses on random accesses.
 //
-// A process may have 65,530 mappings (vm.max_map_count), and malloc fails in all of it when there
-// is none left. So single huge pages, of which a large cache has many, come out of few large ranges
-// of addresses, which are kept: what is given back is memory, not its place.
+// By default a process may have only 65,530 mappings (vm.max_map_count), and once they are used up,
+// malloc fails for the whole process. A large cache needs many single huge pages, so they are taken
+// from a few large address ranges. Giving back such a page frees its memory but keeps its address
+// reserved.
 //
-// Thread safety: all of it.
-// Errors: nullptr when the system has no memory left; std::bad_alloc when the allocator has none.
+// All functions are thread-safe. They return nullptr if the system is out of memory, and may throw
+// std::bad_alloc if their own bookkeeping cannot be allocated.
 #pragma once
 
 #include <cstddef>
@@ -15,15 +16,15 @@ namespace beachdb {
 
 inline constexpr std::size_t kHugePage = 2u << 20;
 
-// One huge page, zeroed.
+// Returns one zeroed huge page.
 char* TakeHugePage();
 void GiveBackHugePage(char* page);
 
-// Any other size, a mapping each. Zeroed. REQUIRES: `size` is a multiple of 4096.
+// Returns `size` zeroed bytes in a mapping of their own. REQUIRES: `size` is a multiple of 4096.
 char* MapPages(std::size_t size);
-// The same on a boundary of huge pages.
+// Works like MapPages, but aligns the mapping to kHugePage and requests huge pages for it.
 char* MapHugePages(std::size_t size);
-// Of either.
+// Frees memory that MapPages or MapHugePages returned.
 void UnmapPages(char* pages, std::size_t size);
 
 }  // namespace beachdb

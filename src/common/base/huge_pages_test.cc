@@ -41,10 +41,11 @@ int Mappings() {
 
 TEST(HugePagesTest, ManyPagesAreFewMappingsWhicheverAreGivenBack) {
   constexpr std::size_t kPages = 600;
-  ::prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);  // a byte of each is to cost 4 KiB, not 2 MiB
+  // Disable huge pages, so that touching one byte of each page uses 4 KiB and not 2 MiB.
+  ::prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
   const int before = Mappings();
   std::vector<char*> pages;
-  std::vector<char*> others;  // what the program maps in between
+  std::vector<char*> others;  // unrelated mappings, made between the huge pages
   for (std::size_t i = 0; i < kPages; ++i) {
     pages.push_back(TakeHugePage());
     ASSERT_NE(pages.back(), nullptr);

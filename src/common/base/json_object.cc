@@ -11,7 +11,7 @@
 namespace beachdb {
 namespace {
 
-// A character that a terminal would obey, or that nobody sees, by its number.
+// Returns the JSON \u escape of one character. It is used for control and invisible characters.
 std::string Escaped(std::string_view character) {
   const std::uint32_t point = CodePointOf(character);
   if (point < 0x10000) return fmt::format("\\u{:04x}", point);

@@ -1,15 +1,17 @@
-// Writes one JSON object, field by field, in the order of the calls:
+// Builds one JSON object, with the fields in the order of the calls:
 //
 //   JsonObject().Add("job", job).Add("detail", detail).Text()
 //
-// By hand, because no allocation that fails and no byte of a key or of a path may end in anything
-// but std::bad_alloc or a string. Bytes are no Unicode, so there are two ways for them:
+// This class does not use a JSON library, because it must accept arbitrary bytes in keys and paths,
+// and must report a failed allocation only by throwing std::bad_alloc. There are two ways to add
+// bytes that may not be valid UTF-8:
 //
-//   Add     to be read by people: text stands as it is, every other byte as \xNN, and a backslash
-//           is doubled, always
-//   Bytes   to be read back: text as a JSON string, anything else as base64 under NAME_base64
+//   Add     is for people to read. It keeps printable text, writes every other byte as \xNN, and
+//           doubles every backslash.
+//   Bytes   is for programs to read. It writes valid UTF-8 as a JSON string, and anything else as
+//           base64 in a field named NAME_base64.
 //
-// Names are plain words. Thread safety: none.
+// Field names are not escaped, so they must be plain words. This class is not thread-safe.
 #pragma once
 
 #include <concepts>
@@ -36,25 +38,25 @@ class JsonObject {
   JsonObject& Add(std::string_view name, std::string_view bytes);
   JsonObject& Add(std::string_view name, const std::vector<std::uint64_t>& numbers);
   JsonObject& Bytes(std::string_view name, std::string_view bytes);
-  // As Bytes does it with what is no text.
+  // Adds `bytes` as base64 in a field named NAME_base64, even if they are valid UTF-8.
   JsonObject& Base64(std::string_view name, std::string_view bytes);
-  // `json` is a JSON value already.
+  // Adds a field whose value is already encoded as JSON.
   JsonObject& Raw(std::string_view name, std::string_view json);
 
   std::string Text() const { return text_.empty() ? "{}" : text_ + '}'; }
 
  private:
-  // The fewest digits that read back as the same number.
+  // Returns the shortest decimal text that parses back to `value`.
   static std::string Shortest(double value);
 
   std::string text_;
 };
 
-// `bytes` as a JSON string, escaped as by Add.
+// Returns `bytes` as a JSON string for people to read, escaped in the same way as by Add.
 std::string JsonText(std::string_view bytes);
-// `text` as a JSON string that means the same. REQUIRES: IsUtf8(text).
+// Returns `text` as a JSON string that decodes to exactly `text`. REQUIRES: IsUtf8(text).
 std::string JsonQuote(std::string_view text);
-// "[a,b]" of values that are JSON already.
+// Returns a JSON array of `values`, each of which is already encoded as JSON.
 std::string JsonArray(const std::vector<std::string>& values);
 
 }  // namespace beachdb

@@ -1,5 +1,5 @@
-// std::mutex with clang's thread-safety annotations: a field marked GUARDED_BY(mu) that is touched
-// without mu held does not compile under `make check`.
+// Wraps std::mutex with clang's thread-safety annotations. Under `make check`, accessing a field
+// that is marked GUARDED_BY(mu) without holding mu is a compile error.
 #pragma once
 
 #include <chrono>
@@ -27,17 +27,18 @@ namespace beachdb {
 
 class CondVar;
 
-// What a thread of a simulated world does instead of blocking (sim/sim_scheduler.h).
+// Lets the simulation intercept mutex and condition variable operations, so that it can switch to
+// another simulated thread instead of blocking (see sim/sim_scheduler.h).
 class BlockingHook {
  public:
-  virtual void Lock(std::mutex& mu) = 0;  // returns when it holds `mu`
+  virtual void Lock(std::mutex& mu) = 0;  // returns once the calling thread holds `mu`
   virtual void Unlocked(std::mutex& mu) = 0;
   virtual void Notified(const CondVar& cv) = 0;
 
  protected:
   ~BlockingHook() = default;
 };
-// Of this thread; nullptr in the real world.
+// The calling thread's hook, or nullptr outside the simulation.
 inline constinit thread_local BlockingHook* blocking_hook = nullptr;
 
 class CAPABILITY("mutex") Mutex {
@@ -76,11 +77,12 @@ class SCOPED_CAPABILITY MutexLock {
   Mutex& mu_;
 };
 
-// Releases a held mutex for a scope: around I/O in the middle of a locked function.
+// Unlocks a held mutex for a scope, for example to do I/O in the middle of a locked function.
 class SCOPED_CAPABILITY MutexUnlock {
  public:
   explicit MutexUnlock(Mutex& mu) RELEASE(mu) : mu_(mu) { mu_.Unlock(); }
-  // RELEASE ends what the constructor did; to clang that is to hold the mutex again.
+  // On the destructor of a scoped capability, RELEASE tells clang that the constructor's effect is
+  // undone, which here means that the mutex is held again.
   ~MutexUnlock() RELEASE() { mu_.Lock(); }
   MutexUnlock(const MutexUnlock&) = delete;
   MutexUnlock& operator=(const MutexUnlock&) = delete;
@@ -89,8 +91,8 @@ class SCOPED_CAPABILITY MutexUnlock {
   Mutex& mu_;
 };
 
-// Waits go through Executor::Wait (io/executor.h), so that a simulated world can run other tasks
-// meanwhile; only the real executor calls Wait here.
+// A condition variable. Callers must wait through Executor::Wait (io/executor.h), so that the
+// simulation can run other tasks in the meantime. Only the real executor calls Wait directly.
 class CondVar {
  public:
   void Wait(Mutex& mu) REQUIRES(mu) {

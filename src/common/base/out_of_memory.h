@@ -1,5 +1,5 @@
-// For work on a thread that has no caller to throw to: where memory runs out in it, it ends as an
-// error, and whoever waits for its end learns of it.
+// Converts std::bad_alloc to an error status. This is for work on background threads, which have no
+// caller to catch the exception. The thread that waits for the work then receives the error.
 #pragma once
 
 #include <new>
@@ -9,7 +9,8 @@
 
 namespace beachdb {
 
-// `what`: of the message, such as "a recovery". Throws nothing else than `work` does.
+// Runs `work` and returns its status, or kIoError if it throws std::bad_alloc. Other exceptions
+// propagate. `what` names the work in the error message, such as "a recovery".
 template <typename Work>
 Status CatchOutOfMemory(const char* what, Work work) {
   try {

@@ -1,8 +1,8 @@
-// Huge pages that were used before: taking one of these spares the system the clearing of 2 MiB,
-// which costs a writer more than filling them does.
+// Keeps freed huge pages for reuse. A reused page saves the kernel from zeroing 2 MiB, which takes
+// longer than it takes a writer to fill the page.
 //
-// Thread safety: all of it. Lifetime: that of whatever holds a page of it ends first.
-// Limits: keeps `keep_max` bytes at most, what is beyond goes back to the system at once.
+// The pool keeps at most `keep_max` bytes, and returns further pages to the system immediately. It
+// is thread-safe, and must outlive all users of its pages.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +16,7 @@ namespace beachdb {
 
 class PagePool {
  public:
-  // `kept_changed` is told by how many bytes what is kept has changed, so that it can be counted.
+  // The pool calls `kept_changed` with each change in its size, in bytes, for memory accounting.
   explicit PagePool(
       std::size_t keep_max, std::function<void(std::int64_t)> kept_changed = [](std::int64_t) {})
       : keep_max_(keep_max), kept_changed_(std::move(kept_changed)) {}
@@ -24,10 +24,11 @@ class PagePool {
   PagePool(const PagePool&) = delete;
   PagePool& operator=(const PagePool&) = delete;
 
-  // kHugePage bytes of any content; nullptr when the system has no memory left.
+  // Returns kHugePage bytes with unspecified contents, or nullptr if the system is out of memory.
   char* Take();
   void GiveBack(char* page);
-  // Whether Take has a page that was used before, unless another thread takes it first.
+  // Returns whether the pool has a page to reuse. Another thread may take the page before the
+  // caller does.
   bool HasKept();
 
  private:

@@ -74,7 +74,8 @@ TEST(PagePoolTest, AnArenaTakesAndGivesBackItsLargeChunks) {
       Arena arena(&pool);
       for (int i = 0; i < 800; ++i) std::memset(arena.Allocate(10'000), round, 10'000);
       EXPECT_EQ(kept, 0) << "all of it is in use";
-      std::memset(arena.Allocate(3 * kHugePage), 7, 3 * kHugePage);  // a chunk of its own
+      // This allocation gets a chunk of its own, which is not pooled.
+      std::memset(arena.Allocate(3 * kHugePage), 7, 3 * kHugePage);
     }
     EXPECT_GE(kept, std::int64_t{3 * kHugePage});
     EXPECT_LE(kept, std::int64_t{4 * kHugePage}) << "only chunks of one page";

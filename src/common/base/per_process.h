@@ -1,9 +1,10 @@
-// One object for all of the process, made when it is first asked for and never destroyed.
+// Holds a process-wide singleton that is created on first use and never destroyed.
 //
-// A child process gets one of its own. The parent's may have been copied in the middle of a change,
-// with a lock that is held by a thread which the child does not have.
+// A forked child gets a new instance. Its copy of the parent's instance may be in the middle of an
+// update, or locked by a thread that does not exist in the child.
 //
-// Thread safety: all of it. Several threads that ask first may each make one; one of these wins.
+// This class is thread-safe. If several threads race on first use, each may construct an instance,
+// but only one instance is kept.
 #pragma once
 
 #include <atomic>
@@ -12,7 +13,7 @@
 
 namespace beachdb {
 
-// `kArguments`: for the constructor of T.
+// `kArguments` are passed to the constructor of T.
 template <typename T, auto... kArguments>
 class PerProcess {
  public:
@@ -26,7 +27,7 @@ class PerProcess {
  private:
   struct Instance {
     HomeProcess home;
-    Instance* of_parent = nullptr;  // so that it stays reachable
+    Instance* of_parent = nullptr;  // keeps the parent's instance reachable for leak checkers
     T object{kArguments...};
   };
 

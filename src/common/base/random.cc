@@ -5,7 +5,8 @@
 namespace beachdb {
 
 Random::Random(std::uint64_t seed) {
-  // SplitMix64 (Vigna) spreads any seed, zero too, over the whole state.
+  // Expand the seed with SplitMix64 (Vigna), which gives a well-mixed state for any seed, even
+  // zero.
   for (std::uint64_t& word : state_) {
     seed += 0x9e3779b97f4a7c15;
     std::uint64_t z = seed;

@@ -1,5 +1,5 @@
-// A small, fast, seeded generator (xoshiro256**, Blackman and Vigna 2018). Not for secrets.
-// Thread safety: none.
+// A small, fast, seeded random number generator (xoshiro256**, Blackman and Vigna 2018). It is
+// neither cryptographically secure nor thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -10,9 +10,10 @@ class Random {
  public:
   explicit Random(std::uint64_t seed);
   std::uint64_t Next();
-  // Uniform in [0, n). REQUIRES: n > 0.
+  // Returns a uniformly distributed number in [0, n). REQUIRES: n > 0.
   std::uint64_t Uniform(std::uint64_t n) {
-    __extension__ using Wide = unsigned __int128;  // the high half of the product (Lemire 2019)
+    // The high half of the 128-bit product is in the range, with no division (Lemire 2019).
+    __extension__ using Wide = unsigned __int128;
     return static_cast<std::uint64_t>((static_cast<Wide>(Next()) * n) >> 64);
   }
   bool OneIn(std::uint64_t n) { return Uniform(n) == 0; }

@@ -8,8 +8,8 @@
 namespace beachdb::random_test {
 namespace {
 
-// The stream is part of every replay line: it must not change between builds. The values come from
-// a second implementation of the published algorithms.
+// Replaying a failed test from its seed requires the same random sequence in every build. The
+// expected values come from a separate implementation of the published algorithms.
 TEST(RandomTest, TheStreamOfASeedNeverChanges) {
   Random random(42);
   EXPECT_EQ(random.Next(), 0x15780b2e0c2ec716u);

@@ -30,7 +30,8 @@ void WriteRareBranches() {
   }
   std::FILE* file = std::fopen(path, "a");
   if (file == nullptr) return;
-  // One write, so that processes that end at once do not mix their lines.
+  // Buffer the output into a single write, so that the lines of concurrent processes do not
+  // interleave.
   std::setvbuf(file, nullptr, _IOFBF, lines.size() + 1);
   std::fwrite(lines.data(), 1, lines.size(), file);
   std::fclose(file);

@@ -1,14 +1,14 @@
-// Marks on branches that tests easily miss:
+// RARE_BRANCH marks a branch that tests can easily miss, so that its coverage can be checked:
 //
 //   if (order == 0) {
 //     RARE_BRANCH("merge_same_key");
 //
-// In builds with invariants each remembers that it was reached; elsewhere it is nothing at all.
-// With BEACHDB_RARE_BRANCHES=file a process appends the marks that it reached to that file when it
-// ends, and scripts/check-rare-branches says which marks of the sources no process of a campaign
-// reached.
+// In builds with invariants, each mark records that it was reached. In other builds, the macro does
+// nothing. If BEACHDB_RARE_BRANCHES names a file, a process appends the names of the marks that it
+// reached to that file when it exits. scripts/check-rare-branches then reports the marks that no
+// process of a test run reached.
 //
-// Thread safety: all of it. Source: FoundationDB's probes ("TEST" macros).
+// The marks are thread-safe. The idea comes from FoundationDB's code probes ("TEST" macros).
 #pragma once
 
 #include <atomic>
@@ -19,7 +19,7 @@ namespace beachdb {
 
 class RareBranch {
  public:
-  // `name` lives for ever.
+  // `name` must remain valid until the process exits.
   explicit RareBranch(const char* name);
   void Reached() {
     if (!reached_.load(std::memory_order_relaxed)) reached_.store(true, std::memory_order_relaxed);
@@ -30,10 +30,10 @@ class RareBranch {
 
   const char* const name_;
   std::atomic<bool> reached_{false};
-  RareBranch* next_ = nullptr;  // of all that were ever passed
+  RareBranch* next_ = nullptr;  // links all marks that have been constructed
 };
 
-// Appends the names of the marks that were reached to the file that the environment names.
+// Appends the names of the marks that were reached to the file named by BEACHDB_RARE_BRANCHES.
 void WriteRareBranches();
 
 }  // namespace beachdb

@@ -1,4 +1,4 @@
-// Sizes and offsets in whole pages, sectors or words.
+// Rounds a size or offset up to a multiple of a unit, such as a page or a sector.
 #pragma once
 
 #include <cstdint>

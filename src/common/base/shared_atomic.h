@@ -1,11 +1,10 @@
-// An atomic at which threads meet and the order of steps matters: which of two is loaded first,
-// what is counted before a word changes. In a simulated world another thread may go on before each
-// access, so that a wrong order shows; there is nothing to mark where it is used.
+// SharedAtomic is an atomic variable for lock-free code whose correctness depends on the order of
+// its accesses. The simulation may switch threads before each access, which exposes ordering bugs
+// without any annotations in the calling code. In builds without invariants, SharedAtomic is an
+// alias of std::atomic.
 //
-// In builds without invariants it is std::atomic and nothing else.
-//
-// Technique: that of loom and of PCT (Burckhardt et al. 2010): a schedule has its choices at the
-// accesses that threads can see of each other.
+// Like loom and PCT (Burckhardt et al. 2010), the simulation makes its scheduling choices at the
+// accesses that other threads can observe.
 #pragma once
 
 #include <atomic>
@@ -15,24 +14,25 @@
 
 namespace beachdb {
 
-// What a thread of a simulated world does where threads meet without a lock (sim/sim_scheduler.h).
+// Lets the simulation intercept lock-free synchronization between threads (see
+// sim/sim_scheduler.h).
 class MeetingHook {
  public:
-  // Another thread may go on here.
+  // Marks a point at which the scheduler may switch to another thread.
   virtual void Point() = 0;
-  // The caller goes round in a loop until another thread has done something.
+  // Yields to other threads. The caller is spinning until another thread makes progress.
   virtual void GiveWay() = 0;
-  // A futex: sleeps if `word` still holds `value`, until somebody says that it was woken.
+  // Simulates a futex wait. If `word` still holds `value`, sleeps until Woken is called for `word`.
   virtual void Sleep(const std::atomic<std::uint32_t>& word, std::uint32_t value) = 0;
   virtual void Woken(const std::atomic<std::uint32_t>& word) = 0;
 
  protected:
   ~MeetingHook() = default;
 };
-// Of this thread; nullptr in the real world.
+// The calling thread's hook, or nullptr outside the simulation.
 inline constinit thread_local MeetingHook* meeting_hook = nullptr;
 
-// Another thread may go on here, in a simulated world.
+// Lets the simulation switch to another thread. Does nothing outside the simulation.
 inline void SwitchPoint() {
   if constexpr (kInvariants) {
     if (meeting_hook != nullptr) [[unlikely]]

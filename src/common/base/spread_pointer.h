@@ -1,9 +1,10 @@
-// A shared_ptr for what many threads take and let go of all the time, as every scan does with the
-// tables that it walks: one count for all of them would be a cache line that travels from processor
-// to processor. Here a few copies have a count each, in a line of its own, and every thread takes
-// after the copy of its number. The object lives until the last of them is gone.
+// A shared_ptr with a sharded reference count. It is for objects that many threads acquire and
+// release constantly, such as the set of tables that every scan uses. A single count would be a
+// contended cache line. This class keeps several copies of the pointer, each with its own count in
+// its own cache line, and a thread picks a copy by its thread number. The object is destroyed when
+// the last reference to any copy is released.
 //
-// Thread safety: Take from any thread, like any const use; references may end on another one.
+// Take is thread-safe, and the references that it returns may be released on any thread.
 #pragma once
 
 #include <array>
@@ -28,7 +29,8 @@ class SpreadPointer {
 
  private:
   static constexpr std::size_t kCopies = 8;
-  // make_shared puts the count in front of it, so that has a line for itself, too.
+  // make_shared stores the reference count just before the Holder, so this alignment also gives the
+  // count a cache line of its own.
   struct alignas(64) Holder {
     explicit Holder(std::shared_ptr<T> held) : object(std::move(held)) {}
     std::shared_ptr<T> object;

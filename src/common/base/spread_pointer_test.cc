@@ -17,7 +17,7 @@ TEST(SpreadPointerTest, TheObjectLivesAsLongAsAnyReference) {
   object.reset();
   std::vector<std::shared_ptr<int>> taken(20);
   for (std::shared_ptr<int>& mine : taken) {
-    // By another thread each, but let go by this one.
+    // Each reference is taken on a different thread and released on the main thread.
     std::thread([&] { mine = shared->Take(); }).join();
   }
   shared.reset();
@@ -33,12 +33,12 @@ TEST(SpreadPointerTest, ThreadsDoNotCountTogether) {
   const SpreadPointer<int> shared(std::make_shared<int>(7));
   const std::shared_ptr<int> mine = shared.Take();
   const long before = mine.use_count();
-  std::thread([&] {  // alive beside this one, so with another number
+  // This thread runs while the main thread is alive, so it has a different thread number.
+  std::thread([&] {
     const std::shared_ptr<int> other = shared.Take();
     EXPECT_EQ(other.get(), mine.get());
     EXPECT_EQ(mine.use_count(), before);
-  })
-      .join();
+  }).join();
   const std::shared_ptr<int> another = shared.Take();
   EXPECT_EQ(mine.use_count(), before + 1);
 }

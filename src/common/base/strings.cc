@@ -14,7 +14,7 @@ constexpr char kHexDigits[] = "0123456789abcdef";
 
 std::string EscapeBytes(std::string_view bytes, std::size_t limit) {
   std::string out;
-  bool after_backslash = false;  // one that is not doubled yet
+  bool after_backslash = false;  // whether `out` ends in a backslash that has not been doubled
   const auto add = [&](std::string_view piece) {
     if (after_backslash && (piece[0] == '\\' || piece[0] == 'x')) out += '\\';
     after_backslash = piece == "\\";
@@ -53,7 +53,7 @@ std::string FormatBytes(std::uint64_t bytes) {
   if (bytes < 1024) return fmt::format("{} B", bytes);
   auto scaled = static_cast<double>(bytes) / 1024;
   std::size_t unit = 0;
-  // 1023.95 would print as "1024.0": the next unit is due a little before 1024.
+  // Switch to the next unit slightly below 1024, because 1023.95 would print as "1024.0".
   while (scaled >= 1023.95 && unit + 1 < std::size(kUnits)) {
     scaled /= 1024;
     ++unit;

@@ -1,4 +1,4 @@
-// Bytes for people: keys in messages, sizes, durations.
+// Formats byte strings and sizes for messages.
 #pragma once
 
 #include <cstdint>
@@ -7,13 +7,14 @@
 
 namespace beachdb {
 
-// UTF-8 text as it is; of the rest, and of what would not be seen (utf8.h), each byte as \xNN. A
-// backslash is doubled where it could be read as the beginning of one of those. Cut to `limit`
-// bytes, behind a whole character, with "...".
+// Returns a printable form of `bytes`. Printable UTF-8 is kept, and each byte of an invalid
+// sequence or an unprintable character (see utf8.h) is written as \xNN. A backslash is doubled
+// where it could be mistaken for the start of an escape. Input longer than `limit` bytes is
+// truncated at a character boundary and followed by "...".
 std::string EscapeBytes(std::string_view bytes, std::size_t limit = 64);
-// "0a1bff"
+// Returns `bytes` as lower-case hex digits, such as "0a1bff".
 std::string HexEncode(std::string_view bytes);
-// "1.5 MiB"
+// Returns a size with a binary unit, such as "1.5 MiB".
 std::string FormatBytes(std::uint64_t bytes);
 
 }  // namespace beachdb

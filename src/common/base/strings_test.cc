@@ -26,7 +26,8 @@ TEST(StringsTest, NoTwoBytesStringsAreEscapedAlike) {
   EXPECT_EQ(EscapeBytes("\\\n"), "\\\\\\x0a") << "nor are these its four letters";
   std::set<std::string> seen;
   const std::string_view alphabet = "\\x0a\n";
-  for (std::size_t i = 0; i < 20'000; ++i) {  // every string of up to six of them
+  // covers every string of up to six of these characters
+  for (std::size_t i = 0; i < 20'000; ++i) {
     std::string bytes;
     for (std::size_t rest = i; rest > 0; rest = (rest - 1) / alphabet.size()) {
       bytes += alphabet[(rest - 1) % alphabet.size()];

@@ -10,13 +10,14 @@
 namespace beachdb::thread_number_internal {
 namespace {
 
-// Not the Mutex of base/mutex.h: a simulated schedule has no say in how threads begin and end.
+// Uses std::mutex rather than base/mutex.h, because the simulation's scheduler must not intercept
+// thread startup and exit.
 struct Pool {
   std::mutex mu;
-  std::vector<bool> taken;  // under mu
+  std::vector<bool> taken;  // guarded by mu
 };
 
-// Never destroyed: threads may end after main does.
+// Returns the pool, which is never destroyed because threads may exit after main returns.
 Pool& ThePool() {
   static constinit PerProcess<Pool> pool;
   return pool.Get();
@@ -24,7 +25,7 @@ Pool& ThePool() {
 
 struct Owner {
   ~Owner() {
-    if (mine == kNone) return;  // in a child process, where this thread has not asked yet
+    if (mine == kNone) return;  // this thread has not taken a number since the process was forked
     Pool& pool = ThePool();
     const std::lock_guard lock(pool.mu);
     pool.taken[mine] = false;
@@ -47,7 +48,7 @@ std::uint32_t Take() {
     } else {
       *free = true;
     }
-    mine = number;  // only now: there may have been no memory to take note of it
+    mine = number;  // assigned last, because push_back may throw
   }
   thread_local const Owner owner;
   return mine;

@@ -1,6 +1,8 @@
-// A number for every living thread, the smallest that no other has: the index of its own cell in
-// what is kept by thread. A thread takes it up at its first call and gives it back when it ends.
-// Thread safety: all of it. Lifetime: not for the destructors of thread-local objects.
+// Gives each running thread a small, unique number, for use as an index into per-thread arrays. A
+// thread gets the lowest free number on its first call to ThreadNumber, and releases it when it
+// exits.
+//
+// ThreadNumber is thread-safe, but must not be called from the destructor of a thread-local object.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +14,8 @@ namespace thread_number_internal {
 inline constexpr std::uint32_t kNone = ~std::uint32_t{0};
 inline constinit thread_local std::uint32_t mine = kNone;
 
-std::uint32_t Take();  // for this thread, which has none
+// Assigns a number to the calling thread, which must not have one yet, and returns it.
+std::uint32_t Take();
 
 }  // namespace thread_number_internal
 

@@ -1,4 +1,4 @@
-// The two ways an error travels up: inside src/ only, never in a public header.
+// Macros that return an error to the caller. Use them only under src/, never in a public header.
 //
 //   RETURN_IF_ERROR(file->Sync());
 //   ASSIGN_OR_RETURN(auto file, fs.Open(path, OpenMode::kRead));

@@ -1,4 +1,4 @@
-// UTF-8: where a character ends, and whether people can see it.
+// Validates and decodes UTF-8, and decides which characters are safe to print.
 #pragma once
 
 #include <cstddef>
@@ -7,17 +7,18 @@
 
 namespace beachdb {
 
-// Bytes of the character that begins `bytes`; 0: none does. Well-formed sequences alone (Unicode,
-// table 3-7): no overlong forms, no surrogates, nothing above U+10FFFF. REQUIRES: !bytes.empty().
+// Returns the length in bytes of the character at the start of `bytes`, or 0 if it is not
+// well-formed (Unicode, table 3-7). Overlong forms, surrogates and code points above U+10FFFF are
+// not well-formed. REQUIRES: !bytes.empty().
 std::size_t Utf8Length(std::string_view bytes);
-// All of it is such characters.
+// Returns whether all of `bytes` is well-formed UTF-8.
 bool IsUtf8(std::string_view bytes);
-// The number of a character. REQUIRES: one well-formed sequence.
+// Returns the code point of `character`. REQUIRES: `character` is exactly one well-formed sequence.
 std::uint32_t CodePointOf(std::string_view character);
 
-// The same, but 0 for what a terminal obeys instead of showing it, and for what is invisible and
-// changes how the rest looks: control characters, line separators, byte order marks, and the marks
-// that turn the direction of the text around.
+// Works like Utf8Length, but also returns 0 for characters that are unsafe to print, because a
+// terminal interprets them or because they are invisible and affect the surrounding text. These are
+// control characters, line separators, byte order marks and bidirectional formatting characters.
 std::size_t ShownUtf8Length(std::string_view bytes);
 
 }  // namespace beachdb
