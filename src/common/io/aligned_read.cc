@@ -12,7 +12,7 @@ namespace beachdb {
 
 thread_local ReadBuffer::Memory ReadBuffer::spare;
 
-// Whoever finds the spare one lent out (a read inside a read) gets one of its own.
+// If the thread's buffer is already in use, as in a nested read, this allocates another one.
 ReadBuffer::ReadBuffer() : memory_(std::move(spare)) {
   if (memory_ != nullptr) return;
   memory_.reset(static_cast<char*>(::operator new(kReadBufferSize, kAlignment)));
@@ -27,14 +27,14 @@ Result<std::size_t> ReadUnaligned(File& file, std::uint64_t offset, std::span<ch
   std::size_t done = 0;
   while (done < out.size()) {
     const std::uint64_t from = offset + done;
-    // Pieces end where pages do, so only the first one begins inside of one.
+    // End each piece on an alignment boundary, so that only the first piece starts unaligned.
     const std::size_t room = kReadBufferSize - from % file.alignment();
     const CoveringRange range(file, from, std::min(out.size() - done, room));
     ASSIGN_OR_RETURN(const std::size_t got, file.ReadAt(range.begin, {buffer.data(), range.size}));
     const std::size_t part = range.WantedOf(got);
     std::memcpy(out.data() + done, buffer.data() + range.skip, part);
     done += part;
-    if (part < range.wanted) break;  // the end of the file
+    if (part < range.wanted) break;  // reached the end of the file
   }
   return done;
 }

@@ -1,9 +1,9 @@
-// Reads of any range from a file that demands alignment (File::alignment): the aligned range that
-// covers it is read into memory that is aligned, too, and the caller takes its part out of that.
+// Reads an arbitrary byte range from a file that requires aligned I/O (see File::alignment). The
+// enclosing aligned range is read into an aligned buffer, and the requested bytes are copied out.
 //
-// Thread safety: all of it.
-// Memory: a thread that reads so keeps one buffer until it ends, so that no read allocates. Of its
-// kReadBufferSize bytes the kernel backs what reads have touched: a few pages for a small block.
+// All functions are thread-safe. A thread keeps its buffer until it exits, so later reads do not
+// allocate. Only the touched pages of the buffer become resident, which is a few pages if the
+// blocks are small.
 #pragma once
 
 #include <algorithm>
@@ -18,10 +18,10 @@
 
 namespace beachdb {
 
-inline constexpr std::size_t kReadBufferSize = 512u << 10;  // bytes
+inline constexpr std::size_t kReadBufferSize = 512u << 10;  // in bytes
 
-// The memory of a read, or of several at once: kReadBufferSize bytes, aligned for any file, lent
-// from the thread that makes this object. Must die on the same thread.
+// Borrows the calling thread's read buffer for one or more reads. The buffer has kReadBufferSize
+// bytes and is aligned for any file. The object must be destroyed on the thread that created it.
 class ReadBuffer {
  public:
   ReadBuffer();
@@ -43,7 +43,7 @@ class ReadBuffer {
   Memory memory_;
 };
 
-// The smallest aligned range around some bytes of a file.
+// The smallest aligned range of a file that contains a given byte range.
 struct CoveringRange {
   CoveringRange(const File& file, std::uint64_t offset, std::size_t bytes)
       : begin(offset / file.alignment() * file.alignment()),
@@ -51,23 +51,25 @@ struct CoveringRange {
         wanted(bytes),
         size((skip + bytes + file.alignment() - 1) / file.alignment() * file.alignment()) {}
 
-  // How many of the wanted bytes are there after `got` bytes of the range were read.
+  // Returns how many of the requested bytes are available after reading `got` bytes of the aligned
+  // range.
   std::size_t WantedOf(std::size_t got) const {
     return got <= skip ? 0 : std::min(got - skip, wanted);
   }
 
   std::uint64_t begin;
-  std::size_t skip;    // bytes of the range before the wanted ones
-  std::size_t wanted;  // bytes
+  std::size_t skip;    // offset of the requested bytes within the aligned range
+  std::size_t wanted;  // number of requested bytes
   std::size_t size;
 };
 
-// As File::ReadAt, but from any offset into any memory, whatever the file's alignment. More than a
-// buffer holds is read in pieces.
+// Works like File::ReadAt, but accepts any offset, size and destination address. A range that is
+// larger than the read buffer is read in several pieces.
 Result<std::size_t> ReadUnaligned(File& file, std::uint64_t offset, std::span<char> out);
-// The same, but kCorruption where the file ends before `out` is full.
+// Works like ReadUnaligned, but returns kCorruption if the file ends before `out` is full.
 Status ReadExactly(File& file, std::uint64_t offset, std::span<char> out);
-// Whether a read of `size` bytes at `offset`, which has returned `got`, has got all of them.
+// Checks the result `got` of a read of `size` bytes at `offset`. Returns the read's error if it
+// failed, and kCorruption if it was short.
 Status CheckComplete(std::uint64_t offset, std::size_t size, const Result<std::size_t>& got);
 
 }  // namespace beachdb

@@ -27,7 +27,7 @@ std::string RandomBytes(std::size_t size) {
   return bytes;
 }
 
-// A direct file of the disk in memory, which refuses whatever is not aligned.
+// Uses a direct I/O file on the in-memory file system, which rejects unaligned reads.
 class AlignedReadTest : public testing::Test {
  protected:
   void Make(std::size_t size) {
@@ -41,7 +41,7 @@ class AlignedReadTest : public testing::Test {
 
   void ExpectAsInTheFile(std::uint64_t offset, std::size_t size) {
     SCOPED_TRACE(std::to_string(size) + " bytes at " + std::to_string(offset));
-    // Memory of odd alignment, with a byte behind it that must stay.
+    // The destination is unaligned, and has a guard byte on each side that must not change.
     std::string out(size + 2, '#');
     const auto got = ReadUnaligned(*file_, offset, {out.data() + 1, size});
     ASSERT_TRUE(got.ok()) << got.error().ToString();
@@ -106,7 +106,8 @@ TEST_F(AlignedReadTest, AReadInsideAReadHasABufferOfItsOwn) {
   other.join();
 }
 
-// What there is of O_DIRECT in the real world; without it the same bytes come through the cache.
+// Uses O_DIRECT on the real file system if it is supported. Otherwise the test reads the same bytes
+// through the page cache.
 TEST(AlignedReadPosixTest, ARealFileIsReadPastThePageCacheOrThroughIt) {
   const std::string path = testing::TempDir() + "beachdb_aligned_read";
   const std::string bytes = RandomBytes(3 * kPage + 123);

@@ -1,4 +1,4 @@
-// Writes to a pipe or a terminal, and waits for as long as its reader takes.
+// Writes to a pipe or a terminal, and blocks until all bytes have been written.
 #pragma once
 
 #include <poll.h>
@@ -10,7 +10,7 @@
 
 namespace beachdb {
 
-// Returns false if the descriptor fails, for example because its reader has gone.
+// Returns false if the write fails, for example because the reader has closed the pipe.
 inline bool WriteBlocking(int descriptor, std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t written = ::write(descriptor, bytes.data(), bytes.size());

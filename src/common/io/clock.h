@@ -1,4 +1,4 @@
-// Time. Nothing that decides order or durability looks at it.
+// The clock interface. The order and durability of writes never depend on the time.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@ class Clock {
  public:
   virtual ~Clock() = default;
   virtual std::uint64_t MonotonicNanos() = 0;
-  virtual std::uint64_t WallMicros() = 0;  // since 1970, UTC; may jump
+  virtual std::uint64_t WallMicros() = 0;  // time since 1970, UTC; may jump
   virtual void SleepNanos(std::uint64_t nanos) = 0;
 };
 

@@ -1,11 +1,11 @@
-// The one way to make a file descriptor: it is none of the standard streams (io/stream_guard.h),
-// and those that nobody uses make way for it.
+// All file descriptors must be created through WithDescriptor. It ensures that a new descriptor is
+// not 0, 1 or 2 (see io/stream_guard.h), and it handles the limit on open files.
 //
-// Their limit belongs to the process: to all of its databases and to the program around them. Some
-// that we have we could do without, those of tables that nobody reads at the moment. So whoever
-// needs one and gets none (EMFILE, ENFILE) lets those be closed, and tries again.
+// That limit is shared by all databases in the process and by the application. The descriptors of
+// tables that are not being read can be closed. When a call fails with EMFILE or ENFILE,
+// WithDescriptor therefore closes unused files and tries again.
 //
-// Thread safety: all of it.
+// WithDescriptor is thread-safe.
 #pragma once
 
 #include <atomic>
@@ -15,14 +15,14 @@
 
 namespace beachdb {
 
-// Closes files that nobody uses. False: there was none. Called from any thread that opens a file,
-// which may hold locks: it waits for none.
+// A callback that closes unused files and returns whether it closed any. It must not wait for a
+// lock, because any thread that opens a file may call it while holding locks.
 using CloseUnusedFiles = bool (*)();
-// Whoever keeps such files says so. There is one for all databases (tree/open_tables.h).
+// The process-wide callback, shared by all databases. tree/open_tables.h installs it.
 inline constinit std::atomic<CloseUnusedFiles> close_unused_files{nullptr};
 
-// What `open` returns: a call that needs a descriptor, and gives a negative number and errno if it
-// fails.
+// Calls `open`, which returns a new descriptor, or a negative number with errno set. Returns the
+// result of the last attempt.
 template <typename Open>
 int WithDescriptor(Open open) {
   for (;;) {

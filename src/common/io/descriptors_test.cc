@@ -7,14 +7,14 @@ namespace {
 
 int files_unused = 0;
 
-// A limit of descriptors that is reached, with files that could go.
+// Simulates a process that has reached its descriptor limit and has `files_unused` files to close.
 class DescriptorsTest : public testing::Test {
  protected:
   DescriptorsTest() : before_(close_unused_files.exchange(CloseOne)) {}
   ~DescriptorsTest() override { close_unused_files.store(before_); }
 
   static bool CloseOne() {
-    errno = EBADF;  // whatever it does, the caller is told why there was no descriptor
+    errno = EBADF;  // WithDescriptor must restore the errno of the failed open
     return files_unused > 0 && files_unused-- > 0;
   }
 

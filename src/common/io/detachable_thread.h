@@ -1,5 +1,5 @@
-// A real thread that its owner can abandon, for work that may block for ever. It does not exist in
-// the simulated world. REQUIRES: Join or Detach is called before the destructor.
+// An operating system thread that its owner can abandon, for work that may block forever. The
+// simulation does not control it. REQUIRES: Join or Detach is called before the destructor.
 #pragma once
 
 #include <pthread.h>
@@ -12,7 +12,7 @@ namespace beachdb {
 
 class DetachableThread {
  public:
-  // `name` has at most 15 bytes, and outlives the thread.
+  // `name` must have at most 15 bytes and must outlive the thread.
   DetachableThread(const char* name, std::function<void()> body)
       : thread_([name, body = std::move(body)] {
           ::pthread_setname_np(::pthread_self(), name);

@@ -1,4 +1,5 @@
-// The world that a database runs in. Options::environment replaces it: same seed, same run.
+// An Environment provides a database's file system, clock, threads and random seed. Tests set
+// Options::environment to a simulated one, in which the same seed always produces the same run.
 #pragma once
 
 #include <cstdint>
@@ -17,11 +18,12 @@ class Environment {
   virtual FileSystem& file_system() = 0;
   virtual Clock& clock() = 0;
   virtual Result<std::unique_ptr<Executor>> MakeExecutor(int compaction_threads) = 0;
-  // 64 bits of randomness: identities of new databases. The real world asks the kernel.
+  // Returns 64 random bits, for example for the identity of a new database. The real environment
+  // gets them from the kernel.
   virtual std::uint64_t Seed() = 0;
 };
 
-// The real world. Lives for ever.
+// Returns the real environment, which lives until the process exits.
 Environment& SystemEnvironment();
 
 }  // namespace beachdb

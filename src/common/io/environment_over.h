@@ -1,6 +1,5 @@
-// A world with another file system: everything else is that of the world below.
-//
-// Thread safety and lifetime: those of the world below, which must outlive it.
+// An Environment that replaces the file system of a base environment and forwards all other calls
+// to it. It is as thread-safe as the base environment, which must outlive it.
 #pragma once
 
 #include <cstdint>
@@ -11,12 +10,12 @@
 
 namespace beachdb {
 
-// `Files`: a FileSystem that is made of the one below.
+// `Files` is a FileSystem type that wraps the file system passed to its constructor.
 template <typename Files>
 class EnvironmentOver : public Environment {
  public:
   explicit EnvironmentOver(Environment& base) : EnvironmentOver(base, base.file_system()) {}
-  // With a file system over another one than that of the world below.
+  // Constructs the file system from `below` instead of from the base environment's file system.
   template <typename Below>
   EnvironmentOver(Environment& base, Below&& below)
       : base_(base), files_(std::forward<Below>(below)) {}

@@ -1,7 +1,8 @@
-// Threads. Background work is scheduled here, and every wait of the engine passes through here, so
-// that a simulated executor can run all tasks on one thread in a seeded order.
+// The interface to threads. The engine schedules all background work and does all its waiting
+// through an Executor, so that the simulation can run tasks one at a time, in an order determined
+// by a seed. Tasks are grouped into lanes, and each lane has its own queue and threads.
 //
-// Thread safety: all calls, from any thread, tasks included.
+// All methods are thread-safe and may be called from tasks.
 #pragma once
 
 #include <atomic>
@@ -16,53 +17,60 @@
 namespace beachdb {
 
 enum class Lane : std::uint8_t {
-  kLog,      // one thread: prepares logs ahead of the writers; behind nothing else
-  kFlush,    // one thread: flushes
-  kRemove,   // one thread: closes and removes tables, milliseconds each; nobody waits for it
-  kCompact,  // as many threads as asked for
-  kLoad,     // kLoadThreads: the tables of bulk loads
-  kFetch,    // one thread: has tables brought into the page cache, and mostly waits for that
+  kLog,      // one thread; prepares the next WAL file, and must not queue behind other work
+  kFlush,    // one thread; flushes memtables
+  kRemove,   // one thread; closes and deletes tables, which takes milliseconds but blocks no one
+  kCompact,  // a configurable number of threads; runs compactions
+  kLoad,     // kLoadThreads threads; builds the tables of bulk loads
+  kFetch,    // one thread; reads tables into the page cache, and mostly waits for I/O
 };
 inline constexpr std::size_t kLanes = 6;
-// One that computes, one that waits for the device. Beside them the loading thread itself builds
-// tables. Measured: 57% of the device's rate with one, 64% with two, 67% with three.
+// With two threads, one can compute while the other waits for the device. The thread that calls the
+// bulk load also builds tables. A load reached 57% of the device's throughput with one extra
+// thread, 64% with two and 67% with three.
 inline constexpr int kLoadThreads = 2;
 
-// What a waiter knows of how long it will take.
+// Tells the executor how long a wait is expected to take.
 enum class WaitFor : std::uint8_t {
-  kProcessor,  // another thread has to run for some microseconds: let it, before going to sleep
-  kDevice,     // longer than falling asleep and being woken up takes
+  kProcessor,  // another thread needs a few microseconds of CPU, so yield before sleeping
+  kDevice,     // the wait takes longer than going to sleep and waking up
 };
 
 class Executor {
  public:
-  // Returns after every scheduled task has run.
+  // Waits until every scheduled task has run.
   virtual ~Executor() = default;
 
-  // Runs `task` once, soon, on a thread of the lane. Tasks of one lane start in order.
+  // Queues `task` to run once on a thread of `lane`. The tasks of one lane start in the order in
+  // which they were scheduled.
   virtual void Schedule(Lane lane, std::function<void()> task) = 0;
 
-  // Runs `ring` on the lane kLog in `nanos`, unless another alarm is set before, or the executor
-  // goes. The default is for worlds in which no time passes.
+  // Runs `ring` on Lane::kLog after `nanos` nanoseconds. Setting another alarm or destroying the
+  // executor cancels the alarm. The default does nothing, for environments in which time does not
+  // pass.
   virtual void SetAlarm(std::uint64_t /*nanos*/, const std::function<void()>& /*ring*/) {}
 
-  // Releases `mu`, waits for a NotifyAll on `cv` (or a spurious wake-up), locks again.
+  // Releases `mu`, waits for a NotifyAll on `cv` or a spurious wake-up, and locks `mu` again.
   virtual void Wait(Mutex& mu, CondVar& cv) REQUIRES(mu) = 0;
 
-  // A futex: returns once `word` no longer holds `value` (checked before sleeping).
+  // Blocks until `word` no longer holds `value`, like a futex wait. The thread that changes `word`
+  // must then call WakeAll.
   virtual void WaitWhile(std::atomic<std::uint32_t>& word, std::uint32_t value,
                          WaitFor what = WaitFor::kDevice) = 0;
   virtual void WakeAll(std::atomic<std::uint32_t>& word) = 0;
 
-  // Lets other threads have the processor for a moment, if any of them wants it. False: it was gone
-  // for longer than a sleeper takes to wake up, so there are more threads than processors.
+  // Yields the CPU to other runnable threads. Returns false if that took longer than waking a
+  // sleeping thread would, which indicates that there are more runnable threads than CPUs.
   virtual bool Yield() = 0;
 };
 
-// Real threads, at most `compaction_threads` for kCompact and the others as said above. One is
-// there from the beginning, or this is an error; the others are started when there is work for
-// them. Where the system grants no more (a container's limit of tasks), the first one does their
-// work, too: all goes on, but writers wait where a flush or a log waits behind a compaction.
+// Returns an executor that uses real threads, with at most `compaction_threads` for Lane::kCompact.
+// It starts the kLog thread immediately, and returns an error if it cannot. Other threads start
+// when there is work for them.
+//
+// If the system refuses more threads, for example at a container's task limit, the kLog thread also
+// runs the tasks of the lanes that have no thread. The database keeps working, but writers may
+// stall while a flush or a new WAL file waits for a compaction.
 Result<std::unique_ptr<Executor>> MakeThreadExecutor(int compaction_threads);
 
 }  // namespace beachdb

@@ -27,7 +27,8 @@ std::unique_ptr<FileMapping> FileMapping::Of(int fd) {
   const auto size = static_cast<std::size_t>(info.st_size);
   void* p = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, fd, 0);
   if (p == MAP_FAILED) return nullptr;
-  ::madvise(p, size, MADV_RANDOM);  // else a missing page brings its neighbours, which costs more
+  // Disable readahead on page faults, which would cost more than it saves.
+  ::madvise(p, size, MADV_RANDOM);
   mapping->bytes_ = {static_cast<const char*>(p), size};
   return mapping;
 }

@@ -1,7 +1,7 @@
-// All of a file, mapped to be read. What it shows is the page cache; to touch it without
-// GuardedCopy (io/guarded_copy.h) can end the process.
+// A read-only memory mapping of a whole file. Read it only through GuardedCopy (io/guarded_copy.h),
+// because a direct access can kill the process with SIGBUS.
 //
-// Thread safety: all of it. Limits: kMappingsMax at a time in the process.
+// This class is thread-safe. A process can have at most kMappingsMax of these mappings at a time.
 #pragma once
 
 #include <cstddef>
@@ -10,13 +10,14 @@
 
 namespace beachdb {
 
-// A quarter of what Linux lets a process have (vm.max_map_count): where none is left, malloc fails
-// in all of the program.
+// This is a quarter of Linux's default limit per process (vm.max_map_count). Reaching that limit
+// would make malloc fail for the whole program.
 inline constexpr int kMappingsMax = 16 << 10;
 
 class FileMapping {
  public:
-  // nullptr: the file cannot be mapped or is empty, or there are too many mappings.
+  // Maps the file `fd`. Returns nullptr if the file is empty or cannot be mapped, or if there are
+  // too many mappings.
   static std::unique_ptr<FileMapping> Of(int fd);
   ~FileMapping();
   FileMapping(const FileMapping&) = delete;

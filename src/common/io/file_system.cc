@@ -10,7 +10,7 @@ Status File::WriteZeros(std::uint64_t offset, std::uint64_t size) {
 }
 
 Result<std::shared_ptr<FileSystem>> FileSystem::Enter(const std::string& /*directory*/) {
-  return std::shared_ptr<FileSystem>(std::shared_ptr<void>(), this);  // owns nothing
+  return std::shared_ptr<FileSystem>(std::shared_ptr<void>(), this);  // a non-owning pointer
 }
 
 Result<NameKind> FileSystem::KindOf(const std::string& path) {

@@ -1,19 +1,19 @@
-// Files as the engine sees them. Every byte that is read or written, every name that appears or
-// goes, passes through these two interfaces, so that a simulated disk can stand in for the real
-// one.
+// The engine's interface to files. All reads, writes and directory changes go through File and
+// FileSystem, so that a simulated disk can replace the real one.
 //
-// What becomes durable when (POSIX; ext4 and xfs are no weaker):
-//   - WriteAt and stores through Map(): visible to every reader at once, survive the death of the
-//     process; on stable storage only after Sync() of the file returns ok.
-//   - Sync(): the file's data and size, as fdatasync(2). Not its name.
-//   - Open with kCreate, Rename, RemoveFile, Link, CreateDirectory: durable after SyncDirectory of
-//     the directory that holds the name.
-// After Sync() has failed once, nothing written before it may be believed: never retry it.
+// The durability rules are those of POSIX, and ext4 and XFS guarantee at least as much:
+//   - Data written with WriteAt or through Map() is visible to all readers at once and survives a
+//     process crash. It survives a power cut only after Sync() has succeeded.
+//   - Sync() makes the file's data and size durable, like fdatasync(2), but not the file's name.
+//   - Open with kCreate, Rename, RemoveFile, Link and CreateDirectory are durable only after
+//     SyncDirectory has succeeded for the directory that contains the name.
+//   - After Sync() has failed, any earlier write may be lost. Never retry a failed sync.
 //
-// Thread safety: FileSystem: all calls. File: ReadAt, WriteAt, Sync and stores through a mapping
-// may run at the same time from any thread; Map and Truncate must be alone. Errors: kNoSpace
-// (ENOSPC, EDQUOT), kIoError for the rest; the message names operation, file, offset and the
-// system's reason.
+// All FileSystem methods are thread-safe. On a File, ReadAt, WriteAt, Sync and stores through a
+// mapping may run concurrently, but Map and Truncate need exclusive access.
+//
+// ENOSPC and EDQUOT are reported as kNoSpace, and other system errors as kIoError. The message
+// names the operation, the file, the offset and the system's reason.
 #pragma once
 
 #include <cstddef>
@@ -33,78 +33,85 @@ namespace beachdb {
 class Failpoint;  // base/failpoint.h
 
 enum class OpenMode : std::uint8_t {
-  kRead,       // must exist
-  kReadWrite,  // must exist
-  kCreate,     // must not exist
-  kReplace,    // created, or cut to nothing if it exists
+  kRead,       // the file must exist
+  kReadWrite,  // the file must exist
+  kCreate,     // the file must not exist
+  kReplace,    // creates the file, or truncates it if it exists
 };
 
 enum class IoMode : std::uint8_t {
-  kBuffered,  // through the page cache
-  kDirect,    // past it, where the file system can; File::alignment() tells whether it does
-  kMapped,    // only to read: keeps no file descriptor, of which a process has few, and is slower
-              // where the device must be asked. Where files cannot be mapped, kBuffered
+  kBuffered,  // uses the page cache
+  kDirect,    // bypasses the page cache if supported; File::alignment() is 1 if it does not
+  // Reads through a memory mapping and keeps no file descriptor open. It is read-only, and is
+  // slower for data that is not in the page cache. It falls back to kBuffered if mapping fails.
+  kMapped,
 };
 
 class File {
  public:
   explicit File(std::string path) : path_(std::move(path)) {}
-  virtual ~File() = default;  // closes; unmaps
+  virtual ~File() = default;  // closes the file and removes its mapping
   File(const File&) = delete;
   File& operator=(const File&) = delete;
 
-  // Fills `out` from `offset`; returns the bytes read, fewer than asked only at the end of file.
+  // Reads into `out` from `offset` and returns the number of bytes read. The read is short only at
+  // the end of the file.
   [[nodiscard]] virtual Result<std::size_t> ReadAt(std::uint64_t offset, std::span<char> out) = 0;
-  // Writes all of `data` at `offset`, growing the file if need be. On an error any part may have
-  // been written.
+  // Writes all of `data` at `offset`, and extends the file if necessary. After an error, any part
+  // of the data may have been written.
   [[nodiscard]] virtual Status WriteAt(std::uint64_t offset, std::string_view data) = 0;
-  // WriteAt of `size` zeros, over which small writes will go and be synced: each of those syncs
-  // takes the longer, the larger the pieces are in which the page cache keeps the zeros. The
-  // default leaves that to WriteAt.
+  // Writes `size` zeros at `offset`, to prepare the range for small synced writes. Those syncs are
+  // slower if the page cache holds the zeros in large folios, so an implementation may write the
+  // zeros in small pieces. The default makes one call to WriteAt.
   [[nodiscard]] virtual Status WriteZeros(std::uint64_t offset, std::uint64_t size);
-  // Has the device begin with what was written to [offset, offset + size), so that the Sync to come
-  // finds less to do. Makes nothing durable; an error is one of that write.
+  // Starts writing [offset, offset + size) to the device, so that a later Sync has less to do. It
+  // makes nothing durable. An error means that the write to the device has failed.
   [[nodiscard]] virtual Status StartWriteback(std::uint64_t /*offset*/, std::uint64_t /*size*/) {
     return OkStatus();
   }
   [[nodiscard]] virtual Status Sync() = 0;
-  // The same for what was written to [offset, offset + size) alone, whole pages inside the file;
-  // what lies elsewhere may stay where it is. The default syncs everything.
+  // Works like Sync, but only for [offset, offset + size), which must be whole pages within the
+  // file. Other parts of the file may stay unsynced. The default syncs the whole file.
   [[nodiscard]] virtual Status SyncRange(std::uint64_t /*offset*/, std::uint64_t /*size*/) {
     return Sync();
   }
-  // Makes the file at least `size` bytes long with blocks really allocated (they read as zeros), so
-  // that later writes inside it cannot run out of space.
+  // Extends the file to at least `size` bytes and allocates its disk blocks, so that later writes
+  // within that size cannot run out of space. The new bytes read as zeros.
   [[nodiscard]] virtual Status Allocate(std::uint64_t size) = 0;
   [[nodiscard]] virtual Status Truncate(std::uint64_t size) = 0;
   [[nodiscard]] virtual Result<std::uint64_t> Size() = 0;
-  // Returns true if the file is known to have no name left. The default does not know.
+  // Returns true if the file is known to have been deleted. The default always returns false.
   virtual bool IsUnlinked() { return false; }
-  // Maps the first `size` bytes, shared and writable, until the File dies. REQUIRES: the file is at
-  // least that long, allocated, and opened for writing; at most one mapping per File.
+  // Maps the first `size` bytes as shared and writable. The mapping is valid until the File is
+  // destroyed.
+  // REQUIRES: the file is open for writing, has at least `size` allocated bytes, and has no
+  // mapping.
   [[nodiscard]] virtual Result<std::span<char>> Map(std::uint64_t size) = 0;
-  // Every byte of [offset, the answer) is known to be zero without reading it: nothing was written
-  // there since the blocks were allocated. The default knows nothing and answers `offset`. To ask
-  // costs what the page cache holds behind `offset`, so ask where zeros were found.
-  // REQUIRES: offset within the file.
+  // Returns the end of the unwritten range that starts at `offset`. All bytes in that range are
+  // zero, because they were allocated but never written. The default returns `offset`, which skips
+  // nothing. The cost depends on how much of the file after `offset` is in the page cache, so call
+  // this only after reading zeros. REQUIRES: `offset` is within the file.
   virtual std::uint64_t SkipUnwritten(std::uint64_t offset) { return offset; }
-  // Fills `out` from `offset` if that needs neither the device nor a system call. False: it would,
-  // or nobody knows; ReadAt then. What it gives is as good as the checksum that says so: should
-  // that fail, only an error of ReadAt is one. REQUIRES: the file is complete, nobody changes it.
+  // Tries to fill `out` from `offset` with neither device I/O nor a system call. Returns false if
+  // it cannot, and the caller then uses ReadAt. The caller must verify the data by its checksum. On
+  // a mismatch, it must read again with ReadAt before reporting an error.
+  // REQUIRES: the file is complete and is no longer modified.
   virtual bool ReadCached(std::uint64_t /*offset*/, std::span<char> /*out*/) { return false; }
-  // The same by a system call that never waits for the device.
+  // Works like ReadCached, but may use a system call that does not wait for the device.
   virtual bool ReadWithoutWaiting(std::uint64_t offset, std::span<char> out) {
     return ReadCached(offset, out);
   }
   // Hints that [offset, offset + size) will be read soon.
   virtual void Prefetch(std::uint64_t offset, std::uint64_t size) = 0;
-  // Brings that much into the page cache, if it can, and may wait for it. `offset`: of a page.
+  // Tries to load [offset, offset + size) into the page cache, and may block while doing so.
+  // `offset` must be page-aligned.
   virtual void Fetch(std::uint64_t offset, std::uint64_t size) { Prefetch(offset, size); }
-  // Whether the page cache is known to hold three quarters of it. REQUIRES: as ReadCached.
+  // Returns whether at least three quarters of the file is known to be in the page cache.
+  // REQUIRES: the file is complete and is no longer modified.
   virtual bool IsMostlyCached() { return false; }
 
-  // Offsets, sizes and buffers of ReadAt and WriteAt must be multiples of this: 1 when buffered,
-  // 4096 when direct.
+  // Returns the required alignment of the offsets, sizes and buffers of ReadAt and WriteAt. It is 1
+  // for buffered I/O and 4096 for direct I/O.
   virtual std::size_t alignment() const = 0;
 
   const std::string& path() const { return path_; }
@@ -113,18 +120,18 @@ class File {
   std::string path_;
 };
 
-// One of several reads that are done at once.
+// One read in a call to FileSystem::ReadMany.
 struct ReadRequest {
   File* file = nullptr;
   std::uint64_t offset = 0;
   std::span<char> out;
-  Result<std::size_t> got = std::size_t{0};  // what File::ReadAt would have returned
+  Result<std::size_t> got = std::size_t{0};  // the result, as File::ReadAt would return it
 };
 
-// What stands under a name. A link is told as such, whatever it leads to.
+// The type of a directory entry. A symbolic link is always kLink, regardless of its target.
 enum class NameKind : std::uint8_t { kNothing, kFile, kDirectory, kLink, kOther };
 
-// Holds the lock of a directory until it dies.
+// Holds the lock on a directory, and releases it when destroyed.
 class FileLock {
  public:
   virtual ~FileLock() = default;
@@ -134,71 +141,81 @@ class FileSystem {
  public:
   virtual ~FileSystem() = default;
 
-  // The same files, seen by who stays in one directory: a path that begins with `directory` leads
-  // into the directory that has this name now, whatever becomes of the name, of links on the way to
-  // it and of the working directory. Other paths mean what they mean here. "": all relative paths
-  // stay in the working directory of now. kInvalidArgument: it is no directory.
-  // The default is for file systems whose names mean the same for ever: this one.
-  // Lifetime: the view may be entered like this one, and go before its files and its own views do;
-  // the file system that was entered first outlives them all.
+  // Returns a view of this file system that is pinned to `directory`. In the view, a path that
+  // starts with `directory` always refers to the directory that has this name now. That remains
+  // true if the directory is renamed, or if a symbolic link or the working directory changes. Other
+  // paths are resolved as usual. An empty `directory` pins all relative paths to the current
+  // working directory. Returns kInvalidArgument if `directory` is not a directory.
+  //
+  // The default returns this file system itself, which is right if paths never change their
+  // meaning.
+  //
+  // A view supports Enter too, and may be destroyed before the files and views that were opened
+  // through it. The original file system must outlive all of them.
   [[nodiscard]] virtual Result<std::shared_ptr<FileSystem>> Enter(const std::string& directory);
 
   [[nodiscard]] virtual Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode,
                                                            IoMode io = IoMode::kBuffered) = 0;
-  // Each as by File::ReadAt, all at once if that is faster; one that fails leaves the others alone.
-  // The default does one after the other. REQUIRES: files that this file system has opened.
+  // Performs each request as File::ReadAt would, concurrently if that is faster. A failed request
+  // does not affect the others. The default reads them one after another.
+  // REQUIRES: all the files were opened by this file system.
   virtual void ReadMany(std::span<ReadRequest> requests);
-  // Names (not paths) in a directory, sorted, without "." and "..".
+  // Returns the sorted names (not paths) of the entries in `directory`, without "." and "..".
   [[nodiscard]] virtual Result<std::vector<std::string>> List(const std::string& directory) = 0;
   [[nodiscard]] virtual Result<bool> Exists(const std::string& path) = 0;
-  // Of the name itself. The default tells files only.
+  // Returns the type of `path` without following a symbolic link. The default reports everything
+  // that exists as kFile.
   [[nodiscard]] virtual Result<NameKind> KindOf(const std::string& path);
-  // Whether the file goes by another name, too, under which somebody may write to it: `path` is a
-  // link to it, or one of several hard links. The default is for file systems without links.
+  // Returns whether the file could be modified through another name, because `path` is a symbolic
+  // link or one of several hard links. The default returns false, for file systems without links.
   [[nodiscard]] virtual Result<bool> HasOtherNames(const std::string& path);
   [[nodiscard]] virtual Result<std::uint64_t> FileSize(const std::string& path) = 0;
-  // Creates missing parents too; ok if it is already there.
+  // Creates the directory and any missing parents. Succeeds if the directory already exists.
   [[nodiscard]] virtual Status CreateDirectory(const std::string& path) = 0;
-  // Of an empty directory. kNotSupported: this file system keeps them all, which is the default.
+  // Removes an empty directory. The default returns kNotSupported.
   [[nodiscard]] virtual Status RemoveDirectory(const std::string& path);
-  // Ok, too, where the file system has no such call: its names are as durable as it makes them.
+  // Makes the changes to a directory's entries durable. It also succeeds on a file system that
+  // cannot sync directories, where durability then depends on that file system.
   [[nodiscard]] virtual Status SyncDirectory(const std::string& path) = 0;
   [[nodiscard]] virtual Status Rename(const std::string& from, const std::string& to) = 0;
   [[nodiscard]] virtual Status RemoveFile(const std::string& path) = 0;
-  // A second name for the same file (hard link); of a link to a file, for that file. kNotSupported:
-  // the file cannot have one there, because `to` is on another file system, or this one has none.
+  // Creates `to` as a hard link to `from`. If `from` is a symbolic link, it links to the target.
+  // Returns kNotSupported if `to` is on another file system or if hard links are not available.
   [[nodiscard]] virtual Status Link(const std::string& from, const std::string& to) = 0;
-  // The same, with `to` as `there` sees it: another view of this file system (Enter), or itself.
-  // The default is for file systems that have only one.
+  // Works like Link, but resolves `to` in `there`, which is this file system or another view of it
+  // (see Enter). The default calls Link, for file systems that have no separate views.
   [[nodiscard]] virtual Status LinkInto(FileSystem& there, const std::string& from,
                                         const std::string& to);
-  // Locks `path` (created if missing) against other processes and other openers of this process,
-  // and writes who we are into it. kBusy: somebody holds it; the message says who. A lock whose
-  // holder is dead is free.
+  // Locks `path`, which is created if it is missing, and writes a description of this process into
+  // it. The lock excludes other processes and other callers in this process, and is released when
+  // its holder dies. Returns kBusy, with a message that names the holder, if the lock is taken.
   [[nodiscard]] virtual Result<std::unique_ptr<FileLock>> Lock(const std::string& path) = 0;
-  // A second lock on the directory of `path`, by that file, which is there and stays as it is: for
-  // when somebody removes the file of the first. kBusy: as there. nullptr, which is the default:
-  // this file system has none.
+  // Takes a second lock on the directory that contains `path`, which still protects the directory
+  // if the first lock file is deleted. `path` must be an existing file, and is not modified.
+  // Returns kBusy if the lock is taken. Returns nullptr if the file system has no such lock, as the
+  // default does.
   [[nodiscard]] virtual Result<std::unique_ptr<FileLock>> LockBeside(const std::string& path);
-  // Bytes that may still be written on the file system that holds `path`; the largest number where
-  // it does not know.
+  // Returns the free space in bytes on the file system that contains `path`, or UINT64_MAX if it is
+  // unknown.
   [[nodiscard]] virtual Result<std::uint64_t> FreeSpace(const std::string& path) = 0;
-  // How many files this process may have open at once. The default knows no limit.
+  // Returns how many files this process may have open at once. The default reports no limit.
   [[nodiscard]] virtual std::size_t OpenFilesMax() const {
     return std::numeric_limits<std::size_t>::max();
   }
 
-  // Helpers over the calls above (file_system.cc).
-  // The whole file. kCorruption: longer than `limit`.
+  // The remaining methods are helpers built on the virtual methods.
+  //
+  // Returns the contents of a file, or kCorruption if the file is longer than `limit` bytes.
   [[nodiscard]] Result<std::string> ReadFile(const std::string& path, std::uint64_t limit);
-  // Creates or replaces `path` and syncs its data; the name still needs SyncDirectory.
+  // Creates or replaces `path` and syncs its data. The caller must still sync the directory.
   [[nodiscard]] Status WriteFileSynced(const std::string& path, std::string_view contents);
-  // The engine's form: a sync with a name.
+  // Works like the overload above, but runs the sync through the failpoint `sync`. The engine uses
+  // this overload.
   [[nodiscard]] Status WriteFileSynced(const std::string& path, std::string_view contents,
                                        Failpoint sync);
 };
 
-// The operating system's file system. Lives for ever.
+// Returns the operating system's file system, which lives until the process exits.
 FileSystem& PosixFileSystem();
 
 }  // namespace beachdb

@@ -11,7 +11,8 @@
 
 namespace beachdb::guarded_copy_internal {
 
-// A copy without a stack frame: wherever it fails, the way out is a jump to its end.
+// The copy routine has no stack frame, so the signal handler can leave it from any instruction by
+// jumping to kFailed.
 [[gnu::visibility("hidden")]] bool Copy(char* to, const char* from,
                                         std::size_t size) asm("beachdb_copy");
 [[gnu::visibility("hidden")]] extern const char kBegin[] asm("beachdb_copy_begin");
@@ -20,8 +21,9 @@ namespace beachdb::guarded_copy_internal {
 
 }  // namespace beachdb::guarded_copy_internal
 
-// Pieces of 64 and of 16 bytes from the front; the last piece ends where the data ends, over what
-// is copied already. Less than 16 bytes go one by one.
+// Copies 64-byte chunks and then 16-byte chunks, from the front. The last chunk ends at the end of
+// the data and may overlap bytes that are already copied. Inputs of fewer than 16 bytes are copied
+// byte by byte.
 asm(R"(
   .pushsection .text
   .hidden beachdb_copy, beachdb_copy_begin, beachdb_copy_end, beachdb_copy_failed
@@ -88,16 +90,16 @@ beachdb_copy_failed:
 namespace beachdb {
 namespace {
 
-struct sigaction before;  // the handler that was there
+struct sigaction before;  // the previous SIGBUS action
 
 bool HasHandler(const struct sigaction& action) {
   return action.sa_handler != SIG_DFL && action.sa_handler != SIG_IGN;
 }
 
-// By somebody, not by an access that failed.
+// Returns whether the signal was sent asynchronously, rather than caused by a failed memory access.
 bool IsSent(const siginfo_t& info) { return info.si_code <= 0 || info.si_code == BUS_MCEERR_AO; }
 
-// Does what would have happened without our handler.
+// Handles the signal as it would have been handled without our handler.
 void PassOn(int signal, siginfo_t* info, void* context) {
   if (before.sa_handler == SIG_IGN && IsSent(*info)) return;
   if (!HasHandler(before) || (before.sa_flags & SA_RESETHAND) != 0) {
@@ -106,8 +108,8 @@ void PassOn(int signal, siginfo_t* info, void* context) {
     ::sigaction(signal, &none, nullptr);
   }
   if (!HasHandler(before)) {
-    if (IsSent(*info)) ::raise(signal);  // comes when this handler returns
-    return;                              // the access is made again
+    if (IsSent(*info)) ::raise(signal);  // delivered when this handler returns
+    return;  // a faulting access is retried, and now takes the default action
   }
   if ((before.sa_flags & SA_SIGINFO) == 0) return before.sa_handler(signal);
   before.sa_sigaction(signal, info, context);
@@ -128,14 +130,15 @@ bool HandleBusErrors() {
   if (::sigaction(SIGBUS, nullptr, &before) != 0) return false;
   struct sigaction action {};
   action.sa_sigaction = OnBusError;
-  // To the program and to the handler before it, all is as if this one was not there.
+  // Keep the previous action's mask and flags, so that the application sees the same behaviour.
   action.sa_mask = before.sa_mask;
   action.sa_flags = SA_SIGINFO | SA_ONSTACK |
                     (HasHandler(before) ? before.sa_flags & (SA_RESTART | SA_NODEFER) : SA_RESTART);
   return ::sigaction(SIGBUS, &action, nullptr) == 0;
 }
 
-// Whether the kernel would call the handler, were this thread to fail now.
+// Returns whether a SIGBUS in this thread would reach our handler. The first call installs the
+// handler.
 bool IsHeard() {
   static const bool handled = HandleBusErrors();
   if (!handled) return false;
@@ -146,7 +149,7 @@ bool IsHeard() {
          (now.sa_flags & SA_SIGINFO) != 0 && now.sa_sigaction == OnBusError;
 }
 
-// Of the processor's clock: 13 to 33 microseconds.
+// The number of TSC ticks between calls to IsHeard, which is 13 to 33 microseconds.
 constexpr std::uint64_t kTicksBetweenLooks = 1u << 16;
 
 struct Look {

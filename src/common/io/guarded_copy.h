@@ -1,35 +1,36 @@
-// Copies from and to mapped files, whose pages may not be there.
+// Copies to and from memory-mapped files without the risk of a fatal SIGBUS.
 //
-// A page of a mapped file is no memory: the disk may be unable to deliver it (a bad sector, a file
-// that was cut short), or have no room for it (a full file system that copies on write). Whoever
-// touches it then gets a SIGBUS, which ends the process. Here that is an answer:
+// Accessing a mapped page raises SIGBUS if the page cannot be read (a bad sector or a truncated
+// file) or cannot be allocated (a full copy-on-write file system). That normally kills the process.
+// GuardedCopy returns false instead, so the caller can fall back to a system call:
 //
 //   if (!GuardedCopy(mapping + offset, record, size)) return file.WriteAt(offset, ...);
 //
-// How: a handler for SIGBUS knows the instructions of this copy, and sends a thread that fails in
-// them to their end. It is installed by the first copy. Every other SIGBUS goes to the handler that
-// was there before, or does what it always did: an access of the program's own, and a signal that
-// somebody sends.
+// The first copy installs a SIGBUS handler. If the faulting instruction is inside the copy routine,
+// the handler makes that routine return false. Any other SIGBUS, from the application's own
+// accesses or from kill(2), goes to the previous handler or takes its previous action.
 //
-// The handler is of no use where the kernel does not call it: in a thread that blocks SIGBUS, and
-// in a program that has set a handler of its own since. Both cost a system call to find out, so
-// they are looked at in the first copy of a thread, and again when the last look is older than some
-// 20 microseconds. Nothing is copied then, and the answer is false. (So there is a gap: a thread
-// that blocks the signal and meets its first bad page within those microseconds.)
+// The handler does not run if the thread blocks SIGBUS, or if the application has installed its own
+// handler since. In those cases GuardedCopy copies nothing and returns false. Checking for them
+// takes system calls, so each thread checks on its first copy and then at most about every 20
+// microseconds. A thread that blocks SIGBUS and hits a bad page before the next check is not
+// protected.
 //
-// Thread safety: all of it. Limits: x86-64; elsewhere GuardedCopy always says false.
+// Both functions are thread-safe. GuardedCopy is implemented only for x86-64, and always returns
+// false on other architectures.
 #pragma once
 
 #include <cstddef>
 
 namespace beachdb {
 
-// Either side may lie in a mapped file. False: not all was copied, and what there is at `to` is
-// good for nothing. A system call does the same and says why. Costs about as much as a memcpy.
+// Copies `size` bytes at about the cost of memcpy. Either side may be in a mapped file. Returns
+// false if the copy failed, which leaves the bytes at `to` unspecified. The caller should then use
+// a system call, which also reports the reason for a failure.
 [[nodiscard]] bool GuardedCopy(char* to, const char* from, std::size_t size);
 
-// The same by a system call, whatever the signals of the thread are: for what has no file
-// descriptor that could be read instead.
+// Works like GuardedCopy, but uses a system call and so does not depend on signal handling. It is
+// the fallback for a mapping that has no file descriptor to read from.
 [[nodiscard]] bool CopyByKernel(char* to, const char* from, std::size_t size);
 
 }  // namespace beachdb

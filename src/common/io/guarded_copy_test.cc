@@ -17,7 +17,7 @@ namespace {
 constexpr std::size_t kPage = 4096;
 constexpr std::size_t kPages = 8;
 
-// A mapped file in memory, whose last pages go when it is cut.
+// A mapped in-memory file. After CutTo truncates it, accessing the removed pages raises SIGBUS.
 class MappedFile {
  public:
   MappedFile() : fd_(::memfd_create("guarded_copy_test", 0)) {
@@ -49,7 +49,8 @@ class GuardedCopyTest : public testing::Test {
 #if !defined(__x86_64__)
     GTEST_SKIP() << "copies are not guarded on this processor";
 #endif
-    GTEST_FLAG_SET(death_test_style, "threadsafe");  // a process in which nobody has copied yet
+    // Run each death test in a fresh process, in which the SIGBUS handler is not installed yet.
+    GTEST_FLAG_SET(death_test_style, "threadsafe");
   }
 };
 
@@ -105,7 +106,7 @@ TEST_F(GuardedCopyTest, ManyThreadsMeetMissingPagesAtOnce) {
 
 using GuardedCopyDeathTest = GuardedCopyTest;
 
-// What the process says by its exit code: the number of copies that succeeded.
+// Tries three copies, and exits the process with the number of copies that succeeded.
 [[noreturn]] void CopyBesideAMissingPage(const MappedFile& file) {
   char byte = 0;
   const bool there = GuardedCopy(&byte, file.bytes(), 1);
@@ -139,13 +140,14 @@ TEST_F(GuardedCopyDeathTest, AHandlerThatTheProgramSetsLaterIsNotCalledForOurCop
         if (!GuardedCopy(&byte, file.bytes(), 1)) ::_exit(98);
         std::signal(SIGBUS, [](int) { ::_exit(42); });
         file.CutTo(1);
-        ::usleep(1000);  // until the thread looks again
+        ::usleep(1000);  // wait until GuardedCopy checks the handler again
         CopyBesideAMissingPage(file);
       },
       testing::ExitedWithCode(1), "");
 }
 
-// The copy installs the handler; what comes then is not its business.
+// Makes one copy, which installs the SIGBUS handler. The tests then check that the handler passes
+// on unrelated signals.
 void CopyOnce(const MappedFile& file) {
   char byte = 0;
   if (!GuardedCopy(&byte, file.bytes(), 1)) ::_exit(98);
@@ -159,7 +161,7 @@ TEST_F(GuardedCopyDeathTest, AnAccessOfTheProgramsOwnGoesWhereItAlwaysWent) {
   };
   EXPECT_EXIT(
       {
-        std::signal(SIGBUS, SIG_DFL);  // a sanitizer has a handler of its own
+        std::signal(SIGBUS, SIG_DFL);  // remove the handler that a sanitizer may have installed
         const MappedFile file;
         CopyOnce(file);
         touch(file);
@@ -197,8 +199,7 @@ TEST_F(GuardedCopyDeathTest, ASignalThatSomebodySendsIsNotSwallowed) {
       testing::ExitedWithCode(0), "");
 }
 
-// As crash reporters do: the handler is called once, says what it has to, and sends the signal
-// again.
+// Crash reporters install a one-shot handler that prints a report and raises the signal again.
 TEST_F(GuardedCopyDeathTest, AHandlerForOneTimeIsCalledOnce) {
   EXPECT_EXIT(
       {

@@ -13,7 +13,8 @@ Result<std::size_t> MappedFile::ReadAt(std::uint64_t offset, std::span<char> out
   const std::span<const char> file = file_->bytes();
   if (offset >= file.size()) return std::size_t{0};
   const std::size_t size = std::min<std::uint64_t>(out.size(), file.size() - offset);
-  Prefetch(offset, size);  // else the device is asked for one page after the other
+  // Prefetch the whole range. Otherwise each page fault would cause a separate device read.
+  Prefetch(offset, size);
   const char* const from = file.data() + offset;
   if (GuardedCopy(out.data(), from, size) || CopyByKernel(out.data(), from, size)) return size;
   return Error(Code::kIoError,

@@ -1,10 +1,10 @@
-// A file without a file descriptor: mapped, and copied from. A process may have far more mappings
-// than open files, and a file that is mapped stays after its name has gone, as an open one does.
+// A read-only File that reads from a memory mapping and holds no file descriptor. A process may
+// have far more mappings than open files. Like an open file, a mapped file remains readable after
+// it is deleted.
 //
-// It reads at the page cache's pace what that holds, and slower than read(2) what it does not.
-//
-// Thread safety: as File. Errors: kIoError; the kernel does not tell why a page of a mapping is
-// missing.
+// Reads are fast if the data is in the page cache, and slower than read(2) if it is not. A failed
+// read returns kIoError without a cause, because the kernel does not report why a mapped page is
+// unavailable. The thread-safety rules are those of File.
 #pragma once
 
 #include <cstddef>

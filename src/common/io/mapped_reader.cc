@@ -15,15 +15,18 @@
 namespace beachdb {
 namespace {
 
-// A look costs up to 50 ns a page, so there is one for as many copies as the file has pages.
+// Look costs up to 50 ns per page, so it runs once per N copies, where N is the number of pages in
+// the file but at least this minimum.
 constexpr std::size_t kLookEveryMin = 1024;
-// A copy that is refused costs a system call, and brings its pages in: it counts as so many.
+// A copy of uncached pages counts as this many copies. It makes the caller use a system call, which
+// loads the pages and so makes the cached-page bitmap out of date.
 constexpr std::int64_t kRefusal = 16;
 constexpr std::size_t kPagesInWord = 64;
 
 const int kPageBits = std::countr_zero(static_cast<std::size_t>(::sysconf(_SC_PAGESIZE)));
 
-// To others mincore says that every page is there.
+// Returns whether mincore gives true answers for this file. To a user who neither owns the file nor
+// may write it, mincore reports every page as cached.
 bool IsToldWhatIsCached(int fd) {
   struct stat info {};
   return (::fstat(fd, &info) == 0 && info.st_uid == ::geteuid()) ||
@@ -48,7 +51,8 @@ double MappedReader::Look() {
   until_look_.store(static_cast<std::int64_t>(std::max(pages_, kLookEveryMin)),
                     std::memory_order_relaxed);
   const std::span<const char> file = file_->bytes();
-  std::vector<unsigned char> pages(cached_.size() * kPagesInWord);  // none, where it is refused
+  // If mincore fails, the vector stays zero and no page counts as cached.
+  std::vector<unsigned char> pages(cached_.size() * kPagesInWord);
   ::mincore(const_cast<char*>(file.data()), file.size(), pages.data());
   double count = 0;
   for (std::size_t word = 0; word < cached_.size(); ++word) {
@@ -79,7 +83,8 @@ bool MappedReader::Copy(std::uint64_t offset, std::span<char> out) {
                     std::memory_order_relaxed);
   if (!cached) return false;
   const char* from = file.data() + offset;
-  __builtin_prefetch(from + out.size() - 1);  // mostly in the next page, whose entry is not at hand
+  // The last byte is usually in the next page, so prefetching it overlaps that page's TLB miss.
+  __builtin_prefetch(from + out.size() - 1);
   return GuardedCopy(out.data(), from, out.size());
 }
 

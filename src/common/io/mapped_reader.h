@@ -1,20 +1,18 @@
-// Reads what the page cache holds of a file, without a system call.
+// Reads the parts of a file that are in the page cache, without a system call.
 //
-// A read(2) of a cached block is mostly the call itself: in a virtual machine 1 of 2 microseconds,
-// where the copy takes 0.3. So the file is mapped, and copied from. Two things make that as good as
-// a read, which a mapping by itself is not:
-//   - Only pages that are in the page cache are read so. For others the mapping would wait for the
-//     device once a page instead of once for all that is wanted; so every few thousand reads the
-//     kernel is asked which it has (mincore). Those whom it does not tell, because they neither own
-//     the file nor may write it, get no mapping.
-//   - A page that the disk cannot deliver any more is a read that is refused, so that read(2) may
-//     say what is wrong (io/guarded_copy.h).
+// For a cached block, much of the cost of read(2) is the system call itself. In a virtual machine
+// it is 1 of 2 microseconds, while the copy takes 0.3. This class therefore copies from a mapping
+// of the file, and avoids the two drawbacks of mappings:
+//   - Page faults read uncached data from the device one page at a time. So the class reads only
+//     cached pages, and asks the kernel (mincore) which pages are cached every few thousand reads.
+//     The kernel tells only users who own the file or may write it, so others get no mapping.
+//   - A page that the disk cannot read would raise SIGBUS. Here the copy fails instead
+//     (io/guarded_copy.h), and the caller falls back to read(2), which reports the error.
 //
-// The pages count as memory of the process while they are mapped, in the tools that show it, but
-// are the kernel's: it takes them back whenever it needs them, as it does with those that read(2)
-// leaves behind.
+// Monitoring tools count mapped pages as memory of the process. They are still page cache pages,
+// and the kernel reclaims them when it needs memory.
 //
-// Thread safety: all of it. REQUIRES: nobody writes to the file or cuts it any more.
+// This class is thread-safe. REQUIRES: the file is no longer written or truncated.
 #pragma once
 
 #include <atomic>
@@ -29,12 +27,14 @@ namespace beachdb {
 
 class MappedReader {
  public:
-  // nullptr: the file cannot be mapped, or is empty.
+  // Returns a reader for the file `fd`, or nullptr if the file is empty or cannot be mapped.
   static std::unique_ptr<MappedReader> Open(int fd);
 
-  // False: read it by other means.
+  // Fills `out` from `offset`. Returns false if the caller must read the range with a system call
+  // instead.
   bool Copy(std::uint64_t offset, std::span<char> out);
-  // Asks the kernel which pages it has. Returns their share of the file.
+  // Asks the kernel which pages are cached and records the answer. Returns the cached fraction of
+  // the file.
   double Look();
 
  private:
@@ -43,8 +43,10 @@ class MappedReader {
 
   const std::unique_ptr<FileMapping> file_;
   const std::size_t pages_;
-  std::vector<std::atomic<std::uint64_t>> cached_;  // a bit for each page, as of the last look
-  std::atomic<std::int64_t> until_look_{0};  // calls of Copy; some may be lost between threads
+  std::vector<std::atomic<std::uint64_t>> cached_;  // one bit per page, as of the last call to Look
+  // Counts down the calls to Copy until the next Look. Concurrent updates may be lost, which is
+  // harmless.
+  std::atomic<std::int64_t> until_look_{0};
 };
 
 }  // namespace beachdb

@@ -64,7 +64,7 @@ TEST_F(MappedReaderTest, RefusesWhatLiesBeyondTheFile) {
 }
 
 TEST_F(MappedReaderTest, LeavesToReadWhatWouldBeWaitedFor) {
-  ASSERT_EQ(::ftruncate(fd_, kSize), 0);  // nobody has asked for a page of it yet
+  ASSERT_EQ(::ftruncate(fd_, kSize), 0);  // no page of the file is in the page cache yet
   const auto reader = MappedReader::Open(fd_);
   ASSERT_NE(reader, nullptr);
   std::string out(100, '\0');
@@ -100,7 +100,7 @@ TEST_F(MappedReaderTest, APageThatCannotBeDeliveredIsLeftToReadAndTheOthersAreNo
   EXPECT_EQ(out, bytes_.substr(0, 5000));
 }
 
-// The kernel tells them that all of it is cached, whether it is or not.
+// For a user who may only read the file, mincore reports every page as cached, even if it is not.
 TEST_F(MappedReaderTest, WhoMayOnlyReadTheFileGetsNoMapping) {
   if (::geteuid() != 0) GTEST_SKIP() << "only root can become somebody else";
   Write();

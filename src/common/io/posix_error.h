@@ -1,4 +1,4 @@
-// What the operating system said, as an Error.
+// Converts an errno value to an Error.
 #pragma once
 
 #include <string_view>
@@ -7,9 +7,10 @@
 
 namespace beachdb {
 
-// "pwrite 000007.sst at offset 4096 (8192 bytes): No space left on device", given everything up to
-// the colon. kNoSpace for ENOSPC and EDQUOT, kIoError for the rest; adds the remedy where there is
-// one that the system's own words do not suggest.
+// Returns an error whose message is `what`, a colon and the system's description, such as "pwrite
+// 000007.sst at offset 4096 (8192 bytes): No space left on device". The code is kNoSpace for ENOSPC
+// and EDQUOT, and kIoError otherwise. For the limits on open files, the message also says how to
+// raise them.
 Error PosixError(std::string_view what, int error_number);
 
 }  // namespace beachdb

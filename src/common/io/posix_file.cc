@@ -24,7 +24,7 @@ namespace {
 constexpr std::size_t kDirectAlignment = 4096;
 constexpr std::uint64_t kZeroPiece = 4096;
 
-// The part of an error message that says where in the file.
+// Returns the start of an error message, which names the system call, the file and the byte range.
 std::string Where(const char* call, const std::string& path, std::uint64_t offset,
                   std::size_t size) {
   return std::string(call) + " " + path + " at offset " + std::to_string(offset) + " (" +
@@ -32,9 +32,9 @@ std::string Where(const char* call, const std::string& path, std::uint64_t offse
 }
 
 constexpr ::off_t kPageSize = 4096;
-constexpr ::off_t kReadAheadMax = 64 << 20;  // bytes; far more than a kernel is set to
+constexpr ::off_t kReadAheadMax = 64 << 20;  // in bytes; far above any usual readahead setting
 
-// Calls again for as long as a signal interrupts it.
+// Repeats `call` while it fails with EINTR, and returns its final result.
 template <typename F>
 auto Retry(F call) {
   decltype(call()) result = 0;
@@ -58,8 +58,9 @@ int OpenFlags(OpenMode mode) {
   CHECK(false && "impossible OpenMode");
 }
 
-// Whether kDirectAlignment is enough to go past the page cache. Kernels before 6.1, and many file
-// systems, do not say: then the first call that fails does (RetryBuffered).
+// Returns whether kDirectAlignment is sufficient for direct I/O on `fd`. Kernels before 6.1 and
+// many file systems do not report their requirement. The function then returns true, and
+// RetryBuffered handles a later failure.
 bool TakesDirectAlignment([[maybe_unused]] int fd) {
 #ifdef STATX_DIOALIGN
   struct statx info {};
@@ -74,15 +75,16 @@ bool TakesDirectAlignment([[maybe_unused]] int fd) {
 #endif
 }
 
-// From here on through the page cache.
+// Switches `fd` to buffered I/O. Returns whether it succeeded.
 bool DropDirect(int fd) {
   const int flags = ::fcntl(fd, F_GETFL);
   return flags >= 0 && ::fcntl(fd, F_SETFL, flags & ~O_DIRECT) == 0;
 }
 
-// As Retry, for a call that moves data. What fails past the page cache for its alignment, although
-// no file system has said that the device wants a larger one, is made again through it, and so is
-// all that comes later. The caller goes on aligning, which does no harm.
+// Works like Retry, for a read or write. A direct I/O call can fail because the device needs a
+// larger alignment than the file system reported. In that case, this function switches the
+// descriptor to buffered I/O permanently and repeats the call. The caller keeps aligning its
+// requests, which is harmless.
 template <typename F>
 auto RetryBuffered(int fd, std::size_t alignment, F call) {
   const auto result = Retry(call);
@@ -93,8 +95,8 @@ auto RetryBuffered(int fd, std::size_t alignment, F call) {
   return result;
 }
 
-// A directory or a pipe under the name of a file is told here, not by whatever call trips over it.
-// Devices pass: they have offsets.
+// Returns a clear error if `fd` is a directory, pipe or socket, rather than letting a later call
+// fail obscurely. Devices are accepted, because they support I/O at an offset.
 Status CheckIsFile(const std::string& path, int fd) {
   struct stat info {};
   if (::fstat(fd, &info) != 0) return PosixError("fstat " + path, errno);
@@ -117,7 +119,7 @@ Result<std::unique_ptr<File>> PosixFile::Open(const PosixPath& path, OpenMode mo
     if (fd >= 0) alignment = kDirectAlignment;
   }
   if (fd < 0) {
-    // A file system that refuses O_DIRECT may do so after it has made the file.
+    // A file system may reject O_DIRECT after it has created the file, so retry without O_EXCL.
     const int again = io == IoMode::kDirect ? flags & ~O_EXCL : flags;
     fd = OpenDescriptor(path, again);
     if (fd < 0) return PosixError("open " + path.whole, errno);
@@ -154,7 +156,7 @@ Result<std::size_t> PosixFile::ReadAt(std::uint64_t offset, std::span<char> out)
 
 Result<std::size_t> PosixFile::ReadRest(std::uint64_t offset, std::span<char> out,
                                         std::size_t done) {
-  // Past the page cache only the end of the file is not aligned, and from there no read goes on.
+  // With direct I/O, an unaligned byte count means that the read has reached the end of the file.
   while (done < out.size() && done % alignment_ == 0) {
     const ssize_t n = RetryBuffered(fd_, alignment_, [&] {
       return ::pread(fd_, out.data() + done, out.size() - done, static_cast<off_t>(offset + done));
@@ -210,8 +212,9 @@ Status PosixFile::WriteZeros(std::uint64_t offset, std::uint64_t size) {
   return WriteZeroPieces(offset, size);
 }
 
-// One page a call: the kernel may keep what one call writes in one piece of the page cache (a
-// folio), and ext4 walks through all blocks of that with each later write into it, however small.
+// Writes one page per system call. The kernel may cache the data of one large write in a single
+// folio, and ext4 then iterates over all blocks of that folio on every later write to it, however
+// small.
 Status PosixFile::WriteZeroPieces(std::uint64_t offset, std::uint64_t size) {
   alignas(kZeroPiece) static constexpr std::array<char, kZeroPiece> kZeros{};
   const std::uint64_t end = offset + size;
@@ -223,29 +226,31 @@ Status PosixFile::WriteZeroPieces(std::uint64_t offset, std::uint64_t size) {
   return OkStatus();
 }
 
-// Without the flags that wait: those would take the errors of the device away from Sync.
+// This does not use the SYNC_FILE_RANGE_WAIT flags, because they would consume device errors that
+// Sync must report.
 Status PosixFile::StartWriteback(std::uint64_t offset, std::uint64_t size) {
   if (alignment_ != 1) return OkStatus();
   const int failed = ::sync_file_range(fd_, static_cast<off_t>(offset), static_cast<off_t>(size),
                                        SYNC_FILE_RANGE_WRITE);
   const int error = failed != 0 ? errno : 0;
-  // Any other says that the call is not to be had here.
+  // Any other error means that sync_file_range is not supported here.
   if (error != EIO && error != ENOSPC && error != EDQUOT) return OkStatus();
   return PosixError(Where("sync_file_range", path(), offset, size), error);
 }
 
 Status PosixFile::Sync() {
-  // Not retried, not even after EINTR: what a failed sync has lost, the next one does not report.
+  // Never retry, not even after EINTR. A second sync does not report the data that a failed sync
+  // has lost.
   if (::fdatasync(fd_) != 0) return PosixError("fdatasync " + path(), errno);
   return OkStatus();
 }
 
-// There is no call for a range of a file, but one for a range of a mapping, which is the same to
-// the file system.
+// Linux has no fdatasync for a range of a file. msync on a mapping of that range has the same
+// effect.
 Status PosixFile::SyncRange(std::uint64_t offset, std::uint64_t size) {
   void* p = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, fd_, static_cast<off_t>(offset));
-  if (p == MAP_FAILED) return Sync();            // a file system that cannot map
-  const int failed = ::msync(p, size, MS_SYNC);  // not retried: see Sync
+  if (p == MAP_FAILED) return Sync();            // the file system does not support mmap
+  const int failed = ::msync(p, size, MS_SYNC);  // never retried, for the reason given in Sync
   const int error = errno;
   ::munmap(p, size);
   if (failed != 0) return PosixError(Where("msync", path(), offset, size), error);
@@ -257,10 +262,12 @@ Status PosixFile::Allocate(std::uint64_t size) {
   if (Retry([&] { return ::fallocate(fd_, 0, 0, static_cast<off_t>(size)); }) == 0) {
     return OkStatus();
   }
-  if (errno != EOPNOTSUPP && errno != ENOSYS && errno != EPERM) {  // the last: of a filter of calls
+  // EPERM means that a system call filter, such as seccomp, has blocked fallocate.
+  if (errno != EOPNOTSUPP && errno != ENOSYS && errno != EPERM) {
     return PosixError("fallocate " + path() + " to " + std::to_string(size) + " bytes", errno);
   }
-  // A file system that cannot. The end of the file, where the zeros begin, need not be aligned.
+  // fallocate is not available, so write zeros instead. They start at the end of the file, which
+  // may be unaligned, so this needs buffered I/O.
   ASSIGN_OR_RETURN(const std::uint64_t now, Size());
   if (now >= size) return OkStatus();
   if (alignment_ != 1) DropDirect(fd_);
@@ -295,15 +302,16 @@ Result<std::span<char>> PosixFile::Map(std::uint64_t size) {
   return mapping_;
 }
 
-// A file system that keeps no account of it, or fails, says nothing: then the bytes are read.
+// If the file system does not track unwritten blocks, or the call fails, nothing is skipped and the
+// caller reads the bytes.
 std::uint64_t PosixFile::SkipUnwritten(std::uint64_t offset) {
-  // A page that is cached counts as written, and the kernel reads ahead of whoever reads. Dropped,
-  // it counts as what it is; a dirty one stays.
+  // SEEK_DATA treats every cached page as data, and readahead may have cached unwritten pages. Drop
+  // the cached pages first. Dirty pages stay in the cache, so no written data is skipped.
   const auto from = static_cast<::off_t>(offset);
   ::posix_fadvise(fd_, from / kPageSize * kPageSize, kReadAheadMax, POSIX_FADV_DONTNEED);
   const ::off_t data = ::lseek(fd_, from, SEEK_DATA);
   if (data >= 0) return static_cast<std::uint64_t>(data);
-  if (errno != ENXIO) return offset;  // ENXIO: nothing but unwritten blocks up to the end
+  if (errno != ENXIO) return offset;  // ENXIO means that the rest of the file is unwritten
   const Result<std::uint64_t> size = Size();
   return size.ok() ? *size : offset;
 }
@@ -324,20 +332,21 @@ bool PosixFile::ReadWithoutWaiting(std::uint64_t offset, std::span<char> out) {
   const iovec into{out.data(), out.size()};
   const ssize_t got = ::preadv2(fd_, &into, 1, static_cast<off_t>(offset), RWF_NOWAIT);
   if (got < 0 && errno != EAGAIN)
-    return ReadCached(offset, out);  // tmpfs, for one, has no such call
+    return ReadCached(offset, out);  // some file systems, such as tmpfs, do not support RWF_NOWAIT
   return got == static_cast<ssize_t>(out.size());
 }
 
 void PosixFile::Prefetch(std::uint64_t offset, std::uint64_t size) {
-  if (alignment_ != 1) return;  // it would fill the cache that this file goes past
+  if (alignment_ != 1) return;  // direct I/O does not use the page cache
   ::posix_fadvise(fd_, static_cast<off_t>(offset), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
 }
 
-// Advice brings single pages. Through a mapping the kernel takes huge ones where the file system
-// has them, for a tenth of the processor's time, and every later use is cheaper, too.
+// posix_fadvise loads normal pages. Populating a mapping lets the kernel use huge pages if the file
+// system supports them, which takes a tenth of the CPU time and also makes later reads cheaper.
 void PosixFile::Fetch(std::uint64_t offset, std::uint64_t size) {
   if (alignment_ != 1) return;
-  constexpr int kPopulateRead = 22;  // MADV_POPULATE_READ of Linux 5.14: an error is no signal
+  // This is MADV_POPULATE_READ (Linux 5.14), which returns an error instead of raising SIGBUS.
+  constexpr int kPopulateRead = 22;
   void* p = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, fd_, static_cast<off_t>(offset));
   if (p == MAP_FAILED) return Prefetch(offset, size);
   ::madvise(p, size, MADV_HUGEPAGE);

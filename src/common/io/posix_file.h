@@ -1,4 +1,4 @@
-// A File over a file descriptor.
+// Implements File with a POSIX file descriptor.
 #pragma once
 
 #include <cstdint>
@@ -15,12 +15,12 @@ namespace beachdb {
 
 class PosixFile final : public File {
  public:
-  // Opens with the errors and the fallback of FileSystem::Open.
+  // Implements FileSystem::Open. Falls back to buffered I/O if the mode `io` is not available.
   static Result<std::unique_ptr<File>> Open(const PosixPath& path, OpenMode mode, IoMode io);
 
   ~PosixFile() override;
 
-  // As FileSystem::ReadMany. REQUIRES: every file is a PosixFile.
+  // Implements FileSystem::ReadMany. REQUIRES: every file is a PosixFile.
   static void ReadMany(std::span<ReadRequest> requests);
 
   Result<std::size_t> ReadAt(std::uint64_t offset, std::span<char> out) override;
@@ -46,13 +46,15 @@ class PosixFile final : public File {
   PosixFile(std::string path, int fd, std::size_t alignment)
       : File(std::move(path)), fd_(fd), alignment_(alignment) {}
 
-  // nullptr: it cannot be mapped, or goes past the page cache.
+  // Returns the file's MappedReader, which is created on first use. Returns nullptr if the file
+  // uses direct I/O or cannot be mapped.
   MappedReader* Reader();
-  // The caller's duty under O_DIRECT: see File::alignment.
+  // Returns whether the arguments have the alignment that File::alignment requires.
   bool Aligned(std::uint64_t offset, const void* data, std::size_t size) const;
-  // ReadAt of which `done` bytes have been read already.
+  // Finishes a ReadAt whose first `done` bytes have already been read. Returns the total bytes
+  // read.
   Result<std::size_t> ReadRest(std::uint64_t offset, std::span<char> out, std::size_t done);
-  // WriteAt and WriteZeros, whatever the alignment.
+  // These two methods implement WriteAt and WriteZeros, without checking the alignment.
   Status Write(std::uint64_t offset, std::string_view data);
   Status WriteZeroPieces(std::uint64_t offset, std::uint64_t size);
 

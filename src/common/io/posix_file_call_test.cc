@@ -1,6 +1,6 @@
-// System calls that do less than was asked: interrupted, short, or not supported, as on file
-// systems and devices that are not at hand. The calls are replaced in this program by ones that
-// follow a plan, and do the real thing when there is none.
+// Tests system calls that are interrupted, short or unsupported, as on file systems and devices
+// that are not available to the tests. This program overrides those calls with versions that follow
+// `plan`, and that make the real call by default.
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
@@ -24,16 +24,16 @@
 namespace {
 
 struct CallPlan {
-  bool active = false;              // the other fields are for one thread
-  int interruptions = 0;            // calls that fail with EINTR first
-  std::size_t bytes_max = 1 << 30;  // a call moves at most so many
+  bool active = false;              // enables `calls` and `interruptions`; single-threaded use only
+  int interruptions = 0;            // number of initial calls that fail with EINTR
+  std::size_t bytes_max = 1 << 30;  // maximum number of bytes that one call transfers
   bool no_fallocate = false;
-  // The blocks of the device, which direct calls must keep to; 0: any will do.
+  // The alignment that the simulated device requires for direct I/O, or 0 for no requirement.
   std::size_t direct_block = 0;
-  bool statx_tells = false;  // of those blocks
+  bool statx_tells = false;  // whether statx reports `direct_block`
   int directory_sync_error = 0;
   int link_error = 0;
-  bool unlimited = false;  // a file system without a size
+  bool unlimited = false;  // whether statvfs reports a file system without a size limit
   int calls = 0;
 };
 CallPlan plan;
@@ -169,7 +169,7 @@ TEST_F(PosixFileCallTest, ZerosAreWrittenPageByPage) {
 }
 
 TEST_F(PosixFileCallTest, WhereAFileSystemCannotAllocateZerosAreWritten) {
-  constexpr std::uint64_t kSize = 200'000;  // no multiple of the pieces
+  constexpr std::uint64_t kSize = 200'000;  // not a multiple of the page size
   for (const IoMode io : {IoMode::kBuffered, IoMode::kDirect}) {
     std::filesystem::remove_all(path_);
     const auto file = MustOpen(OpenMode::kCreate, io);
@@ -191,7 +191,7 @@ TEST_F(PosixFileCallTest, WhereAFileSystemCannotAllocateZerosAreWritten) {
   }
 }
 
-// A device whose blocks are larger than the pages that direct calls keep to.
+// Simulates a device that needs a larger alignment than the 4096 bytes that direct I/O uses.
 TEST_F(PosixFileCallTest, WhereADeviceWantsMoreAlignmentFilesGoThroughThePageCache) {
   for (const bool told : {false, true}) {
     SCOPED_TRACE(told ? "statx tells" : "the first call that fails tells");

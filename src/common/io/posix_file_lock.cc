@@ -16,7 +16,7 @@ namespace beachdb {
 
 namespace {
 
-constexpr std::size_t kHolderMax = 512;  // bytes of the lock file that are looked at
+constexpr std::size_t kHolderMax = 512;  // maximum number of bytes read from the lock file
 
 std::string Iso8601Now() {
   const time_t now = ::time(nullptr);
@@ -33,13 +33,15 @@ std::string HostName() {
   return name;
 }
 
-// One line: "pid 4711 (beach) on tidepool since 2026-01-02T03:04:05Z".
+// Returns a line that describes this process, such as "pid 4711 (beach) on tidepool since
+// 2026-01-02T03:04:05Z".
 std::string WhoWeAre() {
   return "pid " + std::to_string(::getpid()) + " (" + ::program_invocation_short_name + ") on " +
          HostName() + " since " + Iso8601Now() + "\n";
 }
 
-// The first line of the file, made fit for a message: it may hold anything.
+// Returns the first line of the lock file for use in an error message. The line is escaped and
+// truncated, because the file may contain anything.
 std::string HolderOf(int fd) {
   char text[kHolderMax];
   const ssize_t n = ::pread(fd, text, sizeof text, 0);
@@ -48,8 +50,8 @@ std::string HolderOf(int fd) {
   return EscapeBytes(line.substr(0, line.find('\n')), 200);
 }
 
-// Whether the file is one that holders write their names into. One of somebody else locks as well,
-// and stays as it is.
+// Returns whether the file looks like a BeachDB lock file, so that it may be overwritten. A file of
+// another program can be locked too, but its contents are left unchanged.
 bool TakesNames(int fd) {
   constexpr std::string_view kBegin = "pid ";
   char front[kBegin.size()] = {};
@@ -79,7 +81,7 @@ Result<std::unique_ptr<FileLock>> PosixFileLock::Acquire(const PosixPath& path) 
   }
   std::unique_ptr<FileLock> lock(new PosixFileLock(fd));
   if (!TakesNames(fd)) return lock;
-  // The lock is ours whether the name fits on the disk or not: a full one must still be opened.
+  // Ignore write errors. The lock is already held, and a database must open even on a full disk.
   const std::string contents = WhoWeAre();
   [[maybe_unused]] const int emptied = ::ftruncate(fd, 0);
   [[maybe_unused]] const ssize_t written = ::pwrite(fd, contents.data(), contents.size(), 0);
@@ -90,8 +92,8 @@ PosixFileLock::PosixFileLock(int fd) : fd_(fd) { KeepPrivate(fd); }
 
 PosixFileLock::~PosixFileLock() {
   if (!home_.IsHere()) return;
-  // So that nobody reads our name in a file that locks nothing. The lock itself goes whether this
-  // works or not.
+  // Empty the file, so that it does not name a holder after the lock is released. The lock is
+  // released even if this fails.
   [[maybe_unused]] const int ignored = TakesNames(fd_) ? ::ftruncate(fd_, 0) : 0;
   UnlockAndClose(fd_);
 }

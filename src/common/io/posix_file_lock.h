@@ -1,10 +1,10 @@
-// The lock of a directory: an open-file-description lock (fcntl(2), F_OFD_SETLK) on a file that
-// says in words who holds it. The kernel drops the lock when its holder dies, however it dies, so a
-// file that is left behind locks nothing. The same process that opens it again is refused as well.
-// Children of the holder have no part in it (io/private_descriptors.h).
+// Locks a database directory with an open file description lock (F_OFD_SETLK, see fcntl(2)) on a
+// lock file. The kernel releases the lock when its holder exits for any reason, so a leftover file
+// does not block a later open. A second attempt from the same process fails too. Forked children do
+// not inherit the lock (see io/private_descriptors.h).
 //
-// The contents are for people and for the message of the second opener; nothing is decided by them.
-// Format: docs/reference/formats/lock.md.
+// The file contains a description of the holder. It is only for people and for error messages, and
+// does not determine who holds the lock. docs/reference/formats/lock.md specifies the format.
 #pragma once
 
 #include <memory>
@@ -15,13 +15,13 @@
 
 namespace beachdb {
 
-// Unlocks by hand: a child that was made without fork(2) may have the descriptor, too, and would
-// keep the lock.
+// Releases the lock on `fd` and closes it. The unlock is explicit, because a child that was created
+// without fork(2) may still have a copy of the descriptor, which would keep the lock held.
 void UnlockAndClose(int fd);
 
 class PosixFileLock final : public FileLock {
  public:
-  // The errors of FileSystem::Lock.
+  // Implements FileSystem::Lock.
   static Result<std::unique_ptr<FileLock>> Acquire(const PosixPath& path);
 
   ~PosixFileLock() override;

@@ -105,7 +105,7 @@ TEST_F(PosixFileLockTest, WhateverStandsInTheFileTheMessageStaysPrintableAndShor
               HasSubstr("in use by another process"));
 }
 
-// A limit of the file size stands in for the full disk.
+// A file size limit of zero simulates a full disk.
 TEST_F(PosixFileLockTest, ADiskWithoutRoomForTheNameIsNoReasonToRefuse) {
   rlimit old{};
   ASSERT_EQ(::getrlimit(RLIMIT_FSIZE, &old), 0);

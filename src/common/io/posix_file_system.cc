@@ -31,7 +31,7 @@ std::string_view KindName(::mode_t mode) {
   return S_ISREG(mode) ? "file" : S_ISLNK(mode) ? "symbolic link to nothing" : "pipe or device";
 }
 
-// What stands where a directory was wanted. nullopt: nothing, or a directory.
+// Returns an error if `path` exists but is not a directory, and nullopt otherwise.
 std::optional<Error> NoDirectory(const PosixPath& path) {
   struct stat info {};
   if (::fstatat(path.directory, path.path, &info, 0) != 0 &&
@@ -44,13 +44,14 @@ std::optional<Error> NoDirectory(const PosixPath& path) {
                                            ": name another path");
 }
 
-// What a file system says to a call that it does not have.
+// Returns whether `error_number` means that the file system does not support the call.
 bool IsMissingCall(int error_number) {
   return error_number == EOPNOTSUPP || error_number == ENOSYS;
 }
 
-// The errors of link(2) that are no fault of the disk: another file system, one without links, one
-// link too many, or a file that this user may read but not link (fs.protected_hardlinks).
+// Returns whether an error from link(2) means that a hard link is impossible, rather than that the
+// disk failed. The causes are a different file system, no support for links, too many links, or a
+// file that the user may read but not link (fs.protected_hardlinks).
 bool CannotLink(int error_number) {
   return error_number == EXDEV || error_number == EPERM || error_number == EMLINK ||
          IsMissingCall(error_number);
@@ -69,7 +70,7 @@ class RealFileSystem final : public FileSystem {
   Result<std::shared_ptr<FileSystem>> Enter(const std::string& directory) override {
     const std::string named = directory.empty() ? "." : directory;
     const PosixPath path = At(named);
-    // O_PATH: whoever may use what is below it need not be allowed to list it.
+    // O_PATH works even if the user may access the directory's files but may not list it.
     const int fd = OpenDescriptor(path, O_PATH | O_DIRECTORY);
     if (fd >= 0) return std::shared_ptr<FileSystem>(new RealFileSystem(fd, directory));
     const int error_number = errno;
@@ -162,7 +163,7 @@ class RealFileSystem final : public FileSystem {
     const int result = ::fsync(fd);
     const int error_number = errno;
     ::close(fd);
-    // EINVAL: there is no such call for directories here.
+    // EINVAL means that this file system does not support fsync on directories.
     if (result == 0 || error_number == EINVAL || IsMissingCall(error_number)) return OkStatus();
     return PosixError("fsync " + path, error_number);
   }
@@ -219,7 +220,8 @@ class RealFileSystem final : public FileSystem {
       if (IsMissingCall(errno)) return kUnknown;
       return PosixError("statvfs " + path, errno);
     }
-    // What a file system does not know is 0, and it has no blocks where it has no limit.
+    // A file system reports 0 for the fields that it does not know, and 0 blocks if it has no size
+    // limit.
     if (info.f_blocks == 0) return kUnknown;
     const std::uint64_t block = info.f_frsize != 0 ? info.f_frsize : info.f_bsize;
     return static_cast<std::uint64_t>(info.f_bavail) * block;
@@ -241,7 +243,7 @@ class RealFileSystem final : public FileSystem {
     return ::fstatvfs(at.directory, &info);
   }
 
-  // Ok if it is there.
+  // Creates one directory. Succeeds if the directory already exists.
   Status MakeOneDirectory(const std::string& path) const {
     const PosixPath at = At(path);
     if (::mkdirat(at.directory, at.path, 0755) == 0) return OkStatus();
@@ -253,7 +255,9 @@ class RealFileSystem final : public FileSystem {
     return PosixError("mkdir " + path, error_number);
   }
 
-  const int entered_ = -1;  // the directory that the paths below `prefix_` lead into; -1: none
+  // The descriptor of the directory that `prefix_` refers to, or -1 if this object is not a view
+  // made by Enter.
+  const int entered_ = -1;
   const std::string prefix_;
 };
 

@@ -122,7 +122,7 @@ TEST_F(PosixFileSystemTest, DirectFilesDemandAndKeepTheirAlignment) {
 }
 
 TEST_F(PosixFileSystemTest, DirectFallsBackToBufferedWhereTheFileSystemRefusesIt) {
-  // procfs has no O_DIRECT, and everybody may open this file.
+  // procfs does not support O_DIRECT, and any user may open this file.
   const auto file = fs_.Open("/proc/self/comm", OpenMode::kReadWrite, IoMode::kDirect);
   ASSERT_TRUE(file.ok()) << file.error().ToString();
   EXPECT_EQ((*file)->alignment(), 1u);
@@ -147,11 +147,11 @@ TEST_F(PosixFileSystemTest, OnlyWhatWasNeverWrittenIsSkipped) {
   constexpr std::uint64_t kSize = 1u << 20;
   ASSERT_TRUE(file->Allocate(kSize).ok());
   const std::uint64_t skipped = file->SkipUnwritten(4096);
-  // Some file systems keep no account of it.
+  // Some file systems do not track unwritten blocks.
   EXPECT_TRUE(skipped == kSize || skipped == 4096) << skipped;
   EXPECT_EQ(file->SkipUnwritten(0), 0u);
 
-  // A store through a mapping counts before it has reached the device, and so do zeros.
+  // Stores through a mapping and written zeros both count as written, even before they are synced.
   file->Map(kSize).value()[300'000] = 'x';
   ASSERT_TRUE(file->WriteAt(600'000, std::string(1, '\0')).ok());
   EXPECT_LE(file->SkipUnwritten(4096), 300'000u);
@@ -246,7 +246,7 @@ TEST_F(PosixFileSystemTest, ALinkToAFileGivesThatFileASecondName) {
   EXPECT_EQ(Contents("second"), "text");
 }
 
-// As a file server does, which gives it back when it is asked to.
+// The test holds a lease on the file and releases it on request, as a file server does.
 TEST_F(PosixFileSystemTest, AFileThatSomebodyHasALeaseOnIsOpened) {
   MustOpen("leased", OpenMode::kCreate);
   const int holder = ::open(Path("leased").c_str(), O_RDONLY | O_CLOEXEC);
@@ -310,7 +310,7 @@ TEST_F(PosixFileSystemTest, RunningOutOfDescriptorsSaysHowToGetMore) {
                                         "this process: raise it with ulimit -n)");
 }
 
-// A file size limit makes the kernel write the part that fits and then fail, as a full disk does.
+// With a file size limit, the kernel writes the part that fits and then fails, as on a full disk.
 TEST_F(PosixFileSystemTest, AShortWriteIsContinuedUntilTheErrorShows) {
   const auto file = MustOpen("big", OpenMode::kCreate);
   rlimit old{};
@@ -326,7 +326,7 @@ TEST_F(PosixFileSystemTest, AShortWriteIsContinuedUntilTheErrorShows) {
             "pwrite " + Path("big") + " at offset 100 (40 bytes): File too large");
 }
 
-// /dev/full is a disk that is always full.
+// Every write to /dev/full fails with ENOSPC.
 TEST_F(PosixFileSystemTest, AFullDiskIsNoSpace) {
   const auto file = fs_.Open("/dev/full", OpenMode::kReadWrite);
   ASSERT_TRUE(file.ok());

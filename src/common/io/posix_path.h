@@ -1,4 +1,5 @@
-// A path as the calls whose names end in "at" take it, and the one way to open it.
+// Represents a path as a directory descriptor and a relative path, as openat(2) and the related
+// calls take it. OpenDescriptor is the only function that should open such a path.
 #pragma once
 
 #include <fcntl.h>
@@ -8,21 +9,22 @@
 
 namespace beachdb {
 
-// Lifetime: points into the string that it was made of.
+// A PosixPath points into the string that it was created from, which must outlive it.
 struct PosixPath {
-  // As the process sees it.
+  // Resolves `name` in the usual way, relative to the working directory.
   PosixPath(const std::string& name) : path(name.c_str()), whole(name) {}  // NOLINT(*-explicit-*)
-  // Below `entered`, an open directory, where it begins with `prefix`; else as above.
+  // If `name` is in the directory `prefix`, resolves the rest of it relative to the open directory
+  // `entered`. Otherwise resolves `name` in the usual way.
   PosixPath(int entered, std::string_view prefix, const std::string& name);
 
   int directory = AT_FDCWD;
   const char* path;
-  const std::string& whole;  // for messages
+  const std::string& whole;  // the original path, for error messages
 };
 
-// As openat(2), but never one of the standard streams, and closed by exec; a signal does not
-// interrupt it. O_NONBLOCK is for the open alone: it means nothing to a file, but without it the
-// open of a pipe waits for its other end. -1: errno says why.
+// Opens `path` like openat(2) and returns the descriptor, or -1 with errno set. The descriptor is
+// close-on-exec and is never 0, 1 or 2. The call is retried after EINTR. It also sets O_NONBLOCK,
+// which has no effect on I/O to regular files but prevents blocking if the path is a named pipe.
 int OpenDescriptor(const PosixPath& path, int flags);
 
 }  // namespace beachdb

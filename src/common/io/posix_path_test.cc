@@ -12,7 +12,7 @@ TEST(PosixPathTest, WhatBeginsWithTheNameOfADirectoryLiesBelowIt) {
   const struct {
     std::string prefix;
     std::string whole;
-    std::string below;  // empty: it does not lie below
+    std::string below;  // the expected relative path; empty if `whole` is not under `prefix`
   } kCases[] = {
       {"db", "db/000007.sst", "000007.sst"},
       {"db", "db//000007.sst", "000007.sst"},

@@ -17,7 +17,7 @@ namespace {
 constexpr std::size_t kWordBits = 64;
 constexpr std::size_t kWords = (1u << 20) / kWordBits;  // the kernel's usual limit, fs.nr_open
 
-// A bit for each descriptor. Memory that no descriptor has reached is never touched.
+// One bit per descriptor. The unused part of the array is never touched, so it uses no memory.
 constinit std::array<std::atomic<std::uint64_t>, kWords> ours{};
 constinit std::atomic<std::size_t> words_used{0};
 
@@ -47,7 +47,7 @@ void KeepPrivate(int fd) {
   ours[word].fetch_or(BitOf(fd));
 }
 
-// Forgotten first: from the close on, its number may be somebody else's.
+// Clear the bit before closing, because another thread may reuse the number right after the close.
 void ClosePrivate(int fd) {
   if (WordOf(fd) < kWords) ours[WordOf(fd)].fetch_and(~BitOf(fd));
   ::close(fd);

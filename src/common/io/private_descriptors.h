@@ -1,15 +1,13 @@
-// File descriptors that are for this process alone.
+// Closes selected file descriptors in forked children.
 //
-// A child process has a copy of every descriptor, and so keeps for as long as it lives what hangs
-// on them: the lock of a database whose owner is dead, the space of files that were removed, a file
-// system that is to be unmounted. So ours are closed in every child that fork(2) makes, before
-// anything else runs there. (exec closes them, too: O_CLOEXEC.) Whoever holds one must therefore
-// not use it in another process (base/home_process.h): its number may be somebody else's there.
+// A child inherits a copy of every descriptor. While the child runs, those copies could keep a
+// database locked after its owner has died, keep the space of deleted files in use, or prevent an
+// unmount. A fork handler therefore closes the registered descriptors before any other code runs in
+// the child. O_CLOEXEC covers exec. The owner of such a descriptor must not use it in a child (see
+// base/home_process.h), where the number may refer to another file.
 //
-//   KeepPrivate(fd)    once it is open
-//   ClosePrivate(fd)   instead of close(2)
-//
-// Thread safety: all of it. Limits: one above a million stays open in children.
+// Call KeepPrivate after opening the descriptor, and ClosePrivate instead of close(2). Both are
+// thread-safe. Descriptors numbered 2^20 or higher are not tracked and stay open in children.
 #pragma once
 
 namespace beachdb {

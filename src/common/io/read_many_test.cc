@@ -1,5 +1,5 @@
-// Reads that are done at once, with a ring, without one, and with one that fails. Two calls of
-// liburing are replaced in this program by ones that do the real thing unless a test forbids it.
+// Tests ReadMany with a working io_uring, without one, and with one that fails. This program
+// overrides two liburing functions with versions that can inject failures.
 #include <dlfcn.h>
 #include <liburing.h>
 
@@ -27,10 +27,10 @@ namespace {
 
 enum class Ring : std::uint8_t {
   kReal,
-  kForbidden,  // as where seccomp or a sysctl says no
-  kOld,        // a kernel that knows no flags
-  kStuck,      // starts nothing
-  kSlow,       // starts a part
+  kForbidden,  // io_uring is disabled, as by seccomp or a sysctl
+  kOld,        // the kernel rejects all setup flags
+  kStuck,      // the kernel accepts none of the submitted reads
+  kSlow,       // the kernel accepts only some of the submitted reads
 };
 thread_local Ring ring_of_thread = Ring::kReal;
 thread_local int rings_asked_for = 0;
@@ -54,7 +54,7 @@ int io_uring_submit_and_wait(io_uring* ring, unsigned count) {
   ++submissions;
   if (ring_of_thread == Ring::kStuck) return -EAGAIN;
   if (ring_of_thread == Ring::kSlow && count > 1) {
-    // The kernel has taken the first two entries only.
+    // Simulate a kernel that accepts only the first two entries.
     const unsigned all = ring->sq.sqe_tail;
     ring->sq.sqe_tail = ring->sq.sqe_head + 2;
     const int taken = Real<decltype(io_uring_submit_and_wait)>("io_uring_submit_and_wait")(ring, 2);
@@ -90,7 +90,7 @@ class ReadManyTest : public testing::TestWithParam<std::pair<Ring, IoMode>> {
     return testing::TempDir() + "beachdb_read_many_" + name;
   }
 
-  // In a thread that has had no ring yet.
+  // Runs `body` on a new thread, which has no ring yet.
   static void InANewThread(const std::function<void()>& body) {
     std::thread thread([&] {
       ring_of_thread = GetParam().first;
@@ -99,8 +99,8 @@ class ReadManyTest : public testing::TestWithParam<std::pair<Ring, IoMode>> {
     thread.join();
   }
 
-  // `count` reads of up to three pages, some of which reach beyond the end of the file or begin
-  // there. Their memory is that of the test.
+  // Returns `count` random reads of up to three pages each. Some of them start or end beyond the
+  // end of the file. The fixture owns their buffers.
   std::vector<ReadRequest> SomeReads(std::size_t count, Random& random) {
     memory_.clear();
     std::vector<ReadRequest> requests(count);
@@ -155,7 +155,7 @@ TEST_P(ReadManyTest, AFailureIsNamedAsByReadAtAndIsThatOfItsRequestAlone) {
     Random random(9);
     auto requests = SomeReads(20, random);
     ReadRequest& bad = requests[11];
-    bad.offset = std::uint64_t{1} << 63;  // no file is so long
+    bad.offset = std::uint64_t{1} << 63;  // an invalid file offset
     bad.out = {memory_[11]->bytes, kPage};
     fs_.ReadMany(requests);
     ASSERT_FALSE(bad.got.ok());

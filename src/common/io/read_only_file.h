@@ -1,4 +1,4 @@
-// What a File does that only reads: it refuses the rest.
+// A base class for read-only files. All modifying methods return kInvalidArgument.
 #pragma once
 
 #include <cstdint>

@@ -12,7 +12,7 @@
 namespace beachdb {
 namespace {
 
-constexpr std::size_t kLargestRead = 1u << 30;  // the kernel stops before 2 GiB
+constexpr std::size_t kLargestRead = 1u << 30;  // the kernel limits one read to just under 2 GiB
 
 }  // namespace
 
@@ -23,8 +23,8 @@ ReadRing* ReadRing::OfThread() {
   return ring.open_ ? &ring : nullptr;
 }
 
-// The kernel works on completions when this thread asks for them, not by interrupting it. Kernels
-// before 6.1 do not know that.
+// With these flags, the kernel processes completions when this thread asks for them, instead of
+// interrupting the thread. Kernels before 6.1 reject the flags, so Open retries without them.
 void ReadRing::Open() {
   constexpr unsigned kFlags = IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN;
   home_ = HomeProcess();
@@ -32,7 +32,8 @@ void ReadRing::Open() {
   const StreamGuard guard;
   open_ = io_uring_queue_init(kDepth, &ring_, kFlags) == 0 ||
           io_uring_queue_init(kDepth, &ring_, 0) == 0;
-  // A child that touches the queues all the same ends, instead of mixing its reads with ours.
+  // Do not map the queues into children. A child that accesses them anyway then crashes instead of
+  // mixing its reads with the parent's.
   if (open_ && io_uring_ring_dontfork(&ring_) != 0) Close();
 }
 
@@ -45,7 +46,7 @@ void ReadRing::Run(std::span<Read> reads) {
   CHECK(open_ && reads.size() <= kDepth);
   for (Read& read : reads) {
     io_uring_sqe* entry = io_uring_get_sqe(&ring_);
-    CHECK(entry != nullptr);  // all kDepth are free between two calls
+    CHECK(entry != nullptr);  // all kDepth entries are free when Run starts
     const std::size_t size = std::min(read.out.size(), kLargestRead);
     io_uring_prep_read(entry, read.fd, read.out.data(), static_cast<unsigned>(size), read.offset);
     io_uring_sqe_set_data(entry, &read);
@@ -53,7 +54,8 @@ void ReadRing::Run(std::span<Read> reads) {
   const auto wanted = static_cast<unsigned>(reads.size());
   const int started = io_uring_submit_and_wait(&ring_, wanted);
   for (int i = 0; i < started; ++i) WaitForOne();
-  // Entries that the kernel did not take would be started by the next call.
+  // Close the ring if the kernel did not accept every entry, because the next call would submit the
+  // leftover entries.
   if (started != static_cast<int>(wanted)) Close();
 }
 
@@ -63,7 +65,7 @@ void ReadRing::WaitForOne() {
   do {
     result = io_uring_wait_cqe(&ring_, &completion);
   } while (result == -EINTR);
-  // The kernel may still write to the caller's memory: there is no way back from here.
+  // The kernel may still write to the caller's buffer, so it is not safe to return after a failure.
   CHECK(result == 0);
   auto* read = static_cast<Read*>(io_uring_cqe_get_data(completion));
   if (completion->res > 0) read->done = static_cast<std::size_t>(completion->res);

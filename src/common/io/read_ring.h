@@ -1,12 +1,12 @@
-// Reads that the kernel works on together (io_uring): one system call starts all of them and waits
-// for the last.
+// Performs up to kDepth reads concurrently with io_uring. One system call submits all of them and
+// waits until they have completed.
 //
-// The queues are memory that the kernel shares with whoever has it mapped. So a child process has
-// no part in those of its parent: its thread begins with a new ring.
+// This class reports no errors. The caller finishes any incomplete read with pread, which reports
+// the cause of a failure.
 //
-// Thread safety: none; every thread has a ring of its own, which dies with it.
-// Limits: kDepth reads at once. Errors: none of its own. What a ring leaves undone, pread does, and
-// that says why.
+// A ring is not thread-safe. Each thread has its own, which is destroyed when the thread exits. A
+// forked child creates a new ring, because the ring's queues are shared memory that the parent
+// still uses.
 #pragma once
 
 #include <liburing.h>
@@ -27,19 +27,22 @@ class ReadRing {
     int fd = -1;
     std::uint64_t offset = 0;
     std::span<char> out;
-    std::size_t done = 0;  // bytes of `out` that Run has filled, from its beginning on
+    std::size_t done = 0;  // number of bytes at the start of `out` that Run has filled
   };
 
-  // The ring of this thread, made when it is first asked for. nullptr: the kernel gives none (it is
-  // too old, forbids it, has no descriptor left), or the ring has failed. It is not asked again.
+  // Returns the calling thread's ring, which is created on first use. Returns nullptr if the ring
+  // has failed or could not be created, because the kernel is too old, io_uring is forbidden or no
+  // descriptor is available. The thread does not try again after that.
   static ReadRing* OfThread();
 
   ~ReadRing() { Close(); }
   ReadRing(const ReadRing&) = delete;
   ReadRing& operator=(const ReadRing&) = delete;
 
-  // Returns when no read is under way any more; each may have done all, a part or nothing. The ring
-  // may be gone then: ask OfThread again. REQUIRES: at most kDepth reads.
+  // Submits `reads` and returns when none of them is still in progress. Each read may be complete,
+  // partial or not started. A failure may close the ring, so call OfThread again before the next
+  // Run.
+  // REQUIRES: there are at most kDepth reads.
   void Run(std::span<Read> reads);
 
  private:

@@ -16,7 +16,7 @@
 namespace beachdb {
 namespace {
 
-constexpr int kPidBits = 24;  // the kernel gives 22 at most
+constexpr int kPidBits = 24;  // Linux process IDs have at most 22 bits
 constexpr int kDirectoryBits = 38;
 
 class SecondLock final : public FileLock {
@@ -57,7 +57,7 @@ Result<std::unique_ptr<FileLock>> LockDirectoryBeside(const PosixPath& path) {
     return std::unique_ptr<FileLock>();
   }
   const int fd = OpenDescriptor(path, O_RDWR);
-  // Not ours to write, or on a file system that only reads: there is the first lock.
+  // The file or its file system is not writable, so rely on the first lock alone.
   if (fd < 0) return std::unique_ptr<FileLock>();
   struct flock range = RangeOf(directory);
   if (::fcntl(fd, F_OFD_SETLK, &range) == 0) {
@@ -66,7 +66,7 @@ Result<std::unique_ptr<FileLock>> LockDirectoryBeside(const PosixPath& path) {
   const bool held = errno == EAGAIN || errno == EACCES;
   const bool told = held && ::fcntl(fd, F_OFD_GETLK, &range) == 0 && range.l_type != F_UNLCK;
   ::close(fd);
-  if (!held) return std::unique_ptr<FileLock>();  // a file system without such locks
+  if (!held) return std::unique_ptr<FileLock>();  // the file system does not support this lock
   const std::string holder =
       told ? "pid " + std::to_string(range.l_len - 1) : std::string("another process");
   return Error(

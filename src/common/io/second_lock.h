@@ -1,11 +1,11 @@
-// The second lock of a directory, for when somebody removes the file of the first one.
+// A second lock on a database directory, which still protects it if the LOCK file is deleted.
 //
-// People who read that a database is in use remove LOCK, and whoever comes then locks a new file of
-// that name. So the owner also has a lock on a file that nobody removes, because the database would
-// be gone with it. A checkpoint has the same file under a second name, and may be open at the same
-// time: hence the lock covers a range of bytes that belongs to this directory alone, by the number
-// of its inode. They lie far behind the end of the file, which stays as it is. Their count tells
-// the process that holds them, which the kernel does not say of such a lock.
+// Users who see that a database is in use sometimes delete LOCK, and the next process would then
+// lock a new file of that name. The owner therefore also locks a file that the database cannot
+// exist without. A checkpoint may hard-link that file and be open at the same time, so the lock
+// covers only a byte range that is derived from the directory's inode number. The range is far
+// beyond the end of the file, and the file is not modified. The length of the range encodes the
+// holder's process ID, which the kernel does not report for this type of lock. See
 // docs/reference/formats/lock.md.
 #pragma once
 
@@ -16,7 +16,7 @@
 
 namespace beachdb {
 
-// As FileSystem::LockBeside.
+// Implements FileSystem::LockBeside.
 Result<std::unique_ptr<FileLock>> LockDirectoryBeside(const PosixPath& path);
 
 }  // namespace beachdb

@@ -8,7 +8,8 @@
 namespace beachdb {
 namespace {
 
-// One that another guard holds counts as free: it is about to go.
+// Returns whether `stream` is open. Another guard's placeholder counts as closed, because it is
+// about to be closed.
 bool IsOpen(int stream) {
   const int flags = ::fcntl(stream, F_GETFL);
   return flags >= 0 && (flags & O_PATH) == 0;
@@ -18,7 +19,7 @@ bool IsOpen(int stream) {
 
 StreamGuard::StreamGuard() {
   if (IsOpen(STDIN_FILENO) && IsOpen(STDOUT_FILENO) && IsOpen(STDERR_FILENO)) return;
-  static auto* mu = new std::mutex;  // never destroyed: files may be opened at exit
+  static auto* mu = new std::mutex;  // never destroyed, because files may be opened during exit
   alone_ = std::unique_lock(*mu);
   for (;;) {
     const int fd = ::open("/", O_PATH | O_CLOEXEC);
@@ -32,7 +33,7 @@ StreamGuard::StreamGuard() {
 }
 
 StreamGuard::~StreamGuard() {
-  const int error = errno;  // of what was done in its care
+  const int error = errno;  // preserve the errno of the guarded call
   while (count_ > 0) ::close(held_[--count_]);
   errno = error;
 }

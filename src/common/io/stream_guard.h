@@ -1,17 +1,18 @@
-// Keeps descriptors off the numbers of the standard streams.
+// Prevents new file descriptors from getting the numbers 0, 1 and 2.
 //
-// open(2) and its like give the lowest free number. In a process that has closed its standard
-// streams that is where printf and perror write: one line of text, and a MANIFEST is damaged. So
-// whoever makes a descriptor does it while one of these lives:
+// open(2) and similar calls return the lowest free number. If the process has closed its standard
+// streams, a database file could become stdout or stderr, and one printf could corrupt a MANIFEST.
+// Always create descriptors while a StreamGuard exists:
 //
 //   const StreamGuard guard;
 //   const int fd = ::open(...);  // 3 or above
 //
-// Free numbers below 3 are taken meanwhile, by descriptors that can be neither read nor written:
-// to the rest of the process the streams stay closed.
+// The guard fills the free numbers below 3 with descriptors that can be neither read nor written,
+// so the streams still appear closed to the rest of the process.
 //
-// Cost: three cheap system calls; a process without standard streams also makes its descriptors one
-// at a time. Limits: it cannot help who closes a stream between its beginning and the open.
+// A guard normally costs three cheap system calls. If a standard stream is closed, guards also
+// serialize the creation of descriptors. A guard does not help if another thread closes a stream
+// between the guard's construction and the open.
 #pragma once
 
 #include <array>
@@ -30,14 +31,16 @@ class StreamGuard {
  private:
   static constexpr std::size_t kStreams = 3;
 
-  // What one guard lets go of would be given to whoever makes a descriptor beside it.
+  // Only one guard may hold placeholders at a time. Otherwise one guard could release a number just
+  // as another thread opens a file.
   std::unique_lock<std::mutex> alone_;
   std::array<int, kStreams> held_{};
   std::size_t count_ = 0;
 };
 
-// For what a guard may have missed: the C library opens files, too, and one that held the place of
-// a stream may have gone while we opened ours. The same descriptor, at 3 or above.
+// If `fd` is 0, 1 or 2, moves it to a higher number. Returns the resulting descriptor. This covers
+// a race that StreamGuard cannot prevent. The C library may briefly open a file with a stream's
+// number, and close it just before our open.
 int AboveStreams(int fd);
 
 }  // namespace beachdb

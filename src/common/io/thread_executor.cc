@@ -27,10 +27,11 @@ namespace beachdb {
 
 namespace {
 
-// How much less of a busy processor a lane is given than the threads that users wait for: nice
-// values to add. The log's work and fetches are waited for. Readers may come to wait for any
-// compaction, and a thread cannot take back what it has given up. Who writes faster than flushes
-// drain is slowed down by the write delay, and so leaves them the processor.
+// Returns the amount to add to the nice value of a lane's threads. WAL preparation and fetches keep
+// normal priority, because user operations wait for them. So do compactions, because reads may come
+// to depend on any compaction and a thread cannot raise its priority again. Flushes can have a
+// lower priority, because writers that outpace them are delayed, which frees the CPU for the
+// flushes.
 int NiceOf(Lane lane) {
   switch (lane) {
     case Lane::kLog:
@@ -46,12 +47,12 @@ int NiceOf(Lane lane) {
   __builtin_unreachable();
 }
 
-// The calling thread gives way; a kernel that refuses leaves it as it was, and nothing but time is
-// lost.
+// Lowers the calling thread's priority for `lane`. A failure is ignored, because it affects only
+// performance.
 void GiveWay(Lane lane) {
   if (NiceOf(lane) == 0) return;
   errno = 0;
-  const int now = ::getpriority(PRIO_PROCESS, 0);  // on Linux: of the thread
+  const int now = ::getpriority(PRIO_PROCESS, 0);  // on Linux, the nice value is per thread
   if (now != -1 || errno == 0)
     static_cast<void>(::setpriority(PRIO_PROCESS, 0, now + NiceOf(lane)));
 }
@@ -62,7 +63,7 @@ void CpuRelax() {
 #endif
 }
 
-// How many threads work on a lane at most, those for compactions apart.
+// Returns the maximum number of threads for any lane other than kCompact.
 int ThreadsOf(Lane lane) { return lane == Lane::kLoad ? kLoadThreads : 1; }
 
 const char* NameOf(Lane lane) {
@@ -83,9 +84,9 @@ const char* NameOf(Lane lane) {
   __builtin_unreachable();
 }
 
-// While it lives, the calling thread takes no signal, and what it starts never will: whoever waits
-// for signals in a thread of its own shall get them, and no handler of the program runs on a stack
-// that is ours. But for those that say what the thread itself has done, and the clock of profilers.
+// Blocks signals in the calling thread for a scope, so that threads started in that scope inherit
+// the blocked mask. Signals then go to the application's own threads, and its handlers never run on
+// our stacks. Signals caused by the thread's own faults, and the profiling signal, stay unblocked.
 class WithoutSignals {
  public:
   WithoutSignals() {
@@ -104,9 +105,8 @@ class WithoutSignals {
   sigset_t before_{};
 };
 
-// Each lane has threads of its own, which are started when there is work for them. The first one,
-// for logs, is there from the beginning, and does the work of lanes whose threads the system does
-// not grant, one task after the other.
+// Each lane has its own threads, which start when there is work for them. The kLog thread starts
+// first. It also runs, one at a time, the tasks of any lane for which no thread could be started.
 class ThreadExecutor final : public Executor {
  public:
   explicit ThreadExecutor(int compaction_threads) : compaction_threads_(compaction_threads) {
@@ -126,7 +126,7 @@ class ThreadExecutor final : public Executor {
     for (std::thread& thread : threads) thread.join();
   }
 
-  // REQUIRES: before anything else.
+  // Starts the kLog thread. It must be called before any other method.
   Status Start() {
     MutexLock lock(mu_);
     const int error = StartThread(Lane::kLog);
@@ -140,7 +140,7 @@ class ThreadExecutor final : public Executor {
     LaneQueue& queue = QueueOf(lane);
     queue.tasks.push_back(std::move(task));
     ++unfinished_;
-    // Refused, the task is left to whoever works already.
+    // If the new thread cannot be started, an existing thread runs the task.
     if (queue.tasks.size() > queue.idle && !stopping_) StartThread(lane);
     (queue.threads > 0 ? queue : QueueOf(Lane::kLog)).changed.NotifyAll();
   }
@@ -178,7 +178,7 @@ class ThreadExecutor final : public Executor {
     std::deque<std::function<void()>> tasks;
     CondVar changed;
     int threads = 0;
-    std::size_t idle = 0;  // of them
+    std::size_t idle = 0;  // number of this lane's threads that are waiting for work
   };
 
   LaneQueue& QueueOf(Lane lane) REQUIRES(mu_) { return lanes_[static_cast<std::size_t>(lane)]; }
@@ -187,8 +187,8 @@ class ThreadExecutor final : public Executor {
     for (LaneQueue& lane : lanes_) lane.changed.NotifyAll();
   }
 
-  // One more for the lane, if it has not all. Returns the number of the error. Throws nothing: the
-  // task that it is for has been taken.
+  // Starts another thread for `lane` unless the lane is at its limit. Returns 0 or an errno value.
+  // It must not throw, because Schedule has already queued the task.
   int StartThread(Lane lane) noexcept REQUIRES(mu_) {
     const int most = lane == Lane::kCompact ? compaction_threads_ : ThreadsOf(lane);
     int& count = QueueOf(lane).threads;
@@ -201,15 +201,16 @@ class ThreadExecutor final : public Executor {
     } catch (const std::bad_alloc&) {
       return ENOMEM;
     }
-    std::string name = NameOf(lane);  // so short that it takes no memory
+    std::string name = NameOf(lane);  // short enough not to allocate
     if (name.back() == '-') name += std::to_string(count);
-    const StreamGuard guard;  // the C library writes the name of another thread into a file
+    const StreamGuard guard;  // pthread_setname_np opens a file to name another thread
     ::pthread_setname_np(threads_.back().native_handle(), name.c_str());
     ++count;
     return 0;
   }
 
-  // Where the thread of a lane finds its next task; nullptr: nowhere.
+  // Returns the queue from which a thread of `lane` should take its next task, or nullptr if there
+  // is no work for it.
   LaneQueue* FindWork(Lane lane) REQUIRES(mu_) {
     if (!QueueOf(lane).tasks.empty()) return &QueueOf(lane);
     if (lane != Lane::kLog) return nullptr;
@@ -232,7 +233,8 @@ class ThreadExecutor final : public Executor {
     if (--unfinished_ == 0 && stopping_) WakeThreads();
   }
 
-  // A thread of a stopping executor stays until no task of any lane can schedule another one.
+  // The main loop of a worker thread. During shutdown, the thread exits only when all lanes are
+  // idle, because a running task may schedule another one.
   void Work(Lane lane) {
     GiveWay(lane);
     MutexLock lock(mu_);
@@ -255,7 +257,7 @@ class ThreadExecutor final : public Executor {
       {
         MutexUnlock unlock(mu_);
         task();
-        task = nullptr;  // what it holds dies before it counts as done
+        task = nullptr;  // destroy the task's captures before counting it as finished
       }
       if (--unfinished_ == 0 && stopping_) WakeThreads();
     }
@@ -263,20 +265,21 @@ class ThreadExecutor final : public Executor {
 
   WordSleepers sleepers_;
 
-  // Once threads sleep, each is woken up for every group, late, and finds the next one begun. While
-  // they stay runnable, the processor goes to the one that is waited for. Measured from 0 to 500.
+  // The number of times to yield before sleeping. Sleeping threads must be woken for every commit
+  // group, and wake up after the next group has started. Yielding keeps them runnable and gives the
+  // CPU to the thread that they wait for. The value was chosen by measuring 0 to 500.
   static constexpr int kYields = 20;
 
-  // About 2 us: the time in which a commit that is nearly done ends. Never on one core, where
-  // spinning keeps away the very thread that is waited for.
+  // Spin for about 2 microseconds, which is enough for a nearly finished commit to complete. Never
+  // spin on a single core, where spinning only delays the thread being waited for.
   const int spins_ = std::thread::hardware_concurrency() > 1 ? 50 : 0;
 
   const int compaction_threads_;
   Mutex mu_;
   std::array<LaneQueue, kLanes> lanes_ GUARDED_BY(mu_);
-  std::size_t unfinished_ GUARDED_BY(mu_) = 0;  // tasks queued or running, of all lanes
+  std::size_t unfinished_ GUARDED_BY(mu_) = 0;  // queued and running tasks in all lanes
   bool stopping_ GUARDED_BY(mu_) = false;
-  std::function<void()> alarm_ GUARDED_BY(mu_);  // empty: none is set
+  std::function<void()> alarm_ GUARDED_BY(mu_);  // empty if no alarm is set
   std::chrono::steady_clock::time_point alarm_at_ GUARDED_BY(mu_);
   std::vector<std::thread> threads_ GUARDED_BY(mu_);
 };

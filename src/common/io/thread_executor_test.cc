@@ -53,7 +53,7 @@ TEST(ThreadExecutorTest, TasksThatTasksScheduleRunBeforeTheExecutorEndsInWhateve
 }
 
 TEST(ThreadExecutorTest, TasksOfTheFlushLaneRunOneByOneInOrder) {
-  std::vector<int> order;  // no lock: one thread
+  std::vector<int> order;  // needs no lock, because the lane has one thread
   {
     const auto executor = MakeThreadExecutor(3).value();
     for (int i = 0; i < 100; ++i)
@@ -106,7 +106,8 @@ TEST(ThreadExecutorTest, ThreadsHaveNames) {
 }
 
 TEST(ThreadExecutorTest, OnlyWorkThatNoReaderWaitsForGivesWay) {
-  const auto nice = [] { return ::getpriority(PRIO_PROCESS, 0); };  // of this thread
+  // returns the calling thread's nice value
+  const auto nice = [] { return ::getpriority(PRIO_PROCESS, 0); };
   int log = -100;
   int flush = -100;
   int compact = -100;
@@ -170,7 +171,7 @@ TEST(ThreadExecutorTest, WaitReleasesTheMutexAndTakesItAgain) {
                }).get());
 }
 
-// Two threads hand a word back and forth: a lost wake-up hangs the test.
+// Two threads alternately increment a word and wake each other. A lost wake-up hangs the test.
 void PassAWordToAndFro(WaitFor wait) {
   const auto executor = MakeThreadExecutor(1).value();
   constexpr std::uint32_t kRounds = 20000;

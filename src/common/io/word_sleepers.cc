@@ -9,8 +9,8 @@
 namespace beachdb {
 namespace {
 
-// The kernel compares the word again under its own lock, so a change between our look and the sleep
-// is not missed.
+// The kernel compares the word again under its own lock, so a change between the caller's check and
+// the sleep is not missed.
 void Sleep(const std::atomic<std::uint32_t>& word, std::uint32_t value) {
   if (meeting_hook != nullptr) return meeting_hook->Sleep(word, value);
   ::syscall(SYS_futex, &word, FUTEX_WAIT_PRIVATE, value, nullptr, nullptr, 0);
@@ -31,8 +31,8 @@ void WordSleepers::SleepWhile(const std::atomic<std::uint32_t>& word, std::uint3
   sleepers.fetch_sub(1, std::memory_order_relaxed);
 }
 
-// A read-modify-write of the count keeps the caller's store before the look at the count; so either
-// the waiter is counted, or it sees the new word.
+// The read-modify-write orders the caller's store to `word` before the read of the count. Either
+// this function sees the waiter in the count, or the waiter sees the new value of `word`.
 void WordSleepers::WakeAll(const std::atomic<std::uint32_t>& word) {
   if (SleepersOf(word).fetch_add(0, std::memory_order_seq_cst) == 0) return;
   Wake(word);

@@ -1,10 +1,8 @@
-// Threads that sleep until a word changes, and whoever wakes them: a futex that knows whether
-// anybody sleeps, so that nobody to wake costs no system call.
+// A futex wrapper that counts its waiters, so that WakeAll makes no system call if no thread is
+// waiting. This class is thread-safe.
 //
-// Threads of a simulated world sleep and are woken there, by the same steps. So a change that wakes
-// nobody, or comes between a look and a sleep, shows as threads that wait for ever.
-//
-// Thread safety: all of it.
+// Simulated threads run the same code and sleep in the simulation's scheduler. A missing or lost
+// wake-up therefore shows up in the simulation as a deadlock.
 #pragma once
 
 #include <array>
@@ -18,9 +16,9 @@ namespace beachdb {
 
 class WordSleepers {
  public:
-  // Returns once `word` no longer holds `value`.
+  // Blocks until `word` no longer holds `value`.
   void SleepWhile(const std::atomic<std::uint32_t>& word, std::uint32_t value);
-  // REQUIRES: the caller has changed the word.
+  // Wakes all threads that are waiting on `word`. REQUIRES: the caller has already changed `word`.
   void WakeAll(const std::atomic<std::uint32_t>& word);
 
  private:
@@ -29,7 +27,8 @@ class WordSleepers {
   };
   static constexpr std::size_t kCounts = 16;
 
-  // Words share counts; a false neighbour costs a system call that wakes nobody.
+  // Returns the waiter count for `word`. Several words may share a count, which at worst causes an
+  // unnecessary system call.
   SharedAtomic<std::uint32_t>& SleepersOf(const std::atomic<std::uint32_t>& word) {
     const auto address = reinterpret_cast<std::uintptr_t>(&word);
     return sleepers_[(address >> 6 ^ address >> 2) % kCounts].count;
