@@ -1,7 +1,8 @@
-// What happened to a simulated disk, call by call: enough to say at each of them what a power cut
-// would have left (sim/power_cut.h). Indexes into `events` are the clock of a simulated run.
+// A journal of all operations on a simulated disk. It has enough detail to compute what a power cut
+// after any operation could leave on the disk (see sim/power_cut.h). An index into `events`
+// identifies a point in time of a simulated run.
 //
-// Thread safety: none.
+// These types are not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -15,20 +16,20 @@
 
 namespace beachdb {
 
-// A disk at rest: every name, and the bytes behind it. Names of one file share the pointer.
+// The complete contents of a disk. Hard links to the same file share one SparseBytes pointer.
 struct DiskImage {
-  std::map<std::string, std::shared_ptr<const SparseBytes>> files;  // by full path
-  std::set<std::string> directories;                                // "/" is always there
+  std::map<std::string, std::shared_ptr<const SparseBytes>> files;  // keyed by absolute path
+  std::set<std::string> directories;                                // "/" always exists implicitly
 };
 
 enum class DiskOp : std::uint8_t {
-  kMark,      // nothing happened; whoever asked wanted a point in time
-  kWrite,     // a call, or stores through a mapping that were found before the next call
-  kResize,    // truncated or allocated
-  kSyncData,  // begins; kSyncEnd makes durable what was written before it began
+  kMark,      // changes nothing; marks a point in time for a test
+  kWrite,     // a write call, or stores through a mapping that were detected at the next call
+  kResize,    // a truncation or an allocation
+  kSyncData,  // a file sync starts; its kSyncEnd makes the writes before this event durable
   kSyncNames,
   kSyncEnd,
-  kDropDirty,  // a sync failed: what was not synced before is never written by a later one
+  kDropDirty,  // a sync failed; later syncs will not write the data that was unsynced
   kCreate,
   kMakeDirectory,
   kLink,
@@ -42,16 +43,17 @@ struct DiskEvent {
   static constexpr std::uint32_t kNoFile = UINT32_MAX;
 
   DiskOp op = DiskOp::kMark;
-  std::uint32_t file = kNoFile;  // of kCreate, kWrite, kResize, kSyncData, kDropDirty, kLink
-  std::uint64_t offset = 0;      // kWrite, kSyncData
-  // kWrite: bytes; kSyncData: bytes, or 0 for all; kResize: of the file;
-  // kSyncEnd: index of the begin
+  // The file's number, for kCreate, kWrite, kResize, kSyncData, kDropDirty and kLink.
+  std::uint32_t file = kNoFile;
+  std::uint64_t offset = 0;  // for kWrite and kSyncData
+  // For kWrite, the number of bytes. For kSyncData, the number of bytes, or 0 for the whole file.
+  // For kResize, the new file size. For kSyncEnd, the index of the event that started the sync.
   std::uint64_t size = 0;
-  std::string data;    // kWrite; empty: zeros
-  std::string path;    // of the file as it was opened, or of what is named or synced
-  std::string target;  // kRename, kLink
+  std::string data;    // the bytes of a kWrite; empty if they are all zero
+  std::string path;    // the path that the file was opened with, or that the operation names
+  std::string target;  // the new path, for kRename and kLink
 
-  // "write /db/000004.wal 4096+113"
+  // Returns a description such as "write /db/000004.wal 4096+113".
   std::string ToString() const;
 };
 
@@ -60,10 +62,11 @@ struct DiskJournal {
   std::vector<DiskEvent> events;
 };
 
-// The number of each file of an image; a disk and a journal of it count them in the same way.
+// Assigns a number to each distinct file of `image`. SimDisk and DiskHistory both use this
+// function, so that they agree on the file numbers in the journal.
 std::map<const SparseBytes*, std::uint32_t> NumberFiles(const DiskImage& image);
 
-// "/a/b" -> "/a", "/a" -> "/".
+// Returns the directory that contains `path`, such as "/a" for "/a/b" and "/" for "/a".
 std::string ParentDirectory(const std::string& path);
 
 }  // namespace beachdb

@@ -1,11 +1,11 @@
-// The real world but for its file system, which fails on demand: what a test hands to
-// Options::environment.
+// An Environment whose file system can inject faults, and which is otherwise the real environment.
+// Tests pass it as Options::environment.
 //
 //   FaultEnvironment world;
 //   auto db = Db::Open(directory, {.environment = &world});
 //   world.faults().Inject({.ops = {FileOp::kSync}, .name = ".wal", .times = 1});
 //
-// Thread safety: all calls. Lifetime: outlives the databases that run in it.
+// This class is thread-safe. It must outlive the databases that use it.
 #pragma once
 
 #include "io/environment.h"

@@ -11,7 +11,8 @@ namespace beachdb {
 namespace {
 
 std::string_view LastComponent(std::string_view path) {
-  return path.substr(path.rfind('/') + 1);  // npos + 1 == 0: the whole of it
+  // without a slash, npos + 1 is 0, which gives the whole path
+  return path.substr(path.rfind('/') + 1);
 }
 
 bool Matches(const Fault& fault, const FileCall& call) {
@@ -51,7 +52,7 @@ std::string FileCall::ToString() const {
   return text;
 }
 
-// A file whose every call asks the file system first.
+// A File that lets the FaultFileSystem count and fail each call before forwarding it.
 class FaultFile final : public File {
  public:
   FaultFile(FaultFileSystem& fs, std::unique_ptr<File> base)
@@ -137,8 +138,8 @@ class FaultFile final : public File {
   static constexpr auto kChanges = FaultFileSystem::Effect::kChanges;
 
   struct Growth {
-    std::uint64_t wanted;   // bytes by which the file gets longer
-    std::uint64_t granted;  // of them: taken from the space that was left
+    std::uint64_t wanted;   // number of bytes by which the file would grow
+    std::uint64_t granted;  // how many of those bytes fit in the free space
     std::uint64_t Lacking() const { return wanted - granted; }
   };
   Result<Growth> GrowTo(std::uint64_t end) {

@@ -1,27 +1,28 @@
-// A file system that fails when a test asks it to, in front of one that works.
+// Wraps another file system and injects failures into its calls, for tests.
 //
 //   FaultFileSystem fs(PosixFileSystem());
-//   // One failed fdatasync.
+//   // Fail one sync of a WAL file.
 //   fs.Inject({.ops = {FileOp::kSync}, .name = ".wal", .times = 1});
-//   // The fourth write is torn.
+//   // Tear the fourth write to a MANIFEST.
 //   fs.Inject({.ops = {FileOp::kWrite}, .name = "MANIFEST", .skip = 3, .times = 1,
 //              .partial_bytes = 100});
-//   // A table that is unreadable.
+//   // Make one table unreadable.
 //   fs.Inject({.ops = {FileOp::kRead}, .name = "000007.sst"});
-//   // A disk that is full after another MiB, until AddSpace.
+//   // Report a full disk after another 1 MiB, until AddSpace is called.
 //   fs.LimitSpace(1 << 20);
-//   // The process "dies" at its n-th change from now on.
+//   // Simulate a process crash after n more changes.
 //   fs.FreezeAfter(n);
 //
-// What fails: see Fault. A failed call has no effect on the files below, but for `partial_bytes`.
-// Faults are asked in the order of their injection, and the first that applies decides.
+// A Fault selects the calls that fail. A failed call does not reach the wrapped file system, except
+// that a write can store its first `partial_bytes` bytes. Faults are checked in the order of
+// injection, and the first one that applies is used.
 //
-// What it cannot do: stores through File::Map go to the mapping, not through here, so neither a
-// fault nor Freeze stops them (fail kMap to forbid mappings). Synced and unsynced bytes are not
-// told apart: what was written before a Freeze is all there when the directory is opened again, as
-// after the death of the process, not as after a power cut.
+// There are two limitations. First, stores through File::Map bypass this class, so neither a fault
+// nor Freeze stops them. Inject a kMap fault to prevent mappings. Second, unsynced data is never
+// lost. Everything written before a Freeze is there when the directory is reopened, as after a
+// process crash and unlike after a power cut.
 //
-// Thread safety: all calls. Lifetime: outlives its files and locks; `base` outlives it.
+// This class is thread-safe. It must outlive its files and locks, and `base` must outlive it.
 #pragma once
 
 #include <array>
@@ -41,7 +42,7 @@
 namespace beachdb {
 
 enum class FileOp : std::uint8_t {
-  // Calls of File.
+  // Methods of File.
   kRead,
   kWrite,
   kSync,
@@ -49,7 +50,7 @@ enum class FileOp : std::uint8_t {
   kTruncate,
   kSize,  // File::Size and FileSystem::FileSize
   kMap,
-  // Calls of FileSystem.
+  // Methods of FileSystem.
   kOpen,
   kList,
   kExists,
@@ -63,37 +64,41 @@ enum class FileOp : std::uint8_t {
 };
 inline constexpr std::size_t kFileOpCount = static_cast<std::size_t>(FileOp::kFreeSpace) + 1;
 
-// "write", "sync": for messages of tests.
+// Returns the name of `op` for test messages, such as "write" or "sync".
 std::string_view FileOpName(FileOp op);
 
-// One call, as it was asked for.
+// Records one call and its arguments.
 struct FileCall {
   FileOp op;
   std::string path;
-  std::string target;        // Rename, Link: the new path
-  std::uint64_t offset = 0;  // kRead, kWrite, kSync of a range
-  std::uint64_t size = 0;    // the same: bytes; kAllocate, kTruncate, kMap: the new size
-  bool failed = false;       // by a fault of ours (errors of the system below are not noted)
+  std::string target;        // the new path, for kRename and kLink
+  std::uint64_t offset = 0;  // for kRead, kWrite and a kSync of a range
+  // the length of that range; the new size for kAllocate, kTruncate and kMap
+  std::uint64_t size = 0;
+  // true for an injected failure, but not for an error of the wrapped file system
+  bool failed = false;
 
-  // "write 000007.sst 4096+8192", "rename CURRENT.tmp CURRENT": names without folders.
+  // Returns a description without directory names, such as "write 000007.sst 4096+8192" or "rename
+  // CURRENT.tmp CURRENT".
   std::string ToString() const;
 };
 
-// Which calls fail, and how.
+// Describes which calls fail, and how they fail.
 struct Fault {
   static constexpr std::uint64_t kAlways = std::numeric_limits<std::uint64_t>::max();
 
-  std::vector<FileOp> ops;        // which calls; empty: all of them
-  std::string name;               // part of the last component of the path (Rename, Link: of
-                                  // either path); empty: every file
-  std::uint64_t skip = 0;         // matching calls that go through first
-  std::uint64_t times = kAlways;  // then so many fail; after them calls go through again
-  Code code = Code::kIoError;     // kNoSpace for a full disk
-  std::size_t partial_bytes = 0;  // of a failing write: this many bytes still reach the file
-  // A failing read returns no error but `partial_bytes` bytes, as if the file ended there.
+  std::vector<FileOp> ops;  // the operations to match; empty matches all
+  // A substring to match in the last component of the path, or of either path for Rename and Link.
+  // An empty string matches every file.
+  std::string name;
+  std::uint64_t skip = 0;         // number of matching calls to let through first
+  std::uint64_t times = kAlways;  // number of matching calls that then fail
+  Code code = Code::kIoError;     // use kNoSpace to simulate a full disk
+  std::size_t partial_bytes = 0;  // number of bytes that a failing write still stores
+  // If true, a failing read returns `partial_bytes` bytes and no error, as if the file ended there.
   bool short_read = false;
-  // Called for each call that fails, with no lock held: what a disk does to its cache when a sync
-  // fails (SimDisk::DropDirty).
+  // A callback that runs for each failed call, with no lock held. Tests use it to simulate how a
+  // failed sync affects the page cache (see SimDisk::DropDirty).
   std::function<void(const FileCall&)> then;
 };
 
@@ -101,32 +106,34 @@ class FaultFileSystem final : public FileSystem {
  public:
   explicit FaultFileSystem(FileSystem& base) : base_(base), origin_(*this) {}
 
-  // Faults.
+  // Inject adds a fault and returns an ID that can be passed to Remove.
   using FaultId = std::uint64_t;
   FaultId Inject(Fault fault) EXCLUDES(mu_);
-  // From now on the `then` of every fault that brings none.
+  // Sets the `then` callback for faults that are injected later and have none of their own.
   void ByDefault(std::function<void(const FileCall&)> then) EXCLUDES(mu_);
   void Remove(FaultId id) EXCLUDES(mu_);
-  // Ends all faults, the freeze and the limit of space.
+  // Removes all faults, the freeze and the space limit.
   void Heal() EXCLUDES(mu_);
 
-  // From now on, or after `changes` more of them went through, every call that changes a file or a
-  // directory fails with kIoError; reads go on. The state below is what a dead process leaves.
+  // Make every call that changes a file or directory fail with kIoError, either immediately or
+  // after `changes` more such calls. Reads still succeed. The wrapped file system is then in the
+  // state that a process crash would leave.
   void Freeze() EXCLUDES(mu_) { FreezeAfter(0); }
   void FreezeAfter(std::uint64_t changes) EXCLUDES(mu_);
   bool frozen() const EXCLUDES(mu_);
 
-  // A disk with `bytes` left: writes and allocations that make a file longer use them up, removing
-  // and truncating give them back, and a write that does not fit writes what does, then fails with
-  // kNoSpace. FreeSpace tells what is left.
+  // Simulates a disk with `bytes` of free space, which FreeSpace then reports. Writes and
+  // allocations that extend a file use up space, and removals and truncations free it. A write that
+  // does not fit stores the part that fits and fails with kNoSpace.
   void LimitSpace(std::uint64_t bytes) EXCLUDES(mu_);
-  void AddSpace(std::uint64_t bytes) EXCLUDES(mu_);  // REQUIRES: a limit
+  void AddSpace(std::uint64_t bytes) EXCLUDES(mu_);  // REQUIRES: a space limit is set
 
-  // What happened. Calls are counted and recorded whether they fail or not.
+  // Returns the number of calls of type `op`. The counts and the recording include failed calls.
   std::uint64_t Count(FileOp op) const EXCLUDES(mu_);
   std::uint64_t ChangeCount() const EXCLUDES(mu_);  // calls that change a file or a directory
-  std::uint64_t FaultCount() const EXCLUDES(mu_);   // calls that a fault, freeze or limit failed
-  // Starts with an empty recording / ends it and returns the calls in order.
+  std::uint64_t FaultCount() const EXCLUDES(mu_);  // calls failed by a fault, freeze or space limit
+  // StartRecording clears the recording and starts it. StopRecording stops it and returns the
+  // recorded calls in order.
   void StartRecording() EXCLUDES(mu_);
   std::vector<FileCall> StopRecording() EXCLUDES(mu_);
 
@@ -151,7 +158,8 @@ class FaultFileSystem final : public FileSystem {
  private:
   friend class FaultFile;
 
-  // A view (Enter). Its calls are counted, recorded and failed by the one that was entered.
+  // Constructs a view for Enter. The original file system counts, records and fails the view's
+  // calls.
   FaultFileSystem(FaultFileSystem& origin, std::shared_ptr<FileSystem> entered)
       : entered_(std::move(entered)), base_(*entered_), origin_(origin.origin_) {}
 
@@ -161,24 +169,25 @@ class FaultFileSystem final : public FileSystem {
     Fault fault;
   };
 
-  // Counts and records the call, and decides: ok, or the error that the caller gets. For a read or
-  // write that fails, `fault` becomes what makes it fail, unless that is the freeze.
+  // Counts and records `call`, and returns OK or the error to inject. If a Fault caused the error
+  // and `fault` is not null, copies that Fault to `*fault`.
   Status Admit(FileCall call, Effect effect, Fault* fault = nullptr) EXCLUDES(mu_);
   Status Judge(const FileCall& call, Effect effect, Fault* hit) REQUIRES(mu_);
 
-  // Takes up to `bytes` of the space that is left; returns how many were there. No limit: all.
+  // Uses up to `bytes` of the remaining free space and returns the amount granted. Grants all of it
+  // if there is no space limit.
   std::uint64_t TakeSpace(std::uint64_t bytes) EXCLUDES(mu_);
   void GiveSpace(std::uint64_t bytes) EXCLUDES(mu_);
   Error NoSpaceError(const FileCall& call) EXCLUDES(mu_);
 
-  const std::shared_ptr<FileSystem> entered_;  // nullptr: it is no view
+  const std::shared_ptr<FileSystem> entered_;  // nullptr unless this object is a view
   FileSystem& base_;
   FaultFileSystem& origin_;
   mutable Mutex mu_;
   std::vector<Active> faults_ GUARDED_BY(mu_);
   FaultId next_id_ GUARDED_BY(mu_) = 1;
-  std::function<void(const FileCall&)> then_ GUARDED_BY(mu_);  // of faults without one
-  std::optional<std::uint64_t> changes_left_ GUARDED_BY(mu_);  // until the freeze
+  std::function<void(const FileCall&)> then_ GUARDED_BY(mu_);  // the default for Fault::then
+  std::optional<std::uint64_t> changes_left_ GUARDED_BY(mu_);  // changes allowed before the freeze
   std::optional<std::uint64_t> space_left_ GUARDED_BY(mu_);
   std::array<std::uint64_t, kFileOpCount> counts_ GUARDED_BY(mu_){};
   std::uint64_t change_count_ GUARDED_BY(mu_) = 0;

@@ -13,7 +13,7 @@ constexpr std::uint64_t kPageSize = 4096;
 
 bool IsSync(DiskOp op) { return op == DiskOp::kSyncData || op == DiskOp::kSyncNames; }
 
-// The bytes that an event changes, given the size before it.
+// A byte range of a file. Touched returns the range that `event` changes in a file of `size` bytes.
 struct Range {
   std::uint64_t begin;
   std::uint64_t end;
@@ -24,18 +24,19 @@ Range Touched(const DiskEvent& event, std::uint64_t size) {
   return {std::min(event.size, size), std::max(event.size, size)};
 }
 
-// Whether the sync is about this change. A change of the size is metadata, which every sync of a
+// Returns whether `sync` makes `change` durable. A size change is metadata, which every sync of the
 // file writes.
 bool Covers(const DiskEvent& sync, const DiskEvent& change) {
   if (sync.size == 0 || change.op == DiskOp::kResize) return true;
   const std::uint64_t end = sync.offset + sync.size;
   const std::uint64_t change_end = change.offset + change.size;
   if (change_end <= sync.offset || end <= change.offset) return false;
-  CHECK(sync.offset <= change.offset && change_end <= end);  // a write is covered whole, or not
+  // a partly covered write is not supported
+  CHECK(sync.offset <= change.offset && change_end <= end);
   return true;
 }
 
-// The part [begin, end) of what the event leaves in the file.
+// Applies only the byte range [begin, end) of `event` to `bytes`.
 void ApplyPart(SparseBytes& bytes, const DiskEvent& event, std::uint64_t begin, std::uint64_t end) {
   if (event.op == DiskOp::kWrite && !event.data.empty()) {
     bytes.Write(begin, std::string_view(event.data).substr(begin - event.offset, end - begin));
@@ -44,8 +45,9 @@ void ApplyPart(SparseBytes& bytes, const DiskEvent& event, std::uint64_t begin, 
   }
 }
 
-// The part of [begin, end) where the event leaves other bytes than it finds. The device is given
-// whole sectors, so it cannot tell a byte that is written again from one that is not written.
+// Returns the smallest range within [begin, end) that contains all bytes whose value the event
+// changes. The device writes whole sectors, so a byte that is rewritten with its old value behaves
+// like a byte that is not written.
 Range Changed(const SparseBytes& bytes, const DiskEvent& event, std::uint64_t begin,
               std::uint64_t end) {
   std::string before(end - begin, '\0');
@@ -111,7 +113,8 @@ void DiskHistory::Apply(std::size_t index) {
       files_[event.file].pending.push_back({index, false});
       return;
     case DiskOp::kDropDirty:
-      // Sizes are in the journal of the file system, which loses nothing without ending as a whole.
+      // Only writes are dropped. Size changes are in the file system's own journal, which cannot
+      // lose an entry unless the whole file system fails.
       for (Pending& pending : files_[event.file].pending) {
         pending.dropped = At(pending.event).op == DiskOp::kWrite;
       }
@@ -154,10 +157,10 @@ void DiskHistory::EndSync(const DiskEvent& begin, std::size_t begun_at) {
     }
     const DiskEvent& event = At(pending.event);
     Range fresh = Touched(event, file.durable.size());
-    // What a dropped write had put behind a new end is cut off with it.
+    // A truncation also removes any dropped write beyond the new end of the file.
     if (event.op == DiskOp::kResize && event.size <= file.durable.size()) fresh.end = UINT64_MAX;
     ApplyData(file.durable, event);
-    // What was dropped before and is written again is not what may come back.
+    // Forget the dropped writes that this change overlaps, so that they cannot reappear.
     std::erase_if(later, [&](const Pending& old) {
       const Range range = Touched(At(old.event), file.durable.size());
       return old.dropped && range.begin < fresh.end && fresh.begin < range.end;
@@ -197,7 +200,7 @@ void DiskHistory::ApplyName(Names& names, const DiskEvent& event) {
   }
 }
 
-// ---- completing ---------------------------------------------------------------------------------
+// ---- applying a power cut -----------------------------------------------------------------------
 
 DiskImage DiskHistory::Cut(const CutPolicy& policy, std::uint64_t seed) const {
   Random random(seed);
@@ -205,7 +208,7 @@ DiskImage DiskHistory::Cut(const CutPolicy& policy, std::uint64_t seed) const {
   DiskImage image;
   std::map<std::uint32_t, std::shared_ptr<const SparseBytes>> completed;
   for (const auto& [path, number] : names) {
-    // Parents come before what is in them. What has lost its directory is out of reach.
+    // The map lists each directory before its contents. Skip entries whose directory was lost.
     const std::string parent = ParentDirectory(path);
     if (parent != "/" && !image.directories.contains(parent)) continue;
     if (number == kDirectory) {
@@ -243,7 +246,7 @@ SparseBytes DiskHistory::Complete(const FileState& file, DataFate fate, Random& 
     case DataFate::kTornNoise:
       return CompleteTorn(file, fate, random);
     case DataFate::kReordered: {
-      // The last write is there, so that whatever is missing is missing before it.
+      // Always keep the last write, so that every lost write is followed by one that survived.
       for (std::size_t i = 0; i < file.pending.size(); ++i) {
         const bool last = i + 1 == file.pending.size();
         if (last || random.OneIn(2)) ApplyData(bytes, At(file.pending[i].event));
@@ -259,8 +262,9 @@ SparseBytes DiskHistory::CompleteBySector(const FileState& file, std::uint64_t s
   SparseBytes bytes = file.durable;
   const std::size_t count = file.pending.size();
   const std::uint64_t salt = random.Next();
-  // Up to which pending write a sector has followed. Every other one has seen all or nothing: with
-  // many writes pending, the extremes would be rare otherwise.
+  // Returns how many of the pending writes have reached the sector `index`. Half of the sectors get
+  // either all or none of them, because these extremes would otherwise be rare when many writes are
+  // pending.
   const auto moment = [&](std::uint64_t index) -> std::size_t {
     Random mixed(salt ^ (index * 0x9e3779b97f4a7c15u));
     if (mixed.OneIn(2)) return mixed.OneIn(2) ? count : 0;
@@ -268,7 +272,7 @@ SparseBytes DiskHistory::CompleteBySector(const FileState& file, std::uint64_t s
   };
   std::uint64_t final_size = bytes.size();
   const std::size_t size_moment = moment(UINT64_MAX);
-  std::uint64_t shown_size = bytes.size();  // if all were done
+  std::uint64_t shown_size = bytes.size();  // the size with all changes so far applied
   for (std::size_t i = 0; i < count; ++i) {
     const DiskEvent& event = At(file.pending[i].event);
     const Range range = Touched(event, shown_size);
@@ -306,7 +310,7 @@ SparseBytes DiskHistory::CompleteTorn(const FileState& file, DataFate fate, Rand
     case DataFate::kTornNoise:
       bytes.Write(torn.begin, Noise(torn.end - torn.begin, random));
       break;
-    default:  // new up to the cut, then old
+    default:  // kTornOld leaves new bytes up to `cut` and old bytes after it
       ApplyPart(bytes, event, sector_begin, cut);
       break;
   }
@@ -317,7 +321,7 @@ DiskHistory::Names DiskHistory::CompleteNames(NameFate fate, Random& random) con
   Names names = names_;
   const std::size_t prefix =
       fate == NameFate::kPrefix ? random.Uniform(pending_names_.size() + 1) : 0;
-  std::set<std::string> lost;  // names whose latest change is lost, and with it every later one
+  std::set<std::string> lost;  // names with a lost change; their later changes are lost too
   for (std::size_t i = 0; i < pending_names_.size(); ++i) {
     const DiskEvent& event = At(pending_names_[i]);
     bool kept = fate == NameFate::kKept || (fate == NameFate::kPrefix && i < prefix) ||

@@ -1,22 +1,23 @@
-// Which disks a power cut may leave behind. docs/internals/simulated-disk.md gives the source of
-// each rule.
+// Computes the disk states that a power cut can leave. docs/internals/simulated-disk.md gives the
+// source of each rule.
 //
-// A DiskHistory walks along the journal of a run and keeps, for every file, the bytes that are
-// durable and the writes that no sync has covered yet; the same for names. At any event a cut
-// completes the durable part by a legal choice for each piece that is pending:
+// A DiskHistory replays the journal of a run. For each file, it tracks the durable bytes and the
+// pending (unsynced) writes, and it tracks directory changes in the same way. Cut starts from the
+// durable state and chooses an outcome for each pending change, under these rules:
 //
-//   - Bytes: a sector holds what it held at some moment since it was last synced. Sectors and files
-//     do not wait for each other. Bytes that no pending write touches never change.
-//   - The size of a file: likewise, independent of its bytes. Bytes never written read as zeros.
-//   - The sector that is just being written may be torn: what the write changes of it is old, new,
-//     zeros or noise.
-//   - After a sync that failed, what was written before it is clean to the kernel: no later sync
-//     makes it durable. Only what is written again is.
-//   - Names (create, rename, link, remove): each happens whole or not at all; one that touches a
-//     name whose earlier change is lost is lost with it. A journaling file system keeps their
-//     order, POSIX does not promise one: both are tried.
+//   - Each sector holds the contents that it had at some moment since its last sync, independently
+//     of other sectors and files. Bytes outside the pending writes never change.
+//   - A file's size follows the same rule, independently of its contents. Bytes that were never
+//     written read as zeros.
+//   - The sector that was being written may be torn. The bytes that the write changes in it are
+//     then old, new, zero or random.
+//   - After a failed sync, the kernel considers the unsynced data clean. No later sync makes that
+//     data durable unless it is written again.
+//   - Each directory change (create, rename, link or remove) is atomic. If a change is lost, all
+//     later changes to the same name are lost too. Journaling file systems preserve the order of
+//     directory changes, but POSIX does not guarantee it, so both behaviours are simulated.
 //
-// Thread safety: none. Lifetime: the journal outlives the history and does not change meanwhile.
+// This class is not thread-safe. The journal must outlive it and must not change in the meantime.
 #pragma once
 
 #include <cstdint>
@@ -31,55 +32,58 @@
 namespace beachdb {
 
 enum class DataFate : std::uint8_t {
-  kLost,       // nothing unsynced survived
-  kKept,       // all of it did
-  kSomeFiles,  // all of some files, nothing of others
-  kSectors,    // each sector of 512 bytes as it was at some moment
-  kPages,      // each page of 4 KiB, the same
-  kTornOld,    // writes in order up to one that is torn in a sector, which keeps old bytes,
-  kTornZeros,  // or becomes zeros where it was being written,
-  kTornNoise,  // or noise
-  kReordered,  // any writes but not the ones before them
+  kLost,       // no unsynced data survives
+  kKept,       // all unsynced data survives
+  kSomeFiles,  // each file keeps either all or none of its unsynced data
+  kSectors,    // each 512-byte sector independently has its contents of some moment
+  kPages,      // like kSectors, but for 4 KiB pages
+  kTornOld,    // a prefix of the writes survives, and the next is torn, leaving old bytes
+  kTornZeros,  // like kTornOld, but the changed bytes of the torn sector become zeros
+  kTornNoise,  // like kTornOld, but the changed bytes of the torn sector become random
+  kReordered,  // the last write survives, and each earlier write may be lost
 };
 
 enum class NameFate : std::uint8_t {
   kLost,
   kKept,
-  kPrefix,  // the first so many, in their order
-  kSubset,  // any
+  kPrefix,  // a random prefix of the directory changes survives
+  kSubset,  // a random subset of the directory changes survives
 };
 
 struct CutPolicy {
   DataFate data = DataFate::kLost;
   NameFate names = NameFate::kLost;
 
-  std::string ToString() const;  // "sectors/prefix"
+  std::string ToString() const;  // such as "sectors/prefix"
 };
 
 class DiskHistory {
  public:
   explicit DiskHistory(const DiskJournal& journal);
 
-  // The events before `event` have happened, it and later ones have not. Only forward.
+  // Replays the journal up to, but not including, the event at index `event`. It cannot go
+  // backwards.
   void AdvanceTo(std::size_t event);
   std::size_t position() const { return position_; }
-  // Nothing is pending: every policy leaves the same disk.
+  // Returns whether no change is pending, in which case every policy produces the same disk.
   bool settled() const;
 
   DiskImage Cut(const CutPolicy& policy, std::uint64_t seed) const;
-  // The durable bytes of a file that the journal names by number.
+  // Returns the durable contents of the file that has the number `file` in the journal.
   const SparseBytes& Durable(std::uint32_t file) const { return files_.at(file).durable; }
 
  private:
   struct Pending {
     std::size_t event;
-    bool dropped;  // by a failed sync: it may have reached the device, but nobody will see to it
+    // set by a failed sync; the write may have reached the disk, but is never retried
+    bool dropped;
   };
   struct FileState {
     SparseBytes durable;
     std::vector<Pending> pending;
   };
-  using Names = std::map<std::string, std::uint32_t>;  // kDirectory for a directory
+  // maps a path to its file number, or to kDirectory
+  using Names = std::map<std::string, std::uint32_t>;
   static constexpr std::uint32_t kDirectory = DiskEvent::kNoFile;
 
   const DiskEvent& At(std::size_t event) const { return journal_.events[event]; }
@@ -97,7 +101,8 @@ class DiskHistory {
   std::size_t position_ = 0;
   std::map<std::uint32_t, FileState> files_;
   Names names_;
-  std::vector<std::size_t> pending_names_;  // events, in order
+  // journal indexes of unsynced directory changes, in order
+  std::vector<std::size_t> pending_names_;
 };
 
 }  // namespace beachdb

@@ -1,4 +1,4 @@
-// What a power cut may and may not do, rule by rule (docs/internals/simulated-disk.md).
+// Tests each rule in docs/internals/simulated-disk.md about the effects of a power cut.
 #include "sim/power_cut.h"
 
 #include <memory>
@@ -20,7 +20,7 @@ class PowerCutRulesTest : public testing::Test {
   std::unique_ptr<File> Create(const std::string& path) {
     return *disk_.Open(path, OpenMode::kCreate);
   }
-  // A file that is durable, name and all.
+  // Creates a file and syncs both its contents and its directory entry.
   std::unique_ptr<File> CreateDurably(const std::string& path, std::string_view bytes) {
     auto file = Create(path);
     EXPECT_TRUE(file->WriteAt(0, bytes).ok());

@@ -25,7 +25,7 @@ Error Refused(const std::string& call, const std::string& path, std::string_view
 
 }  // namespace
 
-// A file as the kernel shows it. Guarded by SimDisk::mu_.
+// The current contents of a file, including unsynced writes. SimDisk::mu_ guards it.
 class SimDisk::Inode {
  public:
   explicit Inode(std::uint32_t number) : number_(number) {}
@@ -39,7 +39,7 @@ class SimDisk::Inode {
   SparseBytes& bytes() { return bytes_; }
   std::span<char> mapping() { return mapping_; }
 
-  // What was written by a call shows in the mapping too.
+  // Writes `data` to the file, and also to its mapping if it has one.
   void WriteThrough(std::uint64_t offset, std::string_view data) {
     bytes_.Write(offset, data);
     if (offset >= mapping_.size()) return;
@@ -63,7 +63,7 @@ class SimDisk::Inode {
  private:
   const std::uint32_t number_;
   SparseBytes bytes_;
-  std::span<char> mapping_;  // one for all who map it, for as long as the file lives
+  std::span<char> mapping_;  // shared by all users of the file, and kept until it is destroyed
 };
 
 class SimFile final : public File {
@@ -227,14 +227,14 @@ void SimDisk::DropDirty(const std::string& path, Dropped how) {
   if (how == Dropped::kStays) return;
   DiskHistory history(journal_);
   history.AdvanceTo(journal_.events.size());
-  // The size is the inode's, which the kernel keeps.
+  // Keep the current file size, because a failed sync does not revert metadata.
   const std::uint64_t size = inode->bytes().size();
   std::string bytes = history.Durable(inode->number()).ToString();
   bytes.resize(size, '\0');
   inode->WriteThrough(0, bytes);
 }
 
-// ---- calls of files -----------------------------------------------------------------------------
+// ---- file operations ----------------------------------------------------------------------------
 
 std::size_t SimDisk::Read(Inode& inode, std::uint64_t offset, std::span<char> out) {
   SimScheduler::Yield();
@@ -300,7 +300,7 @@ void SimDisk::SyncData(Inode& inode, const std::string& path, std::uint64_t offs
   Note({.op = DiskOp::kSyncEnd, .size = begin, .path = path});
 }
 
-// ---- calls of names -----------------------------------------------------------------------------
+// ---- directory operations -----------------------------------------------------------------------
 
 SimDisk::InodeRef SimDisk::Find(const std::string& path) const {
   const auto found = files_.find(path);

@@ -1,28 +1,28 @@
-// A disk in memory, as the kernel shows it, that writes down every call, so that a power cut can be
-// tried at each of them afterwards:
+// An in-memory file system that records every operation in a journal, so that a test can afterwards
+// simulate a power cut at any point:
 //
 //   SimDisk disk;
-//   ... run something over it ...
+//   ... run a workload on the disk ...
 //   const DiskJournal journal = disk.TakeJournal();
 //   DiskHistory history(journal);
-//   history.AdvanceTo(17);                                      // the 18th event did not happen
+//   history.AdvanceTo(17);  // cut the power after the first 17 events
 //   SimDisk after(history.Cut({DataFate::kSectors, NameFate::kPrefix}, seed));
 //
-// One run serves every cut: nothing has to be run again up to the cut, and the run itself never has
-// to be stopped.
+// One run is enough for all cut points, so the workload is never stopped or repeated.
 //
-// Reads see every write at once, as through a page cache. IoMode::kDirect demands alignment and is
-// otherwise the same: to be past the page cache is not to be on stable storage. Stores through a
-// mapping are noticed at the next call, page by page.
-// Failing calls and a full disk are FaultFileSystem's (sim/fault_file_system.h), in front of this.
+// Reads see every write immediately, as with a page cache. IoMode::kDirect enforces alignment but
+// is otherwise the same, because bypassing the page cache does not make data durable. Stores
+// through a mapping are detected page by page at the next call. To simulate failing calls or a full
+// disk, wrap this class in a FaultFileSystem (sim/fault_file_system.h).
 //
-// Under a SimScheduler every call is a point where another thread may go on, and a sync has one
-// more in its middle: what is written meanwhile is not covered by it.
+// Under a SimScheduler, each call can switch threads. A sync can also switch between its start and
+// its end, and does not cover the writes made in between.
 //
-// Thread safety: all calls; stores through a mapping must not run beside calls (simulated threads
-// do not). Lifetime: outlives its files and locks.
-// Limits: paths are absolute; rename stays within a directory; the mappings of one file have one
-// size.
+// Paths must be absolute, and a rename must stay within one directory. A later mapping of a file
+// cannot be larger than its first mapping.
+//
+// All methods are thread-safe, but stores through a mapping must not run concurrently with them.
+// Simulated threads always meet that condition. The disk must outlive its files and locks.
 #pragma once
 
 #include <cstdint>
@@ -43,24 +43,27 @@ namespace beachdb {
 class SimDisk final : public FileSystem {
  public:
   SimDisk() : SimDisk(DiskImage()) {}
-  // A disk that was just switched on: all of `image` is durable.
+  // Creates a disk whose contents are `image`, all of it durable.
   explicit SimDisk(const DiskImage& image);
   ~SimDisk() override;
 
-  // Notes a point in time, and returns its index: a cut at it or before has not seen it.
+  // Adds a marker event to the journal and returns its index. A power cut at that index or an
+  // earlier one happens before the marker.
   std::uint64_t Mark() EXCLUDES(mu_);
   std::uint64_t event_count() const EXCLUDES(mu_);
-  // What happened. The disk must not be used any more.
+  // Returns the journal. The disk must not be used afterwards.
   DiskJournal TakeJournal() EXCLUDES(mu_);
 
-  // Cuts the power now and switches it on again. REQUIRES: no file is open, no lock is held.
+  // Simulates a power cut and a restart now. REQUIRES: no file is open and no lock is held.
   void CutPower(const CutPolicy& policy, std::uint64_t seed) EXCLUDES(mu_);
-  // What a sync of the file that failed may do: what was written to it and not synced is given up.
-  // kStays: reads still find it, until some time later; kGone: they find the durable bytes.
+  // DropDirty simulates a failed sync, after which the file's unsynced writes are never written
+  // back. With kStays, reads still return that data from the page cache. With kGone, reads return
+  // the durable contents.
   enum class Dropped : std::uint8_t { kStays, kGone };
   void DropDirty(const std::string& path, Dropped how) EXCLUDES(mu_);
 
-  // For tests that damage files: as if it had always been so, durable, no call.
+  // These methods let tests inspect and corrupt files. They never switch threads, and the contents
+  // that SetContents writes are durable immediately.
   std::string Contents(const std::string& path) const EXCLUDES(mu_);
   void SetContents(const std::string& path, std::string_view bytes) EXCLUDES(mu_);
   bool Has(const std::string& path) const EXCLUDES(mu_);
@@ -88,12 +91,13 @@ class SimDisk final : public FileSystem {
   InodeRef Find(const std::string& path) const REQUIRES(mu_);
   bool IsDirectory(const std::string& path) const REQUIRES(mu_);
   Status CheckParent(const std::string& operation, const std::string& path) const REQUIRES(mu_);
-  // Appends the event, behind the stores through mappings that came before it; returns its index.
+  // Appends `event` to the journal, after any stores through mappings that preceded it. Returns the
+  // event's index.
   std::uint64_t Note(DiskEvent event) REQUIRES(mu_);
   void NoticeMappedStores() REQUIRES(mu_);
   void NoticeMappedStores(Inode& inode) REQUIRES(mu_);
 
-  // The calls of SimFile.
+  // These methods implement SimFile.
   std::size_t Read(Inode& inode, std::uint64_t offset, std::span<char> out) EXCLUDES(mu_);
   void Write(Inode& inode, const std::string& path, std::uint64_t offset, std::string_view data)
       EXCLUDES(mu_);
@@ -101,7 +105,7 @@ class SimDisk final : public FileSystem {
   std::uint64_t SizeOf(Inode& inode) EXCLUDES(mu_);
   Result<std::span<char>> Map(const InodeRef& inode, const std::string& path, std::uint64_t size)
       EXCLUDES(mu_);
-  // [offset, offset + size); all of it if the size is 0.
+  // Syncs [offset, offset + size), or the whole file if `size` is 0.
   void SyncData(Inode& inode, const std::string& path, std::uint64_t offset, std::uint64_t size)
       EXCLUDES(mu_);
   void Unlock(const std::string& path) EXCLUDES(mu_);

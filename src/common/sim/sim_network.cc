@@ -28,11 +28,11 @@ class SimThread final : public net::Thread {
 
 class SimNetwork::SimStream final : public net::Stream {
  public:
-  // One direction.
+  // One direction of a connection.
   struct Pipe {
     std::string bytes;
-    bool ended = false;   // by its writer
-    bool broken = false;  // nothing gets through any more
+    bool ended = false;   // the writer has closed its end
+    bool broken = false;  // the connection was reset, so reads and writes fail
   };
 
   SimStream(SimNetwork& network, std::shared_ptr<Pipe> in, std::shared_ptr<Pipe> out)
@@ -44,7 +44,8 @@ class SimNetwork::SimStream final : public net::Stream {
                                out_->bytes.size() < kPipeBytes || out_->broken};
         })) {}
   ~SimStream() override {
-    if (!in_->bytes.empty()) out_->broken = true;  // as TCP resets a connection with unread bytes
+    // Like TCP, reset the connection if it is closed with unread bytes.
+    if (!in_->bytes.empty()) out_->broken = true;
     in_->broken = out_->ended = true;
     network_.descriptors_.erase(descriptor_);
   }

@@ -1,8 +1,12 @@
-// A network between the threads of a simulated world. The seed decides where bytes are cut: a read
-// gives any part of what has come, a write takes any part of what there is room for.
+// A simulated network between the threads of a SimWorld. The seed determines how the byte stream is
+// split. A read may return any part of the available bytes, and a write may accept any part of the
+// bytes that fit.
 //
-// Thread safety: as SimScheduler. Lifetime: outlives what it has made. Limits: 64 KiB are under way
-// in each direction of a connection. All hosts are one: a listener is known by its port or path.
+// Each direction of a connection buffers up to 64 KiB. Host names are ignored, so a listener is
+// identified only by its port or path.
+//
+// Only the threads of the world's scheduler may use the network. It must outlive the objects that
+// it creates.
 #pragma once
 
 #include <cstdint>
@@ -19,12 +23,14 @@ namespace beachdb {
 
 class SimNetwork final : public net::Network {
  public:
-  // REQUIRES: a world of Threads::kInterleaved.
+  // REQUIRES: `world` uses Threads::kInterleaved.
   explicit SimNetwork(SimWorld& world) : world_(world), random_(world.Seed()) {}
 
-  // From now on one write in so many breaks its connection, and what is under way is lost. 0: none.
+  // Makes each later write break its connection with probability 1/`writes`, which loses the bytes
+  // in flight. Pass 0 to turn this off.
   void BreakOneIn(std::uint64_t writes) { break_one_in_ = writes; }
-  // The next so many calls of Accept fail, as without descriptors.
+  // Makes the next `times` connection accepts fail, as if the process had run out of file
+  // descriptors.
   void FailAccepts(int times) { failing_accepts_ = times; }
 
   Result<std::unique_ptr<net::Listener>> Listen(const net::Address& address) override;
@@ -40,9 +46,10 @@ class SimNetwork final : public net::Network {
   class SimListener;
   class SimPoller;
 
-  // A new descriptor, with what tells its readiness.
+  // Returns a new descriptor number. Pollers call `ready` to learn whether it is readable or
+  // writable.
   int Register(std::function<net::Interest()> ready);
-  // Of so many bytes, how many move in one call.
+  // Returns how many of `bytes` available bytes one read or write transfers. The choice is random.
   std::size_t SomeOf(std::size_t bytes);
 
   SimWorld& world_;

@@ -18,11 +18,12 @@ namespace {
 thread_local SimScheduler* current = nullptr;
 
 constexpr std::uint64_t kSwitchOneIn[] = {1, 2, 3, 8, 32};
-// Of points there are many for each I/O; the last is nearly never.
+// Point is called many times per I/O operation, so it switches less often than Yield. The last
+// value almost disables these switches.
 constexpr std::uint64_t kPointSwitchOneIn[] = {4, 16, 64, 256, 1u << 30};
 constexpr std::uint64_t kSpuriousOneIn = 64;
 constexpr std::uint64_t kTurns[] = {1, 1, 8, 64};
-constexpr std::uint64_t kNewTurnsOneIn = 512;  // switches
+constexpr std::uint64_t kNewTurnsOneIn = 512;  // redraw the weights about once per 512 switches
 
 }  // namespace
 
@@ -41,7 +42,8 @@ void SimScheduler::Enter() {
   meeting_hook = this;
 }
 
-// The baton makes what one holder wrote visible to the next.
+// Blocks until `self` receives the baton. The acquire and release orderings make each holder's
+// writes visible to the next holder.
 void SimScheduler::AwaitBaton(Thread& self) {
   while (self.baton.exchange(0, std::memory_order_acquire) == 0) {
     ::syscall(SYS_futex, &self.baton, FUTEX_WAIT_PRIVATE, 0, nullptr, nullptr, 0);
@@ -87,7 +89,7 @@ SimScheduler::ThreadId SimScheduler::Spawn(std::string name, std::function<void(
     AwaitBaton(self);
     Enter();
     run();
-    run = nullptr;  // what it holds dies before it counts as done
+    run = nullptr;  // destroy the function's captures before marking the thread as done
     self.done = true;
     current = nullptr;
     blocking_hook = nullptr;
@@ -109,7 +111,8 @@ void SimScheduler::WaitUntil(const char* what, Condition reached) {
 
 void SimScheduler::Wait(Mutex& mu, CondVar& cv) {
   const bool spurious = random_.OneIn(kSpuriousOneIn);
-  mu.Unlock();  // passes nothing on, so a notification cannot come before the thread is waiting
+  // Unlock is not a switch point, so no notification can arrive before this thread is waiting.
+  mu.Unlock();
   Thread& self = *threads_[running_];
   Block("a condition variable", spurious ? nullptr : &cv,
         [&self] { return self.object == nullptr; });
@@ -132,7 +135,8 @@ void SimScheduler::Point() {
   if (!StoodStill() && random_.OneIn(point_switch_one_in_)) PassBaton();
 }
 
-// What the caller waits for may be up to somebody who stands still.
+// The caller may be waiting for a thread that StandStillAt has paused, so resume such threads
+// first.
 void SimScheduler::GiveWay() {
   EndStandstills();
   PassBaton();
@@ -170,7 +174,7 @@ void SimScheduler::Lock(std::mutex& mu) {
 void SimScheduler::Unlocked(std::mutex& mu) { Wake(&mu); }
 void SimScheduler::Notified(const CondVar& cv) { Wake(&cv); }
 
-// Nobody comes between the look and the sleep, as in the kernel.
+// As with a real futex, no other thread can run between the check and the sleep.
 void SimScheduler::Sleep(const std::atomic<std::uint32_t>& word, std::uint32_t value) {
   if (word.load() != value) return;
   Thread& self = *threads_[running_];
@@ -230,7 +234,8 @@ std::size_t SimScheduler::PickNext() {
 }
 
 void SimScheduler::PassBaton() {
-  Thread& self = *threads_[running_];  // whoever has the baton may make threads_ grow
+  // Take this reference now, because other threads may reallocate threads_ after the switch.
+  Thread& self = *threads_[running_];
   const std::size_t next = PickNext();
   if (next == running_) return;
   ++switches_;

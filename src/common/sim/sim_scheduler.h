@@ -1,5 +1,5 @@
-// Threads that run one at a time, in an order that a seed decides: whatever they do together is
-// then the same in every run with that seed.
+// A deterministic thread scheduler. It runs threads one at a time in an order that a seed
+// determines, so the same seed always produces the same interleaving.
 //
 //   SimScheduler scheduler(seed);
 //   scheduler.Run([&] {
@@ -8,29 +8,28 @@
 //     scheduler.Join(writer);
 //   });
 //
-// The threads are real ones, but only the one that holds the baton runs. It hands it on where it
-// would have to wait (Executor, a mutex that is held, Join, sleep), and, as the seed decides, where
-// it may:
-//   - at every call of Yield, which a simulated disk makes at each I/O;
-//   - before every lock, and before every access to an atomic at which threads meet
-//     (base/shared_atomic.h): where two steps stand in the wrong order, somebody comes between
-//     them.
-// The next one is drawn from those that can go on. When nobody can, time moves to where the first
-// sleeper wakes; when nobody sleeps either, that is a deadlock, and the process stops and says who
-// waits for what. Who sleeps until a word changes is woken up by a wake-up alone, not by the
-// change.
+// The threads are real operating system threads, but only the thread that holds a token, called the
+// baton, may run. A thread passes the baton on whenever it would block: in an Executor wait, on a
+// held mutex, in Join, or to sleep. It may also pass the baton, at random, at these switch points:
+//   - every call to Yield, which the simulated disk makes for each I/O operation;
+//   - before every lock and every access to a SharedAtomic (base/shared_atomic.h), so that another
+//     thread can run between two steps that are in the wrong order.
 //
-// How eager it is to switch is drawn from the seed too: some runs switch at nearly every chance,
-// others let threads run long, because bugs hide in both. In every other run some threads are slow:
-// they get a turn in so many, until that is drawn anew. So a flush lags behind its writers, or a
-// writer stands still in the middle of his commit.
+// The next thread is chosen at random from the runnable ones. If none is runnable, time advances to
+// the earliest wake-up of a sleeping thread. If none is sleeping either, the scheduler reports a
+// deadlock, lists what each thread waits for, and aborts. A futex waiter wakes only on an explicit
+// wake-up, not when its word changes.
 //
-// A test that asks what one thread makes of all that others do between two of its steps does not
-// wait for the right seed: StandStillAt stops that thread at each of its chances to switch in turn.
+// The seed also sets how often threads switch, because some bugs need frequent switches and others
+// need long uninterrupted runs. In half of the runs, threads also get unequal scheduling weights,
+// which change from time to time. This lets a flush fall behind the writers, or a writer stall in
+// the middle of a commit.
 //
-// Thread safety: its calls come from its own threads. Lifetime: all threads have ended when Run
-// returns. Limits: tens of threads; a switch costs about 5 us.
-// Source: the idea of the baton is that of PCT (Burckhardt et al. 2010) and loom.
+// To test one thread against everything that the others can do between two of its steps, a test can
+// use StandStillAt to pause that thread at each switch point, instead of searching for a seed.
+//
+// Only the scheduler's own threads may call its methods. It supports tens of threads, and a switch
+// costs about 5 microseconds. The baton design follows PCT (Burckhardt et al. 2010) and loom.
 #pragma once
 
 #include <atomic>
@@ -48,7 +47,7 @@
 
 namespace beachdb {
 
-// It is final, and never destroyed as its base.
+// The class needs no virtual destructor, because it is final and is never deleted through a base.
 class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
     : private BlockingHook,
       private MeetingHook {
@@ -59,30 +58,32 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   explicit SimScheduler(std::uint64_t seed);
   ~SimScheduler();
 
-  // Runs `body` as the first thread, on the caller's; returns when it has ended and every thread
-  // that was spawned has too.
+  // Runs `body` on the calling thread, which becomes the first simulated thread. Returns when
+  // `body` and all spawned threads have finished.
   void Run(const std::function<void()>& body);
   ThreadId Spawn(std::string name, std::function<void()> body);
   void Join(ThreadId thread);
 
-  // Waits, and lets others go on meanwhile. `reached` is asked by whoever runs; it must be cheap
-  // and true only by what simulated threads do. `what` is for the report of a deadlock.
+  // Blocks the calling thread until `reached` returns true. Any simulated thread may evaluate
+  // `reached`, so it must be cheap and must depend only on the actions of simulated threads. `what`
+  // describes the wait in a deadlock report.
   void WaitUntil(const char* what, Condition reached);
-  // As CondVar::Wait; wakes without reason now and then.
+  // Works like CondVar::Wait, including occasional spurious wake-ups.
   void Wait(Mutex& mu, CondVar& cv) REQUIRES(mu);
-  // Or until `sooner` is true, if there is one.
+  // Sleeps until the simulated time `nanos`, or until the optional condition `sooner` is true.
   void SleepUntil(std::uint64_t nanos, const Condition& sooner = nullptr);
 
-  // The thread of that name stands still at its n-th chance to switch from now on (from 1), until
-  // nobody else can go on. One thread at a time: a second call takes the place of the first.
+  // Pauses the thread named `thread` at its `chance`-th switch point from now, counting from 1,
+  // until no other thread is runnable. A later call replaces the request.
   void StandStillAt(std::string thread, std::uint64_t chance);
-  // How often that has happened.
+  // Returns how many times StandStillAt has paused a thread.
   std::uint64_t standstills() const { return standstills_; }
 
-  // A place where another thread may go on; nothing on threads that belong to no scheduler.
+  // Marks a switch point. Does nothing on a thread that does not belong to a scheduler.
   static void Yield();
 
-  // Nanoseconds since the start: a little for every look at the clock, and what was slept.
+  // Returns the simulated time in nanoseconds since the start. Time advances by a small step on
+  // each call, and when all threads sleep.
   std::uint64_t Now() { return now_ += kNanosPerLook; }
   std::uint64_t switches() const { return switches_; }
 
@@ -91,22 +92,22 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
 
   struct Thread {
     std::string name;
-    std::thread thread;                   // not of the first one
-    std::atomic<std::uint32_t> baton{0};  // 1: it is given to this one
-    std::uint64_t turns = 1;              // its part of them, beside those of the others
-    const char* waits_for = "";           // of whoever cannot go on; "": nothing
-    Condition reached;                    // when it can again
-    const void* object = nullptr;         // the mutex or the condition variable that it waits for
-    std::uint64_t wakes_at = 0;           // sleepers; 0: it does not sleep
-    bool still = false;                   // until nobody else can go on
+    std::thread thread;                   // unused for the first thread
+    std::atomic<std::uint32_t> baton{0};  // set to 1 to pass the baton to this thread
+    std::uint64_t turns = 1;              // scheduling weight, relative to the other threads
+    const char* waits_for = "";           // describes the current wait; "" if not blocked
+    Condition reached;                    // if blocked, the condition that unblocks the thread
+    const void* object = nullptr;         // the mutex, condition variable or futex being waited for
+    std::uint64_t wakes_at = 0;           // wake-up time; 0 if the thread is not sleeping
+    bool still = false;                   // paused by StandStillAt until no other thread can run
     bool done = false;
   };
 
-  // BlockingHook: mutexes and condition variables of the threads of this scheduler.
+  // These methods implement BlockingHook, for mutexes and condition variables.
   void Lock(std::mutex& mu) override;
   void Unlocked(std::mutex& mu) override;
   void Notified(const CondVar& cv) override;
-  // MeetingHook.
+  // These methods implement MeetingHook, for atomics and futexes.
   void Sleep(const std::atomic<std::uint32_t>& word, std::uint32_t value) override;
   void Woken(const std::atomic<std::uint32_t>& word) override;
   void Point() override;
@@ -117,11 +118,11 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   void GiveBaton(std::size_t next);
   std::uint64_t DrawTurns();
   bool CanGoOn(const Thread& thread) const;
-  // Whether the running thread stood still here, as StandStillAt wants it.
+  // Pauses the running thread if StandStillAt selected this switch point. Returns whether it did.
   bool StoodStill();
-  // False: nobody did.
+  // Resumes all threads that StandStillAt has paused. Returns whether there were any.
   bool EndStandstills();
-  // Hands the baton to somebody who can go on, and returns when it is back.
+  // Passes the baton to a runnable thread, and returns when the calling thread has it again.
   void PassBaton();
   std::size_t PickNext();
   void Block(const char* what, const void* object, Condition reached);
@@ -130,18 +131,18 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
 
   const std::uint64_t seed_;
   Random random_;
-  const std::uint64_t switch_one_in_;        // of Yield
-  const std::uint64_t point_switch_one_in_;  // of Point
+  const std::uint64_t switch_one_in_;        // Yield switches once in this many calls
+  const std::uint64_t point_switch_one_in_;  // Point switches once in this many calls
   const bool some_are_slow_;
   std::uint64_t now_ = 0;
   std::uint64_t switches_ = 0;
-  std::string stops_;           // the name of the thread that is to stand still
-  std::uint64_t stops_in_ = 0;  // at this of its chances; 0: at none
+  std::string stops_;           // name of the thread that StandStillAt will pause
+  std::uint64_t stops_in_ = 0;  // switch points left until that pause; 0 if none is requested
   std::uint64_t standstills_ = 0;
 
   std::vector<std::unique_ptr<Thread>> threads_;
   std::size_t running_ = 0;
-  std::vector<std::size_t> ready_;  // scratch of PickNext
+  std::vector<std::size_t> ready_;  // scratch space for PickNext
 };
 
 }  // namespace beachdb

@@ -14,7 +14,7 @@
 namespace beachdb::sim_scheduler_test {
 namespace {
 
-// The order in which three threads pass their yields.
+// Returns the order in which three yielding threads run under `seed`.
 std::string Order(std::uint64_t seed) {
   SimScheduler scheduler(seed);
   std::string order;
@@ -129,8 +129,8 @@ TEST(SimSchedulerTest, TimeMovesToTheFirstSleeperWhenNobodyElseCanGoOn) {
   EXPECT_GE(scheduler.Now(), 2'000'000'000u);
 }
 
-// How often, of so many seeds, a reader is told of a value before it is there: the writer counts it
-// first and stores it then.
+// Runs a deliberate race, in which the writer publishes a count before it stores the value. Returns
+// the number of seeds for which the reader sees the count but not the value.
 int SeesTheWrongOrder(int seeds) {
   int seen = 0;
   for (int seed = 0; seed < seeds; ++seed) {
@@ -192,7 +192,7 @@ TEST(SimSchedulerDeathTest, AWordThatChangesWithoutAWakeUpWakesNobody) {
       std::atomic<std::uint32_t> word{0};
       const auto sleeper =
           world.scheduler().Spawn("sleeper", [&] { executor->WaitWhile(word, 0); });
-      // Until it sleeps.
+      // Yield often enough for the other thread to go to sleep.
       for (int i = 0; i < 10'000; ++i) SimScheduler::Yield();
       word.store(1);
       if (wake) executor->WakeAll(word);

@@ -17,11 +17,11 @@ constexpr std::uint64_t kWallStartMicros = 1'700'000'000'000'000;  // in Novembe
 
 struct SimAlarm {
   std::uint64_t at = 0;
-  std::function<void()> ring;  // empty: none is set
+  std::function<void()> ring;  // empty if no alarm is set
 };
 
-// Every lane with threads of the scheduler, which start when they are first needed: most databases
-// of a simulation live too short to compact.
+// Runs each lane on simulated threads. A thread starts only when it is first needed, because most
+// simulated databases do not live long enough to run a compaction.
 class InterleavedExecutor final : public Executor {
  public:
   InterleavedExecutor(SimScheduler& scheduler, int compaction_threads) : scheduler_(scheduler) {
@@ -45,7 +45,8 @@ class InterleavedExecutor final : public Executor {
   InterleavedExecutor(const InterleavedExecutor&) = delete;
   InterleavedExecutor& operator=(const InterleavedExecutor&) = delete;
 
-  // No place to switch: it may be called in the middle of anything.
+  // Schedule contains no switch point, because the engine may call it in the middle of any
+  // operation.
   void Schedule(Lane which, std::function<void()> task) override {
     LaneState& lane = lanes_[static_cast<std::size_t>(which)];
     ++unfinished_;
@@ -62,7 +63,7 @@ class InterleavedExecutor final : public Executor {
   }
 
   void Wait(Mutex& mu, CondVar& cv) override REQUIRES(mu) { scheduler_.Wait(mu, cv); }
-  // The steps of the real one.
+  // Uses WordSleepers like the real executor, so that the simulation tests that code too.
   void WaitWhile(std::atomic<std::uint32_t>& word, std::uint32_t value, WaitFor) override {
     sleepers_.SleepWhile(word, value);
   }
@@ -90,7 +91,7 @@ class InterleavedExecutor final : public Executor {
       std::function<void()> task = std::move(lane.tasks.front());
       lane.tasks.pop_front();
       task();
-      task = nullptr;  // what it holds dies before it counts as done
+      task = nullptr;  // destroy the task's captures before counting it as finished
       --unfinished_;
     }
   }
@@ -138,8 +139,8 @@ class SimWorld::SimClock final : public Clock {
   std::uint64_t now_ = 0;
 };
 
-// Tasks run on the stack of whoever waits. A lane that is busy further down that stack starts
-// nothing until it is free, as one thread of its own would.
+// Runs tasks on the stack of the thread that waits. A lane whose tasks are already running further
+// down that stack starts no more tasks than it would have threads in the real executor.
 class SimWorld::InlineExecutor final : public Executor {
  public:
   InlineExecutor(SimWorld& world, int compaction_threads) : world_(world) {
@@ -160,7 +161,8 @@ class SimWorld::InlineExecutor final : public Executor {
   void SetAlarm(std::uint64_t nanos, const std::function<void()>& ring) override {
     alarm_ = {world_.clock().MonotonicNanos() + nanos, ring};
   }
-  // Sleeps until the alarm rings. Returns false if none is set to ring by `deadline`.
+  // Advances the clock to the alarm and schedules its task. Returns false if no alarm is due by
+  // `deadline`.
   bool AwaitAlarm(std::uint64_t deadline) {
     if (!alarm_.ring || alarm_.at > deadline) return false;
     world_.clock().SleepNanos(alarm_.at - std::min(alarm_.at, world_.clock().MonotonicNanos()));

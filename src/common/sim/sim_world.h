@@ -1,12 +1,13 @@
-// A world that a seed decides: its threads, its time, its randomness, over a simulated disk. What
-// Options::environment wants. With the same seed a database does the same in every run, event for
-// event.
+// A deterministic Environment for Options::environment. A seed determines its thread interleaving,
+// its clock and its random numbers, and its files are usually on a SimDisk. With the same seed, a
+// database performs exactly the same operations in every run.
 //
 //   SimDisk disk;
 //   SimWorld world(disk, seed, SimWorld::Threads::kInterleaved);
 //   world.Run([&] { auto db = Db::Open("/db", {.environment = &world}); ... });
 //
-// Thread safety: as SimScheduler. Lifetime: outlives its databases; the file system outlives it.
+// Only simulated threads may call its methods. It must outlive its databases, and the file system
+// must outlive it.
 #pragma once
 
 #include <cstdint>
@@ -24,25 +25,26 @@ namespace beachdb {
 class SimWorld final : public Environment {
  public:
   enum class Threads : std::uint8_t {
-    // Every task has a thread of the scheduler, and so may have whoever uses the database (Run,
-    // scheduler()): what they do is interleaved.
+    // Background tasks run on the threads of a SimScheduler and are interleaved with the test's own
+    // threads, which are started with Run and scheduler().
     kInterleaved,
-    // No threads at all, and cheap: one thread uses the database, and tasks run inside its waits,
-    // at RunTasks and at the end.
+    // Uses no threads, which is cheaper. One thread uses the database, and background tasks run on
+    // that thread when it waits, when it calls RunTasks, and when the executor is destroyed.
     kInline,
   };
 
   SimWorld(FileSystem& fs, std::uint64_t seed, Threads threads);
   ~SimWorld() override;
 
-  // Runs `body` as the first thread; returns when all have ended. kInline: just calls it.
+  // Runs `body` as the first simulated thread, and returns when all threads have finished. With
+  // kInline, it simply calls `body`.
   void Run(const std::function<void()>& body);
-  // REQUIRES: kInterleaved.
+  // REQUIRES: the world uses Threads::kInterleaved.
   SimScheduler& scheduler() { return *scheduler_; }
-  // kInline: runs what is scheduled, until nothing is. Otherwise nothing.
+  // With kInline, runs scheduled tasks until none is left. With kInterleaved, does nothing.
   void RunTasks();
-  // Lets time pass until the databases have been idle, and done all that follows from it. With
-  // kInline alarms ring here alone.
+  // Lets one second of simulated time pass, so that the databases do the work that idleness
+  // triggers. With kInline, this is the only place where alarms fire.
   void Pause();
 
   FileSystem& file_system() override { return fs_; }
@@ -59,7 +61,7 @@ class SimWorld final : public Environment {
   Random random_;
   std::optional<SimScheduler> scheduler_;
   std::unique_ptr<Clock> clock_;
-  std::vector<InlineExecutor*> inline_executors_;  // alive
+  std::vector<InlineExecutor*> inline_executors_;  // the inline executors that currently exist
 };
 
 }  // namespace beachdb

@@ -6,7 +6,7 @@
 namespace beachdb {
 
 bool AllZeros(std::string_view data) {
-  // Equal to itself one byte further on, and zero at the first.
+  // All bytes are zero if the first one is zero and each byte equals the next.
   return data.empty() ||
          (data[0] == 0 && std::memcmp(data.data(), data.data() + 1, data.size() - 1) == 0);
 }

@@ -1,8 +1,9 @@
-// The bytes of a simulated file: pages that copies share until one of them is written, and nothing
-// at all for pages of zeros. So an image of a whole disk is copied in microseconds, and a log of a
-// MiB that is mostly preallocated zeros costs what was written to it.
+// The contents of a simulated file, stored as copy-on-write pages. Pages of zeros are not stored.
+// An image of a whole disk can therefore be copied in microseconds, and a preallocated WAL file
+// uses memory only for the pages that were written.
 //
-// Thread safety: none, and copies count as one object: they share pages.
+// This class is not thread-safe. Copies share pages, so two threads must not use two copies
+// concurrently either.
 #pragma once
 
 #include <array>
@@ -21,18 +22,21 @@ class SparseBytes {
   static constexpr std::size_t kPage = 4096;  // bytes
 
   std::uint64_t size() const { return size_; }
-  // Bytes gained read as zeros, also those that were there before they were cut off.
+  // Truncates or extends the file. New bytes read as zeros, even if they held data before an
+  // earlier truncation.
   void Resize(std::uint64_t size);
 
-  // Fills `out` from `offset`; returns the bytes read, fewer only at the end.
+  // Reads into `out` from `offset` and returns the number of bytes read. The read is short only at
+  // the end of the file.
   std::size_t Read(std::uint64_t offset, std::span<char> out) const;
   std::string ToString() const;
 
-  // Both grow the file if need be.
+  // Both methods extend the file if necessary.
   void Write(std::uint64_t offset, std::string_view data);
   void WriteZeros(std::uint64_t offset, std::uint64_t size);
 
-  // kPage bytes; nullptr: all of them zero, or behind the end.
+  // Returns the kPage bytes of the page at `index`. Returns nullptr if the page is not stored,
+  // because it is all zeros or is beyond the end of the file.
   const char* PageAt(std::uint64_t index) const;
 
  private:
@@ -40,10 +44,10 @@ class SparseBytes {
   char* MutablePage(std::uint64_t index);
 
   std::uint64_t size_ = 0;
-  std::vector<std::shared_ptr<Page>> pages_;  // behind the end of the vector: zeros
+  std::vector<std::shared_ptr<Page>> pages_;  // null and missing pages read as zeros
 };
 
-// Whether `data` holds nothing but zeros.
+// Returns whether every byte of `data` is zero.
 bool AllZeros(std::string_view data);
 
 }  // namespace beachdb
