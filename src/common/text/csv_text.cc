@@ -19,8 +19,9 @@ std::vector<std::string> FieldsOf(std::string_view line, char separator) {
   return record.fields();
 }
 
-// Whether a spreadsheet would compute the field; with apostrophes in front of that, too, so that
-// each can be told from what has got another one.
+// Returns whether a spreadsheet would evaluate `field` as a formula, ignoring any leading
+// apostrophes. Fields that already start with apostrophes then get one more, which keeps the
+// escaping reversible.
 bool IsComputed(std::string_view field) {
   constexpr std::string_view kSigns = "=+-@\t\r";
   const std::size_t first = field.find_first_not_of('\'');
@@ -53,7 +54,8 @@ Result<std::string> ToField(std::string_view text) {
   return '"' + field + '"';
 }
 
-// As people compare names: without blanks around them, in any case of the letters A to Z.
+// Normalizes a column name for comparison, by trimming spaces and converting ASCII letters to lower
+// case.
 std::string Folded(std::string_view name) {
   const std::size_t begin = name.find_first_not_of(' ');
   if (begin == std::string_view::npos) return {};
@@ -64,7 +66,7 @@ std::string Folded(std::string_view name) {
   return folded;
 }
 
-// The one column of that name; nullopt: none, or several.
+// Returns the index of the column named `wanted`, or nullopt if there is none or more than one.
 std::optional<std::size_t> ColumnOf(const std::vector<std::string>& names,
                                     std::string_view wanted) {
   std::optional<std::size_t> found;
@@ -95,8 +97,8 @@ bool CsvRecord::AddLine(std::string_view line) {
   } else {
     fields_.emplace_back();
   }
-  bool at_begin = !quoted_;  // of a field
-  bool closed = false;       // the field has had its closing quote
+  bool at_begin = !quoted_;  // true at the start of a field
+  bool closed = false;       // true after the field's closing quote
   for (std::size_t i = 0; i < line.size(); ++i) {
     const char c = line[i];
     if (quoted_) {
@@ -116,9 +118,9 @@ bool CsvRecord::AddLine(std::string_view line) {
     } else if (closed) {
       stray_quote_ = stray_quote_ || (c != ' ' && c != '\r');
     } else if (c == '"' && at_begin) {
-      fields_.back().clear();  // blanks that some programs put behind the separator
+      fields_.back().clear();  // drop the spaces that some programs write after a separator
       quoted_ = true;
-    } else if (c != '\r' || i + 1 < line.size()) {  // Windows ends its lines with one
+    } else if (c != '\r' || i + 1 < line.size()) {  // drop the CR of a CRLF line ending
       fields_.back() += c;
     }
     at_begin = at_begin && c == ' ';
@@ -171,7 +173,8 @@ Result<CsvColumns> FirstTwoColumns(std::string_view line, std::string_view separ
   for (const char separator : separators) {
     const std::vector<std::string> fields = FieldsOf(line, separator);
     most = std::max(most, fields.size());
-    // One within quotes would leave half of them on each side.
+    // If only one field ends in a quote, this separator has split a quoted field, so it is the
+    // wrong one.
     if (fields.size() != 2 || fields[0].ends_with('"') != fields[1].ends_with('"')) continue;
     if (found) {
       return Error(Code::kInvalidArgument,

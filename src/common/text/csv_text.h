@@ -1,12 +1,12 @@
-// Tables as spreadsheets and databases save them (RFC 4180): fields between commas, semicolons,
-// tabs or bars; one that holds such a character, a quote or a line end stands in quotes, and a
-// quote in it is doubled.
+// Reads and writes CSV (RFC 4180) as spreadsheets and databases export it. Fields are separated by
+// commas, semicolons, tabs or vertical bars. A field that contains one of these, a quote or a line
+// break is enclosed in quotes, and each quote inside it is doubled.
 //
-// A spreadsheet computes what begins with = + - or @, a text of somebody else perhaps. So what we
-// write has an apostrophe in front of such fields, other than numbers, and takes it away when it
-// reads.
+// A spreadsheet evaluates a field that starts with =, +, - or @ as a formula, which is dangerous
+// for untrusted data (CSV injection). The writer therefore puts an apostrophe before such a field
+// unless it is a negative number, and CsvMeaning removes the apostrophe again.
 //
-// Thread safety: none.
+// CsvRecord is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -23,52 +23,54 @@ inline constexpr std::string_view kCsvSeparators = ",;\t|";
 
 inline constexpr std::string_view kCsvHeader = "key,value";
 
-// A record below that header, without a line feed at the end. kInvalidArgument: it is no text,
-// which a table cannot hold.
+// Returns one CSV row for the columns of kCsvHeader, without a trailing newline. Returns
+// kInvalidArgument if the key or value is binary data, which CSV cannot represent.
 Result<std::string> ToCsvLine(std::string_view key, std::string_view value);
 
-// The fields of one record, which may take several lines.
+// Parses one CSV record into its fields. A record can span several lines.
 class CsvRecord {
  public:
   explicit CsvRecord(char separator) : separator_(separator) {}
 
-  // Adds a line, without its line feed. True: the record ends with it.
+  // Parses the next line, given without its newline. Returns true if the line completes the record.
   bool AddLine(std::string_view line);
   void Clear();
 
   const std::vector<std::string>& fields() const { return fields_; }
-  // Spreadsheets leave such rows behind: no field has anything in it.
+  // Returns whether all fields are empty. Spreadsheets often export such rows.
   bool blank() const;
   // Returns whether text follows the closing quote of a field. The opening quote was then probably
-  // meant literally, and the field may have swallowed other rows.
+  // meant literally, and the field may wrongly include other rows.
   bool has_stray_quote() const { return stray_quote_; }
 
  private:
   char separator_;
   std::vector<std::string> fields_;
-  bool quoted_ = false;  // a field that began with a quote has not ended
+  bool quoted_ = false;  // true while inside a quoted field
   bool stray_quote_ = false;
 };
 
-// What a field says, without the apostrophe of ToCsvLine.
+// Returns `field` without the apostrophe that ToCsvLine adds to prevent formula evaluation.
 std::string_view CsvMeaning(std::string_view field);
 
-// Which columns of a table are the keys and the values.
+// Identifies the CSV columns that hold the keys and the values.
 struct CsvColumns {
   char separator = ',';
   std::size_t key = 0;
   std::size_t value = 1;
-  std::size_t count = 2;   // of the table
-  bool whole_row = false;  // the value is the text of the row
+  std::size_t count = 2;   // total number of columns
+  bool whole_row = false;  // if true, the value is the text of the whole row
 };
 
-// By the line above the table; `key` and `value` are the names that are wanted, "key" and "value"
-// by themselves. kInvalidArgument: they are not there, or there twice; names those that are.
-// If `value` is empty, the value is the column "value", or the whole row if there is none.
+// Finds the separator and the columns named `key` and `value` in a header line. If `value` is
+// empty, the value is the column named "value", or the whole row if there is no such column.
+// Returns kInvalidArgument, with the column names that were found, if a name is missing or appears
+// twice.
 Result<CsvColumns> ColumnsByName(std::string_view header, std::string_view key,
                                  std::string_view value,
                                  std::string_view separators = kCsvSeparators);
-// Of a table without such a line, by its first one. kInvalidArgument: it has not two columns.
+// Finds the separator from the first line of a file that has no header. Returns kInvalidArgument
+// unless exactly one separator splits the line into two columns.
 Result<CsvColumns> FirstTwoColumns(std::string_view line,
                                    std::string_view separators = kCsvSeparators);
 // Finds the columns of a table without a header by their numbers, which start at 1. If `value` is

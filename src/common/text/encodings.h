@@ -1,4 +1,4 @@
-// Bytes as hex digits, and bytes that people are to read.
+// Decodes hex and Windows-1252, and formats arbitrary bytes for display.
 #pragma once
 
 #include <optional>
@@ -9,21 +9,22 @@
 
 namespace beachdb {
 
-// With or without "0x" in front. nullopt: an odd number of digits, or something that is none.
+// Decodes hex digits with an optional "0x" prefix. Returns nullopt if the number of digits is odd
+// or a character is not a hex digit.
 std::optional<std::string> HexDecode(std::string_view text);
 
 // Converts Windows-1252 to UTF-8. Each of its five unassigned bytes becomes the code point of the
 // same number.
 std::string FromWindows1252(std::string_view bytes);
 
-// Lines that may hold anything, fit for a terminal: what it would obey, and what is no text, as
-// \xNN; line feeds, tabs and all other text stay.
+// Returns `lines` in a form that is safe to print to a terminal. Control characters and invalid
+// UTF-8 are written as \xNN. Newlines, tabs and printable text are kept.
 std::string ForTerminal(std::string_view lines);
 
-// As much of the text as has that many characters.
+// Returns the first `columns` UTF-8 characters of `text`.
 std::string_view FirstColumns(std::string_view text, std::size_t columns);
 
-// For people, whole: text as it is, the rest as \xNN (EscapeBytes).
+// Returns `bytes` escaped for display by EscapeBytes, without truncation.
 inline std::string Readable(std::string_view bytes) { return EscapeBytes(bytes, bytes.size()); }
 
 }  // namespace beachdb

@@ -16,7 +16,8 @@
 namespace beachdb {
 namespace {
 
-// A value that is longer than this as JSON text stands as base64, which is never long.
+// A value whose JSON text would exceed this size is written as base64 instead, which grows by only
+// a third.
 constexpr std::size_t kJsonTextMax = 255u << 20;
 
 Error Expected(std::string_view what, std::string_view found) {
@@ -27,7 +28,8 @@ Error ExpectedOnce(const std::string& field) {
   return Expected("each field once", fmt::format("two of \"{}\"", EscapeBytes(field)));
 }
 
-// Bytes that JSON text takes for these: up to six each. Those of a short value do not matter.
+// Estimates the length of `bytes` as a JSON string, in which one byte can take up to six
+// characters. Returns the plain size for a value that is too short to reach kJsonTextMax.
 std::size_t LengthInJson(std::string_view bytes) {
   if (bytes.size() <= kJsonTextMax / 6) return bytes.size();
   std::size_t length = bytes.size();
@@ -42,7 +44,7 @@ std::size_t LengthInJson(std::string_view bytes) {
 // REQUIRES: `line` is a valid JSON object that has the field.
 std::string JsonTextOf(std::string_view line, const std::string& name) {
   int depth = 0;
-  std::size_t begin = line.find('{') + 1;  // of the current name or value
+  std::size_t begin = line.find('{') + 1;  // start of the current name or value
   bool wanted = false;
   std::size_t i = begin;
   for (; i < line.size(); ++i) {
@@ -66,8 +68,9 @@ std::string JsonTextOf(std::string_view line, const std::string& name) {
   return std::string(line.substr(begin, line.find_last_not_of(" \t\r\n", i - 1) + 1 - begin));
 }
 
-// The bytes under `name`, or under `name`_base64; one of the two must be there. Counts the fields
-// that it used.
+// Returns the bytes of the field `name`, or the decoded bytes of the field `name`_base64. Exactly
+// one of the two must be present. A "value" field that is not a string is returned as its JSON
+// text.
 Result<std::string> TakeField(std::string_view line, const nlohmann::json& object,
                               const std::string& name) {
   const auto plain = object.find(name);
@@ -89,10 +92,11 @@ Result<std::string> TakeField(std::string_view line, const nlohmann::json& objec
   return std::move(*bytes);
 }
 
-// The text of a JSON object parsed, of which no field stands twice; null: it is none.
+// The result of parsing one line of JSON. `object` is marked as discarded if the line is not valid
+// JSON.
 struct ParsedObject {
   nlohmann::json object;
-  std::string twice;  // the name of a field that does; empty: none
+  std::string twice;  // the name of a duplicated top-level field; empty if there is none
 };
 
 ParsedObject ParseOnce(std::string_view line) {
@@ -109,7 +113,8 @@ ParsedObject ParseOnce(std::string_view line) {
   return parsed;
 }
 
-// JSON that is deeply nested is refused before it is built.
+// Returns whether `line` has more than 512 levels of nesting, so that it can be rejected before
+// parsing.
 bool NestsTooDeep(std::string_view line) {
   constexpr int kDepthMax = 512;
   int depth = 0;

@@ -67,7 +67,7 @@ TEST(RecordTextTest, BytesThatAreNoTextStandAsBase64UnderAMarkedName) {
 }
 
 TEST(RecordTextTest, AValueThatWouldBeLongAsTextStandsAsBase64) {
-  const std::string value(50'000'000, '\x01');  // each byte would take six
+  const std::string value(50'000'000, '\x01');  // each byte would take six characters in JSON
   const std::string line = ToJsonLine("large", value, 0);
   EXPECT_LT(line.size(), 70'000'000u);
   EXPECT_TRUE(line.starts_with(R"({"key":"large","value_base64":"AQEB)"));
