@@ -18,7 +18,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// How the C name of a member begins. Two prefixes: C needs both.
+// Maps each C++ class to the prefix of its members' C names. If a class has two prefixes, both C
+// functions must exist.
 const std::map<std::string, std::vector<std::string>>& Prefixes() {
   static const std::map<std::string, std::vector<std::string>> kPrefixes = {
       {"", {"beachdb_"}},
@@ -51,40 +52,43 @@ const std::map<std::string, std::vector<std::string>>& Prefixes() {
   return kPrefixes;
 }
 
-// What has no C function of its name, and why that is right.
+// Returns true if `member` is exempt from the check, because C offers it in another form or does
+// not need it.
 bool IsToldOtherwise(const Member& member) {
   static const std::set<std::string_view> kTold = {
-      "Options::environment",  // replaces the world by C++ objects
+      "Options::environment",  // takes a C++ object
       "TableFileOptions::environment",
       "BackupOptions::environment",
-      "Error::WithContext",  // for errors on their way up through C++
-      "OkStatus",            // NULL
-      "Db::GetStats",        // beachdb_stats_to_string and _to_json
-      "FindingName",         // in the JSON of an explanation
-      "EventKindName",       // in that of an event
-      "VersionKindName",     // in that of a version
-      // Templates, for types of C++. Other languages put the bytes of docs/reference/formats/key.md
-      // together.
+      "Error::WithContext",  // only needed to propagate errors in C++
+      "OkStatus",            // is NULL in C
+      "Db::GetStats",        // C has beachdb_stats_to_string and _to_json
+      "FindingName",         // appears in the JSON of an explanation
+      "EventKindName",       // appears in the JSON of an event
+      "VersionKindName",     // appears in the JSON of a key version
+      // These are templates over C++ types. Other languages build keys themselves, as described in
+      // docs/reference/formats/key.md.
       "KeyNumber",
       "EncodeKey",
       "DecodeKey",
   };
-  // Results are handles and error handles; figures are named in the JSON (another test), and so is
-  // what explanations and events are made of.
+  // C returns a handle and an error handle instead of a Result. It receives statistics,
+  // explanations and events as JSON. A separate test checks that the JSON names every statistic.
   static const std::set<std::string_view> kScopes = {
       "Result", "VerifyOptions", "VerifyDepth", "LevelStats", "TableStats", "Event", "EventKind",
       "Finding", "VersionKind", "KeyVersion", "GetExplanation", "ScanExplanation", "ExplainedTable",
       "ExplainedRun", "ExplainedMemTable", "ExplainedLevel", "ExplainedBlock",
-      "BatchBuilder",  // chains what C does in a row; its errors are pointers, easily kept
-      "KeyWriter", "KeyReader",                    // as EncodeKey
-      "BatchWrite", "KeyLookup", "LookupOptions",  // arguments, and beachdb_lookups_t
-      // Reports in JSON; progress comes as arguments.
+      "BatchBuilder",            // only chains calls, which C makes one by one
+      "KeyWriter", "KeyReader",  // not needed, like EncodeKey
+      // C uses plain arguments and beachdb_lookups_t instead of these structs.
+      "BatchWrite", "KeyLookup", "LookupOptions",
+      // C receives these reports as JSON, and progress as callback arguments.
       "BackupInfo", "BackupList", "BackupVerifyReport", "PruneReport", "BackupProgress"};
   const bool is_figure = member.scope == "Stats" && member.kind == MemberKind::kField;
   return is_figure || kScopes.contains(member.scope) || kTold.contains(member.QualifiedName());
 }
 
-// "MultiGet" and "multi_get": "multi_get". The k of an enumerator or a constant goes.
+// Returns the C spelling of a member's name, so "MultiGet" becomes "multi_get". Enumerators and
+// constants lose their leading k and become upper case.
 std::string SnakeCase(const Member& member) {
   std::string name = member.name;
   const bool has_k = member.kind == MemberKind::kEnumerator || member.kind == MemberKind::kConstant;
@@ -107,7 +111,7 @@ std::string TextOf(const fs::path& path) {
   return {std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
 }
 
-// Every word of c.h that names something of ours: functions, enumerators, macros.
+// Returns the names of all BeachDB functions, enumerators and macros in c.h.
 std::set<std::string> WordsOfC(const fs::path& path) {
   static const std::regex kComment("//[^\n]*");
   static const std::regex kWord(R"(\b(?:BEACHDB_[A-Z0-9_]+|beachdb_[a-z0-9_]+(?=\()))");
@@ -126,7 +130,8 @@ std::vector<std::string> CheckCCoverage(const fs::path& root) {
   const std::set<std::string> words = WordsOfC(folder / "c.h");
   std::vector<fs::path> headers;
   for (const auto& entry : fs::directory_iterator(folder)) {
-    const fs::path name = entry.path().filename();  // in C the client of the server is hiredis
+    // client.h is skipped because C programs connect to the server with hiredis.
+    const fs::path name = entry.path().filename();
     if (name != "c.h" && name != "client.h") headers.push_back(entry.path());
   }
   std::sort(headers.begin(), headers.end());

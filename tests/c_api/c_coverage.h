@@ -1,14 +1,15 @@
-// Holds beachdb/c.h against the C++ headers beside it: what C++ can do, C can do too, under the
-// name that c.h promises. Reads files only.
+// Checks that the C API in beachdb/c.h covers everything in the public C++ headers, under the names
+// that the naming rules of c.h predict. The check only reads the header files.
 //
-// What must hold, each with the number that the tests cite:
-//   1. A public method of a class has its function: Db::SyncWal is beachdb_sync_wal,
+// The tests refer to these rules by number:
+//   1. Every public method has a C function. For example, Db::SyncWal is beachdb_sync_wal, and
 //      Iterator::Seek is beachdb_iterator_seek.
-//   2. A field of an options struct has its setter, a field of a report its function.
-//   3. An enumerator and a constant have their namesake: LogOwner::kCaller is
-//      BEACHDB_LOG_OWNER_CALLER, kMaxKeySize is BEACHDB_MAX_KEY_SIZE.
-//   4. A class or an enumeration that this check does not know is reported, never passed over.
-// What C has in another form, or not at all, stands in a table with its reason.
+//   2. Every field of an options struct has a setter, and every field of a report has a getter.
+//   3. Every enumerator and constant has a C equivalent. For example, LogOwner::kCaller is
+//      BEACHDB_LOG_OWNER_CALLER, and kMaxKeySize is BEACHDB_MAX_KEY_SIZE.
+//   4. A class or enumeration that this check does not know is reported as an error.
+//
+// c_coverage.cc lists the exceptions to these rules, each with its reason.
 #pragma once
 
 #include <filesystem>
@@ -17,7 +18,8 @@
 
 namespace beachdb {
 
-// One line per fault, `header: member: what is missing`; empty when all is well.
+// Returns one line per violation, in the form `header: member: what is missing`. The result is
+// empty if the C API is complete.
 std::vector<std::string> CheckCCoverage(const std::filesystem::path& root);
 
 }  // namespace beachdb

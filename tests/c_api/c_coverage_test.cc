@@ -27,7 +27,7 @@ TEST(CCoverageTest, WhatCppCanDoCCanDoToo) {
   EXPECT_THAT(CheckCCoverage(BEACHDB_SOURCE_DIR), IsEmpty());
 }
 
-// C has no struct of figures: it reads them by name from the JSON.
+// The C API has no statistics struct. C programs read each statistic by name from the JSON.
 TEST(CCoverageTest, EveryFigureOfTheStatsIsNamedInTheJson) {
   std::ifstream in(fs::path(BEACHDB_SOURCE_DIR) / "include/beachdb/stats.h");
   const std::string header{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
@@ -105,7 +105,7 @@ class Result {
                                  "Db::code", "Result::ok"));
 }
 
-// include/beachdb/ in miniature: one C++ header and its c.h.
+// Creates a minimal include/beachdb/ directory with one C++ header and a c.h.
 class CCoverageFaultsTest : public testing::Test {
  protected:
   CCoverageFaultsTest()

@@ -13,7 +13,7 @@ bool Matches(const std::string& text, const char* pattern) {
   return std::regex_search(text, std::regex(pattern));
 }
 
-// The identifier that ends right before `end`; blanks between do not count.
+// Returns the identifier that precedes position `end`, ignoring spaces.
 std::string WordBefore(const std::string& text, std::size_t end) {
   while (end > 0 && text[end - 1] == ' ') --end;
   std::size_t start = end;
@@ -21,7 +21,8 @@ std::string WordBefore(const std::string& text, std::size_t end) {
   return text.substr(start, end - start);
 }
 
-// Where `wanted` stands outside of <...>; npos: nowhere. A shift (<<) opens nothing.
+// Returns the first position of `wanted` outside angle brackets, or npos if there is none. The
+// shift operator << does not count as a bracket.
 std::size_t FindOutsideAngles(const std::string& text, char wanted) {
   int depth = 0;
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -48,7 +49,7 @@ class Reader {
   }
 
  private:
-  // Statements up to the end of the scope, whose `{` has been read.
+  // Reads statements up to the end of a scope. The opening `{` has already been consumed.
   void ReadScope(const std::string& scope, bool is_public) {
     std::string head;
     int parentheses = 0;
@@ -77,7 +78,8 @@ class Reader {
     }
   }
 
-  // What `head` opens, whose `{` has been read. False: a variable's initial value; `head` goes on.
+  // Reads the block that follows the declaration `head`. The opening `{` has already been consumed.
+  // Returns false if the block is a variable's initializer, in which case the statement continues.
   bool ReadBlock(const std::string& scope, bool is_public, const std::string& head) {
     std::smatch match;
     static const std::regex kEnum(R"(\benum +(?:class +|struct +)?(\w+))");
@@ -128,7 +130,7 @@ class Reader {
     }
     const std::string name =
         WordBefore(statement, initial == std::string::npos ? statement.size() : initial);
-    if (name.empty()) return;  // what follows a block: `};`
+    if (name.empty()) return;  // the `;` after a closing brace
     members_.push_back({scope.empty() ? MemberKind::kConstant : MemberKind::kField, scope, name});
   }
 

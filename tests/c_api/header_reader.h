@@ -1,5 +1,5 @@
-// Reads what a public C++ header of this project declares. No compiler: it knows the few forms that
-// our headers use, which clang-format keeps in order.
+// Extracts the declarations from a public C++ header of this project. It is not a full parser. It
+// handles only the constructs that our headers use, in the layout that clang-format gives them.
 #pragma once
 
 #include <string>
@@ -12,20 +12,20 @@ enum class MemberKind { kFunction, kField, kEnumerator, kConstant };
 
 struct Member {
   MemberKind kind = MemberKind::kFunction;
-  std::string scope;  // class or enumeration; empty: the namespace itself
+  std::string scope;  // the enclosing class or enumeration; empty at namespace scope
   std::string name;
 
-  // "Db::Put"
+  // Returns a name such as "Db::Put".
   std::string QualifiedName() const { return scope.empty() ? name : scope + "::" + name; }
   bool operator==(const Member&) const = default;
 };
 
-// The text without comments, string literals and preprocessor lines.
+// Returns `source` without comments, string literals and preprocessor lines.
 std::string WithoutComments(std::string_view source);
 
-// Public members of every class, fields of every struct, enumerators, and the functions and
-// constants of the namespace, in the order of the header. Not among them: constructors,
-// destructors, operators, types, friends, and what only declares a class.
+// Returns the public methods and fields, the enumerators, and the namespace-level functions and
+// constants of a header, in source order. It omits constructors, destructors, operators, types,
+// friends and forward declarations.
 std::vector<Member> PublicMembers(std::string_view source);
 
 }  // namespace beachdb

@@ -1,9 +1,9 @@
-// What a program has on its stack, and in its vectors, that was compiled against the first headers
-// of this soname (0.1) and runs with today's library: structs of exactly these sizes. C has handles
-// instead (beachdb/c.h), and no such limit.
+// Guards the ABI of the C++ API. A program compiled against the first headers of this soname (0.1)
+// allocates the public structs with exactly these sizes, and must still run with the current
+// library. The C API (beachdb/c.h) uses handles and has no such constraint.
 //
-// A field more breaks every such program, silently. Until the soname changes, a new figure goes
-// into the JSON of its struct, and a new choice into a call of its own.
+// Adding a field would silently break those programs. Until the soname changes, add a new statistic
+// only to the JSON of its struct, and add a new option as a separate function.
 #include <cstddef>
 
 #include <gtest/gtest.h>

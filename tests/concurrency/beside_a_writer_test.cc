@@ -1,6 +1,5 @@
-// A reader that opens beside a writer (Db::OpenReadOnly), and a writer that does whatever it likes
-// before any of the reader's calls of the file system: every such order of things, one by one, in a
-// simulated world.
+// Tests Db::OpenReadOnly while a writer is using the same database. In a simulation, the writer
+// performs each kind of work before each of the reader's file system calls in turn.
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -32,7 +31,8 @@ Options Quiet() {
   return options;
 }
 
-// A file system that tells of each call before it is made.
+// Wraps a file system and invokes a callback before every read operation. Any attempt to modify a
+// file fails the test.
 class ToldFileSystem final : public FileSystem {
  public:
   ToldFileSystem(FileSystem& base, std::function<void()> before)
@@ -57,7 +57,8 @@ class ToldFileSystem final : public FileSystem {
     before_();
     return base_.FileSize(path);
   }
-  // An opening reads it twice, and again when it must begin anew.
+  // Returns how often a MANIFEST was opened. OpenReadOnly reads it twice, and more often if it has
+  // to retry.
   int manifests_read() const { return manifests_read_; }
 
   Status CreateDirectory(const std::string&) override { return Never(); }
@@ -112,8 +113,8 @@ enum class Burst : std::uint8_t {
   kSyncedFlushes,
   kCompaction,
   kReopening,
-  kClosing,  // removes its logs, and leaves nothing behind them
-  kFilling,  // of two memtables, none of which is flushed yet: what is new lies in two logs
+  kClosing,  // closes the database, which deletes its WAL files
+  kFilling,  // fills two memtables without flushing, so that the new data spans two WAL files
   kSyncedFilling,
 };
 
@@ -133,7 +134,7 @@ class InterleavedTest : public testing::Test {
     if (!db.ok()) throw std::runtime_error(db.error().ToString());
     writer_ = std::make_unique<Db>(std::move(*db));
   }
-  // A few keys in tables of two levels and in a log, behind a short manifest.
+  // Creates a new database with a short MANIFEST and a few keys in two levels and in the WAL.
   void BeginAnew() {
     writer_.reset();
     disk_.emplace();
@@ -144,7 +145,8 @@ class InterleavedTest : public testing::Test {
     ASSERT_TRUE(writer_->CompactRange().ok());
     Put(5, Durability::kSync);
     ASSERT_TRUE(writer_->Flush().ok());
-    // No record vouches for these: if their log is missed, nothing but this test will tell.
+    // No later record marks these writes as durable. If the reader missed their WAL file, the
+    // engine could not detect the loss, and only this test would.
     Put(5, Durability::kBuffered);
     world_->RunTasks();
   }
@@ -155,7 +157,7 @@ class InterleavedTest : public testing::Test {
               .ok());
     }
   }
-  // In one piece.
+  // Writes `count` keys in one batch.
   void PutMany(std::uint64_t count) {
     WriteBatch batch;
     for (std::uint64_t i = 0; i < count; ++i, ++written_) {
@@ -179,7 +181,7 @@ class InterleavedTest : public testing::Test {
       ASSERT_TRUE(writer_->Flush().ok());
     }
     if (burst == Burst::kFlushes || burst == Burst::kSyncedFlushes) {
-      // Far enough that the log of before is recycled and holds other records.
+      // Flush often enough that the original WAL file is recycled and holds new records.
       const Durability durability =
           burst == Burst::kFlushes ? Durability::kBuffered : Durability::kSync;
       for (int round = 0; round < 4; ++round) {
@@ -189,7 +191,8 @@ class InterleavedTest : public testing::Test {
       Put(2, durability);
     }
     if (burst == Burst::kCompaction) {
-      // A key of every table there is, so that none is merely moved.
+      // Write a key that overlaps the existing tables, so that the compaction rewrites them instead
+      // of moving them.
       ASSERT_TRUE(writer_->Put(KeyInOrder(0), ValueInOrder(0)).ok());
       ASSERT_TRUE(writer_->CompactRange().ok());
     }
@@ -200,7 +203,8 @@ class InterleavedTest : public testing::Test {
     }
     world_->RunTasks();
   }
-  // One opening, with bursts before those of its calls that `disturb` chooses. Returns its calls.
+  // Opens the database read-only, and lets the writer run `burst` before each file system call that
+  // `disturb` selects. Returns the number of file system calls that the reader made.
   Result<std::uint64_t> Read(Burst burst, const std::function<bool(std::uint64_t)>& disturb) {
     std::uint64_t calls = 0;
     bool armed = true;

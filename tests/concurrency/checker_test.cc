@@ -1,4 +1,4 @@
-// The checkers reject what must be rejected, and accept every legal overlap.
+// Tests that the history checkers reject invalid histories and accept valid overlapping operations.
 #include <string>
 #include <vector>
 

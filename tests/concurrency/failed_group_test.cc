@@ -1,5 +1,5 @@
-// Conditional batches are judged by what stands before them in their commit group. When that cannot
-// be written after all, nobody may have been told of it.
+// The preconditions of a batch are checked against the earlier batches in its commit group. If one
+// of those batches then fails to commit, no caller may receive a conflict that it caused.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -14,8 +14,8 @@
 namespace beachdb::concurrency::failed_group_test {
 namespace {
 
-// Four threads try to take one lock, and two delete. The lock's value is larger than the log that
-// there is, so it needs the disk.
+// Runs four threads that try to create the same lock key, and two threads that delete another key.
+// The lock's value is larger than the current WAL file, so writing it needs new disk space.
 void ContendFor(const Fault& fault, std::uint64_t seed) {
   SCOPED_TRACE("seed " + std::to_string(seed));
   SimDisk disk;
@@ -51,7 +51,7 @@ void ContendFor(const Fault& fault, std::uint64_t seed) {
 }
 
 TEST(FailedGroupTest, NobodyConflictsWithABatchForWhichThereWasNoRoom) {
-  // The reserve cannot grow, so deletions alone get through.
+  // The disk reserve cannot grow, so only deletions succeed.
   const Fault full{.ops = {FileOp::kAllocate}, .name = "RESERVE", .code = Code::kNoSpace};
   for (std::uint64_t seed = 1; seed <= 20; ++seed) ContendFor(full, seed);
 }

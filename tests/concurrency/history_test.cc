@@ -1,14 +1,14 @@
-// Histories of threads that share a database, across crashes: every answer is explained by one
-// order of the commits (recorder.h).
+// Records the histories of threads that share a database across crashes, and checks that a single
+// commit order explains every result (see recorder.h).
 //
-// Simulated: the interleaving of writers, flush, compaction and crash is decided by a seed, and the
-// same in every run. Real: threads of the operating system, which TSan watches, and a process that
-// "dies" (its writes fail from one moment on).
+// In the simulated test, a seed determines how writers, flushes, compactions and the crash
+// interleave, so a failure can be replayed exactly. The real test uses operating system threads, so
+// that TSan can check them, and imitates a crash by failing all writes from some point on. Its
+// replays depend on thread scheduling.
 //
-// Short by default. The campaign: BEACHDB_SECONDS=n for each of the two (counters: histories,
-// lives, commits, reads, scans, unknown outcomes); BEACHDB_SEED=n starts at that seed, and without
-// BEACHDB_SECONDS runs it alone. A simulated history replays from its seed, a real one only as far
-// as the machine's threads do.
+// Both tests are short by default. BEACHDB_SECONDS=n runs each for n seconds. BEACHDB_SEED=n sets
+// the first seed, or the only seed if BEACHDB_SECONDS is not set. The tests print counts of
+// histories, lives (runs from open to crash), commits, reads, scans and unknown outcomes.
 #include <unistd.h>
 
 #include <filesystem>
@@ -46,7 +46,7 @@ struct Totals {
   }
 };
 
-// At the time of all lives.
+// Opens a database whose TTL clock is fixed at kNow.
 Result<Db> OpenNow(const std::string& directory, const Options& options) {
   auto db = Db::Open(directory, options);
   if (!db.ok()) return db;
@@ -70,7 +70,8 @@ Options SmallOptions(Random& random, Environment& world) {
 
 // ---- simulated ----------------------------------------------------------------------------------
 
-// One life of the database in `disk`; at its end `disk` is what a crash somewhere within has left.
+// Opens the database on `disk`, runs the workers, and crashes at a random point. On return, `disk`
+// holds the state that the crash left.
 void SimulateLife(std::optional<SimDisk>& disk, Recorder& recorder, std::uint32_t threads,
                   std::uint64_t seed, bool power) {
   Random random(seed);
@@ -124,7 +125,7 @@ void SimulateHistory(std::uint64_t seed, Totals& totals) {
   for (std::uint64_t life = 0; life < kLives && !testing::Test::HasFailure(); ++life) {
     SimulateLife(disk, recorder, threads, seed * 10 + life, power);
   }
-  // What the last crash has left.
+  // Check the state that the last crash left.
   SimWorld world(*disk, seed, SimWorld::Threads::kInline);
   auto db = OpenNow("/db", SmallOptions(random, world));
   ASSERT_TRUE(db.ok()) << db.error().ToString();
@@ -163,7 +164,7 @@ void RealHistory(std::uint64_t seed, Totals& totals) {
     }
     for (std::thread& thread : threads) thread.join();
     world.faults().Freeze();
-    static_cast<void>(db->Close());  // a dead process does not close
+    static_cast<void>(db->Close());  // fails harmlessly, as all writes are blocked
     world.faults().Heal();
   }
   EXPECT_EQ(recorder.Verdict(), "");
@@ -178,7 +179,7 @@ void Campaign(const char* name, std::uint64_t quick, Try try_one) {
   CampaignSeeds seeds(quick);
   Totals totals;
   while (const auto seed = seeds.Next()) {
-    std::cerr << "seed " << *seed << '\n';  // for a run that dies
+    std::cerr << "seed " << *seed << '\n';  // identifies the seed if the process crashes
     try_one(*seed, totals);
     if (testing::Test::HasFailure()) break;
   }

@@ -1,5 +1,5 @@
-// On a full disk flushes, merges and the log of a deletion all want the room of the reserve. The
-// deletion must get it, whichever of them is in the middle of its work.
+// On a full disk, flushes, compactions and the WAL record of a deletion all compete for the disk
+// reserve. These tests check that the deletion gets the space, whichever background job is running.
 #include <cstdint>
 #include <cstdio>
 #include <string>
@@ -20,7 +20,8 @@ namespace {
 
 constexpr WriteOptions kBuffered{.durability = Durability::kBuffered};
 
-// Writes about 8 KB: one large record, or many that are larger in a table than in a log.
+// Writes about 8 KB. This is one large record or, if `tiny` is set, many small records that take
+// more space in a table file than in the WAL.
 Status WriteSome(Db& db, Random& random, bool tiny, const WriteOptions& options) {
   BatchBuilder batch;
   if (!tiny) batch.Put(fmt::format("{:06}", random.Uniform(1'000'000)), std::string(8000, 'x'));
@@ -34,9 +35,9 @@ Status WriteSome(Db& db, Random& random, bool tiny, const WriteOptions& options)
 }
 
 enum class Story : std::uint8_t {
-  kFills,  // the database fills the disk
+  kFills,  // the database itself fills the disk
   kFillsAndReopens,
-  kOthersFill,  // flushes are behind, then another program takes all free space
+  kOthersFill,  // flushes fall behind, and then another program takes all free space
   kOthersFillAfterACrash,
 };
 
@@ -62,7 +63,7 @@ void FillAndDelete(std::uint64_t seed) {
     if (seed % 2 == 0 && random.OneIn(3)) options.log_owner = LogOwner::kCaller;
     auto db = Db::Open("/db", options);
     ASSERT_TRUE(db.ok());
-    // Syncs make logs grow ahead of the writer.
+    // Synced writes make the engine extend the WAL file in advance.
     const WriteOptions durability = random.OneIn(2) ? WriteOptions() : kBuffered;
     if (others_fill) fs.Inject({.ops = {FileOp::kOpen}, .name = ".sst"});
     Status put;
@@ -82,7 +83,7 @@ void FillAndDelete(std::uint64_t seed) {
       db = Db::Open("/db", options);
       ASSERT_TRUE(db.ok()) << db.error().ToString();
     }
-    if (others_fill) world.clock().SleepNanos(200'000'000);  // until the flush is tried again
+    if (others_fill) world.clock().SleepNanos(200'000'000);  // Wait until the flush is retried.
     for (const char* end : {"1", "2", "a"}) {
       const Status deleted = db->DeleteRange("0", end, kBuffered);
       EXPECT_TRUE(deleted.ok()) << "up to " << end << ": " << deleted.ToString();

@@ -10,7 +10,8 @@ namespace {
 
 constexpr std::size_t kEnd = SIZE_MAX;
 
-// The calls and returns that are left, in the order of time; index 0 is the head of the list.
+// Searches for a linearization by backtracking. It keeps the remaining call and return events in a
+// linked list ordered by time. Entry 0 is the head of the list.
 class Search {
  public:
   explicit Search(std::vector<KeyOp> ops) : ops_(std::move(ops)), done_(ops_.size() / 8 + 1, '\0') {
@@ -42,7 +43,7 @@ class Search {
         at = Happen(at) ? entries_[0].next : entries_[at].next;
         continue;
       }
-      // Somebody returned here who has not happened yet: the last choice was wrong.
+      // This is the return of an operation that has not been linearized yet, so backtrack.
       if (chosen_.empty()) return false;
       at = entries_[Undo()].next;
     }
@@ -75,7 +76,8 @@ class Search {
     return false;
   }
 
-  // Lets the operation called at this entry happen next, if it can, and it leads to something new.
+  // Tries to linearize the operation whose call is entry `at`. Returns false if the current value
+  // does not allow it, or if the resulting state has already been visited.
   bool Happen(std::size_t at) {
     const KeyOp& op = ops_[entries_[at].op];
     if (!CanHappen(op)) return false;
@@ -116,7 +118,8 @@ class Search {
     entries_[entries_[at].before].next = entries_[at].next;
     if (entries_[at].next != kEnd) entries_[entries_[at].next].before = entries_[at].before;
   }
-  // In the opposite order of Unlink, so that the neighbours are those of then.
+  // Puts an entry back into the list. Entries must be relinked in the reverse order of Unlink, so
+  // that their stored neighbours are still correct.
   void Relink(std::size_t at) {
     entries_[entries_[at].before].next = at;
     if (entries_[at].next != kEnd) entries_[entries_[at].next].before = at;
@@ -124,10 +127,11 @@ class Search {
 
   const std::vector<KeyOp> ops_;
   std::vector<Entry> entries_;
-  std::vector<std::size_t> return_of_;  // by operation; kEnd: never
-  std::size_t waiting_ = 0;             // operations that returned and have not happened yet
+  // The entry of each operation's return, or kEnd if it never returned.
+  std::vector<std::size_t> return_of_;
+  std::size_t waiting_ = 0;  // operations that returned but are not linearized yet
   std::uint64_t value_ = 0;
-  std::string done_;  // a bit for each operation that has happened
+  std::string done_;  // a bitmap of the linearized operations
   std::vector<Choice> chosen_;
   std::unordered_set<std::string> seen_;
 };

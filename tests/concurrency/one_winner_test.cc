@@ -1,5 +1,5 @@
-// Threads that all take one value away, provided that it is still there, meet in a commit group.
-// Whichever way they take it, one of them succeeds.
+// Several threads in one commit group each try to remove a value, with the precondition that it is
+// still there. Exactly one must succeed, whichever kind of write they use.
 #include <cstdint>
 
 #include <gtest/gtest.h>
@@ -21,7 +21,8 @@ int WinnersOf(const WriteBatch& take, std::uint64_t seed) {
     ASSERT_TRUE(db->SetClock([] { return std::uint64_t{100}; }).ok());
     ASSERT_TRUE(db->Put("pearl", "here").ok());
     const auto taker = [&] {
-      ASSERT_TRUE(db->Put("conch", "spiral").ok());  // the others gather during its sync
+      // While this put syncs, the other threads queue up and form a commit group.
+      ASSERT_TRUE(db->Put("conch", "spiral").ok());
       if (db->Write(take).ok()) ++winners;
     };
     SimScheduler& threads = world.scheduler();

@@ -1,8 +1,10 @@
-// Queues, whose readers jump over what was taken from them (tree/empty_ranges.h): no record may be
-// jumped over, whoever puts it there, how, and when.
+// Tests queue workloads, in which iterators skip key ranges that are known to hold only tombstones
+// (tree/empty_ranges.h). An iterator must never skip a live record, however and whenever the record
+// was written.
 //
-// One simulated thread writes and keeps the model. Others look for the first record of a queue, by
-// the newest state or by a snapshot of any age, and so leave notes at every moment of a commit.
+// One simulated thread writes and maintains the model. The others scan from the start of a queue,
+// using the latest state or a snapshot of any age. Their scans record empty ranges at every stage
+// of a concurrent commit.
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
@@ -65,7 +67,8 @@ class Queues {
     return fmt::format("{}/{:06}", queue, job);
   }
 
-  // Returns a suffix that sometimes takes a key to about the longest bound of a range, 1 KiB.
+  // Returns a suffix that is usually empty, but sometimes brings a key close to 1 KiB, the maximum
+  // size of a bound of an empty range.
   std::string Padding() {
     return std::string(random_.OneIn(6) ? 1014 + random_.Uniform(5) : 0, 'x');
   }
@@ -84,7 +87,8 @@ class Queues {
     ASSERT_EQ(it.Valid() ? std::string(it.key()) : "", first != keys.end() ? *first : "");
   }
 
-  // Exceeds each limit of the empty ranges: their number, their splits and the size of a bound.
+  // Exceeds each limit on the empty ranges: their number, the number of splits, and the size of a
+  // bound.
   void ExceedLimits() {
     constexpr std::uint64_t kFirst = 100;
     constexpr std::uint64_t kEnd = kFirst + 135;
@@ -125,7 +129,7 @@ class Queues {
     Keys& keys = states_.emplace_back(states_.back());
     WriteBatch batch;
     const std::uint64_t dice = random_.Uniform(100);
-    if (dice < 40) {  // jobs come and go, one stays
+    if (dice < 40) {  // adds tombstones, and sometimes a live job after them
       for (int i = random_.OneIn(5) ? 130 : 5; i > 0; --i)
         Succeed(batch.Delete(Key(queue, ++tail)));
       if (random_.OneIn(3)) PutOfAnyKind(batch, *keys.insert(Key(queue, ++tail)).first);
@@ -151,7 +155,7 @@ class Queues {
 
   void Read() {
     std::optional<Snapshot> snapshot;
-    std::size_t oldest = 0;  // of the states that it may see
+    std::size_t oldest = 0;  // index of the oldest state that the reader may see
     std::size_t newest = 0;
     while (!ended_) {
       if (!snapshot || random_.OneIn(3)) {
@@ -181,7 +185,7 @@ class Queues {
   SimWorld world_;
   std::optional<Db> db_;
   std::uint64_t tails_[kQueues] = {};
-  std::vector<Keys> states_ = {{}};  // after each write that has begun
+  std::vector<Keys> states_ = {{}};  // the expected keys after each write that has started
   std::size_t acknowledged_ = 0;
   bool ended_ = false;
 };

@@ -9,13 +9,14 @@
 namespace beachdb::concurrency {
 namespace {
 
-constexpr std::uint64_t kLarge = 9000;  // bytes of padding: seven such values fill a memtable
+constexpr std::uint64_t kLarge = 9000;  // in bytes; seven values of this size fill a memtable
 
 std::string KeyName(std::uint64_t key) { return "key" + std::to_string(key); }
 std::string MarkName(std::uint32_t thread) { return "mark" + std::to_string(thread); }
 std::string OwnName(std::uint32_t thread) { return "own" + std::to_string(thread); }
 
-// "2/17 ...": who wrote it, and bytes that make flushes and blocks.
+// Returns a value such as "2/17 ...", which names the commit that wrote it. The padding fills
+// blocks and triggers flushes.
 std::string ValueOf(const CommitId& id, std::uint64_t padding) {
   return std::to_string(id.thread) + "/" + std::to_string(id.number) + " " +
          std::string(padding, static_cast<char>('a' + id.number % 26));
@@ -51,7 +52,7 @@ Scan ReadAll(const Db& db, const Snapshot* snapshot, std::uint32_t threads, std:
     names.push_back(OwnName(thread));
   }
   const std::vector<std::string_view> keys(names.begin(), names.end());
-  // MultiGet without a snapshot sees one state, too.
+  // MultiGet reads one consistent state even without a snapshot.
   const auto got = db.MultiGet(keys, {.snapshot = snapshot});
   if (!got.ok()) {
     wrong = got.error().ToString();
@@ -65,7 +66,7 @@ Scan ReadAll(const Db& db, const Snapshot* snapshot, std::uint32_t threads, std:
 
 }  // namespace
 
-// One thread in one life.
+// Performs the operations of one thread during one life of the database.
 class Recorder::Worker {
  public:
   Worker(Recorder& recorder, std::uint32_t thread, const Life& life)
@@ -76,7 +77,7 @@ class Recorder::Worker {
         db_(life.db),
         log_(recorder.logs_[thread]),
         random_(life.seed * 1000 + thread),
-        // Of all threads alike.
+        // This depends only on the seed of the life, so it is equal in all threads.
         large_in_(Random(life.seed).OneIn(4) ? 2 : 12) {}
 
   void Run(int steps) {
@@ -90,7 +91,7 @@ class Recorder::Worker {
   }
 
  private:
-  // False: the process dies.
+  // Performs one random operation. Returns false if it failed, as happens during a crash.
   bool Step() {
     const std::uint64_t dice = random_.Uniform(200);
     if (dice < 60) return Write();
@@ -124,7 +125,8 @@ class Recorder::Worker {
   }
   std::string AnyKey() { return KeyName(random_.Uniform(kKeys)); }
 
-  // One operation on the key, or on some from it on; the last one on a key wins.
+  // Adds one operation to the batch: a write of `key`, or a range delete that starts at it. Within
+  // a batch, the last operation on a key wins.
   void AddOperation(WriteBatch& batch, Commit& commit, const std::string& key) {
     const std::uint64_t dice = random_.Uniform(16);
     Status added;
@@ -133,7 +135,7 @@ class Recorder::Worker {
     } else if (dice == 11) {
       added = batch.PutExpiring(key, NewValue(commit.id), kNow + 1);
     } else if (dice == 12) {
-      added = batch.PutExpiring(key, NewValue(commit.id), kNow);  // has ended
+      added = batch.PutExpiring(key, NewValue(commit.id), kNow);  // already expired
     } else if (dice < 15 || !key.starts_with("key")) {
       added = batch.Delete(key);
     } else {
@@ -157,7 +159,7 @@ class Recorder::Worker {
     return Write(std::move(batch), std::move(commit)).ok();
   }
 
-  // With the mark of the commit.
+  // Adds the commit's mark to the batch (see snapshots.h), writes the batch and records the commit.
   Status Write(WriteBatch batch, Commit commit) {
     Must(batch.Put(MarkName(thread_), std::to_string(commit.id.number)));
     const bool sync = recorder_.writes_ == Writes::kAllSynced || random_.OneIn(3);
@@ -175,7 +177,8 @@ class Recorder::Worker {
 
   bool WriteIf() { return random_.OneIn(3) ? WriteOwn() : WriteShared(); }
 
-  // Nobody else touches this key, so whatever is required of it holds.
+  // Conditionally writes the thread's private key. No other thread writes that key, so the
+  // precondition must hold.
   bool WriteOwn() {
     const std::string key = OwnName(thread_);
     Commit commit = Begin();
@@ -203,7 +206,8 @@ class Recorder::Worker {
     return written.ok();
   }
 
-  // What was seen before may have been overwritten; then the batch is refused.
+  // Conditionally writes a shared key. The batch is rejected if another thread has changed the key
+  // in the meantime.
   bool WriteShared() {
     const std::string key = AnyKey();
     Commit commit = Begin();
@@ -232,7 +236,8 @@ class Recorder::Worker {
     log_.commits.pop_back();
     log_.required.erase(static_cast<std::uint32_t>(number));
     ++log_.refused;
-    // It is told only that something was written, or judged by a write that then failed, too.
+    // The conflict says nothing about the key's value in two cases. RequireUnchanged reports only
+    // that the key was written, and during a crash the conflicting write may itself have failed.
     if (snapshot || recorder_.failures_ == Failures::kWhileDying) return true;
     log_.seen.push_back({key,
                          {.kind = KeyOp::Kind::kRefused,
@@ -243,7 +248,7 @@ class Recorder::Worker {
     return true;
   }
 
-  // Sorted puts, as tables.
+  // Writes some sorted puts as table files, by bulk load or by ingestion.
   bool Load() {
     Commit commit = Begin();
     std::map<std::string, std::string> entries{
@@ -312,7 +317,8 @@ class Recorder::Worker {
     switch (random_.Uniform(3)) {
       case 0: {
         Iterator it = db_.NewIterator();
-        const std::uint64_t returned = recorder_.Tick();  // its creation has fixed what it shows
+        // An iterator reads the state at its creation, so the read ends here.
+        const std::uint64_t returned = recorder_.Tick();
         return Add(Walk(it), called, returned);
       }
       case 1: {
@@ -348,7 +354,7 @@ class Recorder::Worker {
     return scan;
   }
 
-  // A snapshot is held for long, while everything below it is flushed and merged away.
+  // Takes a snapshot and holds it for a long time, while its data is flushed and compacted.
   bool Hold() {
     CheckHeld();
     held_.emplace(db_.GetSnapshot());
@@ -365,7 +371,8 @@ class Recorder::Worker {
     }
   }
 
-  // What is in a copy was the state at one moment of the call that made it.
+  // Makes a checkpoint or a backup and reads it. The copy must show the state at some instant
+  // during the call that made it.
   bool Copy() {
     const std::string path = Beside("copy", ++copies_);
     const std::uint64_t called = recorder_.Tick();
@@ -398,8 +405,8 @@ class Recorder::Worker {
   Db& db_;
   Log& log_;
   Random random_;
-  const std::uint64_t large_in_;    // values
-  std::optional<std::string> own_;  // what its own key holds
+  const std::uint64_t large_in_;    // one in this many values is large
+  std::optional<std::string> own_;  // the current value of the thread's private key
   std::uint64_t copies_ = 0;
   std::optional<Snapshot> held_;
   std::optional<Iterator> held_iterator_;
@@ -427,7 +434,8 @@ void Recorder::Recovered(Db& db) {
   for (std::uint32_t thread = 0; thread < logs_.size(); ++thread) {
     Log& log = logs_[thread];
     std::erase_if(log.commits, [&](const Commit& commit) {
-      // What has returned stays: if it is lost, the scan below contradicts it.
+      // Keep every acknowledged commit. If one was lost, the scan recorded below contradicts it and
+      // the check fails.
       const bool lost = commit.returned == kNever && commit.id.number > scan.marks[thread];
       log.unknown += commit.returned == kNever ? 1 : 0;
       return lost;

@@ -1,12 +1,13 @@
-// Threads that use one database at once and write down what they did and saw, across crashes; and
-// the verdict on it. One Recorder sees a database through all its lives.
+// Runs random operations on one database from several threads, records their calls and results, and
+// checks the recorded history. A Recorder follows a database across crashes. Each period from an
+// open to the next crash is called a life.
 //
-// They write in every way there is: batches of puts, puts that end, deletions of keys and of
-// ranges; batches with preconditions, of which some are refused; loads, and tables from outside.
-// And they read in every way, copies of the database among them.
+// The threads use every kind of write: puts with and without a TTL, deletes, range deletes,
+// conditional batches (some of which are rejected), bulk loads and ingestion. They also use every
+// kind of read, including reads of checkpoints and restored backups.
 //
-// Thread safety: Work from as many threads as there are logs, each with its own number. The rest is
-// for one thread, between two lives.
+// Work may be called concurrently, with a different thread number in each call. Tick is
+// thread-safe. Call the other methods from one thread, between lives.
 #pragma once
 
 #include <array>
@@ -23,14 +24,14 @@
 
 namespace beachdb::concurrency {
 
-// The time of all lives: puts end before it, or never come to it.
+// The fixed time of the TTL clock. A put with a TTL either has already expired or never expires.
 inline constexpr std::uint64_t kNow = 100;  // seconds
 
-// What the threads of one life share.
+// Holds the state that all threads share during one life of the database.
 struct Life {
   Db& db;
-  Options options;     // for copies of it, and tables from outside
-  std::string beside;  // where those are put: a path that others continue
+  Options options;     // used to open copies of the database and to build external tables
+  std::string beside;  // path prefix for those copies and tables
   std::uint64_t seed;
 };
 
@@ -39,24 +40,26 @@ class Recorder {
   static constexpr std::uint32_t kKeys = 10;
 
   enum class Writes : std::uint8_t { kMixed, kAllSynced };
-  // Whether calls may fail because the process is about to die. Otherwise none may.
+  // Specifies whether calls are allowed to fail, which they do once a simulated crash has begun.
   enum class Failures : std::uint8_t { kNone, kWhileDying };
 
   Recorder(std::uint32_t threads, Writes writes, Failures failures)
       : writes_(writes), failures_(failures), logs_(threads) {}
 
-  // `steps` operations of all kinds; ends early at the first one that fails.
+  // Performs `steps` random operations, and stops early if one fails.
   void Work(std::uint32_t thread, const Life& life, int steps);
 
-  // The moment, on the clock of all threads.
+  // Advances the logical clock that all threads share, and returns the time.
   std::uint64_t Tick() { return clock_.fetch_add(1, std::memory_order_seq_cst); }
-  // Nothing after this moment has happened: what was called later is forgotten, what had not
-  // returned has no outcome.
+  // Records a crash at time `moment`. Operations called later are discarded, and commits that had
+  // not returned by then get an unknown outcome.
   void CrashedAt(std::uint64_t moment);
-  // A new life has begun: settles by what is there what became of every commit without an outcome.
+  // Starts a new life. It reads the recovered database to determine which of the commits with an
+  // unknown outcome took effect.
   void Recovered(Db& db);
 
-  // What is wrong with all lives together; empty: nothing.
+  // Checks the history of all lives. Returns a description of a violation, or an empty string if
+  // there is none.
   std::string Verdict() const;
 
   struct Counts {
@@ -65,12 +68,12 @@ class Recorder {
   Counts counts() const;
 
  private:
-  // Of one key: a read, or what a batch that was refused had required of it.
+  // Records an observation of one key, made by a read or by a precondition that failed.
   struct Seen {
     std::string key;
     KeyOp op;
   };
-  // What a commit required of a key: that it holds this.
+  // Records the precondition of a commit: `key` must hold the value `found`.
   struct Required {
     std::string key;
     std::uint64_t found;
@@ -78,12 +81,12 @@ class Recorder {
   struct Log {
     std::uint32_t last_number = 0;
     std::vector<Commit> commits;
-    std::map<std::uint32_t, Required> required;  // by the number of the commit
+    std::map<std::uint32_t, Required> required;  // indexed by commit number
     std::vector<Seen> seen;
     std::vector<Scan> scans;
     std::uint64_t refused = 0;
     std::uint64_t unknown = 0;
-    std::string wrong;  // what the thread itself noticed
+    std::string wrong;  // the first error that the thread itself detected
   };
   class Worker;
 

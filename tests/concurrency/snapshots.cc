@@ -37,7 +37,7 @@ class Checker {
     return id.number <= scan.marks[id.thread];
   }
 
-  // Condition 1.
+  // Checks condition 1 of snapshots.h: a scan respects the real-time order of commits.
   void CheckTime(const Scan& scan) {
     for (const auto& [id, commit] : commits_) {
       const bool in = Contains(scan, id);
@@ -56,7 +56,8 @@ class Checker {
     }
   }
 
-  // Condition 2.
+  // Sorts the scans and checks condition 2 of snapshots.h: each scan contains all commits of the
+  // previous one.
   void OrderScans() {
     std::sort(scans_.begin(), scans_.end(),
               [](const Scan& a, const Scan& b) { return a.marks < b.marks; });
@@ -67,7 +68,7 @@ class Checker {
         }
       }
     }
-    std::uint64_t called_max = 0;  // of scans that contain less
+    std::uint64_t called_max = 0;  // the latest start of any scan that contains fewer commits
     for (std::size_t i = 0; i < scans_.size();) {
       std::size_t end = i;
       for (; end < scans_.size() && scans_[end].marks == scans_[i].marks; ++end) {
@@ -79,7 +80,7 @@ class Checker {
     }
   }
 
-  // Group g holds the commits that the g-th different set of marks contains, and none before.
+  // Groups the commits by the first scan that contains them. Scans with equal marks count as one.
   void GroupCommits() {
     std::vector<const Scan*> steps;
     for (const Scan& scan : scans_) {
@@ -93,7 +94,8 @@ class Checker {
     }
   }
 
-  // Condition 3, as far as groups decide it; what lies within one becomes an edge.
+  // Checks condition 3 of snapshots.h for commits in different groups. Ordering constraints within
+  // a group are added as edges for CheckCycles.
   void CheckKeys(const Scan& scan) {
     for (const auto& [key, id] : scan.seen) {
       if (!writers_.contains(key)) Blame("key " + key + " was never written");
@@ -132,7 +134,7 @@ class Checker {
   void CheckAbsent(const Scan& scan, const std::string& key,
                    const std::vector<const Commit*>& writers) {
     std::size_t newest = 0;
-    std::vector<const Commit*> candidates;  // writers of the newest group
+    std::vector<const Commit*> candidates;  // the commits in the newest group that wrote the key
     for (const Commit* writer : writers) {
       if (!Contains(scan, writer->id)) continue;
       const std::size_t group = group_[writer->id];
@@ -143,11 +145,12 @@ class Checker {
     if (candidates.empty()) return;
     std::erase_if(candidates, [&](const Commit* c) { return c->keys.at(key); });
     if (candidates.empty()) Blame("key " + key + " is absent, but its last writer put it");
-    // Which of several deletes was the last nobody can tell.
+    // If there are several deletes, the scan does not reveal which one came last.
     if (candidates.size() == 1) MustBeLast(scan, key, writers, candidates.front()->id);
   }
 
-  // Within each group: the order of its threads, of time, and of what scans have shown.
+  // Adds edges for the per-thread order and the real-time order within each group, and checks that
+  // the graph has no cycle.
   void CheckCycles() {
     for (const auto& [group, members] : members_) {
       for (const Commit* a : members) {
@@ -161,7 +164,7 @@ class Checker {
     for (const auto& [id, commit] : commits_) Visit(id);
   }
 
-  // Depth is bounded by the size of a group.
+  // Runs a depth-first search for cycles. The size of a group bounds the recursion depth.
   void Visit(const CommitId& id) {
     auto [state, fresh] = visited_.emplace(id, false);
     if (!fresh) return;
@@ -182,7 +185,7 @@ class Checker {
   std::map<CommitId, std::size_t> group_;
   std::map<std::size_t, std::vector<const Commit*>> members_;
   std::map<CommitId, std::set<CommitId>> edges_;
-  std::map<CommitId, bool> visited_;  // true: with all that comes after it
+  std::map<CommitId, bool> visited_;  // true once all successors have been visited
   std::string wrong_;
 };
 

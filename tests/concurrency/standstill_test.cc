@@ -1,8 +1,9 @@
-// One thread stands still at each of its steps in turn, while all the others go on: what it has
-// seen by then is as old as it can be when it goes on. So where the order of two steps matters, one
-// of these runs has everything between them, and no seed must be lucky.
+// Pauses one thread at each of its steps in turn, while all other threads keep running. Whatever
+// the paused thread has already read is as stale as possible when it resumes. If a race exists
+// between two of its steps, one of these runs exposes it without needing a lucky seed.
 //
-// Simulated; a step is wherever another thread may go on (sim/sim_scheduler.h).
+// The tests run in the simulation. A step is any point at which the scheduler may switch threads
+// (sim/sim_scheduler.h).
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -24,11 +25,12 @@
 namespace beachdb::concurrency::standstill_test {
 namespace {
 
-constexpr std::uint64_t kRest = 1'000'000'000;  // nanoseconds: all that can be done is done by then
+// in nanoseconds; enough to finish all background work
+constexpr std::uint64_t kRest = 1'000'000'000;
 
 const std::vector<std::string_view> kKeys = {"conch", "limpet", "whelk"};
 
-// A database whose keys always have one value: the number of the write that was the last.
+// Provides a database in which all keys always have the same value: the number of the latest write.
 class StandstillTest : public testing::Test {
  protected:
   void Begin(std::uint64_t seed) {
@@ -55,14 +57,14 @@ class StandstillTest : public testing::Test {
     Succeed(db.Write(batch, {.durability = durability}));
     ++written_;
   }
-  // The next write, as tables. It counts for whoever asks later.
+  // Performs the next write as a bulk load. It does not increment written_.
   void Load(Db& db) const {
     auto tables = db.NewBulkLoad();
     ASSERT_TRUE(tables.ok());
     for (const auto key : kKeys) Succeed(tables->Add(key, std::to_string(written_ + 1)));
     Succeed(tables->Commit());
   }
-  // All that was written before is replaced, on the disk, too.
+  // Overwrites all keys and compacts, so that the old versions and their table files disappear.
   void Replace(Db& db) {
     Write(db);
     Succeed(db.Flush());
@@ -70,7 +72,8 @@ class StandstillTest : public testing::Test {
     Succeed(db.CompactRange());
   }
 
-  // Which write the values are of. None, or several: fails.
+  // Returns the number of the write that produced `values`. Fails the test if a value is missing or
+  // the values differ.
   static std::uint64_t WriteOf(const std::vector<std::optional<std::string>>& values) {
     for (const auto& value : values) {
       EXPECT_EQ(value, values.front());
@@ -91,8 +94,9 @@ class StandstillTest : public testing::Test {
     return WriteOf(values);
   }
 
-  // `call` stands still at its n-th step, and once more soon after; both times everything is
-  // replaced. Then `look` says which write it has seen. False: it has fewer steps.
+  // Pauses `call` at step `step` and again a few steps later, and replaces all data during both
+  // pauses. `look` then returns the number of the write that `call` saw, which must be within the
+  // duration of the call. Returns false if `call` has fewer than `step` steps.
   bool SeesOneState(std::uint64_t step, const std::function<void(Db&)>& call,
                     const std::function<std::uint64_t(Db&)>& look) {
     constexpr std::uint64_t kSoon = 4;  // steps
@@ -157,7 +161,8 @@ TEST_F(StandstillTest, AnIteratorShowsOneStateForAsLongAsItLives) {
                               });
 }
 
-// A load changes the state, and leaves an empty memtable as it is: that gets the next write.
+// A bulk load installs a new read state but keeps an empty memtable, which then receives the next
+// write. A reader that holds the old read state must not see that write without the load.
 TEST_F(StandstillTest, WhoSeesAWriteSeesTheLoadBeforeIt) {
   for (std::uint64_t step = 1; step <= 4; ++step) {
     Begin(step);
@@ -203,7 +208,8 @@ TEST_F(StandstillTest, ABackupHoldsOneStateWithAllItsTables) {
       });
 }
 
-// What is given up as seen by nobody is seen by nobody, whenever that was decided.
+// Flushes and compactions may drop only versions that no snapshot can see, even if a snapshot is
+// taken while they run.
 TEST_F(StandstillTest, WhatASnapshotSeesStaysWhereverTheBackgroundStops) {
   for (const char* const thread : {"flush", "compact"}) {
     for (std::uint64_t step = 1; !HasFailure(); ++step) {
@@ -231,10 +237,11 @@ TEST_F(StandstillTest, WhatASnapshotSeesStaysWhereverTheBackgroundStops) {
   }
 }
 
-// Tables that are loaded are in the tree before anybody sees what they hold, and merges find them
-// there: what the load replaces is seen until then.
+// Bulk-loaded tables are added to the tree before their contents become visible, and a compaction
+// can pick them up in between. It must keep the older versions, because readers still see those.
 TEST_F(StandstillTest, AMergeKeepsWhatALoadReplacesUntilThatIsVisible) {
-  constexpr int kRuns = 16;  // of level 0, which make a merge due: the load is the last of them
+  // This many level 0 runs trigger a compaction. The bulk load adds the last one.
+  constexpr int kRuns = 16;
   for (std::uint64_t step = 1; !HasFailure(); ++step) {
     SCOPED_TRACE(fmt::format("stands still at step {}", step));
     Begin(step);
@@ -251,7 +258,8 @@ TEST_F(StandstillTest, AMergeKeepsWhatALoadReplacesUntilThatIsVisible) {
         ended = true;
       });
       threads().WaitUntil("the loader", [&] { return ended || threads().standstills() > 0; });
-      // It stands for as long as this thread can go on: until the merge is done, if one is due.
+      // The loader stays paused while this thread is runnable. Keep yielding, so that any
+      // compaction that is due can finish.
       for (int turn = 0; turn < 2000 && !ended; ++turn) SimScheduler::Yield();
       const Snapshot snapshot = db.GetSnapshot();
       const std::uint64_t seen = ReadAll(db, &snapshot);
@@ -264,7 +272,8 @@ TEST_F(StandstillTest, AMergeKeepsWhatALoadReplacesUntilThatIsVisible) {
   }
 }
 
-// Whoever has seen a synced write sees it again, though its writer was never told.
+// Once a reader has seen a synced write, the write must survive a power cut, even if it was not yet
+// acknowledged to its writer.
 TEST_F(StandstillTest, WhatIsVisibleIsDurableWhereverItsWriterStops) {
   const auto load = [this](Db& db) { Load(db); };
   const auto put = [this](Db& db) { Write(db, Durability::kSync); };

@@ -1,7 +1,7 @@
-// The crash harness itself: what it writes down it reads again and lives again, it finds a database
-// that breaks the contract, and a small run of it finds nothing in ours.
+// Tests the crash harness itself. The harness must be able to read and replay its own artifacts,
+// detect a database that loses data, and find no fault in a short run against BeachDB.
 //
-// The long form is the program: `make crash-check`, or `crash run --profile full --seed N`.
+// For a long run, use `make crash-check` or `crash run --profile full --seed N`.
 #include <sys/wait.h>
 
 #include <cstdlib>
@@ -40,7 +40,7 @@ class HarnessTest : public testing::Test {
 
   std::string Path(const std::string& name) const { return folder_ + "/" + name; }
 
-  // The exit code; what it said is in said_.
+  // Runs the `crash` program and returns its exit code. Its output is stored in said_.
   int Crash(const std::string& arguments) {
     const std::string command = std::string(kProgram) + " " + arguments + " --dir " + Path("work") +
                                 " > " + Path("out") + " 2>&1";
@@ -60,7 +60,7 @@ class HarnessTest : public testing::Test {
     std::ofstream(Path(name)) << text;
   }
 
-  // A scenario in which the database itself does wrong: CURRENT is never written.
+  // Returns a scenario in which a failpoint makes the database misbehave by never writing CURRENT.
   static Scenario LyingDatabase() {
     CampaignOptions options;
     options.crash_points = {"wal_after_sync"};

@@ -1,8 +1,9 @@
-// kill -9 at random points, again and again, while several threads write: what was acknowledged is
-// there, whole; what was not is there whole or not at all.
+// Repeatedly sends SIGKILL at a random moment to a process in which several threads write. Every
+// acknowledged batch must survive completely. Any other batch must survive completely or not at
+// all.
 //
-// The killed process is a real one and the file system is the real one: its page cache survives, so
-// this proves the contract under the death of the process, not under power loss.
+// The test uses a real process and the real file system. The page cache survives the kill, so this
+// covers process crashes but not power loss.
 #include <fcntl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -36,7 +37,7 @@ struct Ack {
 Options SmallOptions(std::uint64_t cycle) {
   Options options;
   options.memory_budget = 4u << 20;
-  options.write_buffer = 64u << 10;  // flushes and compactions are under way at every moment
+  options.write_buffer = 64u << 10;  // keeps flushes and compactions running all the time
   options.table_size = 128u << 10;
   options.memtable = cycle % 5 == 4 ? MemTableKind::kSkipList : MemTableKind::kRadixTree;
   options.log = [](LogLevel, std::string_view) {};
@@ -51,7 +52,8 @@ std::string ValueOf(std::uint32_t thread, std::uint32_t batch) {
   return std::string(50 + (thread + batch) % 150, static_cast<char>('a' + batch % 26));
 }
 
-// In the process that will be killed: writes until it dies, and tells what was acknowledged.
+// Runs in the child process. Writes batches until it is killed, and reports each acknowledged batch
+// through the pipe `acks`.
 [[noreturn]] void WriteUntilKilled(const std::string& directory, std::uint64_t cycle,
                                    const std::vector<std::uint32_t>& next, int acks) {
   auto db = Db::Open(directory, SmallOptions(cycle));
@@ -59,7 +61,7 @@ std::string ValueOf(std::uint32_t thread, std::uint32_t batch) {
   std::vector<std::thread> threads;
   for (std::uint32_t t = 0; t < kThreads; ++t) {
     threads.emplace_back([&, t] {
-      // Half of the threads ask for no sync: their writes must survive a kill just the same.
+      // Half of the threads write without syncing. Their writes must also survive a process crash.
       const WriteOptions options{.durability =
                                      t % 2 == 0 ? Durability::kSync : Durability::kBuffered};
       for (std::uint32_t i = next[t];; ++i) {
@@ -68,7 +70,7 @@ std::string ValueOf(std::uint32_t thread, std::uint32_t batch) {
         for (int k = 0; k < kKeysPerBatch; ++k) {
           ok = ok && batch.Put(BatchKey(t, i, k), ValueOf(t, i)).ok();
         }
-        // An older batch is deleted whole, so that tombstones are on the way too.
+        // Also delete the keys of an older batch, so that the test covers tombstones.
         for (int k = 0; i % 3 == 0 && k < kKeysPerBatch; ++k) {
           ok = ok && batch.Delete(BatchKey(t, i / 3 * 2, k)).ok();
         }
@@ -94,8 +96,8 @@ class KillTest : public testing::Test {
   }
   ~KillTest() override { std::filesystem::remove_all(directory_); }
 
-  // Runs a writer, kills it `micros` after the n-th acknowledgement (0: after its start), and
-  // returns the last batch acknowledged by each thread.
+  // Starts a writer process and kills it `micros` microseconds after it has acknowledged `acks`
+  // batches, or after its start if `acks` is 0. Returns the last acknowledged batch of each thread.
   std::map<std::uint32_t, std::uint32_t> KillWriterAfter(std::uint64_t acks, std::uint64_t micros,
                                                          std::uint64_t cycle) {
     int pipe_ends[2];
@@ -171,7 +173,7 @@ TEST_F(KillTest, AHundredKillsLoseNothingAcknowledgedAndSplitNoBatch) {
   for (std::uint64_t cycle = 0; cycle < 100; ++cycle) {
     SCOPED_TRACE("cycle " + std::to_string(cycle));
     const std::vector<std::uint32_t> before = next_;
-    // One in ten dies while it opens the database.
+    // Kill one in ten processes while it is opening the database.
     const std::uint64_t acks = random.OneIn(10) ? 0 : 1 + random.Uniform(500);
     const auto acked = KillWriterAfter(acks, random.Uniform(3000), cycle);
     Check(acked, cycle);

@@ -1,4 +1,5 @@
-// The oracle of the crash harness refuses every way in which a crash may break the contract.
+// Tests that the oracle of the crash harness detects each kind of durability or atomicity
+// violation.
 #include "tools/crash/oracle.h"
 
 #include <optional>

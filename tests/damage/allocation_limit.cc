@@ -3,7 +3,7 @@
 #include <cstdint>
 
 extern "C" {
-// Of the runtime of the address and the thread sanitizer; absent without one.
+// The ASan and TSan runtimes define this function. Without them, the weak symbol is null.
 __attribute__((weak)) int __sanitizer_install_malloc_and_free_hooks(
     void (*malloc_hook)(const volatile void*, std::size_t),
     void (*free_hook)(const volatile void*));

@@ -1,5 +1,6 @@
-// Watches the size of single allocations of this thread, where a sanitizer lets us (elsewhere it
-// sees none): so a length that a damaged file claims is caught when it is believed.
+// Detects oversized allocations in the current thread. This catches code that trusts a length field
+// in a corrupt file. It relies on sanitizer hooks, so it detects nothing in a build without a
+// sanitizer.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +14,7 @@ class AllocationLimit {
   AllocationLimit(const AllocationLimit&) = delete;
   AllocationLimit& operator=(const AllocationLimit&) = delete;
 
-  // The largest allocation above the limit; 0: none.
+  // Returns the size of the largest allocation that exceeded the limit, or 0 if none did.
   std::size_t largest() const;
 };
 

@@ -109,12 +109,12 @@ Anatomy::Anatomy(const Sample& sample) : sample_(sample) {
 }
 
 const Model* Anatomy::OlderFor(const std::vector<Range>& damage) const {
-  // Names of logs ascend with their numbers, so this is the order of commits.
+  // WAL files sort by their numbers, so this loop visits the records in commit order.
   const Piece* first = nullptr;
   for (const auto& [file, plan] : files_) {
     if (plan.role != Role::kLog) continue;
     for (const Piece& piece : plan.pieces) {
-      // A log that is cut takes the places of staged records, too.
+      // Truncating a WAL file also removes the final positions of its staged records.
       if (Hits(damage, file, piece.offset, piece.end) ||
           Hits(damage, file, piece.staged_offset, piece.staged_end)) {
         if (first == nullptr) first = &piece;
@@ -130,7 +130,7 @@ const char* Anatomy::WhyHarmless(const std::vector<Range>& damage) const {
   const char* why = nullptr;
   for (const Range& range : damage) {
     const std::uint64_t end = std::min(range.to, sample_.SizeOf(range.file) + 1);
-    // The answer is another one only where something begins or ends.
+    // The result can change only at the boundaries of records, so check only those offsets.
     std::vector<std::uint64_t> turns = {range.from, kLogStageStart};
     for (const Piece& piece : files_.at(range.file).pieces) {
       turns.insert(turns.end(), {piece.offset, piece.end, piece.staged_offset, piece.staged_end});
@@ -162,7 +162,8 @@ const char* Anatomy::WhyHarmless(const std::string& file, std::uint64_t offset) 
                  : nullptr;
     case Role::kManifest:
       if (offset >= plan.pieces.back().end) return "behind the last edit of a MANIFEST";
-      // All edits, for a cut; a flip in one that others follow is refused before anybody asks.
+      // Truncation can remove any edit after the first. A bit flip in an edit that is not the last
+      // makes the open fail, so this answer is never used for it.
       if (offset >= plan.pieces.front().end) {
         return "an edit of a MANIFEST whose inputs are still there, and say the same";
       }

@@ -1,5 +1,5 @@
-// What each byte of a sample is for: the undamaged directory, taken apart by the readers of the
-// layers below the engine, so that a test can say which damage must be noticed.
+// Determines the purpose of each byte in a sample database, so that a test knows which corruption
+// the engine must detect. It parses the intact files with the format readers, without the engine.
 #pragma once
 
 #include <cstdint>
@@ -15,33 +15,35 @@ namespace beachdb {
 enum class Role : std::uint8_t {
   kCurrent,
   kIdentity,
-  kLock,      // its bytes decide nothing
-  kEvents,    // the same
-  kManifest,  // that CURRENT names
-  kTable,     // that the manifest names
-  kLog,       // that recovery reads
-  kLeftover,  // nothing names it; the next open removes it
+  kLock,      // its contents do not affect the database
+  kEvents,    // its contents do not affect the database
+  kManifest,  // the MANIFEST that CURRENT names
+  kTable,     // a table file that the MANIFEST lists
+  kLog,       // a WAL file that recovery reads
+  kLeftover,  // an unreferenced file, which the next open deletes
 };
 
-// A record of a log or of the manifest.
+// Describes one record of a WAL file or of the MANIFEST.
 struct Piece {
   std::uint64_t offset = 0;
   std::uint64_t end = 0;  // padding included
-  // Of a log: the first seqno of the batch, and up to where the record says that all was durable.
+  // For a WAL record, these are the first sequence number of its batch and the sequence number up
+  // to which it declares all writes durable.
   std::uint64_t first_seqno = 0;
   std::uint64_t durable_seqno = 0;
-  // Where its bytes are as long as it is staged (wal/log_stage.h); to the first one belongs what
-  // says where its place is. Not staged: both 0.
+  // The byte range of the record while it is in the stage of the WAL (wal/log_stage.h). The range
+  // of the first staged record includes the field that holds its final position. Both are 0 if the
+  // record is not staged.
   std::uint64_t staged_offset = 0;
   std::uint64_t staged_end = 0;
 
-  // Whether one of its bytes is at `offset`.
+  // Returns true if the byte at offset `at` belongs to this record.
   bool Holds(std::uint64_t at) const {
     return staged_end > 0 ? at >= staged_offset && at < staged_end : at >= offset && at < end;
   }
 };
 
-// Damaged bytes of one file.
+// Describes a range of corrupted bytes in one file.
 struct Range {
   std::string file;
   std::uint64_t from = 0;
@@ -53,7 +55,8 @@ struct FilePlan {
   std::vector<Piece> pieces;
 };
 
-// The bytes of a file; of a log, as if its staged records had gone to their place.
+// Returns the contents of a file. For a WAL file, staged records are moved to their final
+// positions.
 std::string BytesInPlace(const std::string& file, const FileImage& contents);
 
 class Anatomy {
@@ -63,13 +66,15 @@ class Anatomy {
   const std::map<std::string, FilePlan>& files() const { return files_; }
   Role RoleOf(const std::string& file) const { return files_.at(file).role; }
 
-  // The state that this damage may leave instead of being noticed, by the blind spot that
-  // docs/reference/formats/wal.md admits: no record that survives vouches for what is damaged.
-  // nullptr: it must be noticed, or change nothing.
+  // Returns the older state to which the database may silently fall back after this corruption.
+  // That is allowed only if no intact WAL record declares the corrupted records durable, as
+  // described in docs/reference/formats/wal.md. Otherwise returns nullptr, and the corruption must
+  // be detected or have no effect.
   const Model* OlderFor(const std::vector<Range>& damage) const;
-  // Why damage to this byte may pass unnoticed; nullptr: it may not.
+  // Returns the reason why corruption of this byte may go undetected, or nullptr if it must be
+  // detected.
   const char* WhyHarmless(const std::string& file, std::uint64_t offset) const;
-  // The same for all bytes of all ranges: the reason of one, if each has one.
+  // Returns one such reason if every byte in `damage` has one, and nullptr otherwise.
   const char* WhyHarmless(const std::vector<Range>& damage) const;
 
  private:

@@ -1,4 +1,5 @@
-// What the environment asks of the tests of damage; each test says at its top what that means.
+// Reads the environment variables that control the corruption tests. Each test file describes their
+// effect at its top.
 #pragma once
 
 #include <cstdint>
@@ -10,13 +11,14 @@
 
 namespace beachdb {
 
-// BEACHDB_DAMAGE=full: every case there is, not a part of them.
+// Returns true if BEACHDB_DAMAGE=full is set, which runs all cases instead of a sample.
 inline bool FullCampaign() {
   const char* text = std::getenv("BEACHDB_DAMAGE");
   return text != nullptr && std::string_view(text) == "full";
 }
 
-// BEACHDB_SEED, or 1; and says how to run this test with it again.
+// Returns the value of BEACHDB_SEED, or 1 if it is not set, and prints the command that replays the
+// current test.
 inline std::uint64_t AnnounceSeed() {
   const char* text = std::getenv("BEACHDB_SEED");
   const std::uint64_t seed = text == nullptr ? 1 : std::strtoull(text, nullptr, 0);

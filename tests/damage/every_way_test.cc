@@ -1,6 +1,6 @@
-// A data block comes to its reader on many ways: by a call, out of the page cache without one, many
-// at once, ahead of a scan, past the page cache. One byte of a value is wrong, and nothing else, so
-// only the checksum of the block can tell: on each way it must be asked.
+// A data block can reach a reader along several paths: a read call, a mapping of the page cache, a
+// batched read, read-ahead for a scan, or direct I/O. These tests corrupt a single byte of a value,
+// which only the block checksum can detect, and check that every path verifies that checksum.
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -21,7 +21,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr int kRecords = 6000;  // of a KiB, more than the smaller budget caches
+constexpr int kRecords = 6000;  // about 1 KiB each, which exceeds the smaller cache
 constexpr int kDamagedEvery = 100;
 
 std::string KeyOf(int record) { return fmt::format("key{:06}", record); }
@@ -33,7 +33,7 @@ std::string ValueOf(int record) {
 }
 bool IsDamaged(int record) { return record % kDamagedEvery == kDamagedEvery / 2; }
 
-// How a reader asks for one key; an error, or what it was given.
+// A Way reads one key through one API, and returns the value or an error.
 using Way = std::function<Result<std::optional<std::string>>(const Db&, const std::string& key)>;
 
 Result<std::optional<std::string>> Read(Iterator it, const std::string& key) {
@@ -112,7 +112,7 @@ class EveryWayTest : public testing::Test {
     options.memory_budget = budget;
     options.table_size = 1u << 20;
     options.compression = options.bottom_compression = Compression::kNone;
-    options.direct_writes = false;  // so that the page cache has them
+    options.direct_writes = false;  // leaves the tables in the page cache
     options.direct_reads = direct;
     options.log = [](LogLevel, std::string_view) {};
     return options;
@@ -137,14 +137,15 @@ class EveryWayTest : public testing::Test {
     ASSERT_EQ(damaged, kRecords / kDamagedEvery);
   }
 
-  // Reads the damaged ones on each way; every other record was read first if `filled`.
+  // Reads the corrupted records through each API and expects a corruption error. If `filled` is
+  // set, it first reads intact records to fill the block cache.
   static void ReadOnEveryWay(const Options& options, bool filled) {
     for (const auto& [name, way] : kWays) {
       SCOPED_TRACE(name);
       const auto db = Db::Open(Directory(), options);
       ASSERT_TRUE(db.ok()) << db.error().ToString();
       for (int i = 0; filled && i < kRecords; i += 3) {
-        // Not those that may share a block with one.
+        // Skip the records that may share a block with a corrupted record.
         if (std::abs(i % kDamagedEvery - kDamagedEvery / 2) < 5) continue;
         ASSERT_TRUE(db->Get(KeyOf(i)).ok());
       }

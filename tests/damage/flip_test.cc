@@ -1,9 +1,12 @@
-// Every byte of every file of small databases, flipped: noticed, or provably without meaning.
+// Flips single bits in the files of small databases. Each flip must be detected, unless the byte is
+// known to be irrelevant.
 //
-//   BEACHDB_DAMAGE=full   all 8 bits of every byte (default: one bit,
-//                         rotating through the 8 positions, of every byte of CURRENT, IDENTITY and
-//                         MANIFEST, of every third of logs and every fifth of tables)
-//   BEACHDB_SEED=n        another database of each kind
+// By default, the test flips one bit per byte, rotating through the 8 positions. It covers every
+// byte of CURRENT, IDENTITY and the MANIFEST, every third byte of WAL files, and every fifth byte
+// of table files.
+//
+//   BEACHDB_DAMAGE=full   flips all 8 bits of every byte
+//   BEACHDB_SEED=n        generates different sample databases
 #include <string>
 
 #include <fmt/format.h>
@@ -32,13 +35,13 @@ class Flips {
   }
 
  private:
-  // To the next byte to flip.
+  // Returns the distance from offset `at` to the next byte to flip.
   std::uint64_t Step(const FilePlan& plan, std::uint64_t at) const {
-    // The middle of a large value.
+    // Only sample the middle of a large value.
     for (const Piece& piece : plan.pieces) {
       if (at >= piece.offset + 512 && at + 512 < piece.end) return FullCampaign() ? 61 : 509;
     }
-    // The space that a log has not used yet: all of its beginning, samples of the rest.
+    // In the unused space of a WAL file, cover the beginning and only sample the rest.
     if (plan.role == Role::kLog && !plan.pieces.empty()) {
       const std::uint64_t end = plan.pieces.back().end;
       if (at >= end + 256) return FullCampaign() ? 1021 : 65'521;
@@ -48,7 +51,7 @@ class Flips {
       if (!FullCampaign()) return 3;
     }
     if (plan.role == Role::kLeftover && !FullCampaign()) return 101;
-    // A log without a record, or a leftover one.
+    // Only sample a WAL file that has no records or is unreferenced.
     if (plan.role != Role::kTable && plan.pieces.empty() && at >= kLogStageStart) return 1021;
     return plan.role == Role::kTable && !FullCampaign() ? 5 : 1;
   }
@@ -83,8 +86,8 @@ TEST(DamageTest, EveryFlippedBitIsNoticedOrWithoutMeaning) {
   tally.Print("damage_flips", fmt::format("files={} seed={}", files, seed));
 }
 
-// A block holds one key here, so a damaged one may cost two of 400 at most: its own, and that of
-// the next block for a walk that comes through it.
+// Each block holds one key here. A corrupt block may therefore make at most two of the 400 keys
+// unreadable: its own, and the key of the next block if the lookup passes through the corrupt one.
 TEST(DamageTest, OnlyTheKeysOfADamagedBlockAreUnreadable) {
   const std::uint64_t seed = AnnounceSeed();
   const Sample sample = MakeLargeSample(seed);
@@ -93,7 +96,7 @@ TEST(DamageTest, OnlyTheKeysOfADamagedBlockAreUnreadable) {
   Tally tally;
   for (const auto& [file, plan] : anatomy.files()) {
     if (plan.role != Role::kTable) continue;
-    // Behind the last data block stand filter, index, properties and footer.
+    // The last 3000 bytes include the filter, index, properties and footer, so leave them intact.
     const std::uint64_t data_end = sample.SizeOf(file) - 3000;
     for (int i = 0; i < (FullCampaign() ? 200 : 15); ++i) {
       const std::uint64_t at = 64 + random.Uniform(data_end - 64);
@@ -115,7 +118,7 @@ TEST(DamageTest, TheSamplesAnswerWithoutDamage) {
   for (const Sample& sample : samples) {
     const Verdict verdict = Judge(sample, {.what = "nothing", .files = {}, .image = sample.image});
     EXPECT_EQ(verdict.outcome, Outcome::kHarmless) << sample.name << ": " << verdict.why;
-    // How many of them are deleted is up to the seed.
+    // The seed determines how many of the keys are deleted.
     EXPECT_GE(sample.keys.size(), 7u) << sample.name;
     EXPECT_FALSE(sample.answers.empty()) << sample.name;
     std::string files;

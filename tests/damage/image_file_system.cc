@@ -10,14 +10,14 @@ namespace beachdb {
 namespace {
 
 std::string NameOf(std::string_view path) {
-  return std::string(path.substr(path.rfind('/') + 1));  // npos + 1 == 0: the whole of it
+  return std::string(path.substr(path.rfind('/') + 1));  // without a slash, npos + 1 is 0
 }
 
 Error NoSuchFile(std::string_view call, const std::string& path) {
   return {Code::kIoError, std::string(call) + " " + path + ": No such file or directory"};
 }
 
-constexpr std::size_t kMappedMax = 2u << 20;  // bytes that a mapped log may grow to
+constexpr std::size_t kMappedMax = 2u << 20;  // maximum size of a mapped WAL file, in bytes
 
 class ImageLock final : public FileLock {};
 
@@ -62,7 +62,7 @@ class ImageFile final : public File {
   Result<std::span<char>> Map(std::uint64_t size) override {
     CHECK(size <= inode_->size);
     inode_->Own(inode_->size);
-    inode_->own.reserve(kMappedMax);  // what is written behind the mapping must not move it
+    inode_->own.reserve(kMappedMax);  // later writes must not reallocate the mapped memory
     inode_->mapped = true;
     return std::span<char>(inode_->own.data(), size);
   }
@@ -96,7 +96,8 @@ Image ImageFileSystem::Capture() const {
   Image image;
   for (const auto& [name, inode] : names_) {
     const std::string_view stored = inode->stored();
-    const std::size_t used = stored.find_last_not_of('\0') + 1;  // npos + 1 == 0
+    // if all bytes are zero, npos + 1 is 0
+    const std::size_t used = stored.find_last_not_of('\0') + 1;
     image.emplace(
         name, FileImage{std::make_shared<const std::string>(stored.substr(0, used)), inode->size});
   }

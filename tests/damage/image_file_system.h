@@ -1,13 +1,12 @@
-// A directory in memory that is made from an image and can be turned into one again: how a damaged
-// copy of a database is put before the engine thousands of times a second.
+// Provides an in-memory directory that is created from an image and can be captured as an image
+// again. It lets a test open thousands of corrupted copies of a database per second.
 //
-// Files of the image are shared, not copied, until somebody writes to them. Allocated space takes
-// no memory. Everything counts as durable at once: this is the disk at rest, not the disk that
-// loses power.
+// File contents are shared with the image until they are written. Preallocated space takes no
+// memory. Every write is durable at once, so power cuts are not simulated. There is a single flat
+// directory, and everything before the last slash of a path is ignored. Links are not supported.
 //
-// Thread safety: none: for a world that runs on one thread (world.h).
-// Lifetime: outlives its files. Limits: one flat directory; whatever stands before the last slash
-// of a path is ignored. Links are not there.
+// The class is not thread-safe, so use it with OneThreadWorld (world.h). It must outlive its open
+// files.
 #pragma once
 
 #include <cstdint>
@@ -23,28 +22,29 @@
 
 namespace beachdb {
 
-// A file at rest. Bytes beyond what is stored are zeros, so that the unused space of a log costs
-// nothing.
+// Holds the contents of a file. The bytes between the end of `stored` and `size` are zeros, so the
+// unused space of a WAL file takes no memory.
 struct FileImage {
   std::shared_ptr<const std::string> stored;
   std::uint64_t size = 0;
 };
 
-// A directory by name.
+// Maps the file names of a directory to their contents.
 using Image = std::map<std::string, FileImage>;
 
 class ImageFileSystem final : public FileSystem {
  public:
   explicit ImageFileSystem(const Image& image = {});
 
-  // What the directory holds now.
+  // Returns an image of the current directory contents.
   Image Capture() const;
 
-  // Whether every file of the image but `except` is as it was, and no other is there.
+  // Returns true if the directory is unchanged from `image`, ignoring the file `except`.
   bool Holds(const Image& image, std::string_view except) const;
 
-  // Called before a name is made or goes, with what is about to happen: "create 000007.sst".
-  // A test takes its picture of a directory in mid-change here.
+  // Sets a callback that runs before a file is created, renamed or removed. It receives a
+  // description such as "create 000007.sst". Tests use it to capture the directory in the middle of
+  // an operation.
   void OnNameChange(std::function<void(std::string_view what)> call) { watch_ = std::move(call); }
 
   Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode, IoMode io) override;
@@ -62,15 +62,15 @@ class ImageFileSystem final : public FileSystem {
  private:
   friend class ImageFile;
 
-  // Bytes beyond what is stored read as zeros up to the size.
+  // The bytes between the end of the stored data and `size` read as zeros.
   struct Inode {
-    std::shared_ptr<const std::string> shared;  // the image's; nullptr once it is written to
+    std::shared_ptr<const std::string> shared;  // data shared with the image; null after a write
     std::string own;
     std::uint64_t size = 0;
-    bool mapped = false;  // `own` may not move any more
+    bool mapped = false;  // if true, `own` must not be reallocated
 
     std::string_view stored() const { return shared != nullptr ? *shared : own; }
-    // Makes the first `bytes` writable.
+    // Makes the first `bytes` bytes writable, copying the shared data if necessary.
     void Own(std::uint64_t bytes);
   };
 

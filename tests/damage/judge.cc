@@ -19,11 +19,11 @@
 namespace beachdb {
 namespace {
 
-// A damaged length may not make the engine ask for more than this at once. The largest thing that
-// it rightly asks for here is the memory of a reader's chunk.
+// A corrupt length field must not make the engine allocate more than this at once. The largest
+// legitimate allocation in these tests is the chunk buffer of a reader.
 constexpr std::size_t kAllocationMax = 4u << 20;
 
-// What was noticed, by the database and by us.
+// Collects the errors that the database reported and the wrong results that the test found.
 struct Notes {
   explicit Notes(const Damage& what_was_done) : damage(what_was_done) {}
 
@@ -52,7 +52,7 @@ struct Notes {
   std::string wrong;
 };
 
-// Reads all of a database, and compares with one state.
+// Reads the whole database and compares it with one expected state.
 class Reader {
  public:
   Reader(Db& db, const Sample& sample, const Damage& damage, const Model& expected)
@@ -110,7 +110,8 @@ class Reader {
       Compare("multi-get", sample_.keys[i], (*found)[i]);
   }
 
-  // A walk that meets an error has shown every key up to there; one that meets none, all of them.
+  // Checks a scan in one direction. It must return every key up to the first error, or all keys if
+  // there is no error.
   template <typename Position, typename Advance>
   void WalkOneWay(std::string_view how, Iterator& it, Position want, Position end,
                   Advance advance) {
@@ -136,7 +137,8 @@ class Reader {
     WalkOneWay("walk back", it, expected_.rbegin(), expected_.rend(), [&] { it.Prev(); });
   }
 
-  // A seek to every seventh key; the next one must follow.
+  // Seeks to every seventh key, and checks that the iterator lands on the first live key at or
+  // after it.
   void Seek() {
     Iterator it = db_.NewIterator();
     for (std::size_t i = 0; i < sample_.keys.size(); i += 7) {
@@ -160,7 +162,7 @@ class Reader {
   Notes notes_;
 };
 
-// Which case is being tried, for the post mortem of a crash.
+// These identify the current case, which is printed if the process aborts.
 const Sample* current_sample = nullptr;
 const Damage* current_damage = nullptr;
 

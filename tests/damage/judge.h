@@ -1,4 +1,5 @@
-// Opens a damaged database, reads everything in every way there is, and says what came of it.
+// Opens a corrupted database, reads all its data through every read API, and classifies the
+// outcome.
 #pragma once
 
 #include <cstddef>
@@ -10,31 +11,29 @@
 
 namespace beachdb {
 
-// What was done to a sample.
+// Describes how a sample was corrupted.
 struct Damage {
-  std::string what;                // "flip bit 3 at offset 77"
-  std::vector<std::string> files;  // that were damaged: an error must name one of them
-  Image image;                     // the directory afterwards
-  // Besides being noticed the damage may make the database answer from this state, and from no
-  // other: nullptr: it may not.
+  std::string what;                // for example "flip bit 3 at offset 77"
+  std::vector<std::string> files;  // the corrupted files; an error must name one of them
+  Image image;                     // the directory after the corruption
+  // If not null, the database may return this older state instead of reporting the corruption.
   const Model* older = nullptr;
-  // How many gets may fail, each with an error: all others must answer. The default: any.
+  // The maximum number of gets that may return an error. By default there is no limit.
   std::size_t failing_gets_max = SIZE_MAX;
-  // Also compact everything, and read again: a compaction must not launder what is damaged.
+  // If true, the database is also compacted and read again. A compaction must not hide corruption.
   bool compact = false;
 };
 
 enum class Outcome : std::uint8_t {
-  kDetected,  // the open, a read or the verification named a damaged file as corrupt; whatever
-              // was answered was right
-  kHarmless,  // no error, and every answer as if nothing had happened
-  kOlder,     // no error, and every answer from Damage::older
+  kDetected,  // open, a read or Verify reported a corrupted file, and no result was wrong
+  kHarmless,  // there was no error, and all results were correct
+  kOlder,     // there was no error, and all results matched Damage::older
   kWrong,     // anything else
 };
 
 struct Verdict {
   Outcome outcome = Outcome::kHarmless;
-  std::string why;  // the first error, or what is wrong
+  std::string why;  // the first error, or a description of the wrong result
 };
 
 Verdict Judge(const Sample& sample, const Damage& damage);

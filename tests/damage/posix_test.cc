@@ -1,5 +1,6 @@
-// What only a real file system can put in the place of a file: directories, pipes, links that lead
-// nowhere. The open returns, refused by name or all right, and when the file is back, so is all.
+// Replaces each database file with something that only a real file system offers: a directory, a
+// pipe or a broken symbolic link. Db::Open must not hang, and must either work or return an error
+// that names the file. Once the file is restored, all data must be readable.
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -33,7 +34,7 @@ class PosixDamageTest : public testing::TestWithParam<const char*> {
     }
   }
 
-  // Puts the thing of this test where the file was.
+  // Replaces the file `name` with the kind of object that the test parameter selects.
   void Replace(const std::string& name) {
     const std::string kind = GetParam();
     const std::string path = Path(name);
@@ -46,7 +47,8 @@ class PosixDamageTest : public testing::TestWithParam<const char*> {
     if (kind == "circular_link") fs::create_symlink(path, path);
   }
 
-  // Whether it opens. Every answer must be right, every error must name the file.
+  // Returns true if the database opens. Checks that every result is correct and that every error
+  // mentions the file `name`.
   bool ReadsAsFar(const Sample& sample, const std::string& name) const {
     const auto db = Db::Open(directory_, sample.options);
     if (!db.ok()) {
@@ -79,7 +81,7 @@ TEST_P(PosixDamageTest, InThePlaceOfAFileIsRefusedByNameOrWithoutMeaning) {
     Replace(name);
     if (HasFatalFailure()) return;
     if (ReadsAsFar(sample, name)) continue;
-    // What was refused has changed nothing.
+    // The failed open must not have changed anything, so restoring the file repairs the database.
     fs::remove(Path(name));
     std::ofstream(Path(name), std::ios::binary) << sample.Bytes(name);
     EXPECT_TRUE(ReadsAsFar(sample, "no error now"));

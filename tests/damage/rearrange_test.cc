@@ -1,8 +1,8 @@
-// Files of small databases cut, continued, zeroed, rearranged, exchanged, lost: noticed, or
-// provably without meaning.
+// Truncates, extends, zeroes, reorders, swaps and deletes the files of small databases. Each change
+// must be detected, unless the affected bytes are known to be irrelevant.
 //
-//   BEACHDB_DAMAGE=full   every length of every file, every pair of blocks (default: a part of
-//   them) BEACHDB_SEED=n        another database of each kind
+//   BEACHDB_DAMAGE=full   tries every file length and every pair of blocks instead of a sample
+//   BEACHDB_SEED=n        generates different sample databases
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -23,10 +23,10 @@
 namespace beachdb::rearrange_test {
 namespace {
 
-constexpr std::uint64_t kBlock = 64;  // bytes: small, so that small files have many
+constexpr std::uint64_t kBlock = 64;  // in bytes; small, so that small files have many blocks
 
-// What an error may name when this file is damaged. A manifest that has lost edits is noticed by
-// what it says of other files.
+// Returns the files that an error message may name if `file` is corrupt. If the MANIFEST has lost
+// edits, the error may be about any other file.
 std::vector<std::string> MayBeNamed(const Sample& sample, const Anatomy& anatomy,
                                     const std::string& file) {
   std::vector<std::string> names = {file};
@@ -65,7 +65,8 @@ class Rearranger {
     }
   }
 
-  // Zeroes each block; exchanges each with later ones of this file and with the same of others.
+  // Zeroes each block, swaps it with later blocks of the same file, and overwrites it with the
+  // block at the same offset in other files.
   void MoveBlocks() {
     const std::uint64_t step = FullCampaign() ? 1 : 7;
     for (const auto& [file, plan] : anatomy_.files()) {
@@ -90,9 +91,9 @@ class Rearranger {
 
   void ExchangeFiles(const Sample& twin) {
     for (const auto& [file, contents] : sample_.image) {
-      // With those of a database of the same history: the same names.
+      // Substitute the file of the same name from another database with the same history.
       if (twin.image.contains(file)) Replace(file, twin.Bytes(file), "of another database");
-      // With each other.
+      // Substitute each other file of this database.
       for (const auto& [other, unused] : sample_.image) {
         if (other == file || sample_.Bytes(other) == sample_.Bytes(file)) continue;
         Replace(file, sample_.Bytes(other), "a copy of " + other);
@@ -113,7 +114,8 @@ class Rearranger {
   const Anatomy& anatomy() const { return anatomy_; }
 
  private:
-  // The first blocks that hold something, and each that follows one of them.
+  // Returns the numbers of up to 150 blocks that are not all zeros, or that directly follow such a
+  // block.
   static std::vector<std::uint64_t> UsedBlocks(const std::string& bytes) {
     constexpr std::size_t kMax = 150;
     std::vector<std::uint64_t> blocks;
@@ -128,7 +130,7 @@ class Rearranger {
 
   std::uint64_t Stride(const FilePlan& plan, std::uint64_t at) const {
     if (plan.role == Role::kLeftover) return 1021;
-    // The middle of a large value, and the block of a log's header.
+    // Only sample the middle of a large value and the header block of a WAL file.
     for (const Piece& piece : plan.pieces) {
       if (at >= piece.offset + 512 && at + 1024 < piece.end) return FullCampaign() ? 61 : 509;
     }
@@ -179,9 +181,11 @@ class Rearranger {
   void Try(std::string what, const std::vector<Range>& ranges, Image image) {
     const std::string& file = ranges.front().file;
     std::vector<std::string> names = MayBeNamed(sample_, anatomy_, file);
-    // A log that is gone is noticed where its writes are missing.
+    // A missing WAL file is detected as a gap in the writes, so the error may name another WAL
+    // file.
     if (anatomy_.RoleOf(file) == Role::kLog && !image.contains(file)) names.emplace_back(".wal");
-    // Whose identity is wrong is seen where it is compared.
+    // A wrong IDENTITY is detected when it is compared with the MANIFEST, so the error may name
+    // that file.
     if (anatomy_.RoleOf(file) == Role::kIdentity) names.push_back(sample_.LiveManifest());
     tally_.Try(sample_,
                {.what = std::move(what),
@@ -238,14 +242,15 @@ TEST(DamageTest, FilesThatAreGoneEmptyOrZeroedAreNoticed) {
   tally.Print("damage_lost", fmt::format("seed={}", seed));
 }
 
-// Where the two differ, zeros being behind the end of each.
+// Returns the first offset at which `a` and `b` differ, treating both as padded with zeros.
 std::uint64_t FirstDifference(const std::string& a, const std::string& b) {
   for (std::uint64_t at = 0;; ++at) {
     if ((at < a.size() ? a[at] : '\0') != (at < b.size() ? b[at] : '\0')) return at;
   }
 }
 
-// A file of yesterday in the database of today: what a restored backup of a single file looks like.
+// Replaces one file with an older version of itself, as if a single file had been restored from a
+// backup.
 TEST(DamageTest, AnOlderCopyOfAFileIsNoticedOrLosesOnlyWhatNothingVouchesFor) {
   const std::uint64_t seed = AnnounceSeed();
   Tally tally;
@@ -258,10 +263,10 @@ TEST(DamageTest, AnOlderCopyOfAFileIsNoticedOrLosesOnlyWhatNothingVouchesFor) {
         Image image = sample.image;
         image[file].stored = contents.stored;
         image[file].size = std::max(contents.size, contents.stored->size());
-        // All that the two do not have in common is lost.
+        // Everything from the first difference between the two versions onwards is lost.
         const std::string then = BytesInPlace(file, contents);
         const std::string in_place = BytesInPlace(file, now->second);
-        if (then == in_place) continue;  // what was staged has been written since
+        if (then == in_place) continue;  // the staged records have only been moved
         const std::uint64_t from = FirstDifference(then, in_place);
         const std::vector<Range> lost = {{file, from}};
         tally.Try(sample,
@@ -312,8 +317,8 @@ TEST(DamageTest, ForeignFilesAreNeverTouchedAndLeftoversOfOursGo) {
   }
 }
 
-// The number of a log says that it is new, so it cannot be a leftover, and its size is that of a
-// log.
+// The file has the size of a WAL file, and its number is too high for an obsolete one. Recovery
+// must therefore report it instead of deleting it.
 TEST(DamageTest, AStrangeLogIsRefusedByName) {
   for (const Sample& sample : MakeSamples(AnnounceSeed())) {
     const Verdict verdict =

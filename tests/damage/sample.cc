@@ -19,9 +19,9 @@
 namespace beachdb {
 namespace {
 
-// Bytes that are left of a log behind its last record.
+// The number of unused bytes that a sample keeps at the end of each WAL file.
 constexpr std::uint64_t kUnused = 1000;
-// Bytes that the samples have staged at most.
+// An upper bound on the number of staged bytes in a sample's WAL file.
 constexpr std::uint64_t kStaged = 4000;
 
 constexpr std::uint64_t kNeverEnds = 1'000'000'000'000;  // seconds
@@ -36,7 +36,7 @@ Options SmallOptions() {
   return options;
 }
 
-// Writes a database and keeps the books.
+// Writes a sample database and tracks its expected contents.
 class Scribe {
  public:
   Scribe(std::string name, Options options, std::uint64_t seed)
@@ -63,7 +63,7 @@ class Scribe {
     Open();
   }
 
-  // `count` operations on the keys of `family`, as one batch.
+  // Writes one batch of `count` random operations on keys with the prefix `family`.
   void Write(const std::string& family, int count, Durability durability = Durability::kSync) {
     WriteBatch batch;
     for (int i = 0; i < count; ++i) {
@@ -95,7 +95,7 @@ class Scribe {
     Commit(batch, Durability::kSync);
   }
 
-  // Straight into a table.
+  // Bulk-loads 12 keys with the prefix `family`.
   void Load(const std::string& family) {
     auto load = db_->NewBulkLoad();
     CHECK(load.ok());
@@ -119,16 +119,17 @@ class Scribe {
   void Compact(std::string_view from = {}, std::string_view to = {}) {
     CHECK(db_->CompactRange(from, to).ok());
   }
-  // Lives until the next Close: the versions that it sees are kept.
+  // Holds a snapshot until the next Close, so that the versions visible to it are kept.
   void HoldSnapshot() { snapshots_.push_back(db_->GetSnapshot()); }
 
-  // The sample as a crash at this moment leaves it.
+  // Returns the sample that a crash at this moment would leave.
   Sample Crash() { return Take(fs_.Capture()); }
   Sample CloseAndTake() {
     Close();
     return Take(fs_.Capture());
   }
-  // The sample as a crash leaves it just before `call` (ImageFileSystem::OnNameChange) in `work`.
+  // Runs `work`, and returns the sample that a crash would leave just before the first directory
+  // change that matches `call`. See ImageFileSystem::OnNameChange.
   Sample CrashBefore(std::string_view call, const std::function<void()>& work) {
     std::optional<Image> image;
     fs_.OnNameChange([&](std::string_view what) {
@@ -152,9 +153,10 @@ class Scribe {
     Sample sample = sample_;
     sample.states.try_emplace(0);
     for (auto& [file, contents] : image) {
-      // A MiB of unused space in every log would take nine tenths of the time of every case.
+      // Trim the WAL files. Their 1 MiB of unused space would otherwise take 90% of the test's
+      // time.
       if (!file.ends_with(".wal")) continue;
-      // Staged records belong behind the stage, where nothing is stored yet.
+      // Keep space after the stage for the final positions of the staged records.
       const std::uint64_t used = std::max(contents.stored->size(), kLogDataStart + kStaged);
       contents.size = std::min<std::uint64_t>(contents.size, used + kUnused);
     }
@@ -182,7 +184,8 @@ Sample LogsOnly(std::uint64_t seed) {
   return scribe.Crash();
 }
 
-// The memtable of the first log is full and waits for its flush when the crash comes.
+// Returns a sample that crashed while a full memtable was waiting to be flushed, so it has two WAL
+// files.
 Sample TwoLogs(std::uint64_t seed) {
   Scribe scribe("two logs", SmallOptions(), seed);
   scribe.Write("deep", 6);
@@ -193,7 +196,7 @@ Sample TwoLogs(std::uint64_t seed) {
   return scribe.Crash();
 }
 
-// Tables of level 0, with old versions for a snapshot, above two tables of the deepest level.
+// Writes tables to the deepest level, and then level 0 tables that keep old versions for snapshots.
 void WriteLevels(Scribe& scribe) {
   for (int i = 0; i < 4; ++i) scribe.Write("a", 5);
   scribe.Compact();
@@ -224,7 +227,7 @@ Sample Closed(std::uint64_t seed, Compression compression) {
   return scribe.CloseAndTake();
 }
 
-// The MANIFEST ends with the edit of a flush whose log is gone.
+// Returns a sample whose last MANIFEST edit records a flush, and whose flushed WAL file is gone.
 Sample CrashedAfterFlush(std::uint64_t seed) {
   Scribe scribe("crashed after a flush", SmallOptions(), seed);
   scribe.Write("a", 8);
@@ -234,7 +237,7 @@ Sample CrashedAfterFlush(std::uint64_t seed) {
   return scribe.Crash();
 }
 
-// The same with writes behind it in a recycled log, none of which was ever synced.
+// Returns a sample that crashed after two flushes, with later writes in a recycled WAL file.
 Sample CrashedInRecycledLog(std::uint64_t seed, Durability durability) {
   Scribe scribe(fmt::format("crashed with a recycled log, {}",
                             durability == Durability::kSync ? "synced" : "buffered"),

@@ -1,6 +1,7 @@
-// Small databases to be damaged: the bytes of their directory, and what they must answer.
+// Builds the small sample databases that the tests corrupt. Each sample holds the contents of its
+// directory and the results that reads must return.
 //
-// Thread safety: a sample is immutable once made.
+// A sample is immutable after construction, so threads may share it.
 #pragma once
 
 #include <cstdint>
@@ -17,31 +18,32 @@ using Model = std::map<std::string, std::string>;
 
 struct Sample {
   std::string name;
-  Options options;  // that it was made with, and is opened with; without an environment
+  Options options;  // used to create and to open the sample; has no environment
   Image image;
-  Model answers;  // what it holds
-  // What it held after each commit, by the last seqno of the commit.
+  Model answers;  // the expected contents
+  // The contents after each commit, indexed by the commit's last sequence number.
   std::map<std::uint64_t, Model> states;
-  std::vector<Image> earlier;     // the directory at earlier moments of its life
-  std::vector<std::string> keys;  // every key that was ever written, and some that never were
+  std::vector<Image> earlier;     // images of the directory at earlier times
+  std::vector<std::string> keys;  // all keys ever written, and some that never were
 
   std::uint64_t SizeOf(const std::string& file) const { return image.at(file).size; }
-  // All of a file; its unused space too.
+  // Returns the full contents of a file, including its unused space.
   std::string Bytes(const std::string& file) const;
-  // The name that CURRENT leads to.
+  // Returns the name of the MANIFEST that CURRENT refers to.
   std::string LiveManifest() const;
 };
 
-// One of each kind: in logs only, in tables of several levels, both, compressed or not, with old
-// versions and tombstones, with every leftover that a crash may leave. `seed` decides identity and
-// contents; two samples of different seeds and one name differ in both, but have the same files.
+// Returns one sample of each kind: with data in WAL files, in tables of several levels, or in both;
+// compressed or not; with old versions and tombstones; and with each kind of file that a crash can
+// leave behind. `seed` determines the database identity and the contents, but not the file names.
 std::vector<Sample> MakeSamples(std::uint64_t seed = 1);
-// A database of some hundred KB: tables with many blocks, several tables in a level.
+// Returns a database of a few hundred KB, whose tables have many blocks and share a level.
 Sample MakeLargeSample(std::uint64_t seed = 1);
 
-// The image with the bytes of one file replaced.
+// Returns a copy of `image` in which `file` contains `bytes`.
 Image With(const Image& image, const std::string& file, std::string bytes);
-// With one bit flipped; cut, or continued with zeros, at `size`.
+// Return a copy of `image` in which `file` has one bit flipped, is truncated or zero-extended to
+// `size`, or is missing.
 Image WithFlip(const Image& image, const std::string& file, std::uint64_t at, unsigned bit);
 Image WithSize(const Image& image, const std::string& file, std::uint64_t size);
 Image Without(const Image& image, const std::string& file);

@@ -1,4 +1,5 @@
-// Counts what came of each damage, and prints the line that the campaign reads.
+// Counts the outcomes of the corruption cases, and prints the summary line that scripts/proof
+// reads.
 #pragma once
 
 #include <array>
@@ -12,11 +13,12 @@ namespace beachdb {
 
 class Tally {
  public:
-  // Judges one case. It must be noticed, or pass as `why_harmless` or Damage::older allow
-  // (nullptr: they do not); anything else fails the test, which shows the first cases of the kind.
+  // Runs one case. The corruption must be detected, unless `why_harmless` or Damage::older is not
+  // null and allows the outcome. Any other outcome fails the test, and the first few failures are
+  // printed.
   void Try(const Sample& sample, const Damage& damage, const char* why_harmless);
 
-  // "PROOF <name> cases=.. detected=.. harmless=.. older=.. wrong=.. per_second=.. <more>"
+  // Prints "PROOF <name> cases=.. detected=.. harmless=.. older=.. wrong=.. per_second=.. <more>".
   void Print(const std::string& name, const std::string& more = "") const;
 
   std::uint64_t cases() const { return cases_; }
@@ -27,8 +29,8 @@ class Tally {
  private:
   std::uint64_t cases_ = 0;
   std::array<std::uint64_t, 4> outcomes_{};
-  std::map<std::string, std::uint64_t> reasons_;  // of what was harmless
-  std::uint64_t shown_ = 0;                       // failures told in full
+  std::map<std::string, std::uint64_t> reasons_;  // number of harmless cases for each reason
+  std::uint64_t shown_ = 0;                       // failures so far; only the first are printed
   std::uint64_t started_nanos_ = SystemNanos();
 
   static std::uint64_t SystemNanos();

@@ -1,8 +1,9 @@
-// The world around a database that is opened on a damaged image: one thread, a clock that stands
-// still, a seed that is fixed. So an open costs no thread, and the same image always behaves alike.
+// Provides the Environment in which a corrupted image is opened. It has a single thread, a clock
+// that advances only by sleeping, and a fixed seed. Opening a database therefore starts no threads,
+// and the same image always behaves the same way.
 //
-// A task of the background runs when somebody waits for one. A wait that no task can end is a hang,
-// and stops the test.
+// A background task runs only when a caller waits. If a caller waits and no task is left, the wait
+// would never end, so the test aborts.
 #pragma once
 
 #include <atomic>
@@ -38,7 +39,7 @@ class OneThreadExecutor final : public Executor {
 
  private:
   void RunOne() {
-    CHECK(!tasks_.empty());  // otherwise: a wait that never ends
+    CHECK(!tasks_.empty());  // with no task left, the caller would wait forever
     const std::function<void()> task = std::move(tasks_.front());
     tasks_.pop_front();
     task();

@@ -32,8 +32,8 @@ Result<Keys> KeysOf(const Db& db) {
   return keys;
 }
 
-// What stands in a directory that must be a whole database; its keys differ from `want`, or
-// something else is wrong: says so.
+// Checks that `directory` holds an intact database with exactly the keys in `want`. Returns a
+// description of the problem, or an empty string if there is none.
 std::string WrongWith(SimWorld& world, const std::string& directory, const Keys& want) {
   Options options = StoryOptions(world);
   options.create_if_missing = false;
@@ -73,7 +73,7 @@ class Story {
   struct Made {
     Keys keys;
     std::uint64_t acknowledged = kNever;
-    std::uint64_t pruned = kNever;  // from here on it may be gone
+    std::uint64_t pruned = kNever;  // the backup may be missing after this event
   };
 
   void Demand(const Status& status, const std::string& what) {
@@ -92,7 +92,7 @@ class Story {
       const std::string key = "key" + std::to_string(id);
       keys.insert(key);
       Demand(db->Put(key, std::string(600, 'v')), "put");
-      // Its files appear under its id before it is acknowledged.
+      // The files of a backup appear under its id before the backup is acknowledged.
       made_[id].keys = keys;
       const auto created = CreateBackup(*db, kRepository, backup);
       if (!created.ok()) return Demand(created.error(), "create");
@@ -161,7 +161,7 @@ class Story {
     return {};
   }
 
-  // A database that is still there is backed up as if nothing had happened.
+  // Checks that the source database can be backed up normally after the power cut.
   static std::string GoOn(SimWorld& world, const BackupOptions& backup) {
     auto db = Db::Open(kDatabase, StoryOptions(world));
     if (!db.ok()) return "the database: " + db.error().ToString();

@@ -1,12 +1,14 @@
-// The life of a repository of backups, and the power cut at every event of it:
+// Simulates a power cut at every disk event of a backup scenario. The scenario makes three backups
+// of a database that changes between them, prunes the repository, and restores one backup.
 //
-//   three backups of a database that goes on between them, one pruning, one restore
+// For each cut and each policy in kCutPolicies, the test checks that:
+//  - every backup that was acknowledged and not pruned is still listed;
+//  - every listed backup passes verification and restores the data that it was made from;
+//  - an unfinished restore cannot be opened as a database;
+//  - the next backup succeeds.
 //
-// After each cut, completed in every way of kCutPolicies: each backup that was acknowledged and not
-// pruned is there; each that is listed is whole and restores to the state of its time; a restore
-// that did not end is no database; and the next backup succeeds.
-//
-// A value as the result, so that the mutation tests can ask whether a missing sync is noticed.
+// The result is returned instead of asserted, so that the mutation tests can check that a missing
+// sync is detected.
 #pragma once
 
 #include <cstdint>
@@ -16,11 +18,11 @@ namespace beachdb {
 
 struct BackupCutReport {
   std::uint64_t events = 0;
-  std::uint64_t states = 0;         // disks looked at
-  std::uint64_t backups = 0;        // found on them, verified and restored
-  std::uint64_t half_restores = 0;  // refused
+  std::uint64_t states = 0;         // disk images that were checked
+  std::uint64_t backups = 0;        // backups on those images that were verified and restored
+  std::uint64_t half_restores = 0;  // unfinished restores that Db::Open rejected
   std::uint64_t whole_restores = 0;
-  std::string failure;  // the first one; empty: none
+  std::string failure;  // the first failure; empty if there was none
 };
 
 BackupCutReport CutAroundBackups();

@@ -1,9 +1,10 @@
-// The seeds that a randomised test runs: a few, or in a campaign as many as there is time for.
+// Supplies the seeds for a randomised test. A normal run uses a few seeds. A campaign, which is a
+// long run with a time limit, uses as many as fit into that time.
 //
-//   BEACHDB_SEED=n      that one alone; in a campaign the first
-//   BEACHDB_SECONDS=n   a campaign: new seeds until so many seconds have passed
+//   BEACHDB_SEED=n      runs only seed n, or starts a campaign at seed n
+//   BEACHDB_SECONDS=n   runs a campaign of n seconds
 //
-// Thread safety: none.
+// The class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +18,7 @@ namespace beachdb {
 
 class CampaignSeeds {
  public:
-  // `quick`: how many seeds when nothing is said.
+  // `quick` is the number of seeds to run if neither environment variable is set.
   explicit CampaignSeeds(std::uint64_t quick)
       : first_(SeedFromEnvironment(1)),
         quick_(std::getenv("BEACHDB_SEED") != nullptr ? 1 : quick),
@@ -25,7 +26,7 @@ class CampaignSeeds {
 
   static bool IsCampaign() { return std::getenv("BEACHDB_SECONDS") != nullptr; }
 
-  // nullopt: enough.
+  // Returns the next seed, or nullopt if the test should stop.
   std::optional<std::uint64_t> Next() {
     if (IsCampaign() ? given_ > 0 && TimeIsUp() : given_ == quick_) return std::nullopt;
     return first_ + given_++;

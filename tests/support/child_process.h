@@ -1,4 +1,4 @@
-// A part of a test that runs in a child process made by fork(2).
+// Runs part of a test in a child process created with fork(2).
 #pragma once
 
 #include <sys/wait.h>
@@ -9,8 +9,9 @@
 
 namespace beachdb {
 
-// What `body`, which returns a text, says in a child; then how the child ended, unless well. One
-// that hangs is ended after half a minute.
+// Runs `body` in a child process and returns the string that `body` returned. If the child does not
+// exit with status 0, its signal or exit status is appended. A child that hangs is killed after 30
+// seconds.
 template <typename Body>
 std::string InChild(Body body) {
   constexpr unsigned kTimeout = 30;  // seconds

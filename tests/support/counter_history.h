@@ -1,12 +1,13 @@
-// What clients saw of a few counters, and whether one order of all of it explains that
-// (linearisability): with each connection's requests in their order, and whatever was answered
-// before another was sent in front of it.
+// Records the requests and replies of clients that use a few shared counters, and checks that this
+// history is linearizable. There must be one total order that explains every reply, keeps each
+// connection's requests in order, and puts a request first if it was answered before another was
+// sent.
 //
-// A counter's value is its version, so nothing has to be searched for: a request can come next
-// exactly when none that is left saw an older version, or ended before it began. An acknowledged
-// write that is lost shows as a version that comes twice, or goes back.
+// The value of a counter is also its version, so the check needs no search. A request can be next
+// in the order exactly when no remaining request saw an older version or finished before it began.
+// If an acknowledged write is lost, a version appears twice or goes backwards.
 //
-// Thread safety: Drive from any number of threads, then Judge.
+// Any number of threads may call Drive concurrently. Call Judge after they have all finished.
 #pragma once
 
 #include <algorithm>
@@ -27,7 +28,8 @@ namespace beachdb {
 
 class CounterHistory {
  public:
-  // Sends random pipelines, until so many are answered or one is not. False: one was not.
+  // Sends `pipelines` random pipelines. Stops early and returns false if a request is rejected, has
+  // an unknown outcome, or loses its connection.
   bool Drive(RespClient& client, Random& random, int pipelines) {
     std::deque<Seen> seen;
     bool whole = true;
@@ -44,7 +46,8 @@ class CounterHistory {
   std::uint64_t answered() const { return answered_; }
   std::uint64_t unknown() const { return unknown_; }
 
-  // Reads all counters, and says what is wrong; empty: nothing.
+  // Reads all counters once more and checks the history. Returns a description of the violation, or
+  // an empty string if there is none.
   std::string Judge(RespClient& client) {
     if (!Run(client, {kReadAll}, connections_.emplace_back())) return "the last read has failed";
     for (const auto& [key, rank] : connections_.back().back().ranks) {
@@ -84,15 +87,18 @@ class CounterHistory {
   struct Request {
     std::string lines;
     std::vector<int> keys;
-    std::size_t increments = 0;  // the first so many of the keys
+    std::size_t increments = 0;  // how many of `keys`, from the first, the request increments
   };
   struct Seen {
     std::uint64_t begin = 0;
     std::uint64_t end = 0;
-    std::vector<std::pair<int, std::uint64_t>> ranks;  // twice the version; of a read one more
+    // The rank of the request for each counter that it used: 2 * version for an INCR, and 2 *
+    // version + 1 for a read.
+    std::vector<std::pair<int, std::uint64_t>> ranks;
     std::string text;
   };
-  // Many other keys between the counters make several lookups of it.
+  // Reads all counters. The filler keys between them force the server to split the MGET into
+  // several lookups.
   static inline const Request kReadAll{
       "MGET n0 a b c d e f g h i j k l m n o p n1 n2\n",
       {0, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1, 1, 2},
@@ -134,7 +140,7 @@ class CounterHistory {
         std::string word;
         words >> word;
         const std::uint64_t version =
-            word == "nil" ? 0 : std::stoull(word);  // throws at any other error
+            word == "nil" ? 0 : std::stoull(word);  // throws if the reply is an unexpected error
         if (request.keys[i] >= 0)
           seen.ranks.emplace_back(request.keys[i], 2 * version + (i < request.increments ? 0 : 1));
       }

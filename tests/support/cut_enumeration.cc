@@ -17,8 +17,9 @@ std::uint64_t Mixed(std::uint64_t seed, std::uint64_t event, std::uint64_t polic
   return Random(seed * 0x9e3779b97f4a7c15u + event * 1'000'003 + policy).Next();
 }
 
-// A database on a disk as a cut left it: recovered, compared, used a little, closed. Recorded like
-// any run, with what was found as the ground that later cuts must leave untouched.
+// Recovers a database from the disk image that a power cut left, checks its contents, writes a
+// little more and closes it. This run is recorded like any other. The recovered data becomes the
+// baseline that must survive a second cut.
 class Aftermath {
  public:
   Aftermath(const DiskImage& image, const CutOracle& before, const CutPoint& cut,
@@ -60,7 +61,8 @@ class Aftermath {
         before_.noise || kCutPolicies[cut_.policy].data == DataFate::kTornNoise;
     std::vector<std::uint64_t> found(before_.writers.size());
     if (!ReadMarkers(*db, found)) return;
-    // Without a log the death of the process, too, takes what is in memory.
+    // If the caller owns the log, the database has no WAL, so even a process crash loses the
+    // memtables.
     const bool kept = log_owner_ == LogOwner::kDatabase &&
                       kCutPolicies[cut_.policy].data == DataFate::kKept &&
                       kCutPolicies[cut_.policy].names == NameFate::kKept;
@@ -105,12 +107,13 @@ class Aftermath {
   bool CompareNow(const Db& db) {
     std::vector<std::uint64_t> last;
     for (const WriterLog& writer : recording_.oracle.writers) last.push_back(writer.last());
-    // Files that a job has just made obsolete are removed by a task.
+    // Run the background tasks, which delete the files that have just become obsolete.
     world_.RunTasks();
     return Compare(db, recording_.oracle.StateAt(last), recording_.oracle.SeqnoAt(last));
   }
 
-  // What is there is what the database says is there, so that the caller's log goes on behind it.
+  // Checks that the applied and durable indexes match the recovered data. A caller that owns the
+  // log relies on them to know where to resume replay.
   bool CompareIndexes(const Db& db, std::uint64_t found) {
     if (log_owner_ == LogOwner::kDatabase) return true;
     if (db.AppliedIndex() == found && db.DurableIndex() == found) return true;
@@ -119,8 +122,9 @@ class Aftermath {
                    std::to_string(db.DurableIndex()));
   }
 
-  // The directory holds the tables of the manifest and no others, and nothing that is half made.
-  // But what has become noise might be anybody's, and stays.
+  // Checks that the directory holds exactly the tables listed in the MANIFEST, and no temporary
+  // files. Extra files are allowed after a cut that left random bytes, because recovery does not
+  // delete a file that it cannot identify as its own.
   bool CompareFiles(const Stats& stats) {
     std::set<std::uint64_t> live;
     for (const TableStats& table : stats.tables) live.insert(table.number);
@@ -224,7 +228,8 @@ class Enumeration {
                                                           : BehindPromises(recording.oracle));
   }
 
-  // Ascending; a cut behind the last event too.
+  // Returns at most `most` cut positions in ascending order. The position after the last event is
+  // also a candidate.
   std::vector<std::uint64_t> Points(std::uint64_t events, std::uint64_t most,
                                     const std::optional<CutPoint>& only) const {
     if (only.has_value()) return {only->event};
@@ -252,7 +257,7 @@ class Enumeration {
     }
     return {points.begin(), points.end()};
   }
-  // At most cuts_max of them.
+  // Returns a random sample of at most cuts_max of `points`.
   std::vector<std::uint64_t> Sampled(std::vector<std::uint64_t> points) const {
     Random random(config_.shape.seed);
     while (points.size() > config_.cuts_max) {
@@ -266,7 +271,8 @@ class Enumeration {
       if (report_.failures.size() >= config_.failures_max) return;
       if (config_.only.has_value() && config_.only->policy != policy) continue;
       if (config_.places == CutPlaces::kBehindPromises && policy > 0) return;
-      // Nothing is pending: all policies leave the same disk. Two are run, for other options.
+      // If no change is unsynced, all policies produce the same disk image. Two are still run,
+      // because each opens the database with different options.
       if (history.settled() && policy > 1 && !config_.only.has_value()) return;
       const CutPoint cut{event, policy};
       const std::uint64_t seed = Mixed(config_.shape.seed, event, policy);

@@ -1,15 +1,17 @@
-// Every power cut: a workload runs once, and for each event of its journal the disk that a cut
-// there leaves is completed in every way of kCutPolicies, opened, compared with the oracle, written
-// to, closed. Each of those runs has a journal too, so the power can be cut again at each of its
-// events: during recovery, and while it goes on.
+// Simulates a power cut at every disk event of a workload.
 //
-// The result is a value, so that whoever breaks the engine on purpose can ask whether it is
-// noticed:
+// The workload runs once, and the simulated disk records its events in a journal. For each event
+// and each policy in kCutPolicies, the test builds the disk image that a cut at that event would
+// leave. It then opens the database, compares it with the oracle, writes to it and closes it. These
+// recovery runs have journals too, so the power can be cut a second time during or after recovery.
+//
+// The result is returned instead of asserted, so that a test which breaks the engine on purpose can
+// check that the fault is detected:
 //
 //   const CutReport report = EnumerateCuts({.shape = {.seed = 1}});
 //   EXPECT_EQ(report.failures.size(), 0u) << report.failures.front();
 //
-// Limits: a few hundred thousand cuts an hour and core with sanitizers; see CutReport::Line.
+// With sanitizers, one core checks a few hundred thousand cuts per hour. See CutReport::Line.
 #pragma once
 
 #include <array>
@@ -25,7 +27,7 @@ namespace beachdb {
 
 inline constexpr std::array kCutPolicies = {
     CutPolicy{DataFate::kLost, NameFate::kLost},
-    CutPolicy{DataFate::kKept, NameFate::kKept},  // what the death of the process leaves
+    CutPolicy{DataFate::kKept, NameFate::kKept},  // equivalent to a process crash
     CutPolicy{DataFate::kKept, NameFate::kLost},
     CutPolicy{DataFate::kLost, NameFate::kKept},
     CutPolicy{DataFate::kSomeFiles, NameFate::kPrefix},
@@ -38,54 +40,58 @@ inline constexpr std::array kCutPolicies = {
     CutPolicy{DataFate::kLost, NameFate::kSubset},
 };
 
-// One cut: where, and how the disk was completed. Nested ones follow the outer one.
+// Identifies one power cut by its position in the journal and the policy that decides which
+// unsynced changes survive. The position of a nested cut refers to the journal of the recovery run.
 struct CutPoint {
   std::uint64_t event = 0;
-  std::size_t policy = 0;  // of kCutPolicies
+  std::size_t policy = 0;  // index into kCutPolicies
 };
 
 enum class CutPlaces : std::uint8_t {
   kAnywhere,
-  // Right behind a call that has promised something, and all that is not durable is lost: few cuts
-  // that ask what a long workload was promised.
+  // Cuts directly after each call that guaranteed durability, and drops all unsynced changes. This
+  // checks the guarantees of a long workload with few cuts.
   kBehindPromises,
-  kInPauses,  // where the database flushes and merges by itself, and no caller waits
+  kInPauses,  // during idle-time flushes and compactions, for which no caller waits
 };
 
 struct CutConfig {
   WorkloadShape shape;
   CutPlaces places = CutPlaces::kAnywhere;
-  // Cuts of a run: all events if there are no more, else so many, spread at random.
+  // The maximum number of cuts per run. If the run has more events, a random sample is used.
   std::uint64_t cuts_max = UINT64_MAX;
-  // Cuts again in the run after each cut and policy (each with one policy): 0 or kAll or so many.
+  // `nested` is the number of second cuts in each recovery run: 0 for none, kAll for one at every
+  // event, or a sample size. Each second cut uses a single policy.
   static constexpr std::uint64_t kAll = UINT64_MAX;
   std::uint64_t nested = 0;
-  std::size_t failures_max = 1;  // stop after so many
-  // Syncs of files and directories whose path contains this do nothing. For testing the
-  // oracle; empty: all syncs work.
+  std::size_t failures_max = 1;  // the enumeration stops after this many failures
+  // If not empty, syncs of files and directories whose name contains this string have no effect.
+  // This is used to test the oracle itself.
   std::string forget_syncs_of;
-  // Only this cut, and in it only this nested one: a replay.
+  // If set, only this cut and this nested cut are run. This is used to replay a failure.
   std::optional<CutPoint> only;
   std::optional<CutPoint> only_nested;
 };
 
 struct CutReport {
-  std::uint64_t runs = 0;    // workloads recorded
-  std::uint64_t events = 0;  // in their journals
+  std::uint64_t runs = 0;    // workloads that were recorded
+  std::uint64_t events = 0;  // disk events in the journals of those workloads
   std::uint64_t cuts = 0;    // events at which the power was cut
-  std::uint64_t states = 0;  // disks opened after them
-  std::uint64_t nested = 0;  // disks opened after a second cut
+  std::uint64_t states = 0;  // disk images opened after a first cut
+  std::uint64_t nested = 0;  // disk images opened after a second cut
   std::uint64_t batches = 0;
-  std::vector<std::string> failures;  // each with its replay line
+  std::vector<std::string> failures;  // each includes the settings that replay it
 
   void Add(const CutReport& other);
-  // "events=812 cuts=812 states=7012 nested=4400": for the PROOF line of a campaign.
+  // Returns the counts in the form "events=812 cuts=812 states=7012 nested=4400", for the PROOF
+  // line that a campaign prints.
   std::string Line() const;
 };
 
 CutReport EnumerateCuts(const CutConfig& config);
 
-// What the replay line sets: BEACHDB_CUT=<event>:<policy>[,<event>:<policy>].
+// Configures a replay from the environment variable BEACHDB_CUT, if it is set. Its format is
+// <event>:<policy>[,<event>:<policy>].
 void ReadReplay(CutConfig& config);
 
 }  // namespace beachdb

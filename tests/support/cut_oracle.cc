@@ -23,7 +23,7 @@ std::uint64_t WriterLog::AcknowledgedBefore(std::uint64_t time) const {
 
 std::string CutOracle::Judge(const std::vector<std::uint64_t>& found, std::uint64_t cut,
                              bool everything_kept) const {
-  // The least that each writer must have, and why.
+  // For each writer, compute the newest batch that must have survived, and the reason.
   std::vector<std::uint64_t> least(writers.size());
   std::vector<std::string> why(writers.size(), "was durable from the start");
   const auto demand = [&](std::size_t writer, std::uint64_t batch, const std::string& reason) {
@@ -52,7 +52,8 @@ std::string CutOracle::Judge(const std::vector<std::uint64_t>& found, std::uint6
       if (barrier.acknowledged >= cut) continue;
       demand(w, writers[w].AcknowledgedBefore(barrier.started), "was made durable by a later call");
     }
-    // A prefix of the commit order: what is there began after all that must be there with it.
+    // The surviving batches must form a prefix of the commit order. If a batch survived, so must
+    // every batch that was acknowledged before it started.
     for (std::size_t other = 0; other < writers.size(); ++other) {
       const WriterLog& log = writers[other];
       if (found[other] <= log.base) continue;
@@ -100,7 +101,7 @@ WriteBatch MakeBatch(const BatchShape& shape, std::size_t writer, std::uint64_t 
     CHECK(batch.Put(key, value).ok());
     state[key] = value;
   };
-  // The marker stands at a random place of the batch: a torn one must not look whole.
+  // Put the marker at a random position in the batch, so that a partly applied batch is detected.
   const std::uint64_t operations = random.Uniform(5);
   const std::uint64_t marker_at = random.Uniform(operations + 1);
   for (std::uint64_t i = 0; i <= operations; ++i) {
@@ -123,7 +124,7 @@ WriteBatch MakeBatch(const BatchShape& shape, std::size_t writer, std::uint64_t 
     const bool large = shape.large_one_in != 0 && random.OneIn(shape.large_one_in);
     const std::uint64_t size = large ? shape.large_value : random.Uniform(shape.value_max + 1);
     std::string value = Numbered("", number) + Numbered(".", i) + Numbered(".", shape.epoch) + ":";
-    // Half of the values do not compress.
+    // Make half of the values incompressible.
     const bool noise = random.OneIn(2);
     while (value.size() < size) value += noise ? static_cast<char>(random.Next()) : 'v';
     put(key, value);

@@ -1,14 +1,14 @@
-// What a database may hold after a power cut, given what its users were told before it.
+// Decides which contents a database may have after a power cut, given the calls that it had
+// acknowledged before the cut.
 //
-// Every writer has keys of its own, numbers its batches 1, 2, 3..., and puts the number under its
-// marker key in each of them. So the marker that is found after a cut says which batches of that
-// writer are there, and with it what every one of its keys must be: a batch is there whole or not
-// at all, and with it all earlier ones of the writer.
+// Every writer uses its own keys and numbers its batches 1, 2, 3 and so on. Each batch also stores
+// its number under the writer's marker key. Batches are atomic and survive in order, so the marker
+// found after a cut determines the value of every key of that writer.
 //
 // Points in time are indexes into the journal of the simulated disk (sim/sim_disk.h). A cut at
-// event k has seen what is noted at indexes below k.
+// event k happens after all events with an index below k.
 //
-// Thread safety: none.
+// These types are not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -32,56 +32,63 @@ struct BatchTrace {
   std::uint32_t operations = 0;
 };
 
-// One writer: what it wrote and when.
+// Records which batches one writer wrote, and when.
 struct WriterLog {
-  std::uint64_t base = 0;                // batches that are there from the start
-  std::vector<KeyValues> states = {{}};  // [i]: its keys after batch base + i
-  std::vector<BatchTrace> batches;       // [i]: batch base + i + 1
+  std::uint64_t base = 0;                // number of batches that existed before this run
+  std::vector<KeyValues> states = {{}};  // [i] holds the writer's data after batch base + i
+  std::vector<BatchTrace> batches;       // [i] describes batch base + i + 1
 
   std::uint64_t last() const { return base + batches.size(); }
   const KeyValues& StateAt(std::uint64_t batch) const { return states[batch - base]; }
-  // The last batch acknowledged before `time`; `base` if none was.
+  // Returns the number of the last batch acknowledged before `time`, or `base` if there is none.
   std::uint64_t AcknowledgedBefore(std::uint64_t time) const;
 };
 
-// SyncWal, Flush, Close: once acknowledged, whatever was acknowledged before it began is durable.
+// Records a call such as SyncWal, Flush or Close. Once the call has returned, every write that was
+// acknowledged before it started must be durable.
 struct Barrier {
   std::uint64_t started = 0;
   std::uint64_t acknowledged = kNever;
 };
 
-// Db::DurableIndex, asked at a time: the first writer's batches up to that one are durable.
+// Records a result of Db::DurableIndex. From time `told` on, the first writer's batches up to and
+// including `batch` must be durable.
 struct Promise {
   std::uint64_t told = 0;
   std::uint64_t batch = 0;
 };
 
 struct CutOracle {
-  std::uint64_t base_seqno = 0;  // operations that are there from the start
-  bool noise = false;            // an earlier cut has left some, which nobody can tell whose it is
+  std::uint64_t base_seqno = 0;  // number of operations that existed before this run
+  // True if an earlier cut left random bytes in files, so that recovery may be unable to identify
+  // them.
+  bool noise = false;
   std::vector<WriterLog> writers;
   std::vector<Barrier> barriers;
   std::vector<Promise> promises;
 
-  // `found`: the marker of each writer. `everything_kept`: the cut lost nothing that the kernel
-  // knew, as the death of the process would. Returns what is wrong; empty: nothing.
+  // Checks that the markers in `found`, one per writer, are allowed after a cut at event `cut`.
+  // `everything_kept` means that all data passed to the kernel survived, as it does in a process
+  // crash. Returns a description of the violation, or an empty string if there is none.
   std::string Judge(const std::vector<std::uint64_t>& found, std::uint64_t cut,
                     bool everything_kept) const;
-  // All keys, and the last seqno, when the writers are at these batches.
+  // Return the expected contents and the expected last sequence number, given the last surviving
+  // batch of each writer.
   KeyValues StateAt(const std::vector<std::uint64_t>& found) const;
   std::uint64_t SeqnoAt(const std::vector<std::uint64_t>& found) const;
 };
 
 std::string MarkerKey(std::size_t writer);
 
-// Batch `number` of a writer. `epoch` tells apart what is written under one number before and after
-// a cut. Applies it to `state` as well.
+// Holds the parameters of MakeBatch, which generates batch `number` of a writer and also applies it
+// to `state`. `epoch` distinguishes batches that have the same number but were written before and
+// after a power cut.
 struct BatchShape {
   std::uint64_t seed = 0;
   std::uint64_t epoch = 0;
-  std::uint64_t keys = 12;         // per writer
-  std::uint64_t value_max = 200;   // bytes
-  std::uint64_t large_one_in = 0;  // batches with a value of large_value bytes; 0: none
+  std::uint64_t keys = 12;         // number of keys per writer
+  std::uint64_t value_max = 200;   // in bytes
+  std::uint64_t large_one_in = 0;  // 1 in this many values has large_value bytes; 0 for none
   std::uint64_t large_value = 0;
 };
 WriteBatch MakeBatch(const BatchShape& shape, std::size_t writer, std::uint64_t number,

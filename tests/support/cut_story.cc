@@ -59,7 +59,9 @@ std::string CutStory::CutEverywhere() {
 
 namespace {
 
-// A table that nothing names is removed; but one whose header has become noise might be anybody's.
+// Returns an error message if recovery left a table file that the MANIFEST does not list. The check
+// is skipped if the cut may have filled a file header with random bytes, because recovery does not
+// delete a file that it cannot identify as its own.
 std::string FindOrphan(SimDisk& disk, const Db& db, const CutPolicy& policy) {
   if (policy.data == DataFate::kTornNoise) return {};
   std::set<std::uint64_t> live;
@@ -105,7 +107,7 @@ std::string CutStory::Judge(const DiskImage& image, std::uint64_t event,
   const auto report = db->Verify();
   if (!report.ok()) return "verify: " + report.error().ToString();
   if (!report->problems.empty()) return "verify: " + report->problems.front();
-  world.RunTasks();  // which remove what has just become obsolete
+  world.RunTasks();  // deletes the files that have just become obsolete
   return FindOrphan(disk, *db, policy);
 }
 

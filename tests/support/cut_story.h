@@ -1,8 +1,11 @@
-// A short life of a database in a simulated world, told step by step, and the power cut at every
-// event of it in all the ways of kCutPolicies. A sync that the story makes fail leaves pages that
-// reads find, and that no later sync writes.
+// Supports hand-written power-cut scenarios. A test runs a short sequence of operations on a
+// simulated disk and records what must be durable. CutStory then simulates a power cut at every
+// disk event, with every policy in kCutPolicies.
 //
-// Thread safety: none.
+// If the test makes a sync fail, the affected pages remain readable but no later sync writes them
+// to the disk.
+//
+// The class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +20,7 @@
 
 namespace beachdb {
 
-// A small, quiet database.
+// Returns options for a small database that logs nothing.
 Options StoryOptions(SimWorld& world);
 
 class CutStory {
@@ -27,14 +30,14 @@ class CutStory {
   SimDisk& disk() { return disk_; }
   FaultFileSystem& faults() { return faults_; }
 
-  // Writes a key, durable once that returns.
+  // Writes `key`, and records that it must survive any later power cut.
   void Put(Db& db, const std::string& key);
-  // Were written by other means, and are durable by now.
+  // Records that `keys`, which the test wrote itself, must survive any later power cut.
   void Synced(const std::vector<std::string>& keys);
-  // Was written by other means, just now, in one piece: after any cut all of it is there or
-  // nothing.
+  // Like Synced, but also records that `keys` were written atomically. After any power cut, either
+  // all or none of them must exist.
   void Wrote(const std::vector<std::string>& keys);
-  // A file is there, durable, name and all.
+  // Records that the file at `path` must exist after any later power cut.
   void Made(const std::string& path) { made_[path] = disk_.Mark(); }
   void Fail(const std::string& what) {
     if (failure_.empty()) failure_ = "the story itself: " + what;
@@ -43,7 +46,8 @@ class CutStory {
     if (!status.ok()) Fail(what + ": " + status.ToString());
   }
 
-  // The first cut that breaks the contract; empty: none does.
+  // Checks every possible power cut. Returns a description of the first violation, or an empty
+  // string if there is none.
   std::string CutEverywhere();
 
  private:
@@ -51,9 +55,10 @@ class CutStory {
 
   SimDisk disk_;
   FaultFileSystem faults_;
-  std::map<std::string, std::uint64_t> acknowledged_;  // key -> when
+  // maps a key to the time of its acknowledgement
+  std::map<std::string, std::uint64_t> acknowledged_;
   std::vector<std::vector<std::string>> together_;
-  std::map<std::string, std::uint64_t> made_;  // path -> when
+  std::map<std::string, std::uint64_t> made_;  // maps a path to the time when it became durable
   std::string failure_;
 };
 

@@ -1,18 +1,20 @@
-// The byte tables and worked examples of a page of docs/reference/formats/, for the test that
-// executes them.
+// Parses the layout tables and hex examples of a page in docs/reference/formats/, so that a test
+// can compare them with the code.
 //
 //   const DocPage page("docs/reference/formats/file_header.md");
 //   EXPECT_EQ(page.Example(0), EncodeFileHeader(...));       // the first ```hex block
 //   EXPECT_EQ(page.Row("checksum").offset, kChecksumAt);     // the row of that field
 //
-// A hex block has lines "OFFSET: hex bytes  | meaning"; offsets are hexadecimal, as a hex dump
-// prints them, and follow each other without a gap, so that a line cannot be lost. Bytes may be
-// grouped by spaces. A line without a colon is a remark.
-// A byte table is a Markdown table whose header begins with | offset | size | field |. Offset and
-// size are decimal; a cell that is no number ("n", "varies") parses as kVaries.
+// Each line of a hex block has the form "OFFSET: hex bytes  | meaning". The offsets are hexadecimal
+// and must be contiguous, so that a missing line is detected. Spaces between bytes are ignored, and
+// so are lines without a colon.
 //
-// Header-only, so that the test of any layer can include it ("tests/support/doc_example.h").
-// Errors: a page that is missing or malformed fails the test that reads it.
+// A layout table is a Markdown table whose header begins with | offset | size | field |. Offsets
+// and sizes are decimal. A cell that is not a number, such as "n" or "varies", is parsed as
+// kVaries.
+//
+// A missing or malformed page fails the test that reads it. The class is header-only, so that the
+// tests of any layer can use it.
 #pragma once
 
 #include <cctype>
@@ -37,7 +39,7 @@ class DocPage {
     std::string field;
   };
 
-  // `path` from the root of the source tree.
+  // `path` is relative to the root of the source tree.
   explicit DocPage(const std::string& path) : path_(path) {
     std::ifstream in(std::string(BEACHDB_SOURCE_DIR) + "/" + path);
     if (!in) {
@@ -68,7 +70,7 @@ class DocPage {
     }
   }
 
-  // The bytes of the n-th hex block of the page, from 0.
+  // Returns the bytes of the page's n-th hex block, counting from 0.
   std::string Example(std::size_t n) const {
     if (n < examples_.size()) return examples_[n];
     ADD_FAILURE() << path_ << " has " << examples_.size() << " hex blocks, want number " << n;
@@ -76,10 +78,10 @@ class DocPage {
   }
   std::size_t ExampleCount() const { return examples_.size(); }
 
-  // All rows of all byte tables, in the order of the page.
+  // Returns the rows of all layout tables, in page order.
   const std::vector<TableRow>& Rows() const { return rows_; }
 
-  // The row whose field is `field`.
+  // Returns the first row that describes `field`. Fails the test if there is none.
   TableRow Row(std::string_view field) const {
     for (const TableRow& row : rows_) {
       if (row.field == field) return row;

@@ -1,4 +1,4 @@
-// System calls that a process gives up, as hardened services do (seccomp).
+// Blocks system calls with a seccomp filter, as hardened services do.
 #pragma once
 
 #include <linux/filter.h>
@@ -13,8 +13,8 @@
 
 namespace beachdb {
 
-// From now on these calls fail with `error` in all threads of the process. False: no filter can be
-// set here.
+// Makes the given system calls fail with `error` in all threads of the process, permanently.
+// Returns false if this system does not allow installing the filter.
 inline bool ForbidCalls(std::initializer_list<int> calls, int error) {
   std::vector<sock_filter> filter = {
       BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr))};

@@ -1,5 +1,5 @@
-// What the "hex" lines of a dump (format/dump_line.h) have shown, put together again: so a test can
-// compare it with the bytes of the file. Header-only, for the tests of any layer.
+// Reassembles the bytes that the hex lines of a dump show (format/dump_line.h), so that a test can
+// compare them with the file. It is header-only, so that the tests of any layer can use it.
 #pragma once
 
 #include <cstdint>
@@ -10,8 +10,8 @@
 
 namespace beachdb {
 
-// The hex digits of all bytes shown in `lines`, the text of a dump. Fails the test when the lines
-// do not follow each other without a gap from `offset` on.
+// Returns the hex digits of all bytes shown in `lines`, which is the text of a dump. Fails the test
+// unless the lines start at `offset` and are contiguous.
 inline std::string HexShown(const std::vector<std::string>& lines, std::uint64_t offset) {
   constexpr std::size_t kOffsetDigits = 8;
   constexpr std::size_t kBytesAt = kOffsetDigits + 2;

@@ -1,5 +1,5 @@
-// The real world, for tests that must know when a database has come to rest: what it does in the
-// background is then done.
+// Wraps the system Environment and counts background tasks, so that a test can wait until a
+// database has finished its background work.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@
 
 namespace beachdb {
 
-// Thread safety: all of it. Lifetime: outlives its databases.
+// The class is thread-safe. It must outlive the databases that use it.
 class IdleWorld final : public Environment {
  public:
   FileSystem& file_system() override { return SystemEnvironment().file_system(); }
@@ -25,7 +25,7 @@ class IdleWorld final : public Environment {
   }
   std::uint64_t Seed() override { return SystemEnvironment().Seed(); }
 
-  // Returns once no task is left: none runs, none is scheduled.
+  // Blocks until no task is running or scheduled.
   void AwaitIdle() {
     MutexLock lock(mu_);
     while (tasks_ > 0) idle_.Wait(mu_);

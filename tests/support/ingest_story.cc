@@ -15,7 +15,8 @@ constexpr std::size_t kTableSize = 64u << 10;
 
 using Strings = std::vector<std::string>;
 
-// A table from outside, made by somebody who does not sync it as TableFileBuilder does.
+// Creates an external table file at `path` without syncing it. TableFileBuilder syncs its output,
+// so the function builds the table under another name and copies it.
 void MakeTable(CutStory& story, SimWorld& world, const std::string& path, const Strings& keys) {
   const std::string made = path + ".made";
   auto builder = TableFileBuilder::Create(made, {.direct_writes = false, .environment = &world});
@@ -52,7 +53,7 @@ std::string CutAroundIngest() {
     MakeTable(story, world, "/tables/copied", copied);
     story.Expect(db.Ingest(Strings{"/tables/copied"}, IngestMode::kCopy), "copying in");
     story.Wrote(copied);
-    // With nothing to flush before it.
+    // Ingest a table while the memtable is empty, so that no flush comes first.
     const Strings again = {"ee", "ef"};
     MakeTable(story, world, "/tables/again", again);
     story.Expect(db.Ingest(Strings{"/tables/again"}, IngestMode::kMove), "moving in");
@@ -67,7 +68,8 @@ std::string CutAroundIngest() {
     }
     story.Put(db, "j");
     {
-      // A table each, built by the loading thread and by those of its lane.
+      // Each value is large enough to fill its own table. The tables are built both by the loading
+      // thread and by background threads.
       auto load = db.NewBulkLoad();
       if (!load.ok()) return load.error().ToString();
       const Strings many = {"ja", "jb", "jc", "jd", "je"};

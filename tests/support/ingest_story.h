@@ -1,12 +1,13 @@
-// Power cuts around Db::Ingest and bulk loads: tables that are copied in, moved in, and written in
-// place.
+// Simulates power cuts during Db::Ingest and bulk loads. It covers tables that are copied, tables
+// that are moved, and tables that are written directly into the database directory.
 #pragma once
 
 #include <string>
 
 namespace beachdb {
 
-// The first cut that breaks the contract; empty: none does.
+// Returns a description of the first power cut that violates a guarantee, or an empty string if
+// there is none.
 std::string CutAroundIngest();
 
 }  // namespace beachdb

@@ -1,22 +1,26 @@
-// A disk in memory that loses power, for the tests of any layer (header-only). FaultFileSystem in
-// front of it makes calls fail, and stops the process at any of them:
+// Provides an in-memory file system that can simulate a power cut. It is header-only, so that the
+// tests of any layer can use it. Wrap it in a FaultFileSystem to make calls fail, or to simulate a
+// crash at any call:
 //
 //   MemoryFileSystem disk;
 //   FaultFileSystem fs(disk);
 //   fs.FreezeAfter(5);                                      // the sixth change does not happen
 //   ...
 //   disk.CutPower(MemoryFileSystem::Unsynced::kLost, random);
-//   fs.Heal();                                              // and see what is there
+//   fs.Heal();                                              // then inspect the files
 //
-// There are two images: what the kernel shows and what the device holds. Sync of a file copies its
-// bytes to the device; names reach it at SyncDirectory. CutPower leaves what the device holds,
-// completed by a choice for everything that was not synced: lost, kept, or torn: each sector of 512
-// bytes either way, and any of the directory operations that do not build on a lost one (POSIX
-// promises no order between names; journaling file systems are kinder).
+// The class keeps two states: the one visible to readers ("shown") and the durable one on the
+// device ("held"). File::Sync makes the contents of a file durable, and SyncDirectory makes
+// directory changes durable.
 //
-// Files that are opened for direct reads demand the alignment of O_DIRECT (it is checked).
-// A file that is mapped may grow to kMappedMax. One directory tree without permissions; Link and
-// Lock are not there. Thread safety: none.
+// CutPower keeps the durable state, and its argument decides whether unsynced changes are lost,
+// kept or torn. If they are torn, each 512-byte sector survives at random. So does each directory
+// operation that does not depend on a lost one, because POSIX guarantees no order between directory
+// operations. Journaling file systems give stronger guarantees.
+//
+// Reads of a file opened for direct I/O must be aligned as for O_DIRECT, and this is checked. A
+// mapped file may grow to kMappedMax bytes. Permissions, Link and Lock are not supported. The class
+// is not thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -42,10 +46,10 @@ class MemoryFileSystem final : public FileSystem {
  public:
   enum class Unsynced : std::uint8_t { kLost, kKept, kTorn };
 
-  // REQUIRES: no file is open.
+  // Simulates a power cut. No file may be open.
   void CutPower(Unsynced fate, Random& random);
 
-  // The bytes that a file shows, for damaging them.
+  // Returns a reference to the visible contents of a file, so that a test can corrupt them.
   std::string& Bytes(const std::string& path) { return names_.at(path)->shown; }
   bool Has(const std::string& path) const { return names_.contains(path); }
 
@@ -67,13 +71,13 @@ class MemoryFileSystem final : public FileSystem {
 
   struct Inode {
     std::string shown;
-    std::string held;  // by the device
+    std::string held;  // the durable contents
     bool mapped = false;
   };
   using Names = std::map<std::string, std::shared_ptr<Inode>>;
 
   struct NameChange {
-    std::vector<std::string> paths;  // that it reads or writes
+    std::vector<std::string> paths;  // the paths that the change reads or writes
     std::function<void(Names&)> apply;
   };
 
@@ -112,7 +116,7 @@ class MemoryFileSystem final : public FileSystem {
       return OkStatus();
     }
     Result<std::uint64_t> Size() override { return std::uint64_t{inode_->shown.size()}; }
-    // To the byte, as no real file system can.
+    // Returns the offset of the next nonzero byte. Real file systems are only precise to a block.
     std::uint64_t SkipUnwritten(std::uint64_t offset) override {
       const std::string& bytes = inode_->shown;
       return std::min(bytes.find_first_not_of('\0', offset), bytes.size());
@@ -137,15 +141,15 @@ class MemoryFileSystem final : public FileSystem {
   static Error NoSuchFile(const std::string& operation, const std::string& path) {
     return {Code::kIoError, operation + " " + path + ": no such file"};
   }
-  // A change of names: shown at once, held by the device after SyncDirectory.
+  // Applies a directory change. It is visible at once, and durable after SyncDirectory.
   void ChangeNames(std::vector<std::string> paths, std::function<void(Names&)> change) {
     change(names_);
     pending_.push_back({std::move(paths), std::move(change)});
   }
   static std::string Torn(const Inode& inode, Random& random);
 
-  Names names_;       // shown
-  Names held_names_;  // by the device
+  Names names_;       // the visible directory entries
+  Names held_names_;  // the durable directory entries
   std::vector<NameChange> pending_;
 };
 
@@ -181,7 +185,7 @@ inline Result<std::uint64_t> MemoryFileSystem::FileSize(const std::string& path)
   return std::uint64_t{names_.at(path)->shown.size()};
 }
 
-// Makes the names of all directories durable: a test that uses one at a time sees no difference.
+// Syncs all directories. This makes no difference to a test that uses one directory at a time.
 inline Status MemoryFileSystem::SyncDirectory(const std::string&) {
   for (const NameChange& change : pending_) change.apply(held_names_);
   pending_.clear();
@@ -219,7 +223,8 @@ inline std::string MemoryFileSystem::Torn(const Inode& inode, Random& random) {
 }
 
 inline void MemoryFileSystem::CutPower(Unsynced fate, Random& random) {
-  std::set<std::string> lost;  // paths whose latest change is lost, and with it every later one
+  // If a change to a path is lost, all later changes to that path are lost too.
+  std::set<std::string> lost;
   for (const NameChange& change : pending_) {
     bool keep = fate == Unsynced::kKept || (fate == Unsynced::kTorn && !random.OneIn(3));
     for (const std::string& path : change.paths) keep = keep && !lost.contains(path);

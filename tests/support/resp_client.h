@@ -1,6 +1,6 @@
-// A client of RESP that tells replies as short texts: OK, 7, "bytes", nil, [a b], {k v}, -ERR ...
-// In place of a reply it says (closed) if the connection has ended, and (silent) if the connection
-// is still open and nothing has arrived within the timeout.
+// Provides a RESP client for tests. It formats replies as short strings, such as OK, 7, "bytes",
+// nil, [a b], {k v} and -ERR .... Instead of a reply, it returns "(closed)" if the connection has
+// closed, and "(silent)" if the connection is open but nothing arrived within the timeout.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,8 @@
 
 namespace beachdb {
 
-// Takes one reply off the front. nullopt: it is not whole.
+// Removes one reply from the front of `in` and returns it formatted. Returns nullopt if the reply
+// is incomplete.
 inline std::optional<std::string> TakeRespReply(std::string_view& in) {
   const std::size_t end = in.find("\r\n");
   if (end == std::string_view::npos) return std::nullopt;
@@ -58,9 +59,9 @@ class RespClient {
     }
     return *this;
   }
-  // Inline commands, one a line.
+  // Sends inline commands, one per line.
   RespClient& Send(const std::string& lines) { return SendBytes(lines + "\n"); }
-  // So many replies, with commas between them.
+  // Reads `count` replies and returns them separated by commas.
   std::string Read(int count = 1) {
     std::string_view nothing;
     do {

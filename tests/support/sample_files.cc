@@ -75,7 +75,8 @@ void WriteManifest(FileSystem& fs, const std::string& folder) {
   Succeed(fs.WriteFileSynced(JoinPath(folder, kIdentityName), EncodeIdentity(kSampleId)));
 }
 
-// Appends batches as an engine would, densely from `next` on.
+// Appends batches to a WAL with consecutive sequence numbers starting at `next`, as the engine
+// does.
 class SampleLog {
  public:
   SampleLog(std::unique_ptr<LogWriter> log, Seqno next) : log_(std::move(log)), next_(next) {}
@@ -98,7 +99,8 @@ WriteBatch BatchOf(const std::vector<std::pair<std::string, std::string>>& puts)
   return batch;
 }
 
-// Since a seqno: RequireUnchanged needs a snapshot.
+// Appends a precondition that `key` is unchanged since `seqno`. It is encoded directly because
+// WriteBatch::RequireUnchanged needs a snapshot.
 Status AppendUnchanged(WriteBatch& batch, std::string_view key, Seqno seqno) {
   std::string bytes(batch.bytes());
   const std::string guard =
@@ -133,7 +135,7 @@ void WriteLogs(FileSystem& fs, const std::string& folder) {
   made = LogWriter::Create(fs, retired_path, {kSampleId, 9}, {kLogBytes}, kCreatedMicros);
   ASSERT_TRUE(made.ok()) << made.error().ToString();
   SampleLog retired(std::move(made).value(), 1);
-  // More than a page: the first write of the next life takes a whole one.
+  // Write more than one page, because the first write to the recycled file overwrites a whole page.
   for (int i = 0; i < 80; ++i) retired.Append(BatchOf({{"former", "life"}}), 0, 0);
   made = LogWriter::Recycle(fs, retired_path, JoinPath(folder, kSampleRecycledLog), {kSampleId, 10},
                             {kLogBytes}, retired.Finish(), kCreatedMicros);
@@ -142,7 +144,8 @@ void WriteLogs(FileSystem& fs, const std::string& folder) {
   recycled.Append(BatchOf({{"crab", "sideways"}}), 1005, 0);
 }
 
-// Neighbouring keys, one key with versions across blocks, tombstones, bytes that are no text.
+// Adds keys with common prefixes, a key whose versions span several blocks, tombstones, and bytes
+// that are not text.
 void AddEntries(TableBuilder& table) {
   const auto add = [&](std::string_view key, Seqno seqno, Kind kind, std::string_view value) {
     Succeed(table.Add(key, PackTrailer(seqno, kind), value));
@@ -186,7 +189,8 @@ void WriteTable(FileSystem& fs, const std::string& folder, const char* name,
 
 void WriteSampleFiles(const std::string& folder) {
   FileSystem& fs = PosixFileSystem();
-  WriteManifest(fs, folder);  // first: it refuses a directory that has logs and tables
+  // This must come first, because Manifest::Create rejects a directory that has WAL or table files.
+  WriteManifest(fs, folder);
   WriteLogs(fs, folder);
   WriteTable(fs, folder, kSampleTable, {.block_size = 256},
              {.origin = TableOrigin::kFlush, .id = 1, .output_level = 0, .inputs = {6}});

@@ -1,23 +1,24 @@
-// The files of a small database, the same bytes on every run: a fixed identity, a fixed clock, and
-// the writers of each format without an engine around them. What golden dumps and independent
-// parsers are held against.
+// Writes the files of a small sample database, which are the input for the golden dump tests and
+// the independent parsers. The bytes are identical on every run, because the database identity and
+// the clock are fixed and the format writers are called without the engine.
 #pragma once
 
 #include <string>
 
 namespace beachdb {
 
-// What WriteSampleFiles writes. Together they hold every kind of thing that a format can say, and
-// bytes that are no text.
-inline constexpr char kSampleManifest[] = "MANIFEST-000001";  // with CURRENT and IDENTITY
+// These are the files that WriteSampleFiles creates. Together they use every feature of the
+// formats, and include keys and values that are not text.
+inline constexpr char kSampleManifest[] = "MANIFEST-000001";  // comes with CURRENT and IDENTITY
 inline constexpr char kSampleLog[] = "000008.wal";
-inline constexpr char kSampleRecycledLog[] = "000010.wal";  // behind its records: its former life
-inline constexpr char kSampleTable[] = "000007.sst";        // blocks as they are
-inline constexpr char kSampleLz4Table[] = "000011.sst";     // the same entries
-inline constexpr char kSampleWideTable[] = "000012.sst";    // a block beyond 64 KiB, no filter
-inline constexpr char kSampleRangesTable[] = "000013.sst";  // range tombstones, a put with an end
+inline constexpr char kSampleRecycledLog[] = "000010.wal";  // stale records follow the valid ones
+inline constexpr char kSampleTable[] = "000007.sst";        // uncompressed
+inline constexpr char kSampleLz4Table[] = "000011.sst";     // the same entries, compressed with LZ4
+inline constexpr char kSampleWideTable[] = "000012.sst";  // has a block over 64 KiB, and no filter
+// has range tombstones and a put with a TTL
+inline constexpr char kSampleRangesTable[] = "000013.sst";
 
-// Into the empty directory `folder`. Failures fail the running test.
+// Writes the sample files into the empty directory `folder`. Any error fails the running test.
 void WriteSampleFiles(const std::string& folder);
 
 }  // namespace beachdb

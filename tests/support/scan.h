@@ -1,4 +1,4 @@
-// Reads of a whole database, for comparing with what a test expects.
+// Reads a whole database, so that a test can compare it with the expected contents.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +11,8 @@
 
 namespace beachdb {
 
-// All keys at a snapshot, or now. An error shows as the key "(error)".
+// Returns all keys and values at `snapshot`, or in the current state if it is null. An error is
+// returned as the value of the key "(error)".
 inline KeyValues ScanAll(const Db& db, const Snapshot* snapshot = nullptr) {
   IteratorOptions options;
   options.snapshot = snapshot;
@@ -22,8 +23,8 @@ inline KeyValues ScanAll(const Db& db, const Snapshot* snapshot = nullptr) {
   return all;
 }
 
-// What is wrong with the answers of a database that should hold `expected`: forwards, backwards,
-// and key by key. Empty: nothing.
+// Compares the database with `expected` using a forward scan, a backward scan and point lookups.
+// Returns a description of the first difference, or an empty string if there is none.
 inline std::string CompareAll(const Db& db, const KeyValues& expected) {
   using Entry = std::pair<std::string, std::string>;
   const std::vector<Entry> wanted(expected.begin(), expected.end());

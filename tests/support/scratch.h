@@ -1,6 +1,6 @@
-// Where a test puts a database that it opens and syncs thousands of times: in memory, if the
-// machine has a file system there, so that a run is not the speed of its disk. TEST_TMPDIR decides
-// otherwise.
+// Chooses a directory for a database that a test opens and syncs thousands of times. It uses
+// /dev/shm if that exists, so that the disk does not slow the test down. Set TEST_TMPDIR to
+// override this choice.
 #pragma once
 
 #include <cstdlib>

@@ -107,7 +107,7 @@ class Run {
     for (;;) {
       std::erase_if(actors, [](const Actor& actor) { return actor.calls.empty(); });
       if (actors.empty()) return;
-      // Writers have the most calls, so all run out at about the same time.
+      // Weight each actor by its remaining calls, so that all actors finish at about the same time.
       std::size_t left = 0;
       for (const Actor& actor : actors) left += actor.calls.size();
       std::size_t dice = random_.Uniform(left);
@@ -136,8 +136,8 @@ class Run {
   }
 
   void Pause(Db& db) {
-    world_.RunTasks();    // what the writes have asked for
-    bool paused = false;  // a new listener first hears what has been
+    world_.RunTasks();    // finishes the background work that the writes triggered
+    bool paused = false;  // skips the past events that a new listener receives first
     const auto note = [&](const Event& event) {
       if (paused && event.kind == EventKind::kCompaction && event.input_level == 0) {
         recording_.idle_merges_into.insert(event.output_level);
@@ -181,7 +181,8 @@ class Run {
     return calls;
   }
 
-  // Every seventh batch has a buffered one behind it in the same call.
+  // Writes the writer's next batch. Every seventh batch is written with WriteMany, together with a
+  // second, buffered batch.
   void WriteNext(Db& db, std::size_t writer, bool sync) {
     WriterLog& log = recording_.oracle.writers[writer];
     BatchShape shape = shape_.batch;

@@ -1,12 +1,13 @@
-// A workload over the public API of a database in a simulated world, written down so that it can be
-// judged afterwards at every point in time: the journal of the disk, and what each caller was told
-// when (tests/support/cut_oracle.h).
+// Runs a random workload against the public API in a simulation. It records the journal of the disk
+// and the time at which each call returned, so that the oracle (tests/support/cut_oracle.h) can
+// later check a power cut at any point.
 //
-// The database lives through several phases. Each opens it with other options and closes it at the
-// end; in each a few writers write batches and sync, and a keeper flushes, compacts, and holds
-// snapshots. Who is next is the scheduler's choice, so one seed is one run.
+// The workload has several phases. Each phase opens the database with different options and closes
+// it at the end. In between, a few writers write batches and sync, while a maintenance actor (the
+// "keeper") flushes, compacts and holds snapshots. The seed determines the order in which they run,
+// so a run is reproducible.
 //
-// Thread safety: none.
+// The workload is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -28,36 +29,40 @@ struct WorkloadShape {
   std::size_t phases = 2;
   std::size_t batches = 12;  // per writer and phase
   std::uint64_t sync_one_in = 2;
-  // kInline: the background has its turn behind one call in so many, and where somebody waits for
-  // it. With hundreds two full memtables wait nearly always.
+  // In kInline mode, background tasks run after one in this many calls, and whenever a call waits
+  // for them. With a value in the hundreds, two full memtables are almost always waiting to be
+  // flushed.
   std::uint64_t tasks_one_in = 3;
-  std::uint64_t keeper_calls = 4;  // per phase: flushes, compactions, snapshots
-  // Behind one batch in so many its writer pauses until the database is at rest; 0: never.
+  std::uint64_t keeper_calls = 4;  // number of flush, compaction and snapshot calls per phase
+  // After one in this many batches, the writer pauses until the database is idle. 0 disables
+  // pauses.
   std::uint64_t pause_one_in = 0;
   BatchShape batch;
-  // kCaller: one writer, whose batches are numbered by their applied index; none is synced.
+  // kCaller requires a single writer. Its batch numbers are used as applied indexes, and no batch
+  // is synced.
   LogOwner log_owner = LogOwner::kDatabase;
 };
 
-// What a run left behind for its judges.
+// Holds everything that is needed to check a run afterwards.
 struct Recording {
   DiskJournal journal;
   CutOracle oracle;
-  std::uint64_t opened_at = 0;  // the first time that Open had returned
-  // The events of the journal that happened in pauses, and the output levels of their merges.
+  std::uint64_t opened_at = 0;  // the time at which Open first returned
+  // The journal events that happened during pauses, and the output levels of the level 0
+  // compactions in those pauses.
   std::vector<std::uint64_t> in_pauses;
   std::set<int> idle_merges_into;
-  std::string failure;  // empty: every call did what it should
+  std::string failure;  // empty if every call succeeded
 };
 
-// Small databases with every part at work; `variant` chooses among block sizes, compressions,
-// memtables and the like.
+// Returns options with sizes so small that a short workload exercises every part of the engine.
+// `variant` selects the block size, compression, memtable type and similar settings.
 Options SimOptions(SimWorld& world, std::uint64_t variant, std::vector<std::string>* log,
                    LogOwner log_owner = LogOwner::kDatabase);
 
 inline constexpr char kSimDirectory[] = "/data/db";
 
-// On an empty disk.
+// Runs the workload on an empty simulated disk and returns its recording.
 Recording RunWorkload(const WorkloadShape& shape);
 
 }  // namespace beachdb

@@ -1,4 +1,5 @@
-// A database of many small tables, for tests of limits that a large one would meet.
+// Builds a database of many small tables, to test limits that only a large database would normally
+// reach.
 #pragma once
 
 #include <string>
@@ -10,7 +11,7 @@
 
 namespace beachdb {
 
-// Tables of 64 KiB; says nothing.
+// Returns options that produce 64 KiB tables and disable logging.
 inline Options SmallTables() {
   Options options;
   options.memory_budget = 4u << 20;
@@ -24,7 +25,7 @@ inline Options SmallTables() {
 inline std::string SmallKey(int i) { return fmt::format("key{:06}", i); }
 inline std::string SmallValue(int i) { return fmt::format("{} ", i) + std::string(4000, 'v'); }
 
-// 16 records in a table.
+// Creates a database in `directory` and bulk-loads `records` records, 16 per table.
 inline Status FillTables(const std::string& directory, int records) {
   auto db = Db::Open(directory, SmallTables());
   if (!db.ok()) return db.error();
@@ -39,7 +40,8 @@ inline Status FillTables(const std::string& directory, int records) {
   return db->Close();
 }
 
-// Empty if all is as FillTables left it; every `step`-th record is looked at.
+// Checks every `step`-th record that FillTables wrote. Returns a description of the first problem,
+// or an empty string if there is none.
 inline std::string WhatIsMissing(const Db& db, int records, int step = 1) {
   for (int i = 0; i < records; i += step) {
     const auto value = db.Get(SmallKey(i));

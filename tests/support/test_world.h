@@ -1,5 +1,5 @@
-// A world for engine tests: the real clock and real threads over a file system of the test's
-// choice, and a seed that the test fixes, so that two runs make the same database.
+// Provides an Environment for engine tests. It uses the real clock and real threads, a file system
+// that the test chooses, and a fixed seed so that two runs create the same database.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,8 @@ class TestWorld final : public Environment {
   std::uint64_t seed_;
 };
 
-// The seed of a randomised test: BEACHDB_SEED replays one, otherwise `fallback`.
+// Returns the seed for a randomised test: the value of BEACHDB_SEED if it is set, and otherwise
+// `fallback`.
 inline std::uint64_t SeedFromEnvironment(std::uint64_t fallback) {
   const char* text = std::getenv("BEACHDB_SEED");
   return text == nullptr ? fallback : std::strtoull(text, nullptr, 0);

@@ -1,4 +1,5 @@
-// Keys that a writer puts one after the other, so that a reader beside him can tell a prefix.
+// Generates keys for a writer to put in order, so that a concurrent reader can check that it sees a
+// prefix of the writes.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,8 @@ inline std::string ValueInOrder(std::uint64_t i) {
   return fmt::format("value {} ", i) + std::string(i % 90, 'v');
 }
 
-// How many of them are there; throws unless they are the first so many.
+// Returns the number of keys in the database. Throws unless they are a prefix of the generated
+// keys, with the right values.
 inline std::uint64_t PrefixIn(const Db& db) {
   std::uint64_t count = 0;
   Iterator it = db.NewIterator();
