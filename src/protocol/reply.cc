@@ -37,11 +37,11 @@ std::string_view ErrorWord(std::string_view message) {
 
 void Reply::Begin() {
   frame_ = out_.size();
-  if (native()) out_.append(kFrameHeaderSize, '\0');
+  if (dialect_ == Dialect::kNative) out_.append(kFrameHeaderSize, '\0');
 }
 
 void Reply::End(std::uint32_t id) {
-  if (native()) SealFrame(out_, frame_, {id});
+  if (dialect_ == Dialect::kNative) SealFrame(out_, frame_, {id});
 }
 
 Reply& Reply::Raw(std::string_view written) {

@@ -21,7 +21,14 @@
 
 namespace beachdb::protocol {
 
-enum class Dialect : std::uint8_t { kResp2, kResp3, kNative };
+enum class Dialect : std::uint8_t {
+  kResp2,
+  kResp3,
+  kNative,    // native values, with a frame around each reply
+  kUnframed,  // native values without frames, for callers inside the server
+};
+constexpr bool IsResp(Dialect dialect) { return dialect < Dialect::kNative; }
+
 enum class Tag : std::uint8_t { kNull = 1, kInteger, kBytes, kWord, kError, kArray, kMap };
 
 // Clients act on the first word of an error: "TRYAGAIN ...". The word that `message` begins with;
@@ -74,7 +81,7 @@ class Reply {
   bool overflowed() const { return overflowed_ || out_.size() > end_max_; }
 
  private:
-  bool native() const { return dialect_ == Dialect::kNative; }
+  bool native() const { return !IsResp(dialect_); }
   // Makes room for a string of `bytes`. Returns false if the reply overflows.
   bool Reserve(std::size_t bytes);
   Reply& Head(char sign, Tag tag, std::size_t count);

@@ -35,7 +35,7 @@ Status Auth(Call& call) {
 
 Status Hello(Call& call) {
   Session& session = call.session();
-  if (session.dialect == Dialect::kNative) return InvalidArgument("HELLO is of RESP");
+  if (!protocol::IsResp(session.dialect)) return InvalidArgument("HELLO is of RESP");
   if (call.args.size() > 1 && !protocol::ParseInteger(call.args[1]))
     return InvalidArgument("Protocol version is not an integer or out of range");
   if (call.args.size() > 1 && !call.Is(1, "2") && !call.Is(1, "3"))

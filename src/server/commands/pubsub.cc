@@ -24,7 +24,7 @@ Status CheckChannel(std::string_view name) {
 
 // Those that the command names.
 Result<std::vector<Subscription>> SubscriptionsIn(const Call& call) {
-  if (call.pipeline.dialect == protocol::Dialect::kNative)
+  if (!protocol::IsResp(call.pipeline.dialect))
     return InvalidArgument("subscriptions need RESP");
   std::vector<Subscription> named;
   for (const std::string_view name : call.args.subspan(1)) {

@@ -196,7 +196,7 @@ Status Shutdown(Call& call) {
                            call.service.clients.InfoOf(call.pipeline.connection).address);
   call.service.host.AskToStop();
   call.session().closing = true;
-  return call.pipeline.dialect == protocol::Dialect::kNative ? call.ReplyOk() : OkStatus();
+  return protocol::IsResp(call.pipeline.dialect) ? OkStatus() : call.ReplyOk();
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "base/utf8.h"
+#include "commands/command_runner.h"
 #include "service/errors.h"
 
 namespace beachdb::server {
@@ -53,7 +54,7 @@ Result<HttpResponse> JsonBody::Finish(service::Service& service, std::uint64_t d
   std::size_t size = 0;
   RETURN_IF_ERROR(Encode([&](std::string_view piece) -> Status {
     size += piece.size();
-    if (size <= size_max) return CheckDeadline(service, deadline);
+    if (size <= size_max) return service::CheckDeadline(service, deadline);
     service.metrics.too_large.Add();
     return service::InvalidArgument("the JSON would be larger than " + FormatBytes(size_max) +
                                     " (max-request-size): read the value through the main port");
@@ -63,7 +64,7 @@ Result<HttpResponse> JsonBody::Finish(service::Service& service, std::uint64_t d
   response.body.reserve(size);
   RETURN_IF_ERROR(Encode([&](std::string_view piece) {
     response.body += piece;
-    return CheckDeadline(service, deadline);
+    return service::CheckDeadline(service, deadline);
   }));
   return response;
 }

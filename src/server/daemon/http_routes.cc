@@ -8,13 +8,12 @@
 #include "base/base64.h"
 #include "base/json_object.h"
 #include "base/try.h"
+#include "commands/command_runner.h"
 #include "daemon/http_json.h"
 #include "net/address.h"
-#include "protocol/answer.h"
-#include "protocol/frame.h"
+#include "protocol/reply.h"
 #include "protocol/words.h"
 #include "service/errors.h"
-#include "service/evaluator.h"
 #include "service/metric_export.h"
 #include "service/session.h"
 #include "service/time_units.h"
@@ -38,8 +37,8 @@ class HttpReader {
         deadline_(request.deadline != 0
                       ? request.deadline
                       : service.clock.MonotonicNanos() + service.settings.deadline),
-        session_(service, service.last_connection.Add(), request.peer) {
-    session_.dialect = protocol::Dialect::kNative;
+        session_(service, service.last_connection.Add(), request.peer),
+        runner_(service, session_, deadline_) {
     session_.SetCertifiedName(request.certified_name);
   }
 
@@ -63,7 +62,7 @@ class HttpReader {
     service::Pipeline pipeline(session_.id(), service_.memory);
     session_.Admit({{"GET", key}}, pipeline);
     if (pipeline.lookups() == 0)
-      return Run(pipeline).error();  // The session has refused the command.
+      return runner_.RunAdmitted(pipeline).error();  // The session has refused the command.
     const std::shared_ptr<Db> db = service_.db.Current();
     KeyLookup lookup;
     lookup.key = pipeline.Lookup(0);
@@ -83,12 +82,12 @@ class HttpReader {
     std::vector<std::string_view> open = {"BEACH.OPEN", Parameter("from"), Parameter("to"),
                                           "PREFIX", Parameter("prefix")};
     if (reverse) open.emplace_back("REV");
-    RETURN_IF_ERROR(Ask(open));
+    RETURN_IF_ERROR(runner_.Run(open));
     if (protocol::ParseInteger(Parameter("limit", "1")).value_or(0) < 1)
       return service::InvalidArgument("limit: expected a number above 0");
-    ASSIGN_OR_RETURN(const Answer page, Ask({"BEACH.NEXT", "1", Parameter("limit", "100")}));
+    ASSIGN_OR_RETURN(const Answer page, runner_.Run({"BEACH.NEXT", "1", Parameter("limit", "100")}));
     ASSIGN_OR_RETURN(const Answer more,
-                     page.items.empty() ? Answer() : Ask({"BEACH.NEXT", "1", "1"}));
+                     page.items.empty() ? Answer() : runner_.Run({"BEACH.NEXT", "1", "1"}));
     JsonBody json;
     json.Raw(R"({"records":[)");
     for (const Answer& record : page.items) {
@@ -116,41 +115,18 @@ class HttpReader {
     }
     for (const std::uint64_t barrier = service_.log.RequestBarrier();
          !service_.log.HasPassed(barrier);) {
-      RETURN_IF_ERROR(CheckDeadline(service_, deadline_));
+      RETURN_IF_ERROR(service::CheckDeadline(service_, deadline_));
       service_.clock.SleepNanos(service::kMillisecond);
     }
-    RETURN_IF_ERROR(Ask({"SELECT", Parameter("db", "0")}).WithContext("db: "));
+    RETURN_IF_ERROR(runner_.Run({"SELECT", Parameter("db", "0")}).WithContext("db: "));
     return OkStatus();
-  }
-
-  Result<Answer> Ask(std::vector<std::string_view> words) {
-    service::Pipeline pipeline(session_.id(), service_.memory);
-    session_.Admit({std::move(words)}, pipeline);
-    return Run(pipeline);
-  }
-
-  Result<Answer> Run(service::Pipeline& pipeline) {
-    pipeline.timing.sent = pipeline.timing.taken = pipeline.timing.run =
-        service_.clock.MonotonicNanos();
-    while (!pipeline.done()) {
-      RETURN_IF_ERROR(CheckDeadline(service_, deadline_));
-      service::Evaluator(service_, {}, service_.log.NowMs()).RunSome(pipeline, pipeline.replies);
-    }
-    pipeline.Account();
-    session_.NoteAnswered(pipeline, pipeline.timing.run);
-    RETURN_IF_ERROR(answers_charge_.Grow(pipeline.replies.size()));
-    ASSIGN_OR_RETURN(Answer answer,
-                     protocol::DecodeAnswer(
-                         std::string_view(pipeline.replies).substr(protocol::kFrameHeaderSize)));
-    RETURN_IF_ERROR(answer.status);
-    return answer;
   }
 
   service::Service& service_;
   const HttpRequest& request_;
   const std::uint64_t deadline_;
   service::Session session_;
-  service::Charge answers_charge_{service_.memory};  // for the decoded replies
+  service::CommandRunner runner_;
 };
 
 // A web page can make a browser ask here, and read the answer once the page's own name leads here
@@ -172,11 +148,6 @@ HttpResponse HttpError(unsigned status, std::string_view message) {
 
 bool IsPublicPath(std::string_view path) {
   return path == "/" || path == "/health" || path == "/ready";
-}
-
-Status CheckDeadline(const service::Service& service, std::uint64_t deadline) {
-  return service.clock.MonotonicNanos() > deadline ? service::TryAgain("the deadline has passed")
-                                                   : OkStatus();
 }
 
 std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,

@@ -42,8 +42,6 @@ std::optional<HttpResponse> RefuseLogin(service::Service& service, const HttpReq
 
 // Returns true if the path needs no login.
 bool IsPublicPath(std::string_view path);
-// Returns a TRYAGAIN error if the monotonic clock has passed `deadline`.
-Status CheckDeadline(const service::Service& service, std::uint64_t deadline);
 HttpResponse HttpError(unsigned status, std::string_view message);
 
 }  // namespace beachdb::server

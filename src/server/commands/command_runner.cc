@@ -1,0 +1,45 @@
+#include "commands/command_runner.h"
+
+#include <utility>
+
+#include "base/try.h"
+#include "protocol/answer.h"
+#include "service/errors.h"
+#include "service/evaluator.h"
+
+namespace beachdb::service {
+
+CommandRunner::CommandRunner(Service& service, Session& session, std::uint64_t deadline)
+    : service_(service), session_(session), deadline_(deadline), replies_charge_(service.memory) {
+  session_.dialect = protocol::Dialect::kUnframed;
+}
+
+Result<Answer> CommandRunner::Run(std::vector<std::string_view> args) {
+  Pipeline pipeline(session_.id(), service_.memory);
+  session_.Admit({std::move(args)}, pipeline);  // An empty pipeline accepts any request.
+  return RunAdmitted(pipeline);
+}
+
+Result<Answer> CommandRunner::RunAdmitted(Pipeline& pipeline) {
+  if (pipeline.route != Route::kRead && pipeline.route != Route::kScan)
+    return Error(Code::kNotSupported, "only reads and scans can run without a connection");
+  pipeline.timing.sent = pipeline.timing.taken = pipeline.timing.run =
+      service_.clock.MonotonicNanos();
+  while (!pipeline.done()) {
+    RETURN_IF_ERROR(CheckDeadline(service_, deadline_));
+    Evaluator(service_, {}, service_.log.NowMs()).RunSome(pipeline, pipeline.replies);
+  }
+  pipeline.Account();
+  session_.NoteAnswered(pipeline, pipeline.timing.run);
+  RETURN_IF_ERROR(replies_charge_.Grow(pipeline.replies.size()));
+  ASSIGN_OR_RETURN(Answer answer, protocol::DecodeAnswer(pipeline.replies));
+  RETURN_IF_ERROR(answer.status);
+  return answer;
+}
+
+Status CheckDeadline(const Service& service, std::uint64_t deadline) {
+  return service.clock.MonotonicNanos() > deadline ? TryAgain("the deadline has passed")
+                                                   : OkStatus();
+}
+
+}  // namespace beachdb::service
