@@ -12,6 +12,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "commands/option_parser.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
@@ -79,42 +80,43 @@ Result<ClientFilter::Type> ClientTypeAt(const Call& call, std::size_t i) {
   return InvalidArgument("Unknown client type '" + EscapeBytes(call.args[i]) + "'");
 }
 
-// Adds the IDs from argument i on, and returns the index of the last one.
-Result<std::size_t> ParseClientIds(const Call& call, std::size_t i, ClientFilter& filter) {
-  const std::size_t first = i;
-  for (; i < call.args.size(); ++i) {
-    const std::optional<std::int64_t> id = protocol::ParseInteger(call.args[i]);
-    if (!id && i > first) break;
+// Adds the ID that `options` has just consumed to the filter, and consumes and adds all integers
+// that follow it.
+Status TakeClientIds(const Call& call, OptionParser& options, ClientFilter& filter) {
+  for (;; options.Skip()) {
+    const std::optional<std::int64_t> id = protocol::ParseInteger(options.value());
     if (call.Is(1, "kill") && id.value_or(0) <= 0)
       return InvalidArgument("client-id should be greater than 0");
     if (!id) return InvalidArgument("Invalid client ID");
     filter.ids.insert(static_cast<std::uint64_t>(*id));
+    if (options.done() || !protocol::ParseInteger(options.Peek())) return OkStatus();
   }
-  return i - 1;
 }
 
-// Adds the condition whose name is argument i and whose single value follows it.
-Status ParseClientCondition(const Call& call, std::size_t i, ClientFilter& filter) {
-  const std::string_view value = call.args[i + 1];
-  if (call.Is(i, "type")) {
-    ASSIGN_OR_RETURN(filter.type, ClientTypeAt(call, i + 1));
-  } else if (call.Is(i, "addr")) {
-    filter.address = value;
-  } else if (call.Is(i, "laddr")) {
-    filter.local_address = value;
-  } else if (call.Is(i, "user")) {
+// Consumes the next condition and adds it to the filter.
+Status TakeClientCondition(const Call& call, OptionParser& options, ClientFilter& filter) {
+  if (options.TakeValue("id")) return TakeClientIds(call, options, filter);
+  if (options.TakeValue("type")) {
+    ASSIGN_OR_RETURN(filter.type, ClientTypeAt(call, options.index()));
+  } else if (options.TakeValue("addr")) {
+    filter.address = options.value();
+  } else if (options.TakeValue("laddr")) {
+    filter.local_address = options.value();
+  } else if (options.TakeValue("user")) {
+    const std::string_view value = options.value();
     const UserRef everybody = call.service.users.WithoutPassword("");
     if (call.service.users.Find(value) == nullptr && (!everybody || everybody->name != value))
       return InvalidArgument("No such user '" + EscapeBytes(value) + "'");
     filter.user = value;
-  } else if (call.Is(i, "maxage")) {
-    const std::optional<std::int64_t> age = protocol::ParseInteger(value);
+  } else if (options.TakeValue("maxage")) {
+    const std::optional<std::int64_t> age = protocol::ParseInteger(options.value());
     if (!age) return InvalidArgument("maxage is not an integer or out of range");
     if (*age <= 0) return InvalidArgument("maxage should be greater than 0");
     filter.age_min = static_cast<std::uint64_t>(*age);
-  } else if (call.Is(i, "skipme") && (call.Is(i + 1, "yes") || call.Is(i + 1, "no"))) {
-    filter.skipped_id =
-        call.Is(i + 1, "yes") ? std::optional(call.pipeline.connection) : std::nullopt;
+  } else if (options.TakeValue("skipme")) {
+    const bool skips = protocol::Is(options.value(), "yes");
+    if (!skips && !protocol::Is(options.value(), "no")) return SyntaxError();
+    filter.skipped_id = skips ? std::optional(call.pipeline.connection) : std::nullopt;
   } else {
     return SyntaxError();
   }
@@ -125,14 +127,8 @@ Result<ClientFilter> ParseClientFilter(const Call& call, ClientFilter filter) {
   constexpr std::size_t kFilterArgumentsMax = 10'000;
   if (call.args.size() > 2 + kFilterArgumentsMax)
     return InvalidArgument("too many filter arguments: the limit is 10000; use several commands");
-  for (std::size_t i = 2; i < call.args.size(); ++i) {
-    if (i + 1 == call.args.size()) return SyntaxError();
-    if (call.Is(i, "id")) {
-      ASSIGN_OR_RETURN(i, ParseClientIds(call, i + 1, filter));
-    } else {
-      RETURN_IF_ERROR(ParseClientCondition(call, i++, filter));
-    }
-  }
+  for (OptionParser options(call.args, 2); !options.done();)
+    RETURN_IF_ERROR(TakeClientCondition(call, options, filter));
   return filter;
 }
 

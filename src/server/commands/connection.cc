@@ -5,6 +5,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "commands/client.h"
+#include "commands/option_parser.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
@@ -41,14 +42,12 @@ Status Hello(Call& call) {
   if (call.args.size() > 1 && !call.Is(1, "2") && !call.Is(1, "3"))
     return InvalidArgument("NOPROTO unsupported protocol version");
   std::optional<std::string_view> name;
-  for (std::size_t i = 2; i < call.args.size(); ++i) {
-    if (call.Is(i, "auth") && i + 2 < call.args.size()) {
-      i += 2;
-    } else if (call.Is(i, "setname") && i + 1 < call.args.size()) {
-      name = call.args[++i];
+  for (OptionParser options(call.args, 2); !options.done();) {
+    if (options.TakeValue("setname")) {
+      name = options.value();
       RETURN_IF_ERROR(CheckClientLabel(*name));  // A HELLO that fails must not have logged in.
-    } else {
-      return InvalidArgument("Syntax error in HELLO option '" + EscapeBytes(call.args[i]) + "'");
+    } else if (!options.Take("auth", 2)) {
+      return InvalidArgument("Syntax error in HELLO option '" + EscapeBytes(options.Peek()) + "'");
     }
   }
   if (CredentialsIn(*call.command.spec, call.args))

@@ -36,12 +36,17 @@ Result<std::uint64_t> ParseAnyExpiry(const Call& call, std::size_t i, TimeForm f
 template <const TimeForm& kForm>
 Status Expire(Call& call) {
   bool nx = false, xx = false, gt = false, lt = false;
-  for (std::size_t i = 3; i < call.args.size(); ++i) {
-    const auto note = [&](std::string_view word, bool& given) {
-      return call.Is(i, word) && (given = true);
-    };
-    if (!note("nx", nx) && !note("xx", xx) && !note("gt", gt) && !note("lt", lt)) {
-      return InvalidArgument("Unsupported option " + EscapeBytes(call.args[i]));
+  for (OptionParser options(call.args, 3); !options.done();) {
+    if (options.TakeFlag("nx")) {
+      nx = true;
+    } else if (options.TakeFlag("xx")) {
+      xx = true;
+    } else if (options.TakeFlag("gt")) {
+      gt = true;
+    } else if (options.TakeFlag("lt")) {
+      lt = true;
+    } else {
+      return InvalidArgument("Unsupported option " + EscapeBytes(options.Peek()));
     }
   }
   if (nx && (xx || gt || lt))
@@ -80,11 +85,11 @@ Status Persist(Call& call) {
 
 }  // namespace
 
-std::optional<TimeForm> TimeFormAt(const Call& call, std::size_t i) {
-  if (call.Is(i, "ex")) return kEx;
-  if (call.Is(i, "px")) return kPx;
-  if (call.Is(i, "exat")) return kExAt;
-  if (call.Is(i, "pxat")) return kPxAt;
+std::optional<ExpiryOption> TakeExpiryOption(OptionParser& options, OptionParser::Group& group) {
+  if (options.TakeValue("ex", &group)) return ExpiryOption{kEx, options.index()};
+  if (options.TakeValue("px", &group)) return ExpiryOption{kPx, options.index()};
+  if (options.TakeValue("exat", &group)) return ExpiryOption{kExAt, options.index()};
+  if (options.TakeValue("pxat", &group)) return ExpiryOption{kPxAt, options.index()};
   return std::nullopt;
 }
 

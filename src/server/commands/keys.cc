@@ -5,6 +5,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "commands/expiry.h"
+#include "commands/option_parser.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "protocol/dump_payload.h"
@@ -64,11 +65,13 @@ Result<bool> CopyTo(Call& call, int database, std::string_view key, bool replace
 Status Copy(Call& call) {
   std::uint8_t database = call.command.database;
   bool replaces = false;
-  for (std::size_t i = 3; i < call.args.size(); ++i) {
-    if (call.Is(i, "replace")) {
+  for (OptionParser options(call.args, 3); !options.done();) {
+    if (options.TakeFlag("replace")) {
       replaces = true;
+    } else if (options.TakeValue("db")) {
+      ASSIGN_OR_RETURN(database, call.Database(options.index()));
     } else {
-      ASSIGN_OR_RETURN(database, call.Is(i, "db") ? call.Database(++i) : SyntaxError());
+      return SyntaxError();
     }
   }
   ASSIGN_OR_RETURN(const bool copied, CopyTo(call, database, ClientKey(call.args[2]), replaces));
@@ -91,32 +94,28 @@ Status Dump(Call& call) {
   return call.ReplyValue(Value{*payload});
 }
 
-// Checks the IDLETIME or FREQ option at argument i, which must not differ from an earlier one. The
-// server evicts nothing, so the value is not used.
-Status CheckEvictionHint(const Call& call, std::size_t i, std::size_t earlier) {
-  const bool is_frequency = call.Is(i, "freq");
-  if ((!is_frequency && !call.Is(i, "idletime")) ||
-      (earlier != 0 && call.Is(earlier, "freq") != is_frequency))
-    return SyntaxError();
-  ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(i + 1));
+// Consumes and checks an IDLETIME or FREQ option, and returns a syntax error for any other option.
+// The server never evicts keys, so the value is not used.
+Status TakeEvictionHint(const Call& call, OptionParser& options, OptionParser::Group& group) {
+  const bool is_frequency = options.TakeValue("freq", &group);
+  if (!is_frequency && !options.TakeValue("idletime", &group)) return SyntaxError();
+  ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(options.index()));
   if (is_frequency && (number < 0 || number > 255))
     return InvalidArgument("Invalid FREQ value, must be >= 0 and <= 255");
   return number < 0 ? InvalidArgument("Invalid IDLETIME value, must be >= 0") : OkStatus();
 }
 
 Status Restore(Call& call) {
-  std::size_t first_hint = 0;
   bool replaces = false;
   TimeForm form = kPx;
-  for (std::size_t i = 4; i < call.args.size(); ++i) {
-    if (call.Is(i, "replace")) {
+  OptionParser::Group hint;
+  for (OptionParser options(call.args, 4); !options.done();) {
+    if (options.TakeFlag("replace")) {
       replaces = true;
-    } else if (call.Is(i, "absttl")) {
+    } else if (options.TakeFlag("absttl")) {
       form = kPxAt;
     } else {
-      RETURN_IF_ERROR(CheckEvictionHint(call, i, first_hint));
-      if (first_hint == 0) first_hint = i;
-      ++i;
+      RETURN_IF_ERROR(TakeEvictionHint(call, options, hint));
     }
   }
   ASSIGN_OR_RETURN(const Found in_the_way, replaces ? Found() : call.Get(1));
@@ -178,9 +177,9 @@ Status Memory(Call& call) {
     call.reply.Bytes("indexes").Integer(stats.table_memory_bytes);
     return Call::Replied(call.reply.Bytes("clients.normal").Integer(call.service.memory.used()));
   }
-  for (std::size_t i = 3; i < call.args.size(); i += 2) {
-    if (!call.Is(i, "samples")) return SyntaxError();
-    ASSIGN_OR_RETURN(const std::int64_t samples, call.Integer(i + 1));
+  for (OptionParser options(call.args, 3); !options.done();) {
+    if (!options.TakeValue("samples")) return SyntaxError();
+    ASSIGN_OR_RETURN(const std::int64_t samples, call.Integer(options.index()));
     if (samples < 0) return SyntaxError();
   }
   ASSIGN_OR_RETURN(const Found value, call.Get(2));

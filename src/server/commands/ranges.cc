@@ -7,6 +7,7 @@
 
 #include "base/try.h"
 #include "commands/key_scan.h"
+#include "commands/option_parser.h"
 #include "commands/table.h"
 #include "service/errors.h"
 
@@ -163,14 +164,16 @@ Result<RangeQuery> RangeAt(const Call& call, std::size_t i) {
   if (i + 1 == call.args.size()) return SyntaxError();
   if (i < call.args.size())
     query.range = {std::string(call.args[i]), std::string(call.args[i + 1])};
-  for (i += 2; i < call.args.size(); ++i) {
-    if (call.Is(i, "rev")) {
+  for (OptionParser options(call.args, i + 2); !options.done();) {
+    if (options.TakeFlag("rev")) {
       query.order = ScanOrder::kReverse;
-    } else if (call.Is(i, "prefix") && i + 1 < call.args.size()) {
-      query.range.NarrowTo(KeyRange::OfPrefix(call.args[++i]));
-    } else {
-      ASSIGN_OR_RETURN(query.limit, call.Is(i, "limit") ? call.Integer(++i) : SyntaxError());
+    } else if (options.TakeValue("prefix")) {
+      query.range.NarrowTo(KeyRange::OfPrefix(options.value()));
+    } else if (options.TakeValue("limit")) {
+      ASSIGN_OR_RETURN(query.limit, call.Integer(options.index()));
       if (query.limit < 1) return InvalidArgument("LIMIT must be above 0");
+    } else {
+      return SyntaxError();
     }
   }
   RETURN_IF_ERROR(call.user().Check(Right::kRead, query.range));

@@ -8,6 +8,7 @@
 #include "base/random.h"
 #include "base/try.h"
 #include "commands/key_scan.h"
+#include "commands/option_parser.h"
 #include "commands/sliced_glob.h"
 #include "commands/table.h"
 #include "service/call.h"
@@ -94,15 +95,16 @@ Status Scan(Call& call) {
   std::string_view pattern = "*";
   std::int64_t count = 10;
   bool strings = true;
-  for (std::size_t i = 2; i < call.args.size(); i += 2) {
-    if (i + 1 == call.args.size()) return SyntaxError();
-    if (call.Is(i, "match")) {
-      pattern = call.args[i + 1];
-    } else if (call.Is(i, "type")) {
-      strings = call.Is(i + 1, "string");
-    } else {
-      ASSIGN_OR_RETURN(count, call.Is(i, "count") ? call.Integer(i + 1) : 0);
+  for (OptionParser options(call.args, 2); !options.done();) {
+    if (options.TakeValue("match")) {
+      pattern = options.value();
+    } else if (options.TakeValue("type")) {
+      strings = protocol::Is(options.value(), "string");
+    } else if (options.TakeValue("count")) {
+      ASSIGN_OR_RETURN(count, call.Integer(options.index()));
       if (count < 1) return SyntaxError();
+    } else {
+      return SyntaxError();
     }
   }
   if (!strings) return Call::Replied(call.reply.Array(2).Bytes("0").Array(0));

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "commands/option_parser.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
@@ -175,23 +176,20 @@ Status Function(Call& call) {
     const bool has_mode = call.Is(2, "sync") || call.Is(2, "async");
     return call.args.size() > (has_mode ? 3 : 2) ? SyntaxError() : call.ReplyOk();
   }
-  for (std::size_t i = 2; i < call.args.size(); ++i) {
-    if (!call.Is(i, "withcode") && !(call.Is(i, "libraryname") && ++i < call.args.size()))
-      return SyntaxError();
+  for (OptionParser options(call.args, 2); !options.done();) {
+    if (!options.TakeFlag("withcode") && !options.TakeValue("libraryname")) return SyntaxError();
   }
   return Call::Replied(call.reply.Array(0));
 }
 
 // Clients of Redis take the end of the connection for its answer.
 Status Shutdown(Call& call) {
-  bool save = false, no_save = false;
-  for (std::size_t i = 1; i < call.args.size(); ++i) {
-    if (!call.Is(i, "save") && !call.Is(i, "nosave") && !call.Is(i, "now") && !call.Is(i, "force"))
+  OptionParser::Group saving;
+  for (OptionParser options(call.args, 1); !options.done();) {
+    if (!options.TakeFlag("save", &saving) && !options.TakeFlag("nosave", &saving) &&
+        !options.TakeFlag("now") && !options.TakeFlag("force"))
       return SyntaxError();
-    save = save || call.Is(i, "save");
-    no_save = no_save || call.Is(i, "nosave");
   }
-  if (save && no_save) return SyntaxError();
   call.service.logger.Info("SHUTDOWN from " +
                            call.service.clients.InfoOf(call.pipeline.connection).address);
   call.service.host.AskToStop();

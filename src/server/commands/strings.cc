@@ -1,9 +1,11 @@
 // Values as a whole: get, set, compare-and-set, counters.
 #include <cmath>
+#include <optional>
 #include <string>
 
 #include "base/try.h"
 #include "commands/expiry.h"
+#include "commands/option_parser.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
@@ -30,39 +32,36 @@ struct SetOptions {
   }
 };
 
-SetOptions::If ConditionAt(const Call& call, std::size_t i) {
-  using enum SetOptions::If;
-  if (call.Is(i, "nx")) return kAbsent;
-  if (call.Is(i, "xx")) return kPresent;
-  if (call.Is(i, "ifeq")) return kEqual;
-  return call.Is(i, "ifne") ? kNotEqual : kAlways;
-}
-
-// The arguments from the i-th on.
-Result<SetOptions> ParseSetOptions(const Call& call, std::size_t i) {
-  SetOptions options;
-  std::size_t time = 0;  // the argument that names its form
-  for (; i < call.args.size(); ++i) {
-    if (const auto condition = ConditionAt(call, i); condition != SetOptions::If::kAlways) {
-      if (options.condition != SetOptions::If::kAlways && options.condition != condition)
-        return SyntaxError();
-      options.condition = condition;
-      if (options.compares() && ++i == call.args.size()) return SyntaxError();
-      options.operand = call.args[i];
-    } else if (call.Is(i, "get")) {
-      options.get = true;
-    } else if (call.Is(i, "keepttl") && time == 0) {
-      options.keep_ttl = true;
-    } else if (TimeFormAt(call, i) && !options.keep_ttl &&
-               (time == 0 || call.Is(i, protocol::Lower(call.args[time])))) {
-      time = i++;
+// Parses the options of SET or MSETEX, starting at argument `first`. As in Redis, a syntax error
+// takes precedence over an invalid time.
+Result<SetOptions> ParseSetOptions(const Call& call, std::size_t first) {
+  SetOptions parsed;
+  OptionParser::Group condition, ttl;
+  std::optional<ExpiryOption> expiry;
+  for (OptionParser options(call.args, first); !options.done();) {
+    if (const std::optional<ExpiryOption> taken = TakeExpiryOption(options, ttl)) {
+      expiry = taken;
+    } else if (options.TakeFlag("nx", &condition)) {
+      parsed.condition = SetOptions::If::kAbsent;
+    } else if (options.TakeFlag("xx", &condition)) {
+      parsed.condition = SetOptions::If::kPresent;
+    } else if (options.TakeValue("ifeq", &condition)) {
+      parsed.condition = SetOptions::If::kEqual;
+      parsed.operand = options.value();
+    } else if (options.TakeValue("ifne", &condition)) {
+      parsed.condition = SetOptions::If::kNotEqual;
+      parsed.operand = options.value();
+    } else if (options.TakeFlag("get")) {
+      parsed.get = true;
+    } else if (options.TakeFlag("keepttl", &ttl)) {
+      parsed.keep_ttl = true;
     } else {
       return SyntaxError();
     }
   }
-  if (time == 0) return options;
-  ASSIGN_OR_RETURN(options.expires_at_ms, ParseExpiry(call, time + 1, *TimeFormAt(call, time)));
-  return options;
+  if (!expiry) return parsed;
+  ASSIGN_OR_RETURN(parsed.expires_at_ms, ParseExpiry(call, expiry->index, expiry->form));
+  return parsed;
 }
 
 Status Get(Call& call) {
@@ -112,19 +111,17 @@ Status GetDel(Call& call) {
 
 // An option may be repeated, and its last time counts. Different options exclude each other.
 Status GetEx(Call& call) {
-  const std::optional<TimeForm> form = TimeFormAt(call, 2);
-  const bool has_option = call.args.size() > 2;
-  if (has_option && (form ? call.args.size() % 2 != 0 : !call.Is(2, "persist")))
-    return SyntaxError();
-  const std::string option = has_option ? protocol::Lower(call.args[2]) : "";
-  for (std::size_t i = 2; i < call.args.size(); i += form ? 2 : 1) {
-    if (!call.Is(i, option)) return SyntaxError();
+  OptionParser::Group ttl;
+  std::optional<ExpiryOption> expiry;
+  for (OptionParser options(call.args, 2); !options.done();) {
+    expiry = TakeExpiryOption(options, ttl);
+    if (!expiry && !options.TakeFlag("persist", &ttl)) return SyntaxError();
   }
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   call.CountRead(value);
-  if (!value || !has_option) return call.ReplyValue(value);
+  if (!value || ttl.taken.empty()) return call.ReplyValue(value);
   ASSIGN_OR_RETURN(const std::uint64_t end,
-                   form ? ParseExpiry(call, call.args.size() - 1, *form) : 0);
+                   expiry ? ParseExpiry(call, expiry->index, expiry->form) : 0);
   if (value->expires_at_ms != end) RETURN_IF_ERROR(ChangeExpiry(call, *value, end));
   return call.ReplyValue(value);
 }
@@ -182,8 +179,8 @@ Status DeleteIf(Call& call, const SetOptions& options) {
 Status DelEx(Call& call) {
   if (call.args.size() == 2) return DeleteIf(call, {});
   if (call.args.size() != 4) return WrongArity("delex");
-  const SetOptions options{ConditionAt(call, 2), call.args[3]};
-  if (options.compares()) return DeleteIf(call, options);
+  if (call.Is(2, "ifeq")) return DeleteIf(call, {SetOptions::If::kEqual, call.args[3]});
+  if (call.Is(2, "ifne")) return DeleteIf(call, {SetOptions::If::kNotEqual, call.args[3]});
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   return value ? InvalidArgument("Invalid condition. Use IFEQ or IFNE") : call.ReplyInteger(0);
 }
