@@ -11,10 +11,10 @@ namespace {
 
 using Effect = ClientLink::Effect;
 
-constexpr std::uint16_t kUsualPort = 6379;
+constexpr std::uint16_t kDefaultPort = 6379;
 constexpr std::size_t kPageRecordsMax = 8192;
 
-Client::Words WithVerb(std::string_view verb, const Client::Words& arguments) {
+Client::Words WithCommand(std::string_view verb, const Client::Words& arguments) {
   Client::Words words = {verb};
   words.insert(words.end(), arguments.begin(), arguments.end());
   return words;
@@ -43,7 +43,7 @@ Client& Client::operator=(Client&&) noexcept = default;
 Client::~Client() = default;
 
 Result<Client> Client::Connect(const std::string& address, const ClientOptions& options) {
-  ASSIGN_OR_RETURN(net::Address parsed, net::Address::Parse(address, kUsualPort));
+  ASSIGN_OR_RETURN(net::Address parsed, net::Address::Parse(address, kDefaultPort));
   auto link = std::make_unique<ClientLink>(std::move(parsed), options);
   RETURN_IF_ERROR(link->Connect());
   return Client(std::move(link));
@@ -68,7 +68,7 @@ Result<std::optional<std::string>> Client::Get(std::string_view key) {
 Result<std::vector<std::optional<std::string>>> Client::MultiGet(const Words& keys) {
   std::vector<std::optional<std::string>> values;
   if (keys.empty()) return values;
-  Answer answer = link_->Ask(WithVerb("MGET", keys), Effect::kReads);
+  Answer answer = link_->Ask(WithCommand("MGET", keys), Effect::kReads);
   RETURN_IF_ERROR(answer.status);
   for (Answer& item : answer.items) values.push_back(std::move(item.bytes));
   return values;
@@ -91,7 +91,7 @@ Status Client::Write(const WriteBatch& batch, Durability durability) {
 }
 
 Status Client::Watch(const Words& keys) {
-  RETURN_IF_ERROR(link_->Ask(WithVerb("WATCH", keys), Effect::kReads).status);
+  RETURN_IF_ERROR(link_->Ask(WithCommand("WATCH", keys), Effect::kReads).status);
   if (!watching_on_) watching_on_ = link_->connection();
   return OkStatus();
 }

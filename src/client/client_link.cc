@@ -60,7 +60,7 @@ ClientLink::ClientLink(net::Address address, const ClientOptions& options)
       network_(options.network != nullptr ? *options.network : net::PosixNetwork()) {}
 
 Status ClientLink::Connect() {
-  if (std::string unasked; stream_ && stream_->Poll(unasked).ok() && unasked.empty())
+  if (std::string unexpected; stream_ && stream_->Poll(unexpected).ok() && unexpected.empty())
     return OkStatus();
   stream_.reset();
   std::optional<net::TlsContext> tls;

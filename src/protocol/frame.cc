@@ -14,15 +14,15 @@ constexpr std::uint8_t kFrameVersion = 1;
 constexpr std::uint8_t kFlagBuffered = 1;
 constexpr std::uint8_t kFlagUnordered = 2;
 
-Error NoFrame(const std::string& why) { return {Code::kInvalidArgument, "frame: " + why}; }
+Error FrameError(const std::string& why) { return {Code::kInvalidArgument, "frame: " + why}; }
 
 }  // namespace
 
 Result<std::optional<Frame>> DecodeFrame(std::string_view in, std::size_t payload_max) {
-  if (!kFrameMagic.starts_with(in.substr(0, 2))) return NoFrame("it does not begin with BE AC");
+  if (!kFrameMagic.starts_with(in.substr(0, 2))) return FrameError("it does not begin with BE AC");
   if (in.size() < kFrameHeaderSize) return std::optional<Frame>();
   if (crc32c::Value(in.substr(0, 20)) != LoadFixed32(&in[20]))
-    return NoFrame("header checksum mismatch");
+    return FrameError("header checksum mismatch");
   const auto version = static_cast<std::uint8_t>(in[2]);
   const FrameHead head{LoadFixed32(&in[8]), LoadFixed32(&in[12]), static_cast<std::uint8_t>(in[3])};
   if (version != kFrameVersion || head.flags > (kFlagBuffered | kFlagUnordered)) {
@@ -32,11 +32,13 @@ Result<std::optional<Frame>> DecodeFrame(std::string_view in, std::size_t payloa
   }
   const std::size_t length = LoadFixed32(&in[4]);
   if (length > payload_max) {
-    return NoFrame(fmt::format("{} bytes, and it may have {}", length, FormatBytes(payload_max)));
+    return FrameError(
+        fmt::format("{} bytes, and it may have {}", length, FormatBytes(payload_max)));
   }
   const std::string_view payload = in.substr(kFrameHeaderSize, length);
   if (payload.size() < length) return std::optional<Frame>();
-  if (crc32c::Value(payload) != LoadFixed32(&in[16])) return NoFrame("payload checksum mismatch");
+  if (crc32c::Value(payload) != LoadFixed32(&in[16]))
+    return FrameError("payload checksum mismatch");
   return std::optional(Frame{head, payload});
 }
 
@@ -66,9 +68,9 @@ Result<std::size_t> ParseRequestFrame(std::string_view in, std::size_t bytes_max
   request.args.clear();
   std::string_view rest = frame->payload;
   do {
-    if (request.args.size() == kArgumentsMax) return NoFrame("too many arguments");
+    if (request.args.size() == kArgumentsMax) return FrameError("too many arguments");
     if (!GetLengthPrefixed(rest, request.args.emplace_back()))
-      return NoFrame("an argument is cut short");
+      return FrameError("an argument is cut short");
   } while (!rest.empty());
   return frame->size();
 }

@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::size_t kLineMax = 64u << 10;  // bytes
 
-Error NoResp(const std::string& why) {
+Error ProtocolError(const std::string& why) {
   return {Code::kInvalidArgument, "ERR Protocol error: " + why};
 }
 
@@ -81,33 +81,34 @@ bool RespParser::TakeShortArgument(std::string_view in) {
 
 Result<std::size_t> RespParser::Parse(std::string_view in, std::size_t bytes_max,
                                       Request& request) {
-  if (in.starts_with("\x16\x03")) return NoResp("this port speaks no TLS");
+  if (in.starts_with("\x16\x03")) return ProtocolError("this port speaks no TLS");
   while (at_ == 0 || missing_ > 0) {
     if (at_ > 0 && TakeShortArgument(in.substr(0, bytes_max))) continue;
     std::size_t next = 0;
     const std::optional<std::string_view> line = Line(in, next);
-    if (!line && in.size() - at_ >= kLineMax) return NoResp("too big inline request");
+    if (!line && in.size() - at_ >= kLineMax) return ProtocolError("too big inline request");
     if (!line) return std::size_t{0};
     if (at_ == 0) {
       at_ = next;
       if (!line->starts_with('*')) return ParseInline(*line, request);
       missing_ = ParseInteger(line->substr(1)).value_or(INT64_MAX);
       if (std::cmp_greater(missing_, kArgumentsMax)) {
-        return NoResp(fmt::format("invalid multibulk length (at most {})", kArgumentsMax));
+        return ProtocolError(fmt::format("invalid multibulk length (at most {})", kArgumentsMax));
       }
       continue;
     }
-    if (in[at_] != '$') return NoResp("expected '$', got '" + EscapeBytes(in.substr(at_, 1)) + "'");
+    if (in[at_] != '$')
+      return ProtocolError("expected '$', got '" + EscapeBytes(in.substr(at_, 1)) + "'");
     const std::int64_t size = ParseInteger(line->substr(1)).value_or(-1);
-    if (size < 0) return NoResp("invalid bulk length");
+    if (size < 0) return ProtocolError("invalid bulk length");
     const std::size_t end = next + static_cast<std::size_t>(size) + 2;
     if (end > bytes_max) {
       request.too_large = true;
-      return NoResp("invalid bulk length: a request may have " + FormatBytes(bytes_max));
+      return ProtocolError("invalid bulk length: a request may have " + FormatBytes(bytes_max));
     }
     if (in.size() < end) return std::size_t{0};
     if (in[end - 2] != '\r' || in[end - 1] != '\n')
-      return NoResp("an argument is not as long as it says");
+      return ProtocolError("an argument is not as long as it says");
     pieces_.push_back({next, static_cast<std::size_t>(size)});
     at_ = end;
     --missing_;
@@ -121,13 +122,13 @@ Result<std::size_t> RespParser::ParseInline(std::string_view line, Request& requ
     line = {std::find_if_not(line.begin(), line.end(), IsBlank), line.end()};
     if (line.empty()) break;
     const std::size_t offset = words_.size();
-    if (!TakeWord(line, words_)) return NoResp("unbalanced quotes in request");
+    if (!TakeWord(line, words_)) return ProtocolError("unbalanced quotes in request");
     pieces_.push_back({offset, words_.size() - offset});
   }
   const std::size_t size = Finish(words_, request);
   // A web page can make a browser send commands here, as the body of a request.
   if (!request.args.empty() && (Is(request.args[0], "post") || Is(request.args[0], "host:"))) {
-    return NoResp("this port speaks no HTTP");
+    return ProtocolError("this port speaks no HTTP");
   }
   return size;
 }

@@ -57,13 +57,14 @@ std::optional<std::int64_t> ParseInteger(std::string_view text) {
 std::optional<long double> ParseFloat(std::string_view text) {
   if (text.empty() || text.size() > kFloatTextMax) return std::nullopt;
   if (std::isspace(static_cast<unsigned char>(text.front())) != 0) return std::nullopt;
-  const std::string ended(text);
+  const std::string terminated(text);
   char* end = nullptr;
   errno = 0;
-  const long double number = std::strtold(ended.c_str(), &end);
+  const long double number = std::strtold(terminated.c_str(), &end);
   // strtold also reports a subnormal result as out of range, but that result is usable.
   const bool out_of_range = errno != 0 && std::fpclassify(number) != FP_SUBNORMAL;
-  if (out_of_range || end != ended.data() + ended.size() || std::isnan(number)) return std::nullopt;
+  if (out_of_range || end != terminated.data() + terminated.size() || std::isnan(number))
+    return std::nullopt;
   return number;
 }
 

@@ -12,7 +12,7 @@ void AddUsers(SimServer& sim) {
   sim.access.users = {
       {.name = "default", .password_hash = *service::HashPassword("root", 2), .admin = true},
       {"shop", *service::HashPassword("till", 2), {"price:"}, {"shop:"}}};
-  sim.server->Change(sim.access);
+  sim.server->ReplaceAccess(sim.access);
 }
 
 SIM_TEST(AccessTest, WithoutALoginEveryCommandIsRefused) {
@@ -88,7 +88,7 @@ SIM_TEST(AccessTest, AReloadReachesConnectionsThatAreOpen) {
   root.Ask("AUTH root");
   access.users[0].password_hash = *service::HashPassword("new", 2);
   access.users[1].writes.clear();
-  server->Change(access);
+  server->ReplaceAccess(access);
   EXPECT_THAT(shop.Ask("EXEC\nBEACH.NEXT 1 1\nGET price:a"),
               testing::MatchesRegex("-EXECABORT.*, -NOPERM.*, \"2\""));
   EXPECT_THAT(root.Ask("PING\nAUTH root\nAUTH new"),

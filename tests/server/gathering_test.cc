@@ -12,7 +12,7 @@ struct GatheringTest : testing::Test {
   // Each is a turn of the reactor, and returns how many pipelines leave it.
   std::size_t Serve(std::size_t connections, std::size_t readers = 0) {
     loop.answered = readers;
-    gathering.Sift(loop, connections);
+    gathering.HoldOrRelease(loop, connections);
     return std::exchange(loop.outgoing, {}).size();
   }
   std::size_t Write(std::uint64_t connection, const service::Command& command = {}) {

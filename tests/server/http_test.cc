@@ -127,7 +127,7 @@ SIM_TEST(HttpTest, BodiesRespectTheLimitsAndAreGivenBack) {
 SIM_TEST(HttpTest, WrongPasswordsAreCountedLoggedAndLimited) {
   access.users = {
       {.name = "default", .password_hash = *service::HashPassword("pw", 2), .admin = true}};
-  server->Change(access);
+  server->ReplaceAccess(access);
   SimHttp http(*this);
   const auto basic = [](const std::string& password) {
     return "Authorization: Basic " + Base64Encode("default:" + password) + "\r\n";

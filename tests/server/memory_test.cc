@@ -148,7 +148,7 @@ SIM_TEST(MemoryTest, ACursorCanBeRepeatedWhenTheTableIsFull) {
 SIM_TEST(MemoryTest, LoginsAreCountedPastTheirDeadlineAndGetTheirOwnTimeout) {
   access.users = {
       {.name = "default", .password_hash = *service::HashPassword("pw", 2), .admin = true}};
-  server->Change(access);
+  server->ReplaceAccess(access);
   RespClient client = Connect();
   client.Ask("AUTH pw");
   Pass(100'000);

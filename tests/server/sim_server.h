@@ -70,8 +70,8 @@ struct SimServer {
   }
   void Start() {
     const auto note = [this](LogLevel, std::string_view line) { logged.append(line).append("\n"); };
-    server.emplace(settings, server::Surroundings{world, network, log, note, [] {},
-                                                  [] { return service::ProcessUsage(); }});
+    server.emplace(settings, server::ServerContext{world, network, log, note, [] {},
+                                                   [] { return service::ProcessUsage(); }});
     const Status started = server->Start(access);
     if (!started.ok()) throw std::runtime_error(started.ToString());
   }

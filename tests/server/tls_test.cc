@@ -50,7 +50,7 @@ class Pki {
     const net::TlsContext next = *net::TlsContext::ForServer(Files(own, ca));
     if (!sim.access.tls)
       sim.access.tls = next;  // The first context is the one that both ports keep.
-    sim.server->Change({sim.access.users, next});
+    sim.server->ReplaceAccess({sim.access.users, next});
   }
 
  private:

@@ -351,8 +351,8 @@ class ModelRun {
   void Start() {
     sim_.server.emplace(
         sim_.settings,
-        server::Surroundings{sim_.world, sim_.network, log_, [](LogLevel, std::string_view) {},
-                             [] {}, [] { return service::ProcessUsage(); }});
+        server::ServerContext{sim_.world, sim_.network, log_, [](LogLevel, std::string_view) {},
+                              [] {}, [] { return service::ProcessUsage(); }});
     ASSERT_TRUE(sim_.server->Start({}).ok());
     for (int i = 0; i < 6; ++i) {
       std::vector<Pair>& pairs = i < 4 ? clients_ : subscribers_;

@@ -49,7 +49,7 @@ RespClient AddUsers(SimServer& sim) {
     kind.user.password_hash = *service::HashPassword(kind.user.name, 1);
     sim.access.users.push_back(kind.user);
   }
-  sim.server->Change(sim.access);
+  sim.server->ReplaceAccess(sim.access);
   RespClient admin = sim.Connect();
   EXPECT_EQ(admin.Ask("AUTH admin admin"), "OK");
   return admin;
@@ -220,10 +220,10 @@ SIM_TEST(RightsTest, AReloadReachesTransactionsScansAndSubscriptions) {
                                                        {"HELLO 3\nPSUBSCRIBE r:*", "PING"}};
   for (const auto& [opening, continuation] : cases) {
     SCOPED_TRACE(opening);
-    server->Change(before);
+    server->ReplaceAccess(before);
     RespClient shop = Connect();
     EXPECT_THAT(shop.Ask(std::string("AUTH shop shop\n") + opening), Not(HasSubstr("-NO")));
-    server->Change(access);
+    server->ReplaceAccess(access);
     admin.Ask("PUBLISH r:key r:secret");
     ExpectNoSecret(shop.Ask(continuation), kKinds[1]);
     EXPECT_EQ(admin.Ask("EXISTS w:key"), "1");
@@ -238,7 +238,7 @@ SIM_TEST(RightsTest, AReloadReachesThePipelineOfAClientThatReadsLate) {
   shop.Send("GET r:large\nGET r:large\nGET r:large\nGET r:key");
   Pass();
   access.users[1].reads.clear();
-  server->Change(access);
+  server->ReplaceAccess(access);
   admin.Ask("SET r:key r:secret");
   shop.Read(3);
   ExpectNoSecret(shop.Read(), kKinds[1]);

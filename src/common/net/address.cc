@@ -10,13 +10,13 @@
 
 namespace beachdb::net {
 
-Result<Address> Address::Parse(std::string_view text, std::uint16_t usual_port) {
+Result<Address> Address::Parse(std::string_view text, std::uint16_t default_port) {
   const Error wrong(Code::kInvalidArgument,
                     fmt::format("'{}' is no address: expected HOST:PORT, or the path of a socket",
                                 EscapeBytes(text)));
   if (text.find("://") != std::string_view::npos) return wrong;
   if (text.find('/') != std::string_view::npos) return Address{.path = std::string(text)};
-  Address address{.port = usual_port};
+  Address address{.port = default_port};
   const std::size_t colon = text.rfind(':');
   if (colon != std::string_view::npos && (text.find(':') == colon || text[colon - 1] == ']')) {
     const auto [end, error] = std::from_chars(text.begin() + colon + 1, text.end(), address.port);

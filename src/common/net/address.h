@@ -15,7 +15,7 @@ struct Address {
   std::string path = {};  // not empty: a Unix socket, and there is no host
 
   // "tidepool:6379", "[::1]:6379", "tidepool" with `usual_port`, or a path, which has a slash.
-  static Result<Address> Parse(std::string_view text, std::uint16_t usual_port);
+  static Result<Address> Parse(std::string_view text, std::uint16_t default_port);
   std::string ToString() const;
   // Whether it can be reached from this machine alone. Names other than localhost are not asked
   // for.

@@ -204,11 +204,11 @@ class TlsStream final : public Stream {
     static const BIO_METHOD* const kMethod = [] {
       BIO_METHOD* method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "stream");
       BIO_meth_set_read_ex(method, [](BIO* bio, char* out, std::size_t size, std::size_t* got) {
-        return Tell(bio, BIO_FLAGS_READ, Of(bio).ReadPlain({out, size}), got);
+        return ReportToBio(bio, BIO_FLAGS_READ, Of(bio).ReadPlain({out, size}), got);
       });
       BIO_meth_set_write_ex(
           method, [](BIO* bio, const char* in, std::size_t size, std::size_t* put) {
-            return Tell(bio, BIO_FLAGS_WRITE, Of(bio).plain_->Write({in, size}), put);
+            return ReportToBio(bio, BIO_FLAGS_WRITE, Of(bio).plain_->Write({in, size}), put);
           });
       BIO_meth_set_ctrl(
           method, [](BIO*, int what, long, void*) { return what == BIO_CTRL_FLUSH ? 1L : 0L; });
@@ -217,7 +217,8 @@ class TlsStream final : public Stream {
     return kMethod;
   }
   static TlsStream& Of(BIO* bio) { return *static_cast<TlsStream*>(BIO_get_data(bio)); }
-  static int Tell(BIO* bio, int direction, const Result<std::size_t>& moved, std::size_t* bytes) {
+  static int ReportToBio(BIO* bio, int direction, const Result<std::size_t>& moved,
+                         std::size_t* bytes) {
     BIO_clear_retry_flags(bio);
     *bytes = moved.ok() ? *moved : 0;
     if (!moved.ok()) Of(bio).failure_ = moved.error();

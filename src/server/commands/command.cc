@@ -21,7 +21,7 @@ namespace {
 using FlagWords = std::vector<std::string_view>;
 
 // A command or a subcommand, as clients see it.
-struct Described {
+struct CommandDescription {
   const CommandSpec* spec;
   std::string name;
   int arity;
@@ -35,7 +35,7 @@ struct Described {
   std::span<const SubcommandDoc> subcommands = {};
 };
 
-Described Describe(const CommandSpec& spec) {
+CommandDescription Describe(const CommandSpec& spec) {
   const CommandDoc* const doc = FindCommandDoc(spec.name);
   CHECK(doc != nullptr);  // Every command needs a row in command_docs.cc.
   const std::span<const SubcommandDoc> subcommands = SubcommandsOf(spec);
@@ -52,7 +52,7 @@ Described Describe(const CommandSpec& spec) {
           .subcommands = subcommands};
 }
 
-Described Describe(const Described& parent, const SubcommandDoc& doc) {
+CommandDescription Describe(const CommandDescription& parent, const SubcommandDoc& doc) {
   return {.spec = parent.spec,
           .name = fmt::format("{}|{}", parent.name, doc.name),
           .arity = doc.arity,
@@ -65,7 +65,7 @@ Described Describe(const Described& parent, const SubcommandDoc& doc) {
 }
 
 // Finds "get" or "client|id", in any case.
-std::optional<Described> DescribeByName(std::string_view name) {
+std::optional<CommandDescription> DescribeByName(std::string_view name) {
   constexpr std::size_t kNameBytesMax = 64;
   const std::size_t bar = name.substr(0, kNameBytesMax).find('|');
   const CommandSpec* const spec = BuiltinCommands().Find(name.substr(0, bar));
@@ -75,7 +75,7 @@ std::optional<Described> DescribeByName(std::string_view name) {
   return doc != nullptr ? std::optional(Describe(Describe(*spec), *doc)) : std::nullopt;
 }
 
-FlagWords FlagsOf(const Described& command) {
+FlagWords FlagsOf(const CommandDescription& command) {
   FlagWords flags;
   if ((command.flags & kDocWrites) != 0) flags.emplace_back("write");
   if ((command.flags & kDocReads) != 0) flags.emplace_back("readonly");
@@ -87,8 +87,8 @@ FlagWords FlagsOf(const Described& command) {
   return flags;
 }
 
-FlagWords CategoriesOf(const Described& command) {
-  constexpr std::pair<std::string_view, std::string_view> kOfGroups[] = {
+FlagWords CategoriesOf(const CommandDescription& command) {
+  constexpr std::pair<std::string_view, std::string_view> kGroupCategories[] = {
       {"generic", "@keyspace"},
       {"string", "@string"},
       {"bitmap", "@bitmap"},
@@ -99,7 +99,7 @@ FlagWords CategoriesOf(const Described& command) {
   if ((command.flags & kDocReads) != 0) categories.emplace_back("@read");
   if ((command.flags & kDocAdmin) != 0) categories.emplace_back("@admin");
   if ((command.flags & kDocPubsub) != 0) categories.emplace_back("@pubsub");
-  for (const auto& [group, category] : kOfGroups) {
+  for (const auto& [group, category] : kGroupCategories) {
     if (group == command.group && command.subcommands.empty()) categories.push_back(category);
   }
   categories.emplace_back((command.flags & kDocFast) != 0 ? "@fast" : "@slow");
@@ -135,7 +135,7 @@ void WriteKeySpec(KeySpec keys, std::string_view flags, protocol::Reply& reply) 
   }
 }
 
-void WriteCommandInfo(const Described& command, protocol::Reply& reply) {
+void WriteCommandInfo(const CommandDescription& command, protocol::Reply& reply) {
   const KeySpec keys = command.keys;
   const KeySpec fixed = keys.first == 0 || keys.last == KeySpec::kCounted ? KeySpec{0, 0, 0} : keys;
   WriteFlagWords(FlagsOf(command), reply.Array(10).Bytes(command.name).Integer(command.arity));
@@ -156,7 +156,7 @@ void WriteCommandInfo(const Described& command, protocol::Reply& reply) {
 }
 
 // The whole syntax is given as one argument, which redis-cli shows as its hint.
-void WriteCommandDocs(const Described& command, protocol::Reply& reply) {
+void WriteCommandDocs(const CommandDescription& command, protocol::Reply& reply) {
   reply.Bytes(command.name);
   reply.Map(2 + (command.syntax.empty() ? 0 : 1) + (command.subcommands.empty() ? 0 : 1));
   reply.Bytes("summary").Bytes(command.summary).Bytes("group").Bytes(command.group);
@@ -170,12 +170,12 @@ void WriteCommandDocs(const Described& command, protocol::Reply& reply) {
 }
 
 // Returns the commands that the arguments name, or all commands if they name none.
-Result<std::vector<std::optional<Described>>> CommandsAskedFor(const Call& call) {
+Result<std::vector<std::optional<CommandDescription>>> CommandsAskedFor(const Call& call) {
   constexpr std::size_t kNamesMax = 1000;
   if (call.args.size() > 2 + kNamesMax)
     return InvalidArgument(
         "too many command names: the limit is 1000; give none to get all commands");
-  std::vector<std::optional<Described>> commands;
+  std::vector<std::optional<CommandDescription>> commands;
   for (std::size_t i = 2; i < call.args.size(); ++i)
     commands.push_back(DescribeByName(call.args[i]));
   if (commands.empty()) {
@@ -187,7 +187,7 @@ Result<std::vector<std::optional<Described>>> CommandsAskedFor(const Call& call)
 Status CommandInfo(Call& call) {
   ASSIGN_OR_RETURN(const auto commands, CommandsAskedFor(call));
   call.reply.Array(commands.size());
-  for (const std::optional<Described>& command : commands) {
+  for (const std::optional<CommandDescription>& command : commands) {
     if (call.reply.overflowed()) break;
     command ? WriteCommandInfo(*command, call.reply) : static_cast<void>(call.reply.Null());
   }
@@ -198,7 +198,7 @@ Status CommandDocs(Call& call) {
   ASSIGN_OR_RETURN(auto commands, CommandsAskedFor(call));
   std::erase(commands, std::nullopt);
   call.reply.Map(commands.size());
-  for (const std::optional<Described>& command : commands) {
+  for (const std::optional<CommandDescription>& command : commands) {
     if (command && !call.reply.overflowed()) WriteCommandDocs(*command, call.reply);
   }
   return OkStatus();
@@ -215,7 +215,7 @@ Status CommandList(Call& call) {
   const std::string filter = filtered ? protocol::Lower(call.args[4]) : "";
   const std::size_t mark = call.reply.mark();
   std::size_t count = 0;
-  const auto add_if_matching = [&](const Described& command) {
+  const auto add_if_matching = [&](const CommandDescription& command) {
     const FlagWords categories = CategoriesOf(command);
     if (call.Is(3, "module") ||
         (call.Is(3, "pattern") && !protocol::GlobMatches(filter, command.name)) ||
@@ -226,7 +226,7 @@ Status CommandList(Call& call) {
     ++count;
   };
   for (const CommandSpec& spec : BuiltinCommands().all()) {
-    const Described command = Describe(spec);
+    const CommandDescription command = Describe(spec);
     add_if_matching(command);
     for (const SubcommandDoc& doc : command.subcommands) add_if_matching(Describe(command, doc));
   }
@@ -238,7 +238,7 @@ Status CommandGetKeys(Call& call) {
   const Arguments args = call.args.subspan(2);
   const CommandSpec* const spec = BuiltinCommands().Find(args[0]);
   if (spec == nullptr) return InvalidArgument("Invalid command specified");
-  Described command = Describe(*spec);
+  CommandDescription command = Describe(*spec);
   if (!command.subcommands.empty() && args.size() > 1) {
     const SubcommandDoc* const doc = FindSubcommand(*spec, args[1]);
     if (doc == nullptr) return InvalidArgument("Invalid command specified");

@@ -57,7 +57,7 @@ Status History(Call& call) {
   return OkStatus();
 }
 
-Status TellStats(Call& call) {
+Status EngineStats(Call& call) {
   if (call.args.size() > (call.Is(1, "json") ? 2 : 1)) return SyntaxError();
   return ReplyReport(call, call.db()->GetStats());
 }
@@ -76,20 +76,20 @@ Status Compact(Call& call) {
 }
 
 // A client does not know where the server was started.
-Result<std::string> PathIn(const Call& call) {
+Result<std::string> AbsolutePathArgument(const Call& call) {
   const std::string_view path = call.args[1];
   if (path.starts_with('/') && path.find('\0') == std::string_view::npos) return std::string(path);
   return InvalidArgument("expected an absolute path on the machine of the server");
 }
 
 Status Checkpoint(Call& call) {
-  ASSIGN_OR_RETURN(const std::string directory, PathIn(call));
+  ASSIGN_OR_RETURN(const std::string directory, AbsolutePathArgument(call));
   call.reply.Ok();
   return call.db()->Checkpoint(directory);
 }
 
 Status Backup(Call& call) {
-  ASSIGN_OR_RETURN(const std::string repository, PathIn(call));
+  ASSIGN_OR_RETURN(const std::string repository, AbsolutePathArgument(call));
   ASSIGN_OR_RETURN(const BackupInfo made, CreateBackup(*call.db(), repository,
                                                        {.environment = &call.service.environment}));
   return Call::Replied(call.reply.Text(made.ToJson()));
@@ -149,7 +149,7 @@ std::span<const CommandSpec> EngineCommands() {
       {"beach.explain", -2, kScan, kNoKey, Explain,
        "[JSON] GET key|RANGE from to [PREFIX prefix] [REV] [LIMIT count]", kReadsAllKeys},
       {"beach.history", 2, kScan, kOneKey, History, "key", kBlind},
-      {"beach.stats", -1, kScan, kNoKey, TellStats, "[JSON]", kReadsAllKeys},
+      {"beach.stats", -1, kScan, kNoKey, EngineStats, "[JSON]", kReadsAllKeys},
       {"beach.files", -1, kScan, kNoKey, Files, "[name [offset size]]", kAdmin},
       {"beach.flush", 1, kMaintenance, kNoKey, FlushMemTable, "", kAdmin},
       {"beach.compact", -1, kMaintenance, kNoKey, Compact, "[from to]", kAdmin},

@@ -22,15 +22,15 @@ Error InvalidTime(const Call& call) {
 
 // What lies before 1970 is the first millisecond: 0 means never.
 Result<std::uint64_t> ParseAnyExpiry(const Call& call, std::size_t i, TimeForm form) {
-  ASSIGN_OR_RETURN(std::int64_t end, call.Integer(i));
-  if (__builtin_mul_overflow(end, form.unit_ms, &end) ||
+  ASSIGN_OR_RETURN(std::int64_t expiry_ms, call.Integer(i));
+  if (__builtin_mul_overflow(expiry_ms, form.unit_ms, &expiry_ms) ||
       __builtin_add_overflow(
-          end,
+          expiry_ms,
           form.from_now ? call.now_ms() : static_cast<std::int64_t>(call.service.log.ClockLeadMs()),
-          &end)) {
+          &expiry_ms)) {
     return InvalidTime(call);
   }
-  return static_cast<std::uint64_t>(std::max<std::int64_t>(end, 1));
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(expiry_ms, 1));
 }
 
 template <const TimeForm& kForm>
@@ -52,27 +52,27 @@ Status Expire(Call& call) {
   if (nx && (xx || gt || lt))
     return InvalidArgument("NX and XX, GT or LT options at the same time are not compatible");
   if (gt && lt) return InvalidArgument("GT and LT options at the same time are not compatible");
-  ASSIGN_OR_RETURN(const std::uint64_t end, ParseAnyExpiry(call, 2, kForm));
+  ASSIGN_OR_RETURN(const std::uint64_t expiry_ms, ParseAnyExpiry(call, 2, kForm));
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   if (!value) return call.ReplyInteger(0);
   const std::uint64_t before = value->expires_at_ms != 0 ? value->expires_at_ms : kForever;
-  if ((nx && before != kForever) || (xx && before == kForever) || (gt && end <= before) ||
-      (lt && end >= before)) {
+  if ((nx && before != kForever) || (xx && before == kForever) || (gt && expiry_ms <= before) ||
+      (lt && expiry_ms >= before)) {
     return call.ReplyInteger(0);
   }
   call.reply.Integer(1);
-  return ChangeExpiry(call, *value, end);
+  return ChangeExpiry(call, *value, expiry_ms);
 }
 
 template <const TimeForm& kForm>
-Status TellEnd(Call& call) {
+Status ReplyExpiry(Call& call) {
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   if (!value) return call.ReplyInteger(-2);
   if (value->expires_at_ms == 0) return call.ReplyInteger(-1);
-  const std::uint64_t end = std::min<std::uint64_t>(value->expires_at_ms, INT64_MAX);
+  const std::uint64_t expiry_ms = std::min<std::uint64_t>(value->expires_at_ms, INT64_MAX);
   const std::uint64_t ms =
-      end -
-      std::min<std::uint64_t>(kForm.from_now ? call.now_ms() : call.service.log.ClockLeadMs(), end);
+      expiry_ms - std::min<std::uint64_t>(
+                      kForm.from_now ? call.now_ms() : call.service.log.ClockLeadMs(), expiry_ms);
   return call.ReplyInteger(static_cast<std::int64_t>((ms + kForm.unit_ms / 2) / kForm.unit_ms));
 }
 
@@ -112,10 +112,10 @@ std::span<const CommandSpec> ExpiryCommands() {
       {"pexpire", -3, kWrite, kOneKey, Expire<kPx>, "key ms [NX|XX|GT|LT]"},
       {"expireat", -3, kWrite, kOneKey, Expire<kExAt>, "key unix-seconds [NX|XX|GT|LT]"},
       {"pexpireat", -3, kWrite, kOneKey, Expire<kPxAt>, "key unix-ms [NX|XX|GT|LT]"},
-      {"ttl", 2, kRead, kOneKey, TellEnd<kEx>, "key"},
-      {"pttl", 2, kRead, kOneKey, TellEnd<kPx>, "key"},
-      {"expiretime", 2, kRead, kOneKey, TellEnd<kExAt>, "key"},
-      {"pexpiretime", 2, kRead, kOneKey, TellEnd<kPxAt>, "key"},
+      {"ttl", 2, kRead, kOneKey, ReplyExpiry<kEx>, "key"},
+      {"pttl", 2, kRead, kOneKey, ReplyExpiry<kPx>, "key"},
+      {"expiretime", 2, kRead, kOneKey, ReplyExpiry<kExAt>, "key"},
+      {"pexpiretime", 2, kRead, kOneKey, ReplyExpiry<kPxAt>, "key"},
       {"persist", 2, kWrite, kOneKey, Persist, "key"},
   };
   return kCommands;

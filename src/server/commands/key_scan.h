@@ -18,22 +18,22 @@ class KeyScan : public Task {
   Result<bool> Run(Call& call) final {
     for (; next_range_ < ranges_.size(); ++next_range_) {
       KeyRange& rest = ranges_[next_range_];
-      KeyIterator walk(db(), snapshot(), database_, rest, order_, call.work());
+      KeyIterator keys(db(), snapshot(), database_, rest, order_, call.work());
       // The first key of a slice is always visited, however much its seek has cost.
-      for (bool first = true; walk.Valid() && !call.reply_unwanted(); walk.Next(), first = false) {
+      for (bool first = true; keys.Valid() && !call.reply_unwanted(); keys.Next(), first = false) {
         ASSIGN_OR_RETURN(const Step step,
-                         !first && call.ShouldYield() ? Step::kYield : Visit(call, walk));
-        if (step == Step::kStop) return End(call, walk.key());
+                         !first && call.ShouldYield() ? Step::kYield : Visit(call, keys));
+        if (step == Step::kStop) return End(call, keys.key());
         if (step == Step::kNext) continue;
         if (order_ == ScanOrder::kForward) {
-          rest.from = walk.key();
+          rest.from = keys.key();
         } else {
-          rest.to = std::string(walk.key()) + '\0';
+          rest.to = std::string(keys.key()) + '\0';
         }
         return false;
       }
-      if (!walk.status().ok()) {
-        RETURN_IF_ERROR(OnReadError(call, walk.status()));
+      if (!keys.status().ok()) {
+        RETURN_IF_ERROR(OnReadError(call, keys.status()));
         return true;
       }
     }
@@ -50,13 +50,13 @@ class KeyScan : public Task {
   // REQUIRES: the ranges are disjoint and in the order of the scan. Without `state` the scan reads
   // the current state; otherwise `state` outlives it.
   KeyScan(std::shared_ptr<Db> db, int database, std::vector<KeyRange> ranges, ScanOrder order,
-          const Snapshot* state = nullptr)
+          const Snapshot* shared_snapshot = nullptr)
       : db_(std::move(db)),
-        state_(state),
+        shared_snapshot_(shared_snapshot),
         database_(database),
         ranges_(std::move(ranges)),
         order_(order) {
-    if (state == nullptr) own_state_ = db_->GetSnapshot();
+    if (shared_snapshot == nullptr) own_snapshot_ = db_->GetSnapshot();
   }
 
   virtual Result<Step> Visit(Call& call, const KeyIterator& at) = 0;
@@ -67,15 +67,17 @@ class KeyScan : public Task {
   const Db& db() const { return *db_; }
 
  private:
-  const Snapshot& snapshot() const { return state_ != nullptr ? *state_ : *own_state_; }
+  const Snapshot& snapshot() const {
+    return shared_snapshot_ != nullptr ? *shared_snapshot_ : *own_snapshot_;
+  }
   Result<bool> End(Call& call, std::optional<std::string_view> next) {
     RETURN_IF_ERROR(Finish(call, next));
     return true;
   }
 
   const std::shared_ptr<Db> db_;
-  const Snapshot* const state_;
-  std::optional<Snapshot> own_state_;
+  const Snapshot* const shared_snapshot_;
+  std::optional<Snapshot> own_snapshot_;
   const int database_;
   std::vector<KeyRange> ranges_;
   const ScanOrder order_;

@@ -38,12 +38,12 @@ Status TypeOf(Call& call) {
 }
 
 Status Rename(Call& call) {
-  const bool only_to_new = call.command.spec->name == "renamenx";
+  const bool only_if_absent = call.command.spec->name == "renamenx";
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   if (!value) return InvalidArgument("no such key");
-  ASSIGN_OR_RETURN(const Found in_the_way, only_to_new ? call.Get(2) : Found());
-  if (in_the_way) return call.ReplyInteger(0);
-  only_to_new ? call.reply.Integer(1) : call.reply.Ok();
+  ASSIGN_OR_RETURN(const Found existing, only_if_absent ? call.Get(2) : Found());
+  if (existing) return call.ReplyInteger(0);
+  only_if_absent ? call.reply.Integer(1) : call.reply.Ok();
   if (call.args[1] == call.args[2]) return OkStatus();
   RETURN_IF_ERROR(call.Put(call.args[2], *value));
   return call.Delete(call.args[1]);
@@ -55,9 +55,9 @@ Result<bool> CopyTo(Call& call, int database, std::string_view key, bool replace
   const std::string target = StoredKey(database, key);
   if (target == call.args[1]) return InvalidArgument("source and destination objects are the same");
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
-  ASSIGN_OR_RETURN(const Found in_the_way, replaces ? Found() : call.Find(target));
+  ASSIGN_OR_RETURN(const Found existing, replaces ? Found() : call.Find(target));
   if (call.command.spec->name == "copy") call.CountRead(value);
-  if (!value || in_the_way) return false;
+  if (!value || existing) return false;
   RETURN_IF_ERROR(call.Put(target, *value));
   return true;
 }
@@ -118,17 +118,17 @@ Status Restore(Call& call) {
       RETURN_IF_ERROR(TakeEvictionHint(call, options, hint));
     }
   }
-  ASSIGN_OR_RETURN(const Found in_the_way, replaces ? Found() : call.Get(1));
-  if (in_the_way) return InvalidArgument("BUSYKEY Target key name already exists.");
+  ASSIGN_OR_RETURN(const Found existing, replaces ? Found() : call.Get(1));
+  if (existing) return InvalidArgument("BUSYKEY Target key name already exists.");
   ASSIGN_OR_RETURN(const std::int64_t ttl, call.Integer(2));
   if (ttl < 0) return InvalidArgument("Invalid TTL value, must be >= 0");
-  ASSIGN_OR_RETURN(const std::uint64_t end, ttl == 0 ? 0 : ParseExpiry(call, 2, form));
+  ASSIGN_OR_RETURN(const std::uint64_t expiry_ms, ttl == 0 ? 0 : ParseExpiry(call, 2, form));
   const std::size_t bytes_max = call.service.settings.max_value_size;
   ASSIGN_OR_RETURN(std::string* const value,
                    call.NewBuffer(std::min(protocol::DumpValueBytesMax(call.args[3]), bytes_max)));
   ASSIGN_OR_RETURN(*value, protocol::DecodeDump(call.args[3], bytes_max));
   call.reply.Ok();
-  return call.Put(call.args[1], {*value, end});
+  return call.Put(call.args[1], {*value, expiry_ms});
 }
 
 Status FlushKeys(Call& call) {
@@ -191,7 +191,7 @@ Status Memory(Call& call) {
 
 std::span<const CommandSpec> KeyCommands() {
   using enum Route;
-  constexpr KeySpec kBehindSubcommand{2, 2};
+  constexpr KeySpec kAfterSubcommand{2, 2};
   static constexpr CommandSpec kCommands[] = {
       {"del", -2, kWrite, kAllKeys, Del, "key [key ...]"},
       {"unlink", -2, kWrite, kAllKeys, Del, "key [key ...]"},
@@ -206,8 +206,8 @@ std::span<const CommandSpec> KeyCommands() {
       {"restore", -4, kWrite, kOneKey, Restore, "key ms payload [REPLACE] [ABSTTL]"},
       {"flushdb", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"},
       {"flushall", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"},
-      {"object", -2, kRead, kBehindSubcommand, Object, "subcommand [key]"},
-      {"memory", -2, kRead, kBehindSubcommand, Memory, "subcommand [argument ...]"},
+      {"object", -2, kRead, kAfterSubcommand, Object, "subcommand [key]"},
+      {"memory", -2, kRead, kAfterSubcommand, Memory, "subcommand [argument ...]"},
   };
   return kCommands;
 }

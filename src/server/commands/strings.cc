@@ -21,13 +21,13 @@ struct SetOptions {
   bool keep_ttl = false;
   std::uint64_t expires_at_ms = 0;
 
-  bool looks() const { return condition != If::kAlways || get || keep_ttl; }
+  bool needs_old_value() const { return condition != If::kAlways || get || keep_ttl; }
   bool compares() const { return condition >= If::kEqual; }
   bool HoldsFor(const Found& old) const {
     if (compares()) return (old && old->bytes == operand) == (condition == If::kEqual);
     return condition == If::kAlways || old.has_value() == (condition == If::kPresent);
   }
-  std::uint64_t EndAfter(const Found& old) const {
+  std::uint64_t ExpiryAfter(const Found& old) const {
     return keep_ttl && old ? old->expires_at_ms : expires_at_ms;
   }
 };
@@ -81,10 +81,10 @@ Status MGet(Call& call) {
 }
 
 Status SetWith(Call& call, std::string_view value, const SetOptions& options) {
-  ASSIGN_OR_RETURN(const Found old, options.looks() ? call.Get(1) : Found());
+  ASSIGN_OR_RETURN(const Found old, options.needs_old_value() ? call.Get(1) : Found());
   if (options.get) call.CountRead(old);
   const bool holds = options.HoldsFor(old);
-  if (holds) RETURN_IF_ERROR(call.Put(call.args[1], {value, options.EndAfter(old)}));
+  if (holds) RETURN_IF_ERROR(call.Put(call.args[1], {value, options.ExpiryAfter(old)}));
   if (options.get) return call.ReplyValue(old);
   return holds ? call.ReplyOk() : call.ReplyValue({});
 }
@@ -96,8 +96,8 @@ Status Set(Call& call) {
 
 template <const TimeForm& kForm>
 Status SetEx(Call& call) {
-  ASSIGN_OR_RETURN(const std::uint64_t end, ParseExpiry(call, 2, kForm));
-  return SetWith(call, call.args[3], {.expires_at_ms = end});
+  ASSIGN_OR_RETURN(const std::uint64_t expiry_ms, ParseExpiry(call, 2, kForm));
+  return SetWith(call, call.args[3], {.expires_at_ms = expiry_ms});
 }
 
 Status GetSet(Call& call) { return SetWith(call, call.args[2], {.get = true}); }
@@ -120,9 +120,9 @@ Status GetEx(Call& call) {
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   call.CountRead(value);
   if (!value || ttl.taken.empty()) return call.ReplyValue(value);
-  ASSIGN_OR_RETURN(const std::uint64_t end,
+  ASSIGN_OR_RETURN(const std::uint64_t expiry_ms,
                    expiry ? ParseExpiry(call, expiry->index, expiry->form) : 0);
-  if (value->expires_at_ms != end) RETURN_IF_ERROR(ChangeExpiry(call, *value, end));
+  if (value->expires_at_ms != expiry_ms) RETURN_IF_ERROR(ChangeExpiry(call, *value, expiry_ms));
   return call.ReplyValue(value);
 }
 
@@ -131,13 +131,13 @@ Result<bool> SetPairs(Call& call, const SetOptions& options) {
   const CommandSpec& spec = *call.command.spec;
   const std::size_t end = spec.KeysEnd(call.args);
   if ((end - spec.keys.first) % 2 != 0) return WrongArity(spec.name);
-  for (std::size_t i = spec.keys.first; i < end && options.looks(); i += 2) {
+  for (std::size_t i = spec.keys.first; i < end && options.needs_old_value(); i += 2) {
     ASSIGN_OR_RETURN(const Found old, call.Get(i));
     if (!options.HoldsFor(old)) return false;
   }
   for (std::size_t i = spec.keys.first; i < end; i += 2) {
     ASSIGN_OR_RETURN(const Found old, options.keep_ttl ? call.Get(i) : Found());
-    RETURN_IF_ERROR(call.Put(call.args[i], {call.args[i + 1], options.EndAfter(old)}));
+    RETURN_IF_ERROR(call.Put(call.args[i], {call.args[i + 1], options.ExpiryAfter(old)}));
   }
   return true;
 }

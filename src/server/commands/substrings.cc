@@ -20,15 +20,15 @@ Result<Value> ValueOrEmpty(Call& call) {
 
 // Arguments 2 and 3, the first and the last place of `size`, counted from its end if they are
 // negative: as [begin, end).
-Result<std::pair<std::size_t, std::size_t>> PlacesIn(const Call& call, std::int64_t size) {
+Result<std::pair<std::size_t, std::size_t>> ParseIndexRange(const Call& call, std::int64_t size) {
   ASSIGN_OR_RETURN(std::int64_t first, call.Integer(2));
   ASSIGN_OR_RETURN(std::int64_t last, call.Integer(3));
   const bool crossed = first < 0 && last < first;
   if (first < 0) first = std::max<std::int64_t>(first + size, 0);
   if (last < 0) last = std::max<std::int64_t>(last + size, 0);
   last = std::min(last, size - 1);
-  using Places = std::pair<std::size_t, std::size_t>;
-  return crossed || first > last ? Places() : Places(first, last + 1);
+  using IndexRange = std::pair<std::size_t, std::size_t>;
+  return crossed || first > last ? IndexRange() : IndexRange(first, last + 1);
 }
 
 // Stores the value with these bytes at `offset`, and zeros before them if it was shorter.
@@ -56,8 +56,8 @@ Status Append(Call& call) {
 
 Status GetRange(Call& call) {
   ASSIGN_OR_RETURN(const Value value, ValueOrEmpty(call));
-  ASSIGN_OR_RETURN(const auto places, PlacesIn(call, std::ssize(value.bytes)));
-  return call.ReplyValue(Value{value.bytes.substr(places.first, places.second - places.first)});
+  ASSIGN_OR_RETURN(const auto range, ParseIndexRange(call, std::ssize(value.bytes)));
+  return call.ReplyValue(Value{value.bytes.substr(range.first, range.second - range.first)});
 }
 
 Status SetRange(Call& call) {
@@ -119,17 +119,17 @@ Status BitCount(Call& call) {
   const std::size_t args = call.args.size();
   if (args == 3 || args > 5) return SyntaxError();
   if (args == 5 && !call.Is(4, "bit") && !call.Is(4, "byte")) {
-    RETURN_IF_ERROR(PlacesIn(call, 0));  // Redis reports a bad number first.
+    RETURN_IF_ERROR(ParseIndexRange(call, 0));  // Redis reports a bad number first.
     return SyntaxError();
   }
   ASSIGN_OR_RETURN(const Value value, ValueOrEmpty(call));
   const std::size_t unit = call.Is(4, "bit") ? 1 : 8;
-  std::pair<std::size_t, std::size_t> places(0, value.bytes.size() * 8 / unit);
+  std::pair<std::size_t, std::size_t> range(0, value.bytes.size() * 8 / unit);
   if (args > 2) {
-    ASSIGN_OR_RETURN(places, PlacesIn(call, static_cast<std::int64_t>(places.second)));
+    ASSIGN_OR_RETURN(range, ParseIndexRange(call, static_cast<std::int64_t>(range.second)));
   }
-  std::size_t bit = places.first * unit;
-  std::size_t end = places.second * unit;
+  std::size_t bit = range.first * unit;
+  std::size_t end = range.second * unit;
   std::int64_t count = 0;
   while (bit < end && bit % 8 != 0) count += BitAt(value.bytes, bit++);
   while (bit < end && end % 8 != 0) count += BitAt(value.bytes, --end);

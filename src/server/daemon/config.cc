@@ -36,7 +36,7 @@ Result<toml::table> ReadToml(const std::string& path) {
   }
 }
 
-std::string PlaceOf(const std::string& path, const toml::node& node) {
+std::string LocationOf(const std::string& path, const toml::node& node) {
   return fmt::format("{}:{}: ", path, node.source().begin.line);
 }
 
@@ -130,12 +130,12 @@ Result<std::vector<service::User>> ReadUsers(const std::string& path) {
     const std::string_view name = key.str();
     if (!node.is_table() || name.empty() || name != EscapeBytes(name) ||
         name.find_first_of(": ") != std::string_view::npos) {
-      return InvalidArgument(PlaceOf(path, node) +
+      return InvalidArgument(LocationOf(path, node) +
                              "expected a section for each user, named by one word: [shop]");
     }
     service::User& user = users.emplace_back(service::User{std::string(name)});
     for (const auto& [field, value] : *node.as_table()) {
-      RETURN_IF_ERROR(SetUserField(user, field.str(), value).WithContext(PlaceOf(path, value)));
+      RETURN_IF_ERROR(SetUserField(user, field.str(), value).WithContext(LocationOf(path, value)));
     }
   }
   // Without users everybody is admin: a file that is being written must not mean that.
@@ -189,7 +189,7 @@ Result<Settings> LoadSettings(const Invocation& invocation) {
   if (const std::string& path = invocation.config_file; !path.empty()) {
     ASSIGN_OR_RETURN(const toml::table table, ReadToml(path));
     for (const auto& [name, node] : table)
-      RETURN_IF_ERROR(SetFromToml(settings, name.str(), node).WithContext(PlaceOf(path, node)));
+      RETURN_IF_ERROR(SetFromToml(settings, name.str(), node).WithContext(LocationOf(path, node)));
   }
   for (const Setting& setting : service::AllSettings())
     RETURN_IF_ERROR(SetFromEnvironment(settings, setting));

@@ -20,7 +20,7 @@ using service::kSecond;
 using service::Pipeline;
 using service::Route;
 
-constexpr int kPipelinesPerTurn = 4;
+constexpr int kPipelinesPerIteration = 4;
 constexpr std::size_t kInFlightMax = 128;  // of unordered requests
 constexpr std::uint64_t kLinger = kSecond;
 // While the server stops, a client gets refusals in place of a closed connection: until it has been
@@ -60,7 +60,7 @@ Connection::Connection(service::Service& service, LoopState& loop, std::uint64_t
 }
 
 Connection::~Connection() {
-  for (const InFlight& trip : in_flight_) trip.pipeline->Abandon();
+  for (const InFlight& submitted : in_flight_) submitted.pipeline->Abandon();
 }
 
 // ---- in -----------------------------------------------------------------------------------------
@@ -68,11 +68,11 @@ Connection::~Connection() {
 void Connection::Receive() {
   if (!interest_.read || gone()) return;
   std::size_t most = Window() < loop_.bytes.size() ? net::Stream::kReadMin : loop_.bytes.size();
-  if (hungry_ && unparsed() > Budget::kSmall)
+  if (needs_input_ && unparsed() > Budget::kSmall)
     most = std::clamp(in_.capacity() - in_.size(), net::Stream::kReadMin, most);
   const Result<std::size_t> got = stream_->Read(std::span(loop_.bytes).first(most));
   if (!got.ok()) {
-    finished_ = true;
+    input_ended_ = true;
     if (got.error().code() == Code::kShutDown) return;
     if (shaking_hands_) service_.metrics.protocol_errors.Add();
     service_.logger.Log(LogLevel::kDebug,
@@ -86,10 +86,10 @@ void Connection::Receive() {
   if (*got > 0) received_at_ = loop_.now;
   if (*got == 0 || phase_ != Phase::kOpen) return;
   receiving_.Moved(*got);
-  if (!std::exchange(has_spoken_, true) && loop_.bytes[0] == protocol::kFrameMagic[0])
+  if (!std::exchange(protocol_detected_, true) && loop_.bytes[0] == protocol::kFrameMagic[0])
     session_.dialect = Dialect::kNative;
   in_.append(loop_.bytes.data(), *got);
-  hungry_ = false;
+  needs_input_ = false;
   session_.activity().received_at = loop_.now;
   service_.metrics.bytes_received.Add(*got);
 }
@@ -127,20 +127,20 @@ void Connection::LosePeer() {
   if (shaking_hands_ || phase_ != Phase::kOpen) return Drop();
   peer_lost_ = true;
   std::exchange(out_, {});
-  std::erase_if(in_flight_, [](const InFlight& trip) {
+  std::erase_if(in_flight_, [](const InFlight& submitted) {
     const bool only_reads =
-        trip.pipeline->route == Route::kRead || trip.pipeline->route == Route::kScan;
-    if (only_reads) trip.pipeline->Abandon();
+        submitted.pipeline->route == Route::kRead || submitted.pipeline->route == Route::kScan;
+    if (only_reads) submitted.pipeline->Abandon();
     return only_reads;
   });
 }
 
 bool Connection::FillPipeline() {
   if (pipeline_ != nullptr && !pipeline_->commands().empty()) pipeline_->Clear();
-  if (hungry_) return false;
+  if (needs_input_) return false;
   if (pipeline_ == nullptr)
     pipeline_ = std::make_shared<Pipeline>(id(), service_.memory, session_.memory());
-  while (!pipeline_->closed && !hungry_) {
+  while (!pipeline_->closed && !needs_input_) {
     const Result<std::size_t> size = Parse();
     if (!size.ok()) {
       parser_ = {};
@@ -155,7 +155,7 @@ bool Connection::FillPipeline() {
     if (*size > 0 && !loop_.request.args.empty() && !session_.Admit(loop_.request, *pipeline_))
       break;
     parsed_ += *size;
-    hungry_ = *size == 0 || unparsed() == 0;
+    needs_input_ = *size == 0 || unparsed() == 0;
   }
   Consume(in_, parsed_);
   if (loop_.request.args.capacity() > Pipeline::kCommandsMax) loop_.request = {};
@@ -165,7 +165,7 @@ bool Connection::FillPipeline() {
 
 // ---- through ------------------------------------------------------------------------------------
 
-bool Connection::is_away() const {
+bool Connection::awaits_workers() const {
   return !in_flight_.empty() &&
          (!in_flight_.back().pipeline->unordered || in_flight_.size() >= kInFlightMax);
 }
@@ -183,14 +183,14 @@ Connection::Wants Connection::Serve() {
                          ", which tls-client-ca no longer admits: " + trusted.error().message());
     Drop();
   }
-  for (int pipelines = 0; phase_ == Phase::kOpen && !is_away(); ++pipelines) {
+  for (int pipelines = 0; phase_ == Phase::kOpen && !awaits_workers(); ++pipelines) {
     const bool full = unsent() > Budget::kSmall && unsent() >= Window();
     if (full && !paused_) service_.metrics.paused.Add();
     paused_ = full;
     if (full) break;
-    if (pipelines == kPipelinesPerTurn) return Wants::kAnotherTurn;
+    if (pipelines == kPipelinesPerIteration) return Wants::kAnotherIteration;
     if (session_.closing || ((pipeline_ == nullptr || pipeline_->done()) && !FillPipeline())) {
-      if (session_.closing || finished_) phase_ = Phase::kClosing;
+      if (session_.closing || input_ended_) phase_ = Phase::kClosing;
       break;
     }
     if (!Dispatch()) return Wants::kBarrier;
@@ -248,8 +248,8 @@ void Connection::Submit() {
 }
 
 void Connection::OnComplete(const service::PipelineRef& pipeline) {
-  if (std::erase_if(in_flight_, [&](const InFlight& trip) { return trip.pipeline == pipeline; }) ==
-      0)
+  if (std::erase_if(in_flight_,
+                    [&](const InFlight& submitted) { return submitted.pipeline == pipeline; }) == 0)
     return;
   out_.Take(pipeline->replies);
   Account();
@@ -272,8 +272,8 @@ void Connection::RefuseFrom(const Pipeline& pipeline, std::size_t from, const Er
 // ---- out ----------------------------------------------------------------------------------------
 
 // Publishers cannot be paused for one who does not listen.
-void Connection::Hear(const service::Subscription& subscription,
-                      const std::shared_ptr<const service::Message>& message) {
+void Connection::DeliverMessage(const service::Subscription& subscription,
+                                const std::shared_ptr<const service::Message>& message) {
   if (unsent() > Window()) Send();
   if (phase_ != Phase::kOpen || !session_.Wants(subscription, *message)) return;
   if (unsent() > Window()) {
@@ -326,16 +326,18 @@ bool Connection::Flush(net::Poller& poller) {
       sent_at_ = lingering_since_ = loop_.now;
     }
   }
-  if (phase_ == Phase::kLingering && (finished_ || peer_lost_)) Drop();
+  if (phase_ == Phase::kLingering && (input_ended_ || peer_lost_)) Drop();
   if (gone()) return false;
   Account();
-  receiving_.Update(loop_.now, hungry_ && in_flight_.empty() && unsent() == 0 ? unparsed() : 0);
+  receiving_.Update(loop_.now,
+                    needs_input_ && in_flight_.empty() && unsent() == 0 ? unparsed() : 0);
   sending_.Update(loop_.now, unsent());
   if (!shaking_hands_ && session_.logged_in()) logged_out_since_.reset();
   // Many clients send all of a pipeline before they read: who has replies waiting may go on longer.
-  const bool has_room =
-      hungry_ || unparsed() < (unsent() > 0 ? Window() : std::min(Window(), Pipeline::kBytesMax));
-  const net::Interest interest{.read = !finished_ && has_room,
+  const bool wants_input =
+      needs_input_ ||
+      unparsed() < (unsent() > 0 ? Window() : std::min(Window(), Pipeline::kBytesMax));
+  const net::Interest interest{.read = !input_ended_ && wants_input,
                                .write = unsent() > 0 || stream_->handshake_wants_to_write()};
   if (interest != std::exchange(interest_, interest) &&
       !poller.Watch(stream_->descriptor(), id(), interest).ok())
@@ -353,18 +355,19 @@ void Connection::Account() {
 std::uint64_t Connection::due() const {
   std::uint64_t due =
       barrier_ && !paused_ && phase_ == Phase::kOpen ? barrier_->deadline : kForever;
-  for (const InFlight& trip : in_flight_) due = std::min(due, trip.deadline);
+  for (const InFlight& submitted : in_flight_) due = std::min(due, submitted.deadline);
   return due;
 }
 
 bool Connection::AnswerTimedOut() {
-  const auto answer_if_late = [this](const InFlight& trip) {
-    if (trip.deadline > loop_.now) return false;
+  const auto answer_if_late = [this](const InFlight& submitted) {
+    if (submitted.deadline > loop_.now) return false;
     const Error refused = service::TryAgain("the deadline has passed");
     const Error unknown = service::UnknownOutcome("its deadline has passed while it was under way");
-    RefuseFrom(*trip.pipeline, trip.from, refused, trip.pipeline->Abandon() ? refused : unknown);
-    session_.NoteLate(*trip.pipeline, trip.from, trip.sent, loop_.now);
-    service_.metrics.deadlines_passed.Add(trip.pipeline->commands().size() - trip.from);
+    RefuseFrom(*submitted.pipeline, submitted.from, refused,
+               submitted.pipeline->Abandon() ? refused : unknown);
+    session_.NoteLate(*submitted.pipeline, submitted.from, submitted.sent, loop_.now);
+    service_.metrics.deadlines_passed.Add(submitted.pipeline->commands().size() - submitted.from);
     return true;
   };
   return std::erase_if(in_flight_, answer_if_late) > 0;
@@ -398,26 +401,26 @@ bool Connection::Sweep() {
   session_.CloseUnusedScans(loop_.now);
   if (!in_flight_.empty()) return false;
   const std::uint64_t silence = loop_.now - std::max(received_at_, sent_at_);
-  const bool at_rest = hungry_ && unsent() == 0 && (pipeline_ == nullptr || pipeline_->done());
+  const bool idle = needs_input_ && unsent() == 0 && (pipeline_ == nullptr || pipeline_->done());
   if (phase_ == Phase::kLingering &&
       (silence > kLinger ||
        loop_.now - lingering_since_ >
            (loop_.stopping_since ? kLinger : std::uint64_t{service_.settings.stall_timeout})))
     Drop();
   if (const std::uint64_t timeout = service_.settings.idle_timeout;
-      timeout > 0 && silence > timeout && at_rest && session_.subscriptions().empty()) {
+      timeout > 0 && silence > timeout && idle && session_.subscriptions().empty()) {
     service_.metrics.dropped_idle.Add();
     Drop();
   }
   if (loop_.stopping_since) {
     const std::uint64_t stopping = loop_.now - *loop_.stopping_since;
     if (phase_ == Phase::kOpen && stopping > kStopRefusing) phase_ = Phase::kClosing;
-    if ((at_rest && std::min(silence, stopping) > kStopSilence) ||
+    if ((idle && std::min(silence, stopping) > kStopSilence) ||
         (interest_.write && stopping > kStopSending))
       Drop();
     return true;
   }
-  if (at_rest && unparsed() == 0 && silence > kSecond) {
+  if (idle && unparsed() == 0 && silence > kSecond) {
     pipeline_.reset();
     std::exchange(parser_, {});  // An assignment would keep the capacity of its strings.
     in_.shrink_to_fit();

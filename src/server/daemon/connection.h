@@ -49,11 +49,11 @@ class Connection {
 
   void Receive();
   void OnComplete(const service::PipelineRef& pipeline);
-  void Hear(const service::Subscription& subscription,
-            const std::shared_ptr<const service::Message>& message);
+  void DeliverMessage(const service::Subscription& subscription,
+                      const std::shared_ptr<const service::Message>& message);
   void Drop() { phase_ = Phase::kGone; }
 
-  enum class Wants : std::uint8_t { kNothing, kAnotherTurn, kBarrier };
+  enum class Wants : std::uint8_t { kNothing, kAnotherIteration, kBarrier };
   // Runs a fair share of its requests, or sends them away.
   Wants Serve();
   // Sends replies, and tells the poller what to wait for. True: that has ended a pause.
@@ -67,7 +67,7 @@ class Connection {
   bool shaking_hands() const { return shaking_hands_; }
   std::uint64_t id() const { return session_.id(); }
 
-  bool listed = false;  // by its reactor, to be served in this turn
+  bool scheduled = false;  // by its reactor, to be served in this turn
 
  private:
   enum class Phase : std::uint8_t { kOpen, kClosing, kLingering, kGone };
@@ -99,7 +99,7 @@ class Connection {
   std::size_t Window();
   std::size_t unparsed() const { return in_.size() - parsed_; }
   std::size_t unsent() const { return out_.size(); }
-  bool is_away() const;
+  bool awaits_workers() const;
 
   service::Service& service_;
   LoopState& loop_;
@@ -108,9 +108,9 @@ class Connection {
   service::Charge charge_;
   Phase phase_ = Phase::kOpen;
   bool shaking_hands_;
-  bool has_spoken_ = false;
-  bool hungry_ = true;     // what is unparsed is no whole request
-  bool finished_ = false;  // the peer sends no more
+  bool protocol_detected_ = false;
+  bool needs_input_ = true;   // what is unparsed is no whole request
+  bool input_ended_ = false;  // the peer sends no more
   bool peer_lost_ = false;
   bool paused_ = false;
   net::Interest interest_;

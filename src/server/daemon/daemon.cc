@@ -35,7 +35,7 @@ class Daemon {
   Status Run(const Access& access) {
     for (const std::string& warning : ConfigWarnings(settings_)) logger().Warning(warning);
     // HTTP starts first, so that health probes are answered during a long recovery.
-    server_.Change(access);
+    server_.ReplaceAccess(access);
     ASSIGN_OR_RETURN(auto http_listeners,
                      ListenOn(net::PosixNetwork(), settings_, settings_.http_port));
     RETURN_IF_ERROR(http_.Start(std::move(http_listeners), access.tls));
@@ -50,7 +50,7 @@ class Daemon {
     }
     logger().Info(fmt::format("beachd {} is ready{}:{}", service::Version(),
                               access.tls ? ", with TLS" : "", where));
-    Tell("READY=1");
+    Notify("READY=1");
     for (Signal signal{}; (signal = AwaitSignal(kReleaseInterval)) != Signal::kStop;) {
       ReleaseFreeMemory(AccountedMemory());
       if (signal != Signal::kReload) continue;
@@ -59,7 +59,7 @@ class Daemon {
                     : logger().Log(LogLevel::kError, "not reloaded: " + reloaded.error().message());
     }
     logger().Info("stopping");
-    Tell("STOPPING=1");
+    Notify("STOPPING=1");
     RETURN_IF_ERROR(server_.Stop([this] { http_.Stop(); }));
     logger().Info("stopped; everything is on stable storage");
     return OkStatus();
@@ -76,9 +76,9 @@ class Daemon {
            server_.service().memory.used();
   }
 
-  void Tell(std::string_view state) {
-    if (const Status told = TellSupervisor(state); !told.ok())
-      logger().Warning(told.error().message());
+  void Notify(std::string_view state) {
+    if (const Status sent = NotifySupervisor(state); !sent.ok())
+      logger().Warning(sent.error().message());
   }
 
   // What CONFIG SET has set stays, unless the file has changed there, too.
@@ -102,7 +102,7 @@ class Daemon {
       return service::InvalidArgument("to do without passwords and users needs a restart");
     }
     // Nothing below can fail. HTTP shares the server's TLS context, so it changes too.
-    server_.Change(access);
+    server_.ReplaceAccess(access);
     for (const service::Setting* setting : changed)
       settings_.*setting->number = next.*setting->number;
     loaded_ = next;
@@ -142,7 +142,7 @@ Result<int> Print(const std::string& text) {
   return Error(Code::kIoError, "cannot write to standard output");
 }
 
-Result<int> Fulfil(const std::vector<std::string_view>& words) {
+Result<int> RunInvocation(const std::vector<std::string_view>& words) {
   using enum Invocation::Action;
   ASSIGN_OR_RETURN(const Invocation invocation, ParseInvocation(words));
   if (invocation.action == kHelp) return Print(HelpText());
@@ -177,7 +177,7 @@ Result<int> Fulfil(const std::vector<std::string_view>& words) {
 }  // namespace
 
 int RunBeachd(int argc, char** argv) {
-  const Result<int> code = Fulfil({argv + 1, argv + argc});
+  const Result<int> code = RunInvocation({argv + 1, argv + argc});
   if (code.ok()) return *code;
   std::fprintf(stderr, "beachd: %s\n", Readable(code.error().message()).c_str());
   return ExitCodeFor(code.error());

@@ -26,18 +26,18 @@ class Gathering {
 
   // At the end of a turn that has served so many connections: takes the writes out of its outgoing
   // pipelines, or adds all that it has kept.
-  void Sift(LoopState& loop, std::size_t served);
+  void HoldOrRelease(LoopState& loop, std::size_t served);
   // How long the reactor may wait for work, in nanoseconds.
   std::uint64_t timeout() const;
 
  private:
   const service::Settings& settings_;
-  std::vector<service::PipelineRef> kept_;
+  std::vector<service::PipelineRef> held_;
   std::uint64_t latest_writer_ = 0;  // a connection
-  std::uint64_t left_at_ = 0;
+  std::uint64_t released_at_ = 0;
   // Since then.
   std::size_t work_ = 0;  // commands kept, and connections served
-  bool readers_queue_ = false;
+  bool many_readers_ = false;
 };
 
 }  // namespace beachdb::server

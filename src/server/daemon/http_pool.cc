@@ -9,7 +9,7 @@ namespace beachdb::server {
 HttpPool::~HttpPool() {
   {
     MutexLock lock(mu_);
-    ending_ = true;
+    stopping_ = true;
   }
   changed_.NotifyAll();
   threads_.clear();
@@ -43,8 +43,8 @@ void HttpPool::Cancel(const HttpJobRef& job) {
 
 HttpJobRef HttpPool::Take() {
   MutexLock lock(mu_);
-  while (clients_.empty() && !ending_) network_.Wait(mu_, changed_);
-  if (ending_) return nullptr;
+  while (clients_.empty() && !stopping_) network_.Wait(mu_, changed_);
+  if (stopping_) return nullptr;
   std::deque<HttpJobRef>& jobs = clients_.front().jobs;
   HttpJobRef job = std::move(jobs.front());
   jobs.pop_front();

@@ -63,7 +63,7 @@ class HttpPool {
   Mutex mu_;
   CondVar changed_;
   std::list<ClientQueue> clients_ GUARDED_BY(mu_);  // in the order of their turns
-  bool ending_ GUARDED_BY(mu_) = false;
+  bool stopping_ GUARDED_BY(mu_) = false;
   std::vector<std::unique_ptr<net::Thread>> threads_;
 };
 

@@ -85,7 +85,8 @@ class HttpReader {
     RETURN_IF_ERROR(runner_.Run(open));
     if (protocol::ParseInteger(Parameter("limit", "1")).value_or(0) < 1)
       return service::InvalidArgument("limit: expected a number above 0");
-    ASSIGN_OR_RETURN(const Answer page, runner_.Run({"BEACH.NEXT", "1", Parameter("limit", "100")}));
+    ASSIGN_OR_RETURN(const Answer page,
+                     runner_.Run({"BEACH.NEXT", "1", Parameter("limit", "100")}));
     ASSIGN_OR_RETURN(const Answer more,
                      page.items.empty() ? Answer() : runner_.Run({"BEACH.NEXT", "1", "1"}));
     JsonBody json;
@@ -131,7 +132,7 @@ class HttpReader {
 
 // A web page can make a browser ask here, and read the answer once the page's own name leads here
 // (DNS rebinding). A password or a certificate stops that; without them only a local name does.
-bool IsFromAStranger(const service::Service& service, const HttpRequest& request) {
+bool IsCrossSite(const service::Service& service, const HttpRequest& request) {
   if (!request.origin.empty() && !request.origin.ends_with("://" + request.host)) return true;
   const bool secured =
       service.users.WithoutPassword("") == nullptr || !service.settings.tls_cert.empty();
@@ -157,7 +158,7 @@ std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
   if (request.method != "GET" && request.method != "HEAD" &&
       (request.method != "OPTIONS" || !IsPublicPath(path)))
     return HttpError(405, "HTTP only reads");
-  if (IsFromAStranger(service, request)) return HttpError(403, "Host or Origin names another site");
+  if (IsCrossSite(service, request)) return HttpError(403, "Host or Origin names another site");
   if (!IsPublicPath(path)) return std::nullopt;
   if (path == "/") return HttpResponse{200, kIndex, kPlainText};
   if (path == "/health") return HttpResponse{200, "alive\n", kPlainText};

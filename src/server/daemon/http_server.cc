@@ -118,7 +118,7 @@ void HttpServer::Dispatch(std::uint64_t id, HttpConnection& connection, const Ht
     return connection.Answer(CertificateRefusal(trusted.error()));
   if (std::optional<HttpResponse> response = RespondWithoutLogin(service_, request))
     return connection.Answer(*std::move(response));
-  if (!HasRoomToWait(*job))
+  if (!CanQueue(*job))
     return connection.Answer(HttpError(503, "too many HTTP requests are waiting: try again later"));
   ++waiting_jobs_;
   job->connection = id;
@@ -127,14 +127,14 @@ void HttpServer::Dispatch(std::uint64_t id, HttpConnection& connection, const Ht
 }
 
 // Half of the connections may wait, and one client may take half of those places.
-bool HttpServer::HasRoomToWait(const HttpJob& job) const {
-  const std::uint64_t places = service_.HttpConnectionsMax() / 2;
-  if (waiting_jobs_ < places / 2) return true;
+bool HttpServer::CanQueue(const HttpJob& job) const {
+  const std::uint64_t slots = service_.HttpConnectionsMax() / 2;
+  if (waiting_jobs_ < slots / 2) return true;
   std::uint64_t own = 0;  // including this job
   for (const auto& [id, connection] : connections_) {
     if (connection.job() != nullptr && connection.job()->host() == job.host()) ++own;
   }
-  return waiting_jobs_ < places && own <= places / 2;
+  return waiting_jobs_ < slots && own <= slots / 2;
 }
 
 void HttpServer::AnswerFinishedJobs() {

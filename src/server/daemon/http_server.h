@@ -51,7 +51,7 @@ class HttpServer {
   Status WatchListeners(net::Interest interest);
   void Advance(std::uint64_t id);
   void Dispatch(std::uint64_t id, HttpConnection& connection, const HttpJobRef& job);
-  bool HasRoomToWait(const HttpJob& job) const;
+  bool CanQueue(const HttpJob& job) const;
   void AnswerFinishedJobs() EXCLUDES(mu_);
   void Sweep(std::uint64_t now);
   // Updates the poller and the next sweep after a change to the connection, or closes it.

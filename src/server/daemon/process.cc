@@ -67,18 +67,18 @@ std::uint64_t Processors() {
 }
 
 service::ProcessUsage UsageOfProcess() {
-  std::uint64_t all = 0, resident = 0, of_files = 0;  // pages
-  std::ifstream("/proc/self/statm") >> all >> resident >> of_files;
+  std::uint64_t all = 0, resident = 0, file_backed = 0;  // pages
+  std::ifstream("/proc/self/statm") >> all >> resident >> file_backed;
   rusage used{};
   ::getrusage(RUSAGE_SELF, &used);
   const auto micros = [](timeval time) {
     return static_cast<std::uint64_t>(time.tv_sec * 1'000'000 + time.tv_usec);
   };
-  return {static_cast<std::uint64_t>(::getpid()), (resident - of_files) * ::getpagesize(),
+  return {static_cast<std::uint64_t>(::getpid()), (resident - file_backed) * ::getpagesize(),
           micros(used.ru_utime), micros(used.ru_stime)};
 }
 
-Status TellSupervisor(std::string_view state) {
+Status NotifySupervisor(std::string_view state) {
   const char* named = std::getenv("NOTIFY_SOCKET");
   if (named == nullptr) return OkStatus();
   sockaddr_un address{.sun_family = AF_UNIX};
@@ -86,11 +86,11 @@ Status TellSupervisor(std::string_view state) {
                            std::string_view(named).copy(address.sun_path, sizeof address.sun_path);
   if (address.sun_path[0] == '@') address.sun_path[0] = 0;
   const int fd = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  const bool told = fd >= 0 && ::sendto(fd, state.data(), state.size(), 0,
+  const bool sent = fd >= 0 && ::sendto(fd, state.data(), state.size(), 0,
                                         reinterpret_cast<sockaddr*>(&address), size) >= 0;
   const int error = errno;
   if (fd >= 0) ::close(fd);
-  return told ? OkStatus() : PosixError("writing to NOTIFY_SOCKET", error);
+  return sent ? OkStatus() : PosixError("writing to NOTIFY_SOCKET", error);
 }
 
 void ReleaseFreeMemory(std::uint64_t accounted) {

@@ -20,7 +20,7 @@ void SignalStop();
 std::uint64_t Processors();
 service::ProcessUsage UsageOfProcess();
 // "READY=1", to systemd, if that has asked for it (sd_notify(3)).
-Status TellSupervisor(std::string_view state);
+Status NotifySupervisor(std::string_view state);
 
 // Returns the allocator's free pages to the system if the process holds clearly more memory than
 // the `accounted` bytes.

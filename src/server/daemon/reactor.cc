@@ -14,7 +14,7 @@ constexpr int kAcceptsPerIteration = 64;
 // Each takes a millisecond: a thousand clients that come back together are no outage for the
 // others.
 constexpr int kHandshakesPerIteration = 4;
-constexpr std::uint64_t kSweepEveryMin = 20 * service::kMillisecond;
+constexpr std::uint64_t kSweepIntervalMin = 20 * service::kMillisecond;
 
 }  // namespace
 
@@ -23,7 +23,7 @@ constexpr std::uint64_t kSweepEveryMin = 20 * service::kMillisecond;
 void Reactor::Post(std::function<void()> task) {
   {
     MutexLock lock(mu_);
-    mail_.tasks.push_back(std::move(task));
+    inbox_.tasks.push_back(std::move(task));
     if (!std::exchange(asleep_, false)) return;
   }
   poller_->Wake();
@@ -32,7 +32,7 @@ void Reactor::Post(std::function<void()> task) {
 void Reactor::OnComplete(std::vector<service::PipelineRef>& pipelines) {
   {
     MutexLock lock(mu_);
-    std::move(pipelines.begin(), pipelines.end(), std::back_inserter(mail_.pipelines));
+    std::move(pipelines.begin(), pipelines.end(), std::back_inserter(inbox_.pipelines));
     pipelines.clear();
     if (!std::exchange(asleep_, false)) return;
   }
@@ -42,13 +42,13 @@ void Reactor::OnComplete(std::vector<service::PipelineRef>& pipelines) {
 void Reactor::Adopt(std::uint64_t id, std::unique_ptr<net::Stream> stream) {
   Post([this, id, shared = std::make_shared<std::unique_ptr<net::Stream>>(std::move(stream))] {
     connections_.try_emplace(id, service_, loop_, id, std::move(*shared));
-    List(id);
+    Schedule(id);
   });
 }
 
-void Reactor::With(std::uint64_t connection, std::function<void(Connection&)> act) {
+void Reactor::WithConnection(std::uint64_t connection, std::function<void(Connection&)> act) {
   Post([this, connection, act = std::move(act)] {
-    if (Connection* found = List(connection)) act(*found);
+    if (Connection* found = Schedule(connection)) act(*found);
   });
 }
 
@@ -77,9 +77,9 @@ void Reactor::Run() {
     loop_.now = service_.clock.MonotonicNanos();
     loop_.barrier.reset();
     loop_.answered = 0;
-    for (const std::uint64_t id : for_next_turn_) List(id);
+    for (const std::uint64_t id : for_next_iteration_) Schedule(id);
     Receive(ready);
-    OpenMail();
+    ProcessInbox();
     DeliverSlice();
     if (loop_.now >= sweep_at_) Sweep();
     ServeAndFlush();
@@ -92,7 +92,7 @@ std::span<const net::Poller::Ready> Reactor::Wait() {
   bool sleeps = !has_work_ && broadcasts_.empty() && nanos > 0;
   {
     MutexLock lock(mu_);
-    asleep_ = sleeps = sleeps && mail_.pipelines.empty() && mail_.tasks.empty();
+    asleep_ = sleeps = sleeps && inbox_.pipelines.empty() && inbox_.tasks.empty();
   }
   const auto ready = poller_->Wait(sleeps ? nanos : 0);
   MutexLock lock(mu_);
@@ -100,10 +100,10 @@ std::span<const net::Poller::Ready> Reactor::Wait() {
   return ready;
 }
 
-Connection* Reactor::List(std::uint64_t id) {
+Connection* Reactor::Schedule(std::uint64_t id) {
   const auto found = connections_.find(id);
   if (found == connections_.end()) return nullptr;
-  if (!std::exchange(found->second.listed, true)) listed_.push_back(&found->second);
+  if (!std::exchange(found->second.scheduled, true)) scheduled_.push_back(&found->second);
   return &found->second;
 }
 
@@ -112,7 +112,7 @@ void Reactor::Receive(std::span<const net::Poller::Ready> ready) {
   for (const auto [tag, readable] : ready) {
     if (tag >= kFirstListenerTag) {
       if (!listeners_.empty()) Accept(*listeners_[tag - kFirstListenerTag]);
-    } else if (Connection* connection = List(tag);
+    } else if (Connection* connection = Schedule(tag);
                connection != nullptr && (readable || connection->shaking_hands())) {
       if (!connection->shaking_hands() || ++handshakes <= kHandshakesPerIteration)
         connection->Receive();
@@ -120,17 +120,17 @@ void Reactor::Receive(std::span<const net::Poller::Ready> ready) {
   }
 }
 
-void Reactor::OpenMail() {
+void Reactor::ProcessInbox() {
   {
     MutexLock lock(mu_);
-    std::swap(opened_, mail_);
+    std::swap(taken_inbox_, inbox_);
   }
-  for (const service::PipelineRef& pipeline : opened_.pipelines) {
-    if (Connection* connection = List(pipeline->connection)) connection->OnComplete(pipeline);
+  for (const service::PipelineRef& pipeline : taken_inbox_.pipelines) {
+    if (Connection* connection = Schedule(pipeline->connection)) connection->OnComplete(pipeline);
   }
-  for (const std::function<void()>& task : opened_.tasks) task();
-  opened_.pipelines.clear();
-  opened_.tasks.clear();
+  for (const std::function<void()>& task : taken_inbox_.tasks) task();
+  taken_inbox_.pipelines.clear();
+  taken_inbox_.tasks.clear();
 }
 
 void Reactor::DeliverSlice() {
@@ -142,8 +142,8 @@ void Reactor::DeliverSlice() {
         if (work >= service::kSliceWork) return;
         work += service::kDeliveryWork + message->channel.size() +
                 std::min(message->text.size(), service::Message::kCopiedBytesMax);
-        if (Connection* subscriber = List(audience->connections[next_subscriber_]))
-          subscriber->Hear(audience->subscription, message);
+        if (Connection* subscriber = Schedule(audience->connections[next_subscriber_]))
+          subscriber->DeliverMessage(audience->subscription, message);
       }
     }
     if (--broadcast.reactors_left > 0) continue;
@@ -156,30 +156,30 @@ void Reactor::Sweep() {
   service_.health.NoteClockLead(service_.log.ClockLeadMs());
   const std::uint64_t timeout =
       std::min<std::uint64_t>(service_.settings.stall_timeout, service_.settings.scan_timeout);
-  sweep_at_ = loop_.now +
-              std::clamp(loop_.stopping_since ? 0 : timeout / 4, kSweepEveryMin, service::kSecond);
+  sweep_at_ = loop_.now + std::clamp(loop_.stopping_since ? 0 : timeout / 4, kSweepIntervalMin,
+                                     service::kSecond);
   service_.metrics.rates.Add(service_.metrics.SampleAt(loop_.now));
   for (auto& [id, connection] : connections_) {
-    if (connection.Sweep()) List(id);
+    if (connection.Sweep()) Schedule(id);
     sweep_at_ = std::min(sweep_at_, connection.due());
   }
-  if (accepts_rest_) accepts_rest_ = !WatchListeners({.read = true}).ok();
+  if (accepts_paused_) accepts_paused_ = !WatchListeners({.read = true}).ok();
 }
 
 void Reactor::ServeAndFlush() {
-  for_next_turn_.clear();
+  for_next_iteration_.clear();
   has_work_ = false;
-  for (Connection* connection : listed_) {
+  for (Connection* connection : scheduled_) {
     const Connection::Wants wants = connection->Serve();
-    if (wants != Connection::Wants::kNothing) for_next_turn_.push_back(connection->id());
-    has_work_ = has_work_ || wants == Connection::Wants::kAnotherTurn;
+    if (wants != Connection::Wants::kNothing) for_next_iteration_.push_back(connection->id());
+    has_work_ = has_work_ || wants == Connection::Wants::kAnotherIteration;
   }
-  gathering_.Sift(loop_, listed_.size());
-  if (!loop_.outgoing.empty()) send_away_(loop_.outgoing);
-  for (Connection* connection : listed_) {
-    connection->listed = false;
+  gathering_.HoldOrRelease(loop_, scheduled_.size());
+  if (!loop_.outgoing.empty()) submit_(loop_.outgoing);
+  for (Connection* connection : scheduled_) {
+    connection->scheduled = false;
     if (connection->Flush(*poller_)) {
-      for_next_turn_.push_back(connection->id());
+      for_next_iteration_.push_back(connection->id());
       has_work_ = true;
     }
     sweep_at_ = std::min(sweep_at_, connection->due());
@@ -187,14 +187,15 @@ void Reactor::ServeAndFlush() {
     service_.metrics.connections.Subtract();
     connections_.erase(connection->id());
   }
-  listed_.clear();
+  scheduled_.clear();
 }
 
 // ---- listeners ----------------------------------------------------------------------------------
 
-Status Reactor::Listen(std::vector<std::unique_ptr<net::Listener>> listeners, Welcome welcome) {
+Status Reactor::Listen(std::vector<std::unique_ptr<net::Listener>> listeners,
+                       AcceptHandler on_accept) {
   listeners_ = std::move(listeners);
-  welcome_ = std::move(welcome);
+  on_accept_ = std::move(on_accept);
   return WatchListeners({.read = true});
 }
 
@@ -211,10 +212,10 @@ void Reactor::Accept(net::Listener& listener) {
     if (!stream.ok()) {
       // Whoever waits would keep the listener ready, and this thread busy.
       service_.logger.Warning(stream.error().message() + "; new clients wait");
-      accepts_rest_ = WatchListeners({}).ok();
+      accepts_paused_ = WatchListeners({}).ok();
     }
     if (!stream.ok() || *stream == nullptr) return;
-    welcome_(listener, *std::move(stream));
+    on_accept_(listener, *std::move(stream));
   }
 }
 

@@ -27,17 +27,17 @@ class Reactor {
  public:
   // Takes the pipelines of a turn out of the vector.
   using Submit = std::function<void(std::vector<service::PipelineRef>&)>;
-  using Welcome = std::function<void(const net::Listener&, std::unique_ptr<net::Stream>)>;
+  using AcceptHandler = std::function<void(const net::Listener&, std::unique_ptr<net::Stream>)>;
 
-  Reactor(service::Service& service, std::unique_ptr<net::Poller> poller, Submit send_away,
+  Reactor(service::Service& service, std::unique_ptr<net::Poller> poller, Submit submit,
           Submit complete)
       : service_(service),
         poller_(std::move(poller)),
-        send_away_(std::move(send_away)),
+        submit_(std::move(submit)),
         complete_(std::move(complete)) {}
 
   // REQUIRES: before Run.
-  Status Listen(std::vector<std::unique_ptr<net::Listener>> listeners, Welcome welcome);
+  Status Listen(std::vector<std::unique_ptr<net::Listener>> listeners, AcceptHandler on_accept);
   // Returns after Stop, when its last connection is gone.
   void Run();
 
@@ -45,7 +45,7 @@ class Reactor {
   // Takes the pipelines out of the vector.
   void OnComplete(std::vector<service::PipelineRef>& pipelines) EXCLUDES(mu_);
   // On its thread, if it still has that connection.
-  void With(std::uint64_t connection, std::function<void(Connection&)> act);
+  void WithConnection(std::uint64_t connection, std::function<void(Connection&)> act);
   // Delivers the messages to its own connections, in slices.
   void Deliver(std::shared_ptr<service::Broadcast> broadcast);
   void Wake();
@@ -53,7 +53,7 @@ class Reactor {
   void Stop(std::function<void()> then = [] {});
 
  private:
-  struct Mail {
+  struct Inbox {
     std::vector<service::PipelineRef> pipelines;
     std::vector<std::function<void()>> tasks;
   };
@@ -63,36 +63,36 @@ class Reactor {
   void Receive(std::span<const net::Poller::Ready> ready);
   void Accept(net::Listener& listener);
   Status WatchListeners(net::Interest interest);
-  void OpenMail() EXCLUDES(mu_);
+  void ProcessInbox() EXCLUDES(mu_);
   void DeliverSlice();
   void Sweep();
   void ServeAndFlush();
   // Has it served in this turn; nullptr: it is gone.
-  Connection* List(std::uint64_t id);
+  Connection* Schedule(std::uint64_t id);
 
   service::Service& service_;
   const std::unique_ptr<net::Poller> poller_;
-  const Submit send_away_;
+  const Submit submit_;
   const Submit complete_;
   std::vector<std::unique_ptr<net::Listener>> listeners_;
-  Welcome welcome_;
-  bool accepts_rest_ = false;  // after an error, until the next sweep
+  AcceptHandler on_accept_;
+  bool accepts_paused_ = false;  // after an error, until the next sweep
 
   LoopState loop_;
   Gathering gathering_{service_.settings};
   std::unordered_map<std::uint64_t, Connection> connections_;
-  std::vector<Connection*> listed_;
-  std::vector<std::uint64_t> for_next_turn_;
+  std::vector<Connection*> scheduled_;
+  std::vector<std::uint64_t> for_next_iteration_;
   bool has_work_ = false;  // one of those does not wait for a barrier
   std::uint64_t sweep_at_ = 0;
-  Mail opened_;
+  Inbox taken_inbox_;
   std::deque<std::shared_ptr<service::Broadcast>> broadcasts_;
   // The position within the first broadcast.
   std::size_t next_delivery_ = 0;
   std::size_t next_subscriber_ = 0;
 
   Mutex mu_;
-  Mail mail_ GUARDED_BY(mu_);
+  Inbox inbox_ GUARDED_BY(mu_);
   bool asleep_ GUARDED_BY(mu_) = false;  // and nobody has woken it yet
 };
 

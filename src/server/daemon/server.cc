@@ -46,19 +46,19 @@ Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& netwo
   return listeners;
 }
 
-Server::Server(service::Settings& settings, Surroundings around)
-    : around_(std::move(around)),
-      service_(service::BuiltinCommands(), settings, around_.world, around_.log, *this,
-               around_.sink) {}
+Server::Server(service::Settings& settings, ServerContext context)
+    : context_(std::move(context)),
+      service_(service::BuiltinCommands(), settings, context_.environment, context_.log, *this,
+               context_.sink) {}
 
-Server::~Server() { EndThreads(); }
+Server::~Server() { StopThreads(); }
 
 // Listeners come first: a port that is taken leaves no database behind, and clients wait for a
 // recovery instead of being refused.
 Status Server::Start(const Access& access) {
   service::Settings& settings = service_.settings;
-  net::Network& network = around_.network;
-  Change(access);
+  net::Network& network = context_.network;
+  ReplaceAccess(access);
   ASSIGN_OR_RETURN(auto listeners, ListenOn(network, settings, settings.port));
   if (!settings.unix_socket.empty()) {
     ASSIGN_OR_RETURN(listeners.emplace_back(), network.Listen({.path = settings.unix_socket}));
@@ -71,9 +71,9 @@ Status Server::Start(const Access& access) {
                                                   std::bind_front(&Server::Complete, this)));
   } while (reactors_.size() < settings.reactors);
   RETURN_IF_ERROR(
-      reactors_.front()->Listen(std::move(listeners), std::bind_front(&Server::Welcome, this)));
+      reactors_.front()->Listen(std::move(listeners), std::bind_front(&Server::OnAccept, this)));
   RETURN_IF_ERROR(StartWorkers());
-  around_.log.OnProgress([this] {
+  context_.log.OnProgress([this] {
     WorkersFor(service::Route::kWrite).Wake();
     for (const auto& reactor : reactors_) reactor->Wake();
   });
@@ -87,10 +87,10 @@ Status Server::Start(const Access& access) {
 Status Server::StartWorkers() {
   using enum service::Route;
   for (auto& workers : workers_)
-    workers.emplace(service_, around_.network, std::bind_front(&Server::Complete, this));
-  unbounded_workers_.emplace(service_, around_.network, std::bind_front(&Server::Complete, this));
-  WorkersFor(kRead).PassOn(service::WorkClass::kLong, WorkersFor(kScan));
-  WorkersFor(kScan).PassOn(service::WorkClass::kUnbounded, *unbounded_workers_);
+    workers.emplace(service_, context_.network, std::bind_front(&Server::Complete, this));
+  unbounded_workers_.emplace(service_, context_.network, std::bind_front(&Server::Complete, this));
+  WorkersFor(kRead).ForwardTo(service::WorkClass::kLong, WorkersFor(kScan));
+  WorkersFor(kScan).ForwardTo(service::WorkClass::kUnbounded, *unbounded_workers_);
   RETURN_IF_ERROR(unbounded_workers_->StartPool("beachd-explain", 1));
   const std::size_t readers = service_.settings.read_threads;
   RETURN_IF_ERROR(WorkersFor(kRead).StartPool("beachd-read", readers));
@@ -100,7 +100,7 @@ Status Server::StartWorkers() {
   return WorkersFor(kWrite).StartSequencer();
 }
 
-void Server::Change(const Access& access) {
+void Server::ReplaceAccess(const Access& access) {
   // The CAs change first, so that a revoked certificate never gains the rights of a new user.
   if (MutexLock lock(mu_); tls_ && access.tls) {
     tls_->Replace(*access.tls);
@@ -110,7 +110,7 @@ void Server::Change(const Access& access) {
   service_.users.Replace(access.users);
 }
 
-void Server::EndThreads() {
+void Server::StopThreads() {
   // The first reactor stops first, so that it hands no connection to one that has ended.
   if (!reactors_.empty()) {
     reactors_.front()->Stop([this] {
@@ -118,7 +118,7 @@ void Server::EndThreads() {
     });
   }
   threads_.clear();
-  around_.log.OnProgress([] {});
+  context_.log.OnProgress([] {});
   for (auto& workers : workers_) workers.reset();
   unbounded_workers_.reset();
   reactors_.clear();
@@ -127,7 +127,7 @@ void Server::EndThreads() {
 Status Server::Stop(const std::function<void()>& before_closing) {
   service_.health.BeginStopping();
   service_.clock.SleepNanos(service_.settings.drain_time);
-  EndThreads();
+  StopThreads();
   before_closing();
   const std::shared_ptr<Db> db = service_.db.Current();
   const Status synced = db->SyncWal();  // on a full disk Close flushes nothing
@@ -135,7 +135,7 @@ Status Server::Stop(const std::function<void()>& before_closing) {
   return synced;
 }
 
-void Server::Welcome(const net::Listener& listener, std::unique_ptr<net::Stream> stream) {
+void Server::OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream> stream) {
   std::optional<net::TlsContext> tls;
   if (MutexLock lock(mu_); listener.address().path.empty()) tls = tls_;
   if (service_.metrics.connections >= service_.ConnectionsMax()) {
@@ -187,7 +187,7 @@ void Server::Deliver(const std::shared_ptr<service::Broadcast>& broadcast) {
 }
 
 void Server::Disconnect(std::uint64_t connection) {
-  ReactorOf(connection).With(connection, &Connection::Drop);
+  ReactorOf(connection).WithConnection(connection, &Connection::Drop);
 }
 
 }  // namespace beachdb::server

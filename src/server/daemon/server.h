@@ -27,8 +27,8 @@
 namespace beachdb::server {
 
 // What a server runs in. All of it outlives the server.
-struct Surroundings {
-  Environment& world;
+struct ServerContext {
+  Environment& environment;
   net::Network& network;
   CommitLog& log;
   Logger::Sink sink;
@@ -51,13 +51,13 @@ Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& netwo
 
 class Server final : private service::Host {
  public:
-  Server(service::Settings& settings, Surroundings around);
+  Server(service::Settings& settings, ServerContext context);
   ~Server() override;
 
   Status Start(const Access& access);
   // Open connections get the new rights of their users. A connection whose certificate is no longer
   // trusted is closed before its next command.
-  void Change(const Access& access) EXCLUDES(mu_);
+  void ReplaceAccess(const Access& access) EXCLUDES(mu_);
   // Not ready from now on; after drain-time it refuses new requests, answers those under way, syncs
   // and closes the database. `before_closing`: ends whoever else reads that.
   Status Stop(const std::function<void()>& before_closing = [] {});
@@ -67,18 +67,18 @@ class Server final : private service::Host {
  private:
   void Deliver(const std::shared_ptr<service::Broadcast>& broadcast) override;
   void Disconnect(std::uint64_t connection) override;
-  void AskToStop() override { around_.ask_to_stop(); }
-  service::ProcessUsage Usage() override { return around_.usage(); }
+  void AskToStop() override { context_.ask_to_stop(); }
+  service::ProcessUsage Usage() override { return context_.usage(); }
 
   Status StartWorkers();
-  void Welcome(const net::Listener& listener, std::unique_ptr<net::Stream> stream) EXCLUDES(mu_);
+  void OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream> stream) EXCLUDES(mu_);
   void Submit(std::vector<service::PipelineRef>& pipelines);
   void Complete(std::vector<service::PipelineRef>& pipelines);
-  void EndThreads();
+  void StopThreads();
   Reactor& ReactorOf(std::uint64_t connection) { return *reactors_[connection % reactors_.size()]; }
   Workers& WorkersFor(service::Route route) { return *workers_[static_cast<std::size_t>(route)]; }
 
-  const Surroundings around_;
+  const ServerContext context_;
   service::Service service_;
   Mutex mu_;
   std::optional<net::TlsContext> tls_ GUARDED_BY(mu_);

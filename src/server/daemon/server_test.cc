@@ -45,7 +45,7 @@ TEST(ServerTest, ClientsOfEveryKindAtOnceSeeOneOrder) {
         RespClient client(network, settings.port);
         EXPECT_EQ((", " + client.Ask(lines)).find(", -"), std::string::npos) << lines;
         client.Send(lines);  // and goes without the replies
-        server.Change({});
+        server.ReplaceAccess({});
         EXPECT_EQ(Respond(server.service(), {"GET", i % 2 == 0 ? "/metrics" : "/v1/range"}).status,
                   200u);
       }

@@ -12,15 +12,16 @@ namespace beachdb::server {
 Workers::~Workers() {
   {
     MutexLock lock(mu_);
-    ending_ = true;
+    stopping_ = true;
   }
   WakeSome(threads_.size());
   threads_.clear();
 }
 
 Status Workers::Start(const char* name, void (Workers::*run)(CondVar&)) {
-  CondVar& own = wakeups_.emplace_back();
-  ASSIGN_OR_RETURN(auto thread, network_.Start(name, [this, run, &own] { (this->*run)(own); }));
+  CondVar& wakeup = wakeups_.emplace_back();
+  ASSIGN_OR_RETURN(auto thread,
+                   network_.Start(name, [this, run, &wakeup] { (this->*run)(wakeup); }));
   threads_.push_back(std::move(thread));
   return OkStatus();
 }
@@ -49,7 +50,7 @@ void Workers::Add(std::span<service::PipelineRef> pipelines) {
 void Workers::Wake() {
   {
     MutexLock lock(mu_);
-    news_ = true;
+    wake_requested_ = true;
   }
   WakeSome(1);
 }
@@ -63,31 +64,31 @@ void Workers::WakeSome(std::size_t count) {
   }
 }
 
-bool Workers::Take(service::FairQueue& taken, std::size_t most, IfNone if_none, CondVar& own) {
+bool Workers::Take(service::FairQueue& taken, std::size_t most, IfNone if_none, CondVar& wakeup) {
   MutexLock lock(mu_);
   while (if_none == IfNone::kWait && (waiting_.empty() || taken.size() >= most) &&
-         !std::exchange(news_, false) && !ending_) {
-    sleepers_.push_back(&own);
-    network_.Wait(mu_, own);
-    std::erase(sleepers_, &own);
+         !std::exchange(wake_requested_, false) && !stopping_) {
+    sleepers_.push_back(&wakeup);
+    network_.Wait(mu_, wakeup);
+    std::erase(sleepers_, &wakeup);
   }
   while (!waiting_.empty() && taken.size() < most) taken.Push(waiting_.Pop());
   waiting_count_ = waiting_.size();
-  return !ending_;
+  return !stopping_;
 }
 
-void Workers::RunSequencer(CondVar& own) {
+void Workers::RunSequencer(CondVar& wakeup) {
   service::Sequencer sequencer(service_);
   service::FairQueue taken;
   std::vector<service::PipelineRef> answered;
   for (IfNone if_none = IfNone::kWait;
-       Take(taken, service::Sequencer::kTurnCommandsMax, if_none, own);) {
+       Take(taken, service::Sequencer::kTurnCommandsMax, if_none, wakeup);) {
     if_none = sequencer.Step(taken, answered) ? IfNone::kReturn : IfNone::kWait;
     if (!answered.empty()) complete_(answered);
   }
 }
 
-void Workers::TakeCompanions(std::vector<service::PipelineRef>& taken) {
+void Workers::TakeMoreReads(std::vector<service::PipelineRef>& taken) {
   {
     MutexLock lock(mu_);
     std::deque<service::PipelineRef>& others = waiting_.short_work();
@@ -128,18 +129,18 @@ void Workers::RunTogether(std::span<const service::PipelineRef> pipelines) {
   }
 }
 
-void Workers::RunInPool(CondVar& own) {
+void Workers::RunInPool(CondVar& wakeup) {
   std::vector<service::PipelineRef> taken;
-  for (service::FairQueue first; Take(first, 1, IfNone::kWait, own);) {
+  for (service::FairQueue first; Take(first, 1, IfNone::kWait, wakeup);) {
     taken = {first.Pop()};
-    TakeCompanions(taken);
+    TakeMoreReads(taken);
     std::erase_if(taken, [](const service::PipelineRef& pipeline) { return !pipeline->Take(); });
     if (taken.empty()) continue;
     RunTogether(taken);
     for (service::PipelineRef& pipeline : taken) {
       if (pipeline->work_class == service::WorkClass::kShort) continue;
       // The next command is long, or is not finished: it waits behind other connections.
-      Workers& pool = pipeline->work_class == passed_class_ ? *passed_to_ : *this;
+      Workers& pool = pipeline->work_class == forwarded_class_ ? *forwarded_to_ : *this;
       if (pipeline->Requeue()) pool.Add({&pipeline, 1});
       pipeline.reset();
     }

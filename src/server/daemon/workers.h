@@ -33,9 +33,9 @@ class Workers {
 
   // Sends pipelines that prove to be of this class to `pool`, which outlives this one.
   // REQUIRES: no thread has started.
-  void PassOn(service::WorkClass work_class, Workers& pool) {
-    passed_class_ = work_class;
-    passed_to_ = &pool;
+  void ForwardTo(service::WorkClass work_class, Workers& pool) {
+    forwarded_class_ = work_class;
+    forwarded_to_ = &pool;
   }
 
   // Moves from them.
@@ -46,29 +46,29 @@ class Workers {
  private:
   enum class IfNone : std::uint8_t { kWait, kReturn };
   // Moves up to so many pipelines to `taken`. False: it is time to end.
-  bool Take(service::FairQueue& taken, std::size_t most, IfNone if_none, CondVar& own)
+  bool Take(service::FairQueue& taken, std::size_t most, IfNone if_none, CondVar& wakeup)
       EXCLUDES(mu_);
   // Adds to one pipeline of reads those that can wait for the device together with it.
-  void TakeCompanions(std::vector<service::PipelineRef>& taken) EXCLUDES(mu_);
+  void TakeMoreReads(std::vector<service::PipelineRef>& taken) EXCLUDES(mu_);
   void WakeSome(std::size_t count) EXCLUDES(mu_);
-  void RunSequencer(CondVar& own);
-  void RunInPool(CondVar& own);
+  void RunSequencer(CondVar& wakeup);
+  void RunInPool(CondVar& wakeup);
   void RunTogether(std::span<const service::PipelineRef> pipelines);
   Status Start(const char* name, void (Workers::*run)(CondVar&));
 
   service::Service& service_;
   net::Network& network_;
   const Complete complete_;
-  service::WorkClass passed_class_ = service::WorkClass::kUnbounded;
-  Workers* passed_to_ = this;
+  service::WorkClass forwarded_class_ = service::WorkClass::kUnbounded;
+  Workers* forwarded_to_ = this;
 
   Mutex mu_;
   service::FairQueue waiting_ GUARDED_BY(mu_);
   service::Relaxed waiting_count_;            // a copy of its size, which running commands read
   std::size_t purge_at_ GUARDED_BY(mu_) = 0;  // the size at which abandoned ones are looked for
   std::vector<CondVar*> sleepers_ GUARDED_BY(mu_);
-  bool news_ GUARDED_BY(mu_) = false;
-  bool ending_ GUARDED_BY(mu_) = false;
+  bool wake_requested_ GUARDED_BY(mu_) = false;
+  bool stopping_ GUARDED_BY(mu_) = false;
   std::deque<CondVar> wakeups_;  // one for each thread, so that a pipeline wakes one
   std::vector<std::unique_ptr<net::Thread>> threads_;
 };
