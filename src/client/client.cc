@@ -158,8 +158,7 @@ void ClientScan::Fetch() {
            item.items[2].integer;
   };
   if (!std::all_of(answer.items.begin(), answer.items.end(), is_record)) {
-    status_ =
-        Error(Code::kIoError, "the server's page of a scan holds something else than records");
+    status_ = Error(Code::kIoError, "the server sent a scan page that is not a list of records");
   }
   if (!status_.ok()) return;
   page_ = std::move(answer.items);

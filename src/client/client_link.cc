@@ -43,7 +43,8 @@ std::string Greeting(const ClientOptions& options) {
 // Returns the error for a peer that sent `text` where a frame should start.
 Error NotAFrame(std::string_view text) {
   const std::string line = EscapeBytes(text.substr(0, text.find('\r')), kTextLineMax);
-  if (text.starts_with(kTooManyClients)) return {Code::kBusy, "it says " + line.substr(1)};
+  if (text.starts_with(kTooManyClients))
+    return {Code::kBusy, "the server refused the connection: " + line.substr(1)};
   const char* const peer = text.starts_with('-') ? "a Redis or Valkey server" : "an HTTP server";
   return {Code::kNotSupported,
           fmt::format(
@@ -124,7 +125,7 @@ Status ClientLink::Transfer(std::string_view unsent, std::size_t count,
       return answer.status;
     }
     if (frame->head.id != answers.size() + 1)
-      return Error(Code::kIoError, "an answer out of order");
+      return Error(Code::kIoError, "the server sent a reply out of order");
     answers.push_back(std::move(answer));
   }
   return OkStatus();

@@ -62,7 +62,7 @@ bool TakeAnswer(std::string_view& in, int depth, Answer& answer) {
 Result<Answer> DecodeAnswer(std::string_view payload) {
   Answer answer;
   if (TakeAnswer(payload, 0, answer) && payload.empty()) return answer;
-  return Error(Code::kInvalidArgument, "frame: its payload is no reply");
+  return Error(Code::kInvalidArgument, "frame: the payload is not a valid reply");
 }
 
 }  // namespace beachdb::protocol

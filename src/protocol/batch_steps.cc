@@ -30,7 +30,7 @@ Result<BatchStep> StepOf(const BatchOp& op) {
   if (guard.condition == Guard::Condition::kEqual)
     return BatchStep{What::kRequireEqual, op.key, guard.value};
   return Error(Code::kInvalidArgument,
-               "RequireUnchanged is of one database: watch the key instead");
+               "RequireUnchanged works only on a local database: watch the key instead");
 }
 
 }  // namespace

@@ -83,7 +83,8 @@ Result<std::string> DecodeDump(std::string_view payload, std::size_t bytes_max) 
     return Error(Code::kInvalidArgument, "Bad data format: only strings can be restored");
   std::optional<std::string> value =
       RdbString(payload.substr(1, size - 1 - kDumpFooterSize), bytes_max);
-  if (!value) return Error(Code::kInvalidArgument, "Bad data format, or beyond max-value-size");
+  if (!value)
+    return Error(Code::kInvalidArgument, "Bad data format, or the value exceeds max-value-size");
   return *std::move(value);
 }
 

@@ -26,14 +26,15 @@ Result<std::optional<Frame>> DecodeFrame(std::string_view in, std::size_t payloa
   const auto version = static_cast<std::uint8_t>(in[2]);
   const FrameHead head{LoadFixed32(&in[8]), LoadFixed32(&in[12]), static_cast<std::uint8_t>(in[3])};
   if (version != kFrameVersion || head.flags > (kFlagBuffered | kFlagUnordered)) {
-    return Error(Code::kNotSupported,
-                 fmt::format("frame: version {} with flags {}; this build speaks version {}",
-                             version, head.flags, kFrameVersion));
+    return Error(
+        Code::kNotSupported,
+        fmt::format("frame: unsupported version {} or flags {}; this build speaks version {}",
+                    version, head.flags, kFrameVersion));
   }
   const std::size_t length = LoadFixed32(&in[4]);
   if (length > payload_max) {
-    return FrameError(
-        fmt::format("{} bytes, and it may have {}", length, FormatBytes(payload_max)));
+    return FrameError(fmt::format("the payload has {} bytes, but the limit is {}", length,
+                                  FormatBytes(payload_max)));
   }
   const std::string_view payload = in.substr(kFrameHeaderSize, length);
   if (payload.size() < length) return std::optional<Frame>();

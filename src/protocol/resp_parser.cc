@@ -81,7 +81,7 @@ bool RespParser::TakeShortArgument(std::string_view in) {
 
 Result<std::size_t> RespParser::Parse(std::string_view in, std::size_t bytes_max,
                                       Request& request) {
-  if (in.starts_with("\x16\x03")) return ProtocolError("this port speaks no TLS");
+  if (in.starts_with("\x16\x03")) return ProtocolError("this port does not use TLS");
   while (at_ == 0 || missing_ > 0) {
     if (at_ > 0 && TakeShortArgument(in.substr(0, bytes_max))) continue;
     std::size_t next = 0;
@@ -104,7 +104,8 @@ Result<std::size_t> RespParser::Parse(std::string_view in, std::size_t bytes_max
     const std::size_t end = next + static_cast<std::size_t>(size) + 2;
     if (end > bytes_max) {
       request.too_large = true;
-      return ProtocolError("invalid bulk length: a request may have " + FormatBytes(bytes_max));
+      return ProtocolError("invalid bulk length: the request size limit is " +
+                           FormatBytes(bytes_max));
     }
     if (in.size() < end) return std::size_t{0};
     if (in[end - 2] != '\r' || in[end - 1] != '\n')
@@ -128,7 +129,7 @@ Result<std::size_t> RespParser::ParseInline(std::string_view line, Request& requ
   const std::size_t size = Finish(words_, request);
   // A web page can make a browser send commands here, as the body of a request.
   if (!request.args.empty() && (Is(request.args[0], "post") || Is(request.args[0], "host:"))) {
-    return ProtocolError("this port speaks no HTTP");
+    return ProtocolError("this port does not serve HTTP");
   }
   return size;
 }

@@ -32,7 +32,7 @@ TEST(RespParserTest, ReadsTheSameWhereverTheBytesAreCut) {
       {"*1\r\n$9223372036854775807\r\n", "invalid bulk length"},
       {"*1\r\n$1\r\nab\r\n", "not as long as it says"},
       {"get \"a\"b\n", "unbalanced quotes"},
-      {"\x16\x03\x01", "no TLS"},
+      {"\x16\x03\x01", "not use TLS"},
   };
   for (const auto& [bytes, want] : cases) {
     for (const std::size_t step : {1, 3, 100})

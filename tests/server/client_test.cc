@@ -174,7 +174,7 @@ SIM_TEST(ClientTest, AnUnorderedRequestIsOvertakenAndHasItsOwnDeadline) {
       bytes, {.args = {"SET", "a", "1"}, .id = 7, .deadline_ms = 20, .unordered = true});
   protocol::AppendRequestFrame(bytes, {.args = {"GET", "a"}, .id = 8});
   log.HoldTurns();
-  for (std::string_view unsent = bytes; !received.ends_with("under way");) {
+  for (std::string_view unsent = bytes; !received.ends_with("in progress");) {
     ASSERT_TRUE(stream->Exchange(unsent, received, 30 * service::kMillisecond).ok());
   }
   const protocol::Frame first = **protocol::DecodeFrame(received, 1000);

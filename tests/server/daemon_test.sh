@@ -71,8 +71,8 @@ check "a certificate logs in" "1 NOPERM*" resp shop <<< $'GET a\nGET b'
 check "natively" 1 native shop get a
 check "by HTTP" '{"key":"a","value":"1"}' https shop /v1/keys/a
 check "a stranger's does not" "*<exit 4>" native stranger get a
-check "nor by HTTP" "*needs a certificate*" https stranger /v1/keys/a
-check "nor does none" "*needs a certificate*" https "" /v1/keys/a
+check "nor by HTTP" "*requires a client certificate*" https stranger /v1/keys/a
+check "nor does none" "*requires a client certificate*" https "" /v1/keys/a
 check "a probe needs none" "alive" https "" /health
 check "nor plain text" "*TLS*<exit 4>" beach --connect "127.0.0.1:$port" get a
 check "the socket wants the password" "*BEACH_PASSWORD <exit 2>" beach --connect ./socket get a

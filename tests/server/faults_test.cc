@@ -37,10 +37,11 @@ SIM_TEST(BadClientTest, HalfARequestAndThenSilenceIsDroppedButSilenceAloneIsNot)
 
 SIM_TEST(BadClientTest, WhatIsNoRequestIsAnsweredBehindWhatWasOne) {
   const std::string rest(200'000, 'x');
-  EXPECT_EQ(Connect().SendBytes("INCR n\n*1\r\n$4294967296\r\n" + rest).Read(3),
-            "1, -ERR Protocol error: invalid bulk length: a request may have 128.0 MiB, (closed)");
+  EXPECT_EQ(
+      Connect().SendBytes("INCR n\n*1\r\n$4294967296\r\n" + rest).Read(3),
+      "1, -ERR Protocol error: invalid bulk length: the request size limit is 128.0 MiB, (closed)");
   EXPECT_EQ(Connect().Send("POST / HTTP/1.1\r\nHost: localhost\r\n\r\nINCR n").Read(2),
-            "-ERR Protocol error: this port speaks no HTTP, (closed)");
+            "-ERR Protocol error: this port does not serve HTTP, (closed)");
   EXPECT_EQ(Ask("GET n"), "\"1\"");
 }
 

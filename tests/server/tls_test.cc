@@ -112,7 +112,7 @@ SIM_TEST(TlsTest, AClientJudgesTheServerOnBothPorts) {
                 HasSubstr("hostname mismatch"));
     logged.clear();
     WireClient(*this, port).Get("/health");
-    EXPECT_THAT(logged, HasSubstr("speaks no TLS"));
+    EXPECT_THAT(logged, HasSubstr("does not use TLS"));
     pki.Serve(*this, "expired", "");
     EXPECT_THAT(WireClient(*this, port, &trusting).ReadUntil("\n"), HasSubstr("has expired"));
   }

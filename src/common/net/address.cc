@@ -11,9 +11,10 @@
 namespace beachdb::net {
 
 Result<Address> Address::Parse(std::string_view text, std::uint16_t default_port) {
-  const Error wrong(Code::kInvalidArgument,
-                    fmt::format("'{}' is no address: expected HOST:PORT, or the path of a socket",
-                                EscapeBytes(text)));
+  const Error wrong(
+      Code::kInvalidArgument,
+      fmt::format("'{}' is not a valid address: expected HOST:PORT, or the path of a socket",
+                  EscapeBytes(text)));
   if (text.find("://") != std::string_view::npos) return wrong;
   if (text.find('/') != std::string_view::npos) return Address{.path = std::string(text)};
   Address address{.port = default_port};

@@ -66,7 +66,7 @@ Result<std::vector<SocketName>> Resolve(const Address& address) {
     sockaddr_un local{.sun_family = AF_UNIX};
     if (address.path.size() >= sizeof local.sun_path) {
       return Error(Code::kInvalidArgument,
-                   address.path + ": a socket's path has at most 107 bytes");
+                   address.path + ": the socket path is too long: the limit is 107 bytes");
     }
     address.path.copy(local.sun_path, address.path.size());
     names.emplace_back().size = sizeof local;
@@ -190,7 +190,7 @@ class Epoll final : public Poller {
     epoll_event event{.events = EPOLLIN | EPOLLET, .data = {.u64 = kWakeTag}};
     if (epoll_.get() < 0 || wake_.get() < 0 ||
         ::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, wake_.get(), &event) != 0) {
-      return PosixError("making a poller", errno);
+      return PosixError("creating an epoll instance", errno);
     }
     return OkStatus();
   }

@@ -117,7 +117,7 @@ class TlsStream final : public Stream {
     stream->checked_generation_ = credentials->generation();
     stream->ssl_.reset(SSL_new(credentials->Get().get()));
     BIO* const bio = stream->ssl_ != nullptr ? BIO_new(PlainMethod()) : nullptr;
-    if (bio == nullptr) return TlsError(Code::kIoError, "beginning TLS");
+    if (bio == nullptr) return TlsError(Code::kIoError, "starting TLS");
     BIO_set_data(bio, stream.get());
     BIO_set_init(bio, 1);
     SSL_set_bio(stream->ssl(), bio, bio);
@@ -232,7 +232,7 @@ class TlsStream final : public Stream {
     ASSIGN_OR_RETURN(const std::size_t got, plain_->Read(out));
     if (got == 0 || std::exchange(has_read_, true) || out[0] == kAlert || out[0] == kHandshake)
       return got;
-    return Error(Code::kIoError, "the peer speaks no TLS");
+    return Error(Code::kIoError, "the peer does not use TLS");
   }
 
   Result<std::size_t> NothingMoved() {
@@ -288,7 +288,7 @@ Result<std::unique_ptr<Stream>> TlsContext::Connect(std::unique_ptr<Stream> plai
                                                     const std::string& host) const {
   ASSIGN_OR_RETURN(auto stream, TlsStream::Over(std::move(plain), credentials_));
   if (host.empty() || SSL_set1_host(stream->ssl(), host.c_str()) != 1) {
-    return Error(Code::kInvalidArgument, "TLS needs the name or the number of a host");
+    return Error(Code::kInvalidArgument, "TLS needs a host name or an IP address");
   }
   // RFC 6066 allows only DNS names as the server name. The macro for this call has a C cast.
   std::string name = host;

@@ -36,7 +36,8 @@ Status Auth(Call& call) {
 
 Status Hello(Call& call) {
   Session& session = call.session();
-  if (!protocol::IsResp(session.dialect)) return InvalidArgument("HELLO is of RESP");
+  if (!protocol::IsResp(session.dialect))
+    return InvalidArgument("HELLO is only available over RESP, not over the native protocol");
   if (call.args.size() > 1 && !protocol::ParseInteger(call.args[1]))
     return InvalidArgument("Protocol version is not an integer or out of range");
   if (call.args.size() > 1 && !call.Is(1, "2") && !call.Is(1, "3"))
@@ -53,7 +54,8 @@ Status Hello(Call& call) {
   if (CredentialsIn(*call.command.spec, call.args))
     RETURN_IF_ERROR(session.LogIn(call.pipeline.verified));
   if (!session.logged_in())
-    return InvalidArgument("NOAUTH HELLO needs a login: HELLO <proto> AUTH <user> <pass>");
+    return InvalidArgument(
+        "NOAUTH HELLO requires authentication: use HELLO <proto> AUTH <user> <pass>");
   if (call.args.size() > 1) session.dialect = call.Is(1, "3") ? Dialect::kResp3 : Dialect::kResp2;
   const int resp = session.dialect == Dialect::kResp3 ? 3 : 2;
   call.service.clients.Update(session.id(), [&](ClientInfo& info) {
@@ -101,7 +103,8 @@ Status SetDurability(Call& call) {
 Status SetDeadline(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t ms, call.Integer(1));
   if (ms < 0 || ms > UINT32_MAX)
-    return InvalidArgument("a deadline has 1 to 4294967295 ms; 0: the server's");
+    return InvalidArgument(
+        "the deadline is out of range: use 1 to 4294967295 ms, or 0 for the server's default");
   call.session().deadline = ms * kMillisecond;
   return call.ReplyOk();
 }

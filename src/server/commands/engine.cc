@@ -39,7 +39,7 @@ Status Explain(Call& call) {
   ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, what + 1));
   RETURN_IF_ERROR(call.RequireUnboundedPool());
   const std::vector<KeyRange> stored = StoredRanges(call.command.database, query.range);
-  if (stored.empty()) return InvalidArgument("no key can be in that range");
+  if (stored.empty()) return InvalidArgument("the range is empty: it cannot contain any key");
   const ScanOptions bounds{.lower = stored.back().from, .upper = stored.back().to};
   ASSIGN_OR_RETURN(const ScanExplanation explanation,
                    call.db()->ExplainScan(bounds, query.order, query.limit));
@@ -79,7 +79,7 @@ Status Compact(Call& call) {
 Result<std::string> AbsolutePathArgument(const Call& call) {
   const std::string_view path = call.args[1];
   if (path.starts_with('/') && path.find('\0') == std::string_view::npos) return std::string(path);
-  return InvalidArgument("expected an absolute path on the machine of the server");
+  return InvalidArgument("expected an absolute path on the server's machine");
 }
 
 Status Checkpoint(Call& call) {
@@ -126,7 +126,9 @@ Status Files(Call& call) {
     for (const std::string& name : names) call.reply.Bytes(name);
     return OkStatus();
   }
-  if (!IsEngineFile(call.args[1])) return InvalidArgument("no file of a database has that name");
+  if (!IsEngineFile(call.args[1]))
+    return InvalidArgument(
+        "not the name of a database file: BEACH.FILES without arguments lists them");
   ASSIGN_OR_RETURN(const auto file, fs.Open(call.service.db.path().append("/").append(call.args[1]),
                                             OpenMode::kRead));
   if (call.args.size() == 2) {

@@ -18,14 +18,16 @@ namespace {
 
 // The sequencer holds every channel against every pattern.
 Status CheckChannel(std::string_view name) {
-  return name.size() <= 1024 ? OkStatus()
-                             : InvalidArgument("a channel or a pattern may have 1024 bytes");
+  return name.size() <= 1024
+             ? OkStatus()
+             : InvalidArgument("the channel name or pattern is too long: the limit is 1024 bytes");
 }
 
 // Those that the command names.
 Result<std::vector<Subscription>> SubscriptionsIn(const Call& call) {
   if (!protocol::IsResp(call.pipeline.dialect))
-    return InvalidArgument("subscriptions need RESP");
+    return InvalidArgument(
+        "subscriptions are only available over RESP, not over the native protocol");
   std::vector<Subscription> named;
   for (const std::string_view name : call.args.subspan(1)) {
     RETURN_IF_ERROR(CheckChannel(name));

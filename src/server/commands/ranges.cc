@@ -57,7 +57,8 @@ Status DelRange(Call& call) {
   ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, 1));
   // Variables that are empty by mistake must not cost the database.
   if (query.range.from.empty() && query.range.to.empty())
-    return InvalidArgument("a range without bounds: FLUSHDB deletes all keys");
+    return InvalidArgument(
+        "a range without bounds cannot be deleted: use FLUSHDB to delete all keys");
   call.reply.Ok();
   return call.DeleteRange(call.command.database, query.range);
 }
@@ -140,10 +141,11 @@ class ReadPage final : public KeyScan {
 Status NextPage(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
   ASSIGN_OR_RETURN(const std::int64_t limit, call.Integer(2));
-  if (limit < 1) return InvalidArgument("a page has at least one record");
+  if (limit < 1) return InvalidArgument("the page size must be at least 1");
   std::unique_ptr<OpenScans::Scan> scan = call.pipeline.scans->TakeOut(number);
   if (scan == nullptr)
-    return InvalidArgument("no such scan: it has ended or failed, or rested beyond scan-timeout");
+    return InvalidArgument(
+        "no such scan: it has finished, failed or been idle for longer than scan-timeout");
   const Status allowed = call.user().Check(Right::kRead, scan->rest);
   if (allowed.ok() && !scan->exhausted)
     return call.RunInSlices(std::make_unique<ReadPage>(call, number, std::move(scan), limit));
@@ -171,7 +173,7 @@ Result<RangeQuery> RangeAt(const Call& call, std::size_t i) {
       query.range.NarrowTo(KeyRange::OfPrefix(options.value()));
     } else if (options.TakeValue("limit")) {
       ASSIGN_OR_RETURN(query.limit, call.Integer(options.index()));
-      if (query.limit < 1) return InvalidArgument("LIMIT must be above 0");
+      if (query.limit < 1) return InvalidArgument("LIMIT must be greater than 0");
     } else {
       return SyntaxError();
     }

@@ -42,7 +42,8 @@ class MatchKeys final : public KeyScan {
  public:
   static Status Start(Call& call, std::string_view pattern, const std::string& from,
                       std::optional<std::int64_t> count) {
-    if (pattern.size() > kPatternMax) return InvalidArgument("a pattern may have 4096 bytes");
+    if (pattern.size() > kPatternMax)
+      return InvalidArgument("the pattern is too long: the limit is 4096 bytes");
     KeyRange range = KeyRange::OfPrefix(protocol::GlobPrefix(pattern));
     range.NarrowTo({from});
     return call.RunInSlices(std::make_unique<MatchKeys>(call, range, pattern, count));

@@ -83,13 +83,15 @@ Status ConfigSet(Call& call) {
     if (const auto same = fixed.find(protocol::Lower(call.args[i])); same != fixed.end()) {
       if (same->second == call.args[i + 1]) continue;
       return InvalidArgument(
-          same->first + " is an option of Redis, and can only be read (beachd --help lists ours)");
+          same->first +
+          " is an option of Redis that cannot be changed in beachd (see beachd --help)");
     }
     ASSIGN_OR_RETURN(const Setting* setting, FindSetting(call.args[i]));
     if (setting->changes != Setting::Changes::kAnyTime) {
       const bool at_start = setting->changes == Setting::Changes::kAtStart;
-      return InvalidArgument(fmt::format("{} is read at the start{}", setting->name,
-                                         at_start ? " alone" : " and at SIGHUP"));
+      return InvalidArgument(
+          fmt::format("{} cannot be changed by CONFIG SET: it is read {}", setting->name,
+                      at_start ? "only at startup" : "at startup and on SIGHUP"));
     }
     RETURN_IF_ERROR(setting->Set(tried, call.args[i + 1]));
     changed.push_back(setting);
@@ -100,8 +102,8 @@ Status ConfigSet(Call& call) {
     in_force = tried.*setting->number;
     call.AfterCommit(
         [&logger = call.service.logger,
-         line = fmt::format("{} is {}, by CONFIG SET of {}", setting->name, setting->Get(tried),
-                            call.user().name)] { logger.Info(line); });
+         line = fmt::format("{} was changed to {} with CONFIG SET by user {}", setting->name,
+                            setting->Get(tried), call.user().name)] { logger.Info(line); });
   }
   return call.ReplyOk();
 }

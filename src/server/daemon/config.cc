@@ -27,7 +27,7 @@ Result<toml::table> ReadToml(const std::string& path) {
   const Result<std::string> text = SystemEnvironment().file_system().ReadFile(path, kTomlBytesMax);
   if (!text.ok()) return InvalidArgument(text.error().message());
   if (text->find('\0') != std::string::npos)
-    return InvalidArgument(path + " is UTF-16, or no text: save it as UTF-8");
+    return InvalidArgument(path + " is UTF-16 or is not a text file: save it as UTF-8");
   try {
     return toml::parse(*text);
   } catch (const toml::parse_error& error) {
@@ -53,7 +53,8 @@ Result<std::vector<std::string>> StringsOf(const toml::node& node) {
 }
 
 Status SetFromToml(Settings& settings, std::string_view name, const toml::node& node) {
-  if (node.is_table()) return InvalidArgument("options stand at the top, in no section");
+  if (node.is_table())
+    return InvalidArgument("options must be at the top level of the file, not in a section");
   ASSIGN_OR_RETURN(const Setting* setting, service::FindSetting(name));
   if (node.is_integer()) return setting->Set(settings, std::to_string(node.as_integer()->get()));
   if (node.is_boolean()) return setting->Set(settings, node.as_boolean()->get() ? "true" : "false");
@@ -118,7 +119,7 @@ Status SetUserField(service::User& user, std::string_view name, const toml::node
     return service::CheckPasswordHash(user.password_hash);
   } else {
     return InvalidArgument(
-        R"(a user has password-hash = "...", read = ["prefix"], write = ["prefix"], admin = true)");
+        R"(invalid field; a user has password-hash = "...", read = ["prefix"], write = ["prefix"], admin = true)");
   }
   return OkStatus();
 }
@@ -196,9 +197,9 @@ Result<Settings> LoadSettings(const Invocation& invocation) {
   for (const auto& [setting, value] : invocation.flags)
     RETURN_IF_ERROR(setting->Set(settings, value).WithContext("--"));
   if (settings.dir.empty() || HostsOf(settings).empty())
-    return InvalidArgument("neither dir nor bind may be empty");
+    return InvalidArgument("the options dir and bind must not be empty");
   if (settings.port == service::kPortOff && settings.unix_socket.empty())
-    return InvalidArgument("with port off it needs a unix-socket");
+    return InvalidArgument("port is off, so no client could connect: set a port or a unix-socket");
   if (settings.port == settings.http_port && settings.port != 0 &&
       settings.port != service::kPortOff)
     return InvalidArgument("port and http-port are the same: change one, or set http-port to off");
@@ -234,7 +235,7 @@ Result<Access> LoadAccess(const Settings& settings) {
     if (std::any_of(access.users.begin(), access.users.end(),
                     [](const auto& user) { return user.name == "default"; })) {
       return InvalidArgument("both password-hash and " + settings.users_file +
-                             " have the user default: keep one");
+                             " define the user 'default': remove one of them");
     }
     access.users.push_back(
         {.name = "default", .password_hash = settings.password_hash, .admin = true});
@@ -250,9 +251,9 @@ Result<Access> LoadAccess(const Settings& settings) {
   for (const std::string& host : HostsOf(settings)) {
     if (net::Address{host}.IsLocal()) continue;
     return InvalidArgument(
-        "on " + host +
-        " anybody could read and delete everything: set password-hash, users-file or "
-        "tls-client-ca, or say --insecure");
+        "refusing to listen without authentication: on " + host +
+        " anybody could read and delete everything; set password-hash, users-file or "
+        "tls-client-ca, or pass --insecure");
   }
   return access;
 }

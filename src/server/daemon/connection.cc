@@ -363,7 +363,8 @@ bool Connection::AnswerTimedOut() {
   const auto answer_if_late = [this](const InFlight& submitted) {
     if (submitted.deadline > loop_.now) return false;
     const Error refused = service::TryAgain("the deadline has passed");
-    const Error unknown = service::UnknownOutcome("its deadline has passed while it was under way");
+    const Error unknown =
+        service::UnknownOutcome("its deadline has passed while it was in progress");
     RefuseFrom(*submitted.pipeline, submitted.from, refused,
                submitted.pipeline->Abandon() ? refused : unknown);
     session_.NoteLate(*submitted.pipeline, submitted.from, submitted.sent, loop_.now);
@@ -380,7 +381,7 @@ bool Connection::DropIfStalled() {
   const bool scarce = service_.memory.left() < service_.settings.client_memory / 4;
   if (scarce && sending_.stalled_nanos(loop_.now) > timeout)
     why = "has read too few of its replies";
-  if (receiving_.stalled_nanos(loop_.now) > timeout) why = "has not ended its request";
+  if (receiving_.stalled_nanos(loop_.now) > timeout) why = "has not finished sending its request";
   if (!shaking_hands_ && session_.logged_in()) {
     logged_out_since_.reset();
   } else if (!logged_out_since_) {

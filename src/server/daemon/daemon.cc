@@ -42,7 +42,7 @@ class Daemon {
     RETURN_IF_ERROR(server_.Start(access));
     http_.NoteDatabaseOpen();
     if (settings_.insecure != 0 && access.users.empty())
-      logger().Warning("insecure: whoever reaches it may do everything");
+      logger().Warning("insecure: authentication is off, so every client has full access");
     std::string where;
     for (const char* name : {"bind", "port", "http-port", "unix-socket", "dir"}) {
       const std::string value = (*service::FindSetting(name))->Get(settings_);
@@ -86,7 +86,7 @@ class Daemon {
     using enum service::Setting::Changes;
     ASSIGN_OR_RETURN(service::Settings next, LoadSettings(invocation_));
     if (next.tls_cert.empty() != loaded_.tls_cert.empty())
-      return service::InvalidArgument("to turn TLS on or off needs a restart");
+      return service::InvalidArgument("turning TLS on or off needs a restart");
     std::vector<const service::Setting*> changed;
     for (const service::Setting& setting : service::AllSettings()) {
       if (setting.Get(next) == setting.Get(loaded_)) continue;
@@ -99,7 +99,7 @@ class Daemon {
     ASSIGN_OR_RETURN(const Access access, LoadAccess(next));
     // Clients that are there would all be admins.
     if (access.users.empty() && server_.service().users.WithoutPassword("") == nullptr) {
-      return service::InvalidArgument("to do without passwords and users needs a restart");
+      return service::InvalidArgument("removing all passwords and users needs a restart");
     }
     // Nothing below can fail. HTTP shares the server's TLS context, so it changes too.
     server_.ReplaceAccess(access);

@@ -22,7 +22,7 @@ namespace beachdb::server {
 namespace {
 
 constexpr const char* kPlainText = "text/plain; charset=utf-8";
-constexpr const char* kLoginNeeded = "this needs the name and the password of a user";
+constexpr const char* kLoginNeeded = "authentication required: send a valid user name and password";
 constexpr std::string_view kKeyPath = "/v1/keys/";
 constexpr const char* kIndex =
     "/health\n/ready\n/metrics\n/status\n/v1/keys/KEY?db=\n/v1/"
@@ -157,8 +157,9 @@ std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
   // HAProxy's health check uses OPTIONS by default.
   if (request.method != "GET" && request.method != "HEAD" &&
       (request.method != "OPTIONS" || !IsPublicPath(path)))
-    return HttpError(405, "HTTP only reads");
-  if (IsCrossSite(service, request)) return HttpError(403, "Host or Origin names another site");
+    return HttpError(405, "the HTTP interface is read-only: use GET or HEAD");
+  if (IsCrossSite(service, request))
+    return HttpError(403, "cross-site request refused: Host or Origin names another site");
   if (!IsPublicPath(path)) return std::nullopt;
   if (path == "/") return HttpResponse{200, kIndex, kPlainText};
   if (path == "/health") return HttpResponse{200, "alive\n", kPlainText};
@@ -181,7 +182,7 @@ HttpResponse Respond(service::Service& service, const HttpRequest& request) {
     return {200, MetricsText(service), "text/plain; version=0.0.4; charset=utf-8"};
   if (path == "/status") return {200, StatusJson(service) + "\n"};
   if (path != "/v1/range" && !path.starts_with(kKeyPath))
-    return HttpError(404, "no such path: / lists them");
+    return HttpError(404, "no such path: GET / lists the paths");
   Result<HttpResponse> read =
       path == "/v1/range" ? reader.Range() : reader.Key(path.substr(kKeyPath.size()));
   if (read.ok()) return *std::move(read);

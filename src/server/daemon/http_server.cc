@@ -15,8 +15,8 @@ constexpr std::uint64_t kHttpListenerTag = std::uint64_t{1} << 63;  // plus the 
 constexpr std::size_t kHttpReadThreads = 2;
 
 HttpResponse CertificateRefusal(const Error& reason) {
-  return HttpError(403,
-                   "this needs a certificate that tls-client-ca has signed: " + reason.message());
+  return HttpError(403, "this path requires a client certificate that tls-client-ca has signed: " +
+                            reason.message());
 }
 
 }  // namespace
@@ -75,7 +75,8 @@ Status HttpServer::WatchListeners(net::Interest interest) {
 void HttpServer::Accept(net::Listener& listener) {
   Result<std::unique_ptr<net::Stream>> stream = listener.Accept();
   if (!stream.ok()) {
-    service_.logger.Warning(stream.error().message() + "; new HTTP clients wait");
+    service_.logger.Warning(stream.error().message() +
+                            "; accepting new HTTP connections is paused briefly");
     accepts_paused_ = WatchListeners({}).ok();
     return;
   }

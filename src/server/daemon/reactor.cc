@@ -211,7 +211,8 @@ void Reactor::Accept(net::Listener& listener) {
     Result<std::unique_ptr<net::Stream>> stream = listener.Accept();
     if (!stream.ok()) {
       // Whoever waits would keep the listener ready, and this thread busy.
-      service_.logger.Warning(stream.error().message() + "; new clients wait");
+      service_.logger.Warning(stream.error().message() +
+                              "; accepting new connections is paused briefly");
       accepts_paused_ = WatchListeners({}).ok();
     }
     if (!stream.ok() || *stream == nullptr) return;

@@ -37,7 +37,7 @@ Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& netwo
     if (code == Code::kNotSupported) return Error(Code::kIoError, listener.error().message());
     if (code == Code::kBusy) {
       const char* option = &port == &settings.http_port ? "--http-port" : "--port";
-      return Error(code, listener.error().message() + "; name another with " + option);
+      return Error(code, listener.error().message() + "; choose another port with " + option);
     }
     if (!listener.ok()) return listener.error();
     port = (*listener)->address().port;
