@@ -24,11 +24,13 @@ Status WriteBuilt(Client& client, const BatchBuilder& built, Durability durabili
   return built.status().ok() ? client.Write(built.batch(), durability) : built.status();
 }
 
-// Returns the outcome of the batch in MULTI, BEACH.WRITE, EXEC. An error of an earlier request is
-// only the better explanation: it does not prove that the batch was not applied.
+// Returns the outcome of a batch that was sent as MULTI, BEACH.WRITE and EXEC. An error from MULTI
+// does not prove that the batch was not applied. An earlier request's error is therefore returned
+// only after success and an unknown outcome have been ruled out.
 Status OutcomeOfTransaction(const Answer& multi, const Answer& write, const Answer& exec) {
   if (!exec.items.empty()) return exec.items.back().status;
-  if (write.bytes == "OK") return OkStatus();  // MULTI was refused, so the batch ran by itself
+  // If MULTI was refused, the batch ran outside a transaction.
+  if (write.bytes == "OK") return OkStatus();
   if (Client::IsUnknown(write.status)) return write.status;
   if (write.status.ok() && Client::IsUnknown(exec.status)) return exec.status;
   for (const Answer* answer : {&multi, &write, &exec}) RETURN_IF_ERROR(answer->status);
@@ -138,7 +140,8 @@ ClientScan::ClientScan(ClientScan&& other) noexcept
 ClientScan::~ClientScan() {
   if (id_.empty() || link_.connection() != connection_) return;
   const Client::Words close = {"BEACH.CLOSE", id_};
-  link_.Exchange({&close, 1});  // if that fails, the scan goes with the connection
+  // A failure needs no handling, because the server closes the scan with the connection.
+  link_.Exchange({&close, 1});
 }
 
 void ClientScan::Fetch() {

@@ -13,20 +13,26 @@
 namespace beachdb {
 namespace {
 
-constexpr std::uint64_t kMs = 1'000'000;  // nanoseconds
+constexpr std::uint64_t kMs = 1'000'000;  // one millisecond, in nanoseconds
 constexpr std::uint64_t kConnectMsMax = 10'000;
-constexpr std::uint64_t kGraceMs = 1000;   // behind a deadline, for the server's own word of it
-constexpr std::size_t kTextLineMax = 100;  // bytes of a foreign reply that are awaited and shown
+// The client waits this much longer than the deadline, so that the server's own timeout error can
+// arrive.
+constexpr std::uint64_t kGraceMs = 1000;
+// At most this many bytes of a reply from another kind of server are awaited and quoted in errors.
+constexpr std::size_t kTextLineMax = 100;
 
-// beachd sends this line of RESP before it has read a byte. It sends no other to a native client.
+// When beachd has too many clients, it sends this RESP line before it knows the client's protocol.
+// A native client receives no other RESP from beachd.
 constexpr std::string_view kTooManyClients = "-ERR max number of clients reached";
 
-// Returns the first frames of a connection.
+// Returns the first frames to send on a new connection. They are designed to fail quickly and
+// safely if the peer is Redis.
 //
-// Redis takes them for an inline command, and looks for its line end only up to the first zero
-// byte. The first header therefore starts with BE AC 01 01 0A: the flag "buffered", which means
-// nothing to ECHO, and a payload of 10 bytes, which reads as a line end. Redis answers that line
-// with an error at once, and never parses the rest, which includes the password.
+// Redis treats the frames as an inline command, and searches for the line ending only up to the
+// first zero byte. The first header therefore starts with BE AC 01 01 0A. The second 01 is the flag
+// "buffered", which has no effect on ECHO, and 0A is the payload length of 10, which Redis reads as
+// a line ending. Redis answers that line with an error at once, and never parses the rest, which
+// includes the password.
 std::string Greeting(const ClientOptions& options) {
   std::string bytes;
   std::uint32_t id = 0;
@@ -85,7 +91,7 @@ Status ClientLink::Connect() {
 Status ClientLink::Greet() {
   std::vector<Answer> answers;
   const Status done = Transfer(Greeting(options_), options_.password.empty() ? 2 : 3, answers);
-  // The server refuses the ECHO if it wants a login first, so that answer does not count.
+  // Skip the answer to ECHO, because the server refuses it if a login is required.
   for (std::size_t i = 1; i < answers.size(); ++i) {
     const Status& status = answers[i].status;
     if (Client::IsUnknown(status)) return Error(Code::kBusy, status.error().message());
@@ -111,7 +117,7 @@ Status ClientLink::Transfer(std::string_view unsent, std::size_t count,
     const bool is_text = !greeted_ && (rest.starts_with('-') || rest.starts_with('H'));
     if (is_text && (rest.find('\n') != std::string_view::npos || rest.size() > kTextLineMax))
       return NotAFrame(rest);
-    // A line of text may arrive in pieces, as a frame may.
+    // If the peer is sending text, keep reading until the line is complete.
     ASSIGN_OR_RETURN(const auto frame, protocol::DecodeFrame(is_text ? "" : rest, UINT32_MAX));
     if (!frame) {
       received.erase(0, std::exchange(at, 0));
@@ -120,7 +126,8 @@ Status ClientLink::Transfer(std::string_view unsent, std::size_t count,
     }
     at += frame->size();
     ASSIGN_OR_RETURN(Answer answer, protocol::DecodeAnswer(frame->payload));
-    if (frame->head.id == 0 && !answer.status.ok()) {  // the server has read nothing from here on
+    // An error with ID 0 is a protocol error. The server has run none of the remaining requests.
+    if (frame->head.id == 0 && !answer.status.ok()) {
       answers.resize(count, answer);
       return answer.status;
     }

@@ -1,7 +1,8 @@
-// Requests and their answers, over a connection that is made when one is needed.
+// Sends requests to beachd and reads the replies. The link reconnects when its connection is lost.
 //
-// Errors stand in the answers: kBusy where nothing was sent, kIoError where the answer was lost.
-// Thread safety: none.
+// Connection failures are reported in Answer::status. kBusy means that the request was not sent,
+// and kIoError means that the reply was lost, so the request may have been applied. This class is
+// not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -21,15 +22,18 @@ class ClientLink {
 
   ClientLink(net::Address address, const ClientOptions& options);
 
-  // Connects and logs in, unless there is a connection that the server has not closed.
+  // Connects and logs in. Does nothing if the current connection is still open.
   Status Connect();
-  // The number of the connection, from 1; 0: there is none.
+  // Returns a number that identifies the current connection, or 0 if there is none. The number
+  // increases with each reconnect.
   std::uint64_t connection() const { return stream_ ? connections_ : 0; }
 
-  // REQUIRES: a connection.
+  // Sends the requests as one pipeline, and returns one answer for each. Never retries.
+  // REQUIRES: the link is connected.
   std::vector<Answer> Exchange(std::span<const Client::Words> requests,
                                Durability durability = Durability::kSync);
-  // Connect and Exchange, again and again while that is safe and may help.
+  // Connects if necessary, sends one request and returns its answer. Retries with backoff, up to
+  // ClientOptions::retries times, if the request was refused or if the reply to a read was lost.
   Answer Ask(const Client::Words& words, Effect effect, Durability durability = Durability::kSync);
 
  private:
@@ -42,7 +46,9 @@ class ClientLink {
   const ClientOptions options_;
   net::Network& network_;
   std::optional<net::BlockingStream> stream_;
-  bool greeted_ = false;  // until then the other end may be anything, and silent for ever
+  // Until the greeting succeeds, the peer may be another kind of server that never replies, so a
+  // timeout always applies.
+  bool greeted_ = false;
   std::uint64_t connections_ = 0;
 };
 

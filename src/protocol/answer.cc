@@ -10,7 +10,8 @@ namespace {
 
 constexpr int kNestingMax = 16;
 
-// Without what the code says already.
+// Converts an error reply into an Error. Removes the prefixes of the message that only repeat the
+// error code.
 Error ErrorOf(Code code, std::string_view message) {
   const std::string_view word = ErrorWord(message);
   if (word == "ERR" || word == "TRYAGAIN" || word == "CONFLICT")

@@ -1,4 +1,4 @@
-// Reads what reply.h has written in the native dialect.
+// Decodes a reply that Reply (reply.h) has encoded as a native value.
 #pragma once
 
 #include <string_view>
@@ -8,8 +8,8 @@
 
 namespace beachdb::protocol {
 
-// kInvalidArgument: the payload is not exactly one value. An error that the server has sent is a
-// value, with that status.
+// Decodes a reply into a tree of values. Returns kInvalidArgument if the payload is not exactly one
+// valid value. An error reply from the server decodes successfully, and sets Answer::status.
 Result<Answer> DecodeAnswer(std::string_view payload);
 
 }  // namespace beachdb::protocol

@@ -1,4 +1,4 @@
-// The bytes of a WriteBatch that has come over the wire, as what a server has to do for it.
+// Decodes a serialized WriteBatch from a client into the steps that the server must perform.
 #pragma once
 
 #include <cstdint>
@@ -13,12 +13,13 @@ struct BatchStep {
   enum class What : std::uint8_t { kRequireAbsent, kRequireEqual, kPut, kDelete, kDeleteRange };
   What what = What::kPut;
   std::string_view key;
-  std::string_view value;           // kDeleteRange: its end
-  std::uint64_t expires_at_ms = 0;  // 0: never
+  std::string_view value;           // for kDeleteRange, the end of the range
+  std::uint64_t expires_at_ms = 0;  // 0 if the key does not expire
 };
 
-// Preconditions come first. Ends with the first error of `visit`. kInvalidArgument: it is no batch,
-// or has a precondition on a seqno, which means nothing to another database.
+// Calls `visit` for each step, starting with the preconditions, and stops at its first error.
+// Returns kInvalidArgument if `bytes` is not a valid batch, or has a precondition on a sequence
+// number. Such a number would refer to a database other than the server's.
 Status VisitBatch(std::string_view bytes, const std::function<Status(const BatchStep&)>& visit);
 
 }  // namespace beachdb::protocol

@@ -14,17 +14,19 @@ extern "C" {
 namespace beachdb::protocol {
 namespace {
 
-constexpr std::uint16_t kRdbVersion = 6;  // Redis reads it since 2.6
+constexpr std::uint16_t kRdbVersion = 6;  // Redis 2.6 and later can read this version.
 constexpr std::size_t kDumpFooterSize = 10;
 constexpr std::size_t kLzfExpansionMax = 88;  // Three bytes of LZF expand to at most 264.
 
-// ISA-L inverts before and after, Redis does neither.
+// Returns the CRC-64 that Redis uses. ISA-L inverts the CRC before and after its computation and
+// Redis does not, so both inversions are cancelled here.
 std::uint64_t DumpChecksum(std::string_view bytes) {
   return ~crc64_jones_refl(UINT64_MAX, reinterpret_cast<const unsigned char*>(bytes.data()),
                            bytes.size());
 }
 
-// 6, 14 or 32 bits, big-endian, as the first two bits say.
+// Consumes and returns a big-endian RDB length, or nullopt if it is invalid. The first two bits
+// tell whether the length has 6, 14 or 32 bits.
 std::optional<std::uint32_t> TakeRdbLength(std::string_view& in) {
   const unsigned first = in.empty() ? 0xff : static_cast<unsigned char>(in.front());
   const std::size_t more = first == 0x80 ? 4 : first >> 6;

@@ -1,11 +1,11 @@
-// What DUMP gives and RESTORE takes: a string as Redis and Valkey serialise it, so that keys can be
-// moved either way.
+// Encodes and decodes the payload of DUMP and RESTORE. The format is the one that Redis and Valkey
+// use for strings, so keys can be migrated in both directions.
 //
-//   size  field
-//      1  type       0: a string
-//      n  string     a length and bytes, a number of 1, 2 or 4 bytes, or LZF
-//      2  version    of the format RDB, little-endian; strings are the same in all
-//      8  checksum   CRC-64 (Jones) of all before it
+//   size  field     content
+//      1  type      0, which means a string
+//      n  string    a length and the bytes, an integer of 1, 2 or 4 bytes, or LZF-compressed data
+//      2  version   the RDB version, little-endian; all versions encode strings in the same way
+//      8  checksum  the CRC-64 (Jones) of all preceding bytes
 #pragma once
 
 #include <cstddef>
@@ -17,7 +17,8 @@
 namespace beachdb::protocol {
 
 std::string EncodeDump(std::string_view value);
-// kInvalidArgument: damaged, no string, or one that expands to more than `bytes_max`.
+// Returns the value in a payload. Returns kInvalidArgument if the payload is corrupt, holds a type
+// other than string, or decompresses to more than `bytes_max` bytes.
 Result<std::string> DecodeDump(std::string_view payload, std::size_t bytes_max);
 // Returns an upper bound of the memory that DecodeDump allocates for this payload.
 std::size_t DumpValueBytesMax(std::string_view payload);

@@ -79,7 +79,8 @@ Reply& Reply::Integer(std::int64_t number) {
 bool Reply::Reserve(std::size_t bytes) {
   overflowed_ = overflowed_ || out_.size() + bytes > end_max_;
   if (overflowed_) return false;
-  // Without room for the header and the line end, they would double the buffer of a large string.
+  // Also reserve space for the header and the line ending. Otherwise appending them after a large
+  // string would double the buffer.
   constexpr std::size_t kFraming = 64;
   const std::size_t needed = out_.size() + bytes + kFraming;
   if (needed <= out_.capacity()) return true;
@@ -116,7 +117,8 @@ Reply& Reply::Failure(const Error& error) {
     PutLengthPrefixed(out_, message);
     return *this;
   }
-  // A line end in what a client has sent would begin a reply of its own making.
+  // Replace line breaks. The message may quote a client's input, which could otherwise inject a
+  // fake reply.
   std::replace_if(
       message.begin(), message.end(), [](char c) { return c == '\r' || c == '\n'; }, ' ');
   return Raw("-").Raw(message).Raw("\r\n");

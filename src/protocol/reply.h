@@ -1,15 +1,16 @@
-// Writes a reply at the end of a buffer, in the dialect of its connection. A command says what it
-// means, once: a map is a flat array in RESP2, a map in the others.
+// Appends a reply to a buffer, encoded for the protocol that the connection uses. Commands do not
+// need to know that protocol. For example, Map writes a flat array in RESP2 and a real map
+// otherwise.
 //
-// A native value (docs/reference/protocol.md) is a Tag, and then:
+// A value in the native protocol (docs/reference/protocol.md) is a one-byte Tag, followed by:
 //
-//   kNull                          nothing
-//   kInteger                       8 bytes, signed
-//   kBytes, kWord                  varint size, bytes
-//   kError                         1 byte Code, varint size, message
-//   kArray, kMap                   varint count, so many values (pairs of them)
+//   kNull          nothing
+//   kInteger       a signed 8-byte integer
+//   kBytes, kWord  a varint size and the bytes
+//   kError         a one-byte Code, a varint size and the message
+//   kArray, kMap   a varint count and that many values, or pairs of values for a map
 //
-// Thread safety: none.
+// Reply is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -31,11 +32,11 @@ constexpr bool IsResp(Dialect dialect) { return dialect < Dialect::kNative; }
 
 enum class Tag : std::uint8_t { kNull = 1, kInteger, kBytes, kWord, kError, kArray, kMap };
 
-// Clients act on the first word of an error: "TRYAGAIN ...". The word that `message` begins with;
-// empty if it is none of ours.
+// Returns the error prefix that `message` starts with, such as "TRYAGAIN", or an empty string if it
+// has no known prefix. Clients use the prefix to decide how to handle an error.
 std::string_view ErrorWord(std::string_view message);
 
-// Pays for the growth of a reply's buffer.
+// Charges the growth of a reply's buffer to a memory limit.
 class ReplyMemory {
  public:
   virtual ~ReplyMemory() = default;
@@ -45,44 +46,53 @@ class ReplyMemory {
 
 class Reply {
  public:
-  // Strings that would make it larger than `bytes_max` are left out, and overflowed() says so.
+  // Starts a reply at the end of `out`. A string that would make the reply larger than `bytes_max`
+  // is omitted, and overflowed() then returns true.
   Reply(std::string& out, Dialect dialect, std::size_t bytes_max = UINT32_MAX)
       : Reply(out, out.size(), dialect, bytes_max, nullptr) {}
-  // Continues the reply that starts at `begin`. It also overflows if `memory` refuses to pay.
+  // Continues the reply that starts at offset `begin`. The reply also overflows if `memory` refuses
+  // an allocation.
   Reply(std::string& out, std::size_t begin, Dialect dialect, std::size_t bytes_max,
         ReplyMemory* memory)
       : out_(out), dialect_(dialect), end_max_(begin + bytes_max), memory_(memory), frame_(begin) {}
 
-  // Around a whole reply: a native one gets its frame.
+  // Call Begin before and End after each complete reply. They add the frame in the native protocol,
+  // and write nothing in the other dialects.
   void Begin();
   void End(std::uint32_t id);
 
   Reply& Ok() { return Word("OK"); }
-  Reply& Word(std::string_view word);  // one of ours
+  // Writes a simple string. It is not escaped, so it must never contain data from a client.
+  Reply& Word(std::string_view word);
   Reply& Integer(std::int64_t number);
   Reply& Bytes(std::string_view bytes);
-  Reply& Text(std::string_view text);  // for people: redis-cli shows its lines
+  // Writes text for people to read. In RESP3 it is a verbatim string, which redis-cli prints
+  // unescaped.
+  Reply& Text(std::string_view text);
   Reply& Null();
   Reply& NullArray();
-  // One without an ErrorWord gets that of its code.
+  // Writes an error. If the message has no prefix (see ErrorWord), one is chosen by the error's
+  // code.
   Reply& Failure(const Error& error);
-  // So many values follow; of a map, pairs.
+  // Array, Map and Push start a collection. The caller then writes `count` values, or `count` pairs
+  // of values for a map.
   Reply& Array(std::size_t count) { return Head('*', Tag::kArray, count); }
   Reply& Map(std::size_t count);
-  Reply& Push(std::size_t count);  // what no request has asked for
+  Reply& Push(std::size_t count);  // an out-of-band message, such as a published one
   Reply& Raw(std::string_view written);
 
   std::size_t mark() const { return out_.size(); }
   void Rewind(std::size_t mark) { out_.resize(mark); }
-  // For what is known last and stands first: puts what was written since `late` before `mark`.
+  // Moves everything that was written since position `late` to position `mark`. This is for data
+  // that comes first in a reply but is known last, such as the cursor of SCAN.
   void MoveBefore(std::size_t mark, std::size_t late);
-  // Makes an array of the values since `mark`.
+  // Turns the `count` values that were written since `mark` into an array.
   void EncloseSince(std::size_t mark, std::size_t count);
   bool overflowed() const { return overflowed_ || out_.size() > end_max_; }
 
  private:
   bool native() const { return !IsResp(dialect_); }
-  // Makes room for a string of `bytes`. Returns false if the reply overflows.
+  // Grows the buffer for a string of `bytes` bytes. Returns false if the reply overflows.
   bool Reserve(std::size_t bytes);
   Reply& Head(char sign, Tag tag, std::size_t count);
   Reply& NumberLine(char sign, std::int64_t number);

@@ -1,4 +1,4 @@
-// A request, by whichever door it came.
+// A parsed request. RESP and the native protocol share this representation.
 #pragma once
 
 #include <cstddef>
@@ -12,13 +12,15 @@ namespace beachdb::protocol {
 using Arguments = std::span<const std::string_view>;
 
 struct Request {
-  std::vector<std::string_view> args;  // the command first; none: an empty line, which has no reply
-  // What only a native frame can say.
+  // The command's name, followed by its arguments. An empty line has no arguments and gets no
+  // reply.
+  std::vector<std::string_view> args;
+  // Only the native protocol sets the next four fields.
   std::uint32_t id = 0;
-  std::uint32_t deadline_ms = 0;  // 0: that of the connection
-  bool buffered = false;          // it need not be synced
-  bool unordered = false;         // later requests need not wait for it
-  bool too_large = false;         // set with the error for a request that exceeds the size limit
+  std::uint32_t deadline_ms = 0;  // 0 selects the connection's default
+  bool buffered = false;          // The reply may be sent before the WAL is synced.
+  bool unordered = false;         // Later requests need not wait for this one.
+  bool too_large = false;         // set if parsing failed because of the size limit
 };
 
 inline constexpr std::size_t kArgumentsMax = 1u << 20;

@@ -22,7 +22,7 @@ bool IsBlank(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
 char TakeByte(std::string_view& line) { return std::exchange(line, line.substr(1)).front(); }
 
-// Takes what follows a backslash between double quotes.
+// Consumes the escape sequence that follows a backslash within quotes, and returns its byte.
 char TakeEscaped(std::string_view& line) {
   const char c = TakeByte(line);
   if (const auto byte = HexDecode(line.substr(0, 2)); c == 'x' && byte && byte->size() == 1) {
@@ -33,7 +33,8 @@ char TakeEscaped(std::string_view& line) {
   return known == std::string_view::npos ? c : "\n\r\t\b\a"[known];
 }
 
-// Moves one word from `line` to `out`. False: a quote is not closed, or not at the word's end.
+// Moves one word from `line` to `out`, and removes its quotes. Returns false if a quote is not
+// closed, or if the word continues after the closing quote.
 bool TakeWord(std::string_view& line, std::string& out) {
   char quote = 0;
   while (!line.empty() && (quote != 0 || !IsBlank(line.front()))) {
@@ -127,7 +128,8 @@ Result<std::size_t> RespParser::ParseInline(std::string_view line, Request& requ
     pieces_.push_back({offset, words_.size() - offset});
   }
   const std::size_t size = Finish(words_, request);
-  // A web page can make a browser send commands here, as the body of a request.
+  // Reject HTTP requests. Otherwise a web page could make a browser send commands to this port in
+  // the body of a POST.
   if (!request.args.empty() && (Is(request.args[0], "post") || Is(request.args[0], "host:"))) {
     return ProtocolError("this port does not serve HTTP");
   }

@@ -1,12 +1,14 @@
-// Requests in RESP, the protocol of Redis:
+// Parses requests in RESP, the protocol of Redis. A request has one of two forms:
 //
-//   *2\r\n$3\r\nGET\r\n$5\r\nconch\r\n     so many arguments, each with its length
-//   GET "conch"\r\n                        inline: words, quoted as redis-cli quotes them
+//   *2\r\n$3\r\nGET\r\n$5\r\nconch\r\n     the number of arguments, then each with its length
+//   GET "conch"\r\n                        an inline request, with the quoting of redis-cli
 //
-// It remembers how far it has come, so a request that comes in many pieces is read once.
+// The parser keeps its position between calls, so a request that arrives in many pieces is not
+// parsed repeatedly. A line is limited to 64 KiB, and a request to kArgumentsMax arguments.
 //
-// Thread safety: none. Limits: lines of 64 KiB, kArgumentsMax. Errors: kInvalidArgument, in the
-// words of Redis; nobody knows where the next request begins then.
+// Errors have the code kInvalidArgument, and use the wording of Redis where it has one. After an
+// error the start of the next request is unknown, so the caller must close the connection. The
+// parser is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -23,8 +25,9 @@ namespace beachdb::protocol {
 
 class RespParser {
  public:
-  // The size of the request at the front of `in`; its arguments are good until the next call. 0: it
-  // is not whole yet, and the next call has the same bytes at its front.
+  // Parses the request at the start of `in`, and returns its size in bytes. The arguments in
+  // `request` stay valid until the next call, or until `in` changes. Returns 0 if the request is
+  // incomplete; the next call must then pass the same bytes followed by more.
   Result<std::size_t> Parse(std::string_view in, std::size_t bytes_max, Request& request);
   std::size_t memory_usage() const {
     return pieces_.capacity() * sizeof(Piece) + words_.capacity();
@@ -36,17 +39,19 @@ class RespParser {
     std::size_t size;
   };
 
-  // The line at at_, without its end; `next` becomes what follows. nullopt: it is not whole.
+  // Returns the line that starts at at_, without its line ending, and sets `next` to the offset
+  // after it. Returns nullopt if the line is incomplete.
   std::optional<std::string_view> Line(std::string_view in, std::size_t& next) const;
-  // The usual case, in one pass. False: it is not that, or not whole.
+  // Parses a complete argument of 1 to 9999 bytes in one pass, which is the common case. Returns
+  // false and changes nothing in every other case.
   bool TakeShortArgument(std::string_view in);
   Result<std::size_t> ParseInline(std::string_view line, Request& request);
   std::size_t Finish(std::string_view bytes, Request& request);
 
-  std::size_t at_ = 0;        // what is before it has been read
-  std::int64_t missing_ = 0;  // arguments
+  std::size_t at_ = 0;        // the offset up to which the request has been parsed
+  std::int64_t missing_ = 0;  // the number of arguments that remain to be parsed
   std::vector<Piece> pieces_;
-  std::string words_;  // of an inline request, unquoted
+  std::string words_;  // the unquoted words of an inline request
 };
 
 }  // namespace beachdb::protocol

@@ -9,7 +9,7 @@
 namespace beachdb::protocol::resp_parser_test {
 namespace {
 
-// Fed so many bytes more each time.
+// Feeds `in` to a parser `step` bytes at a time, and returns the result as text.
 std::string Parsed(std::string_view in, std::size_t step) {
   RespParser parser;
   Request request;

@@ -11,11 +11,11 @@
 namespace beachdb::protocol {
 namespace {
 
-constexpr std::size_t kFloatTextMax = 5120;  // bytes: the largest long double has 4,933 digits
+constexpr std::size_t kFloatTextMax = 5120;  // The largest long double has 4,933 digits.
 
 char LowerOf(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; }
 
-// Takes one byte, which may be escaped, off the pattern.
+// Consumes one literal byte of the pattern, which may be escaped with a backslash, and returns it.
 unsigned char TakeLiteral(std::string_view& pattern) {
   if (pattern.size() > 1 && pattern.front() == '\\') pattern.remove_prefix(1);
   const auto byte = static_cast<unsigned char>(pattern.front());
@@ -29,7 +29,8 @@ bool TakeIf(std::string_view& pattern, char c) {
   return there;
 }
 
-// Takes what stands for one byte off the pattern, and says whether it stands for this one.
+// Consumes one element of the pattern (a literal, ? or a character class), and returns whether it
+// matches `byte`.
 bool TakeMatch(std::string_view& pattern, unsigned char byte) {
   if (TakeIf(pattern, '?')) return true;
   if (!TakeIf(pattern, '[')) return TakeLiteral(pattern) == byte;
@@ -87,7 +88,8 @@ std::string Lower(std::string_view word) {
   return lower;
 }
 
-// After a mismatch only the latest star takes a byte more: what earlier ones could take, it can.
+// After a mismatch, the most recent star consumes one more byte and the match resumes. Earlier
+// stars never need to backtrack, because the most recent star can consume anything that they could.
 std::optional<bool> GlobMatcher::Advance(std::uint64_t& steps, std::uint64_t steps_max) {
   while (!text_.empty()) {
     if (steps++ >= steps_max) return std::nullopt;

@@ -1,4 +1,5 @@
-// Numbers, names and patterns in arguments, read as Redis reads them.
+// Parses the numbers, keywords and glob patterns in command arguments, following the rules of
+// Redis.
 #pragma once
 
 #include <cstdint>
@@ -8,36 +9,39 @@
 
 namespace beachdb::protocol {
 
-// A number in the one way to write it: no blank, no plus, no zero in front.
+// Parses a decimal integer in canonical form. Returns nullopt for any other text, including text
+// with spaces, a plus sign or leading zeros.
 std::optional<std::int64_t> ParseInteger(std::string_view text);
-// Infinities are numbers, NaN is none.
+// Parses a floating-point number. Accepts infinities, and returns nullopt for NaN or invalid text.
 std::optional<long double> ParseFloat(std::string_view text);
-// 17 decimals at most, and no exponent.
+// Formats a number with at most 17 decimal places and without an exponent.
 std::string FormatFloat(long double number);
 
-// Whether `word` is `lower` in any case.
+// Returns whether `word` equals the lower-case string `lower`, ignoring ASCII case.
 bool Is(std::string_view word, std::string_view lower);
 std::string Lower(std::string_view word);
 
-// With *, ?, [a-z], [^a] and \. Takes at most the product of the two lengths in steps.
+// Returns whether `text` matches a glob pattern, which may use *, ?, [a-z], [^a] and backslash
+// escapes. Takes at most (pattern length * text length) steps.
 bool GlobMatches(std::string_view pattern, std::string_view text);
-// Matches as GlobMatches does, but in portions of limited cost. The pattern and the text must
-// outlive it.
+// Matches like GlobMatches, but can pause after a given number of steps. The pattern and the text
+// must outlive the matcher.
 class GlobMatcher {
  public:
   GlobMatcher(std::string_view pattern, std::string_view text) : pattern_(pattern), text_(text) {}
-  // Returns whether the text matches, or nullopt if `steps` has reached `steps_max` first. Adds its
-  // steps to `steps`.
+  // Continues the match, and adds the steps that it takes to `steps`. Returns whether the text
+  // matches, or nullopt if `steps` reaches `steps_max` first.
   std::optional<bool> Advance(std::uint64_t& steps, std::uint64_t steps_max);
 
  private:
   std::string_view pattern_;
   std::string_view text_;
-  // The rest of the pattern after its latest star, and the text that this star has not consumed.
+  // The position to backtrack to after a mismatch: the pattern after the most recent star, and the
+  // text that this star has not consumed.
   std::string_view after_star_;
   std::string_view left_by_star_;
 };
-// What every text that matches begins with.
+// Returns the literal prefix of a pattern. Every matching text starts with this prefix.
 std::string GlobPrefix(std::string_view pattern);
 
 }  // namespace beachdb::protocol

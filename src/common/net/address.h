@@ -1,4 +1,4 @@
-// Where a server listens: a host and a port, or a Unix socket.
+// The address of a server, which is either a host and a port or the path of a Unix socket.
 #pragma once
 
 #include <cstdint>
@@ -10,15 +10,16 @@
 namespace beachdb::net {
 
 struct Address {
-  std::string host;  // a name or a number
+  std::string host;  // a host name or an IP address
   std::uint16_t port = 0;
-  std::string path = {};  // not empty: a Unix socket, and there is no host
+  std::string path = {};  // the path of a Unix socket; if it is set, host and port are unused
 
-  // "tidepool:6379", "[::1]:6379", "tidepool" with `usual_port`, or a path, which has a slash.
+  // Parses an address such as "tidepool:6379" or "[::1]:6379". A host without a port gets
+  // `default_port`. Text that contains a slash is the path of a Unix socket.
   static Result<Address> Parse(std::string_view text, std::uint16_t default_port);
   std::string ToString() const;
-  // Whether it can be reached from this machine alone. Names other than localhost are not asked
-  // for.
+  // Returns whether the address is reachable only from this machine. Host names are not resolved,
+  // so "localhost" is the only name that counts as local.
   bool IsLocal() const;
 };
 

@@ -37,7 +37,8 @@ Status BlockingStream::Exchange(std::string_view& unsent, std::string& received,
   for (const std::size_t had = received.size(); received.size() == had;) {
     if (!unsent.empty()) {
       const Result<std::size_t> taken = stream_->Write(unsent);
-      // A peer that has closed may have said why.
+      // The peer may have sent an error message before it closed the connection, so try to read
+      // that.
       if (!taken.ok())
         return Poll(received).ok() && received.size() > had ? OkStatus() : taken.error();
       unsent.remove_prefix(*taken);

@@ -1,7 +1,8 @@
-// One connection for a caller that waits for it. It sends and receives at once, so a pipeline of
-// any length cannot block against the replies to its own beginning.
+// A client connection with blocking calls. It receives while it sends, so a long pipeline cannot
+// deadlock with a server that is waiting for its replies to be read.
 //
-// Thread safety: none. Errors: those of the stream; kIoError when the time is up.
+// Methods return the errors of the underlying Stream, or kIoError after a timeout. This class is
+// not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -16,13 +17,15 @@ namespace beachdb::net {
 
 class BlockingStream {
  public:
-  // `tls` may be nullptr.
+  // Connects to `address` with a timeout of `nanos`, and completes the TLS handshake unless `tls`
+  // is nullptr.
   static Result<BlockingStream> Connect(Network& network, const Address& address,
                                         const TlsContext* tls, std::uint64_t nanos);
 
-  // Takes from the front of `unsent` and appends to `received`, until one of the two has happened.
+  // Waits up to `nanos` until some bytes have been sent or received. Removes the sent bytes from
+  // the front of `unsent`, and appends the received bytes to `received`.
   Status Exchange(std::string_view& unsent, std::string& received, std::uint64_t nanos);
-  // Appends what has come, without waiting.
+  // Appends the bytes that have already arrived to `received`, without waiting.
   Status Poll(std::string& received);
   Stream& stream() { return *stream_; }
 

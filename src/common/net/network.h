@@ -1,8 +1,10 @@
-// The network as servers and clients see it, with the threads that serve it and their clock. Every
-// byte and every wait passes through here, so that a simulated one can stand in for the real one.
+// The interface through which servers and clients use sockets, threads and the clock. All network
+// I/O and all waiting go through it, so the simulation can replace the real network.
 //
-// Thread safety: Network, and Poller::Wake, from any thread; the rest one thread at a time.
-// Errors: kIoError with the system's reason; kShutDown where the peer has finished.
+// Network and Poller::Wake are thread-safe. Only one thread at a time may use anything else.
+//
+// Failures are returned as kIoError with the operating system's reason. kShutDown means that the
+// peer has closed its side of the connection.
 #pragma once
 
 #include <cstddef>
@@ -20,42 +22,47 @@
 
 namespace beachdb::net {
 
-// One end of a connection.
+// One end of a non-blocking connection.
 class Stream {
  public:
-  // A read with less room may leave bytes behind of which no poller knows: a record of TLS.
+  // The minimum buffer size for Read. A smaller buffer could leave part of a TLS record inside
+  // OpenSSL, and the poller would not report those bytes.
   static constexpr std::size_t kReadMin = 16u << 10;
 
-  virtual ~Stream() = default;  // closes, and leaves its poller
-  // The bytes that have come; 0: none yet. kShutDown: no more will.
+  virtual ~Stream() = default;  // Closes the connection and removes it from its poller.
+  // Reads available bytes into `out`, and returns their number, which is 0 if none have arrived.
+  // Returns kShutDown at the end of the stream.
   virtual Result<std::size_t> Read(std::span<char> out) = 0;
-  // How many of the bytes it has taken. The next call begins with the rest.
+  // Sends as many bytes as possible without blocking, and returns their number. The next call must
+  // start with the bytes that were not sent.
   virtual Result<std::size_t> Write(std::string_view bytes) = 0;
-  // Tells the peer that no more will come.
+  // Shuts down the sending side, so that the peer sees the end of the stream.
   virtual void EndWriting() = 0;
 
   virtual int descriptor() const = 0;
   virtual std::string peer() const = 0;
   // Returns the address of this end, or an empty string if it has none.
   virtual std::string local() const { return {}; }
-  // Read works on a handshake, which is dear, and nothing may be written yet.
+  // Returns true until the TLS handshake is complete. During that time Read advances the handshake,
+  // which is expensive, and the caller must not call Write.
   virtual bool shaking_hands() const { return false; }
   // Returns true if the handshake is waiting to send. Call Read when the descriptor is writable.
   virtual bool handshake_wants_to_write() const { return false; }
-  // Returns an error with the reason if the server's current CAs do not vouch for this client.
-  // The check is cheap, except for the first call after the CAs have been replaced.
+  // Returns an error with the reason if the server's current CAs do not trust the client's
+  // certificate. The check is cheap, except for the first call after the CAs have been replaced.
   virtual Status CheckPeer() { return OkStatus(); }
-  // The common name of the peer's certificate, if that was checked.
+  // Returns the common name in the peer's certificate, or an empty string if the peer has no
+  // verified certificate.
   virtual std::string certified_name() const { return {}; }
 };
 
 class Listener {
  public:
   virtual ~Listener() = default;
-  // nullptr: nobody waits.
+  // Returns the next pending connection, or nullptr if there is none.
   virtual Result<std::unique_ptr<Stream>> Accept() = 0;
   virtual int descriptor() const = 0;
-  virtual const Address& address() const = 0;  // with the port that it got
+  virtual const Address& address() const = 0;  // includes the assigned port if 0 was requested
 };
 
 struct Interest {
@@ -64,7 +71,8 @@ struct Interest {
   friend bool operator==(Interest, Interest) = default;
 };
 
-// Tells which descriptors are ready, for as long as they are. A broken one is ready for all.
+// Reports which descriptors are ready. A poller is level-triggered, so it reports a descriptor for
+// as long as it stays ready. A descriptor with an error counts as both readable and writable.
 class Poller {
  public:
   struct Ready {
@@ -73,36 +81,38 @@ class Poller {
   };
 
   virtual ~Poller() = default;
-  // In place of what was said of the descriptor before.
+  // Sets the events to wait for on a descriptor, replacing any earlier setting. Wait reports the
+  // descriptor by its `tag`.
   virtual Status Watch(int descriptor, std::uint64_t tag, Interest interest) = 0;
-  // Returns when some are ready, after a Wake, after so long, or earlier. Good until the next call.
+  // Waits until a descriptor is ready, Wake is called or `nanos` have passed, and may also return
+  // earlier. Returns the ready descriptors, which stay valid until the next call.
   virtual std::span<const Ready> Wait(std::uint64_t nanos) = 0;
   virtual void Wake() = 0;
 };
 
 class Thread {
  public:
-  virtual ~Thread() = default;  // waits for its end
+  virtual ~Thread() = default;  // Joins the thread.
 };
 
 class Network {
  public:
   virtual ~Network() = default;
 
-  // Port 0: any free one. kBusy: somebody listens there. kNotSupported: the machine has no such
-  // address.
+  // Starts listening on `address`. Port 0 selects any free port. Returns kBusy if the address is in
+  // use, and kNotSupported if this machine does not have the address.
   virtual Result<std::unique_ptr<Listener>> Listen(const Address& address) = 0;
   virtual Result<std::unique_ptr<Stream>> Connect(const Address& address, std::uint64_t nanos) = 0;
   virtual Result<std::unique_ptr<Poller>> NewPoller() = 0;
 
-  // `name`: at most 15 bytes.
+  // Starts a thread that runs `body`. `name` must not be longer than 15 bytes.
   virtual Result<std::unique_ptr<Thread>> Start(const char* name, std::function<void()> body) = 0;
-  // As CondVar::Wait.
+  // Waits on a condition variable like CondVar::Wait, but lets the simulation schedule the threads.
   virtual void Wait(Mutex& mu, CondVar& cv) REQUIRES(mu) = 0;
   virtual Clock& clock() = 0;
 };
 
-// The real one. Lives for ever.
+// Returns the real network, which is never destroyed.
 Network& PosixNetwork();
 
 }  // namespace beachdb::net

@@ -1,4 +1,5 @@
-// Sockets of Linux, and epoll, level-triggered: one read and one write for a request.
+// Implements Network with Linux sockets and level-triggered epoll. A typical request then needs
+// only one read and one write call.
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -28,8 +29,8 @@
 namespace beachdb::net {
 namespace {
 
-constexpr int kBacklog = 65535;         // the kernel cuts it to net.core.somaxconn
-constexpr int kKeepAliveSeconds = 300;  // of silence, until the kernel asks whether the peer lives
+constexpr int kBacklog = 65535;         // The kernel caps this at net.core.somaxconn.
+constexpr int kKeepAliveSeconds = 300;  // idle time before the first TCP keepalive probe
 
 class OwnedDescriptor {
  public:
@@ -55,7 +56,8 @@ int Milliseconds(std::uint64_t nanos) {
       std::min<std::uint64_t>(nanos / 1'000'000 + (nanos > 0 ? 1 : 0), INT32_MAX));
 }
 
-// For options that a socket works without, and that some kinds of socket lack.
+// Sets a socket option and ignores errors. The options are not essential, and some socket types do
+// not support them.
 void TryOption(int fd, int level, int option, int value) {
   static_cast<void>(::setsockopt(fd, level, option, &value, sizeof value));
 }
@@ -86,7 +88,8 @@ Result<std::vector<SocketName>> Resolve(const Address& address) {
   return names;
 }
 
-// `ask`: getsockname or getpeername.
+// Returns the local or the remote address of a socket, depending on whether `ask` is getsockname or
+// getpeername.
 Address AddressOf(int fd, int (*ask)(int, sockaddr*, socklen_t*)) {
   SocketName name;
   char host[NI_MAXHOST];
@@ -104,7 +107,7 @@ OwnedDescriptor SocketFor(const SocketName& name) {
       ::socket(name.bytes.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 }
 
-// 0, or the number of the error.
+// Connects with a timeout of `nanos`. Returns 0 on success, and otherwise an errno value.
 int ConnectWithin(int fd, SocketName& name, std::uint64_t nanos) {
   if (fd >= 0 && ::connect(fd, name.get(), name.size) == 0) return 0;
   if (errno != EINPROGRESS) return errno;
@@ -115,7 +118,8 @@ int ConnectWithin(int fd, SocketName& name, std::uint64_t nanos) {
   return ::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) == 0 ? error : errno;
 }
 
-// A process that was killed leaves its socket's name behind. Anything else there stays.
+// Removes a Unix socket file that a killed process has left behind. A socket that is still in use,
+// or any other kind of file, is left alone.
 void RemoveIfStale(const std::string& path, SocketName& name) {
   struct stat info {};
   if (::lstat(path.c_str(), &info) == 0 && S_ISSOCK(info.st_mode) &&
@@ -167,7 +171,8 @@ class PosixListener final : public Listener {
   Result<std::unique_ptr<Stream>> Accept() override {
     OwnedDescriptor fd(::accept4(fd_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (fd.get() >= 0) return std::unique_ptr<Stream>(new PosixStream(std::move(fd)));
-    // Linux reports the pending error of the new connection here. The listener is still usable.
+    // For these errors, either no connection is pending or only the new connection has failed. The
+    // listener is still usable.
     for (const int transient :
          {EAGAIN, EINTR, ECONNABORTED, ENETDOWN, EPROTO, ENOPROTOOPT, EHOSTDOWN, ENONET,
           EHOSTUNREACH, EOPNOTSUPP, ENETUNREACH, ETIMEDOUT}) {
@@ -186,7 +191,7 @@ class PosixListener final : public Listener {
 class Epoll final : public Poller {
  public:
   Status Open() {
-    // By its edges: each write is told, and it need never be read.
+    // The eventfd is edge-triggered, so every write causes a wakeup and it never has to be read.
     epoll_event event{.events = EPOLLIN | EPOLLET, .data = {.u64 = kWakeTag}};
     if (epoll_.get() < 0 || wake_.get() < 0 ||
         ::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, wake_.get(), &event) != 0) {
@@ -202,7 +207,8 @@ class Epoll final : public Poller {
     const auto control = [&](int op) {
       return ::epoll_ctl(epoll_.get(), op, descriptor, &event) == 0;
     };
-    // One that stayed without interest would still be told of a hang-up, again and again.
+    // Remove a descriptor that has no events of interest. Otherwise epoll would still report a
+    // hang-up on it in every call.
     const bool done = event.events == 0 ? control(EPOLL_CTL_DEL) || errno == ENOENT
                                         : control(EPOLL_CTL_MOD) || control(EPOLL_CTL_ADD);
     return done ? OkStatus() : PosixError("watching a socket", errno);
@@ -211,7 +217,9 @@ class Epoll final : public Poller {
   std::span<const Ready> Wait(std::uint64_t nanos) override {
     std::array<epoll_event, kEventsMax> events;
     int count = -1;
-    if (nanos > 0 && nanos < 1'000'000) {  // Linux 5.11 has it; others wait a millisecond
+    // Timeouts below a millisecond need epoll_pwait2, which Linux has since 5.11. Older kernels
+    // fall back to epoll_wait, and wait a full millisecond.
+    if (nanos > 0 && nanos < 1'000'000) {
       const timespec exactly{.tv_nsec = static_cast<long>(nanos)};
       count = ::epoll_pwait2(epoll_.get(), events.data(), kEventsMax, &exactly, nullptr);
     }
@@ -228,7 +236,8 @@ class Epoll final : public Poller {
   void Wake() override { ::eventfd_write(wake_.get(), 1); }
 
  private:
-  // Few at a time: the first replies leave, and their clients work, while later requests are read.
+  // Wait returns only a few events at a time. The first replies are then sent early, and their
+  // clients can proceed while the server reads the other requests.
   static constexpr int kEventsMax = 16;
   static constexpr std::uint64_t kWakeTag = UINT64_MAX;
 

@@ -13,12 +13,13 @@
 
 namespace beachdb::net {
 
-// Holds the OpenSSL context that is in force. Thread-safe.
+// Holds the current OpenSSL context, which a reload can replace. This class is thread-safe.
 class TlsCredentials {
  public:
   explicit TlsCredentials(std::shared_ptr<SSL_CTX> context) : context_(std::move(context)) {}
 
-  // Changes with each Set. Read it before Get, so that a concurrent Set is noticed later.
+  // Returns a number that changes with each Set. Read it before calling Get, so that a concurrent
+  // Set is noticed later.
   std::uint64_t generation() const { return generation_.load(); }
   std::shared_ptr<SSL_CTX> Get() const EXCLUDES(mu_) {
     MutexLock lock(mu_);
@@ -38,7 +39,8 @@ class TlsCredentials {
 
 namespace {
 
-// What OpenSSL has noted on this thread.
+// Returns an error with the first reason in this thread's OpenSSL error queue, and clears the
+// queue.
 Error TlsError(Code code, const std::string& what) {
   const auto noted = ERR_get_error();
   ERR_clear_error();
@@ -58,11 +60,12 @@ Result<std::shared_ptr<SSL_CTX>> MakeContext(const SSL_METHOD* method, const Tls
                                 SSL_MODE_RELEASE_BUFFERS);
   // Every listed CA is a trust anchor, including an intermediate one.
   X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
-  // No resumption: a certificate is checked at every connection.
+  // Disable session resumption, so that the certificate is verified on every connection.
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
-  SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return 0; });  // no prompt
+  // Fail on an encrypted key instead of prompting for its passphrase.
+  SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return 0; });
   if (!files.certificate.empty()) {
     if (SSL_CTX_use_certificate_chain_file(context, files.certificate.c_str()) != 1) {
       return TlsError(Code::kInvalidArgument, files.certificate + " (a certificate in PEM)");
@@ -123,11 +126,12 @@ class TlsStream final : public Stream {
     SSL_set_bio(stream->ssl(), bio, bio);
     return stream;
   }
-  // Sends close_notify if the socket has room, so that the peer can tell a close from a truncation.
+  // Sends close_notify if that is possible without blocking, so that the peer can distinguish a
+  // clean close from a truncation.
   ~TlsStream() override { SendCloseNotify(); }
 
   SSL* ssl() const { return ssl_.get(); }
-  // Lets the handshake succeed with any certificate or none, and leaves the verdict to CheckPeer.
+  // Lets the handshake succeed with any certificate or none. CheckPeer verifies the client later.
   void AdmitUntrustedClient() {
     if (SSL_get_verify_mode(ssl()) == SSL_VERIFY_NONE) return;
     SSL_set_verify(ssl(), SSL_VERIFY_PEER, [](int, X509_STORE_CTX*) { return 1; });
@@ -181,7 +185,7 @@ class TlsStream final : public Stream {
     const int size =
         ASN1_STRING_to_UTF8(&utf8, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)));
     if (size < 0) {
-      ERR_clear_error();  // A name that is not text matches no user.
+      ERR_clear_error();  // A name that cannot be converted to UTF-8 matches no user.
       return {};
     }
     std::string name(utf8, utf8 + size);
@@ -196,10 +200,11 @@ class TlsStream final : public Stream {
     if (ssl_ == nullptr || broken_ || SSL_is_init_finished(ssl()) == 0 ||
         (SSL_get_shutdown(ssl()) & SSL_SENT_SHUTDOWN) != 0)
       return;
-    if (SSL_shutdown(ssl()) < 0) ERR_clear_error();  // The peer still sees the socket close.
+    // Ignore a failure, because the peer still sees the socket close.
+    if (SSL_shutdown(ssl()) < 0) ERR_clear_error();
   }
 
-  // How OpenSSL reads and writes the plain stream.
+  // Returns the BIO callbacks through which OpenSSL reads and writes the underlying stream.
   static const BIO_METHOD* PlainMethod() {
     static const BIO_METHOD* const kMethod = [] {
       BIO_METHOD* method = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "stream");
@@ -226,7 +231,9 @@ class TlsStream final : public Stream {
     return *bytes > 0 ? 1 : 0;
   }
 
-  // OpenSSL takes a native frame for the beginning of SSL 2, and waits for its rest.
+  // Reads from the underlying stream, and fails at once if the first byte does not start a TLS
+  // record. OpenSSL would mistake a frame of the native protocol for an SSL 2 greeting, and wait
+  // for the rest.
   Result<std::size_t> ReadPlain(std::span<char> out) {
     constexpr char kAlert = 21, kHandshake = 22;
     ASSIGN_OR_RETURN(const std::size_t got, plain_->Read(out));
@@ -250,11 +257,12 @@ class TlsStream final : public Stream {
   std::unique_ptr<Stream> plain_;
   std::unique_ptr<SSL, decltype(&SSL_free)> ssl_{nullptr, SSL_free};
   std::shared_ptr<TlsCredentials> credentials_;
-  std::uint64_t checked_generation_ = kUnchecked;  // the credentials that gave peer_verdict_
+  // The generation of the credentials for which peer_verdict_ was computed.
+  std::uint64_t checked_generation_ = kUnchecked;
   Status peer_verdict_;
   bool broken_ = false;  // OpenSSL forbids SSL_shutdown after a fatal error.
   bool has_read_ = false;
-  Status failure_;  // of the plain stream
+  Status failure_;  // the most recent error of the underlying stream
 };
 
 }  // namespace

@@ -1,7 +1,8 @@
-// TLS 1.2 and 1.3 over any stream, by OpenSSL.
+// Adds TLS 1.2 or 1.3 to any Stream, using OpenSSL.
 //
-// A TlsContext is thread-safe. Its copies share their certificates, and a stream may outlive them
-// all. An error about a file is kInvalidArgument and names the file.
+// A TlsContext is thread-safe. Copies of a context share their certificates, and a stream may
+// outlive its context. If a file cannot be loaded, the error is kInvalidArgument and names the
+// file.
 #pragma once
 
 #include <cstdint>
@@ -14,16 +15,16 @@
 
 namespace beachdb::net {
 
-// Paths of PEM files.
+// The paths of the PEM files for one side of a TLS connection.
 struct TlsFiles {
-  std::string certificate;  // with its chain; a client may have none
+  std::string certificate;  // includes its chain; optional for a client
   std::string key;
-  // Who must have signed the peer's certificate. Empty: a server asks for none, a client trusts
-  // whom the system trusts.
+  // The CAs that may sign the peer's certificate. If the path is empty, a server does not request
+  // client certificates, and a client uses the system's trust store.
   std::string authority;
 };
 
-// Says how a server with CAs treats a client without a trusted certificate.
+// Selects how a server that requires client certificates treats a client without a trusted one.
 enum class UntrustedClient : std::uint8_t {
   kRefuse,  // The handshake fails.
   kAdmit,   // The handshake succeeds, and Stream::CheckPeer returns the reason.
@@ -36,13 +37,14 @@ class TlsContext {
   static Result<TlsContext> ForServer(const TlsFiles& files);
   static Result<TlsContext> ForClient(const TlsFiles& files);
 
-  // Takes the certificate and the CAs of `next`, in this context and in all its copies. On streams
-  // that are already open, Stream::CheckPeer verifies the client against the new CAs.
+  // Switches this context and all its copies to the certificate and the CAs of `next`. On streams
+  // that are already open, Stream::CheckPeer then verifies the client against the new CAs.
   void Replace(const TlsContext& next);
 
   Result<std::unique_ptr<Stream>> Accept(
       std::unique_ptr<Stream> plain, UntrustedClient untrusted = UntrustedClient::kRefuse) const;
-  // The server's certificate must name `host`.
+  // Wraps `plain` as the client side of a TLS connection. The handshake fails unless the server's
+  // certificate is valid for `host`.
   Result<std::unique_ptr<Stream>> Connect(std::unique_ptr<Stream> plain,
                                           const std::string& host) const;
 

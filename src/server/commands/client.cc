@@ -1,4 +1,4 @@
-// CLIENT describes, names and closes connections.
+// Implements CLIENT, which lists, names and closes connections.
 #include "commands/client.h"
 
 #include <algorithm>
@@ -26,8 +26,8 @@ std::uint64_t SecondsSince(std::uint64_t then, std::uint64_t now) {
   return (now - std::min(now, then)) / kSecond;
 }
 
-// The fields are those of Redis 7.2, in its order. docs/reference/resp.md explains the constant
-// ones.
+// Returns the line that CLIENT LIST prints for one connection. The fields and their order are those
+// of Redis 7.2. docs/reference/resp.md explains the fields that have constant values.
 std::string ClientLine(const ClientInfo& info, std::uint64_t now) {
   const ClientActivity& activity = *info.activity;
   const std::uint64_t queued = activity.queued, unparsed = activity.unparsed_bytes,
@@ -53,7 +53,7 @@ std::string ClientLine(const ClientInfo& info, std::uint64_t now) {
       info.library_version);
 }
 
-// Selects the connections that meet all of its conditions.
+// The filter of CLIENT LIST and CLIENT KILL. A connection must meet all conditions that are set.
 struct ClientFilter {
   enum class Type : std::uint8_t { kAny, kNormal, kPubsub, kReplication };
 
@@ -65,11 +65,11 @@ struct ClientFilter {
            (!user || *user == info.user) && SecondsSince(info.since, now) >= age_min;
   }
 
-  std::set<std::uint64_t> ids = {};  // empty: any
+  std::set<std::uint64_t> ids = {};  // If the set is empty, every ID matches.
   std::optional<std::uint64_t> skipped_id = {};
   Type type = Type::kAny;
   std::optional<std::string_view> address = {}, local_address = {}, user = {};
-  std::uint64_t age_min = 0;  // seconds
+  std::uint64_t age_min = 0;  // in seconds
 };
 
 Result<ClientFilter::Type> ClientTypeAt(const Call& call, std::size_t i) {
@@ -132,7 +132,8 @@ Result<ClientFilter> ParseClientFilter(const Call& call, ClientFilter filter) {
   return filter;
 }
 
-// Visits the matching connections until `visit` returns false. It copies no cards.
+// Calls `visit` for each matching connection until it returns false. The ClientInfo records are not
+// copied.
 void VisitMatchingClients(const Call& call, const ClientFilter& filter, std::uint64_t now,
                           const std::function<bool(const ClientInfo&)>& visit) {
   bool more = true;
@@ -232,7 +233,7 @@ Status RunClientCommand(Call& call) {
       return call.ReplyValue(own.name.empty() ? Found() : Value{own.name});
     return Call::Replied(call.reply.Text(ClientLine(own, call.service.clock.MonotonicNanos())));
   }
-  // The remaining subcommands are switches.
+  // The remaining subcommands all take ON or OFF.
   if (!call.Is(2, "on") && !call.Is(2, "off")) return SyntaxError();
   if (subcommand == "maint_notifications") return call.ReplyOk();
   return SetOwnField(call, subcommand == "no-evict" ? &ClientInfo::no_evict : &ClientInfo::no_touch,

@@ -1,4 +1,4 @@
-// The rule for the names that a client gives itself, which CLIENT and HELLO share.
+// Validates the names that a client gives itself. Both CLIENT and HELLO use this check.
 #pragma once
 
 #include <string_view>
@@ -7,7 +7,8 @@
 
 namespace beachdb::service {
 
-// Checks that `text` can be one word of a line of CLIENT LIST. The error begins with `subject`.
+// Returns an error if `text` is longer than 256 bytes, or contains spaces or unprintable
+// characters, which would break the format of CLIENT LIST. The error message begins with `subject`.
 Status CheckClientLabel(std::string_view text, std::string_view subject = "Client names");
 
 }  // namespace beachdb::service

@@ -1,4 +1,5 @@
-// COMMAND describes the command table in the forms that Redis clients and proxies read.
+// Implements COMMAND, which describes the command table in the formats that Redis clients and
+// proxies expect.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -20,12 +21,12 @@ namespace {
 
 using FlagWords = std::vector<std::string_view>;
 
-// A command or a subcommand, as clients see it.
+// Holds everything that COMMAND reports about one command or subcommand.
 struct CommandDescription {
   const CommandSpec* spec;
   std::string name;
   int arity;
-  unsigned flags;  // of DocFlag
+  unsigned flags;  // a combination of DocFlag bits
   KeySpec keys;
   std::string_view group;
   std::string_view summary;
@@ -64,7 +65,8 @@ CommandDescription Describe(const CommandDescription& parent, const SubcommandDo
           .key_flags = doc.key_flags};
 }
 
-// Finds "get" or "client|id", in any case.
+// Returns the description for a name such as "get" or "client|id", ignoring case. Returns nullopt
+// if the name is unknown.
 std::optional<CommandDescription> DescribeByName(std::string_view name) {
   constexpr std::size_t kNameBytesMax = 64;
   const std::size_t bar = name.substr(0, kNameBytesMax).find('|');
@@ -141,7 +143,7 @@ void WriteCommandInfo(const CommandDescription& command, protocol::Reply& reply)
   WriteFlagWords(FlagsOf(command), reply.Array(10).Bytes(command.name).Integer(command.arity));
   reply.Integer(fixed.first).Integer(fixed.last).Integer(fixed.step);
   WriteFlagWords(CategoriesOf(command), reply);
-  reply.Array(0);  // Tips are for clients of a cluster.
+  reply.Array(0);  // The list of command tips is empty, because only cluster clients use it.
   if (keys.first == 0) {
     reply.Array(0);
   } else if (command.second_key_flags.empty()) {
@@ -155,7 +157,8 @@ void WriteCommandInfo(const CommandDescription& command, protocol::Reply& reply)
     WriteCommandInfo(Describe(command, doc), reply);
 }
 
-// The whole syntax is given as one argument, which redis-cli shows as its hint.
+// Writes one entry of the COMMAND DOCS reply. The whole syntax is reported as a single argument, so
+// that redis-cli shows it as the hint for the command.
 void WriteCommandDocs(const CommandDescription& command, protocol::Reply& reply) {
   reply.Bytes(command.name);
   reply.Map(2 + (command.syntax.empty() ? 0 : 1) + (command.subcommands.empty() ? 0 : 1));
@@ -169,7 +172,8 @@ void WriteCommandDocs(const CommandDescription& command, protocol::Reply& reply)
     WriteCommandDocs(Describe(command, doc), reply);
 }
 
-// Returns the commands that the arguments name, or all commands if they name none.
+// Returns the commands that the arguments name, with nullopt for an unknown name. Returns all
+// commands if no name is given.
 Result<std::vector<std::optional<CommandDescription>>> CommandsAskedFor(const Call& call) {
   constexpr std::size_t kNamesMax = 1000;
   if (call.args.size() > 2 + kNamesMax)

@@ -17,7 +17,8 @@
 namespace beachdb::service {
 
 // Commands run on the calling thread and may wait for the disk, so a reactor must not use a runner.
-// The runner does not wait for a read barrier; that is the caller's duty. Not thread-safe.
+// To see all acknowledged writes, the caller must first wait for a read barrier
+// (CommitLog::RequestBarrier). A runner is not thread-safe.
 class CommandRunner {
  public:
   // Switches `session`, which must outlive the runner, to Dialect::kUnframed. `deadline` is a time

@@ -1,4 +1,4 @@
-// What a client says of itself, and asks at its beginning.
+// Implements the commands that set up and test a connection, such as PING, AUTH, HELLO and SELECT.
 #include <optional>
 #include <string>
 
@@ -46,7 +46,8 @@ Status Hello(Call& call) {
   for (OptionParser options(call.args, 2); !options.done();) {
     if (options.TakeValue("setname")) {
       name = options.value();
-      RETURN_IF_ERROR(CheckClientLabel(*name));  // A HELLO that fails must not have logged in.
+      // Check the name before logging in, so that a failed HELLO changes nothing.
+      RETURN_IF_ERROR(CheckClientLabel(*name));
     } else if (!options.Take("auth", 2)) {
       return InvalidArgument("Syntax error in HELLO option '" + EscapeBytes(options.Peek()) + "'");
     }
@@ -63,7 +64,7 @@ Status Hello(Call& call) {
     if (name) info.name = *name;
   });
 
-  std::string greeting;  // in the new dialect
+  std::string greeting;  // The reply must be encoded in the newly chosen protocol version.
   protocol::Reply reply(greeting, session.dialect);
   reply.Map(7).Bytes("server").Bytes("beachdb").Bytes("version").Bytes(kRedisVersion);
   reply.Bytes("proto").Integer(resp).Bytes("id").Integer(session.id());
@@ -71,7 +72,7 @@ Status Hello(Call& call) {
   return Call::Replied(call.reply.Raw(greeting));
 }
 
-// This runs only in a transaction. The session answers any other SELECT.
+// Runs a SELECT that is part of a transaction. The session handles every other SELECT itself.
 Status Select(Call& call) {
   ASSIGN_OR_RETURN(const std::uint8_t database, call.Database(1));
   call.AfterCommit(

@@ -1,4 +1,5 @@
-// Looking into the engine, and its maintenance, while it serves. None of them writes a key.
+// Implements the BEACH.* commands that inspect and maintain the storage engine of a running server.
+// None of these commands writes a key.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -14,9 +15,10 @@
 namespace beachdb::service {
 namespace {
 
-constexpr std::int64_t kFilePieceMax = 1 << 20;  // bytes
+constexpr std::int64_t kFilePieceMax = 1 << 20;  // the most bytes that one BEACH.FILES returns
 
-// Argument i, for commands whose table line cannot say which one is the key.
+// Checks that argument i is the last argument and a valid key, and returns the key in its stored
+// form. This is for commands whose key has no fixed position that the command table could declare.
 Result<std::string> KeyAt(const Call& call, std::size_t i) {
   if (i + 1 != call.args.size()) return SyntaxError();
   RETURN_IF_ERROR(CheckKey(call.command.database, call.args[i]));
@@ -48,7 +50,7 @@ Status Explain(Call& call) {
 
 Status History(Call& call) {
   ASSIGN_OR_RETURN(std::vector<KeyVersion> versions, call.db()->History(call.args[1]));
-  // The memtable also holds writes that wait for their sync, and may still be lost.
+  // Hide versions that are in the memtable but not yet synced, because they may still be lost.
   std::erase_if(versions, [visible = call.db()->GetSnapshot().seqno()](const KeyVersion& version) {
     return version.seqno > visible;
   });
@@ -67,7 +69,8 @@ Status FlushMemTable(Call& call) {
   return call.db()->Flush();
 }
 
-// Its bounds are keys of the engine: without any, all databases are compacted.
+// Runs BEACH.COMPACT. The bounds are keys as the engine stores them, including any database prefix.
+// Without bounds, all databases are compacted.
 Status Compact(Call& call) {
   if (call.args.size() != 1 && call.args.size() != 3) return SyntaxError();
   call.reply.Ok();
@@ -75,7 +78,8 @@ Status Compact(Call& call) {
                                : call.db()->CompactRange(call.args[1], call.args[2]);
 }
 
-// A client does not know where the server was started.
+// Returns argument 1 as a path. Relative paths are rejected, because a client does not know the
+// server's working directory.
 Result<std::string> AbsolutePathArgument(const Call& call) {
   const std::string_view path = call.args[1];
   if (path.starts_with('/') && path.find('\0') == std::string_view::npos) return std::string(path);
@@ -107,7 +111,8 @@ Status VerifyFiles(Call& call) {
   return OkStatus();
 }
 
-// Whatever else lies in the directory, a key of TLS perhaps, is nobody's business.
+// Returns whether `name` is a file that the engine creates. BEACH.FILES must not expose other files
+// in the data directory, such as a TLS private key.
 bool IsEngineFile(std::string_view name) {
   constexpr std::string_view kPatterns[] = {"[0-9]*.sst", "[0-9]*.wal", "MANIFEST-*",
                                             "CURRENT",    "IDENTITY",   "EVENTS.log"};

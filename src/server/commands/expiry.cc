@@ -1,4 +1,5 @@
-// TTL. The end of a value is stored with it, so to change the one writes the other anew.
+// Implements EXPIRE, TTL, PERSIST and their variants. The expiry time is stored together with the
+// value, so changing a TTL rewrites the whole value.
 #include "commands/expiry.h"
 
 #include <algorithm>
@@ -20,7 +21,8 @@ Error InvalidTime(const Call& call) {
       fmt::format("invalid expire time in '{}' command", call.command.spec->name));
 }
 
-// What lies before 1970 is the first millisecond: 0 means never.
+// Works like ParseExpiry, but also accepts zero and negative numbers. A time at or before the Unix
+// epoch is returned as 1, because 0 means that a key never expires.
 Result<std::uint64_t> ParseAnyExpiry(const Call& call, std::size_t i, TimeForm form) {
   ASSIGN_OR_RETURN(std::int64_t expiry_ms, call.Integer(i));
   if (__builtin_mul_overflow(expiry_ms, form.unit_ms, &expiry_ms) ||

@@ -1,4 +1,4 @@
-// Times in arguments, as the millisecond at which a value ends.
+// Converts the time arguments of commands into absolute expiry times in milliseconds.
 #pragma once
 
 #include <cstddef>
@@ -10,6 +10,8 @@
 
 namespace beachdb::service {
 
+// Describes how a time argument is written: in seconds or milliseconds, and relative to now or to
+// the Unix epoch.
 struct TimeForm {
   std::int64_t unit_ms;
   bool from_now;
@@ -23,10 +25,11 @@ struct ExpiryOption {
 };
 // Consumes and returns the next option if it is EX, PX, EXAT or PXAT. The four belong to `group`.
 std::optional<ExpiryOption> TakeExpiryOption(OptionParser& options, OptionParser::Group& group);
-// Argument i, which must be above 0.
+// Parses argument i, and returns the expiry time in milliseconds on the server's clock. Returns an
+// error if the argument is not a positive integer, or if the time overflows.
 Result<std::uint64_t> ParseExpiry(const Call& call, std::size_t i, TimeForm form);
-// Stores the value of argument 1 with another expiry time, where 0 means never. A time in the past
-// deletes the key and counts it as expired.
+// Rewrites the key in argument 1 with `value` and a new expiry time, where 0 means that the key
+// never expires. A time in the past deletes the key and counts it as expired.
 Status ChangeExpiry(Call& call, const Value& value, std::uint64_t expires_at_ms);
 
 }  // namespace beachdb::service

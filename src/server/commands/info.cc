@@ -1,4 +1,4 @@
-// INFO reports the state of the server in the form that the tools of Redis read.
+// Implements INFO, which reports the state of the server in the format that Redis tools expect.
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -15,8 +15,9 @@
 namespace beachdb::service {
 namespace {
 
-// Some clients ask at every connection, so few keys are counted; and it must work on a damaged
-// disk.
+// Returns the Keyspace section. Some clients send INFO on every new connection, so only a limited
+// number of keys is counted. A read error is reported as a line, because INFO must still work on a
+// damaged disk.
 std::string KeyspaceLines(const Call& call) {
   std::string lines;
   for (int database = 0; database < kDatabases && call.user().May(Right::kRead, ""); ++database) {
@@ -64,7 +65,7 @@ std::string EngineLines(const Service& service, const Stats& stats) {
   return lines;
 }
 
-// Formats a size as the fields of Redis that end in _human do.
+// Formats a size like the Redis fields whose names end in _human.
 std::string HumanSize(double bytes) {
   constexpr std::string_view kUnits = "BKMGTP";
   std::size_t unit = 0;
@@ -84,7 +85,8 @@ std::string MetricLines(const ExportedMetric& metric, const StatsBaseline& basel
   return lines;
 }
 
-// The write-ahead log is reported as the append-only file, and tables as the snapshot.
+// Returns the Persistence section. The WAL is reported in the fields for Redis's append-only file,
+// and the SSTables in the fields for its RDB snapshot.
 std::string PersistenceLines(const Service& service, const Stats& stats) {
   const bool tables_work = stats.background_error.empty() && service.health.halted().ok();
   return fmt::format(
@@ -106,7 +108,7 @@ std::string RateLines(const Service& service) {
       rates.commands, rates.bytes_received / 1024, rates.bytes_sent / 1024);
 }
 
-// What a section has beside its metrics.
+// Returns the lines of an INFO section that do not come from the list of exported metrics.
 std::string LinesOf(std::string_view section, const Call& call, const Stats& stats) {
   Service& service = call.service;
   if (section == "Server") {

@@ -1,5 +1,6 @@
-// The base of the commands that iterate over many keys. It runs in slices at one snapshot, and
-// holds no iterator, and so no value, between two slices.
+// The base class for commands that iterate over many keys. A scan reads from one snapshot, and runs
+// in slices of limited work so that other clients are served in between. It closes its iterator
+// after each slice, so a suspended scan keeps no values in memory.
 #pragma once
 
 #include <cstddef>
@@ -19,7 +20,8 @@ class KeyScan : public Task {
     for (; next_range_ < ranges_.size(); ++next_range_) {
       KeyRange& rest = ranges_[next_range_];
       KeyIterator keys(db(), snapshot(), database_, rest, order_, call.work());
-      // The first key of a slice is always visited, however much its seek has cost.
+      // Always visit the first key of a slice, even if the seek used up the slice's work. Otherwise
+      // the scan might never advance.
       for (bool first = true; keys.Valid() && !call.reply_unwanted(); keys.Next(), first = false) {
         ASSIGN_OR_RETURN(const Step step,
                          !first && call.ShouldYield() ? Step::kYield : Visit(call, keys));
@@ -42,13 +44,14 @@ class KeyScan : public Task {
 
  protected:
   enum class Step : std::uint8_t {
-    kNext,   // The key is done.
-    kStop,   // The scan ends before this key.
-    kYield,  // The next slice visits this key again.
+    kNext,   // Continue with the next key.
+    kStop,   // End the scan. Finish receives the current key as `next`.
+    kYield,  // End the slice. The next slice visits the current key again.
   };
 
-  // REQUIRES: the ranges are disjoint and in the order of the scan. Without `state` the scan reads
-  // the current state; otherwise `state` outlives it.
+  // If `shared_snapshot` is null, the scan takes its own snapshot. Otherwise that snapshot must
+  // outlive the scan.
+  // REQUIRES: the ranges are disjoint and sorted in the order of the scan.
   KeyScan(std::shared_ptr<Db> db, int database, std::vector<KeyRange> ranges, ScanOrder order,
           const Snapshot* shared_snapshot = nullptr)
       : db_(std::move(db)),
@@ -60,7 +63,8 @@ class KeyScan : public Task {
   }
 
   virtual Result<Step> Visit(Call& call, const KeyIterator& at) = 0;
-  // Completes the reply. `next` is the first key that was not visited, if there is one.
+  // Completes the reply. `next` is the key at which Visit stopped the scan, or nullopt if the scan
+  // reached the end.
   virtual Status Finish(Call& call, std::optional<std::string_view> next) = 0;
   virtual Status OnReadError(Call& /*call*/, const Status& error) { return error; }
 

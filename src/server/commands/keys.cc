@@ -1,4 +1,5 @@
-// Keys, whatever their values are: delete, rename, copy, move between servers.
+// Implements the commands that work on keys regardless of their values, such as DEL, RENAME, COPY,
+// DUMP and RESTORE.
 #include <algorithm>
 #include <string>
 
@@ -49,7 +50,8 @@ Status Rename(Call& call) {
   return call.Delete(call.args[1]);
 }
 
-// Argument 1 to that key of that database. Whether it was copied.
+// Copies the key in argument 1 to `key` in `database`. Returns false if the source does not exist,
+// or if the target exists and `replaces` is false.
 Result<bool> CopyTo(Call& call, int database, std::string_view key, bool replaces) {
   RETURN_IF_ERROR(CheckKey(database, key));
   const std::string target = StoredKey(database, key);
@@ -140,7 +142,8 @@ Status FlushKeys(Call& call) {
   return call.ReplyOk();
 }
 
-// Every value is stored as its bytes. This returns the class that Redis gives a value at SET.
+// Returns the encoding that Redis would report for this value after a SET. The answer exists only
+// for compatibility, because BeachDB stores every value as plain bytes.
 std::string_view EncodingOf(std::string_view value) {
   constexpr std::size_t kEmbeddedBytesMax = 44;
   if (value.size() > kEmbeddedBytesMax) return "raw";

@@ -1,5 +1,5 @@
-// Messages within the process. One is told when its turn is committed, so who hears it finds what
-// was written before it.
+// Implements publish/subscribe among the clients of one server. A message is delivered only after
+// its turn has committed, so a subscriber that receives it can read every write that preceded it.
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -16,14 +16,15 @@
 namespace beachdb::service {
 namespace {
 
-// The sequencer holds every channel against every pattern.
+// Limits the length of a channel name or pattern. The sequencer matches each published channel
+// against the subscribed patterns, so long names would delay all writes.
 Status CheckChannel(std::string_view name) {
   return name.size() <= 1024
              ? OkStatus()
              : InvalidArgument("the channel name or pattern is too long: the limit is 1024 bytes");
 }
 
-// Those that the command names.
+// Returns the channels or patterns that the command's arguments name.
 Result<std::vector<Subscription>> SubscriptionsIn(const Call& call) {
   if (!protocol::IsResp(call.pipeline.dialect))
     return InvalidArgument(
@@ -51,7 +52,8 @@ Status Subscribe(Call& call) {
   for (const Subscription& subscription : named) {
     const Status added = call.session().Subscribe(subscription);
     if (!added.ok())
-      return Call::Replied(call.reply.Failure(added.error()));  // those before it hold
+      // The earlier subscriptions of this command stay in effect.
+      return Call::Replied(call.reply.Failure(added.error()));
     Confirm(call, &subscription);
   }
   return OkStatus();
@@ -76,7 +78,9 @@ Status Unsubscribe(Call& call) {
 Status Publish(Call& call) {
   RETURN_IF_ERROR(CheckChannel(call.args[1]));
   RETURN_IF_ERROR(call.user().Check(Right::kWrite, call.args[1]));
-  // Publishers wait for the delivery, so only those whose deadlines have passed can add to this.
+  // Refuse to publish if deliveries are backed up and memory is exhausted. A publisher normally
+  // waits for its delivery, so a backlog only builds up from publishers whose deadlines have
+  // passed.
   constexpr std::uint64_t kBroadcastsPendingMax = 16;
   if (call.service.broadcasts_pending > kBroadcastsPendingMax && call.service.memory.left() == 0)
     return call.service.memory.Refusal();
@@ -85,7 +89,8 @@ Status Publish(Call& call) {
       call.service.channels.AudiencesOf(call.args[1], call.work(), call.work_max());
   std::uint64_t receivers = 0;
   for (const auto& audience : audiences) receivers += audience->connections.size();
-  // The commit repeats the search. A long text is shared, and not copied for each receiver.
+  // Charge the search for subscribers twice, because the commit repeats it. A long message is
+  // shared among the receivers, so only the bytes that are copied count.
   const std::uint64_t copied =
       call.args[1].size() + std::min(call.args[2].size(), Message::kCopiedBytesMax);
   RETURN_IF_ERROR(call.Spend(call.work() - before + receivers * (kDeliveryWork + copied)));

@@ -1,4 +1,5 @@
-// What Redis lacks: ranges of keys in their order.
+// Implements the BEACH.* commands that read, count and delete ordered ranges of keys. Redis has no
+// equivalent.
 #include "commands/ranges.h"
 
 #include <memory>
@@ -16,7 +17,8 @@ namespace {
 
 constexpr std::size_t kPageBytes = 1u << 20;
 
-// Replies with the records of a range, or with their number.
+// Implements BEACH.RANGE, which replies with the records of a range, and BEACH.COUNT, which replies
+// with their number.
 class ReadRange final : public KeyScan {
  public:
   enum class Answer : std::uint8_t { kRecords, kCount };
@@ -33,7 +35,8 @@ class ReadRange final : public KeyScan {
     return ++count_ < limit_ ? Step::kNext : Step::kStop;
   }
   Status Finish(Call& call, std::optional<std::string_view> /*next*/) override {
-    RETURN_IF_ERROR(call.user().Check(Right::kRead, range_));  // A reload may have come meanwhile.
+    // Check the permission again, because the users may have been reloaded during the scan.
+    RETURN_IF_ERROR(call.user().Check(Right::kRead, range_));
     if (answer_ == Answer::kCount) return call.ReplyInteger(count_);
     call.reply.EncloseSince(mark_, count_);
     return OkStatus();
@@ -55,7 +58,8 @@ Status Range(Call& call) {
 Status DelRange(Call& call) {
   if (call.args.size() != (call.Is(3, "prefix") ? 5 : 3)) return SyntaxError();
   ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, 1));
-  // Variables that are empty by mistake must not cost the database.
+  // Reject a range without bounds, so that a script with two unset variables cannot delete the
+  // whole database.
   if (query.range.from.empty() && query.range.to.empty())
     return InvalidArgument(
         "a range without bounds cannot be deleted: use FLUSHDB to delete all keys");
@@ -78,8 +82,8 @@ Status OpenScan(Call& call) {
   return call.ReplyInteger(number);
 }
 
-// Replies with one page of an open scan. A page that its client does not get closes the scan, which
-// would otherwise continue after a gap.
+// Replies with one page of an open scan. If the page cannot be delivered, the scan is closed,
+// because continuing it would silently skip records.
 class ReadPage final : public KeyScan {
  public:
   ReadPage(Call& call, std::int64_t number, std::unique_ptr<OpenScans::Scan> scan,
@@ -111,7 +115,8 @@ class ReadPage final : public KeyScan {
     scan_->exhausted = !next;
     return EndPage(call);
   }
-  // The client gets the records before the error, and the next page meets the error again.
+  // Sends the records that were read before the error, if there are any. The request for the next
+  // page then runs into the error again and reports it.
   Status OnReadError(Call& call, const Status& error) override {
     return last_.empty() ? error : EndPage(call);
   }

@@ -1,4 +1,5 @@
-// A range in arguments: from to [PREFIX prefix] [REV] [LIMIT count]. An empty bound is none.
+// Parses the arguments that describe a key range: from to [PREFIX prefix] [REV] [LIMIT count]. An
+// empty `from` or `to` leaves that side of the range unbounded.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +15,8 @@ struct RangeQuery {
   std::int64_t limit = INT64_MAX;
 };
 
-// The arguments from the i-th on; none: all keys. Its user must have the right to read all of it.
+// Parses and returns the range that starts at argument i. If there are no such arguments, the range
+// covers all keys. Returns NOPERM unless the user may read the whole range.
 Result<RangeQuery> RangeAt(const Call& call, std::size_t i);
 
 }  // namespace beachdb::service

@@ -1,5 +1,5 @@
-// The commands of Redis that walk over keys. They go in the keys' order, read only the range that a
-// pattern begins with, and leave out what their user may not read.
+// Implements KEYS, SCAN, DBSIZE and RANDOMKEY. KEYS and SCAN iterate in key order, read only the
+// keys that start with the pattern's literal prefix, and skip keys that the user may not read.
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -17,7 +17,8 @@
 namespace beachdb::service {
 namespace {
 
-constexpr std::size_t kPatternMax = 4096;  // bytes: each key may cost as many steps a byte
+// The maximum length of a pattern in bytes. Matching can take this many steps per byte of a key.
+constexpr std::size_t kPatternMax = 4096;
 
 // Returns the parts of `wanted` that the user may read, sorted and disjoint.
 std::vector<KeyRange> ReadableParts(const User& user, const KeyRange& wanted) {
@@ -37,7 +38,8 @@ std::vector<KeyRange> ReadableParts(const User& user, const KeyRange& wanted) {
   return parts;
 }
 
-// Replies with the matches among the next `count` keys; for SCAN also with a cursor.
+// Implements KEYS and SCAN. KEYS has no `count`, and replies with all matching keys. SCAN examines
+// the next `count` keys, and replies with the matching ones and a cursor.
 class MatchKeys final : public KeyScan {
  public:
   static Status Start(Call& call, std::string_view pattern, const std::string& from,
@@ -116,7 +118,8 @@ Status Scan(Call& call) {
   return MatchKeys::Start(call, pattern, *from, count);
 }
 
-// Counts the keys, and estimates them beyond a million keys, or beyond 10,000 keys and 256 MiB.
+// Implements DBSIZE. Counting stops after a million keys, or once it has read at least 10,000 keys
+// and 256 MiB. The reply is an estimate in those cases.
 class CountKeys final : public KeyScan {
  public:
   explicit CountKeys(Call& call)
@@ -143,8 +146,9 @@ class CountKeys final : public KeyScan {
 
 Status DbSize(Call& call) { return call.RunInSlices(std::make_unique<CountKeys>(call)); }
 
-// Descends the tree of key prefixes by random branches until few keys remain, and takes one of
-// those. If large values use up its work first, it takes one of the keys that it has seen.
+// Picks a random key without reading all keys. It treats the keys as a trie, descends into a random
+// branch until few keys remain, and picks one of them. If large values use up the work limit first,
+// it returns one of the keys that it has seen so far.
 Status RandomKey(Call& call) {
   constexpr std::uint64_t kCandidates = 128;
   const std::uint64_t work_end = call.work() + 16 * kSliceWork;
@@ -171,7 +175,8 @@ Status RandomKey(Call& call) {
     const auto depth = static_cast<std::size_t>(
         std::mismatch(first.begin(), first.end(), last.key().begin(), last.key().end()).first -
         first.begin());
-    if (first.size() == depth) branch.Next();  // This key is the common prefix itself.
+    // Skip a key that equals the common prefix, because it belongs to no branch.
+    if (first.size() == depth) branch.Next();
     for (std::uint64_t seen = 0; branch.Valid() && call.work() < work_end;) {
       const KeyRange child = KeyRange::OfPrefix(branch.key().substr(0, depth + 1));
       if (random.OneIn(++seen)) prefix = child.from;

@@ -1,4 +1,4 @@
-// Options, syncs and the end of the server.
+// Implements the commands that control the server, such as CONFIG, SAVE, WAIT and SHUTDOWN.
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -21,7 +21,8 @@
 namespace beachdb::service {
 namespace {
 
-// What tools ask Redis for, as far as it has a true answer here.
+// Returns the Redis options that tools commonly query, with values that describe beachd truthfully.
+// Clients can read these options but not change them.
 std::map<std::string, std::string> RedisOptions(const Service& service) {
   const std::uint64_t largest_value =
       std::min<std::uint64_t>(service.settings.max_value_size, service.settings.max_request_size);
@@ -41,13 +42,14 @@ std::map<std::string, std::string> RedisOptions(const Service& service) {
       {"proto-max-bulk-len", std::to_string(largest_value)},
       {"slowlog-log-slower-than", std::to_string(service.settings.slow_request / 1000)},
       {"timeout", std::to_string(service.settings.idle_timeout / kSecond)}};
-  // An empty value means that no password is needed. Otherwise the server only knows a hash.
+  // An empty requirepass tells the client that no password is needed. If there is a password, the
+  // option is omitted, because the server only knows its hash.
   if (service.users.WithoutPassword("") != nullptr) options["requirepass"] = "";
   return options;
 }
 
 Status ConfigGet(Call& call) {
-  // Every pattern is matched against every option, on a reactor.
+  // Limit the patterns, because each is matched against every option on a reactor thread.
   constexpr std::size_t kPatternBytesMax = 2048;
   std::vector<std::string> patterns;
   std::size_t bytes = 0;
@@ -60,7 +62,8 @@ Status ConfigGet(Call& call) {
   }
   std::map<std::string, std::string> options = RedisOptions(call.service);
   for (const Setting& setting : AllSettings()) {
-    // Secrets, and where they lie, are not told.
+    // Only admins see the options of beachd. The options that are only changed by a reload hold
+    // secrets or the paths of secrets, so they are never shown.
     if (!call.user().admin || setting.changes == Setting::Changes::kByReload) continue;
     options[setting.name] = setting.Get(call.service.settings);
   }
@@ -74,7 +77,7 @@ Status ConfigGet(Call& call) {
   return OkStatus();
 }
 
-// All of them or none.
+// Runs CONFIG SET. Either all of the given options change, or none does.
 Status ConfigSet(Call& call) {
   const auto fixed = RedisOptions(call.service);
   Settings tried;
@@ -130,7 +133,8 @@ Status Time(Call& call) {
                            .Bytes(std::to_string(micros % 1'000'000)));
 }
 
-// There is nothing to save but what was written buffered.
+// Runs SAVE and BGSAVE by syncing the WAL. Only BUFFERED writes are affected, because all other
+// writes are already durable.
 Status Save(Call& call) {
   if (call.args.size() > (call.Is(1, "schedule") ? 2 : 1)) return SyntaxError();
   call.reply.Word(call.command.spec->name == "save" ? "OK" : "Background saving started");
@@ -145,7 +149,7 @@ Status CheckWaitTimeout(const Call& call) {
   return *timeout < 0 ? InvalidArgument("timeout is negative") : OkStatus();
 }
 
-// There is no replica to wait for.
+// Runs WAIT. The server has no replicas, so the reply is 0 and comes at once.
 Status Wait(Call& call) {
   RETURN_IF_ERROR(call.Integer(1));
   RETURN_IF_ERROR(CheckWaitTimeout(call));
@@ -166,7 +170,8 @@ Status Role(Call& call) {
   return Call::Replied(call.reply.Array(3).Bytes("master").Integer(0).Array(0));
 }
 
-// Clients that may read from replicas say so when they connect.
+// Accepts READONLY and READWRITE, which have no effect. Clients that are configured to read from
+// replicas send READONLY when they connect.
 Status AllowStaleReads(Call& call) { return call.ReplyOk(); }
 
 Status Function(Call& call) {
@@ -184,7 +189,7 @@ Status Function(Call& call) {
   return Call::Replied(call.reply.Array(0));
 }
 
-// Clients of Redis take the end of the connection for its answer.
+// Runs SHUTDOWN. RESP clients get no reply, because they treat the closed connection as success.
 Status Shutdown(Call& call) {
   OptionParser::Group saving;
   for (OptionParser options(call.args, 1); !options.done();) {

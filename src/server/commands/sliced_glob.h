@@ -1,5 +1,5 @@
-// Matches names against a pattern within a command's slices. One match can take the product of the
-// two lengths in steps, so it can span several slices.
+// A glob matcher that can pause when a command has used up its slice of work. Matching one name can
+// take (pattern length * name length) steps, which may be too much for a single slice.
 #pragma once
 
 #include <cstdint>
@@ -14,11 +14,11 @@ namespace beachdb::service {
 
 class SlicedGlob {
  public:
-  // The pattern must outlive it.
+  // The pattern must outlive the SlicedGlob.
   explicit SlicedGlob(std::string_view pattern) : pattern_(pattern) {}
 
-  // Returns whether `name` matches, or nullopt if the slice is over. A later call with the same
-  // name continues the match.
+  // Returns whether `name` matches, or nullopt if the command must yield first. A later call with
+  // the same name resumes the match.
   std::optional<bool> Matches(Call& call, std::string_view name) {
     if (!matcher_ || name != name_) {
       name_ = name;

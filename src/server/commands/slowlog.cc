@@ -1,4 +1,4 @@
-// SLOWLOG and LATENCY are two views of the slow log.
+// Implements SLOWLOG and LATENCY. Both commands report the entries of the slow log.
 #include <algorithm>
 #include <deque>
 #include <string>
@@ -53,7 +53,7 @@ std::string DoctorText(const std::deque<SlowRequest>& latest) {
   return text;
 }
 
-// The slow log as the one event that there is.
+// Runs LATENCY. The only latency event is "command", and its samples are the slow log's entries.
 Status Latency(Call& call) {
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
   if (subcommand == "help") return ReplyHelp(call);

@@ -1,4 +1,5 @@
-// Values as a whole: get, set, compare-and-set, counters.
+// Implements the commands that read or replace whole values: GET, SET and their variants,
+// compare-and-set, and counters.
 #include <cmath>
 #include <optional>
 #include <string>
@@ -109,7 +110,8 @@ Status GetDel(Call& call) {
   return call.ReplyValue(value);
 }
 
-// An option may be repeated, and its last time counts. Different options exclude each other.
+// Runs GETEX. If an option is repeated, its last value applies. Different options are mutually
+// exclusive.
 Status GetEx(Call& call) {
   OptionParser::Group ttl;
   std::optional<ExpiryOption> expiry;
@@ -126,7 +128,8 @@ Status GetEx(Call& call) {
   return call.ReplyValue(value);
 }
 
-// All the pairs of keys and values that the command has, or none. Whether it was all.
+// Stores all key-value pairs of the command and returns true. If the condition in `options` fails
+// for any key, stores nothing and returns false.
 Result<bool> SetPairs(Call& call, const SetOptions& options) {
   const CommandSpec& spec = *call.command.spec;
   const std::size_t end = spec.KeysEnd(call.args);

@@ -1,4 +1,4 @@
-// The checks and the HELP reply that all commands with subcommands share.
+// Helpers for commands that have subcommands, such as CLIENT and CONFIG.
 #pragma once
 
 #include <string_view>
@@ -7,8 +7,8 @@
 
 namespace beachdb::service {
 
-// Checks that argument 1 is a subcommand in command_docs.cc, that it has the right number of
-// arguments, and that the user may run it. Returns its name in lower case.
+// Checks that argument 1 is a subcommand listed in command_docs.cc, that it has the right number of
+// arguments, and that the user may run it. Returns the subcommand's name in lower case.
 Result<std::string_view> CheckSubcommand(const Call& call);
 // Replies with the syntax and the summary of each subcommand.
 Status ReplyHelp(Call& call);

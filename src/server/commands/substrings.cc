@@ -1,4 +1,5 @@
-// Bytes and bits within a value. To change one writes the whole value anew.
+// Implements the commands that access bytes and bits within a value. Changing any part of a value
+// rewrites the whole value.
 #include <algorithm>
 #include <bit>
 #include <cstring>
@@ -18,8 +19,8 @@ Result<Value> ValueOrEmpty(Call& call) {
   return found.value_or(Value());
 }
 
-// Arguments 2 and 3, the first and the last place of `size`, counted from its end if they are
-// negative: as [begin, end).
+// Parses arguments 2 and 3 as inclusive indexes into a sequence of `size` elements, where a
+// negative index counts from the end. Returns them as a half-open range within the sequence.
 Result<std::pair<std::size_t, std::size_t>> ParseIndexRange(const Call& call, std::int64_t size) {
   ASSIGN_OR_RETURN(std::int64_t first, call.Integer(2));
   ASSIGN_OR_RETURN(std::int64_t last, call.Integer(3));
@@ -31,7 +32,8 @@ Result<std::pair<std::size_t, std::size_t>> ParseIndexRange(const Call& call, st
   return crossed || first > last ? IndexRange() : IndexRange(first, last + 1);
 }
 
-// Stores the value with these bytes at `offset`, and zeros before them if it was shorter.
+// Stores a copy of `old` in which `bytes` replace the data at `offset`. If `old` is shorter than
+// `offset`, the gap is filled with zeros.
 Status Overwrite(Call& call, const Value& old, std::uint64_t offset, std::string_view bytes) {
   RETURN_IF_ERROR(call.CheckValueSize(offset + bytes.size()));
   const std::size_t size = std::max(old.bytes.size(), offset + bytes.size());
@@ -79,7 +81,7 @@ Result<std::size_t> BitOffset(const Call& call) {
 unsigned ByteAt(std::string_view bytes, std::size_t i) {
   return i < bytes.size() ? static_cast<unsigned char>(bytes[i]) : 0;
 }
-// Bit 0 is the highest of its byte.
+// Returns bit i, or 0 if it is past the end. Bit 0 is the most significant bit of the first byte.
 unsigned BitAt(std::string_view bytes, std::size_t i) {
   return ByteAt(bytes, i / 8) >> (7 - i % 8) & 1;
 }
@@ -99,7 +101,7 @@ Status SetBit(Call& call) {
   const auto byte = static_cast<char>((ByteAt(value.bytes, offset / 8) & ~mask) |
                                       (call.args[3] == "1" ? mask : 0));
   call.reply.Integer(BitAt(value.bytes, offset));
-  // Writing the same bytes again would fail the transactions that watch the key.
+  // Skip the write if nothing changes, because it would abort transactions that watch the key.
   if (offset / 8 < value.bytes.size() && value.bytes[offset / 8] == byte) return OkStatus();
   return Overwrite(call, value, offset / 8, {&byte, 1});
 }
@@ -119,7 +121,8 @@ Status BitCount(Call& call) {
   const std::size_t args = call.args.size();
   if (args == 3 || args > 5) return SyntaxError();
   if (args == 5 && !call.Is(4, "bit") && !call.Is(4, "byte")) {
-    RETURN_IF_ERROR(ParseIndexRange(call, 0));  // Redis reports a bad number first.
+    // Redis reports an invalid number before an invalid unit.
+    RETURN_IF_ERROR(ParseIndexRange(call, 0));
     return SyntaxError();
   }
   ASSIGN_OR_RETURN(const Value value, ValueOrEmpty(call));

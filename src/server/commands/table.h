@@ -10,7 +10,7 @@ namespace beachdb::service {
 // Returns the table of every command that beachd implements.
 const CommandTable& BuiltinCommands();
 
-// Each function returns the commands of one file.
+// Each of these functions returns the table rows that one source file of this folder defines.
 std::span<const CommandSpec> StringCommands();
 std::span<const CommandSpec> SubstringCommands();
 std::span<const CommandSpec> KeyCommands();

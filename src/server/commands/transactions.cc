@@ -1,4 +1,5 @@
-// Several writes as one. MULTI, DISCARD and UNWATCH need no key: the session answers them.
+// Implements the commands that apply several writes atomically: WATCH, EXEC and BEACH.WRITE. MULTI,
+// DISCARD and UNWATCH access no keys, so the session handles them itself.
 #include <algorithm>
 #include <string>
 
@@ -15,7 +16,8 @@ Status SayOk(Call& call) { return call.ReplyOk(); }
 
 Status WatchKey(Call& call, std::size_t i) {
   ASSIGN_OR_RETURN(const Found value, call.Get(i));
-  RETURN_IF_ERROR(call.Spend(4 * kEntryWork));  // the insertions into the table
+  // This accounts for adding the key to the watch table.
+  RETURN_IF_ERROR(call.Spend(4 * kEntryWork));
   Watch& watch = *call.command.watch;
   if (value && value->expires_at_ms != 0)
     watch.first_expiry_ms = std::min(watch.first_expiry_ms, value->expires_at_ms);
@@ -28,7 +30,9 @@ Status WatchKeys(Call& call) {
   return call.ReplyOk();
 }
 
-// A member that fails undoes no other, as in Redis; but a limit that they meet together fails all.
+// Runs the queued commands of a transaction, unless a watched key has changed or expired. As in
+// Redis, a command that fails does not undo the others. However, the whole transaction fails if its
+// commands together exceed a limit.
 Status Exec(Call& call) {
   const Watch* const watch = call.command.watch.get();
   if (watch != nullptr && (watch->touches > 0 || watch->broken ||

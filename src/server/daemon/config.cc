@@ -40,7 +40,7 @@ std::string LocationOf(const std::string& path, const toml::node& node) {
   return fmt::format("{}:{}: ", path, node.source().begin.line);
 }
 
-// A string, or a list of them.
+// Returns the strings of a TOML value that is either one string or a list of strings.
 Result<std::vector<std::string>> StringsOf(const toml::node& node) {
   if (node.is_string()) return std::vector{node.as_string()->get()};
   const toml::array* const list = node.as_array();
@@ -74,7 +74,8 @@ void WarnOfUnknownVariables(std::vector<std::string>& warnings) {
     const std::string_view name =
         std::string_view(*entry).substr(0, std::string_view(*entry).find('='));
     if (!name.starts_with(kPrefix) || name == "BEACHD_CONFIG") continue;
-    // Kubernetes sets these for a service whose name begins with beachd.
+    // Kubernetes sets such variables for any service whose name begins with beachd, so they are not
+    // mistakes.
     if (name.find("_SERVICE_") != std::string_view::npos ||
         name.find("_PORT_") != std::string_view::npos ||
         std::string_view(*entry).find("=tcp://") != std::string_view::npos)
@@ -88,7 +89,8 @@ void WarnOfUnknownVariables(std::vector<std::string>& warnings) {
 }
 
 void WarnOfRedisFiles(const std::string& dir, std::vector<std::string>& warnings) {
-  // A directory that cannot be listed is either created or reported when the database opens.
+  // Ignore a failure to list the directory. Opening the database will create it or report the
+  // error.
   const Result<std::vector<std::string>> names = SystemEnvironment().file_system().List(dir);
   if (!names.ok()) return;
   for (const std::string& name : *names) {
@@ -103,7 +105,8 @@ void WarnOfRedisFiles(const std::string& dir, std::vector<std::string>& warnings
 Status SetFromEnvironment(Settings& settings, const Setting& setting) {
   const std::string name = VariableOf(setting);
   const char* value = std::getenv(name.c_str());
-  // Kubernetes sets BEACHD_PORT=tcp://... wherever a service has that name.
+  // Ignore values such as BEACHD_PORT=tcp://..., which Kubernetes sets if a service is named
+  // beachd.
   if (value == nullptr || *value == 0 || std::string_view(value).starts_with("tcp://"))
     return OkStatus();
   return setting.Set(settings, value).WithContext(name + ": ");
@@ -139,7 +142,8 @@ Result<std::vector<service::User>> ReadUsers(const std::string& path) {
       RETURN_IF_ERROR(SetUserField(user, field.str(), value).WithContext(LocationOf(path, value)));
     }
   }
-  // Without users everybody is admin: a file that is being written must not mean that.
+  // Reject a file without users. A server without users treats every client as an admin, and a
+  // reload may happen while an editor has truncated the file.
   if (users.empty()) return InvalidArgument(path + " names no user");
   return users;
 }

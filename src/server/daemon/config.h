@@ -1,8 +1,9 @@
-// Where options come from: a flag, else the environment, else the file, else the default.
+// Loads the options of beachd. A command-line flag overrides an environment variable, which
+// overrides the configuration file, which overrides the default. The three forms look like this:
 //
 //   --max-connections 100     BEACHD_MAX_CONNECTIONS=100     max-connections = 100
 //
-// Errors: kInvalidArgument, with the flag, the variable, or the file and its line.
+// Errors have the code kInvalidArgument, and name the flag, the variable, or the file and line.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +18,7 @@
 
 namespace beachdb::server {
 
+// The parsed command line.
 struct Invocation {
   enum class Action : std::uint8_t { kServe, kHelp, kMan, kVersion, kCheckConfig, kHashPassword };
   Action action = Action::kServe;
@@ -24,10 +26,12 @@ struct Invocation {
   std::vector<std::pair<const service::Setting*, std::string>> flags;
 };
 
-// The words behind the program's name.
+// Parses the command-line arguments that follow the program's name.
 Result<Invocation> ParseInvocation(std::span<const std::string_view> words);
+// Returns the settings that result from the configuration file, the environment and the flags.
 Result<service::Settings> LoadSettings(const Invocation& invocation);
-// Reads the files that the settings name. Refuses a server that strangers could use unasked.
+// Reads the users and the TLS files that the settings name. Returns an error if the server would
+// accept unauthenticated clients on a non-local address, unless the option `insecure` is set.
 Result<Access> LoadAccess(const service::Settings& settings);
 // Returns a warning for each setting that will not have its intended effect, for each unknown
 // BEACHD_ variable, and for each Redis data file in the data directory.

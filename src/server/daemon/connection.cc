@@ -21,15 +21,17 @@ using service::Pipeline;
 using service::Route;
 
 constexpr int kPipelinesPerIteration = 4;
-constexpr std::size_t kInFlightMax = 128;  // of unordered requests
+constexpr std::size_t kInFlightMax = 128;  // the limit of concurrent unordered requests
 constexpr std::uint64_t kLinger = kSecond;
-// While the server stops, a client gets refusals in place of a closed connection: until it has been
-// silent for so long, or for so long at most. Then its replies have so long to leave.
+// During shutdown, a client's requests get TRYAGAIN before its connection is closed. This lasts
+// until the client has been silent for kStopSilence, and at most for kStopRefusing. Replies that
+// are still unsent after kStopSending are discarded.
 constexpr std::uint64_t kStopSilence = 100 * kMillisecond;
 constexpr std::uint64_t kStopRefusing = kSecond;
 constexpr std::uint64_t kStopSending = 5 * kSecond;
 
-// Forgets the first `used` bytes, at a cost that their number pays for.
+// Removes the first `used` bytes, but only once they fill half of the buffer. This keeps the
+// amortized cost of moving the remaining bytes constant per byte.
 void Consume(std::string& buffer, std::size_t& used) {
   if (2 * used < buffer.size()) return;
   buffer.erase(0, std::exchange(used, 0));
@@ -144,7 +146,7 @@ bool Connection::FillPipeline() {
     const Result<std::size_t> size = Parse();
     if (!size.ok()) {
       parser_ = {};
-      if (!pipeline_->done()) break;  // what stands before it is answered first
+      if (!pipeline_->done()) break;  // Answer the requests before the malformed one first.
       service_.metrics.protocol_errors.Add();
       protocol::Reply reply(out_.tail(), session_.dialect);
       reply.Begin();
@@ -170,7 +172,8 @@ bool Connection::awaits_workers() const {
          (!in_flight_.back().pipeline->unordered || in_flight_.size() >= kInFlightMax);
 }
 
-// It narrows as memory gets scarce, so that clients which do not read leave some to the others.
+// Returns how many bytes of unsent replies the connection may hold. The window shrinks as
+// client-memory fills up, so that clients that do not read their replies cannot use all of it.
 std::size_t Connection::Window() {
   if (!session_.logged_in()) return Budget::kSmall;
   return std::clamp<std::size_t>((service_.memory.left() + session_.memory()->used) / 4,
@@ -271,7 +274,8 @@ void Connection::RefuseFrom(const Pipeline& pipeline, std::size_t from, const Er
 
 // ---- out ----------------------------------------------------------------------------------------
 
-// Publishers cannot be paused for one who does not listen.
+// A slow subscriber must not block publishers, so it is disconnected when its unsent messages
+// exceed its window.
 void Connection::DeliverMessage(const service::Subscription& subscription,
                                 const std::shared_ptr<const service::Message>& message) {
   if (unsent() > Window()) Send();
@@ -301,7 +305,7 @@ void Connection::DeliverMessage(const service::Subscription& subscription,
 
 void Connection::Send() {
   if (peer_lost_) std::exchange(out_, {});
-  // A client that reads quickly gets a fair share of this iteration, and no more.
+  // Limit the bytes per iteration, so that a fast reader cannot starve other connections.
   for (std::size_t total = 0; unsent() > 0 && !gone() && total < service::kSliceWork;) {
     const std::string_view bytes = out_.front();
     const Result<std::size_t> taken = stream_->Write(bytes);
@@ -333,7 +337,8 @@ bool Connection::Flush(net::Poller& poller) {
                     needs_input_ && in_flight_.empty() && unsent() == 0 ? unparsed() : 0);
   sending_.Update(loop_.now, unsent());
   if (!shaking_hands_ && session_.logged_in()) logged_out_since_.reset();
-  // Many clients send all of a pipeline before they read: who has replies waiting may go on longer.
+  // Many clients send a whole pipeline before they read any reply. To avoid a deadlock with such a
+  // client, allow more buffered input while replies are waiting.
   const bool wants_input =
       needs_input_ ||
       unparsed() < (unsent() > 0 ? Window() : std::min(Window(), Pipeline::kBytesMax));
@@ -423,7 +428,7 @@ bool Connection::Sweep() {
   }
   if (idle && unparsed() == 0 && silence > kSecond) {
     pipeline_.reset();
-    std::exchange(parser_, {});  // An assignment would keep the capacity of its strings.
+    std::exchange(parser_, {});  // Plain assignment would keep the parser's buffers allocated.
     in_.shrink_to_fit();
     out_.ReleaseSpareMemory();
     Account();

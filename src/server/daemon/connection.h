@@ -1,18 +1,25 @@
-// One client: its bytes become pipelines, and their replies bytes. Its first byte says whether it
-// speaks RESP or native frames.
+// One client connection on the main port. It parses the received bytes into pipelines of commands,
+// and sends their replies. The client's first byte decides whether the connection uses RESP or the
+// native protocol.
 //
-// A connection is in one place at a time: while a pipeline of it is away, nothing behind that runs
-// (but behind an unordered one). Pressure goes backwards: with a window of replies unread no more
-// are made, and with enough requests waiting its socket is not read.
+// Commands run in order. While a worker thread has one of the connection's pipelines, later
+// requests wait, unless that pipeline is marked as unordered.
 //
-//   phase       left by
-//   kOpen       Serve: QUIT, no request, or the peer has finished; Sweep: the server stops
-//   kClosing    Flush: all replies are sent
-//   kLingering  Receive, Sweep: the peer has closed, or had time to. To close a socket with unread
-//               bytes would destroy the replies that are under way
-//   kGone       from any, at once, when it is killed or has stalled
+// The connection applies backpressure in two steps. It stops running requests when the unsent
+// replies reach its window (see Window), and it stops reading the socket when enough requests are
+// waiting.
 //
-// Thread safety: its reactor's alone.
+// A connection goes through these phases:
+//
+//   kOpen       Requests are served. The phase ends after QUIT or a protocol error, when the
+//               client has finished sending, or when the server stops.
+//   kClosing    The remaining replies are sent.
+//   kLingering  Input is discarded until the client closes or a timeout passes. Closing a socket
+//               with unread input would reset it and destroy the replies in transit.
+//   kGone       The reactor destroys the connection. A connection that is killed or has stalled
+//               enters this phase directly.
+//
+// Only the thread of the connection's reactor may use it.
 #pragma once
 
 #include <cstddef>
@@ -30,12 +37,12 @@
 
 namespace beachdb::server {
 
-// What the connections of a reactor share for one of its turns.
+// The state that all connections of a reactor share during one event loop iteration.
 struct LoopState {
   std::uint64_t now = 0;
   std::optional<std::uint64_t> stopping_since;
-  std::optional<std::uint64_t> barrier;  // for all reads of the turn
-  std::size_t answered = 0;              // pipelines, by the reactor itself
+  std::optional<std::uint64_t> barrier;  // the read barrier that all reads of this iteration share
+  std::size_t answered = 0;              // the number of pipelines that the reactor ran itself
   std::vector<service::PipelineRef> outgoing;
   protocol::Request request;
   std::vector<char> bytes = std::vector<char>(256u << 10);
@@ -47,48 +54,60 @@ class Connection {
              std::unique_ptr<net::Stream> stream);
   ~Connection();
 
+  // Reads once from the socket into the input buffer.
   void Receive();
+  // Takes back a pipeline from a worker thread, and queues its replies. Ignores a pipeline that has
+  // already timed out.
   void OnComplete(const service::PipelineRef& pipeline);
+  // Queues a published message for this subscriber.
   void DeliverMessage(const service::Subscription& subscription,
                       const std::shared_ptr<const service::Message>& message);
   void Drop() { phase_ = Phase::kGone; }
 
   enum class Wants : std::uint8_t { kNothing, kAnotherIteration, kBarrier };
-  // Runs a fair share of its requests, or sends them away.
+  // Runs up to a fixed number of pipelines, or adds them to LoopState::outgoing for the worker
+  // threads. Returns whether the connection has more work, or is waiting for a read barrier.
   Wants Serve();
-  // Sends replies, and tells the poller what to wait for. True: that has ended a pause.
+  // Sends queued replies, and tells the poller which events to wait for. Returns true if the
+  // connection was paused by backpressure and can now be served again.
   bool Flush(net::Poller& poller);
-  // Looks at deadlines and timeouts, and gives memory back. True: it is to be served and flushed.
+  // Enforces deadlines and timeouts, and frees the buffers of an idle connection. Returns true if
+  // the reactor must serve and flush the connection.
   bool Sweep();
-  // When its next deadline passes.
+  // Returns the earliest deadline of the pending requests, or kForEver if there is none.
   std::uint64_t due() const;
 
   bool gone() const { return phase_ == Phase::kGone; }
   bool shaking_hands() const { return shaking_hands_; }
   std::uint64_t id() const { return session_.id(); }
 
-  bool scheduled = false;  // by its reactor, to be served in this turn
+  // The reactor sets this if it will serve the connection in the current iteration.
+  bool scheduled = false;
 
  private:
   enum class Phase : std::uint8_t { kOpen, kClosing, kLingering, kGone };
+  // A pipeline that has been handed to a worker thread.
   struct InFlight {
     service::PipelineRef pipeline;
-    std::size_t from;  // its first command without a reply
+    std::size_t from;  // the index of the first command that has no reply yet
     std::uint64_t sent;
     std::uint64_t deadline;
   };
 
-  // The next pipeline. False: there is no whole request.
+  // Parses buffered requests into pipeline_. Returns false if there is no request to run.
   bool FillPipeline();
   Result<std::size_t> Parse();
   // Charges and allocates the buffer for the next part of a large request.
   Status GrowInput();
-  // Discards all replies from now on. The writes that have arrived still run.
+  // Handles a broken connection. All replies are discarded from now on, but the writes that were
+  // already received still run.
   void LosePeer();
-  // False: it waits for its barrier.
+  // Runs pipeline_ on this thread, or submits it to a worker. Returns false if the pipeline must
+  // first wait for its read barrier.
   bool Dispatch();
   void Submit();
-  // `unknown`: what those hear that may have written.
+  // Replies with an error to every command from index `from` on. Writes and maintenance commands
+  // get `unknown`, because they may have been applied. All other commands get `why`.
   void RefuseFrom(const service::Pipeline& pipeline, std::size_t from, const Error& why,
                   const Error& unknown);
   bool AnswerTimedOut();
@@ -109,8 +128,8 @@ class Connection {
   Phase phase_ = Phase::kOpen;
   bool shaking_hands_;
   bool protocol_detected_ = false;
-  bool needs_input_ = true;   // what is unparsed is no whole request
-  bool input_ended_ = false;  // the peer sends no more
+  bool needs_input_ = true;   // true if the unparsed input holds no complete request
+  bool input_ended_ = false;  // true if the client will send nothing more
   bool peer_lost_ = false;
   bool paused_ = false;
   net::Interest interest_;
@@ -122,18 +141,20 @@ class Connection {
   StallTimer receiving_;
   StallTimer sending_;
 
-  service::PipelineRef pipeline_;  // that is here; nullptr, or done: none
+  // The pipeline that is being filled or run. It may be null or already finished.
+  service::PipelineRef pipeline_;
   struct Barrier {
     std::uint64_t number;
     std::uint64_t deadline;
   };
-  std::optional<Barrier> barrier_;  // that it waits for
+  std::optional<Barrier> barrier_;  // the read barrier that pipeline_ is waiting for
   std::vector<InFlight> in_flight_;
 
   std::optional<std::uint64_t> logged_out_since_;
   std::uint64_t lingering_since_ = 0;
   std::uint64_t received_at_;
-  std::uint64_t sent_at_;  // or when it last had nothing to send
+  // The last time at which sending made progress, or started after the queue had been empty.
+  std::uint64_t sent_at_;
 };
 
 }  // namespace beachdb::server

@@ -81,7 +81,8 @@ class Daemon {
       logger().Warning(sent.error().message());
   }
 
-  // What CONFIG SET has set stays, unless the file has changed there, too.
+  // Reloads the configuration after SIGHUP. A value that was set with CONFIG SET is kept, unless
+  // the same option has also changed in the file. After an error, nothing has changed.
   Status Reload() {
     using enum service::Setting::Changes;
     ASSIGN_OR_RETURN(service::Settings next, LoadSettings(invocation_));
@@ -97,11 +98,12 @@ class Daemon {
       RETURN_IF_ERROR(setting.Set(next, setting.Get(loaded_)));
     }
     ASSIGN_OR_RETURN(const Access access, LoadAccess(next));
-    // Clients that are there would all be admins.
+    // Removing all users would turn every connected client into an admin.
     if (access.users.empty() && server_.service().users.WithoutPassword("") == nullptr) {
       return service::InvalidArgument("removing all passwords and users needs a restart");
     }
-    // Nothing below can fail. HTTP shares the server's TLS context, so it changes too.
+    // Nothing below can fail, so the reload is applied completely. The HTTP server shares the TLS
+    // context, so it also gets the new certificates.
     server_.ReplaceAccess(access);
     for (const service::Setting* setting : changed)
       settings_.*setting->number = next.*setting->number;
@@ -111,8 +113,8 @@ class Daemon {
   }
 
   const Invocation& invocation_;
-  service::Settings loaded_;    // as flags, environment and file had them
-  service::Settings settings_;  // in force
+  service::Settings loaded_;    // as last loaded from flags, environment and file
+  service::Settings settings_;  // in effect, including the changes by CONFIG SET
   LogWriter log_writer_{settings_, STDERR_FILENO};
   LocalCommitLog log_{SystemClock()};
   Server server_{settings_,
@@ -121,7 +123,7 @@ class Daemon {
   HttpServer http_{server_.service(), net::PosixNetwork()};
 };
 
-// As those of beach.
+// Returns the exit code for an error. The codes are the same as in the beach tool.
 int ExitCodeFor(const Error& error) {
   switch (error.code()) {
     case Code::kInvalidArgument:

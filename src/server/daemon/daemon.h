@@ -1,8 +1,10 @@
-// The program beachd: a server in the real world, from its options to its exit code.
+// The beachd program. It loads the options, runs a server on the real network and disk, and handles
+// signals.
 #pragma once
 
 namespace beachdb::server {
 
+// Runs beachd with these command-line arguments, and returns the process's exit code.
 int RunBeachd(int argc, char** argv);
 
 }  // namespace beachdb::server

@@ -10,8 +10,9 @@ namespace beachdb::server {
 namespace {
 
 constexpr std::size_t kEnoughWork = 512;
-// Readers come again whether the writes leave or not. Where so many have met in one turn, the gap
-// between two of their requests is no lull.
+// Readers keep sending requests whether or not writes are held. Once an iteration has answered
+// kManyReaders pipelines, a short gap between requests does not mean that the server is idle, so
+// the reactor waits kIdleWaitAmongReaders before it releases the writes.
 constexpr std::size_t kManyReaders = 4;
 constexpr std::uint64_t kIdleWaitAmongReaders = 20'000;  // nanoseconds
 

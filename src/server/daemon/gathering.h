@@ -1,15 +1,17 @@
-// Durable writes that a busy reactor keeps for a moment, so that more of them share a sync. A sync
-// costs the processors as much as several requests, and takes them from the reactor several times.
+// Holds back durable writes on a busy reactor for a moment, so that more of them share one WAL
+// sync. A sync costs as much CPU time as several requests, and it interrupts the reactor several
+// times.
 //
-// They leave at the first of these:
+// The held writes are released to the sequencer as soon as one of these conditions is true:
 //
-//   a lull        a turn has found nothing to do; so an idle server keeps nothing
-//   gather-time   has passed since writes left last; so a rare write is not kept
-//   enough work   was gathered or done meanwhile, beside which a sync is cheap
+//   - An event loop iteration finds nothing to do. An idle server therefore adds no latency.
+//   - The option gather-time has elapsed since the last release. Infrequent writes are therefore
+//     not delayed.
+//   - So much work has been held or done since the last release that a sync is cheap in comparison.
+//   - Two consecutive writes come from the same connection, which suggests that there are no other
+//     writers to wait for.
 //
-// Who writes alone has nobody to wait for, and is not kept.
-//
-// Thread safety: its reactor's alone.
+// Only the thread of the owning reactor may use this class.
 #pragma once
 
 #include <cstddef>
@@ -24,19 +26,20 @@ class Gathering {
  public:
   explicit Gathering(const service::Settings& settings) : settings_(settings) {}
 
-  // At the end of a turn that has served so many connections: takes the writes out of its outgoing
-  // pipelines, or adds all that it has kept.
+  // Moves the durable writes out of loop.outgoing and holds them, or releases all held writes into
+  // loop.outgoing. The reactor calls this once per iteration, and passes the number of connections
+  // that it has served.
   void HoldOrRelease(LoopState& loop, std::size_t served);
-  // How long the reactor may wait for work, in nanoseconds.
+  // Returns how long the reactor may sleep before it must call HoldOrRelease again, in nanoseconds.
   std::uint64_t timeout() const;
 
  private:
   const service::Settings& settings_;
   std::vector<service::PipelineRef> held_;
-  std::uint64_t latest_writer_ = 0;  // a connection
+  std::uint64_t latest_writer_ = 0;  // the ID of the connection that wrote last
   std::uint64_t released_at_ = 0;
-  // Since then.
-  std::size_t work_ = 0;  // commands kept, and connections served
+  // These two fields are reset at each release.
+  std::size_t work_ = 0;  // held commands plus served connections
   bool many_readers_ = false;
 };
 

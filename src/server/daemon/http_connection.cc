@@ -15,7 +15,8 @@ namespace beachdb::server {
 namespace {
 
 constexpr int kHttpFailedLoginsMax = 10;
-// A fast reader of a large response gets this much per iteration of the event loop.
+// Limits the bytes sent to one client per event loop iteration, so that a large response cannot
+// starve other connections.
 constexpr std::size_t kHttpWriteBytesMax = 256u << 10;
 
 std::string_view ReasonPhrase(unsigned status) {
@@ -111,7 +112,8 @@ void HttpConnection::NoteLogin(unsigned status) {
   const HttpRequest& request = job_->request;
   if (request.authorization.empty() || IsPublicPath(request.path)) return;
   if (status == 401 && ++failed_logins_ >= kHttpFailedLoginsMax) keep_alive_ = false;
-  // Other statuses can be given before the password is checked.
+  // Only 200 and 404 prove that the credentials are valid. Other statuses can be returned before
+  // the password is checked.
   verified_authorization_ = status == 200 || status == 404 ? request.authorization : "";
 }
 
@@ -119,7 +121,7 @@ void HttpConnection::Answer(HttpResponse response) {
   if (job_ != nullptr) NoteLogin(response.status);
   head_ = ResponseHead(response, keep_alive_, service_.clock.WallMicros());
   if (job_ != nullptr && job_->request.method == "HEAD") response = {};
-  // One write, and so one packet, carries a small response.
+  // Append a small body to the headers, so that the whole response needs only one write.
   if (response.body.size() <= service::Budget::kSmall) head_ += std::exchange(response, {}).body;
   response_ = std::move(response);
   job_.reset();
@@ -155,7 +157,8 @@ std::size_t HttpConnection::HeldBytes() const {
 bool HttpConnection::Watch(net::Poller& poller, std::uint64_t tag) {
   if (phase_ == Phase::kClosed) return false;
   charge_.Set(HeldBytes());
-  // A pipelined request waits until its response could be written, and so takes turns with others.
+  // If another request is already buffered, wait for the socket to be writable before parsing it.
+  // This lets other connections run between a client's pipelined requests.
   const net::Interest interest{
       .read = (phase_ == Phase::kReading && !has_unparsed_input_) || phase_ == Phase::kLingering,
       .write =

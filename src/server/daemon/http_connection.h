@@ -1,7 +1,7 @@
-// One HTTP connection: it turns bytes into requests and responses into bytes, without blocking.
-// It handles one request at a time, and is not read again until the response has been sent.
+// One non-blocking HTTP connection, which parses requests and sends responses. It handles one
+// request at a time, and does not read from the socket again until the response has been sent.
 //
-// Only the event thread of HttpServer uses it.
+// Only the event thread of HttpServer may use this class.
 #pragma once
 
 #include <cstddef>
@@ -25,7 +25,7 @@ class HttpConnection {
   // that request with Answer.
   HttpJobRef Advance();
   void Answer(HttpResponse response);
-  // Returns the reason if the client needs a trusted certificate and has none.
+  // Returns an error if the server requires a trusted client certificate and the client has none.
   Status CheckPeer() { return stream_->CheckPeer(); }
   // Returns true if the previous login on this connection succeeded with the same credentials.
   bool HasVerified(const HttpRequest& request) const {
@@ -34,7 +34,8 @@ class HttpConnection {
 
   // Tells the poller what to wait for. Returns false if the connection must be closed.
   bool Watch(net::Poller& poller, std::uint64_t tag);
-  // Returns when the request's deadline passes or, without a request, when the client has stalled.
+  // Returns the deadline of the pending request. If there is no request, returns the time at which
+  // the connection times out.
   std::uint64_t due() const;
   std::uint64_t active_at() const { return active_at_; }
   // Returns the request that awaits its response, or nullptr.

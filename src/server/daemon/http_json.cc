@@ -32,12 +32,13 @@ void JsonBody::Record(std::string_view key, std::string_view value, std::uint64_
 
 template <typename Emit>
 Status JsonBody::Encode(Emit emit) const {
-  constexpr std::size_t kPieceBytes = 3 * 4096;  // Base64 pads only after the last multiple of 3.
+  // The size is a multiple of 3, so that only the last Base64 piece is padded.
+  constexpr std::size_t kPieceBytes = 3 * 4096;
   for (const Part& part : parts_) {
     RETURN_IF_ERROR(emit(part.json));
     for (std::string_view rest = part.bytes; !rest.empty();) {
       std::size_t size = std::min(rest.size(), kPieceBytes);
-      // A piece of text must not end inside a character.
+      // Extend the piece so that it does not split a UTF-8 character.
       while (!part.base64 && size < rest.size() && (rest[size] & 0xc0) == 0x80) ++size;
       const std::string piece =
           part.base64 ? Base64Encode(rest.substr(0, size)) : JsonQuote(rest.substr(0, size));

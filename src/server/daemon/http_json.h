@@ -1,5 +1,6 @@
-// Builds the JSON body of a read. The body is measured and charged to client-memory before it is
-// allocated, because escaping can make it six times as large as the stored bytes.
+// Builds the JSON response to a key or range request. The body is measured and charged to
+// client-memory before it is allocated, because escaping can make it six times as large as the
+// stored bytes.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +14,7 @@
 
 namespace beachdb::server {
 
-// Not thread-safe.
+// This class is not thread-safe.
 class JsonBody {
  public:
   // Appends text that is already JSON.
@@ -23,8 +24,8 @@ class JsonBody {
   // Appends a record as an object. An `expires_at_ms` of 0 is left out.
   void Record(std::string_view key, std::string_view value, std::uint64_t expires_at_ms);
 
-  // Returns an error if the body exceeds max-request-size or client-memory, or if the monotonic
-  // clock passes `deadline`.
+  // Encodes the body and returns the response. Returns an error if the body exceeds
+  // max-request-size or client-memory, or if the monotonic clock passes `deadline`.
   Result<HttpResponse> Finish(service::Service& service, std::uint64_t deadline) const;
 
  private:

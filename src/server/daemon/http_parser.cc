@@ -18,7 +18,7 @@ namespace http = boost::beast::http;
 
 constexpr std::size_t kParametersMax = 32;
 
-// A percent sign without two hex digits stands for itself.
+// Decodes the %XX escapes of a URL. A percent sign that is not followed by two hex digits is kept.
 std::string PercentDecode(std::string_view text) {
   std::string bytes;
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -30,7 +30,8 @@ std::string PercentDecode(std::string_view text) {
   return bytes;
 }
 
-// Returns false if the query has too many parameters.
+// Splits a request target into the path and the query parameters of `request`. Returns false if
+// there are too many parameters.
 bool SplitTarget(std::string_view target, HttpRequest& request) {
   const std::size_t mark = std::min(target.find('?'), target.size());
   request.path = PercentDecode(target.substr(0, mark));
@@ -68,7 +69,7 @@ class HttpParser::Message final : public http::basic_parser<true> {
     if (field == http::field::origin) kept = &request.origin;
     if (field == http::field::authorization) kept = &request.authorization;
     if (kept == nullptr) return;
-    // A proxy and this server could choose different copies of a repeated field.
+    // Reject a repeated header, because a proxy and this server could each use a different copy.
     if (!kept->empty()) failure = http::error::bad_field;
     kept->assign(value.data(), value.size());
   }
@@ -96,7 +97,8 @@ Result<std::optional<HttpParser::Parsed>> HttpParser::Parse(std::string& input) 
   if (message_ == nullptr) {
     message_ = std::make_unique<Message>();
     message_->eager(true);
-    message_->header_limit(2 * kRequestBytesMax);  // The check below comes first.
+    // Beast's own limit is set higher than ours, so that the size check below reports the error.
+    message_->header_limit(2 * kRequestBytesMax);
   }
   boost::beast::error_code failure;
   const std::size_t used =

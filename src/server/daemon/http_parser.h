@@ -14,7 +14,8 @@ namespace beachdb::server {
 
 class HttpParser {
  public:
-  // The limit covers the head and the body. It fits the longest key with every byte escaped.
+  // The size limit of a request, including its headers and body. It is large enough for the longest
+  // key with every byte percent-encoded.
   static constexpr std::size_t kRequestBytesMax = 256u << 10;
 
   struct Parsed {
@@ -25,8 +26,8 @@ class HttpParser {
   HttpParser();
   ~HttpParser();
 
-  // Removes the bytes that it has parsed from the front of `input`. Returns nullopt if the request
-  // is incomplete. After an error, the parser and the connection are unusable.
+  // Returns the next request, or nullopt if it is incomplete. Removes the parsed bytes from the
+  // front of `input`. After an error, the caller must close the connection.
   Result<std::optional<Parsed>> Parse(std::string& input);
   // Returns roughly the memory that the unfinished request holds.
   std::size_t memory_usage() const { return consumed_; }

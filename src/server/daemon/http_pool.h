@@ -1,5 +1,6 @@
-// Threads for the HTTP requests that may wait. Clients, identified by their IP address, take turns:
-// a client with many queued requests delays another client by one request per thread.
+// A thread pool for HTTP requests that may block. Clients are identified by their IP address and
+// served round-robin, so a client with many queued requests delays another client by at most one
+// request per thread.
 //
 // Add and Cancel are thread-safe.
 #pragma once
@@ -21,7 +22,8 @@
 
 namespace beachdb::server {
 
-// One request on its way through the pools. The request does not change while the job is shared.
+// A request that is handled in the thread pools, and its response. The request must not change once
+// the job has been added to a pool.
 struct HttpJob {
   HttpJob(HttpRequest its_request, service::Budget& budget)
       : request(std::move(its_request)), charge(budget) {}
@@ -55,14 +57,14 @@ class HttpPool {
     std::deque<HttpJobRef> jobs;  // never empty
   };
 
-  // Returns nullptr when the pool is being destroyed.
+  // Waits for the next job and returns it. Returns nullptr when the pool is being destroyed.
   HttpJobRef Take() EXCLUDES(mu_);
 
   net::Network& network_;
   const std::function<void(const HttpJobRef&)> run_;
   Mutex mu_;
   CondVar changed_;
-  std::list<ClientQueue> clients_ GUARDED_BY(mu_);  // in the order of their turns
+  std::list<ClientQueue> clients_ GUARDED_BY(mu_);  // in round-robin order
   bool stopping_ GUARDED_BY(mu_) = false;
   std::vector<std::unique_ptr<net::Thread>> threads_;
 };

@@ -28,7 +28,7 @@ constexpr const char* kIndex =
     "/health\n/ready\n/metrics\n/status\n/v1/keys/KEY?db=\n/v1/"
     "range?from=&to=&prefix=&reverse=&limit=&db=\n";
 
-// A session for one request, whose commands run on this thread.
+// Serves one HTTP request with a temporary session, whose commands run on the calling thread.
 class HttpReader {
  public:
   HttpReader(service::Service& service, const HttpRequest& request)
@@ -57,8 +57,9 @@ class HttpReader {
 
   Result<HttpResponse> Key(const std::string& key) {
     RETURN_IF_ERROR(Begin({"db"}));
-    // The session checks the key and the rights, and maps the key into its database. No command
-    // returns a value together with its expiry, so the lookup itself goes to the engine.
+    // Admitting a GET makes the session check the key and the user's permissions, and add the
+    // database prefix. The lookup then goes directly to the engine, because no command returns a
+    // value together with its expiry time.
     service::Pipeline pipeline(session_.id(), service_.memory);
     session_.Admit({{"GET", key}}, pipeline);
     if (pipeline.lookups() == 0)
@@ -130,8 +131,10 @@ class HttpReader {
   service::CommandRunner runner_;
 };
 
-// A web page can make a browser ask here, and read the answer once the page's own name leads here
-// (DNS rebinding). A password or a certificate stops that; without them only a local name does.
+// Returns true if the request may come from a foreign web page. Such a page can make a browser send
+// requests here, and can read the responses if its own host name resolves to this server (DNS
+// rebinding). A password or TLS prevents that. Without either, the Host header must be a local
+// name.
 bool IsCrossSite(const service::Service& service, const HttpRequest& request) {
   if (!request.origin.empty() && !request.origin.ends_with("://" + request.host)) return true;
   const bool secured =

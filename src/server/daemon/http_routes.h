@@ -1,5 +1,6 @@
-// The HTTP paths and their responses (docs/reference/http.md). HTTP only reads, with the same users
-// and rights as the main port. All functions are thread-safe.
+// Maps HTTP requests to responses, as described in docs/reference/http.md. The HTTP interface is
+// read-only, and has the same users and permissions as the main port. All functions are
+// thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -15,29 +16,33 @@ namespace beachdb::server {
 
 struct HttpRequest {
   std::string method;
-  std::string path;  // unescaped, as the query is
+  std::string path;  // percent-decoded, like the query
   std::map<std::string, std::string> query = {};
-  std::string host = {};  // the headers
+  std::string host = {};  // This field and the next two hold the request headers of the same names.
   std::string origin = {};
   std::string authorization = {};
   std::string certified_name = {};
-  std::string peer = "http";   // the client's address
-  std::uint64_t deadline = 0;  // on the monotonic clock; 0: the option deadline, counted from now
+  std::string peer = "http";  // the client's address
+  // The deadline on the monotonic clock. If it is 0, the option `deadline` applies from now.
+  std::uint64_t deadline = 0;
 };
 
 struct HttpResponse {
   unsigned status = 200;
   std::string body;
   const char* type = "application/json";
-  std::shared_ptr<service::Charge> charge = {};  // set if the body is already charged
+  // Set if the body's memory is already charged to client-memory.
+  std::shared_ptr<service::Charge> charge = {};
 };
 
 // Returns the response to any request. It may wait for a password hash and for the disk.
 HttpResponse Respond(service::Service& service, const HttpRequest& request);
-// Returns the response if it needs neither a login nor the database. It never waits.
+// Returns the response if it needs neither a login nor the database, and nullopt otherwise. Never
+// blocks.
 std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
                                                 const HttpRequest& request);
-// Returns the 401 response if the login fails. It may wait for a password hash.
+// Returns a 401 response if the login fails, and nullopt if it succeeds. May block to hash the
+// password.
 std::optional<HttpResponse> RefuseLogin(service::Service& service, const HttpRequest& request);
 
 // Returns true if the path needs no login.

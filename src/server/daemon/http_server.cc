@@ -11,7 +11,8 @@
 namespace beachdb::server {
 namespace {
 
-constexpr std::uint64_t kHttpListenerTag = std::uint64_t{1} << 63;  // plus the listener's index
+// A listener's poller tag is this value plus the listener's index.
+constexpr std::uint64_t kHttpListenerTag = std::uint64_t{1} << 63;
 constexpr std::size_t kHttpReadThreads = 2;
 
 HttpResponse CertificateRefusal(const Error& reason) {
@@ -43,7 +44,7 @@ void HttpServer::Stop() {
   thread_.reset();
   listeners_.clear();
   connections_.clear();
-  password_pool_.reset();  // It feeds the other two pools, so it ends first.
+  password_pool_.reset();  // This pool adds jobs to the other two, so it must stop first.
   monitor_pool_.reset();
   read_pool_.reset();
 }
@@ -71,7 +72,8 @@ Status HttpServer::WatchListeners(net::Interest interest) {
   return OkStatus();
 }
 
-// One connection per iteration: a burst must not replace a connection before it has been read.
+// Accepts only one connection per iteration. Otherwise a burst of new connections could evict one
+// whose request has not been read yet.
 void HttpServer::Accept(net::Listener& listener) {
   Result<std::unique_ptr<net::Stream>> stream = listener.Accept();
   if (!stream.ok()) {
@@ -127,11 +129,12 @@ void HttpServer::Dispatch(std::uint64_t id, HttpConnection& connection, const Ht
   (needs_hash ? *password_pool_ : PoolFor(request)).Add(job);
 }
 
-// Half of the connections may wait, and one client may take half of those places.
+// Returns whether the job may be queued in a pool. At most half of the connections may wait for a
+// pool, and one client may use at most half of those slots.
 bool HttpServer::CanQueue(const HttpJob& job) const {
   const std::uint64_t slots = service_.HttpConnectionsMax() / 2;
   if (waiting_jobs_ < slots / 2) return true;
-  std::uint64_t own = 0;  // including this job
+  std::uint64_t own = 0;  // this client's jobs, including the new one
   for (const auto& [id, connection] : connections_) {
     if (connection.job() != nullptr && connection.job()->host() == job.host()) ++own;
   }
@@ -146,7 +149,8 @@ void HttpServer::AnswerFinishedJobs() {
   }
   for (const HttpJobRef& job : finished) {
     const auto found = connections_.find(job->connection);
-    if (found == connections_.end() || found->second.job() != job) continue;  // It was too late.
+    // Skip a job whose request has already timed out.
+    if (found == connections_.end() || found->second.job() != job) continue;
     --waiting_jobs_;
     // A reload may have revoked the certificate while the request was queued.
     const Status trusted = found->second.CheckPeer();
@@ -183,7 +187,8 @@ HttpPool& HttpServer::PoolFor(const HttpRequest& request) {
   return request.path.starts_with("/v1/") ? *read_pool_ : *monitor_pool_;
 }
 
-// Users remembers a correct password, so the second login, in Respond, needs no slow hash.
+// Checks new credentials, and then passes the job to its pool. The Users class caches a correct
+// password, so the second login in Respond does not repeat the slow hash.
 void HttpServer::CheckPassword(const HttpJobRef& job) {
   if (std::optional<HttpResponse> refusal = RefuseLogin(service_, job->request))
     return Finish(job, *std::move(refusal));

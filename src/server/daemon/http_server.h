@@ -44,7 +44,7 @@ class HttpServer {
   void Stop();
 
  private:
-  // These run on the event thread.
+  // These methods run on the event thread.
   void Run();
   void Accept(net::Listener& listener);
   void CloseLeastActive();
@@ -54,10 +54,11 @@ class HttpServer {
   bool CanQueue(const HttpJob& job) const;
   void AnswerFinishedJobs() EXCLUDES(mu_);
   void Sweep(std::uint64_t now);
-  // Updates the poller and the next sweep after a change to the connection, or closes it.
+  // Updates the poller and the time of the next sweep after a connection has changed. Destroys the
+  // connection if it has closed.
   void Settle(std::uint64_t id);
 
-  // These run in the pools.
+  // These methods run on the threads of the pools.
   void CheckPassword(const HttpJobRef& job);
   void RunJob(const HttpJobRef& job);
   void Finish(const HttpJobRef& job, HttpResponse response) EXCLUDES(mu_);
@@ -71,14 +72,14 @@ class HttpServer {
   std::optional<HttpPool> password_pool_, monitor_pool_, read_pool_;
   std::unique_ptr<net::Thread> thread_;
 
-  // The event thread owns these while it runs.
+  // Only the event thread uses these fields while it is running.
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   std::optional<net::TlsContext> tls_;
   std::map<std::uint64_t, HttpConnection> connections_;
   std::uint64_t last_id_ = 0;
   std::uint64_t waiting_jobs_ = 0;
   std::uint64_t sweep_at_ = 0;
-  bool accepts_paused_ = false;  // after an error, until the next sweep
+  bool accepts_paused_ = false;  // set after an accept error, until the next sweep
 
   Mutex mu_;
   std::vector<HttpJobRef> finished_ GUARDED_BY(mu_);

@@ -1,7 +1,8 @@
-// Writes the daemon's log on a thread of its own, so that a blocked descriptor stalls no caller.
+// Writes the daemon's log from a separate thread, so that callers do not stall if the log's file
+// descriptor blocks.
 //
-// Log is thread-safe. At most kQueueBytesMax wait to be written. Further lines are dropped and
-// counted, and a warning with their number is written when the descriptor accepts data again.
+// Log is thread-safe. Once kQueueBytesMax bytes are queued, further lines are dropped and counted.
+// When the descriptor accepts data again, a warning reports how many lines were dropped.
 #pragma once
 
 #include <cstddef>

@@ -31,11 +31,13 @@ sigset_t AwaitedSignals() {
 }  // namespace
 
 void PrepareProcess() {
-  // A socket in the place of a closed stream would get the log.
+  // Open /dev/null for each closed standard stream. Otherwise a socket could get that descriptor,
+  // and log lines would be written to a client.
   for (int stream = 0; stream <= STDERR_FILENO; ++stream) {
     if (::fcntl(stream, F_GETFD) < 0) ::open("/dev/null", O_RDWR);
   }
-  // Where it cannot be raised, fewer clients are let in (Service::ConnectionsMax).
+  // Failing to raise the limit is not an error. The server then admits fewer clients (see
+  // Service::ConnectionsMax).
   if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0) {
     files.rlim_cur = files.rlim_max;
     ::setrlimit(RLIMIT_NOFILE, &files);
@@ -67,7 +69,7 @@ std::uint64_t Processors() {
 }
 
 service::ProcessUsage UsageOfProcess() {
-  std::uint64_t all = 0, resident = 0, file_backed = 0;  // pages
+  std::uint64_t all = 0, resident = 0, file_backed = 0;  // counted in pages
   std::ifstream("/proc/self/statm") >> all >> resident >> file_backed;
   rusage used{};
   ::getrusage(RUSAGE_SELF, &used);
@@ -94,7 +96,7 @@ Status NotifySupervisor(std::string_view state) {
 }
 
 void ReleaseFreeMemory(std::uint64_t accounted) {
-  constexpr std::uint64_t kSlack = 16u << 20;  // stacks and other fixed costs
+  constexpr std::uint64_t kSlack = 16u << 20;  // allows for stacks and other fixed costs
   if (UsageOfProcess().resident_bytes > accounted + kSlack) ::malloc_trim(0);
 }
 

@@ -1,4 +1,5 @@
-// What a daemon needs of its process: signals, descriptors, memory, a word to its supervisor.
+// Wraps the process-wide facilities that beachd needs: signals, resource limits, the memory
+// allocator, and notifications to systemd.
 #pragma once
 
 #include <cstdint>
@@ -13,20 +14,23 @@ namespace beachdb::server {
 // receives. REQUIRES: no other thread has been started.
 void PrepareProcess();
 enum class Signal : std::uint8_t { kNone, kStop, kReload };
-// Returns kNone if no signal arrives within `nanos`.
+// Waits for SIGHUP (kReload), or for SIGTERM or SIGINT (kStop). Returns kNone if no signal arrives
+// within `nanos`.
 Signal AwaitSignal(std::uint64_t nanos);
 void SignalStop();
 
 std::uint64_t Processors();
 service::ProcessUsage UsageOfProcess();
-// "READY=1", to systemd, if that has asked for it (sd_notify(3)).
+// Sends a state such as "READY=1" to systemd, as sd_notify(3) does. Does nothing if NOTIFY_SOCKET
+// is not set.
 Status NotifySupervisor(std::string_view state);
 
 // Returns the allocator's free pages to the system if the process holds clearly more memory than
 // the `accounted` bytes.
 void ReleaseFreeMemory(std::uint64_t accounted);
 
-// One line of standard input; a terminal does not show it.
+// Reads and returns one line of standard input. On a terminal, shows the prompt and hides the
+// input.
 std::string ReadSecret(const char* prompt);
 
 }  // namespace beachdb::server

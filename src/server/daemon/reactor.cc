@@ -11,8 +11,8 @@ namespace {
 
 constexpr std::uint64_t kFirstListenerTag = std::uint64_t{1} << 63;
 constexpr int kAcceptsPerIteration = 64;
-// Each takes a millisecond: a thousand clients that come back together are no outage for the
-// others.
+// A TLS handshake takes about a millisecond of CPU time. This limit keeps a burst of reconnecting
+// clients from stalling the established connections.
 constexpr int kHandshakesPerIteration = 4;
 constexpr std::uint64_t kSweepIntervalMin = 20 * service::kMillisecond;
 
@@ -71,7 +71,8 @@ void Reactor::Stop(std::function<void()> then) {
 // ---- a turn -------------------------------------------------------------------------------------
 
 void Reactor::Run() {
-  // A publisher on another reactor needs this one, so all reactors stop together.
+  // Keep running until the connections of all reactors are closed, because a publisher on another
+  // reactor waits for this one to deliver its message.
   while (!loop_.stopping_since || !connections_.empty() || service_.metrics.connections > 0) {
     const std::span<const net::Poller::Ready> ready = Wait();
     loop_.now = service_.clock.MonotonicNanos();
@@ -210,7 +211,8 @@ void Reactor::Accept(net::Listener& listener) {
   for (int i = 0; i < kAcceptsPerIteration; ++i) {
     Result<std::unique_ptr<net::Stream>> stream = listener.Accept();
     if (!stream.ok()) {
-      // Whoever waits would keep the listener ready, and this thread busy.
+      // Stop watching the listeners until the next sweep. The pending connection keeps its listener
+      // ready, so this thread would otherwise spin.
       service_.logger.Warning(stream.error().message() +
                               "; accepting new connections is paused briefly");
       accepts_paused_ = WatchListeners({}).ok();

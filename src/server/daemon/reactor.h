@@ -1,11 +1,12 @@
-// A thread that owns connections. A turn of it:
+// A reactor is an event loop thread that owns a set of connections. Each iteration has four steps:
 //
-//   wait      for sockets, for mail from other threads, or for the next deadline
-//   receive   one read of each socket that is ready
-//   serve     reads that memory can answer are answered; the rest is sent away (gathering.h)
-//   flush     one write of each connection that has replies
+//   1. Wait for a socket, for work from another thread, or for the next deadline.
+//   2. Read once from each socket that is ready.
+//   3. Answer the reads whose data is in memory, and submit the other requests to worker threads.
+//      Durable writes may be held back briefly first (see gathering.h).
+//   4. Send the replies of each connection that has any.
 //
-// Thread safety: Run is its thread; the rest may be called from any.
+// The reactor's own thread calls Run. Any thread may call the other public methods.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +26,7 @@ namespace beachdb::server {
 
 class Reactor {
  public:
-  // Takes the pipelines of a turn out of the vector.
+  // A callback that takes ownership of pipelines and leaves the vector empty.
   using Submit = std::function<void(std::vector<service::PipelineRef>&)>;
   using AcceptHandler = std::function<void(const net::Listener&, std::unique_ptr<net::Stream>)>;
 
@@ -36,23 +37,27 @@ class Reactor {
         submit_(std::move(submit)),
         complete_(std::move(complete)) {}
 
-  // REQUIRES: before Run.
+  // Makes this reactor accept connections and pass each one to `on_accept`. Call it before Run.
   Status Listen(std::vector<std::unique_ptr<net::Listener>> listeners, AcceptHandler on_accept);
-  // Returns after Stop, when its last connection is gone.
+  // Runs the event loop. Returns once Stop has been called and all connections of the server are
+  // closed.
   void Run();
 
+  // Makes this reactor the owner of a newly accepted connection.
   void Adopt(std::uint64_t id, std::unique_ptr<net::Stream> stream);
-  // Takes the pipelines out of the vector.
+  // Passes pipelines that a worker has run back to their connections. Leaves the vector empty.
   void OnComplete(std::vector<service::PipelineRef>& pipelines) EXCLUDES(mu_);
-  // On its thread, if it still has that connection.
+  // Runs `act` later on the reactor's thread, if the connection still exists then.
   void WithConnection(std::uint64_t connection, std::function<void(Connection&)> act);
-  // Delivers the messages to its own connections, in slices.
+  // Delivers published messages to the subscribers on this reactor. A large broadcast is spread
+  // over several iterations.
   void Deliver(std::shared_ptr<service::Broadcast> broadcast);
   void Wake();
-  // `then` runs on its thread, once it accepts no more connections.
+  // Begins the shutdown. `then` runs on the reactor's thread once the listeners are closed.
   void Stop(std::function<void()> then = [] {});
 
  private:
+  // The work that other threads have queued for this reactor.
   struct Inbox {
     std::vector<service::PipelineRef> pipelines;
     std::vector<std::function<void()>> tasks;
@@ -67,7 +72,8 @@ class Reactor {
   void DeliverSlice();
   void Sweep();
   void ServeAndFlush();
-  // Has it served in this turn; nullptr: it is gone.
+  // Schedules a connection to be served in this iteration, and returns it. Returns nullptr if the
+  // connection no longer exists.
   Connection* Schedule(std::uint64_t id);
 
   service::Service& service_;
@@ -76,24 +82,26 @@ class Reactor {
   const Submit complete_;
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   AcceptHandler on_accept_;
-  bool accepts_paused_ = false;  // after an error, until the next sweep
+  bool accepts_paused_ = false;  // set after an accept error, until the next sweep
 
   LoopState loop_;
   Gathering gathering_{service_.settings};
   std::unordered_map<std::uint64_t, Connection> connections_;
   std::vector<Connection*> scheduled_;
   std::vector<std::uint64_t> for_next_iteration_;
-  bool has_work_ = false;  // one of those does not wait for a barrier
+  // True if a connection in for_next_iteration_ can run without waiting for a read barrier.
+  bool has_work_ = false;
   std::uint64_t sweep_at_ = 0;
   Inbox taken_inbox_;
   std::deque<std::shared_ptr<service::Broadcast>> broadcasts_;
-  // The position within the first broadcast.
+  // These indexes record how far the delivery of the first broadcast has progressed.
   std::size_t next_delivery_ = 0;
   std::size_t next_subscriber_ = 0;
 
   Mutex mu_;
   Inbox inbox_ GUARDED_BY(mu_);
-  bool asleep_ GUARDED_BY(mu_) = false;  // and nobody has woken it yet
+  // True while the reactor sleeps and no other thread has woken it yet.
+  bool asleep_ GUARDED_BY(mu_) = false;
 };
 
 }  // namespace beachdb::server

@@ -1,7 +1,5 @@
-// The bytes that a connection has yet to send. Large replies and shared messages join the queue
-// without a copy.
-//
-// Thread safety: none.
+// Holds the bytes that a connection has not sent yet. Large replies and shared pub/sub messages are
+// added without being copied. This class is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -31,17 +29,18 @@ class ReplyQueue {
     }
     bytes.clear();
   }
-  // Appends bytes whose memory is charged elsewhere.
+  // Appends a shared buffer without copying it. The buffer does not count towards memory_usage(),
+  // because its owner has already charged it.
   void Share(std::shared_ptr<const std::string> bytes) {
     Seal();
     Push(std::move(bytes), 0);
   }
 
-  // Returns the first of the unsent bytes, which are contiguous.
+  // Returns the first contiguous run of unsent bytes.
   std::string_view front() const {
     return std::string_view(sealed_.empty() ? tail_ : *sealed_.front().bytes).substr(sent_);
   }
-  // REQUIRES: front() has that many bytes.
+  // Removes bytes that have been sent. REQUIRES: `bytes` is at most front().size().
   void Remove(std::size_t bytes) {
     sent_ += bytes;
     if (!front().empty()) return;
@@ -80,7 +79,8 @@ class ReplyQueue {
 
   std::list<Segment> sealed_;
   std::string tail_;
-  std::size_t sent_ = 0;  // of the first segment, or else of the tail
+  // The number of bytes already sent from the first segment, or from the tail if there is none.
+  std::size_t sent_ = 0;
   std::size_t sealed_size_ = 0;
   std::size_t sealed_memory_ = 0;
 };

@@ -32,8 +32,9 @@ Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& netwo
     auto listener = network.Listen({host, static_cast<std::uint16_t>(port)});
     const Code code = listener.ok() ? Code{} : listener.error().code();
     if (code == Code::kNotSupported && host == "::1" && !listeners.empty())
-      continue;  // no IPv6 here
-    // The address may appear later, so this error must not stop a supervisor from restarting.
+      continue;  // This machine has no IPv6.
+    // The address may become available later. Return an I/O error, whose exit code lets a
+    // supervisor restart the server.
     if (code == Code::kNotSupported) return Error(Code::kIoError, listener.error().message());
     if (code == Code::kBusy) {
       const char* option = &port == &settings.http_port ? "--http-port" : "--port";
@@ -53,8 +54,8 @@ Server::Server(service::Settings& settings, ServerContext context)
 
 Server::~Server() { StopThreads(); }
 
-// Listeners come first: a port that is taken leaves no database behind, and clients wait for a
-// recovery instead of being refused.
+// The listeners are opened before the database. If the port is in use, no database is created, and
+// clients that connect during recovery wait instead of being refused.
 Status Server::Start(const Access& access) {
   service::Settings& settings = service_.settings;
   net::Network& network = context_.network;
@@ -101,7 +102,8 @@ Status Server::StartWorkers() {
 }
 
 void Server::ReplaceAccess(const Access& access) {
-  // The CAs change first, so that a revoked certificate never gains the rights of a new user.
+  // Replace the CAs before the users, so that a revoked certificate never gains the permissions of
+  // a new user.
   if (MutexLock lock(mu_); tls_ && access.tls) {
     tls_->Replace(*access.tls);
   } else {
@@ -111,7 +113,8 @@ void Server::ReplaceAccess(const Access& access) {
 }
 
 void Server::StopThreads() {
-  // The first reactor stops first, so that it hands no connection to one that has ended.
+  // The first reactor accepts all connections, so it stops first. Otherwise it could hand a
+  // connection to a reactor that has already exited.
   if (!reactors_.empty()) {
     reactors_.front()->Stop([this] {
       for (std::size_t i = 1; i < reactors_.size(); ++i) reactors_[i]->Stop();
@@ -130,7 +133,8 @@ Status Server::Stop(const std::function<void()>& before_closing) {
   StopThreads();
   before_closing();
   const std::shared_ptr<Db> db = service_.db.Current();
-  const Status synced = db->SyncWal();  // on a full disk Close flushes nothing
+  // Sync explicitly, because Close flushes nothing on a full disk.
+  const Status synced = db->SyncWal();
   RETURN_IF_ERROR(db->Close());
   return synced;
 }
@@ -140,7 +144,7 @@ void Server::OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream
   if (MutexLock lock(mu_); listener.address().path.empty()) tls = tls_;
   if (service_.metrics.connections >= service_.ConnectionsMax()) {
     service_.metrics.connections_refused.Add();
-    // A courtesy: the connection ends whether it gets there or not.
+    // This error is sent on a best-effort basis. The connection is closed in any case.
     if (!tls) static_cast<void>(stream->Write("-ERR max number of clients reached\r\n"));
     return;
   }

@@ -1,13 +1,15 @@
-// A whole server but for its process and its HTTP door: in the real world, or in a simulated one.
+// The server on the main port, with its reactors, worker threads and database. It does not include
+// the HTTP server or the handling of signals, and it also runs in the simulation.
 //
-//   socket -> reactor -+- a read that memory answers ----------------------> reply
-//                      +- a read that needs the device, a walk -> a pool --> reply
+//   socket -> reactor -+- a read that is served from memory ---------------> reply
+//                      +- a read that needs the disk, or a scan -> a pool -> reply
 //                      +- a write -> sequencer -> commit log -> Db --------> reply
 //
-// Reads from the device, walks, chores and passwords have a pool each: none waits for another kind.
-// A read that proves to be long moves to the pool of walks, where it runs in slices (work.h).
+// Disk reads, scans, maintenance commands and password checks have separate thread pools, so that
+// one kind of work never waits for another. A read that turns out to be expensive moves to the pool
+// for scans, where it runs in slices (see service/work.h).
 //
-// Thread safety: Start, Stop and the destructor by one thread; the rest from any.
+// One thread must call Start, Stop and the destructor. Any thread may call the other methods.
 #pragma once
 
 #include <array>
@@ -26,7 +28,7 @@
 
 namespace beachdb::server {
 
-// What a server runs in. All of it outlives the server.
+// The dependencies of a server, which the simulation replaces. They must outlive the server.
 struct ServerContext {
   Environment& environment;
   net::Network& network;
@@ -36,15 +38,16 @@ struct ServerContext {
   std::function<service::ProcessUsage()> usage;
 };
 
-// Who may come in.
+// The authentication settings: the users, and the TLS certificates if TLS is on.
 struct Access {
   std::vector<service::User> users;
   std::optional<net::TlsContext> tls;
 };
 
-// The hosts of the option bind; localhost is both of its numbers.
+// Returns the hosts that the option `bind` lists. "localhost" expands to 127.0.0.1 and ::1.
 std::vector<std::string> HostsOf(const service::Settings& settings);
-// On that port of all of them; a port 0 becomes the one that they got.
+// Listens on `port` on each host of the option `bind`, and returns the listeners. If `port` is 0,
+// it is set to the port that the system assigned.
 Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& network,
                                                              const service::Settings& settings,
                                                              service::Relaxed& port);
@@ -54,12 +57,15 @@ class Server final : private service::Host {
   Server(service::Settings& settings, ServerContext context);
   ~Server() override;
 
+  // Listens, opens the database and starts all threads.
   Status Start(const Access& access);
-  // Open connections get the new rights of their users. A connection whose certificate is no longer
-  // trusted is closed before its next command.
+  // Replaces the users and certificates. Open connections get the new permissions of their users. A
+  // connection whose certificate is no longer trusted is closed before its next command.
   void ReplaceAccess(const Access& access) EXCLUDES(mu_);
-  // Not ready from now on; after drain-time it refuses new requests, answers those under way, syncs
-  // and closes the database. `before_closing`: ends whoever else reads that.
+  // Shuts the server down gracefully. The server reports that it is not ready, and keeps serving
+  // for drain-time. It then refuses new requests, finishes the running ones, and syncs and closes
+  // the database. `before_closing` runs just before the sync, and must stop all other users of the
+  // database.
   Status Stop(const std::function<void()>& before_closing = [] {});
 
   service::Service& service() { return service_; }
@@ -83,9 +89,10 @@ class Server final : private service::Host {
   Mutex mu_;
   std::optional<net::TlsContext> tls_ GUARDED_BY(mu_);
   std::vector<std::unique_ptr<Reactor>> reactors_;
-  std::array<std::optional<Workers>, service::kRoutes - 1> workers_;  // all but kSession
+  // Indexed by Route. kSession has no entry, because its commands run on the reactors.
+  std::array<std::optional<Workers>, service::kRoutes - 1> workers_;
   std::optional<Workers> unbounded_workers_;
-  std::vector<std::unique_ptr<net::Thread>> threads_;  // of the reactors
+  std::vector<std::unique_ptr<net::Thread>> threads_;  // the threads of the reactors
 };
 
 }  // namespace beachdb::server

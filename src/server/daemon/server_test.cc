@@ -1,4 +1,4 @@
-// Real threads and sockets in one process: what the thread sanitizer sees of the server.
+// Runs the server with real threads and sockets, so that ThreadSanitizer can check it for races.
 #include "daemon/server.h"
 
 #include <filesystem>
@@ -44,7 +44,7 @@ TEST(ServerTest, ClientsOfEveryKindAtOnceSeeOneOrder) {
       for (int i = 0; i < 30; ++i) {
         RespClient client(network, settings.port);
         EXPECT_EQ((", " + client.Ask(lines)).find(", -"), std::string::npos) << lines;
-        client.Send(lines);  // and goes without the replies
+        client.Send(lines);  // The client disconnects without reading the replies.
         server.ReplaceAccess({});
         EXPECT_EQ(Respond(server.service(), {"GET", i % 2 == 0 ? "/metrics" : "/v1/range"}).status,
                   200u);

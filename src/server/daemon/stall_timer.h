@@ -1,5 +1,6 @@
-// Measures how long a transfer has made no real progress. Progress is an eighth of the bytes that
-// are waiting, so a client cannot keep a large buffer by moving one byte now and then.
+// Measures how long a transfer has been stalled. The timer restarts only when the client has
+// transferred an eighth of the waiting bytes, so a client cannot hold on to a large buffer by
+// transferring one byte now and then.
 #pragma once
 
 #include <cstddef>
@@ -10,7 +11,8 @@ namespace beachdb::server {
 class StallTimer {
  public:
   void Moved(std::size_t bytes) { moved_ += bytes; }
-  // `waiting` is 0 if the server does not wait for the client.
+  // Restarts the timer if there was enough progress. `waiting` is the number of buffered bytes that
+  // depend on the client, or 0 if the server is not waiting for the client.
   void Update(std::uint64_t now, std::size_t waiting) {
     if (!running_ || 8 * moved_ >= waiting) {
       since_ = now;

@@ -37,14 +37,15 @@ void Workers::Add(std::span<service::PipelineRef> pipelines) {
   {
     MutexLock lock(mu_);
     for (service::PipelineRef& pipeline : pipelines) waiting_.Push(std::move(pipeline));
-    // Behind a disk that hangs nobody takes what deadlines leave here.
+    // Remove the pipelines whose deadlines have passed. If the disk hangs, no worker empties the
+    // queue, and they would accumulate.
     if (waiting_.size() >= purge_at_ || service_.memory.left() == 0) {
       waiting_.RemoveAbandoned();
       purge_at_ = 2 * waiting_.size() + 64;
     }
     waiting_count_ = waiting_.size();
   }
-  WakeSome(1);  // who leaves some wakes the next
+  WakeSome(1);  // Wake one worker. If it leaves work in the queue, it wakes another.
 }
 
 void Workers::Wake() {
@@ -57,7 +58,8 @@ void Workers::Wake() {
 
 void Workers::WakeSome(std::size_t count) {
   for (MutexLock lock(mu_); count > 0 && !sleepers_.empty(); --count) {
-    CondVar* const sleeper = sleepers_.back();  // the latest has the warmest caches
+    // The thread that went to sleep last has the warmest CPU caches.
+    CondVar* const sleeper = sleepers_.back();
     sleepers_.pop_back();
     const MutexUnlock unlock(mu_);
     sleeper->NotifyAll();
@@ -139,7 +141,8 @@ void Workers::RunInPool(CondVar& wakeup) {
     RunTogether(taken);
     for (service::PipelineRef& pipeline : taken) {
       if (pipeline->work_class == service::WorkClass::kShort) continue;
-      // The next command is long, or is not finished: it waits behind other connections.
+      // The next command is expensive or unfinished. Queue the pipeline again, so that other
+      // connections get to run first.
       Workers& pool = pipeline->work_class == forwarded_class_ ? *forwarded_to_ : *this;
       if (pipeline->Requeue()) pool.Add({&pipeline, 1});
       pipeline.reset();

@@ -1,4 +1,5 @@
-// The threads that may wait: that of the sequencer, and pools. Thread safety: all of it.
+// A queue of pipelines, and the threads that run them. The threads are either a pool or the single
+// sequencer thread. Unlike reactors, they may block. Add and Wake are thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -20,35 +21,38 @@ namespace beachdb::server {
 
 class Workers {
  public:
-  // Takes pipelines out of the vector, to their reactors.
+  // A callback that returns pipelines to their reactors and leaves the vector empty.
   using Complete = std::function<void(std::vector<service::PipelineRef>&)>;
 
   Workers(service::Service& service, net::Network& network, Complete complete)
       : service_(service), network_(network), complete_(std::move(complete)) {}
-  ~Workers();  // waits for what has been begun
+  ~Workers();  // Waits for the pipelines that are already running.
 
-  // One of the two.
+  // Start the threads. Call exactly one of these two methods.
   Status StartSequencer();
   Status StartPool(const char* name, std::size_t threads);
 
-  // Sends pipelines that prove to be of this class to `pool`, which outlives this one.
+  // Makes this pool forward a pipeline to `pool` when its next command turns out to be of
+  // `work_class`. `pool` must outlive this object.
   // REQUIRES: no thread has started.
   void ForwardTo(service::WorkClass work_class, Workers& pool) {
     forwarded_class_ = work_class;
     forwarded_to_ = &pool;
   }
 
-  // Moves from them.
+  // Moves the pipelines into the queue, and wakes a thread.
   void Add(std::span<service::PipelineRef> pipelines) EXCLUDES(mu_);
-  // The commit log has news.
+  // Wakes the sequencer thread, so that it notices progress in the commit log.
   void Wake() EXCLUDES(mu_);
 
  private:
   enum class IfNone : std::uint8_t { kWait, kReturn };
-  // Moves up to so many pipelines to `taken`. False: it is time to end.
+  // Moves pipelines from the queue until `taken` holds `most` of them or the queue is empty.
+  // Returns false if the thread must exit.
   bool Take(service::FairQueue& taken, std::size_t most, IfNone if_none, CondVar& wakeup)
       EXCLUDES(mu_);
-  // Adds to one pipeline of reads those that can wait for the device together with it.
+  // If `taken` holds a pipeline of short reads, adds more such pipelines from the queue, so that
+  // their disk reads can be issued together.
   void TakeMoreReads(std::vector<service::PipelineRef>& taken) EXCLUDES(mu_);
   void WakeSome(std::size_t count) EXCLUDES(mu_);
   void RunSequencer(CondVar& wakeup);
@@ -64,12 +68,14 @@ class Workers {
 
   Mutex mu_;
   service::FairQueue waiting_ GUARDED_BY(mu_);
-  service::Relaxed waiting_count_;            // a copy of its size, which running commands read
-  std::size_t purge_at_ GUARDED_BY(mu_) = 0;  // the size at which abandoned ones are looked for
+  // A copy of waiting_.size() that running commands read without the lock.
+  service::Relaxed waiting_count_;
+  // When the queue reaches this size, abandoned pipelines are removed from it.
+  std::size_t purge_at_ GUARDED_BY(mu_) = 0;
   std::vector<CondVar*> sleepers_ GUARDED_BY(mu_);
   bool wake_requested_ GUARDED_BY(mu_) = false;
   bool stopping_ GUARDED_BY(mu_) = false;
-  std::deque<CondVar> wakeups_;  // one for each thread, so that a pipeline wakes one
+  std::deque<CondVar> wakeups_;  // one per thread, so that exactly one thread can be woken
   std::vector<std::unique_ptr<net::Thread>> threads_;
 };
 
