@@ -1,4 +1,4 @@
-// Passwords, and rights by prefix, at every door.
+// Tests authentication and per-prefix permissions over RESP, the native protocol and HTTP.
 #include "base/base64.h"
 #include "commands/table.h"
 #include "daemon/http_routes.h"

@@ -1,8 +1,8 @@
 #!/bin/bash
-# For the scripts of this folder, which source it: a directory of their own to work in, the programs
-# of $BEACHDB_BIN_DIR, scripts/beachd.sh, and
+# The test scripts of this folder source this file. It gives them a private working directory, the
+# programs in $BEACHDB_BIN_DIR, the functions of scripts/beachd.sh, and these two checks:
 #
-#   check WHAT PATTERN COMMAND...   all that the command prints, and "<exit N>" if it fails, matches
+#   check WHAT PATTERN COMMAND...   the output, plus "<exit N>" after a failure, matches PATTERN.
 #   check_same WHAT FIRST... == SECOND...
 #                                   both commands succeed and print the same bytes, at least one.
 #                                   Use it in place of `diff <(a) <(b)`, which ignores exit codes.

@@ -1,5 +1,6 @@
-// The contract of every method of the C++ client, over a network that breaks and a disk that fails:
-// ok means applied exactly once, an unknown outcome at most once, and any other error never.
+// Tests every method of the C++ client under network and disk faults. A write that returns OK must
+// be applied exactly once, a write with an unknown outcome at most once, and a write that returns
+// any other error not at all.
 #include <functional>
 #include <map>
 #include <string>
@@ -16,9 +17,10 @@ using server_test::SimServer;
 enum class Method : std::uint8_t { kPut, kDelete, kDeleteRange, kWrite, kCommit, kCall, kPipeline };
 constexpr const char* kMethodNames[] = {"Put",    "Delete", "DeleteRange", "Write",
                                         "Commit", "Call",   "Pipeline"};
-constexpr int kDatabase = 3;  // not 0, so a reconnect that forgets SELECT is noticed
+// The database is not 0, so that the test fails if a reconnect omits SELECT.
+constexpr int kDatabase = 3;
 
-// How often each method ended in each way, as "METHOD OUTCOME".
+// Counts the outcomes of each method. A key has the form "METHOD OUTCOME".
 using Outcomes = std::map<std::string, int>;
 
 // Calls the client's methods with faults, and inspects the keys through a second, healthy client.
@@ -56,13 +58,14 @@ class Trial {
       EXPECT_FALSE(results[2].ok()) << "INCR of a word succeeded";
       operations += (*values)[2] != "0" ? 1 : 0;
     }
-    // An append to the log that failed has used sequence numbers without applying anything.
+    // Skip this check if a WAL append failed, because that consumes sequence numbers without
+    // applying anything.
     if (!append_fails_) {
       EXPECT_LE(written, operations) << "a write was applied twice";
     }
   }
 
-  // A read returns the right data or an error. It never returns a part of the data as all of it.
+  // Checks that a read returns either the correct data or an error, and never an incomplete result.
   void Read(const std::vector<std::string>& keys) {
     sim_.network.BreakOneIn(6);
     const auto value = client_.Get(keys[7]);
@@ -83,8 +86,9 @@ class Trial {
   Client& observer() { return observer_; }
 
  private:
-  // Returns the number of operations that the database has applied. Each takes a sequence number,
-  // so this also reveals the repetition of a Put or a Delete, which leaves the same value.
+  // Returns the number of operations that the database has applied. Each operation consumes a
+  // sequence number, so this also detects a repeated Put or Delete, which would leave the same
+  // value.
   std::uint64_t Written() { return sim_.db().GetStats().last_seqno; }
 
   std::vector<Status> WithFaults(const std::function<std::vector<Status>()>& send) {
@@ -92,7 +96,7 @@ class Trial {
     const std::uint64_t connections_max = sim_.settings.max_connections;
     append_fails_ = fault == 0;
     if (append_fails_) sim_.fs.Inject({.ops = {FileOp::kWrite}, .name = ".wal", .times = 1});
-    if (fault == 1) sim_.log.HoldTurns();  // the deadline passes while the write is under way
+    if (fault == 1) sim_.log.HoldTurns();  // Let the deadline pass while the write is in progress.
     if (fault == 2) {
       EXPECT_TRUE(observer_.Call({"CLIENT", "KILL", "USER", "default"}).status.ok());
       sim_.settings.max_connections = 1;
@@ -103,7 +107,7 @@ class Trial {
     sim_.network.BreakOneIn(0);
     sim_.settings.max_connections = connections_max;
     sim_.log.Release();
-    sim_.Pass(100);  // a write with an unknown outcome may still be under way
+    sim_.Pass(100);  // A write with an unknown outcome may still be in progress.
     sim_.fs.Heal();
     return results;
   }
@@ -133,7 +137,8 @@ class Trial {
       case Method::kWrite:
         return {client_.Write(Batch(), durability)};
       case Method::kCommit:
-        static_cast<void>(client_.Watch({"n"}));  // Commit keeps its contract without a watch, too
+        // Ignore a failed Watch, because Commit must keep its guarantees without one.
+        static_cast<void>(client_.Watch({"n"}));
         return {client_.Commit(Batch(), durability)};
       case Method::kCall:
         return {client_.Call({"APPEND", "a", "!"}, durability).status};

@@ -1,4 +1,4 @@
-// The native protocol, and beachdb/client.h.
+// Tests the native protocol and the C++ client in beachdb/client.h.
 #include "protocol/frame.h"
 #include "protocol/reply.h"
 #include "tests/server/sim_server.h"
@@ -6,8 +6,8 @@
 namespace beachdb::server_test {
 namespace {
 
-// Runs `body` beside a mock server on sim:7 that accepts one connection. Whenever bytes arrive, the
-// mock passes all that it has not consumed yet to `answer`, and sends what that returns.
+// Runs `body` while a mock server on sim:7 accepts one connection. Whenever bytes arrive, the mock
+// passes its unconsumed input to `answer`, and sends the result to the client.
 void WithMockPeer(SimServer& sim, const std::function<std::string(std::string&)>& answer,
                   const std::function<void()>& body) {
   const auto listener = sim.network.Listen({"sim", 7});
@@ -38,7 +38,7 @@ SIM_TEST(ClientTest, NamesARedisOrAnHttpServerAtOnce) {
       {"-DENIED Redis is running in protected mode" + std::string(900, '.'), "Redis"},
       {"HTTP/1.1 400 Bad Request\r\n", "HTTP server"}};
   for (const auto& peer : peers) {
-    // Redis looks for a line end only up to the first zero byte.
+    // The mock imitates Redis, which searches for a line ending only up to the first zero byte.
     const auto answer = [&peer](std::string& received) {
       const std::size_t end = received.find('\n');
       if (end >= received.find('\0')) return std::string();

@@ -1,12 +1,12 @@
 #!/bin/bash
-# The clients of Redis, as they come: each connects, pipelines, runs a transaction, sees a key end,
-# and goes on after a restart, without a word in its log.
+# Tests unmodified Redis client libraries. Each one connects, pipelines commands, runs a transaction,
+# sees a key expire, and continues after a server restart without logging anything.
 # shellcheck source=tests/server/checks.sh
 . "$(dirname "$0")/checks.sh"
 clients=$root/tests/server/clients
 start_beachd log --dir db
 
-# Debian's, and the newest.
+# Test the clients from Debian, and the newest versions if they are installed.
 tools=("$(dirname "$(command -v redis-cli)")")
 pythons=(/usr/bin/python3)
 if newest=$root/build/conda/clients/bin && [ -d "$newest" ]; then
@@ -38,7 +38,7 @@ if [ -x "$BEACHDB_BIN_DIR/bench_load" ]; then
     bench_load --connect "127.0.0.1:$port" --get 1 --set 1 --order zipf --rate 1000 --pipeline 2 --ms 200
 fi
 
-# The program says "restart" when it wants one, and hears when that is done.
+# The client program prints "restart" to request a restart, and then waits for a line of input.
 through_a_restart() {
   redis-cli -p "$port" FLUSHALL > /dev/null
   rm -f in
@@ -55,7 +55,7 @@ through_a_restart() {
 }
 cc -o hiredis "$clients/hiredis.c" -lhiredis
 through_a_restart hiredis ./hiredis
-# PYTHONPATH may name yet another one.
+# PYTHONPATH may select yet another version of redis-py.
 for python in "${pythons[@]}"; do
   name="redis-py $("$python" -c 'import redis; print(redis.__version__)')"
   through_a_restart "$name" "$python" -W error "$clients/redis_py.py"

@@ -1,5 +1,5 @@
 #!/bin/bash
-# The verbs of beach with --connect: they say what they say with --db.
+# Tests that the commands of beach print the same output with --connect as with --db.
 # shellcheck source=tests/server/checks.sh
 . "$(dirname "$0")/checks.sh"
 start_beachd log --dir served
@@ -31,7 +31,7 @@ check "another database" "0 records*" remote --select 1 count
 table=$(cd served && ls -- *.sst)
 labels() { "$@" | cut -d : -f 1; }
 for verb in "tree" "events" "why $table" "history conch" "verify --deep"; do
-  # shellcheck disable=SC2086  # a verb with its arguments
+  # shellcheck disable=SC2086  # a command with its arguments
   check_same "$verb" labels beach --db served $verb == labels remote $verb
 done
 check "explain get" "*$table*" remote explain get conch

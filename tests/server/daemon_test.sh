@@ -1,5 +1,5 @@
 #!/bin/bash
-# beachd as its operator meets it: options, HTTP, TLS, reloads, a damaged file.
+# Tests beachd as an operator uses it: options, HTTP, TLS, reloads and a corrupt file.
 # shellcheck source=tests/server/checks.sh
 . "$(dirname "$0")/checks.sh"
 

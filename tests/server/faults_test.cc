@@ -1,4 +1,4 @@
-// Clients that misbehave: each meets its limit, and nobody else notices.
+// Tests that a misbehaving client runs into a limit, and that other clients are not affected.
 #include <vector>
 
 #include "protocol/frame.h"
@@ -13,7 +13,8 @@ std::string Times(int count, const std::string& text) {
   return all;
 }
 
-// Sends without reading, until the server takes no more. How much that was.
+// Sends `bytes` without reading any reply, until the server stops accepting them. Returns the
+// number of bytes sent.
 std::size_t Stuff(SimServer& sim, RespClient& client, std::string_view bytes) {
   for (std::size_t sent = 0;; sim.Pass(20)) {
     const Result<std::size_t> taken = client.stream().Write(bytes.substr(sent));

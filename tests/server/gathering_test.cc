@@ -1,4 +1,4 @@
-// When writes leave a reactor.
+// Tests when a reactor releases the durable writes that it has held back.
 #include "daemon/gathering.h"
 
 #include <gtest/gtest.h>
@@ -9,7 +9,8 @@ namespace {
 struct GatheringTest : testing::Test {
   void SetUp() override { EXPECT_EQ(Write(1), 1u) << "the first for a long time"; }
 
-  // Each is a turn of the reactor, and returns how many pipelines leave it.
+  // Serve and Write each simulate one event loop iteration, and return the number of pipelines that
+  // the reactor submits.
   std::size_t Serve(std::size_t connections, std::size_t readers = 0) {
     loop.answered = readers;
     gathering.HoldOrRelease(loop, connections);

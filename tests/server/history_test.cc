@@ -1,4 +1,5 @@
-// A whole server from one seed: clients, a network that breaks, flushes, deadlines, power cuts.
+// Checks linearizability and durability of a simulated server. One seed determines the clients'
+// commands, network failures, flushes, deadlines and power cuts.
 #include <cstdio>
 
 #include "tests/server/sim_server.h"
@@ -59,7 +60,7 @@ RunFigures RunHistory(std::uint64_t seed) {
       Disturb(sim, random);
       for (const auto client : clients) threads.Join(client);
       sim.network.BreakOneIn(0);
-      sim.Ask("DEL nothing");  // behind all that the scripted log still has
+      sim.Ask("DEL nothing");  // This write waits for all proposals that are still pending.
       sim.CutPower();
     }
     RespClient last = sim.Connect();
@@ -81,7 +82,8 @@ TEST(ServerHistoryTest, IsLinearisableAndLosesNothingAcknowledgedInAPowerCut) {
 }
 
 TEST(ServerHistoryTest, TheSameSeedIsTheSameRun) {
-  RunHistory(7);  // what a process does once takes locks, too
+  // Warm up first, because one-time initialization takes locks and so changes the schedule.
+  RunHistory(7);
   EXPECT_TRUE(RunHistory(7) == RunHistory(7));
 }
 

@@ -1,4 +1,4 @@
-// The HTTP server in a simulated world.
+// Tests the HTTP server in the simulation.
 #include <map>
 #include <set>
 #include <sstream>

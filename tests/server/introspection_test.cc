@@ -15,7 +15,8 @@
 namespace beachdb::server_test {
 namespace {
 
-// Splits a quoted reply into words of the form name, separator, value.
+// Parses a quoted reply into a map. Each word of the reply consists of a name, a separator and a
+// value.
 std::map<std::string, std::string> ReportedFields(const std::string& reply, char separator) {
   std::map<std::string, std::string> fields;
   std::istringstream words(reply.substr(1));
@@ -131,7 +132,7 @@ SIM_TEST(IntrospectionTest, HitsAndMissesCountEachReadOnceAndNoWrite) {
   EXPECT_EQ(counts(), "0 0");
   client.Ask("GET a\nMGET a b c\nMULTI\nTTL c\nGETSET a 3\nGETDEL c\nEXEC");
   EXPECT_EQ(counts(), "4 3");
-  // This read begins on the reactor and is run again in the pool.
+  // The read of `cold` starts on the reactor, and runs again in the pool because it needs the disk.
   client.Ask("SETRANGE cold 5000 x\nBEACH.FLUSH\nSET warm 1");
   EXPECT_EQ(client.Ask("EXISTS warm cold"), "2");
   EXPECT_EQ(counts(), "6 3");

@@ -1,4 +1,5 @@
-// Clients get their memory back, and cannot take that of the others.
+// Tests that the memory charged to a client is released, and that one client cannot use up the
+// memory of the others.
 #include <fmt/format.h>
 
 #include "tests/server/sim_server.h"

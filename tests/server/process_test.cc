@@ -1,4 +1,4 @@
-// The program itself, on loopback.
+// Tests the real beachd process over the loopback interface.
 #include <fcntl.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -36,7 +36,8 @@ class ProcessTest : public testing::Test {
     std::filesystem::remove_all(directory_);
   }
 
-  // Nobody reads its log once it is ready: each further line is a SIGPIPE.
+  // Starts beachd. The test stops reading the log once the server is ready, so every later log line
+  // raises SIGPIPE in the server.
   void Start() {
     int log[2];
     ASSERT_EQ(::pipe2(log, O_CLOEXEC), 0);
@@ -67,7 +68,8 @@ class ProcessTest : public testing::Test {
     return std::stoull(info.substr(info.find("\n" + name + ":") + name.size() + 2));
   }
 
-  // Ends the server while four clients are at work. Its status.
+  // Sends `signal` to the server while four clients are running commands, and returns its exit
+  // status.
   int EndUnderLoad(int signal, Random& random) {
     std::vector<std::jthread> clients;
     for (int i = 0; i < 4; ++i) {
@@ -78,7 +80,7 @@ class ProcessTest : public testing::Test {
             history_.Drive(connected, own, INT32_MAX);
           });
     }
-    RespClient filler = Connect();  // so that logs end, and tables are written
+    RespClient filler = Connect();  // These writes fill WAL files and cause flushes.
     for (std::uint64_t i = 1 + random.Uniform(12); i > 0; --i)
       filler.Ask("SETRANGE filler 20000 x");
     return End(signal);
@@ -148,7 +150,8 @@ TEST_F(ProcessTest, TenThousandIdleConnectionsCostLittleAndDroppedOnesNothing) {
   while (idle.size() < 10'000) {
     idle.push_back(
         *net::PosixNetwork().Connect({"127.0.0.1", static_cast<std::uint16_t>(port_)}, UINT64_MAX));
-    if (idle.size() % 100 == 0) Connect().Ask("PING");  // the queue of the listener is empty again
+    // Wait for the server to empty its accept queue.
+    if (idle.size() % 100 == 0) Connect().Ask("PING");
   }
   for (int looks = 0; Figure("connected_clients") != 10'001; ++looks) ASSERT_LT(looks, 10'000);
   EXPECT_EQ(Connect().Ask("INCR n"), "1");

@@ -1,4 +1,4 @@
-// The HTTP server of a SimServer, and a client for it.
+// Adds an HTTP server to a SimServer, and provides a client for testing it.
 #pragma once
 
 #include <string>

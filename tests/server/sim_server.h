@@ -1,4 +1,5 @@
-// A whole server in a simulated world, behind a commit log that a test can hold up.
+// A test fixture that runs a complete server in the simulation. Its commit log lets a test delay
+// commits and choose their outcomes.
 #pragma once
 
 #include <deque>
@@ -26,7 +27,8 @@ class ScriptedLog final : public LocalCommitLog {
  public:
   using LocalCommitLog::LocalCommitLog;
 
-  // From now on turns end only by Decide, and so many may wait for that.
+  // Keeps all further proposals pending until the test calls Decide or Release. Up to `depth`
+  // proposals may be pending at once.
   void HoldTurns(std::size_t depth = 1) { held_depth_ = depth; }
   void HoldBarriers() { barriers_pass_ = false; }
   void Decide(ProposalOutcome end) {
@@ -75,7 +77,7 @@ struct SimServer {
     const Status started = server->Start(access);
     if (!started.ok()) throw std::runtime_error(started.ToString());
   }
-  // The power goes, and all that was not synced with it.
+  // Simulates a power cut, which loses all unsynced data, and then restarts the server.
   void CutPower() {
     fs.Freeze();
     server.reset();
@@ -90,7 +92,8 @@ struct SimServer {
     options.network = &network;
     return *Client::Connect("sim", options);
   }
-  // Simulated time moves when no thread can: afterwards all that could happen has.
+  // Advances the simulated time. Time only advances when every thread is blocked, so the server has
+  // done all the work that it can when this returns.
   void Pass(std::uint64_t ms = 1) { world.clock().SleepNanos(ms * service::kMillisecond); }
   service::Service& service() { return server->service(); }
   Db& db() { return *service().db.Current(); }
@@ -106,7 +109,8 @@ struct SimServer {
   std::optional<server::Server> server;
 };
 
-// A test whose body runs in the world of a SimServer, and has its members.
+// Defines a test whose body runs inside the simulation, and can use the members of SimServer
+// directly.
 #define SIM_TEST(suite, name)           \
   struct suite##name : SimServer {      \
     void Body();                        \

@@ -1,4 +1,4 @@
-// The time of TTLs within a turn, and when the system clock jumps.
+// Tests which time TTLs use within a turn of the sequencer, and after the system clock jumps.
 #include "tests/server/sim_server.h"
 
 namespace beachdb::server_test {

@@ -1,4 +1,5 @@
-// Every kind of certificate on both ports, with the reason of each refusal.
+// Tests each kind of client certificate on the main port and the HTTP port, including the reason
+// given for each rejection.
 #include <unistd.h>
 
 #include <cstdlib>
@@ -11,7 +12,7 @@
 namespace beachdb::server_test::tls_test {
 namespace {
 
-// Certificates in a temporary directory, made by the openssl program.
+// Creates test certificates in a temporary directory, using the openssl program.
 class Pki {
  public:
   Pki() {
@@ -24,7 +25,7 @@ class Pki {
   }
   ~Pki() { std::filesystem::remove_all(directory_); }
 
-  // The file holds the certificate followed by that of its issuer.
+  // Creates a certificate. Its file holds the certificate, followed by the issuer's certificate.
   void Issue(const std::string& file, const std::string& name, const std::string& issuer,
              const std::string& extension = "basicConstraints=CA:FALSE", int days = 2) const {
     const std::string signer = issuer.empty() ? "-key " + file + ".key"
@@ -49,7 +50,7 @@ class Pki {
   void Serve(SimServer& sim, const std::string& own, const std::string& ca) const {
     const net::TlsContext next = *net::TlsContext::ForServer(Files(own, ca));
     if (!sim.access.tls)
-      sim.access.tls = next;  // The first context is the one that both ports keep.
+      sim.access.tls = next;  // Both ports keep using the first context, which later calls update.
     sim.server->ReplaceAccess({sim.access.users, next});
   }
 

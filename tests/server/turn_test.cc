@@ -1,4 +1,4 @@
-// A turn of the sequencer, and its three ends.
+// Tests a turn of the sequencer with each of the three outcomes of its proposal.
 #include <vector>
 
 #include <fmt/format.h>
@@ -8,7 +8,7 @@
 namespace beachdb::server_test {
 namespace {
 
-// Has the commands meet in one turn, in this order. Of each reply its first word.
+// Makes the commands run in one turn, in the given order. Returns the first word of each reply.
 std::string InOneTurn(SimServer& sim, const std::vector<std::string>& commands,
                       const Fault* fault = nullptr) {
   sim.log.HoldTurns();
@@ -30,7 +30,7 @@ std::string InOneTurn(SimServer& sim, const std::vector<std::string>& commands,
   return words;
 }
 
-// GETEX is a GET that goes the way of one behind a write.
+// GETEX runs in the sequencer, like a GET that follows a write in the same pipeline.
 const std::vector<std::string> kExample = {
     "INCR n", "INCR n", "SET lock c NX PX 30000", "SET lock d NX PX 30000", "GETEX n", "SET x 1"};
 const Fault kFullDisk{.ops = {FileOp::kAllocate}, .name = "RESERVE", .code = Code::kNoSpace};

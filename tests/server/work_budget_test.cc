@@ -1,4 +1,5 @@
-// Every command stays within the work budget, and expensive clients do not delay the others.
+// Tests that every command stays within the work budget, and that expensive commands do not delay
+// other clients.
 #include <map>
 #include <sstream>
 
@@ -13,12 +14,13 @@ namespace beachdb::server_test {
 namespace work_budget_test {
 
 enum class Cost {
-  kConstant,  // Stored data does not matter.
-  kLong,      // It gives way, and runs again as long work.
-  kSliced,    // It is suspended between slices.
+  kConstant,  // The cost does not depend on the stored data.
+  kLong,      // The command exceeds the limit for short work, and runs again as long work.
+  kSliced,    // The command is suspended between slices.
 };
 
-// The most expensive use of each command. `big` has 3 MiB, and k0, k1, ... are many small keys.
+// Lists the most expensive use of each command. The key `big` has a value of 3 MiB, and k0, k1, ...
+// are many keys with small values.
 const std::map<Cost, std::string> kRows = {
     {Cost::kLong,
      "GET big|MGET big big|SET big v GET|SETNX big v|SETEX a 1 <big>|PSETEX a 1 <big>|GETSET big v|"
@@ -56,7 +58,8 @@ void Fill(SimServer& sim) {
   ASSERT_TRUE(sim.db().Write(batch).ok() && sim.db().Flush().ok());
 }
 
-// Runs the commands of a row up to their first slice, and returns what became of the last one.
+// Runs the commands of a row until each finishes or yields, and returns the cost class of the last
+// one.
 Cost Try(service::Service& service, const std::string& row) {
   service::Session session(service, 1'000'000, "test");
   service::WriteSet turn(service.watches, service.memory);
@@ -95,7 +98,8 @@ SIM_TEST(WorkBudgetTest, EveryCommandHasARowAndGivesWayAsItsRowSays) {
     for (const std::string& row : Split(rows, '|')) {
       SCOPED_TRACE(row);
       covered.insert(service::BuiltinCommands().Find(Split(Split(row, ';').back(), ' ').front()));
-      // A block that is cached costs nothing to find, so DEL and EXISTS need a cold one.
+      // Finding a key in a cached block is free, so DEL and EXISTS are only expensive with a cold
+      // cache.
       if (row.starts_with("DEL big") || row.starts_with("UNLINK") || row.starts_with("EXISTS") ||
           row.starts_with("TOUCH"))
         CutPower();

@@ -1,5 +1,5 @@
-// Mixes durable, buffered and unordered writes of every kind, ends the server after a disk fault
-// or without one, and checks what it has kept.
+// Runs a random mix of durable, buffered and unordered writes, stops the server with or without a
+// disk fault, and checks which writes have survived.
 #include <algorithm>
 
 #include <fmt/format.h>
@@ -13,7 +13,8 @@ namespace {
 
 using server_test::SimServer;
 
-// {0} and {1} are keys, and {2} is a number that is used once. Many of these often change nothing.
+// In these templates, {0} and {1} are keys, and {2} is a unique number. Many of the commands are
+// conditional, and often change nothing.
 constexpr const char* kWrites[] = {"SET {0} {2}",
                                    "SET {0} {2}",
                                    "SET {0} {2} NX",
@@ -52,7 +53,8 @@ void SendFrame(SimServer& sim, const std::string& key, const std::string& value,
   EXPECT_TRUE(client.HasReply());
 }
 
-// Returns the states that a power cut may leave: all since the latest durable write.
+// Sends random writes, and returns the states that a power cut may leave. These are all states
+// since the latest durable write.
 std::vector<std::string> WriteAtRandom(SimServer& sim, Random& random) {
   std::vector<std::string> states = {sim.Ask(kReadState)};
   RespClient durable = sim.Connect(), buffered = sim.Connect();
@@ -113,7 +115,8 @@ TEST(DurabilityTest, ADurableReplyCoversEveryWriteBeforeItAndARefusedWriteNeverA
   }
 }
 
-// Random histories seldom end with exactly this, so each kind of write gets its own.
+// A random history rarely ends with buffered writes followed by one durable write, so this test
+// covers that case for each kind of write.
 SIM_TEST(DurabilityTest, EveryKindOfDurableWriteSyncsTheBufferedWritesThatItHasSeen) {
   for (const char* form : kWrites) {
     Ask("FLUSHALL\nMSET a 1 b 1\nBEACH.DURABILITY BUFFERED\nDEL a\nSET b 2");

@@ -1,5 +1,5 @@
-// Expands the forms of rows into commands. Redis gets every valid time as an absolute one, by the
-// clock of BeachDB, so no result depends on the real time.
+// Generates random commands from the forms in rows.cc. Each valid time is sent to Redis as an
+// absolute time on BeachDB's clock, so no result depends on the real time.
 #include <sstream>
 #include <stdexcept>
 
@@ -9,7 +9,8 @@
 namespace beachdb::server_model {
 namespace {
 
-// A is the command with its arguments. range() returns the keys of a BEACH.RANGE with them.
+// Lua code that precedes every script. `A` holds the command and its arguments, and range() returns
+// the keys that BEACH.RANGE would return for those arguments.
 constexpr const char* kScriptPrelude =
     R"(local now, A, call = table.remove(ARGV, 1), ARGV, redis.call
   local function range()
@@ -60,7 +61,8 @@ std::string AnyValue(Random& random) {
   return random.OneIn(2) ? AnyInteger(random) : OneOf(random, kTexts);
 }
 
-// Times are few and close together, so that they often equal each other and the clock.
+// Returns a random time. The possible times are few and close together, so that they often equal
+// each other or the current time.
 Drawn AnyTime(Random& random, std::uint64_t now, const std::string& unit) {
   const std::uint64_t ms = std::stoul(OneOf(random, {"1", "499", "500", "1000", "1500", "60000"}));
   const std::uint64_t seconds = 1 + random.Uniform(3);
@@ -123,7 +125,8 @@ Drawn Generator::Fill(const std::string& placeholder) {
     return drawn;
   }
   if (!is("<keys>") && !is("<pairs>")) throw std::invalid_argument("unknown " + placeholder);
-  for (std::uint64_t left = random.Uniform(40); left > 0; --left) {  // More than one lookup holds.
+  // Sometimes use more keys than one batched lookup can hold.
+  for (std::uint64_t left = random.Uniform(40); left > 0; --left) {
     Append(drawn, ForBoth({random.OneIn(2) ? AnyKey(random) : "k" + std::to_string(left)}));
     if (is("<pairs>")) Append(drawn, Fill("<value>"));
   }
@@ -152,7 +155,7 @@ Drawn Generator::Draw(const Row& row) {
                        {"EVAL", kScriptPrelude + row.detail, "0", std::to_string(now_ms)});
   } else if (drawn.ours.size() > 1 && drawn.ours == drawn.peers && random.OneIn(30) &&
              row.command() != "ping" && !row.command().starts_with("flush")) {
-    drawn = ForBoth({drawn.ours[0]});  // The arguments are missing.
+    drawn = ForBoth({drawn.ours[0]});  // Send the command without its arguments.
     if (row.command() == "command") drawn = ForBoth({"NOSUCHCOMMAND"});
   }
   return drawn;

@@ -1,5 +1,5 @@
-// Sends random commands to BeachDB, in a simulated world, and to a real Redis, and compares the
-// replies, the published messages and all keys with their expiry times.
+// Sends the same random commands to a simulated BeachDB server and to a real Redis. Compares the
+// replies, the published messages, and all keys with their expiry times.
 #include <algorithm>
 #include <cstdio>
 #include <deque>
@@ -31,14 +31,16 @@ struct ModelLog final : LocalCommitLog {
                           .why = Error(Code::kBusy, "another leader")};
   }
 
-  std::uint64_t now_ms = 4'000'000'000'000;  // In 2096, so Redis expires no key by itself.
+  // The time is in 2096, so that Redis never expires a key by itself.
+  std::uint64_t now_ms = 4'000'000'000'000;
   std::size_t turns_max = 1;
   bool held = false;
-  bool replaces = false;  // The next turn is lost, and its commands run again.
+  bool replaces = false;  // If set, the next proposal is lost, and its commands run again.
   std::function<void()> wake;
 };
 
-// Deletes the keys that have expired at ARGV[1], and returns the others for each database.
+// A Lua script that deletes the keys that have expired by the time ARGV[1], and returns the
+// remaining keys of each database.
 constexpr const char* kStateScript = R"(local all = {}
   for db = 0, 15 do
     redis.call('SELECT', db)
@@ -77,7 +79,7 @@ class ModelRun {
   }
 
  private:
-  // One connection to each server.
+  // A connection to BeachDB and a matching connection to Redis.
   struct Pair {
     Wire ours;
     Wire peers;
@@ -209,7 +211,8 @@ class ModelRun {
     return referee_.Ask({"EVAL", kStateScript, "0", std::to_string(log_.now_ms)});
   }
 
-  // The order of messages is defined only within one subscription.
+  // Returns the messages that a subscriber has received. Their order is only defined within one
+  // subscription.
   static std::string MessagesOf(Wire& subscriber) {
     std::map<std::string, std::string> by_subscription;
     subscriber.Send({{"PING"}});
@@ -260,8 +263,8 @@ class ModelRun {
     Exchange(client, commands);
   }
 
-  // The clients send in a known order while no turn ends, so that their writes share a turn or
-  // build on turns that are not yet committed.
+  // The clients send commands in a known order while commits are held back. Their writes therefore
+  // share a turn, or depend on turns that are not committed yet.
   void MeetInTurns() {
     log_.held = true;
     log_.turns_max = 1 + random_.Uniform(3);
@@ -294,7 +297,7 @@ class ModelRun {
     CompareState();
   }
 
-  // Whatever state a connection had, it must behave like a new one afterwards.
+  // Sends RESET. Afterwards the connection must behave like a new one, whatever its state was.
   void Reset(Pair& client) {
     Exchange(client, {Plain({"SELECT", "3"}), Plain({"WATCH", "a"}), Plain({"SET", "a", "1"})});
     if (random_.OneIn(2)) Exchange(client, {Plain({"MULTI"}), Plain({"DEL", "a"})});
@@ -362,7 +365,8 @@ class ModelRun {
     }
   }
 
-  // Either a clean stop or a power cut after a sync keeps every write.
+  // Restarts the server, either cleanly or with a power cut after a sync. Both must keep every
+  // write.
   void Restart() {
     const bool cuts_power = random_.OneIn(2);
     if (cuts_power) Expect(Ask(clients_[0].ours, {"SAVE"}).text, "+OK");

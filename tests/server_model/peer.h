@@ -1,4 +1,4 @@
-// A real Redis in a child process, which listens only on a Unix socket in its own directory.
+// Runs a real Redis in a child process. It listens only on a Unix socket in a private directory.
 #pragma once
 
 #include <sys/prctl.h>
@@ -17,7 +17,7 @@ namespace beachdb::server_model {
 
 class Peer {
  public:
-  // Throws if Redis does not start: the model test is never skipped.
+  // Throws if Redis does not start, so that the model test is never silently skipped.
   Peer() {
     if (::mkdtemp(directory_.data()) == nullptr) throw std::runtime_error("mkdtemp failed");
     const std::string program = Program();

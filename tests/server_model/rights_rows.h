@@ -1,4 +1,5 @@
-// What each command needs, written from the manual and not from the flags of the command table.
+// Lists the permissions that each command needs. The list is written from the manual, so that it
+// checks the flags in the command table independently.
 #pragma once
 
 #include <cstdint>
@@ -8,8 +9,9 @@ namespace beachdb::server_model {
 enum class Need : std::uint8_t { kNothing, kLogin, kReadAll, kWriteAll, kAdmin };
 
 struct RightsRow {
-  // <r> and <w> are a key or a channel that the command reads or writes. <r..> and <w..> are the
-  // two bounds of a range, and <r*> is a pattern. The <batch-...> words are batches with one step.
+  // In a form, <r> is a key or channel that the command reads, and <w> is one that it writes. <r..>
+  // and <w..> stand for the two bounds of a range, and <r*> is a pattern. Each <batch-...> is a
+  // batch with one step.
   const char* form;
   Need need = Need::kLogin;
 };
@@ -185,7 +187,8 @@ inline constexpr RightsRow kRightsRows[] = {
     {"BEACH.VERIFY", Need::kAdmin},
 };
 
-// A path that ends with % is tried with each prefix of keys, and needs the right to read it.
+// A path that ends with % is tried with each key prefix, and requires permission to read that
+// prefix.
 inline constexpr RightsRow kHttpRows[] = {
     {"/", Need::kNothing},
     {"/health", Need::kNothing},

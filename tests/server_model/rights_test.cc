@@ -23,7 +23,7 @@ constexpr std::string_view kPrefixes = "rwx";  // The keys are r:key, w:key and 
 constexpr const char* kFill = "MSET r:key r:secret w:key w:secret x:key x:secret";
 
 struct Kind {
-  service::User user;  // Without a name it does not log in. Its password is its name.
+  service::User user;  // The password equals the name. A user without a name does not log in.
   std::string readable;
   std::string writable;
   Need level;
@@ -41,7 +41,7 @@ bool Has(const std::string& prefixes, char prefix) {
   return prefixes.find(prefix) != std::string::npos;
 }
 
-// Returns a connection of the admin.
+// Adds the test users to the server, and returns a connection that is logged in as the admin.
 RespClient AddUsers(SimServer& sim) {
   sim.Ask(kFill);
   for (Kind kind : kKinds) {
@@ -100,7 +100,8 @@ std::vector<Attempt> AttemptsOf(const RightsRow& row, const Kind& kind) {
 
 enum class Way : std::uint8_t { kAlone, kNativeBehindAWrite, kInTransaction };
 
-// Returns the replies from that of the attempt on.
+// Sends the command as the given kind of user, and returns its reply, followed by the reply to EXEC
+// if it runs in a transaction.
 std::string Try(SimServer& sim, const Kind& kind, const Words& words, Way way) {
   Wire wire(sim.network, {"sim", static_cast<std::uint16_t>(sim.settings.port)},
             way == Way::kNativeBehindAWrite ? Wire::Framing::kNative : Wire::Framing::kResp);
@@ -208,7 +209,8 @@ SIM_TEST(RightsTest, EachUserGetsExactlyTheHttpPathsThatTheRowsSay) {
   }
 }
 
-// The user shop opens something, loses its prefixes by a reload, and then goes on.
+// The user "shop" starts an operation, loses its permissions in a reload, and then tries to
+// continue.
 SIM_TEST(RightsTest, AReloadReachesTransactionsScansAndSubscriptions) {
   RespClient admin = AddUsers(*this);
   const server::Access before = access;

@@ -1,4 +1,5 @@
-// The model's table: the forms of each command, and where the expected reply comes from.
+// The table that drives the model test. It lists the forms of each command, and the source of the
+// expected reply.
 #pragma once
 
 #include <cstdint>
@@ -19,8 +20,9 @@ struct Row {
     kScenario,  // A scenario of model_test.cc sends and checks the command.
   };
 
-  // Words separated by spaces. <name> is a random argument, a|b is one of the alternatives, a,b is
-  // two words, and a trailing ? makes a word optional. Only Redis gets a word that starts with +.
+  // A template of words that are separated by spaces. <name> is a random argument, a|b is one of
+  // the alternatives, a,b is two words, and a trailing ? makes a word optional. A word that starts
+  // with + is sent only to Redis.
   std::string form;
   Oracle oracle = Oracle::kSame;
   std::string detail = {};
@@ -30,7 +32,7 @@ struct Row {
 
 const std::vector<Row>& AllRows();
 
-// One command, as it is sent to each server.
+// One generated command, in the form for BeachDB (`ours`) and in the form for Redis (`peers`).
 struct Drawn {
   Words ours;
   Words peers;               // empty if there is a pattern
@@ -43,8 +45,8 @@ struct Generator {
   Drawn Fill(const std::string& placeholder);
 
   Random& random;
-  const std::uint64_t& now_ms;  // of BeachDB, which is decades ahead of Redis
-  Words dumps = {};             // payloads that Redis has made
+  const std::uint64_t& now_ms;  // BeachDB's time, which is decades ahead of Redis's
+  Words dumps = {};             // DUMP payloads that Redis has produced
 };
 
 }  // namespace beachdb::server_model

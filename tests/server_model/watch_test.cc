@@ -1,4 +1,5 @@
-// EXEC runs exactly when no watched key has changed, however the change and the EXEC meet.
+// Tests that EXEC runs if and only if no watched key has changed, for every timing of the change
+// relative to the EXEC.
 #include <fmt/format.h>
 
 #include "tests/server/sim_server.h"
@@ -11,7 +12,7 @@ using server_test::SimServer;
 
 struct Interference {
   const char* commands;
-  std::string_view changed;  // which of the keys a, m, t and z of database 0
+  std::string_view changed;  // the keys that it changes, among a, m, t and z in database 0
 };
 
 // Before each of these, a and t have values, t has a TTL, and m and z are absent.

@@ -1,6 +1,7 @@
-// A client for RESP2, RESP3 and native frames that renders replies as text which keeps their types:
-// +OK, :7, "bytes", nil, [a b], {k v}, >[push]. An error is rendered as its first word, such as
-// -ERR, because the rest differs between servers. A native reply is rendered like its RESP3 form.
+// A test client for RESP2, RESP3 and the native protocol. It renders replies as text that preserves
+// their types: +OK, :7, "bytes", nil, [a b], {k v} and >[push]. An error is rendered as its first
+// word, such as -ERR, because the rest differs between servers. A native reply is rendered like its
+// RESP3 form.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +23,7 @@ using Words = std::vector<std::string>;
 
 struct Response {
   std::string text;
-  std::string bytes = {};  // of a string or an integer
+  std::string bytes = {};  // the content of a string or an integer
   std::vector<Response> items = {};
 
   bool failed() const { return text.starts_with('-') || text.starts_with('('); }
@@ -52,7 +53,8 @@ class Wire {
     }
   }
 
-  // Returns the next reply, or "(closed)" or "(silent)".
+  // Returns the next reply. Its text is "(closed)" if the connection has ended, and "(silent)"
+  // after a timeout.
   Response Read() {
     std::string_view nothing;
     do {
