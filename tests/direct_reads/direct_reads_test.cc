@@ -1,5 +1,5 @@
-// Options::direct_reads: the same answers and errors past the page cache, and where there is no way
-// past it.
+// Tests that Options::direct_reads gives the same results and errors as reads through the page
+// cache, and that it falls back to the page cache on a file system without O_DIRECT.
 #include <algorithm>
 #include <filesystem>
 #include <map>
@@ -21,7 +21,7 @@
 namespace beachdb::direct_reads_test {
 namespace {
 
-// A file system without O_DIRECT.
+// Imitates a file system that does not support O_DIRECT.
 class BufferedFileSystem final : public FileSystem {
  public:
   explicit BufferedFileSystem(FileSystem& base) : base_(base) {}
@@ -97,7 +97,8 @@ class DirectReadsTest : public testing::TestWithParam<Disk> {
     return fallbacks_;
   }
 
-  // More than the budget, in several levels; values from none to more than a read's buffer.
+  // Writes more data than the memory budget, across several levels. The values range from a few
+  // bytes to more than a read buffer.
   void Fill(Db& db) {
     Random random(4);
     for (int i = 0; i < 12'000; ++i) {

@@ -47,7 +47,7 @@ std::vector<Command> CommandsOf(const std::filesystem::path& page) {
   return commands;
 }
 
-// "..." within a line: any text.
+// Returns true if one line matches. A "..." in `shown` matches any text.
 bool LineMatches(std::string_view shown, std::string_view found) {
   const std::size_t any = shown.find(kAny);
   if (any == std::string_view::npos) return shown == found;
@@ -79,7 +79,8 @@ std::string Quoted(std::string text) {
   return "'" + text + "'";
 }
 
-// What the shell prints for it; the exit code is for the page to show, if it matters.
+// Runs `command` in a shell and returns its output lines. The exit code is ignored, so a page must
+// print it if it matters.
 std::vector<std::string> Run(const std::string& command, const std::filesystem::path& programs,
                              const std::filesystem::path& directory) {
   const std::string line =

@@ -1,13 +1,14 @@
-// Runs the console blocks of a page and holds what they print against what the page shows.
+// Runs the console blocks of a Markdown page, and compares their output with the output that the
+// page shows.
 //
 //   ```console
-//   $ a command line, for a shell
-//   what it prints, stderr included
+//   $ a shell command
+//   its output, including stderr
 //   ```
 //
-// The blocks of one page run in order in one empty directory, with the programs of this build first
-// in the PATH. In what is printed "..." stands for any text within the line, and a line of "..."
-// alone for any number of lines.
+// The blocks of one page run in order in an initially empty directory, with the programs of this
+// build first in PATH. In the expected output, "..." matches any text within a line, and a line
+// that holds only "..." matches any number of lines.
 #pragma once
 
 #include <filesystem>
@@ -17,20 +18,21 @@
 
 namespace beachdb {
 
-// The pages below `root` that have such blocks: README.md and docs/.
+// Returns the pages that contain console blocks, among README.md and the docs/ folder of `root`.
 std::vector<std::filesystem::path> PagesWithConsoleBlocks(const std::filesystem::path& root);
 
 struct ConsoleOutcome {
   int commands = 0;
-  std::vector<std::string> faults;  // "page:line: ...", with what was printed
+  std::vector<std::string> faults;  // "page:line: ...", followed by the actual output
 };
 
-// `directory` is empty, and holds what the commands made afterwards.
+// Runs the console blocks of `page` in `directory`, which must be empty. Files that the commands
+// create are left there.
 ConsoleOutcome RunConsoleBlocks(const std::filesystem::path& page,
                                 const std::filesystem::path& programs,
                                 const std::filesystem::path& directory);
 
-// Whether `found` is what `shown` stands for; both of whole lines.
+// Returns true if the actual lines in `found` match the expected lines in `shown`.
 bool Matches(const std::vector<std::string>& shown, const std::vector<std::string>& found);
 
 }  // namespace beachdb

@@ -29,7 +29,7 @@ std::string Text(const fs::path& path) {
   return {std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
 }
 
-// Every first group of `pattern` in `text`.
+// Returns the first capture group of every match of `pattern` in `text`.
 std::set<std::string> Matches(const std::string& text, const std::regex& pattern) {
   std::set<std::string> found;
   for (std::sregex_iterator it(text.begin(), text.end(), pattern), end; it != end; ++it) {
@@ -43,7 +43,7 @@ std::string WithoutIndent(const std::string& line) {
   return start == std::string::npos ? std::string() : line.substr(start);
 }
 
-// The lines of a file, or of a snippet, as one text in which indentation does not count.
+// Joins `lines` into one string without indentation.
 std::string Flattened(const std::vector<std::string>& lines) {
   std::string text = "\n";
   for (const std::string& line : lines) text += WithoutIndent(line) + "\n";
@@ -71,7 +71,7 @@ class Checker {
     complaints_.push_back(fmt::format("{}:{}: {}", page.generic_string(), line, what));
   }
 
-  // What exists: targets, programs, presets, top folders, examples.
+  // Collects the make targets, programs, presets, top-level folders and examples that exist.
   void ReadTree() {
     static const std::regex kTarget(R"((?:^|\n)([a-z][a-z-]*):)");
     static const std::regex kPreset(R"re("name": "([a-z-]+)")re");
@@ -104,7 +104,7 @@ class Checker {
     return names;
   }
 
-  // Relative to the root, sorted.
+  // Returns the sorted paths of all Markdown files, relative to the root.
   std::vector<fs::path> Pages() const {
     std::vector<fs::path> pages;
     for (const std::string& name : NamesIn("")) {
@@ -149,20 +149,20 @@ class Checker {
     if (in_code) Complain(page, lines.size(), "a code block is not closed");
   }
 
-  // README.md and docs/: what users read.
+  // Returns true if `page` is user documentation, that is, README.md or a page in docs/.
   static bool ForReaders(const fs::path& page) {
     return page == "README.md" || *page.begin() == "docs";
   }
 
-  // Code that nobody runs will be wrong one day.
+  // Rejects code blocks in a language that no test runs, because untested samples go out of date.
   void CheckLanguage(const fs::path& page, std::size_t line, const std::string& language) {
     static const std::set<std::string> kTested = {
         "sh",       // tests/docs/sh_blocks_test.sh, tests/install/embed_test.sh
         "console",  // console_blocks.h
         "cpp",      // CheckSnippet
-        "hex",      // the test of the format's layer
+        "hex",      // the unit tests of each file format
         "cmake",    // tests/install/embed_test.sh
-        "text",     // the test of the format (backup_record_test.cc)
+        "text",     // backup_record_test.cc
         "json",    ""};
     if (kTested.contains(language)) return;
     Complain(page, line,
@@ -176,7 +176,7 @@ class Checker {
   }
 
   void CheckCode(const fs::path& page, std::size_t line, const std::string& code) {
-    std::istringstream stream(code.substr(0, code.find(" #")));  // without a shell comment
+    std::istringstream stream(code.substr(0, code.find(" #")));  // drops a shell comment
     const std::vector<std::string> words{std::istream_iterator<std::string>(stream), {}};
     for (std::size_t i = 0; i < words.size(); ++i) {
       const std::string& word = words[i];
@@ -225,7 +225,7 @@ class Checker {
   std::set<std::string> presets_;
   std::set<std::string> programs_;
   std::set<std::string> folders_;
-  std::string examples_;  // every example, flattened
+  std::string examples_;  // the text of all examples, without indentation
   std::vector<std::string> complaints_;
 };
 

@@ -1,18 +1,19 @@
-// Holds the documentation against the tree: what a page tells a reader to type, open or include
-// must exist. Reads files only.
+// Checks that every command, path and code sample in the documentation exists in the source tree.
+// The check only reads files.
 //
-// Looked at in every *.md file, in fenced code and in `inline code`:
-//   1. `make X`: X is a target of the Makefile.
-//   2. `bin/X`: X is a program that the build makes.
-//   3. A path that starts with a folder of this repository exists. A word with a placeholder
-//      (<...>, *, {...}, or a name in capitals such as NAME) is not a path.
-//   4. `--preset X`: X stands in CMakePresets.json.
-// And beside the code:
-//   5. A link to a file leads to one.
-//   6. A C++ block of README.md or docs/ is a verbatim piece of a program in examples/, which is
-//      compiled and run by the tests. Indentation may differ.
-//   7. Every other block of theirs is in a language that some test runs (sh, console, hex, cmake),
-//      or it is a picture (no language), or JSON.
+// These rules apply to fenced code blocks and `inline code` in every *.md file:
+//   1. In `make X`, X must be a target of the Makefile.
+//   2. In `bin/X`, X must be a program that the build produces.
+//   3. A path that starts with a folder of this repository must exist. A word with a placeholder
+//      (<...>, *, {...}, or a name in capitals such as NAME) is not treated as a path.
+//   4. In `--preset X`, X must be defined in CMakePresets.json.
+// These further rules apply:
+//   5. The target of a link to a file must exist.
+//   6. A C++ block in README.md or docs/ must be copied from a program in examples/, which the
+//   tests
+//      compile and run. Only the indentation may differ.
+//   7. Every other block in those pages must be in a language that some test checks (sh, console,
+//      hex, cmake, text), be JSON, or have no language, as diagrams do.
 #pragma once
 
 #include <filesystem>
@@ -21,7 +22,8 @@
 
 namespace beachdb {
 
-// One line per fault, `page:line: what is wrong`; empty when all is well.
+// Returns one line per violation, in the form `page:line: what is wrong`. The result is empty if
+// there are none.
 std::vector<std::string> CheckDocs(const std::filesystem::path& root);
 
 }  // namespace beachdb

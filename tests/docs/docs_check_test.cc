@@ -23,7 +23,7 @@ TEST(DocsTest, WhatThePagesTellAReaderToTypeAndOpenExists) {
   EXPECT_THAT(CheckDocs(BEACHDB_SOURCE_DIR), IsEmpty());
 }
 
-// A repository in miniature whose only page is README.md.
+// Creates a minimal repository, for which each test writes a README.md.
 class DocsCheckTest : public testing::Test {
  protected:
   void SetUp() override {

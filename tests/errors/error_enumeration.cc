@@ -50,18 +50,18 @@ bool CanFail(const FileCall& call, ErrorKind kind) {
   return false;
 }
 
-// What comes right behind such a fault decides; the run ends there.
+// Returns true if the run ends right after the operation that follows this kind of fault.
 bool EndsSoon(ErrorKind kind) {
   return kind == ErrorKind::kLateWrite || kind == ErrorKind::kThinSync;
 }
 
-// One batch of the only writer. It puts a key that nothing else touches, so that it shows whether
-// it is there.
+// Describes one batch of the workload's single writer. Each batch puts a unique key, whose presence
+// shows whether the batch was applied.
 struct Batch {
   KeyValues puts;
   std::set<std::string> deletes;
   bool acknowledged = false;
-  bool durable = false;  // synced, or covered by a later call that was acknowledged
+  bool durable = false;  // synced, or made durable by a later successful call
 };
 
 std::string PresenceKey(std::size_t number) {
@@ -75,7 +75,7 @@ void Apply(const Batch& batch, KeyValues& state) {
   for (const std::string& key : batch.deletes) state.erase(key);
 }
 
-// One run of the workload, with or without a fault.
+// Runs the workload once, with or without a fault.
 class FaultRun {
  public:
   FaultRun(const ErrorConfig& config, const std::optional<InjectedError>& point,
@@ -98,7 +98,7 @@ class FaultRun {
     for (std::size_t step = 0; step < config_.steps && ok(); ++step) {
       if (!db_.has_value()) Open();
       if (!ok()) break;
-      // A lasting fault ends some steps after its first call has failed.
+      // Heal a lasting fault a few steps after it began.
       if (hit() && point_->span == ErrorSpan::kLasting && ++steps_failing_ == kStepsFailing) Heal();
       if (db_.has_value()) Step();
       if (hit() && EndsSoon(point_->kind)) return EndSoon();
@@ -113,7 +113,8 @@ class FaultRun {
     if (db_.has_value()) Close();
   }
 
-  // After Run: the end as a power cut or a plain reopening would find it.
+  // Checks the state that a power cut or a plain reopening would find at the end. Call it after
+  // Run.
   void CompareReopened() {
     const DiskJournal journal = disk_.TakeJournal();
     DiskHistory at_cut(journal);
@@ -129,7 +130,7 @@ class FaultRun {
   }
 
   bool ok() const { return failure_.empty(); }
-  // What is wrong, and what the user saw before.
+  // Returns the failure, followed by the results of the operations that led to it.
   std::string failure() const {
     std::string text = failure_;
     for (const std::string& line : trail_) text += "\n    " + line;
@@ -141,8 +142,8 @@ class FaultRun {
 
  private:
   static constexpr std::size_t kStepsFailing = 6;
-  // A flush is tried again and again inside one wait of the inline world, so that the end must come
-  // by itself too.
+  // A lasting fault also ends after this many failed calls. The single-threaded simulation retries
+  // a flush within one wait, so counting steps alone would never end the fault.
   static constexpr std::uint64_t kCallsFailing = 25;
   static constexpr int kTriesMax = 20;
   enum class Lost : std::uint8_t { kUnsynced, kNothing };
@@ -166,7 +167,8 @@ class FaultRun {
     faults_.Inject(std::move(fault));
   }
 
-  // The call that the run is about has failed. A lasting fault goes on with its like.
+  // Runs when the selected call has failed. For a lasting fault, it makes later calls of the same
+  // kind fail too.
   void OnFault(const FileCall& call, ErrorKind kind) {
     DropIfAsked(call, kind);
     if (hit_at_.has_value()) return;
@@ -209,7 +211,8 @@ class FaultRun {
   void Fail(const std::string& what) {
     if (failure_.empty()) failure_ = what;
   }
-  // An error that the user sees. It needs a cause, and words.
+  // Records the result of a database operation. An error must be caused by the injected fault, and
+  // must have a meaningful message.
   void Note(const Status& status, const std::string& what) {
     trail_.push_back(what + ": " + status.ToString());
     if (status.ok()) return;
@@ -218,14 +221,16 @@ class FaultRun {
     if (status.error().message().size() < 10) Fail(what + ": says nothing");
     if (status.error().code() == Code::kShutDown) {
       read_only_ = was_read_only_ = true;
-    } else if (read_only_ && what != "load") {  // which first builds its tables
+      // a load can fail earlier, while it builds its tables
+    } else if (read_only_ && what != "load") {
       Fail(what + ": read-only, but the error is " + status.ToString());
     }
   }
 
   void EndSoon() {
     if (point_->kind == ErrorKind::kThinSync) {
-      // What the next process finds is not durable because it is found.
+      // Data that the reopened database can read is not necessarily durable, so save the
+      // expectations first.
       before_close_ = batches_;
       OpenOnFullDisk();
     } else {
@@ -239,8 +244,9 @@ class FaultRun {
     if (db_.has_value()) Close();
   }
 
-  // The one before has died, after the failed sync has made its database read-only; where that was
-  // of a table, nothing was built on it, and it is tried again.
+  // Reopens the database on a full disk, if the failed sync has made it read-only. If the sync
+  // belonged to a table file, nothing depended on that file and the engine retries, so the database
+  // stays open.
   void OpenOnFullDisk() {
     if (db_.has_value()) {
       const Status synced = db_->SyncWal();
@@ -333,7 +339,7 @@ class FaultRun {
     if (written.ok() && sync) AllDurable();
   }
 
-  // A batch of puts that comes as tables.
+  // Writes a batch of puts with a bulk load.
   void Load() {
     const std::size_t number = batches_.size();
     Batch content;
@@ -363,8 +369,8 @@ class FaultRun {
     for (Batch& batch : batches_) batch.durable = batch.acknowledged;
   }
 
-  // What could not be flushed, because the database is read-only or the disk full, is in the log,
-  // as durable as it was promised.
+  // Closes the database. If a fault prevents the final flush, the data remains in the WAL and is
+  // only as durable as its writes requested.
   void Close() {
     const Status closed = db_->Close();
     Note(closed, "close");
@@ -372,7 +378,8 @@ class FaultRun {
     db_.reset();
   }
 
-  // Without reopening, unless it is read-only, everything works again.
+  // Checks that writes succeed again after the fault without a reopen, unless the database has
+  // become read-only.
   void Resume() {
     for (int attempt = 0; attempt < kTriesMax && ok(); ++attempt) {
       world_.RunTasks();
@@ -384,7 +391,7 @@ class FaultRun {
     Fail("writes do not resume although the fault has ended");
   }
 
-  // ---- what must be there -----------------------------------------------------------------------
+  // ---- expected contents ------------------------------------------------------------------------
 
   KeyValues Expected() const {
     KeyValues state;
@@ -394,7 +401,8 @@ class FaultRun {
     return state;
   }
 
-  // While it is open, exactly what was acknowledged can be read. A read may fail, never lie.
+  // Checks that the open database holds exactly the acknowledged writes. A read may fail, but must
+  // never return wrong data.
   void CompareLive() {
     Iterator it = db_->NewIterator();
     KeyValues all;
@@ -410,13 +418,13 @@ class FaultRun {
     if (all != Expected()) Fail("a scan shows something else than what was acknowledged");
   }
 
-  // At an opening it is decided which of the batches that failed, or were not synced, are there.
+  // Determines, after an open, which of the failed or unsynced batches have survived.
   void Decide() {
     if (Failing()) Heal();
     const bool before = hit();
     const std::vector<Batch> undecided = batches_;
     std::string problem = DecideFrom(*db_, batches_, Lost::kNothing);
-    if (!problem.empty() && hit() && !before) {  // a read was what failed
+    if (!problem.empty() && hit() && !before) {  // the fault hit one of these reads, so retry
       if (Failing()) Heal();
       batches_ = undecided;
       problem = DecideFrom(*db_, batches_, Lost::kNothing);
@@ -433,7 +441,7 @@ class FaultRun {
       Batch& batch = batches[i];
       if (batch.durable && !there->has_value()) return name + " was durable and is lost";
       if (batch.acknowledged && !there->has_value()) {
-        // What the kernel had is there, unless a failed sync has made it drop that.
+        // Data that reached the kernel must survive, unless a failed sync dropped its pages.
         if (lost == Lost::kNothing && !MayDrop()) return name + " was in the kernel and is lost";
         gap = true;
       }
@@ -478,7 +486,7 @@ class FaultRun {
   std::optional<Db> db_;
   std::uint64_t openings_ = 0;
   std::vector<Batch> batches_;
-  std::vector<Batch> before_close_;  // at cut_at_
+  std::vector<Batch> before_close_;  // the batches as of the event cut_at_
   std::optional<FileCall> hit_at_;
   std::size_t steps_failing_ = 0;
   bool healed_ = false;
@@ -492,8 +500,9 @@ class FaultRun {
   std::string failure_;
 };
 
-// Which calls fail. A sample has those that make the database, the last syncs (what they were to
-// make durable is in no table yet when the run ends) and some of the rest.
+// Returns the calls into which faults are injected. A sample consists of the first calls, which
+// create the database, the last syncs, whose data is not yet in a table when the run ends, and
+// random other calls.
 std::vector<std::uint64_t> CallsToFail(const ErrorConfig& config,
                                        const std::vector<FileCall>& calls) {
   if (config.only.has_value()) return {config.only->call};
@@ -511,8 +520,9 @@ std::vector<std::uint64_t> CallsToFail(const ErrorConfig& config,
   return {chosen.begin(), chosen.end()};
 }
 
-// Beside a sample, for the error that comes late: whether the log's end is believed shows only in
-// what is written next, and only until a flush has made the log obsolete.
+// Returns every fourth write to a WAL file. When calls are sampled, these also get a kLateWrite
+// fault. A bug in handling it shows only in the next write, and only until a flush makes the WAL
+// file obsolete, so a small sample could miss it.
 std::vector<std::uint64_t> SomeLogWrites(const std::vector<FileCall>& calls) {
   constexpr std::size_t kOneIn = 4;
   std::vector<std::uint64_t> some;

@@ -1,11 +1,13 @@
-// Every error: a workload runs once to learn its calls to the file system, then again for each of
-// them, with that call failing in each way that it can, once or from there on until the disk is
-// healed. While the fault lasts calls may fail, and must say so; nothing acknowledged may be lost
-// or wrong, then, after healing, after reopening, or after a power cut at the end.
+// Injects an error into every file system call of a workload.
 //
-// The world is simulated and inline, so call k is the same call in every run.
+// The workload first runs without faults to record its calls. It then runs again for each call and
+// each way in which that call can fail. The fault either happens once or lasts until the test heals
+// the disk. While it lasts, database operations may fail but must report the failure. No
+// acknowledged write may be lost or wrong during the fault, after healing, after reopening, or
+// after a power cut at the end.
 //
-// Thread safety: none.
+// The simulation is single-threaded, so call k is the same call in every run. The code is not
+// thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -16,17 +18,19 @@
 namespace beachdb {
 
 enum class ErrorKind : std::uint8_t {
-  kIo,           // EIO; for an open also what EMFILE, ENFILE and EACCES become
-  kNoSpace,      // ENOSPC: writes, allocations and new names
-  kShortWrite,   // half of it is written, then EIO
-  kShortFull,    // half of it is written, then ENOSPC
-  kShortRead,    // half of it is read, as if the file ended there
-  kSyncDropped,  // EIO of a sync, and the pages are dropped, though reads still find them
-  kSyncGone,     // the same, and reads find the old bytes
-  // Those that are only right by what comes next; then the power goes.
-  kLateWrite,  // all of it is written, then EIO; next comes a synced write, or a load
-  kThinSync,  // a volume behind the file system is full: a sync says so, and its pages are dropped.
-              // Nothing grows any more, and the next process opens what there is
+  kIo,           // EIO; for an open, this also represents EMFILE, ENFILE and EACCES
+  kNoSpace,      // ENOSPC when writing, allocating or creating a name
+  kShortWrite,   // half of the data is written, and then the write fails with EIO
+  kShortFull,    // half of the data is written, and then the write fails with ENOSPC
+  kShortRead,    // half of the data is read, as if the file ended there
+  kSyncDropped,  // a sync fails with EIO; its pages stay readable but never reach the disk
+  kSyncGone,     // like kSyncDropped, but reads return the old data
+  // The last two kinds test the operation that directly follows the fault. The power is cut after
+  // that operation.
+  kLateWrite,  // all data is written, but the call returns EIO; a synced write or load follows
+  // A thin-provisioned volume is full. A sync fails with ENOSPC and drops its pages. The database
+  // is then reopened while no file can grow.
+  kThinSync,
 };
 inline constexpr std::size_t kErrorKinds = 9;
 
@@ -41,17 +45,18 @@ struct InjectedError {
 struct ErrorConfig {
   std::uint64_t seed = 1;
   std::size_t steps = 40;
-  std::uint64_t calls_max = UINT64_MAX;  // more calls than that: so many, spread at random
+  // if the workload makes more calls, only this many are sampled
+  std::uint64_t calls_max = UINT64_MAX;
   std::size_t failures_max = 5;
-  std::optional<InjectedError> only;  // a replay
+  std::optional<InjectedError> only;  // if set, only this fault is run, to replay a failure
 };
 
 struct ErrorReport {
-  std::uint64_t calls = 0;      // of the workload
+  std::uint64_t calls = 0;      // file system calls that the workload makes
   std::uint64_t faults = 0;     // runs with a fault
-  std::uint64_t reported = 0;   // of them: some call of the user failed
-  std::uint64_t read_only = 0;  // of them: the database became read-only
-  std::uint64_t reopened = 0;   // openings that were compared
+  std::uint64_t reported = 0;   // runs in which a database operation returned an error
+  std::uint64_t read_only = 0;  // runs in which the database became read-only
+  std::uint64_t reopened = 0;   // times that the database was reopened and checked
   std::vector<std::string> failures;
 
   void Add(const ErrorReport& other);
@@ -60,7 +65,8 @@ struct ErrorReport {
 
 ErrorReport EnumerateErrors(const ErrorConfig& config);
 
-// What the replay line sets: BEACHDB_FAULT=<call>:<kind>:<span>.
+// Configures a replay from the environment variable BEACHDB_FAULT, if it is set. Its format is
+// <call>:<kind>:<span>.
 void ReadReplay(ErrorConfig& config);
 
 }  // namespace beachdb

@@ -1,7 +1,7 @@
-// Every call to the file system fails once, in every way it can, and again for a while.
+// Makes each file system call of a workload fail in every possible way, both once and persistently.
 //
-// A campaign (tests/support/campaign_seeds.h) fails every call of each seed's run; the quick test
-// runs a few seeds and samples their calls. BEACHDB_FAULT replays one fault.
+// A campaign (tests/support/campaign_seeds.h) covers every call for each seed. The default run uses
+// a few seeds and samples their calls. BEACHDB_FAULT replays a single fault.
 #include <cstdio>
 #include <string>
 

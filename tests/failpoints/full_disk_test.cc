@@ -1,5 +1,5 @@
-// A disk that is full at one step after the other: nothing is lost, and no try leaves files behind
-// that the next ones would have to do without.
+// Uses failpoints to report a full disk at individual steps of flushes and compactions. No data may
+// be lost, and a failed attempt must not leave files that take space from the next attempt.
 #include <algorithm>
 #include <filesystem>
 #include <set>

@@ -17,16 +17,16 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// Where a step of the order may be called without a name, and why.
+// Lists the calls that need no failpoint, each with the reason.
 constexpr struct {
   std::string_view file;
   std::string_view call;
 } kNotASite[] = {
-    {"write/write_path.cc", "log->Sync("},     // LogWriter::Sync, which has the names
-    {"write/write_path.cc", "active->Sync("},  // the same
-    {"wal/log_writer.cc", "fs.RemoveFile("},   // on the way out with an error; best effort
-    {"wal/log_writer.cc", "file.Truncate("},   // gives back what a full disk has granted in part
-    {"tree/space_reserve.cc", "file->Truncate("},  // of what holds nothing
+    {"write/write_path.cc", "log->Sync("},         // LogWriter::Sync has its own failpoints
+    {"write/write_path.cc", "active->Sync("},      // also calls LogWriter::Sync
+    {"wal/log_writer.cc", "fs.RemoveFile("},       // best-effort cleanup after an error
+    {"wal/log_writer.cc", "file.Truncate("},       // undoes a partial allocation on a full disk
+    {"tree/space_reserve.cc", "file->Truncate("},  // the reserve file holds no data
     {"tree/space_reserve.cc", "file)->Truncate("}, {"tree/space_reserve.cc", "fs_.RemoveFile("},
 };
 
@@ -57,7 +57,7 @@ std::string FunctionOf(FailpointKind kind) {
   return {};
 }
 
-// The offset behind the bracket that closes the one at `open`.
+// Returns the offset just after the parenthesis that closes the one at `open`.
 std::size_t EndOfCall(const std::string& text, std::size_t open) {
   int depth = 0;
   for (std::size_t at = open; at < text.size(); ++at) {
@@ -67,7 +67,7 @@ std::size_t EndOfCall(const std::string& text, std::size_t open) {
   return text.size();
 }
 
-// The checks of one file.
+// Checks the failpoints of one source file.
 class FileCheck {
  public:
   FileCheck(const SourceFile& file, std::map<std::string, int>& sites,
@@ -101,12 +101,12 @@ class FileCheck {
     }
   }
 
-  // Calls `visit` with each match, its offset in the text and its line. Only lines with one of
-  // `words` are looked at: the expressions are slow.
+  // Calls `visit` with each match of `wanted`, its offset in the text and its line number. Regular
+  // expressions are slow, so only lines that contain one of `words` are searched.
   template <typename Visit>
   void ForEachMatch(const std::regex& wanted, std::initializer_list<std::string_view> words,
                     Visit visit) const {
-    std::size_t begin = 0;  // of the line
+    std::size_t begin = 0;  // offset of the current line
     for (std::size_t i = 0; i < lines_.size(); begin += lines_[i++].size() + 1) {
       const std::string& line = lines_[i];
       if (std::none_of(words.begin(), words.end(),
@@ -118,12 +118,13 @@ class FileCheck {
     }
   }
 
-  // The mark of `name` that belongs to a call on `line`: on it, or above it with nothing between
-  // but other marks and the beginning of the statement.
+  // Finds and removes the marker for `name` that belongs to the call on `line`. The marker must be
+  // at most four lines above or two lines below. Returns false if there is none.
   bool TakeMark(const std::string& name, std::size_t line) {
     const auto [begin, end] = marks_.equal_range(name);
     for (auto it = begin; it != end; ++it) {
-      constexpr std::size_t kAbove = 4;  // lines: a statement that is broken before the call
+      // in lines; allows for a statement that wraps before the call
+      constexpr std::size_t kAbove = 4;
       if (it->second > line + 2 || it->second + kAbove < line) continue;
       marks_.erase(it);
       return true;
@@ -140,14 +141,16 @@ class FileCheck {
                    const std::size_t end = EndOfCall(file_.text, file_.text.find('(', offset));
                    covered_.emplace_back(offset, end);
                    const std::string call = file_.text.substr(offset, end - offset);
-                   // Other classes have a function Step, too; without the mark it is not ours.
+                   // Other classes also have a method named Step. A call without a string argument
+                   // is not a failpoint.
                    if (match[1] == "Step" && call.find('"') == std::string::npos) return;
                    std::smatch name;
                    if (!std::regex_search(call, name, kName)) {
                      return Fault(line, match[1].str() + " without the name of a failpoint");
                    }
                    std::string function = match[1];
-                   if (function == "WriteFileSynced") function = "SyncStep";  // which it calls
+                   // WriteFileSynced calls SyncStep
+                   if (function == "WriteFileSynced") function = "SyncStep";
                    CheckSite(name[1], function, line);
                  });
   }
@@ -173,7 +176,7 @@ class FileCheck {
         kStep, {"Sync", "Rename(", "RemoveFile(", "Truncate("},
         [&](const std::smatch& match, std::size_t offset, std::size_t line) {
           const std::string call = match.str();
-          if (!match[1].matched) return;  // a declaration, or a function of the file itself
+          if (!match[1].matched) return;  // a declaration, or a call of a local function
           const bool named = std::any_of(covered_.begin(), covered_.end(), [&](const auto& range) {
             return range.first <= offset && offset < range.second;
           });
@@ -182,7 +185,7 @@ class FileCheck {
               [&](const auto& known) { return known.file == file_.path && known.call == call; });
           const bool comment = Trimmed(lines_[line - 1]).starts_with("//");
           const bool whole_call_named =
-              call.find("WriteFileSynced") != std::string::npos;  // FindCalls
+              call.find("WriteFileSynced") != std::string::npos;  // checked by FindCalls
           if (named || excepted || comment || whole_call_named) return;
           Fault(line, fmt::format("{}...): a step of the order without a name; wrap it in Step or "
                                   "SyncStep (base/failpoint.h)",
@@ -194,7 +197,8 @@ class FileCheck {
   std::map<std::string, int>& sites_;
   std::vector<std::string>& faults_;
   std::vector<std::string> lines_;
-  std::multimap<std::string, std::size_t> marks_;  // name -> line; those without a call yet
+  // Maps the name of each marker that has not been matched to a call yet to its line.
+  std::multimap<std::string, std::size_t> marks_;
   std::vector<std::pair<std::size_t, std::size_t>> covered_;
 };
 

@@ -22,15 +22,16 @@
 namespace beachdb {
 
 struct SourceFile {
-  std::string path;  // below src/
+  std::string path;  // relative to src/
   std::string text;
 };
 
 std::vector<SourceFile> ReadEngineSources(const std::filesystem::path& root);
 
-// One line per fault, "file:line: what is wrong"; empty when all is well.
+// Returns one line per violation, in the form "file:line: what is wrong". The result is empty if
+// there are none.
 std::vector<std::string> CheckMarks(const std::vector<SourceFile>& sources);
-// The same for the page's text.
+// Compares `page`, the text of failpoints.md, with the list. Returns one entry per wrong row.
 std::vector<std::string> CheckPage(const std::string& page);
 
 }  // namespace beachdb

@@ -1,4 +1,4 @@
-// The list of failpoints, the marks in the sources and the page in docs agree.
+// Tests that the failpoint list, the markers in the sources and docs/internals/failpoints.md agree.
 #include "tests/failpoints/marks.h"
 
 #include <fstream>
@@ -28,8 +28,8 @@ TEST(FailpointMarksTest, ListAndPageAgree) {
   EXPECT_THAT(CheckPage(""), Contains(HasSubstr("found no more rows")));
 }
 
-// What the check says about the real text of `file` with a line replaced. (All other points have no
-// site then, of course.)
+// Runs the check on `file` alone, with the text `line` replaced by `other`, and returns the
+// violations. They also include all failpoints of other files, which then have no call site.
 std::vector<std::string> FaultsWith(const std::string& file, const std::string& line,
                                     const std::string& other) {
   std::vector<SourceFile> sources = ReadEngineSources(BEACHDB_SOURCE_DIR);

@@ -1,8 +1,8 @@
-// What the dump programs print, whole: of the sample files and of damaged ones. Each case is a file
-// of this folder, <name>.txt, which a person has read.
+// Compares the complete output of the dump programs with golden files, for intact and corrupted
+// sample files. The expected output of each case is <name>.txt in this folder.
 //
-// `tests_golden --rewrite`, or BEACHDB_REWRITE=1, writes them anew: look at the difference before
-// you commit it.
+// Run `tests_golden --rewrite`, or set BEACHDB_REWRITE=1, to regenerate the golden files. Review
+// the diff before you commit it.
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -33,7 +33,7 @@ Damage None() {
 Damage FlipAt(std::size_t at) {
   return [at](std::string& bytes) { bytes.at(at) = static_cast<char>(bytes.at(at) ^ 1); };
 }
-// `size` bytes are left; negative: so many are cut off.
+// Truncates the file to `size` bytes. A negative `size` removes that many bytes from the end.
 Damage CutTo(std::ptrdiff_t size) {
   return [size](std::string& bytes) {
     bytes.resize(size >= 0 ? static_cast<std::size_t>(size)
@@ -53,7 +53,7 @@ const std::vector<std::string> kAll = {"-properties", "-filter", "-index", "-blo
 const std::vector<std::string> kAllJson = {"-properties", "-filter",  "-index",
                                            "-blocks",     "-entries", "--json"};
 
-// Offsets of the sample files; the goldens show them.
+// These offsets within the sample files can be read from the golden files.
 constexpr std::size_t kSecondLogRecord = 65'600;
 constexpr std::size_t kSecondManifestRecord = 112;
 
@@ -106,7 +106,7 @@ const std::vector<GoldenCase> kCases = {
 
 fs::path GoldenFolder() { return fs::path(BEACHDB_SOURCE_DIR) / "tests" / "golden"; }
 
-// The command, what it said, and how it ended.
+// Runs the case, and returns its command line, output and exit code as one text.
 std::string Transcript(const GoldenCase& c) {
   std::vector<std::string> arguments = c.options;
   arguments.push_back(c.file);
@@ -120,7 +120,7 @@ std::string Transcript(const GoldenCase& c) {
 class GoldenTest : public testing::TestWithParam<GoldenCase> {
  protected:
   GoldenTest() : home_(fs::current_path()) {
-    fs::current_path(folder_.Path(""));  // so that no path of this machine is printed
+    fs::current_path(folder_.Path(""));  // keeps absolute paths out of the output
     WriteSampleFiles(".");
   }
   ~GoldenTest() override { fs::current_path(home_); }

@@ -1,5 +1,6 @@
-// Calls as strangers write them, compiled outside of the tree with -Wall -Wextra -Werror: what a
-// warning or an ambiguity would take from them. Never run.
+// Contains API calls in the forms that users write. The file is compiled outside the source tree
+// with -Wall -Wextra -Werror, to check that no form causes a warning or an ambiguous overload. It
+// is never run.
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,7 +14,7 @@ using beachdb::ReadOptions;
 using beachdb::ScanOrder;
 using beachdb::Snapshot;
 
-// Some options by their names, the others as they are.
+// Sets some options with designated initializers, and leaves the others at their defaults.
 void SomeOptions(Db& db, const Snapshot& snapshot) {
   static_cast<void>(Db::Open("shells", {.create_if_missing = false}));
   static_cast<void>(Db::Open("shells", {.memory_budget = 64u << 20, .compaction_threads = 2}));
@@ -34,7 +35,7 @@ void Lists(Db& db, const std::string& path, const std::vector<std::string_view>&
   static_cast<void>(db.MultiGet({keys.data(), 2}));
 }
 
-// Any of them, beside each other.
+// Combines snapshots, bounds and prefixes in the options of a scan.
 void Scans(const Db& db, const Snapshot& snapshot, const std::string& text, bool fill_cache) {
   static_cast<void>(db.NewIterator());
   static_cast<void>(db.NewIterator({}));
@@ -51,7 +52,8 @@ void Scans(const Db& db, const Snapshot& snapshot, const std::string& text, bool
   static_cast<void>(db.ExplainScan({.snapshot = &snapshot, .prefix = "co"}));
 }
 
-// The forms that the first headers had, in which only the bounds could be named.
+// Uses the forms that the first release required, where the ReadOptions fields needed their own
+// braces.
 void ScansAsTheyWere(const Db& db, const Snapshot& snapshot, const ReadOptions& read) {
   static_cast<void>(db.NewIterator({{.snapshot = &snapshot}}));
   static_cast<void>(db.NewIterator({{.fill_cache = false}}));

@@ -1,7 +1,8 @@
-// docs/reference/formats/*.ksy are true: parsers that are generated from them, and know nothing of
-// our code, find in our files what the dump programs find. See README.md.
+// Tests the Kaitai Struct descriptions in docs/reference/formats/*.ksy. Parsers generated from them
+// share no code with BeachDB, and must find the same contents in the sample files as the dump
+// programs do. See README.md.
 //
-// Without node or its packages these tests are skipped, and say why.
+// The tests are skipped, with a message, if Node.js or the required npm packages are missing.
 #include <cstdlib>
 #include <filesystem>
 #include <set>
@@ -27,7 +28,8 @@ const fs::path kSource = BEACHDB_SOURCE_DIR;
 const fs::path kModules = kSource / "build" / "npm";
 const fs::path kFormats = kSource / "docs" / "reference" / "formats";
 
-// Why the parsers cannot be made here; empty: they can.
+// Returns the reason why the parsers cannot be generated on this machine, or an empty string if
+// they can.
 std::string WhyNot() {
   if (std::system("command -v node > /dev/null 2>&1") != 0) return "node is not installed";
   for (const char* package : {"kaitai-struct", "kaitai-struct-compiler", "yaml"}) {
@@ -56,7 +58,7 @@ class KaitaiTest : public testing::Test {
 
   std::string File(const std::string& name) const { return folder_.Path("files/" + name); }
 
-  // What read_file.js prints.
+  // Runs read_file.js on `file` and returns its output lines.
   std::vector<std::string> Read(const std::string& kind, const std::string& file) const {
     const std::string out = folder_.Path("out");
     const std::string command =
@@ -67,7 +69,8 @@ class KaitaiTest : public testing::Test {
     return LinesOf(ReadWholeFile(out));
   }
 
-  // Every line of the dump that tells what stands in the file, and not what follows from it.
+  // Runs a dump program and returns its JSON lines, except those with derived values such as
+  // totals.
   static std::vector<std::string> Dump(const std::string& program,
                                        std::vector<std::string> arguments,
                                        const std::string& file) {
@@ -82,7 +85,7 @@ class KaitaiTest : public testing::Test {
     return lines;
   }
 
-  // As JSON: the two may write one string in different ways.
+  // Compares the lines as parsed JSON, because the two programs may escape a string differently.
   static void ExpectSame(const std::vector<std::string>& dumped,
                          const std::vector<std::string>& read, std::size_t lines_min) {
     EXPECT_GE(dumped.size(), lines_min);

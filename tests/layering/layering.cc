@@ -35,7 +35,7 @@ bool StartsWithFolder(const std::string& path, const std::string& folder) {
   return path.starts_with(folder + "/");
 }
 
-// x_test.cc, x_test.c, and what tests of a layer share: x_test_util.h, x_test_util.cc.
+// Returns true for tests (x_test.cc, x_test.c) and test helpers (x_test_util.h, x_test_util.cc).
 bool IsTest(const std::string& name) {
   static const std::regex kTest(R"(.*_test(\.cc?|_[a-z]+\.(h|cc)))");
   return std::regex_match(name, kTest);
@@ -80,7 +80,7 @@ class Checker {
     complaints_.push_back(fmt::format("{}:{}: {}", path.generic_string(), line, what));
   }
 
-  // Paths relative to the root, sorted.
+  // Returns the sorted paths of the source files in `folder`, relative to the root.
   std::vector<fs::path> SourcesUnder(const fs::path& folder) const {
     std::vector<fs::path> sources;
     if (!fs::is_directory(root_ / folder)) return sources;
@@ -154,7 +154,7 @@ class Checker {
   void CheckLayer(const std::string& layer, const std::set<std::string>& below) {
     const fs::path& folder = folders_.at(layer);
     const std::vector<fs::path> sources = SourcesUnder(folder);
-    if (sources.empty()) return;  // planned, not built yet
+    if (sources.empty()) return;  // the layer is planned but has no code yet
     std::set<std::string> allowed = below;
     allowed.insert(layer);
     allowed.insert("beachdb");
@@ -211,7 +211,7 @@ class Checker {
     }
   }
 
-  // The name under which others include the file: "base/arena.h".
+  // Returns the name that an #include uses for the file, such as "base/arena.h".
   std::string IncludeName(const fs::path& path) const {
     const std::string name = path.generic_string();
     for (const auto& [layer, folder] : folders_) {
@@ -225,7 +225,8 @@ class Checker {
     for (const auto& [file, targets] : graph_) Visit(file, trail);
   }
 
-  // Depth first. `trail` is the way here; a file that is on it already closes a circle.
+  // Searches depth-first for include cycles. `trail` is the current path, so reaching a file that
+  // is already on it closes a cycle.
   void Visit(const std::string& file, std::vector<std::string>& trail) {
     const auto seen = std::find(trail.begin(), trail.end(), file);
     if (seen != trail.end()) {
@@ -242,10 +243,10 @@ class Checker {
   }
 
   const fs::path root_;
-  std::map<std::string, std::set<std::string>> plan_;      // layer -> those it may include
-  std::map<std::string, fs::path> folders_;                // layer -> its folder
-  std::set<std::string> below_net_;                        // all layers, if there is none
-  std::map<std::string, std::vector<std::string>> graph_;  // file -> what it includes in quotes
+  std::map<std::string, std::set<std::string>> plan_;      // the layers that each layer may include
+  std::map<std::string, fs::path> folders_;                // the folder of each layer
+  std::set<std::string> below_net_;                        // all layers if net does not exist
+  std::map<std::string, std::vector<std::string>> graph_;  // the quoted includes of each file
   std::set<std::string> visited_;
   std::vector<std::string> complaints_;
 };

@@ -1,18 +1,18 @@
-// Holds the sources against the floor plan in src/LAYERS. Reads files only; builds nothing.
+// Checks the sources against the dependencies that src/LAYERS allows. The check only reads files.
 //
-// What must hold, each with the number that the tests cite:
-//   1. LAYERS is readable, and a layer stands only on layers above its own line, so there is no
-//      circle of them.
-//   2. Every folder of src/ is a layer or a group of layers, and every source is in a layer.
-//   3. A file of src/<layer> includes, in quotes, only its own layer, those listed outside of
-//      brackets, and the public API. A test (x_test.cc, x_test_util.h) may also include
-//      tests/support and sim; nothing else may include a test's header.
-//   4. The public API and the examples include nothing of ours but the public API.
-//   5. No file includes itself over others: no circle of files.
+// The tests refer to these rules by number:
+//   1. LAYERS is well formed, and a layer depends only on layers on earlier lines. The layers
+//      therefore have no cycle.
+//   2. Every folder in src/ is a layer or a group of layers, and every source file is in a layer.
+//   3. A file may include only its own layer, the public API, and the layers that LAYERS lists for
+//      it outside parentheses. A test (x_test.cc, x_test_util.h) may also include tests/support and
+//      sim. Only tests may include test headers.
+//   4. The public API and the examples include no BeachDB header outside the public API.
+//   5. There is no include cycle between files.
 //   6. Every layer has a README.md of 1 to 20 lines.
-//   7. Nothing below the layer net includes what speaks to a network.
-//   8. Only base, io, sim, net and tools include what makes a thread wait: whoever else waits does
-//      it through them, so that all of it can run in the simulated world.
+//   7. No layer below net includes a system header for networking.
+//   8. Only base, io, sim, net and tools include system headers for threads and blocking. All other
+//      layers wait through those, so that they can run in the simulation.
 #pragma once
 
 #include <filesystem>
@@ -21,7 +21,8 @@
 
 namespace beachdb {
 
-// One line per fault, `path:line: what is wrong`; empty when all is well.
+// Returns one line per violation, in the form `path:line: what is wrong`. The result is empty if
+// there are none.
 std::vector<std::string> CheckLayering(const std::filesystem::path& root);
 
 }  // namespace beachdb

@@ -20,9 +20,9 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-using Files = std::vector<std::pair<std::string, std::string>>;  // path, text
+using Files = std::vector<std::pair<std::string, std::string>>;  // pairs of path and contents
 
-// A repository in miniature, in a folder of its own: two layers, a public header, all in order.
+// Creates a minimal repository that obeys all rules, with two layers and a public API.
 class LayeringTest : public testing::Test {
  protected:
   void SetUp() override {

@@ -1,7 +1,8 @@
-// The limits of the data model and of the machine: what is within works, what is beyond gets an
-// error that names it, and nothing acknowledged is lost.
+// Tests the limits of the data model. Operations within a limit must work. Operations beyond it
+// must return an error that states the limit, without losing acknowledged data.
 //
-//   BEACHDB_LIMITS=full   also values of 1 GiB and batches of the largest size (some GB of memory)
+// Set BEACHDB_LIMITS=full to also test 1 GiB values and the largest batches. This needs several GB
+// of memory.
 #include <sys/mman.h>
 
 #include <cstdlib>
@@ -42,7 +43,7 @@ class LimitsTest : public testing::Test {
   const std::string directory_;
 };
 
-// So many bytes of address space that no memory stands behind until it is touched.
+// Maps `size` bytes of address space, which use no physical memory until they are accessed.
 class Unbacked {
  public:
   explicit Unbacked(std::size_t size)
@@ -83,7 +84,7 @@ TEST_F(LimitsTest, KeysOf1ByteTo64KiBWorkAndOthersAreRefusedByLength) {
     }
     EXPECT_TRUE(batch.empty()) << "a refused operation leaves the batch as it was";
     Iterator it = db.NewIterator();
-    it.Seek(key);  // a place between keys need not be a key
+    it.Seek(key);  // a seek target need not be a valid key
     EXPECT_TRUE(it.status().ok());
     EXPECT_EQ(it.Valid(), key.empty());
   }
@@ -133,7 +134,7 @@ TEST_F(LimitsTest, AValueOf1GiBIsWrittenRecoveredFlushedAndRead) {
 }
 
 TEST_F(LimitsTest, EveryByteMayStandInAKeyAndKeysMayBePrefixesOfEachOther) {
-  std::vector<std::string> keys;  // in order
+  std::vector<std::string> keys;  // in ascending order
   for (int first = 0; first < 256; ++first) {
     std::string key(1, static_cast<char>(first));
     keys.push_back(key);
@@ -167,7 +168,7 @@ TEST_F(LimitsTest, ABatchOfAMillionOperationsIsOneCommit) {
   constexpr std::uint32_t kOperations = 1'000'000;
   WriteBatch batch;
   for (std::uint32_t i = 0; i < kOperations; ++i) {
-    // Every key is written twice, the second time as a delete for every fourth.
+    // Write every key twice. For every fourth key, the second write is a delete.
     const std::string key = fmt::format("{:06}", i % (kOperations / 2));
     const bool gone = i >= kOperations / 2 && i % 4 == 0;
     ASSERT_TRUE((gone ? batch.Delete(key) : batch.Put(key, i < kOperations / 2 ? "1" : "2")).ok());

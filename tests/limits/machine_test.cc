@@ -1,5 +1,6 @@
-// The limits that the machine sets: descriptors, file sizes, permissions. Each is met by a child
-// process, whose limits are its own; the parent then finds everything that was acknowledged.
+// Tests the limits that the operating system imposes: file descriptors, file sizes and permissions.
+// Each test hits the limit in a child process, so that it does not affect other tests. The parent
+// then checks that all acknowledged data is intact.
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -32,7 +33,8 @@ Options SmallOptions() {
 std::string KeyOf(int i) { return fmt::format("key{:04}", i); }
 std::string ValueOf(int i) { return fmt::format("{} ", i) + std::string(900, 'v'); }
 
-// Whether the error is of the system, names a file of the database and gives the reason.
+// Checks that `error` is an I/O error that names a file in `directory` and includes `reason`.
+// Returns an empty string if so, and a description otherwise.
 std::string WhatIsWrongWith(const Error& error, const std::string& directory,
                             std::string_view reason) {
   const bool told = error.code() == Code::kIoError &&
@@ -50,7 +52,7 @@ class MachineTest : public testing::Test {
   }
   ~MachineTest() override { fs::remove_all(directory_); }
 
-  // `count` keys in tables, 50 in each.
+  // Writes `count` keys and flushes after every 50.
   void Fill(int count) {
     auto db = Db::Open(directory_, SmallOptions());
     ASSERT_TRUE(db.ok()) << db.error().ToString();
@@ -62,7 +64,7 @@ class MachineTest : public testing::Test {
     }
     ASSERT_TRUE(db->Close().ok());
   }
-  // The keys below `count` are there, and Verify agrees.
+  // Checks that the first `count` keys are readable and that Verify finds no problem.
   void ExpectWhole(int count) {
     auto db = Db::Open(directory_, SmallOptions());
     ASSERT_TRUE(db.ok()) << db.error().ToString();
@@ -103,7 +105,7 @@ TEST_F(MachineTest, WithoutDescriptorsReadsFailByNameAndGoOnWhenThereAreSome) {
   GTEST_SKIP() << "the sanitizer probes memory through a pipe, so it needs descriptors itself; the "
                   "build for the thread sanitizer runs this test";
 #endif
-  Fill(150);  // three tables: a fourth would start a compaction, which opens them itself
+  Fill(150);  // three tables; a fourth would start a compaction, which opens them
   const std::string outcome = InChild([&]() -> std::string {
     auto db = Db::Open(directory_, SmallOptions());
     if (!db.ok()) return db.error().ToString();
@@ -131,7 +133,7 @@ TEST_F(MachineTest, MoreTablesThanDescriptorsAreReadInTurns) {
   GTEST_SKIP() << "the sanitizer probes memory through a pipe, so it needs descriptors itself; the "
                   "build for the thread sanitizer runs this test";
 #endif
-  constexpr int kKeys = 5000;  // in order, so that the tables are moved, not merged
+  constexpr int kKeys = 5000;  // sequential keys, so that compactions move tables without merging
   Fill(kKeys);
   const std::string outcome = InChild([&]() -> std::string {
     const rlimit few{48, 48};
@@ -167,7 +169,7 @@ TEST_F(MachineTest, ADirectoryThatOthersOwnIsRefusedByName) {
 TEST_F(MachineTest, AFileWithoutPermissionIsNamedAndTheRestReadable) {
   if (::geteuid() != 0) GTEST_SKIP() << "root itself may read everything";
   Fill(100);
-  std::string table;  // the one of the first keys
+  std::string table;  // the table that holds the first keys
   for (const auto& entry : fs::directory_iterator(directory_)) {
     ::chown(entry.path().c_str(), kNobody, kNobody);
     const std::string name = entry.path().string();
@@ -202,7 +204,7 @@ TEST_F(MachineTest, AReadOnlyDirectoryIsRefusedByNameAndKeepsItsContents) {
     ::chown(entry.path().c_str(), kNobody, kNobody);
   }
   const std::string outcome = InChild([&]() -> std::string {
-    // The files are ours, the directory is not: nothing new can be made in it.
+    // The child owns the files but not the directory, so it cannot create new files.
     if (::setresuid(kNobody, kNobody, kNobody) != 0) return "cannot become nobody";
     const auto db = Db::Open(directory_, SmallOptions());
     if (db.ok()) return "it opens, but cannot go on in a new MANIFEST";

@@ -1,5 +1,5 @@
-// The limit of open files belongs to the process: to all of its databases, and to the program
-// around them.
+// Tests that databases respect the limit on open files, which they share with each other and with
+// the application in the same process.
 #include <fcntl.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -16,7 +16,7 @@
 namespace beachdb::open_files_test {
 namespace {
 
-constexpr int kRecords = 1600;  // in 100 tables
+constexpr int kRecords = 1600;  // fills 100 tables
 
 void LimitFiles(rlim_t files) {
   rlimit limit{};
@@ -79,7 +79,7 @@ TEST_F(OpenFilesTest, WhatTheProgramTakesForItselfTheDatabaseGivesBack) {
     int taken = 0;
     while (::open("/dev/null", O_RDONLY | O_CLOEXEC) >= 0) ++taken;
     if (taken < 16) return "the database has taken nearly all";
-    wrong = WhatIsMissing(*db, kRecords, 7);  // of tables that were closed, too
+    wrong = WhatIsMissing(*db, kRecords, 7);  // this has to reopen tables that were closed
     if (!wrong.empty()) return wrong;
     if (const Status put = db->Put("new", "value"); !put.ok()) return put.ToString();
     const Status flushed = db->Flush();

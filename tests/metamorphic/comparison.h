@@ -1,7 +1,7 @@
-// The answers of one run, held against the model's: how many there were, a digest of them all, and
-// the first that is wrong.
+// Compares the results of one run with the model. It counts the results, computes a digest of them,
+// and keeps the first mismatch.
 //
-// Thread safety: none.
+// The class is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -16,8 +16,8 @@
 
 namespace beachdb::metamorphic {
 
-// An iterator, and what the model says it shows: `at` is an index into it; outside: the iterator is
-// not valid.
+// Pairs an iterator with the entries that the model expects from it. `at` is the expected position
+// in `want`. If it is out of range, the iterator must be invalid.
 struct Walk {
   Iterator iterator;
   Model::Entries want;
@@ -33,17 +33,17 @@ class Comparison {
   const RunOutcome& outcome() const { return outcome_; }
   bool failed() const { return outcome_.mismatch.has_value(); }
 
-  // The first one counts.
+  // Records a mismatch. Only the first one is kept.
   void Fail(const std::string& what);
   bool Ok(const Status& status, std::string_view what);
   void Equal(std::uint64_t got, std::uint64_t want, std::string_view what);
-  // An answer goes into the digest whether or not it is right.
+  // Adds a result to the digest, whether or not it is correct.
   void Answer(std::string_view bytes);
   void Value(const std::string& key, const std::optional<std::string>& got,
              const std::optional<std::string>& want, std::string_view how);
-  // Where the walk stands.
+  // Checks that the iterator is at the position that the model expects.
   void Position(const Walk& walk);
-  // From one end to the other.
+  // All scans the iterator from one end to the other in this direction, and checks every entry.
   enum class Way : std::uint8_t { kForward, kReverse };
   void All(Walk walk, Way way);
 

@@ -20,7 +20,7 @@ void Follower::Load(const std::map<std::string, std::string>& entries, std::uint
   comparison_.Ok(db_.Ingest(*paths, IngestMode::kMove), "ingesting into a replica");
 }
 
-// Nobody tells it when.
+// Flushes and compacts the replica at random, independently of the original database.
 void Follower::Live() {
   if (random_.OneIn(10)) comparison_.Ok(db_.Flush(), "flushing a replica");
   if (random_.OneIn(20)) comparison_.Ok(db_.CompactRange(), "compacting a replica");

@@ -1,8 +1,8 @@
-// A replica of the database under test. It begins as a checkpoint, has a name, options and a life
-// of its own, is given every write from then on, and flushes and compacts when it likes. It must
-// come to the same answers.
+// Maintains a replica of the database under test. The replica starts as a checkpoint and has its
+// own directory and options. It receives every later write, but flushes and compacts at its own
+// random times. It must produce the same results as the original.
 //
-// Thread safety: none. Lifetime: `world` and `comparison` outlive it.
+// The class is not thread-safe. The Environment in `options` and `comparison` must outlive it.
 #pragma once
 
 #include <cstdint>
@@ -25,11 +25,12 @@ class Follower {
         random_(seed),
         comparison_(comparison) {}
 
-  // What the database was asked to write, and what it said.
+  // Applies a batch that was written to the original database. It must succeed or fail as `outcome`
+  // did.
   void Write(const WriteBatch& batch, const WriteOptions& options, const Status& outcome);
-  // The same of what came as so many tables.
+  // Ingests `entries`, which the original database loaded as `tables` table files.
   void Load(const std::map<std::string, std::string>& entries, std::uint64_t tables);
-  // The last call: compares everything, and closes.
+  // Compares the whole replica with the model and closes it. This must be the last call.
   void End(const Model& model);
 
  private:

@@ -11,12 +11,14 @@
 namespace beachdb::metamorphic {
 namespace {
 
-constexpr std::uint64_t kSecondsMax = 60;  // puts end by then: about as far as ticks go
-constexpr std::uint64_t kWalkers = 3;      // few iterators, so that each walks far
+// the latest expiry time; about the total of a history's ticks
+constexpr std::uint64_t kSecondsMax = 60;
+constexpr std::uint64_t kWalkers = 3;  // few iterator slots, so that each iterator moves far
 
-// Two kinds of keys. Words are few and odd: prefixes of each other, bytes at the ends of the
-// alphabet. Rows are many and plain, written side by side with larger values: enough for a tree of
-// many small tables, in which deletions, snapshots and merges of a part meet at their edges.
+// Generates a history with one of two kinds of keys. "Words" are unusual keys: they are prefixes of
+// each other and contain extreme byte values. "Rows" are plain consecutive keys with larger values.
+// Rows fill many small tables, which tests how deletions, snapshots and partial compactions
+// interact at table boundaries.
 class Generator {
  public:
   explicit Generator(std::uint64_t seed) : random_(seed), rows_(random_.OneIn(2)) {
@@ -32,7 +34,8 @@ class Generator {
     ends_in_ = kRarities[random_.Uniform(kRarities.size())];
     if (rows_) MakeRows();
     for (const auto& [kind, weight] : rows_ ? kRowWeights : kWordWeights) {
-      // A kind of step is absent, rare or frequent in one history; writes are always there.
+      // Make each kind of operation absent, rare or frequent in this history. Writes are always
+      // present.
       const std::uint64_t scale = weight >= 100 ? 2 : random_.Uniform(4);
       weights_.emplace_back(kind, weight * scale);
       total_ += weight * scale;
@@ -46,12 +49,12 @@ class Generator {
       Operation step = i == giant ? GiantBatch() : Step(DrawKind());
       if (rows_ && step.kind == OpKind::kCompact) MergeOneRun(history, step);
       if (step.kind == OpKind::kGuarded && random_.OneIn(2)) BeginTransaction(history, step);
-      // A log that holds nothing but a write that failed.
+      // Flush first, so that the WAL holds nothing but the failed write.
       if (step.kind == OpKind::kDisturbed && random_.OneIn(2)) {
         history.push_back({.kind = OpKind::kFlush});
       }
       history.push_back(std::move(step));
-      // Before anything else has been written.
+      // Reopen before any further write.
       if (history.back().kind == OpKind::kDisturbed && random_.OneIn(2)) {
         history.push_back({.kind = OpKind::kReopen});
       }
@@ -71,7 +74,7 @@ class Generator {
       {OpKind::kVerify, 1},  {OpKind::kExplain, 3},   {OpKind::kLoad, 3},
       {OpKind::kIngest, 5},  {OpKind::kDisturbed, 6}, {OpKind::kReplica, 1},
   }};
-  // More of what shapes a tree.
+  // Histories of rows favour the operations that change the shape of the tree.
   static constexpr Weights kRowWeights{{
       {OpKind::kWrite, 100},  {OpKind::kBatch, 100},   {OpKind::kGuarded, 10},
       {OpKind::kTick, 4},     {OpKind::kGet, 15},      {OpKind::kMultiGet, 3},
@@ -84,7 +87,7 @@ class Generator {
   }};
 
   void MakeRows() {
-    // So that about ten to fifty rows fill the smallest table.
+    // Choose value sizes at which a few dozen rows at most fill the smallest table.
     constexpr std::array<std::pair<std::uint64_t, std::uint64_t>, 3> kShapes{
         {{16, 20000}, {30, 10000}, {150, 2500}}};
     std::tie(keys_max_, row_bytes_) = kShapes[random_.Uniform(kShapes.size())];
@@ -107,7 +110,7 @@ class Generator {
     static constexpr std::array<char, 8> kAlphabet{'\0',   '\x01', 'a',    'b',
                                                    '\x7f', '\x80', '\xfe', '\xff'};
     if (!pool_.empty() && random_.OneIn(2)) {
-      // A relative of a key that is there: its prefix, or longer by a byte or a run.
+      // Derive the key from an existing one, by shortening it or by appending one or more bytes.
       std::string key = pool_[random_.Uniform(pool_.size())];
       switch (random_.Uniform(4)) {
         case 0:
@@ -126,7 +129,7 @@ class Generator {
     if (random_.OneIn(400)) {
       return std::string(kMaxKeySize - random_.Uniform(3), "\0a\xff"[random_.Uniform(3)]);
     }
-    if (random_.OneIn(5)) {  // as programs make them
+    if (random_.OneIn(5)) {  // a typical application key
       return "user" + std::to_string(1000 + random_.Uniform(3 * keys_max_));
     }
     std::string key;
@@ -147,14 +150,15 @@ class Generator {
     }
     return pool_[random_.Uniform(pool_.size())];
   }
-  // Two places of a part of the rows, which is small more often than not.
+  // Returns the first and last index of a random range of rows, which is usually small.
   std::pair<std::size_t, std::size_t> Part() {
     const std::size_t most = random_.OneIn(3) ? pool_.size() : 1 + pool_.size() / 8;
     const std::size_t first = random_.Uniform(pool_.size());
     return {first, std::min(first + random_.Uniform(most), pool_.size() - 1)};
   }
-  // Every other row stays for long, those between them come and go together: so there are always
-  // snapshots that have never seen what lies in a table, beside older rows that they still see.
+  // Adds writes for every second row in a random range. Even rows are long-lived, while odd rows
+  // are put and deleted together. A table then often mixes rows that a snapshot cannot see with
+  // older rows that it can.
   void AddPart(Operation& op) {
     auto [row, last] = Part();
     const bool deletes = op.kind == OpKind::kBatch;
@@ -175,8 +179,9 @@ class Generator {
     return static_cast<std::uint32_t>(row_bytes_ / 2 + random_.Uniform(row_bytes_));
   }
 
-  // All that is in level 0 goes down, then a run of a few rows: what is merged next is a part of
-  // the level below, a table or two, and their neighbours stay as they are.
+  // Usually sets up `merge` as a compaction of only one or two tables. It adds steps that compact
+  // level 0 and then flush a few rows, and limits `merge` to those rows. The neighbouring tables
+  // stay untouched.
   void MergeOneRun(History& history, Operation& merge) {
     if (random_.OneIn(2)) history.push_back({.kind = OpKind::kFlush});
     if (random_.OneIn(3)) return;
@@ -196,9 +201,10 @@ class Generator {
     history.push_back({.kind = OpKind::kFlush});
   }
 
-  // Steps that are drawn one by one hardly ever meet at a key. Here others put and delete the very
-  // key that `commit` has read, and a replica may begin, which has no snapshot to keep their
-  // traces.
+  // Turns `commit` into the end of an optimistic transaction. Independently drawn steps rarely
+  // touch the same key, so this adds a snapshot and puts or deletes of the key that `commit`
+  // checks. It may also start a replica, which has no snapshot to preserve the evidence of those
+  // writes.
   void BeginTransaction(History& history, Operation& commit) {
     commit.condition = Condition::kUnchanged;
     commit.state = commit.slot;
@@ -212,7 +218,7 @@ class Generator {
     if (random_.OneIn(16)) history.push_back({.kind = OpKind::kReplica});
   }
 
-  // For reading and seeking: keys that are there, and ones between them.
+  // Returns a key to read or seek to. It is usually an existing key, and sometimes a new one.
   std::string Target() { return random_.OneIn(4) ? NewKey() : Key(); }
   std::string Bound() { return random_.OneIn(2) ? "" : Target(); }
 
@@ -254,7 +260,7 @@ class Generator {
     const std::uint64_t count = 1000 + random_.Uniform(4000);
     for (std::uint64_t i = 0; i < count; ++i) {
       Write write{.key = Key(), .value = {}};
-      if (write.key.size() > 1000) continue;  // thousands of the longest keys are 300 MiB
+      if (write.key.size() > 1000) continue;  // thousands of maximum-size keys would take 300 MiB
       if (!random_.OneIn(3)) {
         write.value = ValueSpec{next_tag_++, static_cast<std::uint32_t>(random_.Uniform(60))};
       }
@@ -273,7 +279,7 @@ class Generator {
         op.sync = random_.OneIn(syncs_in_);
         break;
       case OpKind::kBatch:
-        // An empty batch is one in batch_max_.
+        // One in batch_max_ batches is empty.
         if (rows_ && random_.OneIn(2)) {
           AddPart(op);
         } else {
@@ -352,8 +358,8 @@ class Generator {
   std::uint64_t value_sizes_ = 0;
   std::uint64_t syncs_in_ = 1;
   std::uint64_t batch_max_ = 1;
-  std::uint64_t ranges_in_ = 1;  // of deletes
-  std::uint64_t ends_in_ = 1;    // of puts
+  std::uint64_t ranges_in_ = 1;  // one in this many deletes is a range delete
+  std::uint64_t ends_in_ = 1;    // one in this many puts has a TTL
   std::vector<std::pair<OpKind, std::uint64_t>> weights_;
   std::uint64_t total_ = 0;
   std::vector<std::string> pool_;

@@ -1,6 +1,6 @@
-// Random histories. Each draws a character of its own first (which steps are frequent, how long
-// keys and values are, how hot the hot keys), because an even mixture of everything hardly ever
-// reaches the corners (swarm testing: Groce et al., ISSTA 2012).
+// Generates random histories. Each history first picks its own distribution: which operations are
+// frequent, how long keys and values are, and how hot the hot keys are. A uniform mix of everything
+// would rarely reach corner cases. This technique is swarm testing (Groce et al., ISSTA 2012).
 #pragma once
 
 #include <cstddef>
@@ -10,8 +10,9 @@
 
 namespace beachdb::metamorphic {
 
-// The same seed and length give the same history for ever, or the seeds in tests/seeds/ mean
-// nothing: a change here calls for keeping those as whole histories instead.
+// Returns a history of about `steps` operations. The same arguments must always give the same
+// history, because tests/seeds/ refers to seeds. Before you change the generator, store those cases
+// as full histories.
 History GenerateHistory(std::uint64_t seed, std::size_t steps);
 
 }  // namespace beachdb::metamorphic

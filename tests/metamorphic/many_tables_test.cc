@@ -1,10 +1,10 @@
-// Deletions of ranges beside many small tables: random histories that make dozens of tables in
-// several levels, which cut each other's ranges, with snapshots of every age, bulk loads, tables
-// from outside, values with an end, compactions of parts, and reopenings. All of it is held against
-// a model.
+// Tests range deletes in a tree of many small tables. Random histories create dozens of tables in
+// several levels, whose boundaries split the deleted ranges. They also use snapshots of all ages,
+// bulk loads, ingestion, TTLs, partial compactions and reopening. All results are compared with a
+// model.
 //
-//   BEACHDB_SEED=n tests_metamorphic --gtest_filter='*ManyTables*'      one history
-//   BEACHDB_SECONDS=600 tests_metamorphic --gtest_filter='*ManyTables*'  a campaign
+//   BEACHDB_SEED=n tests_metamorphic --gtest_filter='*ManyTables*'       runs one history
+//   BEACHDB_SECONDS=600 tests_metamorphic --gtest_filter='*ManyTables*'  runs for 600 seconds
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -33,8 +33,8 @@ namespace {
 constexpr WriteOptions kBuffered{.durability = Durability::kBuffered};
 
 struct Record {
-  std::uint32_t tag = 0;   // what its value is made of
-  std::uint32_t ends = 0;  // 0: never
+  std::uint32_t tag = 0;   // determines the value
+  std::uint32_t ends = 0;  // expiry time in seconds; 0 if the record does not expire
 };
 using Contents = std::map<std::string, Record>;
 
@@ -90,7 +90,7 @@ class ManyTables {
   static void Expect(const Status& status) { ASSERT_TRUE(status.ok()) << status.ToString(); }
 
   std::string Key(std::uint64_t i) const { return fmt::format("key{:06}", i % keys_); }
-  // Where ranges begin and end: also right behind a key.
+  // Returns a range bound, which is either key `i` or its immediate successor.
   std::string Bound(std::uint64_t i) {
     std::string key = fmt::format("key{:06}", i);
     if (random_.OneIn(3)) key.push_back('\0');
@@ -111,7 +111,7 @@ class ManyTables {
     model_[key] = record;
   }
 
-  // Side by side, or anywhere.
+  // Writes a batch of consecutive or random keys.
   void WriteSome() {
     WriteBatch batch;
     const bool dense = random_.OneIn(2);
@@ -144,7 +144,8 @@ class ManyTables {
     if (batch.count() > 0) Expect(db_->Write(batch, kBuffered));
   }
 
-  // New records in a range that was just deleted: the tables that they fill cut it into pieces.
+  // Deletes a range and writes new records into it. The tables that they fill split the range
+  // tombstone into pieces.
   void Refill() {
     const std::uint64_t count = 100 + random_.Uniform(300);
     const std::uint64_t first = random_.Uniform(keys_ - count);
@@ -155,8 +156,8 @@ class ManyTables {
     Expect(db_->Write(batch, kBuffered));
   }
 
-  // Random keys are hardly ever those at which tables meet. This takes the first or last key from
-  // some tables, and merges each without its neighbours.
+  // Deletes the first or last key of some tables, and compacts each table without its neighbours.
+  // Random keys would rarely hit a table boundary.
   void DeleteAtAnEdge() {
     if (random_.OneIn(2)) Expect(db_->CompactRange());
     const std::vector<TableStats> tables = db_->GetStats().tables;
@@ -169,7 +170,7 @@ class ManyTables {
     }
   }
 
-  // Through a bulk load, or as a file.
+  // Adds sorted records with a bulk load or by ingesting a table file.
   void LoadSorted() {
     const std::uint64_t first = random_.Uniform(keys_);
     const std::uint64_t stride = 1 + random_.Uniform(3);
@@ -241,8 +242,8 @@ class ManyTables {
     Expect(random_.OneIn(4) ? db_->CompactRange() : db_->CompactRange(from, to));
   }
 
-  // Nobody sees what it covers any more, so the space comes back by itself: nothing is written
-  // afterwards, and nothing compacted by hand. What remains within are deletions.
+  // Deletes a wide range while no snapshot exists, and checks that the space is reclaimed without
+  // further writes or a manual compaction. Tables inside the range may then hold only tombstones.
   void DeleteWide() {
     const std::uint64_t first = random_.Uniform(keys_ / 2);
     const std::string begin = Bound(first);
@@ -258,12 +259,12 @@ class ManyTables {
                          table.number, table.level, table.bytes, begin, end);
     }
   }
-  // Until the background has nothing to do.
+  // Waits until all background work is finished.
   void Rest() { world_.Pause(); }
 
   bool IsThere(const Record& record) const { return record.ends == 0 || record.ends > now_; }
 
-  // A part of the keys, forwards or backwards, and a few gets.
+  // Compares a forward or backward scan of a random range, and some gets, with `contents`.
   void Compare(const Snapshot* snapshot, const Contents& contents) {
     ASSERT_EQ(db_->GetStats().background_error, "");
     IteratorOptions options;
@@ -300,7 +301,7 @@ class ManyTables {
     }
   }
 
-  // With nobody to see what was deleted, nothing of it is left.
+  // Releases all snapshots, compacts, and checks that no deleted data or tombstone remains.
   void Finish() {
     for (const Held& held : snapshots_) Compare(&held.snapshot, held.contents);
     snapshots_.clear();
@@ -328,8 +329,8 @@ class ManyTables {
   SimWorld world_;
   const std::uint64_t keys_;
   const std::uint64_t value_size_;
-  const std::uint64_t wide_in_;  // of ranges, one in so many may be as wide as all keys
-  const std::uint64_t ends_in_;  // of values, one in so many has an end
+  const std::uint64_t wide_in_;  // one in this many range deletes may span all keys
+  const std::uint64_t ends_in_;  // one in this many values has a TTL
   std::uint64_t now_ = 1000;
   std::uint32_t tags_ = 0;
   std::optional<Db> db_;

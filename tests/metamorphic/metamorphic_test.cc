@@ -1,14 +1,17 @@
-// One random history under many configurations gives the same answers everywhere: the model's, and
-// those of LevelDB.
+// Runs each random history under several configurations. Every run must give the same results as
+// the model, and the model is checked against LevelDB.
 //
-// Short by default. The campaign is the same with more seeds:
+// The test is short by default. This command runs it for 600 seconds, and prints counts of
+// histories, runs, steps and results:
 //   BEACHDB_SECONDS=600 tests_metamorphic --gtest_filter='*EveryConfiguration*'
-// runs for so many seconds (counters: histories, runs, steps, answers), and
-//   BEACHDB_SEED=n BEACHDB_SECONDS=...   starts at that seed.
-// A failure is shrunk, and written with its configuration to $TEST_TMPDIR (default /tmp); replay:
-//   BEACHDB_SEED=n tests_metamorphic                 that one history
-//   BEACHDB_HISTORY=file tests_metamorphic           a file, shrunk or in tests/seeds/
-// With BEACHDB_ISOLATE=1 every run has a process of its own: one that dies is shrunk as well.
+// Add BEACHDB_SEED=n to start at seed n.
+//
+// A failing history is shrunk, and written with its configuration to $TEST_TMPDIR (default /tmp).
+// To replay a failure, run one of:
+//   BEACHDB_SEED=n tests_metamorphic         runs the history of seed n
+//   BEACHDB_HISTORY=file tests_metamorphic   runs a shrunk history, or one from tests/seeds/
+//
+// With BEACHDB_ISOLATE=1, each run uses its own process, so that crashes can be shrunk too.
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -56,7 +59,7 @@ std::vector<Config> ConfigsOf(std::uint64_t seed) {
   Random random(seed ^ 0xc0ffee);
   std::vector<Config> configs{Config{}};
   while (configs.size() < kConfigs) configs.push_back(RandomConfig(random));
-  // One of them in the real world, now and then: direct I/O and real threads.
+  // For every fourth seed, run one configuration on the real file system, with real threads.
   if (seed % 4 == 0) {
     configs.back().world = Where::kReal;
     if (configs.back().reopen == Reopen::kPower) configs.back().reopen = Reopen::kCrash;
@@ -64,7 +67,8 @@ std::vector<Config> ConfigsOf(std::uint64_t seed) {
   return configs;
 }
 
-// What is wrong with the case; a run that dies says so only in a process of its own.
+// Runs the case and returns its first mismatch, or nullopt if it passes. A crash is reported as a
+// mismatch only if BEACHDB_ISOLATE is set.
 std::optional<Mismatch> Fault(const Case& c, RunOutcome* outcome = nullptr) {
   if (std::getenv("BEACHDB_ISOLATE") == nullptr) {
     RunOutcome here = RunOnBeachDb(c.history, c.config, Directory());
@@ -82,7 +86,8 @@ std::optional<Mismatch> Fault(const Case& c, RunOutcome* outcome = nullptr) {
   return Mismatch{0, "the run ended with status " + std::to_string(status)};
 }
 
-// Shrinks the case, keeps it in a file, and tells how to replay both.
+// Shrinks a failing case, saves it to a file, and prints how to replay the original and the shrunk
+// case.
 void Report(const Case& failing, const Mismatch& mismatch, const std::string& replay) {
   std::cerr << "step " << mismatch.step << ": " << mismatch.what << "\nreplay: " << replay
             << "\nshrinking\n";
@@ -103,7 +108,7 @@ void TryHistory(std::uint64_t seed, Totals& totals) {
   const std::string replay = "BEACHDB_SEED=" + std::to_string(seed) +
                              " tests_metamorphic --gtest_filter='*EveryConfiguration*'";
   SCOPED_TRACE("replay: " + replay);
-  std::cerr << "seed " << seed << '\n';  // for a run that dies
+  std::cerr << "seed " << seed << '\n';  // identifies the seed if the process crashes
   const History history = HistoryOf(seed);
   ++totals.histories;
   const RunOutcome peer = RunOnPeer(history, Directory());
@@ -134,7 +139,7 @@ TEST(MetamorphicTest, EveryConfigurationGivesTheSameAnswers) {
             << " first_seed=" << seeds.first() << " failures=" << (HasFailure() ? 1 : 0) << '\n';
 }
 
-// ---- histories that are kept --------------------------------------------------------------------
+// ---- saved histories ----------------------------------------------------------------------------
 
 void ReplayFile(const std::filesystem::path& path) {
   SCOPED_TRACE("replay: BEACHDB_HISTORY=" + path.string() + " tests_metamorphic");

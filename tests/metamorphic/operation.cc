@@ -12,7 +12,7 @@
 namespace beachdb::metamorphic {
 namespace {
 
-constexpr std::size_t kRunMin = 4;  // bytes of one kind that are written as a run
+constexpr std::size_t kRunMin = 4;  // this many equal bytes or more are run-length encoded
 
 struct Named {
   OpKind kind;
@@ -67,7 +67,7 @@ bool ParseNumber(std::string_view text, Number& number, int base = 10) {
   return error == std::errc() && end == text.data() + text.size();
 }
 
-// The words of a line, taken one by one.
+// Reads the words of a line one at a time.
 class Words {
  public:
   explicit Words(std::string_view line) : in_(std::string(line)) {}
@@ -325,7 +325,7 @@ std::string ArgumentsToText(const Operation& op) {
 }  // namespace
 
 std::string ValueSpec::Bytes() const {
-  if (tag % 3 == 0) {  // compressible
+  if (tag % 3 == 0) {  // one in three values is compressible
     std::string bytes(size, static_cast<char>('a' + tag % 26));
     const std::string mark = std::to_string(tag);
     bytes.replace(0, std::min<std::size_t>(mark.size(), size), mark.substr(0, size));

@@ -1,41 +1,43 @@
-// One step of a random history, and a whole history, as data: what the generator makes, the runner
-// executes, the shrinker takes apart, and a file in tests/seeds/ keeps.
+// Defines a history, which is a list of database operations (steps). The generator creates
+// histories, the runner executes them, the shrinker minimises them, and the files in tests/seeds/
+// store them.
 //
-// Steps name what they use (snapshots, iterators, pinned values) by slot, and a step whose slot is
-// empty does nothing. So every part of a history is a history, which is what shrinking needs.
+// A step refers to snapshots, iterators and pinned values by slot number, and an empty slot is
+// never an error. Any subsequence of a history is therefore a valid history, which shrinking
+// requires.
 //
-// The text form has one step a line; ToText and Parse are each other's inverse:
+// The text form has one step per line. ToText writes it and ParseOperation reads it:
 //
-//   write sync|buffered KEY=VALUE ...     one write; VALUE is #TAG:SIZE, or - for a delete, or
-//                                         #TAG:SIZE@SECOND for a put with an end, or -END for a
-//                                         delete of [KEY, END)
-//   batch sync|buffered KEY=VALUE ...     any number of them as one batch, none too
+//   write sync|buffered KEY=VALUE         writes one key
+//   batch sync|buffered KEY=VALUE ...     writes zero or more keys as one batch
 //   guarded sync|buffered STATE CONDITION KEY KEY=VALUE ...
-//                                         a batch with a precondition on the first key: absent,
-//                                         equal (to what it is), other, unchanged (since STATE)
-//   tick SECONDS                          the clock of the database goes on
-//   get STATE KEY                         STATE is @- (the newest) or @SLOT of a snapshot
+//                                         writes a batch with a precondition on the first KEY
+//   tick SECONDS                          advances the TTL clock
+//   get STATE KEY
 //   multiget STATE KEY ...
-//   pin SLOT STATE KEY                    a get that holds its value
-//   unpin SLOT                            is it still the same?
+//   pin SLOT STATE KEY                    gets a value and keeps it pinned
+//   unpin SLOT                            checks that the value is unchanged and releases it
 //   snapshot SLOT      release SLOT
 //   iterator SLOT STATE LOWER UPPER PREFIX
 //   move SLOT first|last|next|prev        move SLOT seek|seekprev KEY
 //   close SLOT
 //   scan STATE LOWER UPPER PREFIX forward|reverse
-//   explain STATE LOWER UPPER PREFIX      the same both ways, and what each had to step over
-//   load KEY=VALUE ...                    a bulk load
-//   ingest TABLES KEY=VALUE ...           tables that were made outside
-//   disturbed TABLES KEY=VALUE ...        the disk fails once, then the same keys are written:
-//                                         1: as a batch, 2: as a load, above: as tables from
-//                                         outside
+//   explain STATE LOWER UPPER PREFIX      compares ExplainScan in both directions
+//   load KEY=VALUE ...                    performs a bulk load
+//   ingest TABLES KEY=VALUE ...           ingests up to TABLES external table files
+//   disturbed TABLES KEY=VALUE ...        makes a WAL write fail, and writes the keys again with a
+//                                         batch (TABLES = 1), a bulk load (2) or ingestion (3+)
 //   flush      compact FROM TO      reopen      sync      verify      replica
 //
-// Of what is loaded, ingested or disturbed the last put of each key counts, without its end;
-// deletes do not.
+// VALUE is #TAG:SIZE for a put, #TAG:SIZE@SECOND for a put with a TTL, - for a delete, or -END for
+// a delete of the range [KEY, END). STATE is @- for the latest state, or @SLOT for a snapshot.
+// CONDITION is absent, equal (to the current value), other (equal to a different value) or
+// unchanged (since STATE).
 //
-// A key is its bytes: letters and digits as they are, others as %XX, four and more of one byte as
-// (XX*COUNT); no bytes at all are a dot.
+// The steps load, ingest and disturbed use the last put of each key. They ignore TTLs and deletes.
+//
+// In a key, letters and digits appear literally and other bytes as %XX. Four or more equal bytes
+// are written as (XX*COUNT), and the empty string as a dot.
 #pragma once
 
 #include <cstddef>
@@ -50,21 +52,21 @@
 
 namespace beachdb::metamorphic {
 
-inline constexpr int kSlots = 6;  // of snapshots, of iterators, of pinned values
+inline constexpr int kSlots = 6;  // slots for each of snapshots, iterators and pinned values
 
-// A value by what makes it, so that a megabyte is a few characters in a file.
+// Describes a generated value, so that even a large value takes only a few characters in a file.
 struct ValueSpec {
-  std::uint32_t tag = 0;  // different for every write of a history: a stale value is seen
+  std::uint32_t tag = 0;  // unique for each write in a history, so that a stale value is detected
   std::uint32_t size = 0;
   std::string Bytes() const;
 };
 
 struct Write {
   std::string key;
-  std::optional<ValueSpec> value;        // empty: a delete
-  std::optional<std::uint32_t> ends_at;  // of a put: the second
-  std::string range_end;                 // of a delete: it is one of [key, range_end)
-  // Whether it can be written: shrinking may turn a range round.
+  std::optional<ValueSpec> value;        // nullopt for a delete
+  std::optional<std::uint32_t> ends_at;  // expiry time of a put, in seconds
+  std::string range_end;                 // if not empty, the write deletes [key, range_end)
+  // Returns false for an empty or inverted range, which shrinking can produce.
   bool IsReal() const { return range_end.empty() || key < range_end; }
 };
 
@@ -105,26 +107,26 @@ struct Operation {
 
   OpKind kind = OpKind::kFlush;
   int slot = 0;
-  int state = kNewest;               // slot of the snapshot that is read
-  bool sync = false;                 // kWrite, kBatch
-  bool reverse = false;              // kScan
-  Move move = Move::kFirst;          // kMove
-  Condition condition{};             // kGuarded
-  std::uint32_t seconds = 0;         // kTick
-  std::uint32_t tables = 1;          // kIngest: at most so many; kDisturbed
-  std::vector<Write> writes;         // kWrite (one), and all others that write
-  std::vector<std::string> keys;     // kMultiGet; kGet, kPin, kMove and kGuarded: one
-  std::string lower, upper, prefix;  // kIterator, kScan, kExplain; kCompact: from lower to upper
+  int state = kNewest;               // slot of the snapshot to read from
+  bool sync = false;                 // used by kWrite, kBatch and kGuarded
+  bool reverse = false;              // used by kScan
+  Move move = Move::kFirst;          // used by kMove
+  Condition condition{};             // used by kGuarded
+  std::uint32_t seconds = 0;         // used by kTick
+  std::uint32_t tables = 1;          // used by kIngest (maximum number of files) and kDisturbed
+  std::vector<Write> writes;         // used by all kinds that write; kWrite has exactly one
+  std::vector<std::string> keys;     // used by kMultiGet; kGet, kPin, kMove and kGuarded have one
+  std::string lower, upper, prefix;  // used by kIterator, kScan and kExplain; bounds of kCompact
 };
 
 using History = std::vector<Operation>;
 
-// What a load or an ingest brings, in key order.
+// Returns the entries that a load or ingest step writes, in key order.
 std::map<std::string, std::string> LoadedBy(const Operation& operation);
 
 std::string ToText(const Operation& operation);
 std::string ToText(const History& history);
-// kInvalidArgument names the line.
+// Parses one step. Returns a kInvalidArgument error that quotes the line if it is malformed.
 Result<Operation> ParseOperation(std::string_view line);
 
 std::string KeyToText(std::string_view key);

@@ -1,4 +1,4 @@
-// Tables that are made outside of a database, for Db::Ingest.
+// Builds external table files for Db::Ingest.
 #pragma once
 
 #include <cstddef>
@@ -11,8 +11,8 @@
 
 namespace beachdb::metamorphic {
 
-// At most `count` files that share the entries out among them, in key order: `path`0, `path`1, ...
-// Returns their paths. REQUIRES: there are entries.
+// Splits `entries` in key order across at most `count` table files, named `path`0, `path`1 and so
+// on. Returns their paths. `entries` must not be empty.
 Result<std::vector<std::string>> MakeTables(const std::map<std::string, std::string>& entries,
                                             std::size_t count, const std::string& path,
                                             const TableFileOptions& options);

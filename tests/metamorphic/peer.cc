@@ -1,6 +1,6 @@
-// The model against an independent engine: where the two disagree about a history, the model, the
-// generator's meaning of a step, or the peer is wrong, and no comparison with the model is worth
-// anything.
+// Validates the model against LevelDB, an independent engine. If the two disagree on a history,
+// then the model, this interpretation of the steps, or LevelDB is wrong, and comparisons with the
+// model cannot be trusted.
 #include "tests/metamorphic/runner.h"
 
 #if BEACHDB_PEER_LEVELDB
@@ -119,7 +119,7 @@ class PeerRunner {
     for (const Write& write : op.writes) {
       if (!write.IsReal()) continue;
       if (!write.range_end.empty()) {
-        // It has none: key by key, as one step of the model.
+        // LevelDB has no range delete, so delete each key. The model records a single operation.
         for (const std::string& key : model_.KeysIn(write.key, write.range_end)) {
           batch.Delete(ToSlice(key));
         }
@@ -156,7 +156,8 @@ class PeerRunner {
     if (got != model_.Get(key, held.seqno)) Fail("get \"" + EscapeBytes(key) + "\" differs");
   }
 
-  // LevelDB has no bounds: the test walks from the lower one and stops at the upper one.
+  // LevelDB iterators have no bounds, so this seeks to the lower bound and stops at the upper
+  // bound.
   void Scan(const leveldb::Snapshot* snapshot, std::uint64_t seqno, const Operation& op) {
     leveldb::ReadOptions options;
     options.snapshot = snapshot;

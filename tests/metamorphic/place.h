@@ -1,5 +1,5 @@
-// Where a history runs: a world as Options::environment wants it, simulated or real, whose disk can
-// fail, and that can crash.
+// Provides the Environment in which a history runs. It is simulated or real, and supports disk
+// faults and crashes.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ namespace beachdb::metamorphic {
 
 class Place {
  public:
-  // `real_directory` is emptied for Where::kReal, and removed at the end.
+  // For Where::kReal, `real_directory` is emptied now and removed by the destructor.
   Place(const Config& config, const std::string& real_directory)
       : tasks_(static_cast<std::uint64_t>(config.tasks)), random_(config.seed) {
     if (config.world == Where::kReal) {
@@ -39,20 +39,20 @@ class Place {
   Place(const Place&) = delete;
   Place& operator=(const Place&) = delete;
 
-  // Of a file or a directory beside others of this run.
+  // Returns the path of a file or directory within the directory of this run.
   std::string PathOf(const std::string& name) const { return root_ + '/' + name; }
   Environment& environment() { return real_ ? static_cast<Environment&>(*real_) : *sim_; }
   FaultFileSystem& faults() { return real_ ? real_->faults() : *disk_faults_; }
 
   void Run(const std::function<void()>& body) { sim_ ? sim_->Run(body) : body(); }
-  // Between two steps: the background gets its turn where nobody waits for it.
+  // Occasionally runs pending background work. The runner calls this between steps.
   void Pause() {
     if (sim_ && random_.OneIn(tasks_)) sim_->RunTasks();
     if (sim_ && ++steps_ % 64 == 0) sim_->Pause();
   }
-  // Lets the process die: nothing that happens from here on reaches the disk, which `end`, which
-  // destroys the databases, may find out. kPower: nor is all there that was not synced.
-  // REQUIRES: simulated for kPower.
+  // Simulates a crash. It calls `end`, which destroys the databases, and discards everything that
+  // `end` writes. Those writes may also return errors. With Reopen::kPower, which requires a
+  // simulated disk, unsynced data may be lost as well.
   void Crash(Reopen how, const std::function<void()>& end) {
     if (real_) {
       real_->faults().Freeze();
@@ -71,7 +71,8 @@ class Place {
     const DiskJournal journal = disk_->TakeJournal();
     DiskHistory history(journal);
     history.AdvanceTo(now);
-    disk_.emplace(history.Cut(policy, random_.Next()));  // in its place: the world refers to it
+    // Rebuild the disk at the same address, because the Environment refers to it.
+    disk_.emplace(history.Cut(policy, random_.Next()));
   }
 
  private:

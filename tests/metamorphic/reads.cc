@@ -102,7 +102,8 @@ void Reads::DoMultiGet(const Operation& op) {
         if (!is_.Ok(lookup.status, "lookup")) return;
         std::optional<std::string> copy;
         if (lookup.value) copy = lookup.value->view();
-        // Which keys are in memory differs between setups, so it is no part of the digest.
+        // The set of cached keys depends on the configuration, so a correct result is not added to
+        // the digest.
         const Model::Value want = model_.Get(key, SeqnoOf(held));
         if (copy != want) is_.Value(key, copy, want, "lookup");
       }
@@ -190,8 +191,8 @@ void Reads::DoMove(const Operation& op) {
   is_.Position(*walk);
 }
 
-// Both ways meet the same. What a walk jumps over it does not count, so that must agree only
-// where neither jumps.
+// Checks that ExplainScan reports the same counts in both directions. Entries that a scan jumps
+// over are not counted, so tombstone counts are compared only if neither direction jumped.
 void Reads::DoExplain(const Operation& op) {
   const auto there = db_->ExplainScan(BoundsOf(op), ScanOrder::kForward);
   const auto back = db_->ExplainScan(BoundsOf(op), ScanOrder::kReverse);
@@ -200,7 +201,7 @@ void Reads::DoExplain(const Operation& op) {
       model_.Scan(SeqnoOf(StateOf(op)), op.lower, op.upper, op.prefix).size();
   is_.Equal(there->records, records, "the number of records of an explained scan");
   is_.Equal(back->records, records, "the same on the way back");
-  // Elsewhere a merge may come between the two.
+  // With concurrent background work, a compaction may run between the two scans.
   if (world_ != Where::kInline) return;
   if (there->jumps + back->jumps > 0) return;
   is_.Equal(back->tombstones, there->tombstones, "the number of tombstones on the way back");

@@ -1,7 +1,8 @@
-// What a history reads, each answer held against the model's; and the snapshots, iterators and
-// pinned values that it holds on to meanwhile.
+// Executes the read steps of a history and compares each result with the model. It also owns the
+// snapshots, iterators and pinned values that the history holds.
 //
-// Thread safety: none. Lifetime: what it is made of outlives it; Drop before the database closes.
+// The class is not thread-safe. The constructor's arguments must outlive it. Call Drop before
+// closing the database.
 #pragma once
 
 #include <array>
@@ -30,17 +31,19 @@ class Reads {
       : db_(db), model_(model), is_(is), world_(world) {}
 
   void BeginStep(std::size_t step) { step_ = step; }
-  // REQUIRES: the step reads, or holds on to something, or lets it go.
+  // Executes `op`, which must be a read, or must acquire or release a snapshot, iterator or pinned
+  // value.
   void Do(const Operation& op);
   void Drop();
 
-  // nullptr: the newest state, or a snapshot that is not there.
+  // Returns the snapshot that `op` reads from. Returns nullptr if it reads the latest state or if
+  // the snapshot's slot is empty.
   const HeldSnapshot* StateOf(const Operation& op) const;
 
-  // By slot of a snapshot, or Operation::kNewest.
+  // Checks a forward scan of `state`, which is a snapshot slot or Operation::kNewest.
   void Scan(int state);
-  void CompareState(int state);  // both ways
-  // All that is held; lets go of the pinned values.
+  void CompareState(int state);  // checks a scan in each direction
+  // Checks all held snapshots, iterators and pinned values, and releases the pinned values.
   void CompareHeld();
   std::optional<int> OldestSnapshot() const;
   void ReleaseAllBut(int snapshot);

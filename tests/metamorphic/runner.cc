@@ -20,7 +20,7 @@
 namespace beachdb::metamorphic {
 namespace {
 
-constexpr std::uint64_t kEndOfTime = 1'000'000'000;  // seconds: every put with an end has ended
+constexpr std::uint64_t kEndOfTime = 1'000'000'000;  // in seconds; later than every expiry time
 
 class Runner {
  public:
@@ -47,11 +47,11 @@ class Runner {
   }
 
  private:
-  // An entry of the caller's log.
+  // Holds one entry of the log that the runner keeps for LogOwner::kCaller.
   struct Applied {
     std::uint64_t index;
     WriteBatch batch;
-    bool written;  // false: refused, then and for ever
+    bool written;  // false if the batch was rejected; a replay must reject it too
   };
 
   // ---- the database -----------------------------------------------------------------------------
@@ -94,12 +94,13 @@ class Runner {
     CheckIndex();
   }
 
-  // As the owner of the log after a crash.
+  // Replays the runner's log from DurableIndex on, as a caller that owns the log must do after a
+  // crash.
   void ApplyAgain() {
     const std::uint64_t durable = db_->DurableIndex();
     is_.Equal(db_->AppliedIndex(), durable, "AppliedIndex, beside DurableIndex after opening,");
     while (!log_.empty() && log_.front().index <= durable) log_.pop_front();
-    // What has been merged meanwhile makes no difference.
+    // A compaction before the replay must not change the outcome of any entry.
     if (openings_ % 2 == 0 && !is_.Ok(db_->CompactRange(), "compact")) return;
     for (const Applied& applied : log_) {
       const Status again = db_->Write(applied.batch, {.applied_index = applied.index});
@@ -133,7 +134,7 @@ class Runner {
       db_.reset();
     } else {
       place_.Crash(config_.reopen, [this] {
-        // What a dead process cannot do may fail; that nothing of it counts is all that matters.
+        // Close may fail, because the crash discards or blocks its writes.
         static_cast<void>(db_->Close());
         db_.reset();
       });
@@ -220,7 +221,8 @@ class Runner {
     if (!write.range_end.empty()) return batch.DeleteRange(write.key, write.range_end);
     if (!write.value) return batch.Delete(write.key);
     const std::string value = write.value->Bytes();
-    // By a clock in seconds, any millisecond since the second before means the same.
+    // The clock advances in whole seconds, so any expiry time within the preceding second is
+    // equivalent.
     if (write.ends_at > 0u && write.ends_at < UINT32_MAX && value.size() % 2 == 1) {
       return batch.PutExpiringMs(write.key, value, *write.ends_at * 1000 - value.size() % 1000);
     }
@@ -228,7 +230,7 @@ class Runner {
                          : batch.Put(write.key, value);
   }
 
-  // In the model.
+  // Applies the writes of `op` to the model.
   void NoteWrites(const Operation& op) {
     for (const Write& write : op.writes) {
       if (!write.IsReal()) continue;
@@ -241,7 +243,7 @@ class Runner {
     }
   }
 
-  // Whoever keeps a log, and whoever follows it, has the refused batches, too.
+  // Passes a batch to the replica and to the runner's log. Both also receive rejected batches.
   void Logged(WriteBatch batch, const WriteOptions& options, const Status& outcome) {
     if (outcome.ok() && config_.indexed) last_index_ = options.applied_index;
     if (follower_ != nullptr) follower_->Write(batch, options, outcome);
@@ -259,11 +261,13 @@ class Runner {
     return db_->Put(write.key, value, options);
   }
 
-  // What the model says of the precondition; nullopt: the step means nothing here.
+  // Adds the precondition of `op` to `batch`, and returns whether it holds in the model. Returns
+  // nullopt if the step must be skipped.
   std::optional<bool> Require(const Operation& op, WriteBatch& batch) {
     const std::string& key = op.keys[0];
     const std::optional<std::string> now = model_.Get(key, model_.seqno());
-    // The owner of a log may have to apply it again, when the clock has gone on.
+    // Skip keys with a TTL. The batch may be replayed at a later time, when the result would
+    // differ.
     if (model_.LastMayEnd(key)) return std::nullopt;
     switch (op.condition) {
       case Condition::kAbsent:
@@ -281,7 +285,8 @@ class Runner {
     const Reads::HeldSnapshot* held = reads_.StateOf(op);
     if (held == nullptr) return std::nullopt;
     is_.Ok(batch.RequireUnchanged(key, held->snapshot), "requiring");
-    // Written and deleted again meanwhile: it has no value, as it had none.
+    // A key that is absent both in the snapshot and now counts as unchanged, even if it was written
+    // and deleted in between.
     if (!now && !model_.Get(key, held->seqno)) return true;
     return model_.LastChange(key) <= held->seqno;
   }
@@ -301,13 +306,13 @@ class Runner {
       return is_.Fail("a batch was written whose precondition does not hold");
     }
     if (*holds) {
-      model_.Skip(1);  // the guard has a seqno of its own
+      model_.Skip(1);  // the precondition uses a sequence number too
       NoteWrites(op);
     }
     Logged(std::move(batch), options, written);
   }
 
-  // ---- tables from outside ----------------------------------------------------------------------
+  // ---- bulk loads and ingestion -----------------------------------------------------------------
 
   void DoLoad(const Operation& op) {
     std::map<std::string, std::string> entries = LoadedBy(op);
@@ -321,7 +326,7 @@ class Runner {
     const Status loaded =
         op.kind == OpKind::kIngest ? Ingest(entries, op.tables) : BulkLoad(entries);
     if (!is_.Ok(loaded, "load")) return;
-    // How many tables a load makes is up to the database.
+    // The database decides how many tables a load creates. Each uses one sequence number.
     const std::uint64_t tables = db_->GetStats().last_seqno - model_.seqno();
     if (tables > entries.size()) return is_.Fail("a load takes more seqnos than it has entries");
     model_.Load(all, tables);
@@ -345,8 +350,8 @@ class Runner {
     return load->Commit();
   }
 
-  // The log takes the first attempt, and says that it did not. Whatever writes the same keys then
-  // is newer.
+  // Makes a WAL write store all its data but report an error, and then writes the same keys again.
+  // The second write must take precedence over the failed one, also after recovery.
   void DoDisturbed(const Operation& op) {
     if (config_.log_owner == LogOwner::kDatabase && follower_ == nullptr) {
       WriteBatch batch;
@@ -358,7 +363,7 @@ class Runner {
                                   .partial_bytes = std::size_t{1} << 30});
       const Status written = db_->Write(batch);
       place_.faults().Remove(fault);
-      if (written.ok()) model_.Skip(batch.count());  // there was nothing to write to that file
+      if (written.ok()) model_.Skip(batch.count());  // the batch did not hit the fault
     }
     Operation again = op;
     again.kind = op.tables == 1 ? OpKind::kBatch : op.tables == 2 ? OpKind::kLoad : OpKind::kIngest;
@@ -384,9 +389,10 @@ class Runner {
     if (!report->problems.empty()) is_.Fail("verify found: " + report->problems.front());
   }
 
-  // ---- the end ----------------------------------------------------------------------------------
+  // ---- final checks -----------------------------------------------------------------------------
 
-  // All states that can still be seen, both ways, before and after a last opening.
+  // Checks every state that is still visible in both scan directions, then reopens the database and
+  // checks it again.
   void Finish() {
     reads_.CompareHeld();
     reads_.CompareState(Operation::kNewest);
@@ -404,8 +410,9 @@ class Runner {
     if (!is_.failed()) CompareSpace();
   }
 
-  // With all snapshots alive everything goes down. Then only the oldest one is left, and each table
-  // is merged by itself: what only the others had seen goes, while the neighbours stay as they are.
+  // Compacts everything while all snapshots exist. It then releases all but the oldest snapshot and
+  // compacts one table at a time. Each compaction drops the versions that only the released
+  // snapshots could see, while the neighbouring tables keep theirs.
   void MergeTableByTable() {
     constexpr std::size_t kTablesMax = 12;
     const std::optional<int> oldest = reads_.OldestSnapshot();
@@ -414,7 +421,7 @@ class Runner {
     reads_.ReleaseAllBut(*oldest);
     std::size_t merged = 0;
     for (const TableStats& table : db_->GetStats().tables) {
-      // A key that nobody ever wrote, behind the first one of the table.
+      // Delete an unused key just after the table's first key, to force a rewrite of this table.
       const std::string key = table.smallest_key + '\0';
       if (table.smallest_key.size() >= kMaxKeySize || model_.LastChange(key) != 0) continue;
       if (++merged > kTablesMax || is_.failed()) break;
@@ -426,8 +433,8 @@ class Runner {
     if (!is_.failed()) reads_.Scan(*oldest);
   }
 
-  // Nobody sees an older state any more, and all that ends has ended: what is merged then holds
-  // nothing but what can be read.
+  // Checks that a full compaction leaves only live entries, once no snapshot exists and all TTLs
+  // have expired.
   void CompareSpace() {
     now_ = kEndOfTime;
     model_.SetNow(kEndOfTime);
@@ -447,13 +454,13 @@ class Runner {
 
   Comparison is_;
   Model model_;
-  std::atomic<std::uint64_t> now_{0};  // compactions read it, too
+  std::atomic<std::uint64_t> now_{0};  // atomic because compaction threads also read it
   std::optional<Db> db_;
   Reads reads_{db_, model_, is_, config_.world};
   std::unique_ptr<Follower> follower_;
   std::size_t openings_ = 0;
   std::uint64_t last_index_ = 0;
-  std::deque<Applied> log_;  // the caller's: what may have to be applied again
+  std::deque<Applied> log_;  // the entries that may need to be replayed after a crash
   std::size_t step_ = 0;
 };
 

@@ -1,9 +1,9 @@
-// Runs a history on BeachDB under one configuration, and holds every answer against the model's.
+// Runs a history on BeachDB under one configuration, and compares every result with the model.
 //
-// With Reopen::kCrash the process "dies" at the step: from a moment on no change reaches the disk,
-// what the kernel has is kept. With kPower it is not: the simulated disk completes what was not
-// synced by one of the legal ways. With LogOwner::kCaller the runner is the owner of the log: after
-// a crash it applies again what lies above DurableIndex.
+// With Reopen::kCrash, a reopen step simulates a process crash: all data passed to the kernel
+// survives, but no later write does. With Reopen::kPower, the simulated disk also loses a random
+// part of the unsynced data. With LogOwner::kCaller, the runner keeps its own log, and replays the
+// entries above DurableIndex after a crash.
 #pragma once
 
 #include <cstddef>
@@ -16,34 +16,34 @@
 
 namespace beachdb::metamorphic {
 
-// A deliberately wrong engine: what stands between the runner and the database, to prove that the
-// comparison finds a fault and that the shrinker keeps it.
+// Simulates a buggy engine by dropping writes between the runner and the database. It is used to
+// test that the comparison detects a bug and that the shrinker preserves it.
 class Sabotage {
  public:
   virtual ~Sabotage() = default;
-  virtual void Begins() {}                            // a run
-  virtual void Sees(const Operation&) {}              // each step before it is executed
-  virtual bool Loses(const Write&) { return false; }  // a write that the database never gets
+  virtual void Begins() {}                            // called at the start of each run
+  virtual void Sees(const Operation&) {}              // called before each step
+  virtual bool Loses(const Write&) { return false; }  // returns true to drop the write
 };
 
 struct Mismatch {
-  std::size_t step = 0;  // history.size(): the checks at the end
+  std::size_t step = 0;  // history.size() if one of the final checks failed
   std::string what;
 };
 
 struct RunOutcome {
   std::optional<Mismatch> mismatch;
-  std::uint64_t answers = 0;  // compared
-  std::uint64_t digest = 0;   // of all answers: the same under every configuration
+  std::uint64_t answers = 0;  // number of results that were compared
+  std::uint64_t digest = 0;   // hash of all results; equal under every configuration
 };
 
-// `directory`, for Where::kReal, is emptied first, and removed at the end. In a simulated world the
-// same case always runs the same way.
+// Runs `history` and returns the outcome. For Where::kReal, `directory` is emptied first and
+// removed at the end. Simulated runs are deterministic.
 RunOutcome RunOnBeachDb(const History& history, const Config& config, const std::string& directory,
                         Sabotage* sabotage = nullptr);
 
-// The same on an independent engine, LevelDB, as far as it has the calls: is the model right?
-// nullopt in `mismatch` and no answers where this build has no LevelDB.
+// Runs the steps that LevelDB supports on LevelDB, to validate the model. If this build has no
+// LevelDB, it returns an outcome with no mismatch and no results.
 RunOutcome RunOnPeer(const History& history, const std::string& directory);
 
 }  // namespace beachdb::metamorphic

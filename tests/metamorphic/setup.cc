@@ -46,7 +46,7 @@ std::string ToText(const Setup& setup) {
   return out.str();
 }
 
-// The name=value words of a line; each must be asked for once.
+// Parses the name=value fields of a line. Each field must be taken exactly once.
 class Fields {
  public:
   explicit Fields(std::istringstream& in) {
@@ -139,7 +139,7 @@ std::vector<Config> SimplerConfigs(const Config& config) {
   try_with([](Config& c) { c.seed = 1; });
   try_with([](Config& c) { c.tasks = 8; });
   try_with([](Config& c) { c.reopen = Reopen::kNever; });
-  // Nothing may lead back, or the shrinker would turn in a circle.
+  // Never go back from kNever to kClean, or the shrinker would loop forever.
   if (config.reopen != Reopen::kNever) try_with([](Config& c) { c.reopen = Reopen::kClean; });
   try_with([](Config& c) { c.log_owner = LogOwner::kDatabase; });
   try_with([](Config& c) { c.indexed = c.log_owner == LogOwner::kCaller; });

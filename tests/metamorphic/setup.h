@@ -1,7 +1,7 @@
-// What a history runs on: the options of each opening, and how the openings follow each other. None
-// of it may change an answer.
+// Defines the configuration under which a history runs: the options for each open, and how the
+// database is closed between opens. No configuration may change any result.
 //
-// Text form, one line each; the setups are used in turn, one per opening:
+// The text form has one "run" line and one or more "setup" lines. Each open uses the next setup.
 //
 //   run world=inline|interleaved|real seed=N tasks=N reopen=clean|crash|power|never
 //       log=database|caller index=yes|no durability=asked|sync|buffered       (on one line)
@@ -23,25 +23,25 @@
 namespace beachdb::metamorphic {
 
 enum class Where : std::uint8_t {
-  kInline,       // a simulated disk; background work runs inside the waits of the one thread
-  kInterleaved,  // a simulated disk; simulated threads that switch as the seed decides
+  kInline,       // a simulated disk and one thread, which runs background work while it waits
+  kInterleaved,  // a simulated disk and simulated threads, scheduled by the seed
   kReal,         // a real file system and real threads
 };
 
 enum class Reopen : std::uint8_t {
-  kClean,  // close, open
-  kCrash,  // the process dies: from one moment on nothing reaches the disk; then open
-  kPower,  // the power is cut; where what is acknowledged survives that, and the disk is simulated
-  kNever,  // only the handles are dropped: the same database goes on
+  kClean,  // closes the database and opens it again
+  kCrash,  // simulates a process crash, and then opens the database
+  kPower,  // simulates a power cut; requires Config::SurvivesPowerCut
+  kNever,  // only releases snapshots, iterators and pinned values
 };
 
 enum class Asked : std::uint8_t { kAsAsked, kAlwaysSync, kAlwaysBuffered };
 
-// The options that a configuration varies; the rest is the runner's.
+// Holds the database options that vary between configurations. The runner sets the others.
 struct Setup {
   std::size_t memory_budget = 8u << 20;
   std::size_t write_buffer =
-      256u << 10;  // a larger one would allocate a larger log at each opening
+      256u << 10;  // small, because each open allocates a WAL file for this size
   int compaction_threads = 1;
   std::size_t block_size = 4096;
   std::size_t table_size = 32u << 20;
@@ -58,14 +58,15 @@ struct Setup {
 struct Config {
   std::vector<Setup> setups{Setup{}};
   Where world = Where::kInline;
-  std::uint64_t seed = 1;  // of the simulated world: interleavings, what a power cut leaves
-  int tasks = 8;           // kInline: background work also runs at one step in so many
+  std::uint64_t seed = 1;  // determines thread interleavings and the effects of a power cut
+  int tasks = 8;           // with kInline, background work also runs at one in this many steps
   Reopen reopen = Reopen::kNever;
   LogOwner log_owner = LogOwner::kDatabase;
-  bool indexed = false;  // writes carry an applied index; kCaller needs it
+  bool indexed = false;  // true if writes carry an applied index, which kCaller requires
   Asked durability = Asked::kAsAsked;
 
-  // Whether a power cut may lose nothing that was acknowledged, or the caller has it.
+  // Returns true if acknowledged writes survive a simulated power cut, because they are all synced
+  // or the caller can replay them.
   bool SurvivesPowerCut() const {
     return world != Where::kReal &&
            (durability == Asked::kAlwaysSync || log_owner == LogOwner::kCaller);
@@ -75,12 +76,13 @@ struct Config {
 
 Config RandomConfig(Random& random);
 
-// Simpler ones, each a step nearer to the plain Config{}; the shrinker tries them in turn.
+// Returns variants of `config` that are each closer to the default Config. The shrinker tries them
+// in order.
 std::vector<Config> SimplerConfigs(const Config& config);
 
 std::string ToText(const Config& config);
-// Adds what one line says; kInvalidArgument: it is no line of a configuration. Start with a Config
-// without setups.
+// Parses one line of the text form into `config`, which should start with no setups. Returns
+// kInvalidArgument if the line is malformed.
 Status ParseConfigLine(std::string_view line, Config& config);
 
 }  // namespace beachdb::metamorphic

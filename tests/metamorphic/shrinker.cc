@@ -16,7 +16,7 @@ class Shrinker {
       : best_(std::move(best)), fails_(fails), tries_left_(tries_max) {}
 
   Case Run() {
-    // The configuration first: a plain one makes every later try faster.
+    // Simplify the configuration first, because that makes all later attempts faster.
     for (bool smaller = true; smaller && tries_left_ > 0;) {
       smaller = SimplifyConfig();
       smaller = DropSteps() || smaller;
@@ -49,7 +49,8 @@ class Shrinker {
     return any;
   }
 
-  // Leaves out pieces of `items(case)`, halves first, single ones last.
+  // Tries to remove pieces of the list that `items` returns, from halves down to single elements.
+  // Returns true if it removed any.
   template <typename Items>
   bool DropPieces(Items items) {
     bool any = false;
@@ -105,7 +106,8 @@ class Shrinker {
     return any;
   }
 
-  // A key is renamed wherever it stands, or the steps would no longer speak of the same one.
+  // Tries to shorten keys. A key is renamed in all steps at once, so that they still refer to the
+  // same key.
   bool ShortenKeys() {
     bool any = false;
     for (std::size_t i = 0; i < best_.history.size(); ++i) {

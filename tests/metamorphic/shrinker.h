@@ -1,10 +1,12 @@
-// Makes a failing history small: drops steps, then writes of batches and keys of reads, shortens
-// values and keys, and simplifies the configuration, as long as it still fails.
+// Minimises a failing history. It removes steps, writes within batches and keys within reads,
+// shortens values and keys, and simplifies the configuration, for as long as the history still
+// fails.
 //
-// A failure that depends on the timing of threads may not come at each try; what the predicate
-// answers is believed, so a caller for whom that matters tries more than once.
+// The shrinker trusts each result of the predicate. If a failure depends on thread timing, the
+// predicate should try the case several times.
 //
-// Technique: delta debugging (Zeller and Hildebrandt, 2002): ever smaller pieces are left out.
+// The technique is delta debugging (Zeller and Hildebrandt, 2002), which tries to remove smaller
+// and smaller pieces.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +20,7 @@
 
 namespace beachdb::metamorphic {
 
-// A history with the configuration it runs under: what a file in tests/seeds/ holds.
+// Holds a history and its configuration. Each file in tests/seeds/ stores one Case.
 struct Case {
   Config config;
   History history;
@@ -26,10 +28,12 @@ struct Case {
 
 using StillFails = std::function<bool(const Case&)>;
 
-// REQUIRES: fails(failing). At most `tries_max` calls of `fails`.
+// Returns the smallest failing case found with at most `tries_max` calls of `fails`.
+// `fails(failing)` must be true.
 Case Shrink(Case failing, const StillFails& fails, std::size_t tries_max);
 
-// Lines of the configuration, then the steps; lines that begin with # are remarks.
+// The text form lists the configuration lines and then the steps. Lines that begin with # are
+// comments.
 std::string ToText(const Case& that);
 Result<Case> ParseCase(std::string_view text);
 

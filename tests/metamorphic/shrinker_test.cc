@@ -1,4 +1,4 @@
-// The comparison and the shrinker, proven on engines that are wrong on purpose.
+// Tests the comparison and the shrinker with engines that have deliberate bugs.
 #include "tests/metamorphic/shrinker.h"
 
 #include <unistd.h>
@@ -18,8 +18,8 @@ namespace {
 
 std::string Directory() { return ScratchDirectory("beachdb_shrinker_" + std::to_string(getpid())); }
 
-// Forgets the deletes of keys that it has had since before the last flush: a tombstone dropped too
-// early.
+// Drops the deletes of keys that have already been flushed. This imitates an engine that discards a
+// tombstone too early.
 class DropsTombstones final : public Sabotage {
  public:
   void Begins() override {
@@ -43,7 +43,7 @@ class DropsTombstones final : public Sabotage {
   std::set<std::string> fresh_, flushed_;
 };
 
-// Loses every 50th write.
+// Drops every 50th write.
 class LosesSome final : public Sabotage {
  public:
   void Begins() override { count_ = 0; }
@@ -66,7 +66,7 @@ TEST(ShrinkerTest, ADroppedTombstoneIsFoundAndShrinksToPutFlushDeleteAndOneRead)
   ASSERT_TRUE(fails(failing));
   const Case shrunk = Shrink(failing, fails, 400);
   EXPECT_TRUE(fails(shrunk));
-  // The put, the flush, the delete; the checks at the end are the read.
+  // Only the put, the flush and the delete remain. The final checks of the run perform the read.
   EXPECT_LE(shrunk.history.size(), 3u) << ToText(shrunk);
   EXPECT_EQ(shrunk.config, Config{}) << ToText(shrunk);
 }
