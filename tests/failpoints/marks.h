@@ -1,17 +1,17 @@
-// Holds the list of failpoints (base/failpoint_list.h) against the sources and the documentation.
+// Checks that the list of failpoints (base/failpoint_list.h) agrees with the sources and the
+// documentation. The check only reads files.
 //
-// In every file of src/ that is no test, outside of io, sim and tools (which have no steps of the
-// engine):
-//   1. A call of CrashPoint, ErrorPoint, Step, SyncStep or a named WriteFileSynced has its mark,
+// These rules apply to all files in src/, except for tests and the layers base, io, sim, cluster
+// and tools:
+//   1. Every call of CrashPoint, ErrorPoint, Step, SyncStep or WriteFileSynced has a mark comment,
 //      `// FAILPOINT: <name>`, on its line or right above it, and a mark has its call.
-//   2. The name is in the list, with this file and the kind that goes with the function.
-//   3. Every name of the list has exactly one site.
-//   4. A sync, a sync of a directory, a rename, a removal, a truncation or WriteFileSynced stands
-//      inside one of those calls: no step of the order without a name.
-// In docs/internals/failpoints.md: one row for each point, in the order of the list, with the same
-// words.
+//   2. The name is in the list, with this file and the kind that corresponds to the function.
+//   3. Every name in the list has exactly one call site.
+//   4. Every file sync, directory sync, rename, removal and truncation is inside one of those
+//      calls, so that each step that matters for crash safety has a name.
 //
-// Reads files only.
+// In addition, docs/internals/failpoints.md must have one row for each failpoint, with the same
+// order and wording as the list.
 #pragma once
 
 #include <filesystem>

@@ -1,5 +1,6 @@
-// The reference model: what the database must answer, kept so simply that it is obviously right.
-// Every version of every key is remembered for ever; a read looks for the newest one it may see.
+// Provides the reference model, which computes the results that the database must return. It is
+// deliberately simple: it keeps every version of every key, and a read takes the newest visible
+// version.
 #pragma once
 
 #include <cstdint>
@@ -15,11 +16,12 @@ namespace beachdb {
 
 class Model {
  public:
-  using Value = std::optional<std::string>;  // nullopt: deleted
+  using Value = std::optional<std::string>;  // nullopt for a deleted key
 
   static constexpr std::uint64_t kNever = UINT64_MAX;
 
-  // One operation; returns its seqno. `ends_at`: from that second on it is as good as deleted.
+  // Records a put or a delete, and returns its sequence number. The value expires at `ends_at`, in
+  // seconds.
   std::uint64_t Set(const std::string& key, Value value, std::uint64_t ends_at = kNever) {
     versions_[key].emplace(++seqno_, Version{std::move(value), ends_at});
     return seqno_;
@@ -31,31 +33,32 @@ class Model {
     }
     return seqno_;
   }
-  // Tables that join as one write: each takes a seqno, and nobody reads between two of them.
+  // Records an atomic load of `tables` table files. Each table uses one sequence number, and all
+  // entries become visible at the last one.
   void Load(const std::map<std::string, std::string>& entries, std::uint64_t tables) {
     seqno_ += tables;
     for (const auto& [key, value] : entries) {
       versions_[key].emplace(seqno_, Version{value, kNever});
     }
   }
-  // Operations that change no key.
+  // Advances the sequence number for operations that change no key, such as preconditions.
   void Skip(std::uint64_t count) { seqno_ += count; }
   std::uint64_t seqno() const { return seqno_; }
 
-  // The time by which reads judge from now on, whatever their snapshot.
+  // Sets the time against which all reads check TTLs, including reads of older snapshots.
   void SetNow(std::uint64_t now) { now_ = now; }
 
-  // The seqno of the last operation on the key; 0: there was none.
+  // Returns the sequence number of the last operation on `key`, or 0 if there was none.
   std::uint64_t LastChange(const std::string& key) const {
     const auto it = versions_.find(key);
     return it == versions_.end() ? 0 : it->second.begin()->first;
   }
-  // Whether that was a put with an end.
+  // Returns true if the last operation on `key` was a put with a TTL.
   bool LastMayEnd(const std::string& key) const {
     const auto it = versions_.find(key);
     return it != versions_.end() && it->second.begin()->second.ends_at != kNever;
   }
-  // Every key that was ever written in [begin, end).
+  // Returns every key in [begin, end) that was ever written.
   std::vector<std::string> KeysIn(const std::string& begin, const std::string& end) const {
     std::vector<std::string> keys;
     for (auto it = versions_.lower_bound(begin); it != versions_.end() && it->first < end; ++it) {
@@ -70,7 +73,8 @@ class Model {
   }
 
   using Entries = std::vector<std::pair<std::string, std::string>>;
-  // What an iterator with these bounds shows, in order. An empty bound is none.
+  // Returns the entries that an iterator with these bounds must produce, in order. An empty bound
+  // means no bound.
   Entries Scan(std::uint64_t snapshot, std::string_view lower, std::string_view upper,
                std::string_view prefix) const {
     Entries entries;

@@ -1,5 +1,6 @@
-// One random history against the reference model: every operation of the public API, snapshots,
-// iterators both ways, flushes, compactions and reopening at random points, under random options.
+// Compares the database with the reference model on random histories. They mix writes, reads,
+// snapshots, iteration in both directions, flushes, compactions and reopening, under random
+// options.
 #include "tests/model/model.h"
 
 #include <algorithm>
@@ -86,7 +87,7 @@ class History {
   }
 
   std::string RandomKey() {
-    // A small space of short keys (prefixes of each other included), and a few long ones.
+    // Most keys are short and use a small alphabet, so many are prefixes of others. A few are long.
     static constexpr char kAlphabet[] = {'\0', 'a', 'b', 'c', '\x7f', '\xff'};
     std::string key;
     const std::uint64_t length = 1 + random_.Uniform(random_.OneIn(50) ? 300 : 4);
@@ -101,7 +102,8 @@ class History {
     return {.durability = random_.OneIn(8) ? Durability::kSync : Durability::kBuffered};
   }
 
-  // Some of the batches depend on those before them, and some are refused.
+  // Writes several batches with one WriteMany call. Some have preconditions that depend on earlier
+  // batches of the call, so some are rejected.
   void WriteMany() {
     std::vector<WriteBatch> batches(random_.Uniform(8));
     std::vector<BatchWrite> writes;
@@ -152,7 +154,7 @@ class History {
     }
   }
 
-  // Many versions of one key in a row.
+  // Writes 30 consecutive versions of one key.
   void WriteOverPrefix() {
     const std::string key = RandomKey();
     for (int i = 0; i < 30; ++i) {
@@ -162,7 +164,7 @@ class History {
     }
   }
 
-  // A state to read: the newest, or one of the snapshots held.
+  // Returns a random held snapshot, or nullptr to read the latest state.
   const Held* RandomState() {
     if (snapshots_.empty() || random_.OneIn(2)) return nullptr;
     return snapshots_[random_.Uniform(snapshots_.size())].get();
@@ -205,7 +207,7 @@ class History {
     }
   }
 
-  // A random walk of an iterator beside the list that the model says it shows.
+  // Moves an iterator at random, and checks each position against the model.
   void Walk() {
     const Held* held = RandomState();
     const std::string lower = random_.OneIn(3) ? RandomKey() : "";
@@ -218,9 +220,9 @@ class History {
     options.prefix = prefix;
     Iterator it = db_->NewIterator(options);
     const Model::Entries want = model_.Scan(SeqnoOf(held), lower, upper, prefix);
-    // Later writes and flushes must not change what it shows.
+    // A write after the iterator's creation must not change what it returns.
     if (random_.OneIn(2)) Write();
-    std::int64_t at = -1;  // index into want; outside: invalid
+    std::int64_t at = -1;  // index into `want`; out of range if the iterator is invalid
     const auto size = static_cast<std::int64_t>(want.size());
     for (int move = 0; move < 20; ++move) {
       const std::string target = RandomKey();

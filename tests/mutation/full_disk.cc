@@ -18,13 +18,13 @@ std::string CutAroundTakenBackEdit() {
     auto db = Db::Open(kSimDirectory, StoryOptions(world));
     if (!db.ok()) return "the story itself: " + db.error().ToString();
     story.Put(*db, "conch");
-    // All of the record is written before the disk turns out to be full.
+    // The write stores the whole record, and then reports that the disk is full.
     story.faults().Inject({.ops = {FileOp::kWrite},
                            .name = "MANIFEST-",
                            .times = 1,
                            .code = Code::kNoSpace,
                            .partial_bytes = 4096});
-    // Tried again by itself, so it may well succeed.
+    // The engine retries the flush, so this call may succeed.
     static_cast<void>(db->Flush());
     if (story.faults().FaultCount() == 0) story.Fail("the disk was never full");
     story.Put(*db, "whelk");
@@ -37,7 +37,8 @@ std::string CutAroundTakenBackEdit() {
 
 namespace {
 
-// A flush whose edit reaches the kernel and no further. What goes wrong is in the story.
+// Runs a flush whose MANIFEST edit is written but not synced. Unexpected results are recorded in
+// `story`.
 void FlushWithoutSync(CutStory& story, SimWorld& world) {
   auto db = Db::Open(kSimDirectory, StoryOptions(world));
   if (!db.ok()) return story.Fail(db.error().ToString());
@@ -48,7 +49,7 @@ void FlushWithoutSync(CutStory& story, SimWorld& world) {
   story.faults().Heal();
 }
 
-// Opens the database, which must be able to read, and says whether it took a write.
+// Opens the database and checks that it is readable. Returns true if it also accepts a write.
 bool OpenAndPut(CutStory& story, SimWorld& world) {
   auto db = Db::Open(kSimDirectory, StoryOptions(world));
   if (!db.ok()) {
@@ -97,7 +98,7 @@ std::string CutAfterHalfASwitchOnFullDisk() {
     story.Put(*db, "conch");
     story.Expect(db->Close(), "close");
   }
-  // The first is that of the new MANIFEST's name.
+  // Skip the first directory sync, which belongs to the creation of the new MANIFEST.
   story.faults().Inject({.ops = {FileOp::kSyncDirectory}, .skip = 1, .times = 1});
   if (Db::Open(kSimDirectory, StoryOptions(world)).ok()) story.Fail("the switch did not fail");
   story.faults().Heal();

@@ -1,26 +1,28 @@
-// Power cuts around a full disk, and the syncs that only a full disk reaches
-// (manifest_append_undo_sync, manifest_recover_sync, current_recover_directory_sync). The
-// enumeration of tests/support has no full disks, so these short stories are told here, and cut at
-// every event in the same ways.
+// Simulates power cuts in full-disk scenarios. These reach syncs that no other test reaches
+// (manifest_append_undo_sync, manifest_recover_sync, current_recover_directory_sync), because the
+// workloads in tests/support never fill the disk.
+//
+// Each function cuts the power at every disk event of its scenario. It returns a description of the
+// first violation, or an empty string if there is none.
 #pragma once
 
 #include <string>
 
 namespace beachdb {
 
-// A flush's edit does not fit and is taken back; then the flush succeeds. Returns the first cut
-// that breaks the contract; empty: none does.
+// Tests a flush whose MANIFEST edit does not fit and is rolled back. A later flush then succeeds.
 std::string CutAroundTakenBackEdit();
 
-// The sync of an edit fails; the next process finds no room for a new MANIFEST, and opens all the
-// same. The same return.
+// Tests a failed sync of a MANIFEST edit. The next open finds no space for a new MANIFEST, and must
+// succeed anyway.
 std::string CutAfterOpeningOnFullDisk();
 
-// The same on a volume that has less room than it says, so that it is the syncs that fail.
+// Like CutAfterOpeningOnFullDisk, but on a thin-provisioned volume, where syncs fail instead of
+// writes.
 std::string CutAfterOpeningOnFullVolume();
 
-// An opening has renamed CURRENT and cannot make that durable; the next one finds no room for a new
-// MANIFEST.
+// Tests an open that renames CURRENT but fails to sync the directory. The next open then finds no
+// space for a new MANIFEST.
 std::string CutAfterHalfASwitchOnFullDisk();
 
 }  // namespace beachdb

@@ -1,8 +1,10 @@
-// Every sync is load-bearing: each step of the kind kSync (base/failpoint_list.h) is left out in
-// turn, silently, and the enumeration of power cuts must find a cut that breaks the contract.
+// Checks that every sync in the engine is necessary and tested. It silently skips each failpoint of
+// kind kSync (base/failpoint_list.h) in turn. The power-cut tests must then find a violation.
 //
-// BEACHDB_SEED=<s>: the first seed of the workloads. BEACHDB_MUTATE=<step>: only this one.
-// BEACHDB_MUTATION_SEEDS=<n>: so many seeds before a step counts as not noticed (default 1).
+//   BEACHDB_SEED=<s>            sets the first seed of the workloads
+//   BEACHDB_MUTATE=<step>       skips only this sync
+//   BEACHDB_MUTATION_SEEDS=<n>  tries n seeds before a skipped sync counts as undetected (default
+//   1)
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
@@ -59,11 +61,12 @@ std::string CutThreeWriters(std::uint64_t seed) {
 }
 
 struct Checker {
-  std::vector<std::string_view> steps;  // how the names of the steps begin that it was made for
+  std::vector<std::string_view> steps;  // name prefixes of the syncs that this checker targets
   std::function<std::string(std::uint64_t seed)> check;
 };
 
-// A checker that notices nothing runs to its end, so the one that was made for `step` comes first.
+// Returns all checkers, with those that target `step` first. This saves time, because a checker
+// that finds nothing runs to its end.
 std::vector<Checker> CheckersFor(std::string_view step) {
   std::vector<Checker> checkers = {
       {{}, CutOneWriter},
@@ -81,7 +84,8 @@ std::vector<Checker> CheckersFor(std::string_view step) {
   return checkers;
 }
 
-// What the first checker says that notices that `step` is left out; empty: nobody does.
+// Skips the sync `step` and runs the checkers. Returns the first violation, or an empty string if
+// no checker finds one.
 std::string WhatBreaksWithout(const FailpointInfo& step, std::uint64_t seed, std::uint64_t seeds) {
   EXPECT_TRUE(ArmFailpoint(std::string(step.name), {.action = FailpointAction::kSkip}).ok());
   std::string noticed;
@@ -94,7 +98,8 @@ std::string WhatBreaksWithout(const FailpointInfo& step, std::uint64_t seed, std
   return noticed;
 }
 
-// The other checkers are the tests of tests/power_cut, which show the same for them.
+// The checkers must pass when no sync is skipped. tests/power_cut verifies this for the other
+// checkers.
 TEST(MutationTest, NothingBreaksOnAFullDiskWhileEverySyncIsDone) {
   EXPECT_EQ(CutAroundTakenBackEdit(), "");
   EXPECT_EQ(CutAfterOpeningOnFullDisk(), "");

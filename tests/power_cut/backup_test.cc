@@ -1,4 +1,4 @@
-// Backups under power cuts: the power goes at every event of creating, pruning and restoring.
+// Simulates a power cut at every disk event while backups are created, pruned and restored.
 #include <cstdio>
 
 #include <gtest/gtest.h>

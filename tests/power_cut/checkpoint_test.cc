@@ -1,4 +1,4 @@
-// A checkpoint under power cuts: Db::Checkpoint, and what is left of one in the middle.
+// Simulates power cuts before, during and after Db::Checkpoint.
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -30,8 +30,8 @@ std::size_t CountOf(const Db& db) {
   return count;
 }
 
-// The power is cut at every event of a life with a checkpoint in it. Once that was acknowledged, it
-// is there, with all it should hold; before, it is there whole, or is no database.
+// After Checkpoint has returned, the checkpoint must survive any power cut with all its data. After
+// an earlier cut, it must either be complete or fail to open.
 TEST(CheckpointCutTest, APowerCutLeavesItWholeOrNoDatabase) {
   SimDisk disk;
   std::uint64_t acknowledged = 0;

@@ -1,4 +1,5 @@
-// Tables from outside under power cuts. (That each of their syncs is needed: tests/mutation.)
+// Simulates power cuts during ingestion. tests/mutation checks that each sync involved is
+// necessary.
 #include <gtest/gtest.h>
 
 #include "tests/support/ingest_story.h"

@@ -1,9 +1,9 @@
-// The power is cut at every event of short workloads and at many of longer ones, and again while
-// the database recovers from that. docs/internals/simulated-disk.md says what a cut may leave.
+// Simulates power cuts during random workloads, and again during the recovery that follows.
+// docs/internals/simulated-disk.md describes the states that a cut can leave.
 //
-// A campaign (tests/support/campaign_seeds.h) runs longer workloads, with every event cut (400 of
-// the longest) and more nested cuts; the quick test runs one seed and samples the cuts. BEACHDB_CUT
-// replays one cut.
+// By default, each test runs one seed and samples the cuts. A campaign
+// (tests/support/campaign_seeds.h) runs longer workloads and adds more nested cuts. It cuts at
+// every event, or at up to 400 events of the longest workloads. BEACHDB_CUT replays a single cut.
 #include <cstdio>
 #include <set>
 #include <string>
@@ -36,7 +36,7 @@ void ExpectNoCutBreaksTheContract(const char* name, CutConfig config) {
   }
 }
 
-// Many memtables, of which two wait for their flush nearly always.
+// Returns a workload that fills many memtables, with two almost always waiting to be flushed.
 CutConfig LaggingConfig() {
   CutConfig config;
   config.places = CutPlaces::kBehindPromises;
@@ -74,8 +74,8 @@ TEST(PowerCutTest, EveryCutOfInterleavedWritersKeepsTheContract) {
   ExpectNoCutBreaksTheContract("power_cut_interleaved", config);
 }
 
-// Nothing is logged: after any cut the database is at the index that it names, and never behind
-// one that it has promised.
+// With LogOwner::kCaller, the database writes no WAL. After any cut, its contents must match its
+// applied index, which must be at least every durable index that it reported earlier.
 TEST(PowerCutTest, EveryCutWithALogOfTheCallersKeepsTheContract) {
   CutConfig config;
   config.shape.log_owner = LogOwner::kCaller;
@@ -100,7 +100,7 @@ TEST(PowerCutTest, EverySecondCutDuringRecoveryKeepsTheContract) {
   ExpectNoCutBreaksTheContract("power_cut_nested", config);
 }
 
-// Memtables fill up, logs are recycled, level 0 is compacted, all by themselves.
+// This workload is long enough to trigger automatic flushes, WAL recycling and level 0 compactions.
 TEST(PowerCutTest, CutsOfALongWorkloadKeepTheContract) {
   CutConfig config;
   config.shape.threads = SimWorld::Threads::kInterleaved;
@@ -110,17 +110,18 @@ TEST(PowerCutTest, CutsOfALongWorkloadKeepTheContract) {
   config.shape.batch.keys = 40;
   config.shape.batch.value_max = 1500;
   config.shape.batch.large_one_in = 50;
-  config.shape.batch.large_value = 90'000;  // more than a memtable, and than a log of usual size
+  config.shape.batch.large_value = 90'000;  // larger than a memtable and a normal WAL file
   config.cuts_max = LongMode() ? 400 : 8;
   if (LongMode()) config.nested = 1;
   ExpectNoCutBreaksTheContract("power_cut_long", config);
 }
 
-// An idle database seals its memtable and merges level 0, into the level below or into one run.
+// An idle database flushes its memtable and compacts level 0, either into the next level or into a
+// single level 0 run.
 TEST(PowerCutTest, CutsInThePausesOfWritersKeepTheContract) {
   CutConfig config;
   config.places = CutPlaces::kInPauses;
-  config.shape.writers = 16;  // each has keys of its own: the level below outgrows level 0
+  config.shape.writers = 16;  // enough distinct keys for the next level to outgrow level 0
   config.shape.phases = 1;
   config.shape.batches = 60;
   config.shape.sync_one_in = 10;
@@ -135,8 +136,7 @@ TEST(PowerCutTest, CutsInThePausesOfWritersKeepTheContract) {
   ExpectNoCutBreaksTheContract("power_cut_pauses", config);
 }
 
-// Memtables fill up one after the other, and their flushes lag, before somebody asks for a sync:
-// what it covers lies in several logs.
+// Several memtables fill up before their flushes run, so one sync must cover several WAL files.
 TEST(PowerCutTest, WhatWasPromisedIsThereHoweverRarelyAnybodySyncs) {
   for (const std::uint64_t sync_one_in : {20, 500}) {
     SCOPED_TRACE(sync_one_in);
@@ -153,13 +153,13 @@ TEST(PowerCutTest, WhatWasPromisedIsThereHoweverRarelyAnybodySyncs) {
 TEST(PowerCutTest, TheDurableIndexIsNeverAheadOfFlushesThatLag) {
   CutConfig config = LaggingConfig();
   config.shape.log_owner = LogOwner::kCaller;
-  // Somebody asks while the first of two memtables is in its table, and the second is not.
+  // With threads, DurableIndex can be called when only the first of two memtables has been flushed.
   config.shape.threads = SimWorld::Threads::kInterleaved;
   ExpectNoCutBreaksTheContract("power_cut_lagging_index", config);
 }
 
-// The oracle itself: syncs that do nothing are noticed, whichever they are. (Which line of the
-// engine asks for each, and that it is needed there, is the mutation run's part.)
+// Tests the oracle itself: it must notice if the disk ignores the syncs of any one kind of file.
+// tests/mutation checks the individual sync calls in the engine.
 TEST(PowerCutTest, ADiskThatForgetsTheSyncsOfOneKindOfFileIsNoticed) {
   const std::pair<const char*, LogOwner> kinds[] = {
       {".wal", LogOwner::kDatabase},      {".sst", LogOwner::kDatabase},

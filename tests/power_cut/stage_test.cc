@@ -1,5 +1,6 @@
-// The stage of a log under power cuts. Small records are stored there over the ones before them, so
-// those must have been durable elsewhere, if anybody was told that they are.
+// Simulates power cuts while the stage of a WAL file is reused. New small records overwrite older
+// ones in the stage, so older records that were synced must first be durable at their final
+// position.
 #include <string>
 #include <vector>
 
@@ -17,7 +18,7 @@ TEST(StageCutTest, WhatASyncHasCoveredOutlivesTheNextFillingOfTheStage) {
   CutStory story;
   SimWorld world(story.disk(), 1, SimWorld::Threads::kInline);
   Options options = StoryOptions(world);
-  options.write_buffer = 1u << 20;  // one log for all of it
+  options.write_buffer = 1u << 20;  // all writes go to one WAL file
   auto db = Db::Open(kSimDirectory, options);
   ASSERT_TRUE(db.ok()) << db.error().ToString();
   const std::string value(200, 'v');
@@ -32,7 +33,7 @@ TEST(StageCutTest, WhatASyncHasCoveredOutlivesTheNextFillingOfTheStage) {
   const std::vector<std::string> early = stage(0, 20);
   story.Expect(db->SyncWal(), "sync");
   story.Synced(early);
-  // Twice what the stage takes.
+  // Write twice the capacity of the stage.
   stage(20, static_cast<int>(2 * LogStage::kCapacity / value.size()));
   EXPECT_EQ(story.CutEverywhere(), "");
 }

@@ -25,7 +25,7 @@ struct Log {
 };
 
 Log& TheLog() {
-  static auto* log = new Log;  // files may be written at exit
+  static auto* log = new Log;  // never destroyed, because files may be written at exit
   return *log;
 }
 
@@ -50,7 +50,8 @@ struct stat StatOf(int fd) {
   return info;
 }
 
-// Of the directory that a call of the family "at" gave a name in.
+// Returns the inode of the directory that contains `path`, which is relative to the descriptor
+// `directory`.
 ::ino_t ParentOf(int directory, std::string_view path) {
   const std::size_t slash = path.rfind('/');
   const std::string parent =
@@ -61,10 +62,10 @@ struct stat StatOf(int fd) {
 }
 
 std::string NameOf(std::string_view path) {
-  return std::string(path.substr(path.rfind('/') + 1));  // npos + 1 == 0: the whole of it
+  return std::string(path.substr(path.rfind('/') + 1));  // without a slash, npos + 1 is 0
 }
 
-// What a range of a mapping shows of which file.
+// Identifies the file and the offset that a mapped address refers to.
 struct Mapped {
   ::ino_t inode = 0;
   std::uint64_t offset = 0;

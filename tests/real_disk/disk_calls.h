@@ -1,10 +1,10 @@
-// What this program asks of the kernel about its files: the calls that change one or make one
-// durable are replaced by ones that note what they did, then do it.
+// Records the system calls with which this program changes or syncs files. It replaces the libc
+// functions with versions that make the system call and log it.
 //
-// By inode, not by path or descriptor: what matters is whose bytes and names are made durable.
-// Stores through mappings are not seen.
+// Files are identified by inode, because a sync applies to the inode whichever path or descriptor
+// is used. Stores to mapped memory are not recorded.
 //
-// Thread safety: all of it. Every call of the program is noted, from the first one on.
+// The log is thread-safe, and records every call from the start of the program.
 #pragma once
 
 #include <sys/types.h>
@@ -16,26 +16,26 @@
 namespace beachdb {
 
 enum class DiskCallKind : std::uint8_t {
-  kWrite,  // pwrite; of zeros alone: kWriteZeros
+  kWrite,  // pwrite, unless the data is all zeros (kWriteZeros)
   kWriteZeros,
   kResize,     // ftruncate, fallocate
   kSync,       // fdatasync, fsync of a file
   kSyncRange,  // msync
   kSyncNames,  // fsync of a directory
-  kCreate,     // openat with O_CREAT, linkat, renameat: `inode` is the directory that got the name
+  kCreate,     // openat with O_CREAT, linkat, renameat, mkdirat; `inode` is the parent directory
 };
 
 struct DiskCall {
   DiskCallKind kind;
   ::ino_t inode;
-  std::uint64_t begun;  // both are moments of one clock that only calls advance
+  std::uint64_t begun;  // `begun` and `ended` come from a logical clock that all calls share
   std::uint64_t ended;
-  std::string name;          // kCreate
-  std::uint64_t offset = 0;  // kWrite, kSyncRange
+  std::string name;          // the new name, for kCreate
+  std::uint64_t offset = 0;  // the range, for kWrite and kSyncRange
   std::uint64_t size = 0;
 };
 
-// The calls that succeeded and ended since the last time, in the order of their ends.
+// Returns and clears the log of successful calls, in order of completion.
 std::vector<DiskCall> TakeDiskCalls();
 
 }  // namespace beachdb

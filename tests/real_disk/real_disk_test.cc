@@ -1,7 +1,7 @@
-// The real file layer does what the simulated disk assumes of it, call by call: what is to be
-// durable has been asked of the kernel, for the right file or directory, and behind the last
-// change. All campaigns of power cuts run on the simulated disk, so this is what ties them to a
-// real one.
+// Checks that the POSIX file system layer makes the system calls that the simulated disk assumes.
+// Everything that must be durable has to be synced after its last change, on the right file or
+// directory. All power-cut tests run on the simulated disk, so this test is what makes their
+// results apply to a real one.
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -67,7 +67,7 @@ class RealDiskTest : public testing::Test {
 
   std::string Path(const std::string& name) const { return folder_ + "/" + name; }
 
-  // Everything since the test began.
+  // Returns all calls since the test began.
   const std::vector<DiskCall>& Calls() {
     for (DiskCall& call : TakeDiskCalls()) calls_.push_back(std::move(call));
     return calls_;
@@ -86,7 +86,7 @@ TEST_F(RealDiskTest, EveryCallForDurabilityIsMadeOnItsInode) {
   for (FileSystem* files : {&PosixFileSystem(), entered->get()}) {
     for (const IoMode io : {IoMode::kBuffered, IoMode::kDirect}) {
       for (const char* old : {"file", "linked", "line", "below/renamed"}) fs::remove(Path(old));
-      // What one descriptor writes is synced through another.
+      // Write through one descriptor and sync through another.
       const auto writer = files->Open(Path("file"), OpenMode::kCreate, io).value();
       const auto syncer = files->Open(Path("file"), OpenMode::kReadWrite).value();
       const ::ino_t inode = InodeOf(Path("file"));
@@ -108,7 +108,7 @@ TEST_F(RealDiskTest, EveryCallForDurabilityIsMadeOnItsInode) {
       };
       expect(DiskCallKind::kSync, inode, [&] { return syncer->Sync(); });
       expect(DiskCallKind::kSync, inode,
-             [&] { return syncer->Sync(); });  // others may have written
+             [&] { return syncer->Sync(); });  // must sync again, as others may have written
       expect(DiskCallKind::kSync, inode, [&] { return writer->Sync(); });
       expect(DiskCallKind::kSyncRange, inode, [&] { return syncer->SyncRange(0, page.size()); });
       for (const char* directory : {"", "/below"}) {
@@ -136,7 +136,8 @@ Options SmallOptions() {
   return options;
 }
 
-// Records, not the header or the zeros of a log that is being prepared beside them.
+// Returns true if the call wrote WAL records, rather than the header or the zero fill of a new WAL
+// file.
 bool IsRecord(const DiskCall& call) {
   return call.kind == DiskCallKind::kWrite && call.offset >= kLogDataStart;
 }
@@ -146,7 +147,7 @@ TEST_F(RealDiskTest, ASyncedPutIsAcknowledgedWhenItsLogIsDurableNameAndAll) {
   ASSERT_TRUE(db.ok()) << db.error().ToString();
   std::set<::ino_t> logs;
   for (int i = 0; i < 400; ++i) {
-    // Now and then one that nobody syncs lies before it, or a new log begins.
+    // Sometimes put a buffered write first. The loop also writes enough to switch WAL files.
     if (i % 3 == 0) {
       ASSERT_TRUE(db->Put("buffered", "value", {.durability = Durability::kBuffered}).ok());
     }
@@ -155,7 +156,7 @@ TEST_F(RealDiskTest, ASyncedPutIsAcknowledgedWhenItsLogIsDurableNameAndAll) {
     for (const auto& entry : fs::directory_iterator(Path("db"))) {
       if (entry.path().extension() != ".wal") continue;
       struct stat info {};
-      if (::stat(entry.path().c_str(), &info) != 0) continue;  // retired since, and removed
+      if (::stat(entry.path().c_str(), &info) != 0) continue;  // deleted in the meantime
       const ::ino_t inode = info.st_ino;
       bool used = false;
       for (const DiskCall& call : calls) {
@@ -197,7 +198,7 @@ TEST_F(RealDiskTest, WhatIsThereWhenAllIsDoneIsDurable) {
   std::vector<std::string> lacking;
   for (const auto& entry : fs::recursive_directory_iterator(folder_)) {
     const std::string name = entry.path().filename();
-    if (name == "LOCK" || name == "EVENTS.log") continue;  // nothing relies on them
+    if (name == "LOCK" || name == "EVENTS.log") continue;  // these need not be durable
     const ::ino_t inode = InodeOf(entry.path());
     const ::ino_t parent = InodeOf(entry.path().parent_path());
     for (const DiskCall& call : calls) {

@@ -1,8 +1,9 @@
-// Load, overwrite, delete, close, reopen, verify, and scan both ways against a checksum that is
-// computed without a database. Memory and the longest delay of a write are held to their limits.
+// Loads, overwrites and deletes many records, then reopens and verifies the database. Scans in both
+// directions must match a checksum that is computed independently. Peak memory and the longest
+// write latency must stay within their limits.
 //
-// BEACHDB_SCALE_RECORDS sets the size (`make scale` runs 10 million); sanitizers change memory and
-// time too much to judge them, so under them only the answers are checked.
+// BEACHDB_SCALE_RECORDS sets the number of records (`make scale` uses 10 million). Sanitizers
+// distort memory and time, so with them only the results are checked.
 #include <algorithm>
 #include <cinttypes>
 #include <cstdio>
@@ -47,7 +48,7 @@ std::string ValueOf(std::uint64_t i, std::uint64_t version) {
   return value;
 }
 
-// The history: every key is put, a third is overwritten, a fifth is deleted afterwards.
+// The workload puts every key, overwrites a third of them, and then deletes a fifth.
 bool Overwritten(std::uint64_t i) { return Mix(i) % 3 == 0; }
 bool Deleted(std::uint64_t i) { return Mix(i + 17) % 5 == 0; }
 
@@ -82,7 +83,7 @@ class ScaleTest : public testing::Test {
     db_.emplace(std::move(db).value());
   }
 
-  // The i-th in an order that visits every number below records_ once, all over the key space.
+  // Returns element `i` of a permutation of [0, records_) that jumps around the key space.
   std::uint64_t Scattered(std::uint64_t i) const { return i * kPrime % records_; }
 
   template <typename F>
@@ -129,11 +130,11 @@ class ScaleTest : public testing::Test {
   }
 
   static constexpr std::uint64_t kPrime =
-      2'654'435'761;  // so no factor of a record count; i * kPrime fits
+      2'654'435'761;  // coprime to any record count; i * kPrime fits in 64 bits
 
   const std::string directory_;
   std::uint64_t records_ = 20'000;
-  std::uint64_t slowest_ = 0;  // nanoseconds of one write
+  std::uint64_t slowest_ = 0;  // latency of the slowest write, in nanoseconds
   std::optional<Db> db_;
 };
 

@@ -1,4 +1,5 @@
-// Db::CompactRange beside others who write: it waits for its own range, and for nothing else.
+// Tests Db::CompactRange with concurrent writers. It must wait only for its own range, so it has to
+// finish even if the writes never stop.
 #include <atomic>
 #include <cstdint>
 #include <string>
@@ -18,7 +19,7 @@ constexpr WriteOptions kBuffered{.durability = Durability::kBuffered};
 std::string Key(std::uint64_t i) { return fmt::format("key{:06}", i % 5000); }
 
 TEST(CompactRangeTest, ItEndsWhileOthersWriteOnWhateverTheRange) {
-  constexpr std::uint64_t kWritesMax = 60'000;  // if it waited for the writer
+  constexpr std::uint64_t kWritesMax = 60'000;  // reached only if CompactRange waits for the writer
   for (const bool everything : {false, true}) {
     SCOPED_TRACE(everything ? "all keys" : "a range without keys");
     SimDisk disk;
@@ -63,7 +64,8 @@ TEST(CompactRangeTest, WhatWasThereIsMergedDownHoweverMuchComesMeanwhile) {
     auto opened = Db::Open("/db", options);
     ASSERT_TRUE(opened.ok()) << opened.error().ToString();
     Db db = *std::move(opened);
-    // Deleted keys that nobody writes again: once they are merged down, nothing of them is left.
+    // Put and delete keys that the writer never touches. The compaction must remove all their
+    // versions.
     for (int i = 0; i < 500; ++i) {
       ASSERT_TRUE(db.Put(fmt::format("old{:03}", i), std::string(300, 'o'), kBuffered).ok());
     }

@@ -1,5 +1,5 @@
-// The space of what was deleted, or has ended, comes back by itself: nothing is written afterwards,
-// nothing is compacted by hand. In a simulated world, which says when all is done that will be.
+// Tests that the space of deleted and expired data is reclaimed without further writes or a manual
+// compaction. The tests use the simulation, so that they know when all background work is done.
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -42,7 +42,7 @@ class DeletedSpaceTest : public testing::Test {
   static void Succeed(const Status& status) { ASSERT_TRUE(status.ok()) << status.ToString(); }
   static std::string Key(int i) { return fmt::format("key{:06}", i); }
 
-  // About 800 kB in a dozen tables of the deepest level.
+  // Writes about 800 kB, which ends up in about a dozen tables of the deepest level.
   void Fill(std::uint64_t ends = 0) {
     for (int i = 0; i < kKeys; ++i) {
       const std::string value(200, 'v');
@@ -69,7 +69,7 @@ class DeletedSpaceTest : public testing::Test {
   SimWorld world_{disk_, 1, SimWorld::Threads::kInline};
   std::optional<Db> db_;
   std::uint64_t now_ = 100;
-  std::uint64_t full_ = 0;  // bytes of tables after Fill
+  std::uint64_t full_ = 0;  // total size of the tables after Fill
 };
 
 TEST_F(DeletedSpaceTest, OneDeletedRangeIsEnoughAndNoTableIsRead) {
@@ -123,7 +123,7 @@ TEST_F(DeletedSpaceTest, WhatASnapshotHeldDownToTheDeepestLevelGoesWithIt) {
 
 TEST_F(DeletedSpaceTest, ATableInTheHandsOfACompactionGoesWhenThatEnds) {
   Fill();
-  // Runs of level 0 over all keys, the merge of which is asked for but has not begun.
+  // Create level 0 runs that span all keys. Their compaction is scheduled but has not started.
   for (int run = 0; run < 16; ++run) {
     for (int i = run; i < kKeys; i += 500) Succeed(db_->Put(Key(i), "new", kBuffered));
     Succeed(db_->Flush());
@@ -134,7 +134,7 @@ TEST_F(DeletedSpaceTest, ATableInTheHandsOfACompactionGoesWhenThatEnds) {
 
 TEST_F(DeletedSpaceTest, ADeletionThatAnOpeningFindsDoesItsWorkThen) {
   Fill();
-  // A deletion that is not worth a flush of its own: less than the least.
+  // This range delete covers too little data to trigger a flush.
   Succeed(db_->DeleteRange(Key(0), Key(1000), kBuffered));
   Succeed(db_->Close());
   Open();
@@ -145,7 +145,8 @@ TEST_F(DeletedSpaceTest, ADeletionThatAnOpeningFindsDoesItsWorkThen) {
 
 TEST_F(DeletedSpaceTest, AFullDiskDoesNotKeepDeletedTables) {
   Fill();
-  // No table can be written any more; the deletion itself is in one.
+  // Flush the range delete while a snapshot protects the data, and then make every new table file
+  // fail.
   std::optional<Snapshot> before = db_->GetSnapshot();
   Succeed(db_->DeleteRange("key", "kez", kBuffered));
   world_.RunTasks();
@@ -191,7 +192,8 @@ TEST_F(DeletedSpaceTest, AnEndedValueStillHidesTheOlderOneBelowIt) {
   EXPECT_EQ(Bytes(), 0u);
 }
 
-// An edit that contradicts the manifest is our mistake, and nothing was written: no reason to stop.
+// A MANIFEST edit that is rejected as inconsistent indicates an engine bug. Nothing was written,
+// however, so the database can stay writable.
 TEST_F(DeletedSpaceTest, ARefusedEditLeavesTheDatabaseWritable) {
   Fill();
   Succeed(db_->Put(Key(3), "new"));

@@ -1,5 +1,5 @@
-// The standard streams belong to the program: no descriptor of the library ever takes their place,
-// not even for a moment.
+// Tests that the library never uses file descriptors 0, 1 or 2, even briefly, if the application
+// has closed its standard streams.
 #include <fcntl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -23,7 +23,8 @@
 namespace beachdb::descriptors_test {
 namespace {
 
-// Work that opens files of every kind, and directories, from several threads.
+// Makes the library open directories and every kind of file, from several threads. Returns false if
+// a call fails.
 bool UseEverything(const Options& options) {
   auto db = Db::Open("shells", options);
   if (!db.ok()) return false;
@@ -40,8 +41,9 @@ class DescriptorsTest : public OwnFolder {};
 
 TEST_F(DescriptorsTest, WhatIsPrintedToAClosedStreamNeverReachesAFile) {
   const Options options = SmallOptions();
-  // A sanitizer probes each type that is new to it through a pipe, which takes any free descriptor
-  // and gives it back at any moment. Here it meets them all, while the streams are open.
+  // The first time that a sanitizer sees a type, it briefly opens a pipe, which could take a closed
+  // standard descriptor. Run the workload once while the streams are still open, to avoid that
+  // later.
   ASSERT_TRUE(UseEverything(options));
   for (const char* made : {"shells", "checkpoint", "backups"}) std::filesystem::remove_all(made);
   const pid_t child = ::fork();
@@ -49,7 +51,8 @@ TEST_F(DescriptorsTest, WhatIsPrintedToAClosedStreamNeverReachesAFile) {
     for (int stream = 0; stream < 3; ++stream) ::close(stream);
     std::atomic<bool> done = false;
     std::atomic<bool> taken = false;
-    // A thread of the program that goes on printing; by pwrite, which no pipe takes.
+    // Imitate an application thread that keeps printing. It uses pwrite, which fails on a
+    // sanitizer's pipe.
     std::thread printer([&] {
       while (!done.load()) {
         for (int stream = 0; stream < 3; ++stream) {
@@ -71,7 +74,7 @@ TEST_F(DescriptorsTest, WhatIsPrintedToAClosedStreamNeverReachesAFile) {
   EXPECT_EQ(db->Get("key599")->value(), std::string(500, 'v'));
 }
 
-// Returns the removed files below `folder` that this process still has open or mapped.
+// Returns the deleted files in `folder` that this process still has open or mapped.
 std::string RemovedFilesInUse(const std::filesystem::path& folder) {
   std::string found;
   const auto note = [&](const std::string& text) {
@@ -89,14 +92,14 @@ std::string RemovedFilesInUse(const std::filesystem::path& folder) {
 }
 
 TEST_F(DescriptorsTest, NoRemovedFileStaysOpen) {
-  // A running background task may hold a removed table for a moment, so tasks run inline here.
+  // A background task may briefly keep a deleted table open, so run the tasks in this thread.
   SimWorld world(PosixFileSystem(), 1, SimWorld::Threads::kInline);
   Options options = SmallOptions();
   options.environment = &world;
   auto db = Db::Open("db", options);
   ASSERT_TRUE(db.ok()) << db.error().ToString();
   for (const Durability durability : {Durability::kSync, Durability::kBuffered}) {
-    // The log of such a value is too large to be recycled, so the flush removes it.
+    // This value makes the WAL file too large to be recycled, so the flush deletes it.
     ASSERT_TRUE(db->Put("large", std::string(1u << 20, 'x'), {durability}).ok());
     ASSERT_TRUE(db->Flush().ok());
     world.Pause();

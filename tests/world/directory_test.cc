@@ -1,5 +1,6 @@
-// A database, a backup and a table file stay with the directory that they began in, whatever
-// becomes of its name, of links on the way to it, and of the working directory.
+// Tests that a database, a backup and a table file builder keep using the directory in which they
+// started. This must hold if the directory is renamed, a symbolic link in its path changes, or the
+// working directory changes.
 #include <filesystem>
 #include <fstream>
 #include <functional>
@@ -32,7 +33,7 @@ class DirectoryTest : public OwnFolder {
     if (!db.ok()) throw std::runtime_error(db.error().ToString());
     return std::move(*db);
   }
-  // Enough for several flushes, and for files to be made, recycled and removed.
+  // Writes enough to cause several flushes, and to create, recycle and delete files.
   static void Write(Db& db, char value) {
     for (int i = 0; i < kKeys; ++i) {
       const Status put =
@@ -51,10 +52,11 @@ class DirectoryTest : public OwnFolder {
   }
 };
 
-// Two databases; what is done in the middle makes the name of the first one lead to the second.
+// Uses two databases. While the first is open, its path is changed to refer to the second.
 class NameChangeTest : public DirectoryTest {
  protected:
-  // `first`: how the first database is opened; where each lies after the change.
+  // Opens the database at `first`, runs `change`, and writes more. `first_after` and `second_after`
+  // are the paths of the two databases after the change.
   void Expect(const std::string& first, const std::function<void()>& change,
               const std::string& first_after, const std::string& second_after) {
     Db db = Open(first);
@@ -140,7 +142,7 @@ TEST_F(DirectoryTest, PathsOfACallAreThoseOfItsMoment) {
   Write(db, 'a');
   fs::create_directory("elsewhere");
   fs::current_path("elsewhere");
-  // Under the very name by which the database was opened.
+  // Use the same relative name that the database was opened with. It now refers to a new directory.
   ASSERT_TRUE(db.Checkpoint("shells").ok());
   auto table = TableFileBuilder::Create("shells.sst");
   ASSERT_TRUE(table.ok());
@@ -189,7 +191,7 @@ TEST_F(DirectoryTest, ATableFileThatIsGivenUpRemovesNobodyElses) {
 TEST_F(DirectoryTest, ARefusedCheckpointLeavesNoFolder) {
   Db db = Open("shells");
   ASSERT_TRUE(db.Put("conch", "spiral").ok());
-  // /proc takes no files, and another file system than that of the database takes no links.
+  // Choose a target on a different file system, where a checkpoint cannot create hard links.
   std::error_code ignored;
   const fs::path other =
       fs::exists("/dev/shm", ignored) && folder().string().starts_with("/dev/shm")

@@ -1,6 +1,6 @@
-// The directory of a database, and a repository of backups, may hold files of anybody, under any
-// name. They stay as they are, and the database works beside them; what a crash has left of its own
-// files goes.
+// Tests that a database directory or backup repository may contain other programs' files, under any
+// name. BeachDB must leave them unchanged and keep working. It must still delete its own files that
+// a crash left behind.
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
@@ -48,7 +48,8 @@ class ForeignFilesTest : public OwnFolder {
       EXPECT_EQ(Contents(fs::path(kDb) / name), contents) << name;
     }
   }
-  // A life of a database in which logs are recycled, tables merged and manifests replaced.
+  // Opens the database, writes enough to recycle WAL files and compact tables, and closes it. Each
+  // open also replaces the MANIFEST.
   static void Live(const std::string& mark, const std::string& directory = kDb) {
     auto db = Db::Open(directory, SmallOptions());
     ASSERT_TRUE(db.ok()) << db.error().ToString();
@@ -67,7 +68,7 @@ class ForeignFilesTest : public OwnFolder {
     ASSERT_TRUE(db.ok()) << db.error().ToString();
     for (const std::string& mark : marks) EXPECT_EQ(db->Get(mark)->value_or("(gone)"), "synced");
   }
-  // The highest number that a file of the database has by now.
+  // Returns the highest file number that the database currently uses.
   int HighestNumber() const {
     int highest = 0;
     for (const auto& entry : fs::directory_iterator(kDb)) {
@@ -179,10 +180,10 @@ TEST_F(ForeignFilesTest, WhatACrashLeavesOfOurOwnGoes) {
   const auto leave = [](const std::string& name, const std::string& contents) {
     std::ofstream(fs::path(kDb) / name, std::ios::binary) << contents;
   };
-  leave("000800.sst", "");                       // just made
-  leave("000801.sst", std::string(8192, '\0'));  // its blocks were not written yet
+  leave("000800.sst", "");                       // created but not yet written
+  leave("000801.sst", std::string(8192, '\0'));  // its blocks never reached the disk
   leave("MANIFEST-000802", "");
-  leave("000001.wal", std::string(1 << 20, '\0'));  // allocated
+  leave("000001.wal", std::string(1 << 20, '\0'));  // preallocated only
   leave("CURRENT.tmp", "MANIFEST-0008");
   leave("RESTORING.tmp", "");
   Live("second");
@@ -208,7 +209,7 @@ TEST_F(ForeignFilesTest, AnIngestedTableThatACrashHasLeftGoesAndOneThatSomebodyK
     }
     ASSERT_FALSE(taken.empty());
     fs::copy(taken, "kept");
-    // Merged away, and removed; a crash may bring it back.
+    // The compaction deletes the ingested table. Below, the test restores it as a crash could.
     ASSERT_TRUE(db->Put("conch", "new").ok());
     ASSERT_TRUE(db->CompactRange().ok());
     ASSERT_TRUE(db->Close().ok());

@@ -1,4 +1,5 @@
-// A process that has a database open makes children: these can do no harm to it, and never hang.
+// Tests fork(2) in a process that has a database open. The child must not be able to harm the
+// database, and must never hang.
 #include <signal.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -68,7 +69,8 @@ class ForkTest : public testing::Test {
   Options options_;
 };
 
-// Empty: refused as it should be.
+// Returns an empty string if `call` failed with the error for a forked child, and a description
+// otherwise.
 template <typename Outcome>
 std::string Judge(const char* call, const Outcome& outcome) {
   if (outcome.ok()) return std::string(call) + " is not refused; ";
@@ -133,7 +135,7 @@ TEST_F(ForkTest, WhatAChildHoldsOfADatabaseIsRefusedAndLetGoWithoutATrace) {
   std::optional<TableFileBuilder> table(TableFileBuilder::Create(Path("a.sst")).value());
   ASSERT_TRUE(table->Add("b", "1").ok());
   const std::string said = InChild([&]() -> std::string {
-    // What is in memory can still be looked at.
+    // Keys and values that the child already holds remain readable.
     if (it->key() != Key(500) || in_table->view() != "value" || in_memory->view() != "value") {
       return "what it held has changed";
     }
@@ -171,7 +173,8 @@ TEST_F(ForkTest, WhatAChildHoldsOfADatabaseIsRefusedAndLetGoWithoutATrace) {
   EXPECT_EQ(Count(Open("db")), 1103);
 }
 
-// Each child closes the database in another state of it; the program is killed in the end.
+// Each child closes or destroys the inherited database at a different stage. The parent is then
+// killed, and its synced writes must survive.
 TEST_F(ForkTest, WhateverItsChildrenCloseAProgramKeepsWhatItWasPromised) {
   constexpr int kRounds = 4;
   constexpr int kPuts = 200;
@@ -215,7 +218,8 @@ TEST_F(ForkTest, AReadOnlyHandleAndAClosedOneAreLetGoInAChild) {
   EXPECT_EQ(Count(*reader), 100);
 }
 
-// Reads `file`, whose n-th page is full of the byte n, in pieces at once. Empty: all was right.
+// Reads 16 pages of the file with one ReadMany call, `times` times. Page n must be filled with the
+// byte n. Returns an empty string on success.
 std::string ReadAtOnce(const std::string& path, int times) {
   constexpr std::size_t kPages = 16;
   constexpr std::size_t kPage = 4096;
@@ -250,7 +254,7 @@ TEST_F(ForkTest, AThreadThatHasReadManyThingsAtOnceDoesSoInItsChildrenToo) {
   }
 }
 
-// A child that lives until the end of the test.
+// Forks a child that stays alive until this object is destroyed.
 class Bystander {
  public:
   Bystander() : child_(::fork()) {
@@ -283,8 +287,8 @@ TEST_F(ForkTest, ADeadOwnersChildrenKeepNothing) {
     Db db = Open("db");
     Fill(db, 0, 10);
     if (::fork() == 0) {
-      ::close(living[1]);  // it ends when the test closes the other one
-      // Nor may it keep the pipe on which the test waits for its parent.
+      ::close(living[1]);  // the grandchild exits when the test closes its own copy
+      // Also close the pipe of InChild, or the test would wait for this grandchild.
       struct stat info {};
       for (int fd = 3; fd < 256; ++fd) {
         if (fd != living[0] && ::fstat(fd, &info) == 0 && S_ISFIFO(info.st_mode)) ::close(fd);
@@ -316,7 +320,7 @@ TEST_F(ForkTest, AChildOfAChildAndOneThatLibcDoesNotKnowAreTold) {
   EXPECT_EQ(status, 0);
 }
 
-// The allocators of the sanitizers do not survive a fork beside other threads.
+// The sanitizers' allocators do not support fork while other threads are running.
 #if !defined(BEACHDB_SANITIZED)
 
 TEST_F(ForkTest, AChildThatHasADatabaseOfItsOwnMayForkToo) {

@@ -1,8 +1,9 @@
-// Real file systems that run full: small ones, mounted where this process alone sees them. As root;
-// elsewhere these tests are skipped.
+// Fills small real file systems, which are mounted in a private mount namespace. The tests need
+// root and are skipped otherwise.
 //
-// What must be true on any of them: a write says `no space` and no signal ends the process, reads
-// go on, deletions get through, what they free comes back, and then writes go on by themselves.
+// On every file system, a write must fail with `no space` instead of killing the process with a
+// signal. Reads and deletions must keep working. Once the deletions have freed space, writes must
+// resume without a reopen.
 #include <sched.h>
 #include <sys/mount.h>
 #include <sys/wait.h>
@@ -46,7 +47,7 @@ class FullDiskTest : public testing::Test {
     fs::remove_all(folder_);
   }
 
-  // False: the test is skipped.
+  // Mounts a file system at volume_. Returns false and skips the test if that is not possible.
   bool Mount(const char* type, const std::string& source, const std::string& options) {
     if (::unshare(CLONE_NEWNS) != 0 ||
         ::mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0) {
@@ -71,7 +72,7 @@ class FullDiskTest : public testing::Test {
     return std::system(("PATH=$PATH:/sbin:/usr/sbin; (" + command + ") >/dev/null 2>&1").c_str()) ==
            0;
   }
-  // Somebody else takes all that is left, to the last block.
+  // Fills all remaining space with an unrelated file.
   void FillUp() {
     const std::string other = (volume_ / "other").string();
     for (const char* block : {"1M", "4k"}) {
@@ -95,14 +96,14 @@ class FullDiskTest : public testing::Test {
   }
 
   static std::string Key(int i) { return fmt::format("key{:08}", i); }
-  // 1000 bytes that no compression makes smaller.
+  // Returns 1000 incompressible bytes.
   static std::string Noise(int seed) {
     std::mt19937_64 random(static_cast<std::uint64_t>(seed));
     std::string bytes(1000, '\0');
     for (char& byte : bytes) byte = static_cast<char>(random());
     return bytes;
   }
-  // Puts until there is no room; the number of records.
+  // Puts records until the disk is full. Returns the index after the last record written.
   int Fill(int from = 0) {
     Status put;
     while ((put = db_->Put(Key(from), Noise(from), kBuffered)).ok()) ++from;
@@ -116,7 +117,7 @@ class FullDiskTest : public testing::Test {
       ASSERT_EQ(*value, Noise(i)) << i;
     }
   }
-  // Writes go on by themselves, and so many records more find room.
+  // Checks that writes resume, and that `records` more records can be written within 20 seconds.
   void ExpectRoomFor(int records) {
     const std::uint64_t until = SystemClock().MonotonicNanos() + 20 * kSecond;
     Status put;
@@ -157,11 +158,12 @@ TEST_F(FullDiskTest, DeletionsGetThroughAndWritesGoOn) {
   EXPECT_EQ(*db_->Get(Key(1)), std::nullopt);
 }
 
-// Its reserve is gone, and merges want the little that there is as much as flushes do.
+// After the crash, the disk reserve is used up, and compactions compete with flushes for the
+// remaining space.
 TEST_F(FullDiskTest, DeletionsGetThroughAfterItWasKilledOnAFullDisk) {
   if (!Mount("tmpfs", "", "size=16m")) return;
   Options options = Small();
-  options.write_buffer = 128u << 10;  // many small jobs, which meet
+  options.write_buffer = 128u << 10;  // causes many small, overlapping background jobs
   options.table_size = 64u << 10;
   const pid_t killed = ::fork();
   if (killed == 0) {

@@ -1,5 +1,5 @@
-// A disk that does not answer, as a network file system whose server is away: the databases on
-// other disks go on.
+// Tests that a hung disk, such as a network file system whose server is down, does not block
+// databases on other disks.
 #include <atomic>
 #include <chrono>
 #include <filesystem>
@@ -26,7 +26,7 @@ TEST(HungDiskTest, AReaderThatWaitsForItHoldsUpNoOtherDatabase) {
   Db hung = std::move(Db::Open(root + "/hung", hung_options)).value();
   Db well = std::move(Db::Open(root + "/well", SmallTables())).value();
 
-  std::atomic<int> stage{0};  // 1: a read waits; 2: the disk is back
+  std::atomic<int> stage{0};  // 1 while the read is blocked, 2 after the disk has recovered
   world.faults().Inject({.ops = {FileOp::kRead}, .name = ".sst", .then = [&](const FileCall&) {
                            stage = 1;
                            stage.notify_all();

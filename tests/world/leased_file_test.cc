@@ -1,5 +1,5 @@
-// A file server (Samba, NFS) holds a lease on a file that its clients have cached: who opens the
-// file waits until the server has let go of it.
+// A file server (Samba, NFS) holds a lease on each file that its clients have cached. Opening such
+// a file for writing must wait until the server releases the lease, instead of failing.
 #include <fcntl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -14,7 +14,8 @@
 namespace beachdb::leased_file_test {
 namespace {
 
-// What the server's process does: tells whether it has the lease, and gives it up when asked to.
+// Acts as the file server. It takes a lease, reports through the pipe `told` whether that worked,
+// and releases the lease when the kernel asks.
 [[noreturn]] void HoldLease(const char* path, int told) {
   ::alarm(30);
   sigset_t asked;

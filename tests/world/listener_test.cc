@@ -1,5 +1,5 @@
-// The user's functions that a database calls use databases, too: this one, and others whose
-// functions use this one.
+// Tests event listeners and log callbacks that call into databases. They may use their own
+// database, or other databases whose callbacks use the first one.
 #include <unistd.h>
 
 #include <algorithm>
@@ -63,7 +63,7 @@ TEST_F(ListenerTest, EachDatabaseStoresItsOwnRecordWhileOneWritesToTheOther) {
   EXPECT_EQ(Value(journal, "newlog"), "000002");
 }
 
-// The log function is called in the middle of a write, where the listener no longer is.
+// Unlike the event listener, the log callback can run in the middle of a write.
 TEST_F(ListenerTest, ALogFunctionMayWriteToAnotherDatabase) {
   Db journal = Open("journal");
   std::atomic<int> lines{0};
@@ -126,7 +126,7 @@ TEST_F(ListenerTest, AListenerReadsWritesAndFlushesItsOwnDatabase) {
 }
 
 TEST_F(ListenerTest, ItHasHeardOfAFlushWhenTheFlushReturns) {
-  std::vector<EventKind> heard;  // outlives the database, whose end is an event, too
+  std::vector<EventKind> heard;  // must outlive the database, because closing is also an event
   Db db = Open("db");
   ASSERT_TRUE(db.SetEventListener([&](const Event& event) { heard.push_back(event.kind); }).ok());
   for (int i = 0; i < 5; ++i) {

@@ -1,4 +1,5 @@
-// Two processes at one directory: the second is refused, whatever somebody does to the lock file.
+// Tests that a second process cannot open a database that is in use, even if the LOCK file has been
+// deleted.
 #include <unistd.h>
 
 #include <filesystem>

@@ -1,4 +1,4 @@
-// Memory that a call takes, where a program may ask for as much as it likes.
+// Tests the memory use of calls whose request size has no limit.
 #include <filesystem>
 #include <fstream>
 #include <string>
@@ -13,7 +13,7 @@
 namespace beachdb::memory_test {
 namespace {
 
-// MiB that this process has had in memory at most since the last ForgetPeak; what it maps counts.
+// Returns the peak resident memory since the last ForgetPeak, in MiB. It includes mapped files.
 long Peak() {
   std::ifstream status("/proc/self/status");
   for (std::string line; std::getline(status, line);) {
@@ -34,7 +34,7 @@ TEST(MemoryTest, AMultiGetTakesThatOfItsAnswersNotOfTheBlocksAroundThem) {
   std::filesystem::remove_all(directory);
   const std::string outcome = InChild([&]() -> std::string {
     Options options = SmallTables();
-    options.direct_reads = true;  // nothing is mapped
+    options.direct_reads = true;  // keeps mapped tables out of the measurement
     options.block_size = 64u << 10;
     options.table_size = 1u << 20;
     auto db = Db::Open(directory, options);
@@ -46,7 +46,7 @@ TEST(MemoryTest, AMultiGetTakesThatOfItsAnswersNotOfTheBlocksAroundThem) {
       if (const Status added = load->Add(SmallKey(i), SmallValue(i)); !added.ok()) {
         return added.ToString();
       }
-      if (i % 16 == 0) keys.push_back(SmallKey(i));  // one in each block, of 80 MB in all
+      if (i % 16 == 0) keys.push_back(SmallKey(i));  // one key per block; the blocks total 80 MB
     }
     if (const Status committed = load->Commit(); !committed.ok()) return committed.ToString();
     const long before = ForgetPeak();

@@ -1,7 +1,7 @@
-// An empty folder that a test works in: it is the working directory, and gone afterwards.
+// Provides a test fixture that uses a new empty folder as the working directory, and deletes it
+// afterwards.
 //
-// Each test is a process of its own under ctest, so that none sees the working directory of
-// another.
+// ctest runs each test in its own process, so the change of directory does not affect other tests.
 #pragma once
 
 #include <unistd.h>
@@ -35,7 +35,8 @@ class OwnFolder : public testing::Test {
 
   const std::filesystem::path& folder() const { return folder_; }
 
-  // Small memtables and tables, so that little data moves through all of the database.
+  // Returns options with small memtables and tables, so that little data triggers flushes and
+  // compactions.
   static Options SmallOptions() {
     Options options;
     options.memory_budget = 4u << 20;

@@ -1,6 +1,6 @@
-// Replicas apply one log to databases that flush, compact, close and crash each at other times
-// (LogOwner::kCaller). Every entry must end on all of them as it did on the first: written, or
-// refused by its preconditions. So must one that is applied again after a crash.
+// Applies one log to several replicas (LogOwner::kCaller), which flush, compact, close and crash at
+// different times. Each entry must have the same outcome on every replica: either written, or
+// rejected by its preconditions. The same holds when an entry is replayed after a crash.
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -24,15 +24,15 @@ constexpr char kDirectory[] = "/db";
 
 struct Entry {
   std::string batch;
-  std::uint64_t second = 0;  // the time of the log
-  bool written = false;      // what came of it
+  std::uint64_t second = 0;  // the TTL clock when the entry is applied
+  bool written = false;      // the outcome on the first replica
 };
 
 void Must(const Status& status) { ASSERT_TRUE(status.ok()) << status.ToString(); }
 
 class Replica {
  public:
-  // `log`: shared by all; the entry at 0 is none, for indexes begin with 1.
+  // All replicas share `log`. Its element 0 is unused, because indexes start at 1.
   Replica(const std::vector<Entry>& log, std::uint64_t seed)
       : log_(log), random_(seed), world_(faults_, seed, SimWorld::Threads::kInline) {
     Open();
@@ -44,7 +44,7 @@ class Replica {
   Db& db() { return *db_; }
   void SetSecond(std::uint64_t second) { second_ = second; }
 
-  // Whether it was written.
+  // Applies one log entry. Returns true if it was written, and false if it was rejected.
   bool Apply(std::uint64_t index) {
     second_ = log_[index].second;
     auto batch = WriteBatch::FromBytes(log_[index].batch);
@@ -56,7 +56,7 @@ class Replica {
     return status.ok();
   }
 
-  // Now and then what a database does on its own account, and what happens to one.
+  // Randomly flushes, compacts, reopens or crashes the replica.
   void Live(std::uint64_t applied) {
     if (random_.OneIn(5)) Must(db_->Flush());
     if (random_.OneIn(8)) Must(db_->CompactRange());
@@ -71,11 +71,11 @@ class Replica {
     }
     if (random_.OneIn(20)) Crash(applied);
   }
-  // The background gets its turn.
+  // Runs all pending background work.
   void Rest() { world_.RunTasks(); }
-  // The power goes, and comes again; the entries up to `applied` are applied again.
+  // Simulates a power cut, reopens the database, and replays the entries up to `applied`.
   void Crash(std::uint64_t applied) {
-    faults_.Inject({.ops = {FileOp::kWrite}, .name = "MANIFEST"});  // nothing gets there any more
+    faults_.Inject({.ops = {FileOp::kWrite}, .name = "MANIFEST"});  // keeps Close from flushing
     static_cast<void>(db_->Close());
     db_.reset();
     faults_.Heal();
@@ -83,7 +83,7 @@ class Replica {
     Reopen(applied);
   }
 
-  // What a reader sees, with the ends.
+  // Returns all visible keys and values with their expiry times, as one string.
   std::string State() const {
     std::string state;
     Iterator it = db_->NewIterator();
@@ -105,7 +105,7 @@ class Replica {
     db_.emplace(std::move(db).value());
     Must(db_->SetClock([this] { return second_.load(); }));
   }
-  // Opens, and applies again what is missing, up to `applied`.
+  // Opens the database and replays the missing entries up to `applied`.
   void Reopen(std::uint64_t applied) {
     db_.reset();
     second_ = 0;
@@ -124,7 +124,7 @@ class Replica {
   std::optional<Db> db_;
 };
 
-// Makes entries as a leader does: from what it reads in its own database.
+// Generates log entries as a leader would, with preconditions based on reads of its own database.
 class Leader {
  public:
   Leader(Db& db, std::uint64_t seed) : db_(db), random_(seed) {}
@@ -223,8 +223,8 @@ TEST(ReplicaTest, EveryEntryEndsAlikeWhateverCompactionsAndCrashesLieBetween) {
   }
 }
 
-// A compaction that runs ahead of the flushes goes by the time of the entries that are to come
-// again, not by its own.
+// A compaction must not drop an expired value that an unflushed entry still saw as live. That entry
+// may be replayed after a crash, at its original time.
 TEST(ReplicaTest, WhatHadNotEndedForAnEntryIsThereWhenThatComesAgain) {
   std::vector<Entry> log(1);
   Replica replica(log, 1);
@@ -234,7 +234,7 @@ TEST(ReplicaTest, WhatHadNotEndedForAnEntryIsThereWhenThatComesAgain) {
     return log.back().written;
   };
   ASSERT_TRUE(apply(BatchBuilder().PutExpiring("lock", "mine", 110), 100));
-  for (int run = 0; run < 20; ++run) {  // until compactions are due
+  for (int run = 0; run < 20; ++run) {  // enough runs to trigger a compaction
     ASSERT_TRUE(apply(BatchBuilder().Put("lock/filler", std::to_string(run)), 100));
     Must(replica.db().Flush());
   }
@@ -245,8 +245,8 @@ TEST(ReplicaTest, WhatHadNotEndedForAnEntryIsThereWhenThatComesAgain) {
   EXPECT_EQ(*replica.db().Get("lock"), std::nullopt);
 }
 
-// The same where a reader meets an end that has come, and a table has nothing else left: it would
-// be dropped unread.
+// This is like the previous test, but the whole table has expired, which a read notices. The engine
+// would normally delete such a table without reading it.
 TEST(ReplicaTest, ATableThatHasEndedIsThereForTheEntriesThatComeAgain) {
   std::vector<Entry> log(1);
   Replica replica(log, 1);
@@ -263,7 +263,7 @@ TEST(ReplicaTest, ATableThatHasEndedIsThereForTheEntriesThatComeAgain) {
   replica.Rest();
   EXPECT_EQ(replica.db().History("lock")->size(), 1u);
   replica.Crash(log.size() - 1);
-  // Once nothing can come again, it goes.
+  // Once no entry can be replayed any more, the expired value is dropped.
   Must(replica.db().CompactRange());
   EXPECT_EQ(replica.db().History("lock")->size(), 0u);
 }

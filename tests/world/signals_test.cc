@@ -1,4 +1,4 @@
-// A program has signals of its own, and blocks them where it likes.
+// Tests that the library works in applications that block signals or wait for them.
 #include <unistd.h>
 
 #include <csignal>
@@ -35,7 +35,8 @@ class SignalsTest : public testing::Test {
   }
   ~SignalsTest() override { std::filesystem::remove_all(directory_); }
 
-  // As a disk whose sectors have gone: the pages behind them cannot be delivered any more.
+  // Truncates the table files to imitate bad sectors. Accessing their mapped pages then raises
+  // SIGBUS.
   void CutTables() {
     for (const auto& entry : std::filesystem::directory_iterator(directory_)) {
       if (entry.path().extension() == ".sst") std::filesystem::resize_file(entry.path(), 8192);
@@ -70,7 +71,8 @@ TEST_F(SignalsTest, AThreadThatBlocksAllOfThemReadsPastBadSectors) {
   }
 }
 
-// It blocks them after it has opened its databases, as any thread may that waits for them.
+// The application blocks SIGTERM after opening the database, in order to wait for it. A background
+// thread of the library must not receive the signal instead.
 TEST_F(SignalsTest, WhoeverWaitsForASignalGetsItAndNotAThreadOfOurs) {
   const std::string outcome = InChild([&]() -> std::string {
     auto db = Db::Open(directory_, SmallTables());

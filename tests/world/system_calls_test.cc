@@ -1,5 +1,5 @@
-// A service opens its databases, then gives up system calls, as hardened ones do. What
-// docs/reference/requirements.md says a database can do without, it does without.
+// Blocks system calls after opening a database, as hardened services do. The database must work
+// without the calls that docs/reference/requirements.md lists as optional.
 #include <sys/syscall.h>
 
 #include <cerrno>
@@ -20,7 +20,7 @@ namespace {
 constexpr char kNoFilter[] = "no filter of system calls can be set here";
 constexpr int kRecords = 2000;
 
-// Writes, flushes, merges, reads in every way.
+// Writes, compacts, and reads with gets and a scan. Returns the first error, or an empty string.
 std::string UseAll(Db& db) {
   for (int i = 0; i < kRecords; ++i) {
     const auto durability = i % 100 == 0 ? Durability::kSync : Durability::kBuffered;

@@ -1,4 +1,4 @@
-// Where the system grants no more threads: a limit of tasks, as containers have.
+// Tests databases in a process that cannot create more threads, as under a container's task limit.
 #include <sys/syscall.h>
 
 #include <cerrno>
