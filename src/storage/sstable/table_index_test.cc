@@ -114,7 +114,7 @@ TEST(TableIndexTest, DamagedIndexesAreRefused) {
                {"no blocks", with(0, 0), "0 entries"},
                {"more blocks than bytes", with(3, 1), "entries"},
                {"a block more", with(0, 3), "3 entries"},
-               {"a block less", with(0, 1), "behind"},
+               {"a block less", with(0, 1), "left over"},
                {"reserved bytes", with(4, 1), "entries"},
                {"an empty block", with(8, 5), "names a block of 5 bytes"},
                {"the first has a separator", with(12, 2), ""},
