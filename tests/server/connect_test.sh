@@ -56,7 +56,7 @@ check_same "stores all" cat sorted.tsv == remote --select 2 export --format tsv
 sed '2001s/\t/ /' records.tsv > flawed.tsv
 check "--resume stops" "*2,000 records before it committed*<exit 2>" remote --select 3 load flawed.tsv --resume
 check "skips nothing elsewhere" "loaded 3,000 records*" remote --select 4 load records.tsv --resume
-check "goes on" "loaded 1,000 records*behind 2,000*" remote --select 3 load records.tsv --resume
+check "goes on" "loaded 1,000 records*resuming after 2,000*" remote --select 3 load records.tsv --resume
 check "and leaves no file" "" find . -name 'LOAD.position*'
 check "--read-only holds" "*<exit 2>" remote --read-only put a b
 check "one of the two" "*--connect excludes --db*<exit 2>" remote --db local get conch

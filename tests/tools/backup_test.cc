@@ -58,10 +58,10 @@ TEST_F(BeachBackupTest, WhatIsBackedUpIsRestoredUntilItIsPruned) {
   EXPECT_NE(list.find("\n     2  20"), std::string::npos) << list;
   EXPECT_TRUE(Out({"backup", "verify", backups_}).starts_with("all is well: 2 backups, 4 files, "));
   EXPECT_EQ(Out({"backup", "restore", backups_, folder_.Path("old"), "--id", "1"}),
-            "backup 1 is a database in " + folder_.Path("old") + "\n");
+            "restored backup 1 to " + folder_.Path("old") + "\n");
   EXPECT_EQ(Out({"--db", folder_.Path("old"), "get", "conch"}), "spiral\n");
   EXPECT_EQ(Out({"backup", "restore", backups_, database_}),
-            "backup 2 is a database in " + database_ + "\n");
+            "restored backup 2 to " + database_ + "\n");
   EXPECT_EQ(Out({"--db", database_, "get", "conch"}), "broken\n");
   EXPECT_TRUE(
       Out({"backup", "prune", backups_, "--keep", "1"}).starts_with("removed 1 backup: 1; "));
@@ -103,7 +103,7 @@ TEST_F(BeachBackupTest, ErrorsNameWhatIsWrong) {
   auto db = Db::Open(database_);
   ASSERT_TRUE(db.ok());
   ExpectFailure(5, "in use by", {"--db", database_, "backup", "create", backups_});
-  ExpectFailure(5, "that program can make the backup",
+  ExpectFailure(5, "that program can make a live backup",
                 {"--db", database_, "backup", "create", backups_});
 }
 
@@ -175,12 +175,12 @@ TEST_F(BeachBackupTest, ReadOnlyLeavesTheDirectoryAsItIs) {
   EXPECT_EQ(Out({"--read-only", "--db", database_, "scan", "--limit", "1"}), "key0  value\n");
   EXPECT_TRUE(Out({"--read-only", "--db", database_, "verify"}).starts_with("all is well"));
   EXPECT_TRUE(contents() == before);
-  ExpectFailure(2, "this verb changes the database",
+  ExpectFailure(2, "this command changes the database",
                 {"--read-only", "--db", database_, "put", "a", "b"});
   ExpectFailure(2, "holds no database", {"--read-only", "--db", folder_.Path("x"), "get", "a"});
   EXPECT_TRUE(contents() == before);
   EXPECT_EQ(Out({"--db", database_, "get", "key999"}), "value\n");
-  EXPECT_TRUE(contents() == before) << "the verb alone says that nothing is to change";
+  EXPECT_TRUE(contents() == before) << "the command alone says that nothing is to change";
   Out({"--db", database_, "flush"});
   EXPECT_FALSE(contents() == before) << "who may write puts the log into a table";
 }

@@ -96,7 +96,7 @@ TEST_F(BeachTest, AValueMayComeFromAFileAndADashIsADash) {
   EXPECT_EQ(Out({"put", "dash", "-"}), "");
   const ProgramResult result = Beach({"put", "dash", "-"}, bytes);
   EXPECT_EQ(result.exit_code, 0);
-  EXPECT_EQ(result.err, "beach: note: the value is a dash; --from-file - takes standard input\n");
+  EXPECT_EQ(result.err, "beach: note: the value is a dash; use --from-file - to read standard input\n");
   EXPECT_EQ(Out({"get", "dash"}), "-\n");
   ExpectFailure(2, "excludes", {"put", "k", "v", "--from-file", "-"});
 }
@@ -276,7 +276,7 @@ TEST_F(BeachTest, WhereAFileIsThereIsNoDatabaseToMake) {
   }
   fs::remove(folder_.Path("db"));
   fs::create_symlink(folder_.Path("nowhere"), folder_.Path("db"));
-  ExpectFailure(2, "db is a link to what does not exist", {"put", "a", "1"});
+  ExpectFailure(2, "db is a broken symbolic link", {"put", "a", "1"});
 }
 
 TEST_F(BeachTest, AWrongCommandLineIsAUsageError) {
@@ -287,8 +287,8 @@ TEST_F(BeachTest, AWrongCommandLineIsAUsageError) {
   ExpectFailure(2, "--help", {"scan", "--limit", "none"});
   ExpectFailure(2, "--format: expected one of text, hex, tsv, jsonl, csv, found 'xml'; see beach ",
                 {"scan", "--format", "xml"});
-  ExpectFailure(2, "no such verb: gett (did you mean get?); see beach --help", {"gett", "k"});
-  ExpectFailure(2, "no such verb: crate (did you mean create?); see beach backup --help",
+  ExpectFailure(2, "no such command: gett (did you mean get?); see beach --help", {"gett", "k"});
+  ExpectFailure(2, "no such command: crate (did you mean create?); see beach backup --help",
                 {"backup", "crate", "b"});
   ExpectFailure(2, "VALUE is required; see beach put --help", {"put", "only-a-key"});
   ExpectFailure(2, "--help", {"load", "-"});
@@ -338,7 +338,7 @@ TEST_F(BeachTest, HistoryShowsTheVersionsOfAKey) {
   EXPECT_NE(text.find("level 0, 0000"), std::string::npos) << text;
   const ProgramResult none = Beach({"history", "z"});
   EXPECT_EQ(none.exit_code, 1);
-  EXPECT_EQ(none.err, "beach: no version of this key is held: z\n");
+  EXPECT_EQ(none.err, "beach: no version of this key is stored: z\n");
 }
 
 TEST_F(BeachTest, EventsTellWhatHappenedAndWhyAFileIsThere) {
@@ -354,7 +354,7 @@ TEST_F(BeachTest, EventsTellWhatHappenedAndWhyAFileIsThere) {
     flushed = std::string(6 - flushed.size(), '0') + flushed + ".sst";
   }
   const std::string gone = Out({"why", flushed});
-  EXPECT_TRUE(gone.starts_with(flushed + ": merged into others")) << gone;
+  EXPECT_TRUE(gone.starts_with(flushed + ": compacted into other table files")) << gone;
   EXPECT_NE(gone.find("  flush "), std::string::npos) << gone;
   EXPECT_NE(gone.find("  compaction "), std::string::npos) << gone;
 
@@ -374,7 +374,7 @@ TEST_F(BeachTest, EventsTellWhatHappenedAndWhyAFileIsThere) {
   const Json taken = Json::parse(Out({"--json", "events", "--kind", "ingest"}));
   const std::string whole = std::to_string(taken["outputs"][0].get<int>());
   const std::string told = Out({"why", std::string(6 - whole.size(), '0') + whole + ".sst"});
-  EXPECT_NE(told.find("taken in whole, from a sorted load"), std::string::npos) << told;
+  EXPECT_NE(told.find("added as a complete file, by a sorted load"), std::string::npos) << told;
   EXPECT_NE(told.find("  ingest "), std::string::npos) << told;
   EXPECT_EQ(told.find("does not know"), std::string::npos) << told;
 
@@ -423,7 +423,7 @@ TEST_F(BeachTest, TheTreeIsShownWhileAnotherProcessHasTheDatabase) {
   ASSERT_TRUE(db->Put("b", "2").ok());
   const std::string tree = Out({"tree"});
   EXPECT_NE(tree.find("1 file in 1 level"), std::string::npos) << tree;
-  EXPECT_NE(tree.find("1 log beside it"), std::string::npos) << tree;
+  EXPECT_NE(tree.find("1 log for writes"), std::string::npos) << tree;
   EXPECT_NE(tree.find("latest jobs"), std::string::npos) << tree;
   ExpectFailure(5, "in use by", {"put", "a", "2"});
 }

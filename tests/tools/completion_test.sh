@@ -24,21 +24,21 @@ typed() {  # the words typed so far, the last one unfinished: what bash would of
   _beach
   printf '%s\n' "${COMPREPLY[@]}" | sort | xargs
 }
-check "bash: a verb" "get" "$(typed beach ge)"
-check "bash: a verb behind common options" "get" "$(typed beach --db folder --json ge)"
-check "bash: an option of a verb" "--prefix" "$(typed beach scan --pre)"
-check "bash: not one of another verb" "" "$(typed beach put --pre)"
-check "bash: a common option behind the verb" "--db" "$(typed beach put --d)"
+check "bash: a command" "get" "$(typed beach ge)"
+check "bash: a command behind common options" "get" "$(typed beach --db folder --json ge)"
+check "bash: an option of a command" "--prefix" "$(typed beach scan --pre)"
+check "bash: not one of another command" "" "$(typed beach put --pre)"
+check "bash: a common option behind the command" "--db" "$(typed beach put --d)"
 check "bash: choices" "csv hex jsonl text tsv" "$(typed beach scan --format '')"
-check "bash: a value is no verb" "hex" "$(typed beach --db get scan --format h)"
-check "bash: a verb of a verb" "get scan" "$(typed beach explain '' | tr ' ' '\n' | grep -v -- '^--' | xargs)"
-check "bash: an option of a verb of a verb" "--reverse" "$(typed beach explain scan --rev)"
+check "bash: a value is no command" "hex" "$(typed beach --db get scan --format h)"
+check "bash: a command of a command" "get scan" "$(typed beach explain '' | tr ' ' '\n' | grep -v -- '^--' | xargs)"
+check "bash: an option of a command of a command" "--reverse" "$(typed beach explain scan --rev)"
 check "bash: files" "records.tsv" "$(typed beach load rec)"
 check "bash: directories" "folder" "$(typed beach --db '')"
 check "bash: shells" "zsh" "$(typed beach completion z)"
-verbs=$("$bin/beach" --help | sed -n '/^Subcommands:/,/^$/s/^  \([a-z-]\+\) .*/\1/p' | sort | xargs)
-[ -n "$verbs" ] || { echo "FAILED: beach --help lists no subcommands"; exit 1; }
-check "bash: every verb" "$verbs" "$(typed beach '' | tr ' ' '\n' | grep -v -- '^--' | xargs)"
+commands=$("$bin/beach" --help | sed -n '/^Subcommands:/,/^$/s/^  \([a-z-]\+\) .*/\1/p' | sort | xargs)
+[ -n "$commands" ] || { echo "FAILED: beach --help lists no subcommands"; exit 1; }
+check "bash: every command" "$commands" "$(typed beach '' | tr ' ' '\n' | grep -v -- '^--' | xargs)"
 check "bash: loaded as a completion" "complete -o filenames -F _beach beach" "$(complete -p beach)"
 shellcheck -s bash "$work/bash"
 
@@ -53,10 +53,10 @@ zsh_typed() {
     _beach' zsh "$work/zsh" "$@" | sort | xargs
 }
 check "zsh: choices" "csv hex jsonl text tsv" "$(zsh_typed beach scan --format '')"
-check "zsh: every verb" "$verbs" "$(zsh_typed beach '' | tr ' ' '\n' | grep -v -- '^--' | xargs)"
+check "zsh: every command" "$commands" "$(zsh_typed beach '' | tr ' ' '\n' | grep -v -- '^--' | xargs)"
 check "zsh: files" "files" "$(zsh_typed beach load '')"
 check "zsh: directories" "files -/" "$(zsh_typed beach --db '')"
-check "zsh: an option of a verb of a verb" "--reverse" \
+check "zsh: an option of a command of a command" "--reverse" \
   "$(zsh_typed beach --db get explain scan --rev | tr ' ' '\n' | grep -- '--rev')"
 
 # ---- fish ---------------------------------------------------------------------------------------
@@ -65,9 +65,9 @@ fish_typed() {
     cut -f 1 | sort | xargs
 }
 check "fish: choices" "csv hex jsonl text tsv" "$(fish_typed 'beach scan --format ')"
-check "fish: every verb" "$verbs" "$(fish_typed 'beach ')"
-check "fish: an option of a verb" "--prefix" "$(fish_typed 'beach scan --pre')"
-check "fish: a verb of a verb" "get scan" "$(fish_typed 'beach explain ')"
+check "fish: every command" "$commands" "$(fish_typed 'beach ')"
+check "fish: an option of a command" "--prefix" "$(fish_typed 'beach scan --pre')"
+check "fish: a command of a command" "get scan" "$(fish_typed 'beach explain ')"
 check "fish: files" "records.tsv" "$(fish_typed 'beach load rec')"
 
 [ "$failures" -eq 0 ] || exit 1

@@ -114,7 +114,7 @@ TEST_P(ExportLoadTest, AValueThatEndsKeepsItsEndOrItIsSaid) {
   Out(copy_, {"load", file_, "--format", format_});
   const std::string copied = Out(copy_, {"scan", "--format", "jsonl", "--prefix", "lock"});
   if (format_ == "tsv") {
-    EXPECT_THAT(result.err, HasSubstr("note: 1 record would end by itself, which TSV cannot say"));
+    EXPECT_THAT(result.err, HasSubstr("note: the TTL of 1 record was not exported, because TSV"));
     EXPECT_EQ(copied, "{\"key\":\"lock\",\"value\":\"mine\"}\n");
   } else {
     EXPECT_EQ(result.err, "");
@@ -129,7 +129,7 @@ TEST_P(ExportLoadTest, NothingIsOverwritten) {
   folder_.Write("records", "mine");
   const ProgramResult result = Beach(db_, {"export", file_, "--format", format_});
   EXPECT_EQ(result.exit_code, 2);
-  EXPECT_THAT(result.err, HasSubstr("is there already, and nothing is overwritten"));
+  EXPECT_THAT(result.err, HasSubstr("already exists and is not overwritten"));
   EXPECT_EQ(ReadWholeFile(file_), "mine");
   EXPECT_EQ(Beach(db_, {"export", folder_.Path("no/such/folder"), "--format", format_}).exit_code,
             2);
@@ -185,7 +185,7 @@ TEST_P(ExportLoadTest, APipeIsResumedLikeAFile) {
   const std::string whole = Out(db_, {"export", "--format", format_});
   Beach(copy_, {"load", "-", "--format", format_, "--resume"}, whole.substr(0, whole.size() / 2));
   EXPECT_THAT(Out(copy_, {"load", "-", "--format", format_, "--resume"}, whole),
-              HasSubstr("of the load before"));
+              HasSubstr("of the previous load"));
   EXPECT_TRUE(Scan(copy_) == Scan(db_));
 }
 

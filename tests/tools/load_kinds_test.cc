@@ -88,7 +88,7 @@ TEST_F(LoadKindsTest, TablesAreTakenByTheNamesOfTheirColumns) {
   ExpectRefused("a comma without quotes", "key,value\nconch,spiral\nwhelk,left, handed\n", kCsv,
                 "file:3: expected 2 columns, as in the first line, found 3");
   ExpectRefused("a quote without an end", "key,value\nconch,\"spiral\n", kCsv,
-                "file:2: a quote begins here that does not end");
+                "file:2: a quoted field begins here and has no closing quote");
 }
 
 TEST_F(LoadKindsTest, ObjectsAreTakenByTheNamesOfTheirFields) {
@@ -107,12 +107,12 @@ TEST_F(LoadKindsTest, HexDigitsAreTakenWhereTheyAreAnnounced) {
   for (const Strings& options : {Strings{"--hex", "--format", "tsv"}, Strings{"--format", "hex"}}) {
     ExpectLoaded("hex", "636f6e6368\t0x73706972616c\n", options, "conch\tspiral\n");
     ExpectRefused("no digits", "conch\tspiral\n", options,
-                  "file:1: --hex wants pairs of hex digits");
+                  "file:1: --hex requires pairs of hex digits");
   }
   const ProgramResult refused = Load("{}", {"--hex", "--format", "jsonl"});
   EXPECT_EQ(refused.exit_code, 2);
   EXPECT_THAT(refused.err,
-              HasSubstr("--hex: the input holds hex digits, which --format tsv alone"));
+              HasSubstr("--hex is supported only with --format tsv"));
 }
 
 TEST_F(LoadKindsTest, OtherKindsAreRefusedWithWhatToType) {

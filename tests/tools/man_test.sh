@@ -24,8 +24,8 @@ for program in beach wal_dump sst_dump manifest_dump beachd; do
     grep -qF -- "\\fB${option//-/\\-}\\fR" "$page" || fail "$program: the page lacks $option"
   done
 done
-for verb in $("$bin/beach" --help | sed -n '/^Subcommands:/,/^$/s/^  \([a-z]\+\) .*/\1/p'); do
-  grep -q "^\.SS \"$verb" "$work/beach.1" || fail "beach: the page lacks the verb $verb"
+for command in $("$bin/beach" --help | sed -n '/^Subcommands:/,/^$/s/^  \([a-z]\+\) .*/\1/p'); do
+  grep -q "^\.SS \"$command" "$work/beach.1" || fail "beach: the page lacks the command $command"
 done
 grep -q '^\.SH EXIT STATUS' "$work/beach.1" || fail "beach: the page lacks the exit codes"
 

@@ -1,4 +1,4 @@
-// Verbs that only look: they take no lock and change no file, whoever writes meanwhile, and what
+// Commands that only look: they take no lock and change no file, whoever writes meanwhile, and what
 // they say of a running writer is true.
 #include <sys/stat.h>
 #include <unistd.h>

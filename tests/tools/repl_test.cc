@@ -74,9 +74,9 @@ TEST_F(ReplTest, AnErrorDoesNotEndTheSessionAndTheFirstOneIsItsExitCode) {
       "get k\n");
   EXPECT_EQ(result.exit_code, 2) << "there was no database yet";
   EXPECT_EQ(result.out, "v\n");
-  for (const char* part : {"beach: ", "holds no database", "no such verb: frobnicate",
-                           "VALUE is required", "expected a closing '", "this is a session already",
-                           "standard input is where the commands come from", "this session is of",
+  for (const char* part : {"beach: ", "holds no database", "no such command: frobnicate",
+                           "VALUE is required", "expected a closing '", "within a repl session",
+                           "reads its commands from standard input", "--db cannot change",
                            "beach: no such key: absent\n"}) {
     EXPECT_THAT(result.err, HasSubstr(part));
   }
@@ -105,7 +105,7 @@ TEST_F(ReplTest, HelpNamesTheCommands) {
   EXPECT_EQ(result.exit_code, 0);
   EXPECT_THAT(result.out, HasSubstr("Exit codes:"));
   EXPECT_THAT(result.out, HasSubstr("version.\n1\n")) << "in its place between the pages";
-  EXPECT_THAT(result.out, HasSubstr("the bytes of the value alone"));
+  EXPECT_THAT(result.out, HasSubstr("only the bytes of the value"));
 }
 
 // A session on a terminal of its own.

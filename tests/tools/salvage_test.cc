@@ -290,10 +290,10 @@ TEST_F(SalvageTest, NothingIsOverwrittenAndNothingOpenIsRead) {
     EXPECT_EQ(result.out, "");
   };
   fs::create_directory(folder_.Path("there"));
-  refused(folder_.Path("there"), 2, "is there already, and nothing is overwritten");
+  refused(folder_.Path("there"), 2, "already exists and is not overwritten");
   fs::create_directory(folder_.Path("half.unfinished"));
   refused(folder_.Path("half"), 2, "an interrupted salvage left it; remove it");
-  refused(src_ + "/inside", 2, "where nothing is written");
+  refused(src_ + "/inside", 2, "which salvage does not change");
   EXPECT_EQ(
       RunProgram("beach", {"salvage", folder_.Path("nowhere"), folder_.Path("dst")}).exit_code, 2);
   EXPECT_EQ(RunProgram("beach", {"salvage", folder_.Path("there"), folder_.Path("dst")}).exit_code,
@@ -338,7 +338,7 @@ TEST_F(SalvageTest, PeopleAreToldWhatWasLost) {
   EXPECT_EQ(result.exit_code, 1);
   EXPECT_THAT(result.out, HasSubstr("lost: 000006.sst: bytes 0 to "));
   EXPECT_THAT(result.out, HasSubstr(", 3 entries, keys from limpet to whelk: the file is missing"));
-  EXPECT_THAT(result.out, HasSubstr("deleted or older data may be there again: "));
+  EXPECT_THAT(result.out, HasSubstr("deleted or older data may reappear: "));
   EXPECT_THAT(result.out, HasSubstr("\nwith 1 loss: 3 keys in "));
 }
 

@@ -48,8 +48,7 @@ Outcome CreateBackup(const Common& common, const BackupArguments& arguments, Con
   auto opened = OpenDatabase(common, IfMissing::kRefuse);
   if (!opened.ok() && opened.error().code() == Code::kBusy && !IsHeldByServer(opened.error())) {
     return Error(Code::kBusy, opened.error().message() +
-                                  "; that program can make the backup while it goes on: "
-                                  "CreateBackup, or beachdb_create_backup");
+                                  "; that program can make a live backup with CreateBackup or beachdb_create_backup");
   }
   ASSIGN_OR_RETURN(DatabaseUse db, std::move(opened));
   const auto make = [&]() -> Result<std::string> {
@@ -109,8 +108,7 @@ Outcome VerifyBackups(const Common& common, const BackupArguments& arguments, Co
         FormatBytes(report->bytes)));
     if (report->unused_files > 0) {
       console.WriteLine(
-          fmt::format("{} of no backup: the next create or prune removes what an "
-                      "interrupted one has left",
+          fmt::format("{} left by an interrupted run: the next create or prune removes such files",
                       Counted(report->unused_files, "file")));
     }
   }
@@ -134,7 +132,7 @@ Outcome RestoreBackup(const Common& common, const BackupArguments& arguments, Co
     console.WriteLine(JsonObject().Add("id", id).Bytes("directory", arguments.directory).Text());
   } else {
     console.WriteLine(
-        fmt::format("backup {} is a database in {}", id, Readable(arguments.directory)));
+        fmt::format("restored backup {} to {}", id, Readable(arguments.directory)));
   }
   return kExitDone;
 }

@@ -19,9 +19,9 @@
 namespace beachdb::tools {
 namespace {
 
-constexpr const char* kAbout = R"(Looks into a BeachDB database, and changes it.
+constexpr const char* kAbout = R"(Reads, writes and inspects a BeachDB database.
 
-Every write is on stable storage before beach says that it is done.)";
+Every write is durable before beach reports success.)";
 
 constexpr const char* kFooter = R"(Examples:
   beach --db shells put conch spiral
@@ -31,23 +31,24 @@ constexpr const char* kFooter = R"(Examples:
   beach --db shells tree
   beach --connect localhost:6379 get conch
 
-Verbs that only look (get, scan, count, diff, export, explain, history, stats, tree, events, why,
-verify) take no lock and change no file: they show what is there at this moment, whoever writes
-meanwhile.
+The read-only commands (get, scan, count, diff, export, explain, history, stats, tree, events, why,
+verify) take no lock and change no file. They show the current state of the database, even while
+another process writes to it.
 
-`beach VERB --help` shows the options of a verb, with examples. With --json every verb prints JSON;
-bytes that are no UTF-8 appear as base64 under the field's name with "_base64" added.
+`beach COMMAND --help` shows the options of a command, with examples. With --json, every command
+prints JSON. Bytes that are not UTF-8 are printed as base64, in a field whose name ends in
+"_base64".
 
-Exit codes: 0 done; 1 no such key, a condition that does not hold, a difference found by diff,
-damage found by verify, or something lost in salvage; 2 wrong command line or input, or no database
-there; 3 corruption; 4 I/O error or disk full; 5 another process has the database open; 6 the files
-are of a newer version.)";
+Exit codes: 0 success; 1 key not found, condition not met, diff found a difference, verify found
+corruption, or salvage lost data; 2 invalid command line or input, or no database in the directory;
+3 corruption; 4 I/O error or disk full; 5 another process has the database open; 6 the files were
+written by a newer version.)";
 
 void AddCompletion(CLI::App& app, CommandLine& line) {
   CLI::App* command =
-      AddCommand(app, "completion", "a script that makes a shell complete beach",
+      AddCommand(app, "completion", "print a shell completion script",
                  "  beach completion bash > ~/.local/share/bash-completion/completions/beach\n"
-                 "  beach completion zsh > ~/.zfunc/_beach      a folder of your fpath\n"
+                 "  beach completion zsh > ~/.zfunc/_beach      a directory in your fpath\n"
                  "  beach completion fish > ~/.config/fish/completions/beach.fish");
   AddChoice<Shell>(*command, "SHELL",
                    {{"bash", Shell::kBash}, {"zsh", Shell::kZsh}, {"fish", Shell::kFish}},
@@ -61,18 +62,18 @@ void AddCompletion(CLI::App& app, CommandLine& line) {
 
 void AddFailpoints(CLI::App& app, CommandLine& line) {
   CLI::App* command = AddCommand(
-      app, "failpoints", "the places where a test can order a crash or an error",
+      app, "failpoints", "list the points where a test can inject a crash or an error",
       "  beach failpoints\n"
       "  beach failpoints --json | jq -r '.[] | select(.kind == \"sync\") | .name'\n"
       "  BEACHDB_FAILPOINTS=\"wal_after_append=crash:3\" beach --db shells load a.tsv --format "
       "tsv\n"
       "  BEACHDB_FAILPOINTS=\"manifest_append=error:enospc:1\" beach --db shells put conch "
       "spiral\n\n"
-      "Orders, joined by ';':\n"
-      "  NAME=crash[:N]                    SIGKILL at the N-th pass, before the step\n"
-      "  NAME=crash_after[:N]              the same behind the step (kinds step, sync)\n"
-      "  NAME=error[:CODE[:TIMES[:AFTER]]] eio or enospc instead of the step (all but crash)\n"
-      "  NAME=skip                         the step is left out silently (sync)");
+      "BEACHDB_FAILPOINTS holds one or more of these actions, separated by ';':\n"
+      "  NAME=crash[:N]                    raise SIGKILL before the step, on the N-th pass\n"
+      "  NAME=crash_after[:N]              raise SIGKILL after the step (kinds step and sync)\n"
+      "  NAME=error[:CODE[:TIMES[:AFTER]]] fail the step with eio or enospc (not kind crash)\n"
+      "  NAME=skip                         skip the step silently (kind sync)");
   command->callback([&line] {
     line.needs_database = false;
     line.run = [&line](Console& c) { return PrintFailpoints(line.common, c); };
@@ -83,22 +84,22 @@ void AddServerOptions(CLI::App& app, Common& common) {
   ClientOptions& client = common.client;
   CLI::Option* server =
       app.add_option("--connect", common.server,
-                     "a beachd in place of --db: HOST:PORT, or the path of its socket")
+                     "use a beachd server instead of --db: HOST:PORT, or a Unix socket path")
           ->option_text("ADDRESS");
-  app.add_option("--select", client.database, "which of its databases, 0 to 15")
+  app.add_option("--select", client.database, "the server's database number, 0 to 15; requires --connect")
       ->option_text("N")
       ->needs(server);
-  app.add_option("--user", client.user, "as whom; the password is that of BEACH_PASSWORD")
+  app.add_option("--user", client.user, "the user name; the password is read from BEACH_PASSWORD")
       ->option_text("NAME")
       ->needs(server);
-  app.add_flag("--tls", client.tls, "it speaks TLS")->needs(server);
-  app.add_option("--tls-ca", client.tls_ca, "who has signed its certificate")
+  app.add_flag("--tls", client.tls, "connect with TLS")->needs(server);
+  app.add_option("--tls-ca", client.tls_ca, "the CA certificate that verifies the server")
       ->option_text("FILE")
       ->needs(server);
-  app.add_option("--tls-cert", client.tls_cert, "the certificate to show it")
+  app.add_option("--tls-cert", client.tls_cert, "the client certificate")
       ->option_text("FILE")
       ->needs(server);
-  app.add_option("--tls-key", client.tls_key, "the key of that")
+  app.add_option("--tls-key", client.tls_key, "the private key of the client certificate")
       ->option_text("FILE")
       ->needs(server);
 }
@@ -110,7 +111,7 @@ void Declare(CLI::App& app, CommandLine& line, const char* version) {
                                ->option_text("DIR");
   if (version != nullptr) {  // not in a session, which has a database already
     app.set_version_flag("--version", std::string("beach ") + version);
-    AddManFlag(app, "look into a BeachDB database, and change it", std::string("beach ") + version);
+    AddManFlag(app, "read, write and inspect a BeachDB database", std::string("beach ") + version);
     directory->envname("BEACH_DB");
     AddServerOptions(app, line.common);
   }
@@ -118,26 +119,24 @@ void Declare(CLI::App& app, CommandLine& line, const char* version) {
   app.fallthrough();  // the common options may stand behind the command, too
   app.add_flag("--json", line.common.json, "print JSON");
   app.add_flag("--hex", line.common.hex, "keys and values on the command line are hex digits");
-  app.add_flag("--read-only", line.common.read_only, "refuse verbs that would change the database");
+  app.add_flag("--read-only", line.common.read_only, "reject commands that would change the database");
   AddNumber(app, "--wait", 0,
-            "seconds that a verb which writes waits for another process to close the database",
+            "seconds to wait for another process to close the database before writing",
             line.common.wait);
   AddRecordCommands(app, line);
   AddTransferCommands(app, line);
   AddInsideCommands(app, line);
   AddFileCommands(app, line);
   AddPlain(
-      app, line, "repl", "a session: commands, one a line, from a terminal or a pipe",
+      app, line, "repl", "run commands from a terminal or a pipe, one per line",
       "  beach --db shells repl\n"
       "  printf 'put conch spiral\\nget conch\\n' | beach --db shells repl\n\n"
-      "Commands are the verbs, without --db; words are split as a shell does, with '', \"\" and "
-      "\\.\n"
-      "The first command that writes opens the database, which then stays open. An error does not\n"
-      "end the session; exit, quit or the end of the input does. On a terminal there are a "
-      "history\n"
-      "(~/.beach_history, or the file that BEACH_HISTORY names) and completion of verbs, options\n"
-      "and keys with the tab key. From a pipe the exit code is that of the first command that\n"
-      "failed.",
+      "Type a command without `beach --db DIR`. Words are split as in a shell, with '', \"\"\n"
+      "and \\. The first command that writes opens the database and keeps it open. An error does\n"
+      "not end the session. Use exit, quit or the end of the input to end it.\n\n"
+      "On a terminal, the tab key completes commands, options and keys, and the history is saved\n"
+      "in ~/.beach_history, or in the file that BEACH_HISTORY names. If the input is a pipe, the\n"
+      "session returns the exit code of the first command that failed.",
       Repl);
   AddCompletion(app, line);
   AddFailpoints(app, line);
@@ -181,7 +180,7 @@ void FindCommand(const CLI::App& app, const std::vector<std::string>& words, std
       const std::string_view nearest =
           at == &app ? NearestCommand(words[i], known) : NearestWord(words[i], known);
       throw CLI::ValidationError(
-          "no such verb", EscapeBytes(words[i]) +
+          "no such command", EscapeBytes(words[i]) +
                               (nearest.empty() ? "" : fmt::format(" (did you mean {}?)", nearest)));
     }
     path += (path.empty() ? "" : " ") + words[i];
@@ -192,10 +191,10 @@ void FindCommand(const CLI::App& app, const std::vector<std::string>& words, std
 // What a command of a session must not ask for.
 Status CheckInSession(const Common& session, const CommandLine& line) {
   if (line.common.directory != session.directory) {
-    return Error(Code::kInvalidArgument, "--db: this session is of " + session.directory);
+    return Error(Code::kInvalidArgument, "--db cannot change within a session, which uses " + session.directory);
   }
   if (line.load.source.path == "-" || line.remove.from_file == "-" || line.put.from_file == "-") {
-    return Error(Code::kInvalidArgument, "'-': standard input is where the commands come from");
+    return Error(Code::kInvalidArgument, "'-' cannot be used in a session, which reads its commands from standard input");
   }
   return OkStatus();
 }
@@ -255,15 +254,15 @@ void AddPlain(CLI::App& app, CommandLine& line, const char* name, const char* wh
 }
 
 void AddBounds(CLI::App& command, std::string& from, std::string& to, std::string& prefix) {
-  command.add_option("--from", from, "the first key");
-  command.add_option("--to", to, "the key to stop before");
-  command.add_option("--prefix", prefix, "only keys that begin with this");
+  command.add_option("--from", from, "the first key (inclusive)");
+  command.add_option("--to", to, "the key to stop before (exclusive)");
+  command.add_option("--prefix", prefix, "only keys with this prefix");
 }
 
 void AddRange(CLI::App& command, ScanArguments& scan) {
   AddBounds(command, scan.from, scan.to, scan.prefix);
-  command.add_flag("--reverse", scan.reverse, "the last key first");
-  AddNumber(command, "--limit", 1, "at most so many records", scan.limit);
+  command.add_flag("--reverse", scan.reverse, "use descending key order");
+  AddNumber(command, "--limit", 1, "the maximum number of records", scan.limit);
 }
 
 int RunBeach(int argc, char** argv, const char* version) {

@@ -82,7 +82,7 @@ bool IsHeldByServer(const Error& error) {
 Result<DatabaseUse> OpenDatabase(const Common& common, IfMissing if_missing) {
   if (common.read_only) {
     return Error(Code::kInvalidArgument,
-                 "this verb changes the database: leave out --read-only, or use another verb");
+                 "this command changes the database: remove --read-only to run it");
   }
   if (common.remote != nullptr) return DatabaseUse(common.remote);
   KeptDatabase* kept = common.kept;
@@ -115,7 +115,7 @@ Result<std::string> ArgumentBytes(const Common& common, const std::string& text)
   std::optional<std::string> bytes = HexDecode(text);
   if (!bytes) {
     return Error(Code::kInvalidArgument,
-                 fmt::format("--hex wants pairs of hex digits, found '{}'", EscapeBytes(text)));
+                 fmt::format("--hex requires pairs of hex digits, found '{}'", EscapeBytes(text)));
   }
   return std::move(*bytes);
 }

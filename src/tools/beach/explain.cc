@@ -122,7 +122,7 @@ Outcome History(const Common& common, const HistoryArguments& arguments, Console
         fmt::format("seqno {:<12} {:<24} {}", version.seqno, Described(version), PlaceOf(version)));
   }
   if (versions.empty() && !common.json) {
-    Say("beach", "no version of this key is held: " + Readable(key));
+    Say("beach", "no version of this key is stored: " + Readable(key));
   }
   return versions.empty() ? kExitNotFound : kExitDone;
 }

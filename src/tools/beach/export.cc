@@ -42,7 +42,7 @@ class Output {
     if (fd_ >= 0) return OkStatus();
     if (errno == EEXIST) {
       return Error(Code::kInvalidArgument,
-                   path + " is there already, and nothing is overwritten: name another file");
+                   path + " already exists and is not overwritten: name another file");
     }
     return Error(Code::kInvalidArgument,
                  fmt::format("cannot create {}: {}", path, std::strerror(errno)));
@@ -84,7 +84,7 @@ class Output {
   }
   Error Failed(const char* doing) const {
     return {errno == ENOSPC ? Code::kNoSpace : Code::kIoError,
-            fmt::format("{} {}: {}; what is in it so far is whole up to the last record but one",
+            fmt::format("{} {}: {}; the file is incomplete, and its last record may be cut short",
                         doing, path_, std::strerror(errno))};
   }
 
@@ -183,7 +183,7 @@ Status NoteOtherDatabases(const Common& common) {
 Outcome Export(const Common& common, const ExportArguments& arguments, Console& console) {
   if (arguments.format == ExportFormat::kBatches && arguments.file == "-" &&
       console.out_is_terminal()) {
-    return Error(Code::kInvalidArgument, "batches are no text: name a file, or send them on");
+    return Error(Code::kInvalidArgument, "the batches format is binary and is not written to a terminal: name a file, or use a pipe");
   }
   ASSIGN_OR_RETURN(const std::string from, ArgumentBytes(common, arguments.from));
   ASSIGN_OR_RETURN(const std::string to, ArgumentBytes(common, arguments.to));
@@ -214,8 +214,7 @@ Outcome Export(const Common& common, const ExportArguments& arguments, Console& 
   if (common.remote != nullptr) RETURN_IF_ERROR(NoteOtherDatabases(common));
   if (exported.ends_lost > 0) {
     Say("beach",
-        fmt::format("note: {} would end by itself, which {} cannot say: loaded again it stays for "
-                    "ever; --format jsonl and batches keep the end",
+        fmt::format("note: the TTL of {} was not exported, because {} cannot store it; --format jsonl and batches keep TTLs",
                     Counted(exported.ends_lost, "record"),
                     arguments.format == ExportFormat::kTsv ? "TSV" : "CSV"));
   }

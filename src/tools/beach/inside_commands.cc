@@ -21,12 +21,12 @@ std::vector<std::string> EventKinds() {
 }
 
 void AddExplain(CLI::App& app, CommandLine& line) {
-  CLI::App* command = AddCommand(app, "explain", "how a read comes to its answer, step by step",
+  CLI::App* command = AddCommand(app, "explain", "trace a lookup or a scan, step by step",
                                  "  beach --db shells explain get conch\n"
                                  "  beach --db shells explain scan --prefix user/ --limit 100");
   command->require_subcommand(1);
   CLI::App* get = AddCommand(
-      *command, "get", "every memtable and table: why it was skipped, or which block was searched",
+      *command, "get", "show which memtables, tables and blocks a lookup searched or skipped",
       "  beach --db shells explain get conch\n"
       "  beach --db shells explain get conch --json | jq .levels");
   get->add_option("KEY", line.explain_get.key)->required();
@@ -35,8 +35,7 @@ void AddExplain(CLI::App& app, CommandLine& line) {
   });
   CLI::App* scan =
       AddCommand(*command, "scan",
-                 "the runs that were merged, the files and blocks that were touched, and "
-                 "the dead entries that were passed",
+                 "show the sorted runs, files and blocks that a scan read, and the dead entries that it skipped",
                  "  beach --db shells explain scan --from a --to b\n"
                  "  beach --db shells explain scan --reverse --limit 10");
   AddRange(*scan, line.explain_scan);
@@ -47,7 +46,7 @@ void AddExplain(CLI::App& app, CommandLine& line) {
 
 void AddHistory(CLI::App& app, CommandLine& line) {
   CLI::App* command =
-      AddCommand(app, "history", "every version of a key that is still held, and where",
+      AddCommand(app, "history", "list all stored versions of a key, and their files",
                  "  beach --db shells history conch\n"
                  "  beach --db shells history conch --json");
   command->add_option("KEY", line.history.key)->required();
@@ -58,26 +57,26 @@ void AddHistory(CLI::App& app, CommandLine& line) {
 
 void AddTree(CLI::App& app, CommandLine& line) {
   CLI::App* command =
-      AddCommand(app, "tree", "a picture of the levels, also while a program writes",
+      AddCommand(app, "tree", "draw the levels of the LSM tree, even while another process writes",
                  "  beach --db shells tree\n"
                  "  beach --db shells tree --watch\n"
                  "  beach --db shells tree --json | jq '.levels[].bytes'");
-  command->add_flag("--watch", line.tree.watch, "once a second, until you end it");
+  command->add_flag("--watch", line.tree.watch, "redraw once per second until interrupted");
   command->callback(
       [&line] { line.run = [&line](Console& c) { return PrintTree(line.common, line.tree, c); }; });
 }
 
 void AddEvents(CLI::App& app, CommandLine& line) {
   CLI::App* command = AddCommand(
-      app, "events", "what the database did by itself: flushes, compactions, stalls, ...",
+      app, "events", "print the event log: flushes, compactions, write stalls and more",
       "  beach --db shells events --last 20\n"
       "  beach --db shells events --follow --kind compaction\n"
       "  beach --db shells events --json | jq 'select(.event == \"stall\")'");
   EventsArguments& events = line.events;
-  command->add_flag("--follow", events.follow, "go on as they happen, until you end it");
-  AddNumber(*command, "--last", 1, "only the latest so many of those that are there", events.last);
+  command->add_flag("--follow", events.follow, "print new events until interrupted");
+  AddNumber(*command, "--last", 1, "print only the last N existing events", events.last);
   const std::vector<std::string> kinds = EventKinds();
-  AddWord(*command, "--kind", kinds, "only these",
+  AddWord(*command, "--kind", kinds, "print only events of this kind",
           [&events, kinds](std::size_t i) { events.kind = kinds[i]; });
   command->callback([&line] {
     line.run = [&line](Console& c) { return PrintEvents(line.common, line.events, c); };
@@ -86,26 +85,26 @@ void AddEvents(CLI::App& app, CommandLine& line) {
 
 void AddWhy(CLI::App& app, CommandLine& line) {
   CLI::App* command = AddCommand(
-      app, "why", "where a table file comes from, and what became of it",
+      app, "why", "show which job wrote a table file, and what happened to it",
       "  beach --db shells why 000007.sst\n"
-      "  beach --db shells why 000003.sst      one that is gone: as long as EVENTS.log knows");
-  command->add_option("FILE", line.why.file, "its name, such as 000007.sst")->required();
+      "  beach --db shells why 000003.sst      a deleted file, if EVENTS.log still lists it");
+  command->add_option("FILE", line.why.file, "the file name, such as 000007.sst")->required();
   command->callback(
       [&line] { line.run = [&line](Console& c) { return Why(line.common, line.why, c); }; });
 }
 
 void AddDump(CLI::App& app, CommandLine& line) {
   CLI::App* command = AddCommand(
-      app, "dump", "what a single file holds: a log, a table or a MANIFEST",
+      app, "dump", "print the contents of a WAL, table or MANIFEST file",
       "  beach dump shells/000012.sst\n"
       "  beach dump --entries shells/*.wal | tail\n"
       "  beach dump --entries --json shells/000012.sst | jq 'select(.line == \"put\") | .key'\n\n"
-      "Its first bytes say which of them it is. It needs no database around it; of a damaged file\n"
-      "it shows what can be read, and where it stops. wal_dump, sst_dump and manifest_dump show\n"
-      "the same, and each part byte by byte.\n"
-      "Exit codes: 0 whole; 1 damaged; 2 wrong command line, or no such file; 4 I/O error.");
+      "The first bytes of the file determine its type. The rest of the database is not needed.\n"
+      "If the file is corrupt, the dump shows the readable parts and where reading stops.\n"
+      "wal_dump, sst_dump and manifest_dump print the same information, with more options.\n"
+      "Exit codes: 0 intact; 1 corrupt; 2 invalid command line, or no such file; 4 I/O error.");
   line.dump.request.Declare(*command);
-  command->add_flag("--entries", line.dump.entries, "a line for each put and delete, too");
+  command->add_flag("--entries", line.dump.entries, "also print each put and delete");
   command->callback([&line] {
     line.needs_database = false;
     line.run = [&line](Console& c) { return Dump(line.common, line.dump, c); };
@@ -117,10 +116,11 @@ void AddDump(CLI::App& app, CommandLine& line) {
 void AddInsideCommands(CLI::App& app, CommandLine& line) {
   AddExplain(app, line);
   AddHistory(app, line);
-  AddPlain(app, line, "stats", "what the database knows of itself",
+  AddPlain(app, line, "stats", "print the statistics of the database",
            "  beach --db shells stats\n  beach --db shells stats --json | jq .levels\n\n"
-           "While another process has the database open, its counters are known to it alone; what\n"
-           "the files and EVENTS.log tell of it is shown, background_error among it.",
+           "If another process has the database open, its counters are not available. The command\n"
+           "then shows the statistics that follow from the files and from EVENTS.log, including\n"
+           "background_error.",
            PrintStats);
   AddTree(app, line);
   AddEvents(app, line);

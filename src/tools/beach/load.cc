@@ -302,7 +302,7 @@ Outcome Load(const Common& common, const LoadArguments& arguments, Console& cons
     std::string line = fmt::format("loaded {} ({})", Counted(loader.committed(), "record"),
                                    FormatBytes(input.bytes_read()));
     if (resumed_at.offset > 0) {
-      line += fmt::format(", behind {} of the load before", Counted(resumed_at.records, "record"));
+      line += fmt::format(", resuming after {} of the previous load", Counted(resumed_at.records, "record"));
     }
     console.WriteLine(line);
   }

@@ -26,7 +26,7 @@ Status VisitUnit(LoadInput& input, WriteBatch& batch, Add add) {
   for (BatchOp op; reader.Next(op);) {
     if (op.kind != Kind::kPut) {
       return Error(Code::kInvalidArgument,
-                   "a sorted load takes values that stay for ever alone: leave out --sorted");
+                   "a sorted load supports only puts without a TTL: leave out --sorted");
     }
     RETURN_IF_ERROR(add(op.key, op.value));
   }
@@ -52,7 +52,7 @@ class LoadInOneBatch {
   Status Add(std::string_view key, std::string_view value) {
     if (key <= last_key_) {
       return Error(Code::kInvalidArgument,
-                   fmt::format("key '{}' is not above '{}', the one before it", EscapeBytes(key),
+                   fmt::format("key '{}' is not greater than the previous key '{}'", EscapeBytes(key),
                                EscapeBytes(last_key_)));
     }
     last_key_ = key;

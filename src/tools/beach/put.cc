@@ -38,7 +38,7 @@ Result<std::string> ReadValue(const std::string& path) {
     value.resize(had + got);
     if (got == 0) return value;
     if (value.size() > kMaxValueSize) {
-      return Error(Code::kInvalidArgument, fmt::format("{} is larger than a value may be ({})",
+      return Error(Code::kInvalidArgument, fmt::format("{} is larger than the maximum size of a value ({})",
                                                        file.name(), FormatBytes(kMaxValueSize)));
     }
   }
@@ -56,7 +56,7 @@ bool InputIsWaiting() {
 Result<std::string> ValueOf(const Common& common, const PutArguments& arguments) {
   if (!arguments.value) return ReadValue(arguments.from_file);
   if (*arguments.value == "-" && common.kept == nullptr && InputIsWaiting()) {
-    Say("beach", "note: the value is a dash; --from-file - takes standard input");
+    Say("beach", "note: the value is a dash; use --from-file - to read standard input");
   }
   return ArgumentBytes(common, *arguments.value);
 }

@@ -13,26 +13,26 @@ void AddPut(CLI::App& app, CommandLine& line) {
                  "  beach --db shells put conch spiral\n"
                  "  beach --db shells put picture --from-file conch.jpeg\n"
                  "  date | beach --db shells put now --from-file -\n"
-                 "  beach --db shells --hex put 00ff 0a0b    bytes that are no text\n"
+                 "  beach --db shells --hex put 00ff 0a0b    binary key and value\n"
                  "  beach --db shells put -- --key value     a key that begins with -\n"
                  "  beach --db shells put lock mine --if-absent --expires-in 30");
   command->add_option("KEY", line.put.key, "1 byte to 64 KiB")->required();
   CLI::Option* value =
-      command->add_option("VALUE", line.put.value, "may be empty: ''; - is a dash");
+      command->add_option("VALUE", line.put.value, "may be empty (''); '-' is stored as a dash");
   CLI::Option* file =
       command
           ->add_option("--from-file", line.put.from_file,
-                       "the value is what this file holds ('-': standard input), every byte of it")
+                       "read the value from this file, byte for byte ('-' is standard input)")
           ->option_text("FILE")
           ->excludes(value);
   CLI::Option* absent = command->add_flag("--if-absent", line.put.if_absent,
-                                          "only if the key has no value; else exit code 1");
+                                          "write only if the key does not exist; otherwise exit with code 1");
   command
       ->add_option("--if-equals", line.put.if_equals,
-                   "only if the key has this value now; else exit code 1")
+                   "write only if the key has this value; otherwise exit with code 1")
       ->excludes(absent);
   AddSeconds(*command, "--expires-in",
-             "seconds, or a time such as 5m, 1h or 7d; from then on it is gone",
+             "the TTL: seconds, or a duration such as 5m, 1h or 7d",
              [&line](std::uint64_t seconds) { line.put.expires_in = seconds; });
   command->callback([&line, value, file] {
     if (value->count() + file->count() == 0) throw CLI::RequiredError("VALUE");
@@ -45,20 +45,20 @@ void AddGet(CLI::App& app, CommandLine& line) {
                                  "  beach --db shells get conch\n"
                                  "  beach --db shells get picture --raw > picture.jpeg");
   command->add_option("KEY", line.get.key)->required();
-  command->add_flag("--raw", line.get.raw, "the bytes of the value alone, without a newline");
+  command->add_flag("--raw", line.get.raw, "print only the bytes of the value, without a newline");
   command->callback(
       [&line] { line.run = [&line](Console& c) { return Get(line.common, line.get, c); }; });
 }
 
 void AddDelete(CLI::App& app, CommandLine& line) {
-  CLI::App* command = AddCommand(app, "delete", "remove keys; absent ones are no error",
+  CLI::App* command = AddCommand(app, "delete", "delete keys; a missing key is not an error",
                                  "  beach --db shells delete conch whelk\n"
                                  "  beach --db shells delete --from-file gone.txt");
   command->add_option("KEY", line.remove.keys);
   command
       ->add_option(
           "--from-file", line.remove.from_file,
-          "also the keys of this file ('-': standard input), one a line, escaped as in TSV")
+          "also delete the keys in this file ('-' is standard input), one per line, escaped as in TSV")
       ->option_text("FILE");
   command->callback([&line] {
     if (line.remove.keys.empty() && line.remove.from_file.empty()) {
@@ -69,14 +69,14 @@ void AddDelete(CLI::App& app, CommandLine& line) {
 }
 
 void AddDeleteRange(CLI::App& app, CommandLine& line) {
-  CLI::App* command = AddCommand(app, "delete-range", "remove every key of a range, at once",
-                                 "  beach --db shells delete-range a b        a is gone, b is not\n"
+  CLI::App* command = AddCommand(app, "delete-range", "delete all keys in a range atomically",
+                                 "  beach --db shells delete-range a b        deletes a, keeps b\n"
                                  "  beach --db shells delete-range --prefix user/17/");
   DeleteRangeArguments& range = line.remove_range;
-  CLI::Option* from = command->add_option("FROM", range.from, "the first key");
-  CLI::Option* to = command->add_option("TO", range.to, "the key to stop before");
+  CLI::Option* from = command->add_option("FROM", range.from, "the first key (inclusive)");
+  CLI::Option* to = command->add_option("TO", range.to, "the key to stop before (exclusive)");
   CLI::Option* prefix =
-      command->add_option("--prefix", range.prefix, "every key that begins with this")
+      command->add_option("--prefix", range.prefix, "delete all keys with this prefix")
           ->excludes(from)
           ->excludes(to);
   command->callback([&line, from, to, prefix] {
@@ -98,16 +98,16 @@ void AddFormat(CLI::App& command, ScanFormat& format) {
                          {"tsv", ScanFormat::kTsv},
                          {"jsonl", ScanFormat::kJsonl},
                          {"csv", ScanFormat::kCsv}},
-                        "text (for people; the default), hex, tsv, jsonl, csv", format);
+                        "the output format; default: text", format);
 }
 
 void AddScan(CLI::App& app, CommandLine& line) {
   CLI::App* command =
       AddCommand(app, "scan", "print records in key order",
                  "  beach --db shells scan --limit 10\n"
-                 "  beach --db shells scan --from a --to b       a is in, b is not\n"
+                 "  beach --db shells scan --from a --to b       includes a, excludes b\n"
                  "  beach --db shells scan --prefix user/ --reverse\n"
-                 "  beach --db shells scan --format tsv > all.tsv     load reads it again");
+                 "  beach --db shells scan --format tsv > all.tsv     can be read by load");
   AddRange(*command, line.scan);
   AddFormat(*command, line.scan.format);
   command->callback(
@@ -115,7 +115,7 @@ void AddScan(CLI::App& app, CommandLine& line) {
 }
 
 void AddCount(CLI::App& app, CommandLine& line) {
-  CLI::App* command = AddCommand(app, "count", "how many records there are, and how large they are",
+  CLI::App* command = AddCommand(app, "count", "count the records and their bytes",
                                  "  beach --db shells count\n"
                                  "  beach --db shells count --prefix user/ --json | jq .records");
   AddBounds(*command, line.count.from, line.count.to, line.count.prefix);
@@ -125,23 +125,23 @@ void AddCount(CLI::App& app, CommandLine& line) {
 
 void AddDiff(CLI::App& app, CommandLine& line) {
   CLI::App* command = AddCommand(
-      app, "diff", "what two databases do not have in common, in key order",
+      app, "diff", "print the differences between two databases, in key order",
       "  beach diff shells monday\n"
       "  beach diff shells monday --prefix user/ --count\n"
       "  beach diff shells copy --format tsv | sed -n 's/^+\\t//p' > newer.tsv    for load\n\n"
-      "Each is a database, a checkpoint or a restored backup; programs may write to them.\n"
-      "A line is one of scan, with - in front if DB1 has it and + if DB2 does: a key with\n"
-      "another value has both. JSON has them in the field \"diff\".\n"
-      "Compared is what readers find at one moment, keys and values: a value that has ended\n"
-      "is not there, and when one is going to end makes no difference.\n"
-      "Exit codes: 0 no difference; 1 a difference; above 1 an error, as of every verb.");
+      "Each directory may be a database, a checkpoint or a restored backup, and other processes\n"
+      "may write to it meanwhile. Lines have the format of scan, with the prefix - for a record\n"
+      "of DB1 and + for a record of DB2. A key whose values differ has both lines. In JSON, the\n"
+      "prefix is the field \"diff\". Only keys and values are compared, at one point in time.\n"
+      "Expired records count as absent, and different TTLs do not count as a difference.\n"
+      "Exit codes: 0 no difference; 1 a difference; above 1 an error, as for every command.");
   DiffArguments& diff = line.diff;
-  command->add_option("DB1", diff.first, "the directory of one")->required();
-  command->add_option("DB2", diff.second, "the directory of the other")->required();
+  command->add_option("DB1", diff.first, "the directory of the first database")->required();
+  command->add_option("DB2", diff.second, "the directory of the second database")->required();
   AddBounds(*command, diff.scan.from, diff.scan.to, diff.scan.prefix);
-  AddNumber(*command, "--limit", 1, "stop after so many keys that differ", diff.scan.limit);
+  AddNumber(*command, "--limit", 1, "stop after N keys that differ", diff.scan.limit);
   AddFormat(*command, diff.scan.format);
-  command->add_flag("--count", diff.count, "how many keys differ, instead of which");
+  command->add_flag("--count", diff.count, "print only the number of keys that differ");
   command->callback([&line] {
     line.needs_database = false;
     line.run = [&line](Console& c) { return Diff(line.common, line.diff, c); };

@@ -110,7 +110,7 @@ Result<std::unique_ptr<Remote>> Remote::Connect(const Common& common) {
   }
   const Error& error = client.error();
   if (error.message().starts_with("NOAUTH"))
-    return Error(error.code(), "the server wants a password: set BEACH_PASSWORD");
+    return Error(error.code(), "the server requires a password: set BEACH_PASSWORD");
   const bool no_beachd = error.code() == Code::kBusy || error.code() == Code::kNotSupported;
   return no_beachd ? Error(Code::kIoError, error.message()) : error;
 }
@@ -132,7 +132,7 @@ FileSystem& FilesOf(const Common& common) {
 
 Result<nlohmann::json> ParseReport(const std::string& text) {
   nlohmann::json report = nlohmann::json::parse(text, nullptr, false);
-  if (!report.is_object()) return Error(Code::kIoError, "the server's report is no JSON object");
+  if (!report.is_object()) return Error(Code::kIoError, "the server's report is not a JSON object");
   return report;
 }
 

@@ -69,7 +69,7 @@ class Session {
  private:
   ExitCode RunCommand(const std::vector<std::string>& words) {
     if (words.front() == "repl") {
-      return Fail("beach", Error(Code::kInvalidArgument, "this is a session already"));
+      return Fail("beach", Error(Code::kInvalidArgument, "repl cannot be started within a repl session"));
     }
     if (words.front() == "help") return RunInSession(common_, {"--help"}, console_);
     const ExitCode code = RunInSession(common_, words, console_);

@@ -62,7 +62,7 @@ void Print(const SalvageReport& report, const std::string& destination, Console&
   for (const std::string& note : report.notes) console.WriteLine(ForTerminal("note: " + note));
   for (const Loss& loss : report.losses) console.WriteLine(ForTerminal(ToLine(loss)));
   for (const std::string& why : report.may_reappear) {
-    console.WriteLine("deleted or older data may be there again: " + why);
+    console.WriteLine("deleted or older data may reappear: " + why);
   }
   console.WriteLine(fmt::format(
       "{}: {} in {}, out of {} of {} and {}",

@@ -97,7 +97,7 @@ std::string TextBeside(const RunningWriter& writer, const Stats& stats) {
     text += "background error: " + *writer.background_error + "\n";
   }
   return text + "in use by " + writer.who +
-         ": memory, reads, writes and syncs are counted there (Db::GetStats)";
+         ": only that process has the statistics of memory, reads, writes and syncs (Db::GetStats)";
 }
 
 }  // namespace

@@ -65,20 +65,20 @@ Format ByName(const Choices<Format>& formats, std::string_view path) {
 
 void AddExport(CLI::App& app, CommandLine& line) {
   CLI::App* command = AddCommand(
-      app, "export", "write records for other programs, or for load",
+      app, "export", "write records to a file, for other programs or for load",
       "  beach --db shells export shells.batches\n"
       "  beach --db shells export --format batches | ssh host beach --db copy load - --format "
       "batches\n"
       "  beach --db shells export --format jsonl --prefix user/ | jq .key\n"
       "  beach --db shells export rest.tsv --from conch\n\n"
-      "One state of the database, in key order, whatever is written meanwhile. tsv, jsonl and csv\n"
-      "are text, batches has checksums and an end. FILE must not exist; it is on stable storage\n"
-      "when beach says so. An export that was interrupted goes on with --from and the last whole\n"
-      "key. It holds what a reader sees, and when a value ends, which tsv and csv cannot say.");
-  command->add_option("FILE", line.export_.file, "'-', the default: standard output");
+      "The export is a consistent snapshot in key order. tsv, jsonl and csv are text formats.\n"
+      "batches is a binary format with checksums and an end marker, so load detects truncation.\n"
+      "Only jsonl and batches keep TTLs. FILE must not exist, and is durable when beach reports\n"
+      "success. To continue an interrupted export, give its last complete key to --from.");
+  command->add_option("FILE", line.export_.file, "the output file; default: '-', which is standard output");
   const CLI::Option* format = AddChoice(*command, "--format", ExportFormats(),
                                         "tsv, jsonl, csv (for spreadsheets), or batches (compact, "
-                                        "checksummed); default: as FILE ends",
+                                        "checksummed); default: from the extension of FILE",
                                         line.export_.format);
   AddBounds(*command, line.export_.from, line.export_.to, line.export_.prefix);
   command->callback([&line, format] {
@@ -94,45 +94,42 @@ void AddExport(CLI::App& app, CommandLine& line) {
 void AddColumns(CLI::App& command, LoadSource& source) {
   command
       .add_option("--key", source.key,
-                  "the column of csv, or the field of jsonl, that is the key; default: key")
+                  "the csv column or jsonl field that holds the key; default: key")
       ->option_text("NAME");
   command
       .add_option(
           "--value", source.value,
-          "the same for the value; default: value, and beside --key the whole row or JSON object")
+          "the column or field that holds the value; default: value, or with --key the whole row or JSON object")
       ->option_text("NAME");
   command.add_flag("--no-header", source.no_header,
-                   "the first line of csv is a record: of a key and a value, without names above; "
-                   "--key and --value are then column numbers");
+                   "the first line of csv or tsv is a record; for csv, --key and --value are then column numbers");
   command
       .add_option(
           "--separator", source.separator,
           "the character between the columns of csv; default: a comma, semicolon, tab or bar")
       ->option_text("CHAR");
   command.add_flag("--skip-empty-keys", source.skip_empty_keys,
-                   "leave out rows whose key is empty");
+                   "skip rows whose key is empty");
 }
 
 void AddLoad(CLI::App& app, CommandLine& line) {
   CLI::App* command = AddCommand(
-      app, "load", "store the records of a file",
+      app, "load", "import records from a file",
       "  beach --db shells load records.tsv\n"
       "  beach --db shells load shells.csv --key name --value shape\n"
       "  seq 1000 | sed 's/$/\\tx/' | beach --db shells load - --format tsv\n"
       "  beach --db shells scan --format jsonl | beach --db copy load - --format jsonl\n\n"
-      "Text may be UTF-8 or UTF-16 with a byte order mark, with the line ends of any system, and\n"
-      "compressed by gzip, zstd or lz4. A file is read to its end before anything is stored, and "
-      "if\n"
-      "a line cannot be read, nothing is. Of a pipe the records before that line are committed; "
-      "the\n"
-      "error says how many. With --resume the same command, given again after a crash or an "
-      "error,\n"
-      "goes on behind them: LOAD.position in the directory of the database says where. The input\n"
-      "must be the same from its beginning; it is read, and not stored, up to that place.\n\n"
-      "With --connect the position is kept in the working directory, and --sorted is one\n"
-      "transaction, within the server's max-request-size.");
+      "Text may be UTF-8, or UTF-16 with a byte order mark. It may have the line endings of any\n"
+      "system, and may be compressed with gzip, zstd or lz4.\n\n"
+      "A file is checked completely first, so nothing is stored if any line is invalid. With a\n"
+      "pipe, the records before an invalid line are committed, and the error gives their number.\n\n"
+      "With --resume, the load saves its position in LOAD.position in the database directory. Run\n"
+      "the same command again after a crash or an error to continue there. The input up to that\n"
+      "position must be unchanged. It is read again, but not stored again.\n\n"
+      "With --connect, the position is saved in the working directory, and --sorted sends one\n"
+      "transaction, which must fit in the server's max-request-size.");
   LoadSource& source = line.load.source;
-  command->add_option("FILE", source.path, "'-': standard input")->required();
+  command->add_option("FILE", source.path, "the input file; '-' is standard input")->required();
   const Choices<InputFormat> formats = LoadFormats();
   std::vector<std::string> words;
   for (const auto& [word, format] : formats) words.push_back(word);
@@ -142,19 +139,17 @@ void AddLoad(CLI::App& app, CommandLine& line) {
   };
   const CLI::Option* format = AddWord(
       *command, "--format", std::move(words),
-      "tsv: KEY<tab>VALUE; jsonl: {\"key\":..,\"value\":..}, \"expires_at\":second if it ends; "
-      "csv: a table with names above its columns; hex: as scan --format hex; batches: what export "
-      "writes; default: by the name of FILE, or by its first line",
+      "tsv: KEY<tab>VALUE; jsonl: {\"key\":..,\"value\":..} with an optional \"expires_at\" in Unix seconds; csv: a table with a header; hex: the output of scan --format hex; batches: the binary format of export; default: from the extension or the first line of FILE",
       [take, formats](std::size_t i) { take(formats[i].second); });
   AddColumns(*command, source);
   command->add_flag("--resume", line.load.resume,
-                    "go on where an interrupted load --resume stopped");
+                    "save the position, and continue an interrupted load --resume");
   command->add_flag(
       "--sorted", line.load.sorted,
-      "the keys ascend: write tables at once, at the speed of the disk; all or nothing");
+      "write table files directly, which is faster and atomic; the keys must be in ascending order");
   command
       ->add_option("--ack-log", line.load.ack_log,
-                   "append to this file, for every batch that is durable, its last line's number")
+                   "after each durable batch, append its last line number to this file")
       ->option_text("FILE");
   command->callback([&line, format, take] {
     const bool guess = format->count() == 0 && ContentByName(line.load.source.path).format.empty();

@@ -45,7 +45,7 @@ Result<std::string> Picture(const Common& common, const PictureOptions& options)
   if (writer) stats.background_error = writer->background_error.value_or("");
   std::string picture = TreePicture(stats, options);
   if (database.logs > 0) {
-    picture += "\n" + Counted(database.logs, "log") + " beside it, for what is not in tables yet\n";
+    picture += "\n" + Counted(database.logs, "log") + " for writes that are not in tables yet\n";
   }
   ASSIGN_OR_RETURN(const std::string jobs, LatestJobs(common, options));
   return picture + jobs;

@@ -67,7 +67,7 @@ std::string InputsOf(const TableProperties& properties) {
 
 std::string OriginOf(const TableProperties& properties) {
   if (properties.job.origin == TableOrigin::kIngest) {
-    return "taken in whole, from a sorted load or from a file that was ingested";
+    return "added as a complete file, by a sorted load or an ingestion";
   }
   return fmt::format("written by {} {} into level {}, from {}",
                      TableOriginName(properties.job.origin), properties.job.id,
@@ -89,7 +89,7 @@ void PrintText(std::uint64_t number, std::optional<int> level,
                Console& console) {
   console.WriteLine(fmt::format("{}: {}", TableName(number),
                                 level          ? fmt::format("alive in level {}", *level)
-                                : life.used_up ? "merged into others; its entries live on there"
+                                : life.used_up ? "compacted into other table files"
                                                : "not part of the database"));
   if (properties) {
     const TableProperties& p = *properties;

@@ -36,7 +36,7 @@ Console::Console()
       err_is_terminal_(::isatty(STDERR_FILENO) == 1),
       width_(80) {
   if (!KeepStandardStreams()) {
-    failed_ = Error(Code::kIoError, "a standard stream is closed, and nothing can take its place");
+    failed_ = Error(Code::kIoError, "a standard stream is closed, and /dev/null could not be opened in its place");
     closed_ = true;
   }
   ::signal(SIGPIPE, SIG_IGN);  // a closed pipe is told by write()

@@ -181,14 +181,14 @@ std::string ManPage(const CommandModel& program, std::string_view what, std::str
   page.Line(fmt::format("{} \\- {}", program.name, RoffText(what)));
   page.Section("SYNOPSIS");
   page.Line(fmt::format("\\fB{}\\fR [\\fIOPTIONS\\fR]{}{}", program.name,
-                        program.commands.empty() ? "" : " \\fIVERB\\fR ...", Positionals(program)));
+                        program.commands.empty() ? "" : " \\fICOMMAND\\fR ...", Positionals(program)));
   page.Section("DESCRIPTION");
   page.Prose(LinesOf(program.about));
   page.Arguments(program.arguments);
   page.Prose(footer.notes);
   page.Section("OPTIONS");
   page.Options(program.options);
-  if (!program.commands.empty()) page.Section("VERBS");
+  if (!program.commands.empty()) page.Section("COMMANDS");
   for (const CommandModel& command : program.commands) {
     AddCommand(page, command.name, command, program.options);
   }
@@ -206,7 +206,7 @@ void AddManFlag(CLI::App& app, std::string what, std::string version) {
         throw CLI::CallForVersion(ManPage(DescribeCommand(app), what, version),
                                   static_cast<int>(CLI::ExitCodes::Success));
       },
-      "print the manual page: `man -l -` shows it");
+      "print the manual page; pipe it into `man -l -` to read it");
 }
 
 ExitCode PrintAsked(const CLI::App& app, const CLI::Success& asked, Console& console) {

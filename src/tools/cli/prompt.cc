@@ -115,7 +115,7 @@ Result<std::vector<std::string>> SplitWords(std::string_view line) {
     const char c = line[i];
     if (c == '\\' && quote != '\'') {
       if (++i == line.size()) {
-        return Error(Code::kInvalidArgument, "expected a character behind the last backslash");
+        return Error(Code::kInvalidArgument, "expected a character after the last backslash");
       }
       // Within "" a backslash stands for itself but before " and itself.
       if (quote == '"' && line[i] != '"' && line[i] != '\\') word += '\\';

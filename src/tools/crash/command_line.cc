@@ -27,26 +27,26 @@ namespace beachdb::tools::crash {
 namespace {
 
 constexpr const char* kAbout =
-    R"(Kills real processes of a real database, and judges what they leave.
+    R"(Kills processes that write to a real database, and checks the data that they leave.
 
-Workers write what a seed decides, and die: at a failpoint, or by SIGKILL at a random moment. After
-every death another process opens the database. Every acknowledged operation must be there, one
-that was under way whole or not at all, and nothing else; scans in both directions and gets must
-agree, and the deepest Verify must find nothing.
+Worker processes run a workload that is generated from a seed. Each worker is killed at a failpoint
+or at a random moment, and another process then opens the database. It must find every acknowledged
+operation, each unfinished operation completely or not at all, and no other data. Forward scans,
+reverse scans and lookups must agree, and a deep Verify must find no problem.
 
-The page cache survives the death of a process: this proves the contract of a crash, not of a power
-cut.)";
+The page cache survives when a process dies, so this program tests process crashes. It does not
+test power loss.)";
 
 constexpr const char* kFooter = R"(Examples:
-  crash run                                     every failpoint once, and random kills: a minute
-  crash run --profile full --seed 7             several times as much
-  crash run --crash-point flush_after_publish   one point as a crash (may be repeated)
-  crash run --fault-point wal_sync --threads 4  one point as an error
-  crash run --seconds 600 --seed 100            round after round, with seeds 100, 101, ...
-  crash replay failure.json --attempts 20       a scenario again, until it fails
+  crash run                                     every failpoint and random kills (about a minute)
+  crash run --profile full --seed 7             several times as many scenarios
+  crash run --crash-point flush_after_publish   crash at one failpoint (may be repeated)
+  crash run --fault-point wal_sync --threads 4  inject an error at one failpoint
+  crash run --seconds 600 --seed 100            repeat for ten minutes, with seeds 100, 101, ...
+  crash replay failure.json --attempts 20       repeat a recorded scenario until it fails
 
-Exit codes: 0 the contract was kept; 1 it was broken (an artifact tells how), or a failpoint was
-never hit; 2 wrong command line or artifact; 4 the harness itself could not run.)";
+Exit codes: 0 all checks passed; 1 a check failed (the artifact file has the details), or a
+failpoint was never hit; 2 invalid command line or artifact; 4 the harness itself could not run.)";
 
 struct Arguments {
   CampaignOptions campaign;
@@ -105,8 +105,7 @@ Status CheckDirectory(const Workshop& workshop) {
     const std::string name = entry.path().filename().string();
     if (name == "new" || name == "copy" || name == "workers.stderr") continue;
     return Error(Code::kInvalidArgument, workshop.directory + " holds " + name +
-                                             ", which is not of this program: give --dir a folder "
-                                             "that may be emptied");
+                                             ", which this program did not create: give --dir a directory that may be emptied");
   }
   return OkStatus();
 }
@@ -133,7 +132,7 @@ Result<bool> LiveOne(const Workshop& workshop, const Scenario& scenario, const A
   ASSIGN_OR_RETURN(ScenarioResult result, RunScenario(workshop, scenario));
   tally.Add(scenario, result);
   if (result.failure.empty() && !scenario.point.empty() && !result.point_hit) {
-    result.failure = scenario.point + " was never hit: the workload does not lead there";
+    result.failure = scenario.point + " was never hit: the workload does not reach it";
   }
   const bool failed = !result.failure.empty();
   if (failed) {
@@ -208,48 +207,48 @@ void AddRun(CLI::App& app, Arguments& arguments) {
   static const std::map<std::string, Profile> kProfiles = {{"ci", Profile::kCi},
                                                            {"full", Profile::kFull}};
   CampaignOptions& campaign = arguments.campaign;
-  CLI::App* command = app.add_subcommand("run", "run a campaign");
-  command->add_option("--seed", campaign.seed, "decides the workloads and the moments; default 1");
+  CLI::App* command = app.add_subcommand("run", "generate and run crash scenarios");
+  command->add_option("--seed", campaign.seed, "the seed for workloads and kill times; default 1");
   command->add_option("--profile", campaign.profile, "ci (default) or full")
       ->transform(CLI::CheckedTransformer(kProfiles))
       ->option_text("ci|full");
   command
       ->add_option("--crash-point", campaign.crash_points,
-                   "only this failpoint, as a crash; may be repeated")
+                   "crash only at this failpoint; may be repeated")
       ->check(CLI::IsMember(CrashPoints()))
       ->option_text("NAME");
   command
       ->add_option("--fault-point", campaign.fault_points,
-                   "only this failpoint, as an error; may be repeated")
+                   "inject errors only at this failpoint; may be repeated")
       ->check(CLI::IsMember(FaultPoints()))
       ->option_text("NAME");
   command
-      ->add_option("--threads", campaign.threads, "of every worker; default: 1 or 3, by the seed")
+      ->add_option("--threads", campaign.threads, "threads per worker; default: 1 or 3")
       ->check(CLI::Range(1, 64));
-  command->add_option("--ops", campaign.ops, "operations of one cycle; default 200")
+  command->add_option("--ops", campaign.ops, "operations per worker process; default 200")
       ->check(CLI::PositiveNumber);
-  command->add_option("--random-kills", campaign.random_kills, "cycles with SIGKILL")
+  command->add_option("--random-kills", campaign.random_kills, "number of random-kill cycles")
       ->check(CLI::PositiveNumber);
   command
       ->add_option("--seconds", arguments.seconds,
-                   "go on with the next seeds until so much time has passed")
+                   "continue with the following seeds for this many seconds")
       ->check(CLI::PositiveNumber);
   command
       ->add_option("--dir", arguments.directory,
-                   "a folder for the databases; emptied before each scenario")
+                   "a directory for the databases; emptied before each scenario")
       ->option_text("DIR");
   command
       ->add_option("--artifact", arguments.artifact,
-                   "where a failure is written; default crash-failure.json")
+                   "the file that records a failed scenario; default crash-failure.json")
       ->option_text("FILE");
   command->add_flag("--always", arguments.keep_artifact,
-                    "write the artifact also when all is well (of the last scenario)");
+                    "write the artifact of the last scenario even if it passed");
 }
 
 void AddReplay(CLI::App& app, Arguments& arguments) {
-  CLI::App* command = app.add_subcommand("replay", "live a recorded scenario again");
+  CLI::App* command = app.add_subcommand("replay", "run a recorded scenario again");
   command->add_option("ARTIFACT", arguments.artifact)->required();
-  command->add_option("--attempts", arguments.attempts, "until it fails, at most; default 1")
+  command->add_option("--attempts", arguments.attempts, "the maximum number of runs; default 1")
       ->check(CLI::PositiveNumber);
   command->add_option("--dir", arguments.directory)->option_text("DIR");
 }
@@ -264,7 +263,7 @@ int RunCrash(int argc, char** argv, const char* version) {
   app.require_subcommand(1);
   AddRun(app, arguments);
   AddReplay(app, arguments);
-  app.add_subcommand("worker", "the process that is killed; reads its orders from standard input");
+  app.add_subcommand("worker", "internal: run a worker that reads its workload from standard input");
   try {
     app.parse(argc, argv);
   } catch (const CLI::Success& e) {  // --help, --version

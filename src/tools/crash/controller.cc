@@ -109,10 +109,10 @@ std::string Run::Listen(const Cycle& cycle, Child& worker, CycleResult& result) 
     if (read == Child::Read::kEnd) return {};
     if (read == Child::Read::kTimeout) {
       worker.Kill();
-      return fmt::format("the worker has said nothing for {} s: it hangs", kSilenceMax / 1000);
+      return fmt::format("the worker hangs: it printed nothing for {} s", kSilenceMax / 1000);
     }
     const json value = json::parse(line, nullptr, false);
-    if (value.is_discarded()) return "the worker said something that is no JSON: " + line;
+    if (value.is_discarded()) return "the worker printed invalid JSON: " + line;
     const Event event = EventFromJson(value);
     result.events.push_back(event);
     NoteHits(event);
@@ -140,7 +140,7 @@ std::string Run::JudgeEnd(int status, bool killed, CycleResult& result) {
       result.end = "killed by the harness";
       return {};
     }
-    if (armed.find("=crash") == std::string::npos) return "the worker was killed by somebody else";
+    if (armed.find("=crash") == std::string::npos) return "the worker was killed by another process";
     result.end = "died at a failpoint";
     // Orders name one point that crashes: the scenario's, or that of a prelude.
     if (!scenario_.point.empty() && armed.find(scenario_.point + "=crash") != std::string::npos) {
@@ -197,7 +197,7 @@ Result<std::string> Run::Check(const Cycle& cycle, CycleResult& result) {
   if (!wrong.empty()) return wrong;
   const int status = worker.Wait();
   if (!WIFEXITED(status) || WEXITSTATUS(status) != 0) {
-    return fmt::format("the process that looked at the database died: status {:#x}", status);
+    return fmt::format("the checking process died: status {:#x}", status);
   }
   result.entries = found.size();
   return oracle_.Judge(cycle.ops, FatesOf(cycle, result), found).value_or("");
@@ -209,17 +209,17 @@ std::string Run::Gather(Child& worker, State& found) {
   std::string last;
   for (;;) {
     const Child::Read read = worker.NextLine(&line, kSilenceMax);
-    if (read == Child::Read::kTimeout) return "the process that looks at the database hangs";
+    if (read == Child::Read::kTimeout) return "the checking process hangs";
     if (read == Child::Read::kEnd) {
-      return last == "checked" ? "" : "the process that looked at the database died after: " + last;
+      return last == "checked" ? "" : "the checking process died after: " + last;
     }
     const json value = json::parse(line, nullptr, false);
-    if (value.is_discarded()) return "no JSON: " + line;
+    if (value.is_discarded()) return "invalid JSON: " + line;
     last = value.value("event", "");
     if (last == "entry") {
       found.emplace(BytesFromJson(value.at("key")), BytesFromJson(value.at("value")));
     }
-    if (last == "open_failed") return "it does not open again: " + value.value("message", "");
+    if (last == "open_failed") return "the database cannot be reopened: " + value.value("message", "");
     if (last == "problem") return value.value("message", "");
   }
 }
@@ -232,7 +232,7 @@ std::string Run::LastWords() const {
   text << in.rdbuf();
   std::string words = text.str();
   if (words.size() > kShown) words = "..." + words.substr(words.size() - kShown);
-  return words.empty() ? "" : "; workers said: " + words;
+  return words.empty() ? "" : "; stderr of the workers: " + words;
 }
 
 }  // namespace

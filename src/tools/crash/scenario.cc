@@ -32,7 +32,7 @@ Ending EndingFrom(const std::string& name) {
   for (const auto& [ending, known] : kEndingNames) {
     if (known == name) return ending;
   }
-  throw std::invalid_argument("no ending is called " + name);
+  throw std::invalid_argument("unknown ending: " + name);
 }
 
 json ToJson(const Cycle& cycle) {
@@ -174,7 +174,7 @@ Result<Artifact> ReadArtifact(std::string_view text) {
   try {
     const json value = json::parse(text);
     if (value.value("format", "") != kMagic) {
-      return Error(Code::kInvalidArgument, "this is no artifact of `crash run`");
+      return Error(Code::kInvalidArgument, "this is not an artifact of `crash run`");
     }
     if (value.value("version", 0) != kVersion) {
       return Error(Code::kInvalidArgument, "an artifact of version " + value.at("version").dump() +
@@ -183,7 +183,7 @@ Result<Artifact> ReadArtifact(std::string_view text) {
     }
     return ArtifactFromJson(value);
   } catch (const std::exception& e) {
-    return Error(Code::kInvalidArgument, std::string("this is no artifact: ") + e.what());
+    return Error(Code::kInvalidArgument, std::string("this is not an artifact: ") + e.what());
   }
 }
 

@@ -258,7 +258,7 @@ int RunWorker() {
     if (role == "write") return Write(*orders);
     if (role == "check") return Check(*orders);
   } catch (const std::exception& e) {
-    std::cerr << "crash worker: the orders make no sense: " << e.what() << "\n";
+    std::cerr << "crash worker: invalid input: " << e.what() << "\n";
   }
   return kExitUsage;
 }

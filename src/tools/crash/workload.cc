@@ -111,7 +111,7 @@ json BytesToJson(std::string_view bytes) { return Base64Encode(bytes); }
 
 std::string BytesFromJson(const json& value) {
   const auto bytes = Base64Decode(value.get<std::string>());
-  if (!bytes) Refuse("no base64: " + value.dump());
+  if (!bytes) Refuse("invalid base64: " + value.dump());
   return *bytes;
 }
 
@@ -126,7 +126,7 @@ OpKind OpKindFrom(const std::string& name) {
   for (const auto& [kind, known] : kKindNames) {
     if (known == name) return kind;
   }
-  Refuse("no operation is called " + name);
+  Refuse("unknown operation: " + name);
 }
 
 json ToJson(const Op& op) {

@@ -20,7 +20,7 @@ namespace beachdb::tools {
 namespace {
 
 constexpr const char* kExitCodes =
-    "\n\nExit codes: 0 whole; 1 damaged; 2 wrong command line, or no such file; 4 I/O error.";
+    "\n\nExit codes: 0 intact; 1 corrupt; 2 invalid command line, or no such file; 4 I/O error.";
 
 // Bytes of a key or value: a line for people, a line for programs. Every key fits into the latter.
 constexpr std::size_t kTextLimit = 64;
@@ -74,10 +74,10 @@ Status DumpFile(const DumpFunction& dump, const DumpRequest& request, const std:
 }  // namespace
 
 void DumpRequest::Declare(CLI::App& app) {
-  app.add_option("FILE", files, "one or more")->required();
+  app.add_option("FILE", files, "one or more files")->required();
   AddNumber(
       app, "--limit", 0,
-      fmt::format("bytes shown of a key or value ({}; {} with --json)", kTextLimit, kJsonLimit),
+      fmt::format("bytes to show of each key or value; default: {}, or {} with --json", kTextLimit, kJsonLimit),
       [this](std::uint64_t bytes) { limit = bytes; });
 }
 
@@ -103,7 +103,7 @@ int RunDumpProgram(const DumpProgram& program, int argc, char** argv, const char
   app.set_version_flag("--version", program.name + " " + version);
   AddManFlag(app, program.what, program.name + " " + version);
   program.declare(app);
-  app.add_flag("--json", request.json, "one JSON object a line");
+  app.add_flag("--json", request.json, "print one JSON object per line");
   request.Declare(app);
   Console console;
   try {

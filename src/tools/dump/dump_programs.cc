@@ -17,10 +17,9 @@ int RunWalDump(int argc, char** argv, const char* version) {
   LogDumpOptions options;
   const DumpProgram program = {
       .name = "wal_dump",
-      .what = "print a log file of a BeachDB database",
+      .what = "print a write-ahead log (WAL) file of a BeachDB database",
       .about =
-          "Prints a write-ahead log: its header, and a line for each record. Needs that file "
-          "alone; of a damaged one it shows what can be read, and where it stops.",
+          "Prints the header of a write-ahead log and one line per record. The rest of the database is not needed. If the file is corrupt, the dump shows the readable parts and where reading stops.",
       .examples =
           "Examples:\n"
           "  wal_dump shells/000003.wal\n"
@@ -28,8 +27,8 @@ int RunWalDump(int argc, char** argv, const char* version) {
           "  wal_dump -decode -json shells/000003.wal > operations.jsonl",
       .declare =
           [&options](CLI::App& app) {
-            app.add_flag("--decode", options.operations, "a line for each put and delete, too");
-            app.add_flag("--hex", options.hex, "every byte with its meaning, too");
+            app.add_flag("--decode", options.operations, "also print each put and delete");
+            app.add_flag("--hex", options.hex, "also print every byte with its meaning");
           },
       .dump = [&options](FileSystem& fs, const std::string& path,
                          const DumpSink& out) { return DumpLog(fs, path, options, out); }};
@@ -43,8 +42,7 @@ int RunManifestDump(int argc, char** argv, const char* version) {
       .name = "manifest_dump",
       .what = "print a MANIFEST file of a BeachDB database",
       .about =
-          "Prints a MANIFEST: its header, every edit, and the version that they add up to. "
-          "Needs that file alone; of a damaged one it shows what can be read.",
+          "Prints the header of a MANIFEST, every edit, and the resulting set of table files. The rest of the database is not needed. If the file is corrupt, the dump shows the readable parts.",
       .examples =
           "Examples:\n"
           "  manifest_dump shells/MANIFEST-000001\n"
@@ -53,7 +51,7 @@ int RunManifestDump(int argc, char** argv, const char* version) {
       .declare =
           [&](CLI::App& app) {
             at_option = AddNumber(app, "--at", 0,
-                                  "the version as it was after this record; 0 is the snapshot", at)
+                                  "print the state after this record; 0 is the initial snapshot", at)
                             ->type_name("EDIT");
           },
       .dump =
@@ -77,14 +75,13 @@ struct TableQuestion {
   std::string hex;
 
   void Declare(CLI::App& app) {
-    app.add_flag("--properties", properties, "what the table says of itself");
-    app.add_flag("--filter", filter, "the filter, and how full each of its lines is");
-    app.add_flag("--index", index, "a line for each separator of the index");
-    app.add_flag("--blocks", blocks, "a line for each data block");
-    app.add_flag("--entries", entries, "a line for each entry");
+    app.add_flag("--properties", properties, "print the table properties");
+    app.add_flag("--filter", filter, "print the filter and the fill level of each of its lines");
+    app.add_flag("--index", index, "print each separator key of the index");
+    app.add_flag("--blocks", blocks, "print one line per data block");
+    app.add_flag("--entries", entries, "print one line per entry");
     app.add_option("--hex", hex,
-                   "every byte of this part with its meaning: a data block by its number from 0, "
-                   "header, filter, index, properties or footer")
+                   "print every byte of one part with its meaning: a data block number (from 0), header, filter, index, properties or footer")
         ->type_name("BLOCK");
   }
 
@@ -112,9 +109,7 @@ int RunSstDump(int argc, char** argv, const char* version) {
       .name = "sst_dump",
       .what = "print a table file of a BeachDB database",
       .about =
-          "Prints a table file: header and footer, and what is asked for; without a question its "
-          "properties, its filter and a line for each block. Needs that file alone, and always "
-          "checks all of it; of a damaged one it shows what can be read, and where it stops.",
+          "Prints the header and footer of a table file (SSTable), and the parts that the options select. By default these are the properties, the filter and one line per block. The whole file is always checked, and the rest of the database is not needed. If the file is corrupt, the dump shows the readable parts and where reading stops.",
       .examples =
           "Examples:\n"
           "  sst_dump shells/000012.sst\n"

@@ -22,7 +22,7 @@ Status CheckTogether(const LoadSource& source) {
   const bool is_csv = source.format == LoadFormat::kCsv;
   const auto refuse = [](const char* why) { return Error(Code::kInvalidArgument, why); };
   if (source.hex && source.format != LoadFormat::kTsv) {
-    return refuse("--hex: the input holds hex digits, which --format tsv alone can say");
+    return refuse("--hex is supported only with --format tsv");
   }
   if (source.no_header && !is_csv) return refuse("--no-header is for --format csv");
   if (!source.separator.empty() && !is_csv) return refuse("--separator is for --format csv");
@@ -32,7 +32,7 @@ Status CheckTogether(const LoadSource& source) {
     return refuse("--key and --value are for --format csv and jsonl");
   }
   if (source.key.empty() && !source.value.empty()) {
-    return refuse("--value NAME wants --key NAME beside it");
+    return refuse("--value NAME requires --key NAME");
   }
   return OkStatus();
 }
@@ -41,7 +41,7 @@ Status CheckTogether(const LoadSource& source) {
 Status LookForTab(std::string_view beginning) {
   if (beginning.substr(0, 2 * kMaxKeySize + 1).find('\t') != std::string_view::npos) return {};
   return Error(Code::kInvalidArgument,
-               "expected KEY<tab>VALUE, found no tab where the longest key would end");
+               "expected KEY<tab>VALUE, found no tab within the maximum key length");
 }
 Status LookForBrace(std::string_view beginning) {
   const std::size_t first = beginning.find_first_not_of(" \t\r");
@@ -55,7 +55,7 @@ Result<std::string> FromHex(std::string_view text) {
   std::optional<std::string> bytes = HexDecode(text);
   if (bytes) return std::move(*bytes);
   return Error(Code::kInvalidArgument,
-               "--hex wants pairs of hex digits, found '" + EscapeBytes(text) + "'");
+               "--hex requires pairs of hex digits, found '" + EscapeBytes(text) + "'");
 }
 
 // A carriage return before the line feed is how Windows ends a line; one that is meant stands as
@@ -155,7 +155,7 @@ Result<bool> LoadInput::NextRow() {
     ASSIGN_OR_RETURN(const auto line, lines_->Next());
     if (!line && row_text_.empty()) return false;
     if (!line || row_text_.size() > kRecordLineMax) {
-      return Error(Code::kInvalidArgument, Where() + "a quote begins here that does not end");
+      return Error(Code::kInvalidArgument, Where() + "a quoted field begins here and has no closing quote");
     }
     if (row_text_.empty()) first_line_ = lines_->line_number();
     row_text_ += line->text;
@@ -221,7 +221,7 @@ Status LoadInput::AddRowTo(WriteBatch& batch) {
   if (more || fields.size() <= std::max(columns_->key, columns_->value)) {
     return Error(Code::kInvalidArgument,
                  fmt::format("expected {} columns, as in the first line, found {} (a value that "
-                             "holds a '{}' stands in quotes)",
+                             "contains a '{}' must be in quotes)",
                              columns_->count, fields.size(), columns_->separator));
   }
   if (fields.size() < columns_->count)

@@ -22,7 +22,7 @@ constexpr Sign kTsvSigns[] = {
     {[](std::string_view l) { return l.starts_with('['); },
      "try `jq -c '.[]' FILE | beach load - --format jsonl`"},
     {[](std::string_view l) { return l.starts_with("VERSION="); },
-     "if mdb_dump made it, without -p, try `sed -n '/^HEADER=END/,/^DATA=END/s/^ //p' FILE | "
+     "if this is the output of mdb_dump without -p, try `sed -n '/^HEADER=END/,/^DATA=END/s/^ //p' FILE | "
      "paste - - | beach load - --format hex`"},
     {[](std::string_view l) { return l.starts_with("0x") && Has(l, " ==> 0x"); },
      "try `sed -n 's/ ==> /\\t/p' FILE | beach load - --format hex`"},
@@ -35,7 +35,7 @@ constexpr Sign kTsvSigns[] = {
     {[](std::string_view l) { return l.starts_with('#') || l.starts_with("//"); },
      "`grep -v '^[#/]' FILE | beach load - --format tsv` leaves such lines out"},
     {[](std::string_view l) { return std::count(l.begin(), l.end(), '\t') > 1; },
-     "--format csv reads tables, with names above the columns"},
+     "--format csv reads tables; choose their columns with --key and --value"},
     {[](std::string_view l) { return Has(l, ",") || Has(l, ";"); },
      "--format csv reads tables with commas or semicolons"},
     {[](std::string_view l) { return Has(l, " : "); },
@@ -46,7 +46,7 @@ constexpr Sign kTsvSigns[] = {
      "try `sed 's/ /\\t/' FILE | beach load - --format tsv`"},
 };
 constexpr std::string_view kBackslashes =
-    "where they mean themselves try `sed 's/\\\\/\\\\\\\\/g' FILE | beach load - --format tsv`";
+    "if the backslashes are literal, try `sed 's/\\\\/\\\\\\\\/g' FILE | beach load - --format tsv`";
 
 // Of lines that are no JSON, or no object.
 constexpr Sign kJsonSigns[] = {
@@ -57,7 +57,7 @@ constexpr Sign kJsonSigns[] = {
     {[](std::string_view l) { return l.starts_with("```"); },
      "try `grep -v '^```' FILE | beach load - --format jsonl`"},
     {[](std::string_view l) { return l.starts_with('{') && !l.ends_with('}'); },
-     "if the object goes on in the next line try `jq -c . FILE | beach load - --format jsonl`"},
+     "if the object spans several lines, try `jq -c . FILE | beach load - --format jsonl`"},
     {[](std::string_view l) { return l.starts_with('{'); }, ""},
     {[](std::string_view l) { return Has(l, "\t"); }, "--format tsv reads KEY<tab>VALUE"},
     {[](std::string_view l) { return Has(l, ",") || Has(l, ";"); },
@@ -81,11 +81,11 @@ std::string_view OfJson(std::string_view line) {
   const auto object = nlohmann::json::parse(line.begin(), line.end(), nullptr, false);
   if (!object.is_object()) return RemedyOf(kJsonSigns, line);
   if (!object.contains("key") || !object.contains("value")) {
-    return "--key and --value name the fields; of one object with all records try `jq -c "
+    return "--key and --value name the fields; if one object holds all records, try `jq -c "
            "'to_entries[]' FILE | beach load - --format jsonl`";
   }
   const std::size_t known = 2 + object.count("expires_at") + object.count("expires_at_ms");
-  return object.size() > known ? "--key key --value value takes these two alone" : "";
+  return object.size() > known ? "--key key --value value ignores the other fields" : "";
 }
 
 }  // namespace

@@ -55,7 +55,7 @@ Status CheckMayBeDirectory(const std::string& path) {
   if (status.type() == std::filesystem::file_type::not_found &&
       std::filesystem::is_symlink(std::filesystem::symlink_status(path, unknown))) {
     return Error(Code::kInvalidArgument,
-                 path + " is a link to what does not exist: make that directory, or name another");
+                 path + " is a broken symbolic link: create its target, or name another directory");
   }
   return OkStatus();
 }
@@ -68,7 +68,7 @@ Status FindDatabase(const std::string& directory) {
   ASSIGN_OR_RETURN(const bool has_files, fs.Exists(directory));
   if (has_files) RETURN_IF_ERROR(CheckCurrentNotLost(fs, directory));
   return Error(Code::kInvalidArgument,
-               directory + " holds no database: the verbs put and load make one");
+               directory + " holds no database: the commands put and load create one");
 }
 
 Result<ClosedDatabase> ClosedDatabase::Read(FileSystem& fs, const std::string& directory) {

@@ -154,7 +154,7 @@ Status CheckAbsent(FileSystem& fs, const std::string& path, const char* remedy) 
   ASSIGN_OR_RETURN(const bool exists, fs.Exists(path));
   if (!exists) return OkStatus();
   return Error(Code::kInvalidArgument,
-               fmt::format("{} is there already, and nothing is overwritten: {}", path, remedy));
+               fmt::format("{} already exists and is not overwritten: {}", path, remedy));
 }
 
 // Fills `directory` with a database of the merged entries.
@@ -218,7 +218,7 @@ Result<SalvageReport> Salvage(const SalvageOptions& options) {
   RETURN_IF_ERROR(CheckAbsent(fs, destination, "name another directory"));
   RETURN_IF_ERROR(CheckAbsent(fs, unfinished, "an interrupted salvage left it; remove it"));
   if (destination.starts_with(WithoutSlash(options.source) + "/")) {
-    return Error(Code::kInvalidArgument, fmt::format("{} lies in {}, where nothing is written",
+    return Error(Code::kInvalidArgument, fmt::format("{} is inside {}, which salvage does not change: name another directory",
                                                      destination, options.source));
   }
   SalvageReport report;

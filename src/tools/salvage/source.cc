@@ -92,8 +92,7 @@ class Looker {
     if (votes.empty()) {
       return Error(
           Code::kCorruption,
-          fmt::format("{}; and no other file tells whose database this is, without which no "
-                      "checksum can be checked",
+          fmt::format("{}; and no other file has the database ID, which is needed to verify checksums",
                       id.error().message()));
     }
     const auto most =
