@@ -24,6 +24,10 @@ check "column numbers" "b=c" load a.csv 'a;b;c\n' --no-header --key 2 --value 3
 check "an empty key" "*a.csv:2: the key (column 'id') is empty*<exit 2>" load a.csv 'id,value\n,1\nb,2\n' --key id
 check "is skipped on request" "*skipped (1 row) b=2" load a.csv 'key,value\n,1\nb,2\n' --skip-empty-keys
 check "a header in TSV" "*looks like a header*" load a.tsv 'key\tvalue\na\t1\n'
+check "swapped columns in TSV" "*read as a header* a=1 b=" load a.tsv '\nValue\tKey\r\n1\ta\r\n\tb\r\n'
+check "an extra column in TSV" "*read as a header* a=1 b=" load a.tsv 'key\tsize\tvalue\na\t7\t1\t\nb\t\t\n'
+check "a row that does not fit the header" "*a.tsv:2: expected 2 columns*<exit 2>" load a.tsv 'value\tkey\n1\t2\ta\n'
+check "a record that looks like a header" "value=key" load a.tsv 'value\tkey\n' --no-header
 check "a title in TSV" "*may be a title*" load a.tsv 'Report\t\na\t1\n'
 check "empty last columns in TSV" "a=1 b=" load a.tsv 'a\t1\t\nb\t\t\n'
 check "an ignored TTL" "*expiry time was ignored*" load a.jsonl '{"k":"a","v":"1","expires_at":5}\n' --key k --value v

@@ -24,7 +24,9 @@ Status CheckTogether(const LoadSource& source) {
   if (source.hex && source.format != LoadFormat::kTsv) {
     return refuse("--hex is supported only with --format tsv");
   }
-  if (source.no_header && !is_csv) return refuse("--no-header is for --format csv");
+  if (source.no_header && !is_csv && source.format != LoadFormat::kTsv) {
+    return refuse("--no-header is for --format csv and tsv");
+  }
   if (!source.separator.empty() && !is_csv) return refuse("--separator is for --format csv");
   if (source.separator.size() > 1) return refuse("--separator must be one ASCII character");
   const bool has_names = is_csv || source.format == LoadFormat::kJsonl;
@@ -63,6 +65,24 @@ Result<std::string> FromHex(std::string_view text) {
 std::string_view WithoutReturn(std::string_view line) {
   if (line.ends_with('\r')) line.remove_suffix(1);
   return line;
+}
+
+// Returns KEY<tab>VALUE for a TSV line below a header. Empty columns at the end are ignored.
+Result<std::string> KeyAndValueOf(std::string_view line, const CsvColumns& columns) {
+  std::vector<std::string_view> fields;
+  for (std::size_t begin = 0; begin <= line.size();) {
+    const std::size_t end = std::min(line.find('\t', begin), line.size());
+    fields.push_back(line.substr(begin, end - begin));
+    begin = end + 1;
+  }
+  while (fields.size() > columns.count && fields.back().empty()) fields.pop_back();
+  if (fields.size() != columns.count) {
+    return Error(Code::kInvalidArgument,
+                 fmt::format("expected {} columns, as in the header, found {}; --format csv reads "
+                             "tables with quotes or short rows",
+                             columns.count, fields.size()));
+  }
+  return fmt::format("{}\t{}", fields[columns.key], fields[columns.value]);
 }
 
 }  // namespace
@@ -120,6 +140,7 @@ Result<LoadInput> LoadInput::Open(const LoadSource& source) {
 
 Status LoadInput::Rewind() {
   columns_.reset();
+  may_be_header_ = true;
   notes_.clear();
   stays_ = false;
   if (lines_) return lines_->Rewind();
@@ -145,7 +166,19 @@ Result<bool> LoadInput::NextLine() {
   const std::string_view text = WithoutReturn(line_.text);
   blank_ = text.find_first_not_of(' ') == std::string_view::npos ||
            text.find_first_not_of('\t') == std::string_view::npos;
+  if (!blank_ && std::exchange(may_be_header_, false)) FindTsvColumns(text);
   return true;
+}
+
+void LoadInput::FindTsvColumns(std::string_view line) {
+  if (source_.format != LoadFormat::kTsv || source_.hex || source_.no_header) return;
+  line = line.substr(0, line.find_last_not_of('\t') + 1);
+  const auto found = ColumnsByName(line, "key", "value", "\t");
+  // An export writes the record "key" -> "value" as key<tab>value, so that line must stay a record.
+  if (!found.ok() || (found->count == 2 && found->key == 0)) return;
+  columns_ = *found;
+  blank_ = true;
+  Note("this line was read as a header, and only the columns key and value were loaded");
 }
 
 Result<bool> LoadInput::NextRow() {
@@ -155,7 +188,8 @@ Result<bool> LoadInput::NextRow() {
     ASSIGN_OR_RETURN(const auto line, lines_->Next());
     if (!line && row_text_.empty()) return false;
     if (!line || row_text_.size() > kRecordLineMax) {
-      return Error(Code::kInvalidArgument, Where() + "a quoted field begins here and has no closing quote");
+      return Error(Code::kInvalidArgument,
+                   Where() + "a quoted field begins here and has no closing quote");
     }
     if (row_text_.empty()) first_line_ = lines_->line_number();
     row_text_ += line->text;
@@ -256,7 +290,8 @@ std::string LoadInput::CellText(std::string_view cell) {
 }
 
 void LoadInput::NoteTsvLine(std::string_view line) {
-  if (first_line_ == first_record_line_ && ColumnsByName(line, "key", "value", "\t").ok()) {
+  if (first_line_ == first_record_line_ && !source_.no_header && !columns_ &&
+      ColumnsByName(line, "key", "value", "\t").ok()) {
     Note("this line looks like a header and was stored as a record; --format csv reads headers");
   }
   if (first_line_ == first_record_line_ && line.ends_with('\t')) {
@@ -319,6 +354,11 @@ Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
 
 Status LoadInput::AddLineTo(WriteBatch& batch) {
   std::string_view line = WithoutReturn(line_.text);
+  std::string selected;
+  if (columns_) {
+    ASSIGN_OR_RETURN(selected, KeyAndValueOf(line, *columns_));
+    line = selected;
+  }
   // A spreadsheet may leave empty columns after the value.
   while (source_.format == LoadFormat::kTsv && line.ends_with('\t') &&
          line.find('\t') + 1 < line.size()) {

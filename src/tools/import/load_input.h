@@ -86,6 +86,8 @@ class LoadInput {
   Result<bool> NextLine();
   Result<bool> NextRow();
   Status FindColumns();
+  // Treats the first line of TSV as a header if it names the columns key and value.
+  void FindTsvColumns(std::string_view line);
   Status AddLineTo(WriteBatch& batch);
   Status AddRowTo(WriteBatch& batch);
   Status AddRecordTo(WriteBatch& batch, const TextRecord& record);
@@ -113,6 +115,7 @@ class LoadInput {
   // Of text.
   LineReader::Line line_{};
   std::uint64_t first_line_ = 0;  // of the unit
+  bool may_be_header_ = true;     // all lines so far were blank
 
   // Of CSV.
   std::optional<CsvColumns> columns_;  // once the first line has been read
