@@ -111,8 +111,7 @@ TEST_F(LoadKindsTest, HexDigitsAreTakenWhereTheyAreAnnounced) {
   }
   const ProgramResult refused = Load("{}", {"--hex", "--format", "jsonl"});
   EXPECT_EQ(refused.exit_code, 2);
-  EXPECT_THAT(refused.err,
-              HasSubstr("--hex is supported only with --format tsv"));
+  EXPECT_THAT(refused.err, HasSubstr("--hex is supported only with --format tsv"));
 }
 
 TEST_F(LoadKindsTest, OtherKindsAreRefusedWithWhatToType) {
@@ -122,7 +121,8 @@ TEST_F(LoadKindsTest, OtherKindsAreRefusedWithWhatToType) {
     const Strings& options;
     const char* said;
   } kCases[] = {
-      {"no line end at the end", "conch\tspiral\nwhelk\tleft", kTsv, "sed '$a\\' FILE"},
+      {"a truncated export", "conch\tspiral\nwhelk\t" + std::string(4096, 'v'), kTsv,
+       "sed '$a\\' FILE"},
       {"three columns", "conch\tspiral\t12\n", kTsv, "found 2 tabs; --format csv"},
       {"backslashes", "unc\t\\\\server\\share\n", kTsv, "sed 's/\\\\/\\\\\\\\/g' FILE"},
       {"CSV", "conch,spiral\n", kTsv, "found no tab; --format csv"},

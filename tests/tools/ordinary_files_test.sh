@@ -28,6 +28,11 @@ check "swapped columns in TSV" "*read as a header* a=1 b=" load a.tsv '\nValue\t
 check "an extra column in TSV" "*read as a header* a=1 b=" load a.tsv 'key\tsize\tvalue\na\t7\t1\t\nb\t\t\n'
 check "a row that does not fit the header" "*a.tsv:2: expected 2 columns*<exit 2>" load a.tsv 'value\tkey\n1\t2\ta\n'
 check "a record that looks like a header" "value=key" load a.tsv 'value\tkey\n' --no-header
+check "no final newline" "*a.tsv:2: the last line has no newline* a=1 b=2" load a.tsv 'a\t1\nb\t2'
+check "nor in a large unsorted file" "*has no newline* z=1" load a.tsv "z\\t1\\n$(seq 2000 | sed 's/$/\tx/')"
+check "a truncated export" "*may be cut short*<exit 2>" load a.tsv "$(seq 1000 3000 | sed 's/$/\tx/')"
+check "a truncated pipe" "*may be cut short*<exit 2>" beach --db db load <(printf 'b\t1\na\t2') --format tsv
+check "a truncated CSV export" "*has no newline* a=1" load a.csv 'key,value\na,1'
 check "a title in TSV" "*may be a title*" load a.tsv 'Report\t\na\t1\n'
 check "empty last columns in TSV" "a=1 b=" load a.tsv 'a\t1\t\nb\t\t\n'
 check "an ignored TTL" "*expiry time was ignored*" load a.jsonl '{"k":"a","v":"1","expires_at":5}\n' --key k --value v

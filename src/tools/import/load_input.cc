@@ -18,6 +18,9 @@
 namespace beachdb::tools {
 namespace {
 
+constexpr std::string_view kNoFinalNewline =
+    "the last line has no newline; if the file was truncated, its last value is incomplete";
+
 Status CheckTogether(const LoadSource& source) {
   const bool is_csv = source.format == LoadFormat::kCsv;
   const auto refuse = [](const char* why) { return Error(Code::kInvalidArgument, why); };
@@ -141,6 +144,8 @@ Result<LoadInput> LoadInput::Open(const LoadSource& source) {
 Status LoadInput::Rewind() {
   columns_.reset();
   may_be_header_ = true;
+  keys_ascend_ = true;
+  last_key_.clear();
   notes_.clear();
   stays_ = false;
   if (lines_) return lines_->Rewind();
@@ -261,6 +266,7 @@ Status LoadInput::AddRowTo(WriteBatch& batch) {
   if (fields.size() < columns_->count)
     Note("the row is shorter than the first line; its last columns were taken as empty");
   std::string_view row = row_text_;
+  if (has_export_header_ && !row.ends_with('\n')) Note(kNoFinalNewline);
   if (row.ends_with('\n')) row.remove_suffix(1);
   const std::size_t last_line = row.rfind('\n');
   if (last_line != std::string_view::npos && !has_export_header_ &&
@@ -324,6 +330,8 @@ std::vector<std::string> LoadInput::Notes() const {
 
 Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
   std::string_view key = record.key;
+  keys_ascend_ = keys_ascend_ && key >= last_key_;
+  if (keys_ascend_) last_key_ = key;
   if (key.empty()) {
     if (source_.skip_empty_keys) {
       Note("a row with an empty key was skipped");
@@ -352,6 +360,12 @@ Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
   return batch.PutExpiring(key, record.value, second);
 }
 
+bool LoadInput::MayBeTruncatedExport() const {
+  // A full disk or an interrupted copy leaves whole blocks, so a smaller file is not truncated.
+  constexpr std::uint64_t kBlockBytes = 4096;
+  return !is_file() || (keys_ascend_ && total_bytes() >= kBlockBytes);
+}
+
 Status LoadInput::AddLineTo(WriteBatch& batch) {
   std::string_view line = WithoutReturn(line_.text);
   std::string selected;
@@ -364,13 +378,14 @@ Status LoadInput::AddLineTo(WriteBatch& batch) {
          line.find('\t') + 1 < line.size()) {
     line.remove_suffix(1);
   }
-  // JSON tells by itself whether it is whole; TSV that was cut off may look like a shorter value.
-  if (!line_.ended && source_.format == LoadFormat::kTsv) {
+  // A truncated JSON line fails to parse, but a truncated TSV line looks like a shorter value.
+  if (!line_.ended && source_.format == LoadFormat::kTsv && MayBeTruncatedExport()) {
     return Error(Code::kInvalidArgument,
                  "expected a newline at the end of the last line, found the end of the input: "
                  "the line may be cut short; if it is whole try `sed '$a\\' FILE | beach load - "
                  "--format tsv`");
   }
+  if (!line_.ended && source_.format == LoadFormat::kTsv) Note(kNoFinalNewline);
   const auto record = source_.format == LoadFormat::kTsv ? ParseTsvLine(line)
                       : source_.key.empty()
                           ? ParseJsonLine(line)

@@ -92,6 +92,9 @@ class LoadInput {
   Status AddRowTo(WriteBatch& batch);
   Status AddRecordTo(WriteBatch& batch, const TextRecord& record);
   std::string CellText(std::string_view cell);
+  // Returns whether a missing final newline is more likely a truncation than the habit of an
+  // editor. That is the case for a pipe, and for a large file that is sorted like an export.
+  bool MayBeTruncatedExport() const;
   void NoteTsvLine(std::string_view line);
   // Records that the text, a string literal, applies to the current unit.
   void Note(std::string_view text);
@@ -116,6 +119,8 @@ class LoadInput {
   LineReader::Line line_{};
   std::uint64_t first_line_ = 0;  // of the unit
   bool may_be_header_ = true;     // all lines so far were blank
+  bool keys_ascend_ = true;
+  std::string last_key_;  // updated only while the keys ascend
 
   // Of CSV.
   std::optional<CsvColumns> columns_;  // once the first line has been read
