@@ -46,6 +46,8 @@ for content in 'a\t1\n' 'key;value\na;1\n' '{"key":"a","value":1}\n'; do
 done
 check "hex is not guessed" "*hex digits*<exit 2>" load a.txt '61\t62\n'
 check "a Redis command" "*did you mean put*<exit 2>" beach --db db set a b
+check "--select with --db" "*--select requires --connect*<exit 2>" beach --db db --select 1 count
+check "and an empty address" "*--select requires --connect*<exit 2>" beach --db db --connect '' --select 1 count
 check "a TTL with a unit" "" beach --db db put a b --expires-in 1h
 
 [ "$failures" -eq 0 ]

@@ -86,7 +86,8 @@ void AddServerOptions(CLI::App& app, Common& common) {
       app.add_option("--connect", common.server,
                      "use a beachd server instead of --db: HOST:PORT, or a Unix socket path")
           ->option_text("ADDRESS");
-  app.add_option("--select", client.database, "the server's database number, 0 to 15; requires --connect")
+  app.add_option("--select", client.database,
+                 "the server's database number, 0 to 15; requires --connect")
       ->option_text("N")
       ->needs(server);
   app.add_option("--user", client.user, "the user name; the password is read from BEACH_PASSWORD")
@@ -119,7 +120,8 @@ void Declare(CLI::App& app, CommandLine& line, const char* version) {
   app.fallthrough();  // the common options may stand behind the command, too
   app.add_flag("--json", line.common.json, "print JSON");
   app.add_flag("--hex", line.common.hex, "keys and values on the command line are hex digits");
-  app.add_flag("--read-only", line.common.read_only, "reject commands that would change the database");
+  app.add_flag("--read-only", line.common.read_only,
+               "reject commands that would change the database");
   AddNumber(app, "--wait", 0,
             "seconds to wait for another process to close the database before writing",
             line.common.wait);
@@ -180,8 +182,9 @@ void FindCommand(const CLI::App& app, const std::vector<std::string>& words, std
       const std::string_view nearest =
           at == &app ? NearestCommand(words[i], known) : NearestWord(words[i], known);
       throw CLI::ValidationError(
-          "no such command", EscapeBytes(words[i]) +
-                              (nearest.empty() ? "" : fmt::format(" (did you mean {}?)", nearest)));
+          "no such command",
+          EscapeBytes(words[i]) +
+              (nearest.empty() ? "" : fmt::format(" (did you mean {}?)", nearest)));
     }
     path += (path.empty() ? "" : " ") + words[i];
     at = found;
@@ -191,10 +194,12 @@ void FindCommand(const CLI::App& app, const std::vector<std::string>& words, std
 // What a command of a session must not ask for.
 Status CheckInSession(const Common& session, const CommandLine& line) {
   if (line.common.directory != session.directory) {
-    return Error(Code::kInvalidArgument, "--db cannot change within a session, which uses " + session.directory);
+    return Error(Code::kInvalidArgument,
+                 "--db cannot change within a session, which uses " + session.directory);
   }
   if (line.load.source.path == "-" || line.remove.from_file == "-" || line.put.from_file == "-") {
-    return Error(Code::kInvalidArgument, "'-' cannot be used in a session, which reads its commands from standard input");
+    return Error(Code::kInvalidArgument,
+                 "'-' cannot be used in a session, which reads its commands from standard input");
   }
   return OkStatus();
 }
@@ -214,6 +219,10 @@ ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string
       if (std::any_of(words.begin(), std::find(words.begin(), words.end(), "--"), is_db))
         throw CLI::ExcludesError("--connect", "--db");
       line.common.directory = line.common.server;
+    }
+    // An empty --connect, as from an unset shell variable, falls back to --db.
+    if (session == nullptr && line.common.server.empty() && app.count("--select") > 0) {
+      throw CLI::RequiresError("--select", "--connect");
     }
     if (line.needs_database && line.common.directory.empty()) throw CLI::RequiredError("--db");
   } catch (const CLI::Success& asked) {  // --help, --version, --man
