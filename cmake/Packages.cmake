@@ -29,8 +29,6 @@ function(beachdb_package name)
 endfunction()
 
 beachdb_package(fmt LIBRARY fmt HEADER fmt/format.h DEBIAN libfmt-dev)
-beachdb_package(spdlog LIBRARY spdlog HEADER spdlog/spdlog.h DEBIAN libspdlog-dev)
-target_compile_definitions(beachdb_pkg_spdlog INTERFACE SPDLOG_COMPILED_LIB SPDLOG_FMT_EXTERNAL)
 beachdb_package(isal LIBRARY isal HEADER isa-l/crc.h DEBIAN libisal-dev)
 beachdb_package(xxhash HEADER xxhash.h DEBIAN libxxhash-dev)
 beachdb_package(lz4 LIBRARY lz4 HEADER lz4.h DEBIAN liblz4-dev)
@@ -49,7 +47,7 @@ if(NOT BEACHDB_LIBRARY_ALONE)
 endif()
 
 # What each layer takes from others; a layer that is not named takes nothing.
-set(BEACHDB_PACKAGES_base fmt spdlog isal xxhash)
+set(BEACHDB_PACKAGES_base fmt isal xxhash)
 set(BEACHDB_PACKAGES_io uring)
 set(BEACHDB_PACKAGES_sstable lz4 zstd)
 set(BEACHDB_PACKAGES_text json)

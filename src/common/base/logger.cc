@@ -1,34 +1,41 @@
 #include "base/logger.h"
 
+#include <chrono>
 #include <cstdio>
-#include <memory>
+#include <ctime>
+#include <string>
 #include <utility>
 
-#include <spdlog/sinks/stdout_sinks.h>
-#include <spdlog/spdlog.h>
+#include <fmt/format.h>
 
 namespace beachdb {
 
 namespace {
 
-// What the engine says when nobody asked to hear it: only what a person must know.
-Logger::Sink StderrSink() {
-  auto logger = std::make_shared<spdlog::logger>("beachdb",
-                                                 std::make_shared<spdlog::sinks::stderr_sink_st>());
-  logger->flush_on(spdlog::level::warn);
-  return [logger = std::move(logger)](LogLevel level, std::string_view line) {
-    if (level < LogLevel::kWarning) return;
-    // Unlike a lock of spdlog's this one is free in a child process, whoever held it at the fork.
-    ::flockfile(stderr);
-    logger->log(level == LogLevel::kError ? spdlog::level::err : spdlog::level::warn,
-                spdlog::string_view_t(line.data(), line.size()));
-    ::funlockfile(stderr);
-  };
+// Writes warnings and errors to stderr, with the local time:
+//
+//   [2026-01-02 03:04:05.006] [beachdb] [warning] text
+//
+// One fwrite keeps concurrent lines apart. The sink has no mutex of its own, because a mutex could
+// stay locked in a child process after fork, whereas the C library resets the lock of stderr.
+void LogToStderr(LogLevel level, std::string_view text) {
+  if (level < LogLevel::kWarning) return;
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  const auto millis = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
+  const std::time_t seconds = millis / 1000;
+  std::tm local{};
+  ::localtime_r(&seconds, &local);
+  const std::string line = fmt::format(
+      "[{}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}] [beachdb] [{}] {}\n", local.tm_year + 1900,
+      local.tm_mon + 1, local.tm_mday, local.tm_hour, local.tm_min, local.tm_sec, millis % 1000,
+      level == LogLevel::kError ? "error" : "warning", text);
+  std::fwrite(line.data(), 1, line.size(), stderr);
+  std::fflush(stderr);
 }
 
 }  // namespace
 
-Logger::Logger(Sink sink) : sink_(sink ? std::move(sink) : StderrSink()) {}
+Logger::Logger(Sink sink) : sink_(sink ? std::move(sink) : Sink(LogToStderr)) {}
 
 void Logger::Log(LogLevel level, std::string_view line) const noexcept {
   try {

@@ -1,6 +1,7 @@
-// Where the engine says what it does: one line per event, to the sink of Options::log.
-// What the sink throws goes no further: whoever has something to say has more important things to
-// do. Thread safety: all of it.
+// Passes the engine's log lines to the sink in Options::log. An exception from the sink is
+// swallowed, so that logging can never fail the operation that logs.
+//
+// Thread safety: all methods are thread-safe.
 #pragma once
 
 #include <functional>
@@ -13,7 +14,7 @@ namespace beachdb {
 class Logger {
  public:
   using Sink = std::function<void(LogLevel, std::string_view)>;
-  // An empty sink: lines of kWarning and above go to stderr (spdlog), the rest nowhere.
+  // If `sink` is empty, warnings and errors go to stderr, and other lines are dropped.
   explicit Logger(Sink sink);
 
   void Log(LogLevel level, std::string_view line) const noexcept;

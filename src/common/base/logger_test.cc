@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 namespace beachdb::logger_test {
@@ -28,8 +29,10 @@ TEST(LoggerTest, WithoutASinkOnlyWarningsReachStderrAndBracesAreJustText) {
   logger.Info("rising");
   logger.Warning("high {} tide");
   const std::string printed = testing::internal::GetCapturedStderr();
-  EXPECT_EQ(printed.find("rising"), std::string::npos);
-  EXPECT_NE(printed.find("high {} tide"), std::string::npos);
+  EXPECT_THAT(printed, testing::MatchesRegex(
+                           R"(\[[0-9]{4}(-[0-9]{2}){2} ([0-9]{2}:){2}[0-9]{2}\.[0-9]{3}\] )"
+                           R"(\[beachdb\] \[warning\] high \{\} tide)"
+                           "\n"));
 }
 
 }  // namespace
