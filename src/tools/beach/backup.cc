@@ -47,8 +47,10 @@ void PrintProblems(const std::vector<std::string>& problems, Console& console) {
 Outcome CreateBackup(const Common& common, const BackupArguments& arguments, Console& console) {
   auto opened = OpenDatabase(common, IfMissing::kRefuse);
   if (!opened.ok() && opened.error().code() == Code::kBusy && !IsHeldByServer(opened.error())) {
-    return Error(Code::kBusy, opened.error().message() +
-                                  "; that program can make a live backup with CreateBackup or beachdb_create_backup");
+    return Error(
+        Code::kBusy,
+        opened.error().message() +
+            "; that program can make a live backup with CreateBackup or beachdb_create_backup");
   }
   ASSIGN_OR_RETURN(DatabaseUse db, std::move(opened));
   const auto make = [&]() -> Result<std::string> {
@@ -116,7 +118,7 @@ Outcome VerifyBackups(const Common& common, const BackupArguments& arguments, Co
 }
 
 Outcome RestoreBackup(const Common& common, const BackupArguments& arguments, Console& console) {
-  // Told before, because the newest may be another one afterwards.
+  // Resolve "newest" to an ID first, because another backup may be added during the restore.
   std::uint64_t id = arguments.id;
   if (id == 0) {
     ASSIGN_OR_RETURN(const BackupList list, beachdb::ListBackups(arguments.repository));
@@ -131,8 +133,7 @@ Outcome RestoreBackup(const Common& common, const BackupArguments& arguments, Co
   if (common.json) {
     console.WriteLine(JsonObject().Add("id", id).Bytes("directory", arguments.directory).Text());
   } else {
-    console.WriteLine(
-        fmt::format("restored backup {} to {}", id, Readable(arguments.directory)));
+    console.WriteLine(fmt::format("restored backup {} to {}", id, Readable(arguments.directory)));
   }
   return kExitDone;
 }

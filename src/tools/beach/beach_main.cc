@@ -1,4 +1,4 @@
-// beach: the command line of BeachDB. `beach --help`.
+// The entry point of `beach`, the command-line tool of BeachDB.
 #include "tools/beach/command_line.h"
 
 int main(int argc, char** argv) { return beachdb::tools::RunBeach(argc, argv, BEACHDB_VERSION); }

@@ -110,14 +110,15 @@ void Declare(CLI::App& app, CommandLine& line, const char* version) {
   CLI::Option* directory = app.add_option("--db", line.common.directory,
                                           "directory of the database (REQUIRED, or --connect)")
                                ->option_text("DIR");
-  if (version != nullptr) {  // not in a session, which has a database already
+  // A repl session already has a database, so it does not get these options.
+  if (version != nullptr) {
     app.set_version_flag("--version", std::string("beach ") + version);
     AddManFlag(app, "read, write and inspect a BeachDB database", std::string("beach ") + version);
     directory->envname("BEACH_DB");
     AddServerOptions(app, line.common);
   }
   app.require_subcommand(1);
-  app.fallthrough();  // the common options may stand behind the command, too
+  app.fallthrough();  // The global options may also follow the command.
   app.add_flag("--json", line.common.json, "print JSON");
   app.add_flag("--hex", line.common.hex, "keys and values on the command line are hex digits");
   app.add_flag("--read-only", line.common.read_only,
@@ -144,7 +145,7 @@ void Declare(CLI::App& app, CommandLine& line, const char* version) {
   AddFailpoints(app, line);
 }
 
-// Whether the option is followed by a value, in a word of its own.
+// Returns whether `word` is an option that takes the next word as its value.
 bool TakesNextWord(const CLI::App* at, const std::string& word) {
   for (; at != nullptr; at = at->get_parent()) {
     const CLI::Option* option = at->get_option_no_throw(word);
@@ -162,8 +163,8 @@ std::string_view NearestCommand(std::string_view word, const std::vector<std::st
   return NearestWord(word, commands);
 }
 
-// Puts the command that the words name into `path`, "backup create", as far as they do. Throws if
-// one of them should be a command and is none: the parser would only say that one is missing.
+// Stores the command that `words` name in `path`, for example "backup create". Throws if a word in
+// the position of a command is unknown, because CLI11 would only report a missing command.
 void FindCommand(const CLI::App& app, const std::vector<std::string>& words, std::string& path) {
   const CLI::App* at = &app;
   for (std::size_t i = 0; i < words.size() && words[i] != "--"; ++i) {
@@ -177,7 +178,7 @@ void FindCommand(const CLI::App& app, const std::vector<std::string>& words, std
       known.push_back(below->get_name());
       if (below->get_name() == words[i]) found = below;
     }
-    if (known.empty()) break;  // arguments follow
+    if (known.empty()) break;  // The remaining words are arguments.
     if (found == nullptr) {
       const std::string_view nearest =
           at == &app ? NearestCommand(words[i], known) : NearestWord(words[i], known);
@@ -191,7 +192,7 @@ void FindCommand(const CLI::App& app, const std::vector<std::string>& words, std
   }
 }
 
-// What a command of a session must not ask for.
+// Rejects arguments that cannot work in a repl session: another database, or standard input.
 Status CheckInSession(const Common& session, const CommandLine& line) {
   if (line.common.directory != session.directory) {
     return Error(Code::kInvalidArgument,
@@ -204,14 +205,15 @@ Status CheckInSession(const Common& session, const CommandLine& line) {
   return OkStatus();
 }
 
-// Runs what the words ask for. Everything that a user is told of a command passes here.
-// `session`: whose command it is; nullptr: it stands alone.
+// Parses `words`, runs the command, prints its error if it fails, and returns the exit code.
+// `session` holds the options of the enclosing repl session, or is nullptr outside a session.
 ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string>& words,
                  const Common* session, Console& console) {
   std::string command;
   try {
     FindCommand(app, words, command);
-    app.parse(std::vector<std::string>(words.rbegin(), words.rend()));  // the order that it wants
+    // CLI11 expects reverse order.
+    app.parse(std::vector<std::string>(words.rbegin(), words.rend()));
     if (session == nullptr && !line.common.server.empty()) {
       const auto is_db = [](const std::string& word) {
         return word == "--db" || word.starts_with("--db=");

@@ -1,4 +1,4 @@
-// The command line of `beach`: reads it, runs the command, prints what went wrong.
+// Parses the command line of `beach`, runs the command, and prints any error.
 #pragma once
 
 #include <functional>
@@ -15,14 +15,15 @@ class App;
 
 namespace beachdb::tools {
 
-// `version` is printed by --version. Returns the exit code of the process (exit_code.h).
+// Runs `beach` and returns its exit code (see exit_code.h). --version prints `version`.
 int RunBeach(int argc, char** argv, const char* version);
 
-// Runs one command of a session: `words` as they would stand behind "beach --db DIR".
+// Runs one command of a repl session and returns its exit code. `words` are the arguments that
+// would follow "beach --db DIR".
 ExitCode RunInSession(const Common& session, const std::vector<std::string>& words,
                       Console& console);
 
-// Calls `look` with everything that the command line can say.
+// Calls `look` with a parser that has all commands and options of `beach` declared.
 void DescribeBeach(const std::function<void(const CLI::App& app)>& look);
 
 }  // namespace beachdb::tools

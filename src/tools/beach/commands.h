@@ -1,7 +1,8 @@
-// The commands of `beach`: what each is given, and the function that does it. One file per command.
+// Declares the arguments and the function of each `beach` command. Most commands have their own
+// source file.
 //
-// A command writes its result to the console, and returns an exit code or the error that stopped
-// it; errors are printed in one place (command_line.cc).
+// A command writes its result to the console and returns an exit code, or the error that stopped
+// it. Errors are printed centrally, in command_line.cc.
 #pragma once
 
 #include <cstdint>
@@ -22,75 +23,76 @@ namespace beachdb::tools {
 struct KeptDatabase;  // database.h
 class Remote;         // remote.h
 
-// What every command is given.
+// The global options, which every command receives.
 struct Common {
   std::string directory;
-  bool json = false;             // machine-readable results
+  bool json = false;             // print results as JSON
   bool hex = false;              // keys and values on the command line are hex digits
-  bool read_only = false;        // refuse what would change the database
-  std::uint64_t wait = 0;        // seconds that another process has to let go of the database
-  KeptDatabase* kept = nullptr;  // the repl's; nullptr: each command opens its own
-  std::string server;            // --connect; `directory` then is the same, for messages
+  bool read_only = false;        // reject commands that write
+  std::uint64_t wait = 0;        // seconds to wait for another process to close the database
+  KeptDatabase* kept = nullptr;  // the repl's open database; nullptr outside the repl
+  // The address from --connect. If it is set, `directory` holds the same text for use in messages.
+  std::string server;
   ClientOptions client;
-  Remote* remote = nullptr;  // the connection to it
+  Remote* remote = nullptr;  // the connection to `server`, or nullptr
 };
 
 struct PutArguments {
   std::string key;
-  std::optional<std::string> value;  // one of the two
-  std::string from_file;             // whose bytes are the value; "-": standard input
+  std::optional<std::string> value;  // unset if `from_file` is used
+  std::string from_file;             // the file that holds the value; "-" is standard input
   bool if_absent = false;
   std::optional<std::string> if_equals;
-  std::optional<std::uint64_t> expires_in;  // seconds
+  std::optional<std::uint64_t> expires_in;  // the TTL in seconds
 };
 
 struct GetArguments {
   std::string key;
-  bool raw = false;  // no newline after the value
+  bool raw = false;  // omit the newline after the value
 };
 
 struct DeleteArguments {
   std::vector<std::string> keys;
-  std::string from_file;  // one key a line
+  std::string from_file;  // a file with one key per line
 };
 
 struct DeleteRangeArguments {
   std::string from;    // inclusive
   std::string to;      // exclusive
-  std::string prefix;  // instead of the two
+  std::string prefix;  // an alternative to `from` and `to`
 };
 
 enum class ScanFormat : std::uint8_t { kText, kHex, kTsv, kJsonl, kCsv };
 
 struct ScanArguments {
-  std::string from;  // inclusive; empty: from the first key
-  std::string to;    // exclusive; empty: to the last key
+  std::string from;  // inclusive; empty for no lower bound
+  std::string to;    // exclusive; empty for no upper bound
   std::string prefix;
   bool reverse = false;
-  std::uint64_t limit = 0;  // records; 0: all
+  std::uint64_t limit = 0;  // the maximum number of records; 0 for no limit
   ScanFormat format = ScanFormat::kText;
 };
 
 struct DiffArguments {
-  std::string first;  // directories
+  std::string first;  // the directories of the two databases
   std::string second;
-  ScanArguments scan;  // whose limit counts keys
-  bool count = false;  // how many keys differ, instead of which
+  ScanArguments scan;  // `scan.limit` counts the keys that differ
+  bool count = false;  // print only the number of differences
 };
 
 struct LoadArguments {
   LoadSource source;
-  bool sorted = false;  // straight into tables
-  std::string ack_log;  // gets a line for every batch that is durable; empty: none
-  bool resume = false;  // go on where an interrupted load stopped
+  bool sorted = false;  // write table files directly, bypassing the WAL
+  std::string ack_log;  // a file that gets one line per durable batch; empty for none
+  bool resume = false;  // continue an interrupted load
 };
 
 enum class ExportFormat : std::uint8_t { kTsv, kJsonl, kCsv, kBatches };
 
 struct ExportArguments {
-  std::string file = "-";  // "-": standard output
+  std::string file = "-";  // "-" is standard output
   ExportFormat format = ExportFormat::kTsv;
-  std::string from;  // as in ScanArguments
+  std::string from;  // the bounds are those of ScanArguments
   std::string to;
   std::string prefix;
 };
@@ -104,13 +106,13 @@ struct HistoryArguments {
 };
 
 struct TreeArguments {
-  bool watch = false;  // once a second, until ended
+  bool watch = false;  // redraw once per second until interrupted
 };
 
 struct EventsArguments {
-  bool follow = false;     // until ended
-  std::string kind;        // only this one; empty: all
-  std::uint64_t last = 0;  // only so many of those that are there; 0: all
+  bool follow = false;     // keep printing new events until interrupted
+  std::string kind;        // the only event kind to print; empty for all kinds
+  std::uint64_t last = 0;  // print only the last N existing events; 0 for all
 };
 
 struct WhyArguments {
@@ -118,18 +120,18 @@ struct WhyArguments {
 };
 
 struct CheckpointArguments {
-  std::string directory;  // of the checkpoint
+  std::string directory;  // the directory of the new checkpoint
 };
 
 struct BackupArguments {
   std::string repository;
-  std::uint64_t id = 0;    // 0: the newest; to verify: all
-  std::string directory;   // to restore into
-  std::uint64_t keep = 0;  // backups that stay
+  std::uint64_t id = 0;    // 0 restores the newest backup, or verifies all backups
+  std::string directory;   // the target of a restore
+  std::uint64_t keep = 0;  // the number of backups that prune keeps
 };
 
 struct VerifyArguments {
-  bool deep = false;  // the tables against each other, too
+  bool deep = false;  // also check that the tables are consistent with each other
 };
 
 struct SalvageArguments {
@@ -139,7 +141,7 @@ struct SalvageArguments {
 
 struct DumpArguments {
   DumpRequest request;
-  bool entries = false;  // a line for each put and delete, too
+  bool entries = false;  // also print each put and delete
 };
 
 struct CompletionArguments {
@@ -147,8 +149,8 @@ struct CompletionArguments {
 };
 
 struct CompactArguments {
-  std::string from;  // inclusive; empty: no bound
-  std::string to;    // inclusive; empty: no bound
+  std::string from;  // inclusive; empty for no lower bound
+  std::string to;    // inclusive; empty for no upper bound
 };
 
 using Outcome = Result<ExitCode>;
@@ -158,15 +160,15 @@ Outcome Get(const Common& common, const GetArguments& arguments, Console& consol
 Outcome Delete(const Common& common, const DeleteArguments& arguments, Console& console);
 Outcome DeleteRange(const Common& common, const DeleteRangeArguments& arguments, Console& console);
 Outcome Scan(const Common& common, const ScanArguments& arguments, Console& console);
-// How many records there are, and their size; of `scan` the bounds count.
+// Prints the number and total size of the records in a range. Only the bounds of `scan` are used.
 Outcome Count(const Common& common, const ScanArguments& scan, Console& console);
-// Whether two databases hold the same; kExitNotFound: they do not.
+// Prints the differences between two databases. Returns kExitNotFound if there are any.
 Outcome Diff(const Common& common, const DiffArguments& arguments, Console& console);
 Outcome Export(const Common& common, const ExportArguments& arguments, Console& console);
 Outcome Load(const Common& common, const LoadArguments& arguments, Console& console);
-// What Load does with LoadArguments::sorted.
+// Implements `load --sorted`. Load calls it if LoadArguments::sorted is set.
 Outcome LoadSorted(const Common& common, const LoadArguments& arguments, Console& console);
-// `limit` 0: all records; the format is not used.
+// Prints the trace of a scan. `arguments.format` is ignored.
 Outcome ExplainScan(const Common& common, const ScanArguments& arguments, Console& console);
 Outcome ExplainGet(const Common& common, const ExplainGetArguments& arguments, Console& console);
 Outcome History(const Common& common, const HistoryArguments& arguments, Console& console);
@@ -178,10 +180,10 @@ Outcome Compact(const Common& common, const CompactArguments& arguments, Console
 Outcome Flush(const Common& common, Console& console);
 Outcome Checkpoint(const Common& common, const CheckpointArguments& arguments, Console& console);
 Outcome Verify(const Common& common, const VerifyArguments& arguments, Console& console);
-// Commands, one a line, from a terminal or a pipe, until the end or `exit`.
+// Runs commands from a terminal or a pipe, one per line, until `exit` or the end of the input.
 Outcome Repl(const Common& common, Console& console);
 Outcome CreateBackup(const Common& common, const BackupArguments& arguments, Console& console);
-// These need no --db.
+// The following commands do not need --db.
 Outcome ListBackups(const Common& common, const BackupArguments& arguments, Console& console);
 Outcome VerifyBackups(const Common& common, const BackupArguments& arguments, Console& console);
 Outcome RestoreBackup(const Common& common, const BackupArguments& arguments, Console& console);
@@ -189,7 +191,7 @@ Outcome PruneBackups(const Common& common, const BackupArguments& arguments, Con
 Outcome PrintCompletion(const Common& common, const CompletionArguments& arguments,
                         Console& console);
 Outcome SalvageDatabase(const Common& common, const SalvageArguments& arguments, Console& console);
-// What single files hold, damaged ones and those of no database, too.
+// Prints the contents of individual files, which may be corrupt or outside any database.
 Outcome Dump(const Common& common, const DumpArguments& arguments, Console& console);
 Outcome PrintFailpoints(const Common& common, Console& console);
 

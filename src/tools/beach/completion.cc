@@ -13,7 +13,7 @@
 namespace beachdb::tools {
 namespace {
 
-// A command and the words that lead to it: "explain get".
+// A command and its full name, for example "explain get".
 struct Place {
   std::string path;
   const CommandModel* command;
@@ -32,7 +32,8 @@ std::vector<Place> PlacesOf(const CommandModel& program) {
   return places;
 }
 
-// What may stand at a place: commands first, then its options, then those of the program.
+// Returns the words that may follow a command: its subcommands and argument choices, then its
+// options, then the global options.
 std::vector<std::string> WordsAt(const CommandModel& program, const CommandModel& command) {
   std::vector<std::string> words;
   for (const CommandModel& below : command.commands) words.push_back(below.name);
@@ -61,8 +62,8 @@ std::string Joined(const std::vector<std::string>& words) {
   return fmt::format("{}", fmt::join(words, " "));
 }
 
-// Every option with a value, as the shell patterns of "PATH OPTION", which common options match at
-// any place.
+// Calls `visit` for every option that takes a value, with a shell pattern that matches "COMMAND
+// OPTION". The pattern of a global option matches under any command.
 template <typename Visit>
 void VisitValues(const CommandModel& program, Visit visit) {
   for (const Place& place : PlacesOf(program)) {
@@ -76,7 +77,8 @@ void VisitValues(const CommandModel& program, Visit visit) {
   }
 }
 
-// What bash and zsh have in common: a loop that finds the command and passes over values.
+// Returns the `case` statement with which the bash and zsh scripts find the current command and
+// skip option values.
 std::string FindPath(const CommandModel& program, std::string_view indent) {
   std::string values;
   VisitValues(program, [&](const std::string& pattern, const OptionModel&) {
@@ -94,7 +96,8 @@ std::string FindPath(const CommandModel& program, std::string_view indent) {
   return text + fmt::format("{}esac\n", indent);
 }
 
-// A case for each option with a value; `list` and `files` are the commands that offer them.
+// Returns a `case` statement that completes option values. `list`, `directories` and `files` are
+// the shell commands that offer each kind of value.
 std::string CompleteValues(const CommandModel& program, std::string_view list,
                            std::string_view directories, std::string_view files) {
   std::string text = "  case \"$path $prev\" in\n";
@@ -156,7 +159,7 @@ std::string ZshScript(const CommandModel& program) {
       "  for word in \"${{(@)given}}\"; do\n"
       "    if [[ -n $skip ]]; then skip=''; continue; fi\n",
       program.name);
-  // `path` is bound to PATH in zsh.
+  // In zsh, the variable `path` is tied to PATH, so the script must use another name.
   const auto renamed = [](std::string part) {
     for (std::size_t at = 0; (at = part.find("$path", at)) != std::string::npos; at += 6) {
       part.replace(at, 5, "$place");
@@ -181,7 +184,7 @@ std::string ZshScript(const CommandModel& program) {
   return renamed(text);
 }
 
-// A word for fish within ''.
+// Returns `text` as a single-quoted word for fish.
 std::string FishQuote(const std::string& text) {
   std::string quoted = "'";
   for (const char c : text) {
@@ -269,7 +272,7 @@ std::vector<std::string> CompletionsOf(const std::vector<std::string>& words,
       candidates = option.choices;
     }
   }
-  // A word without dashes may be a command; a key is for the caller.
+  // Offer options and subcommands here. The caller completes keys.
   if (candidates.empty() && (word.starts_with('-') || !command->commands.empty())) {
     candidates = WordsAt(program, *command);
   }

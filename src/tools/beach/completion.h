@@ -1,4 +1,4 @@
-// What may be typed next, told to a shell or to the repl.
+// Tab completion of `beach` commands, for shells and for the repl.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +12,11 @@ namespace beachdb::tools {
 
 enum class Shell : std::uint8_t { kBash, kZsh, kFish };
 
-// A script that makes the shell complete `program`.
+// Returns a script that adds tab completion for `program` to the shell.
 std::string CompletionScript(Shell shell, const CommandModel& program);
 
-// The commands, options or choices that begin with `word`, behind `words` of a session.
+// Returns the commands, options or option values that start with `word` and may follow `words` in
+// the repl.
 std::vector<std::string> CompletionsOf(const std::vector<std::string>& words,
                                        std::string_view word);
 

@@ -20,7 +20,7 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-// How old the state may be that a session reads, where it has written nothing itself.
+// The maximum age of the read-only view that a repl session reuses before its first write.
 constexpr std::chrono::seconds kViewAge(1);
 
 Options OptionsOf(IfMissing if_missing) {

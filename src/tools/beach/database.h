@@ -1,4 +1,4 @@
-// What the commands share: opening the database, and reading keys and values off the command line.
+// Helpers that the commands share to open the database and to decode keys and values.
 #pragma once
 
 #include <chrono>
@@ -14,26 +14,28 @@ namespace beachdb::tools {
 
 enum class IfMissing : std::uint8_t {
   kCreate,
-  kRefuse,  // a command that only looks must not leave a database behind: kInvalidArgument
+  kRefuse,  // fail with kInvalidArgument instead of creating a database
 };
 
-// What the repl keeps open.
+// The database handles that the repl keeps open between commands.
 struct KeptDatabase {
-  std::optional<Db> db;  // to write, from the first command on that does
-  // Until then: one state, for commands that read. It is not kept for long, as others may write.
+  std::optional<Db> db;  // opened for writing by the first command that writes
+  // A read-only view that is used until `db` is opened. It is reopened after a short time, so that
+  // the session sees the writes of other processes.
   std::optional<Db> view;
   std::chrono::steady_clock::time_point viewed;
 };
 
-// To change it. kInvalidArgument: --read-only was given. kBusy: another process has it, after
-// Common::wait, too.
+// Opens the database for writing. Fails with kInvalidArgument if --read-only was given, and with
+// kBusy if another process still has the database open after Common::wait seconds.
 Result<DatabaseUse> OpenDatabase(const Common& common, IfMissing if_missing);
 // Returns whether the error says that a beachd has the database open.
 bool IsHeldByServer(const Error& error);
-// To look into it: takes no lock and changes no file, whether somebody writes or not.
+// Opens the database for reading. This takes no lock and changes no file, so it works while another
+// process writes.
 Result<DatabaseUse> OpenToRead(const Common& common);
 
-// A key, value or bound as the user gave it: text, or hex digits with --hex.
+// Returns the bytes of a key, value or bound from the command line, hex-decoded with --hex.
 Result<std::string> ArgumentBytes(const Common& common, const std::string& text);
 
 }  // namespace beachdb::tools

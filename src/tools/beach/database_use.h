@@ -1,5 +1,5 @@
-// What a command works on: a database that it has opened, the one that the repl keeps open, or that
-// of a server. The calls are those of Db.
+// Gives commands one interface to a database that the command opened, a database that the repl
+// keeps open, or the database of a server. The methods behave like those of Db.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@
 
 namespace beachdb::tools {
 
-// The records of a range, from the first on in one direction.
+// Iterates over a range of a local or remote database in one direction.
 class Records {
  public:
   Records(Iterator iterator, ScanOrder order) : local_(std::move(iterator)), order_(order) {
@@ -65,9 +65,9 @@ class DatabaseUse {
   };
   Result<TableSizes> Tables();
 
-  // REQUIRES: it is no server's.
+  // Returns the local database. It must not be called when the command uses a server.
   Db& local() { return own_ ? *own_ : *kept_; }
-  // The end of the command: one of its own is closed.
+  // Closes the database if this command opened it. The repl's database stays open.
   Status Close() { return own_ ? own_->Close() : OkStatus(); }
 
  private:

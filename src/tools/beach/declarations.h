@@ -1,5 +1,5 @@
-// The command line of `beach` as CLI11 has it: one function a group of commands declares them, and
-// what is given lands in CommandLine. Only command_line.cc and those functions need this.
+// Declares the commands of `beach` to the CLI11 parser, with one function per group of commands.
+// The parser stores the arguments in a CommandLine.
 #pragma once
 
 #include <functional>
@@ -13,7 +13,8 @@ class App;
 
 namespace beachdb::tools {
 
-// Everything that the command line can say. Lives as long as the App that points into it.
+// The parsed arguments of all commands. The CLI::App points into this object, so it must live as
+// long as the App.
 struct CommandLine {
   Common common;
   PutArguments put;
@@ -39,25 +40,25 @@ struct CommandLine {
   DumpArguments dump;
   CompletionArguments completion;
   bool needs_database = true;
-  std::function<Outcome(Console&)> run;  // set by the command that was given
+  std::function<Outcome(Console&)> run;  // set by the callback of the chosen command
 };
 
 CLI::App* AddCommand(CLI::App& app, const char* name, const char* what, const char* examples);
-// A command without arguments of its own.
+// Adds a command that takes no arguments of its own.
 void AddPlain(CLI::App& app, CommandLine& line, const char* name, const char* what,
               const char* examples, Outcome (*run)(const Common&, Console&));
-// --from, --to and --prefix.
+// Adds the options --from, --to and --prefix.
 void AddBounds(CLI::App& command, std::string& from, std::string& to, std::string& prefix);
-// Those, --reverse and --limit.
+// Adds the options of AddBounds, plus --reverse and --limit.
 void AddRange(CLI::App& command, ScanArguments& scan);
 
-// put, get, delete, delete-range, scan, count, diff.
+// Adds put, get, delete, delete-range, scan, count and diff.
 void AddRecordCommands(CLI::App& app, CommandLine& line);
-// export, load.
+// Adds export and load.
 void AddTransferCommands(CLI::App& app, CommandLine& line);
-// explain, history, stats, tree, events, why, dump.
+// Adds explain, history, stats, tree, events, why and dump.
 void AddInsideCommands(CLI::App& app, CommandLine& line);
-// compact, flush, checkpoint, backup, verify, salvage.
+// Adds compact, flush, checkpoint, backup, verify and salvage.
 void AddFileCommands(CLI::App& app, CommandLine& line);
 
 }  // namespace beachdb::tools

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::uint32_t kBatchKeys = 1000;
 
-// Deletes in batches, each durable before the next begins.
+// Deletes keys in batches. Each batch is durable before the next one starts.
 class Deleter {
  public:
   explicit Deleter(DatabaseUse& db) : db_(db) {}
@@ -39,7 +39,7 @@ class Deleter {
   std::uint64_t deleted_ = 0;
 };
 
-// The keys of a file, one a line.
+// Reads keys from a file that has one key per line.
 class KeyFile {
  public:
   static Result<KeyFile> Open(const Common& common, const std::string& path) {
@@ -47,20 +47,22 @@ class KeyFile {
     return KeyFile(common, std::move(lines));
   }
 
-  // nullopt: the end. Blank lines are passed over.
+  // Returns the next key, or nullopt at the end of the file. Blank lines are skipped.
   Result<std::optional<std::string>> Next() {
     for (;;) {
       ASSIGN_OR_RETURN(const auto line, lines_.Next());
       if (!line) return std::optional<std::string>();
       std::string_view text = line->text;
-      if (text.ends_with('\r')) text.remove_suffix(1);  // Windows; one that is meant stands as \r
+      // Strip a Windows line ending. A carriage return that belongs to the key is escaped as \r.
+      if (text.ends_with('\r')) text.remove_suffix(1);
       if (text.empty()) continue;
       auto key = common_.hex ? ArgumentBytes(common_, std::string(text)) : TsvUnescape(text);
       if (!key.ok()) return key.error().WithContext(Where());
       return std::optional(*std::move(key));
     }
   }
-  // Whether every line is a key, as far as that can be known before; then back to the first.
+  // Checks that every line is a valid key, and then rewinds the file. A pipe is not checked,
+  // because it can be read only once.
   Status Check() {
     if (!lines_.is_file()) return OkStatus();
     WriteBatch batch;

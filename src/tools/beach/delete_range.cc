@@ -5,7 +5,7 @@
 namespace beachdb::tools {
 namespace {
 
-// Every key that begins with `prefix`. REQUIRES: it is not empty.
+// Adds the deletion of all keys with `prefix` to the batch. `prefix` must not be empty.
 Status DeletePrefix(const std::string& prefix, WriteBatch& batch) {
   std::string end = prefix;
   while (!end.empty() && end.back() == '\xff') end.pop_back();
@@ -13,7 +13,8 @@ Status DeletePrefix(const std::string& prefix, WriteBatch& batch) {
     end.back() = static_cast<char>(end.back() + 1);
     return batch.DeleteRange(prefix, end);
   }
-  // Nothing is above these but the last key that there can be, which is one of them.
+  // The prefix is all 0xff bytes, so no key can serve as an exclusive upper bound. Delete up to the
+  // largest possible key, and then delete that key separately.
   const std::string last(kMaxKeySize, '\xff');
   if (prefix < last) RETURN_IF_ERROR(batch.DeleteRange(prefix, last));
   return batch.Delete(last);
@@ -25,7 +26,8 @@ Outcome DeleteRange(const Common& common, const DeleteRangeArguments& arguments,
   ASSIGN_OR_RETURN(const std::string from, ArgumentBytes(common, arguments.from));
   ASSIGN_OR_RETURN(const std::string to, ArgumentBytes(common, arguments.to));
   ASSIGN_OR_RETURN(const std::string prefix, ArgumentBytes(common, arguments.prefix));
-  WriteBatch batch;  // before the database is touched
+  // Build the batch first, so that an invalid range fails before the database is opened.
+  WriteBatch batch;
   RETURN_IF_ERROR(prefix.empty() ? batch.DeleteRange(from, to) : DeletePrefix(prefix, batch));
   ASSIGN_OR_RETURN(DatabaseUse db, OpenDatabase(common, IfMissing::kRefuse));
   RETURN_IF_ERROR(db.Write(batch));

@@ -1,4 +1,4 @@
-// Two databases side by side: one pass over both, with one record of each in memory.
+// Implements `beach diff`. It scans both databases in step and holds one record of each in memory.
 #include <cstdint>
 #include <ctime>
 #include <optional>
@@ -19,14 +19,14 @@ namespace beachdb::tools {
 namespace {
 
 struct Differences {
-  std::uint64_t only_first = 0;  // keys
+  std::uint64_t only_first = 0;  // all three fields count keys
   std::uint64_t only_second = 0;
   std::uint64_t other_values = 0;
 
   std::uint64_t All() const { return only_first + only_second + other_values; }
 };
 
-// A line of scan with its side in front.
+// Returns the record as `scan` would print it, marked with `side` ('-' or '+').
 Result<std::string> ToLine(ScanFormat format, char side, const Records& at) {
   ASSIGN_OR_RETURN(const std::string line, ToLine(format, at));
   switch (format) {
@@ -43,8 +43,9 @@ Result<std::string> ToLine(ScanFormat format, char side, const Records& at) {
   return line;
 }
 
-// Below 0: the next key is the first one's alone; 0: both have it; above: it is the second one's.
-// An iterator that broke off would make its other keys look as if they were gone.
+// Returns a negative number if the next key is only in `first`, 0 if it is in both, and a positive
+// number if it is only in `second`. Fails if either iterator failed, because its remaining keys
+// would otherwise be reported as missing.
 Result<int> WhoIsNext(const Records& first, const Records& second) {
   if (!first.Valid()) RETURN_IF_ERROR(first.status());
   if (!second.Valid()) RETURN_IF_ERROR(second.status());
@@ -62,7 +63,8 @@ Result<Differences> Compare(Records& first, Records& second, const DiffArguments
     console.Write("\n");
     return OkStatus();
   };
-  std::optional<Progress> progress;  // not between lines that the same terminal shows
+  // Show progress only if it cannot mix with the differences on the same terminal.
+  std::optional<Progress> progress;
   if (arguments.count || !console.out_is_terminal()) progress.emplace(console, "comparing", "keys");
   std::uint64_t keys = 0;
   Differences found;
@@ -113,7 +115,8 @@ Outcome Diff(const Common& common, const DiffArguments& arguments, Console& cons
   ASSIGN_OR_RETURN(const IteratorOptions options, OptionsOf(common, arguments.scan, bounds));
   ASSIGN_OR_RETURN(DatabaseUse first, OpenBeside(arguments.first));
   ASSIGN_OR_RETURN(DatabaseUse second, OpenBeside(arguments.second));
-  // One moment for both: else a value that ends in between would be a difference.
+  // Give both databases the same fixed time. Otherwise, a value that expires between the two reads
+  // would be reported as a difference.
   const auto now = static_cast<std::uint64_t>(std::time(nullptr));
   RETURN_IF_ERROR(first.local().SetClock([now] { return now; }));
   RETURN_IF_ERROR(second.local().SetClock([now] { return now; }));

@@ -17,7 +17,7 @@
 namespace beachdb::tools {
 namespace {
 
-// Which file it is: by its first bytes, or by its name if those are damaged.
+// Returns the type of the file from its magic bytes, or from its name if those are corrupt.
 Result<FileType> TypeOf(File& file, const std::string& path) {
   std::array<char, kWalMagic.size()> bytes{};
   ASSIGN_OR_RETURN(const std::size_t got, file.ReadAt(0, bytes));

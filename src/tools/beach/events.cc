@@ -26,7 +26,7 @@ Outcome PrintEvents(const Common& common, const EventsArguments& arguments, Cons
     if (arguments.last > 0 && newest.size() > arguments.last) newest.pop_front();
   }));
   for (const std::string& line : newest) console.WriteLine(line);
-  // Until the user ends it, or the reader of the pipe has gone.
+  // With --follow, poll until the user interrupts or the output pipe is closed.
   while (arguments.follow && !console.closed()) {
     RETURN_IF_ERROR(console.Flush());
     std::this_thread::sleep_for(std::chrono::milliseconds(200));

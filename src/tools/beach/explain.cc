@@ -20,9 +20,9 @@ void Print(const Common& common, const std::string& text, const std::string& jso
   }
 }
 
-// What a reader of the numbers would do about them, if anything.
+// Returns advice to compact if the trace shows that this would speed up the scan, or else "".
 std::string Conclusion(const ScanExplanation& scan) {
-  constexpr std::uint64_t kManyRuns = 4;  // of level 0: merged at each step of the scan
+  constexpr std::uint64_t kManyRuns = 4;  // Every level 0 run adds work to each step of the scan.
   constexpr std::uint64_t kManyDead = 1000;
   const auto runs = static_cast<std::uint64_t>(
       std::count_if(scan.runs.begin(), scan.runs.end(),

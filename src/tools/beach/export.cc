@@ -25,7 +25,7 @@
 namespace beachdb::tools {
 namespace {
 
-// A file that did not exist before, or the console.
+// Writes the export to a newly created file, or to the console.
 class Output {
  public:
   explicit Output(Console& console) : console_(console) {}
@@ -59,7 +59,7 @@ class Output {
     return buffer_.size() < kBuffer ? OkStatus() : Flush();
   }
 
-  // On stable storage, name and all.
+  // Flushes the output. For a file, it also syncs the contents and the directory entry.
   Status Finish() {
     if (path_.empty()) return console_.Flush();
     RETURN_IF_ERROR(Flush());
@@ -69,7 +69,8 @@ class Output {
     return PosixFileSystem().SyncDirectory(parent);
   }
 
-  // Takes the file away again: it would pass for a whole export, and refuse the next one.
+  // Removes the output file. A partial file could be mistaken for a complete export, and would make
+  // the next export to that name fail.
   Status Discard() { return path_.empty() ? OkStatus() : PosixFileSystem().RemoveFile(path_); }
 
   bool to_file() const { return !path_.empty(); }
@@ -89,7 +90,7 @@ class Output {
   }
 
   Console& console_;
-  std::string path_;  // empty: the console
+  std::string path_;  // empty when writing to the console
   int fd_ = -1;
   std::string buffer_;
   std::uint64_t bytes_ = 0;
@@ -104,10 +105,10 @@ Result<DatabaseId> IdentityOf(const Common& common) {
 
 struct Exported {
   std::uint64_t records = 0;
-  std::uint64_t ends_lost = 0;  // of them: whose end the format could not say
+  std::uint64_t ends_lost = 0;  // records whose TTL the format cannot store
 };
 
-// Writes what the iterator shows.
+// Writes all records of the iterator in the given format, and returns their counts.
 Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId& database,
                               Output& out, Progress& progress) {
   ExportWriter stream(database, [&](std::string_view bytes) { return out.Write(bytes); });
@@ -183,7 +184,9 @@ Status NoteOtherDatabases(const Common& common) {
 Outcome Export(const Common& common, const ExportArguments& arguments, Console& console) {
   if (arguments.format == ExportFormat::kBatches && arguments.file == "-" &&
       console.out_is_terminal()) {
-    return Error(Code::kInvalidArgument, "the batches format is binary and is not written to a terminal: name a file, or use a pipe");
+    return Error(Code::kInvalidArgument,
+                 "the batches format is binary and is not written to a terminal: name a file, or "
+                 "use a pipe");
   }
   ASSIGN_OR_RETURN(const std::string from, ArgumentBytes(common, arguments.from));
   ASSIGN_OR_RETURN(const std::string to, ArgumentBytes(common, arguments.to));
@@ -213,10 +216,10 @@ Outcome Export(const Common& common, const ExportArguments& arguments, Console& 
   RETURN_IF_ERROR(db.Close());
   if (common.remote != nullptr) RETURN_IF_ERROR(NoteOtherDatabases(common));
   if (exported.ends_lost > 0) {
-    Say("beach",
-        fmt::format("note: the TTL of {} was not exported, because {} cannot store it; --format jsonl and batches keep TTLs",
-                    Counted(exported.ends_lost, "record"),
-                    arguments.format == ExportFormat::kTsv ? "TSV" : "CSV"));
+    Say("beach", fmt::format("note: the TTL of {} was not exported, because {} cannot store it; "
+                             "--format jsonl and batches keep TTLs",
+                             Counted(exported.ends_lost, "record"),
+                             arguments.format == ExportFormat::kTsv ? "TSV" : "CSV"));
   }
   if (!out.to_file()) return kExitDone;
   if (common.json) {

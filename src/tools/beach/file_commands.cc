@@ -1,4 +1,4 @@
-// The commands that work on the files of a database as a whole.
+// Declares the maintenance commands: compact, flush, checkpoint, backup, verify and salvage.
 #include <CLI/CLI.hpp>
 
 #include "tools/beach/declarations.h"
@@ -8,10 +8,12 @@ namespace beachdb::tools {
 namespace {
 
 void AddCompact(CLI::App& app, CommandLine& line) {
-  CLI::App* command = AddCommand(app, "compact", "compact table files to drop deleted and overwritten records",
-                                 "  beach --db shells compact\n"
-                                 "  beach --db shells compact --from a --to b");
-  command->add_option("--from", line.compact.from, "the first key (inclusive); default: no lower bound");
+  CLI::App* command =
+      AddCommand(app, "compact", "compact table files to drop deleted and overwritten records",
+                 "  beach --db shells compact\n"
+                 "  beach --db shells compact --from a --to b");
+  command->add_option("--from", line.compact.from,
+                      "the first key (inclusive); default: no lower bound");
   command->add_option("--to", line.compact.to, "the last key (inclusive); default: no upper bound");
   command->callback([&line] {
     line.run = [&line](Console& c) { return Compact(line.common, line.compact, c); };
@@ -27,7 +29,8 @@ void AddCheckpoint(CLI::App& app, CommandLine& line) {
       "\n"
       "DIR must be on the same file system, and must be empty or not exist yet. The checkpoint\n"
       "is an ordinary database. Later writes to either database do not affect the other.");
-  command->add_option("DIR", line.checkpoint.directory, "the directory of the new checkpoint")->required();
+  command->add_option("DIR", line.checkpoint.directory, "the directory of the new checkpoint")
+      ->required();
   command->callback([&line] {
     line.run = [&line](Console& c) { return Checkpoint(line.common, line.checkpoint, c); };
   });
@@ -42,18 +45,20 @@ void AddBackupCommand(CLI::App& command, CommandLine& line, bool needs_database,
 }
 
 void AddBackup(CLI::App& app, CommandLine& line) {
-  CLI::App* command = AddCommand(
-      app, "backup", "create, list, verify, restore and prune incremental backups",
-      "  beach --db shells backup create /mnt/backups/shells\n"
-      "  beach backup list /mnt/backups/shells\n"
-      "  beach backup verify /mnt/backups/shells\n"
-      "  beach backup restore /mnt/backups/shells shells-restored\n"
-      "  beach backup prune /mnt/backups/shells --keep 7");
+  CLI::App* command =
+      AddCommand(app, "backup", "create, list, verify, restore and prune incremental backups",
+                 "  beach --db shells backup create /mnt/backups/shells\n"
+                 "  beach backup list /mnt/backups/shells\n"
+                 "  beach backup verify /mnt/backups/shells\n"
+                 "  beach backup restore /mnt/backups/shells shells-restored\n"
+                 "  beach backup prune /mnt/backups/shells --keep 7");
   command->require_subcommand(1);
   BackupArguments& backup = line.backup;
   const auto add = [&](const char* name, const char* what, const char* examples) {
     CLI::App* sub = AddCommand(*command, name, what, examples);
-    sub->add_option("REPOSITORY", backup.repository, "the directory that holds the backups, on any file system")->required();
+    sub->add_option("REPOSITORY", backup.repository,
+                    "the directory that holds the backups, on any file system")
+        ->required();
     return sub;
   };
   CLI::App* create = add(
@@ -94,7 +99,8 @@ void AddVerify(CLI::App& app, CommandLine& line) {
                  "Each problem names the file, the offset, and the expected and actual contents.\n"
                  "On a terminal, the command shows its progress and throughput.");
   command->add_flag("--deep", line.verify.deep,
-                    "also compare the tables: no key may occur twice in a level, and no newer version may be below an older one");
+                    "also compare the tables: no key may occur twice in a level, and no newer "
+                    "version may be below an older one");
   command->callback(
       [&line] { line.run = [&line](Console& c) { return Verify(line.common, line.verify, c); }; });
 }
@@ -109,7 +115,8 @@ void AddSalvage(CLI::App& app, CommandLine& line) {
       "entries, where known. An interrupted salvage leaves DST.unfinished, which you must remove.\n"
       "Exit codes: 0 nothing was lost; 1 data was lost, or the MANIFEST cannot be read.");
   command->add_option("SRC", line.salvage.source, "the damaged database")->required();
-  command->add_option("DST", line.salvage.destination, "the new database; must not exist")->required();
+  command->add_option("DST", line.salvage.destination, "the new database; must not exist")
+      ->required();
   command->callback([&line] {
     line.needs_database = false;
     line.run = [&line](Console& c) { return SalvageDatabase(line.common, line.salvage, c); };
@@ -120,8 +127,8 @@ void AddSalvage(CLI::App& app, CommandLine& line) {
 
 void AddFileCommands(CLI::App& app, CommandLine& line) {
   AddCompact(app, line);
-  AddPlain(app, line, "flush", "write the memtables to table files",
-           "  beach --db shells flush", Flush);
+  AddPlain(app, line, "flush", "write the memtables to table files", "  beach --db shells flush",
+           Flush);
   AddCheckpoint(app, line);
   AddBackup(app, line);
   AddVerify(app, line);

@@ -1,4 +1,4 @@
-// The commands that look into a database.
+// Declares the commands that inspect the internals of a database.
 #include <string>
 #include <vector>
 
@@ -11,7 +11,7 @@
 namespace beachdb::tools {
 namespace {
 
-// The names of all that there are.
+// Returns the names of all event kinds.
 std::vector<std::string> EventKinds() {
   std::vector<std::string> kinds;
   for (int kind = 0; kind <= static_cast<int>(EventKind::kClose); ++kind) {
@@ -25,19 +25,19 @@ void AddExplain(CLI::App& app, CommandLine& line) {
                                  "  beach --db shells explain get conch\n"
                                  "  beach --db shells explain scan --prefix user/ --limit 100");
   command->require_subcommand(1);
-  CLI::App* get = AddCommand(
-      *command, "get", "show which memtables, tables and blocks a lookup searched or skipped",
-      "  beach --db shells explain get conch\n"
-      "  beach --db shells explain get conch --json | jq .levels");
+  CLI::App* get = AddCommand(*command, "get",
+                             "show which memtables, tables and blocks a lookup searched or skipped",
+                             "  beach --db shells explain get conch\n"
+                             "  beach --db shells explain get conch --json | jq .levels");
   get->add_option("KEY", line.explain_get.key)->required();
   get->callback([&line] {
     line.run = [&line](Console& c) { return ExplainGet(line.common, line.explain_get, c); };
   });
-  CLI::App* scan =
-      AddCommand(*command, "scan",
-                 "show the sorted runs, files and blocks that a scan read, and the dead entries that it skipped",
-                 "  beach --db shells explain scan --from a --to b\n"
-                 "  beach --db shells explain scan --reverse --limit 10");
+  CLI::App* scan = AddCommand(*command, "scan",
+                              "show the sorted runs, files and blocks that a scan read, and the "
+                              "dead entries that it skipped",
+                              "  beach --db shells explain scan --from a --to b\n"
+                              "  beach --db shells explain scan --reverse --limit 10");
   AddRange(*scan, line.explain_scan);
   scan->callback([&line] {
     line.run = [&line](Console& c) { return ExplainScan(line.common, line.explain_scan, c); };
@@ -67,11 +67,11 @@ void AddTree(CLI::App& app, CommandLine& line) {
 }
 
 void AddEvents(CLI::App& app, CommandLine& line) {
-  CLI::App* command = AddCommand(
-      app, "events", "print the event log: flushes, compactions, write stalls and more",
-      "  beach --db shells events --last 20\n"
-      "  beach --db shells events --follow --kind compaction\n"
-      "  beach --db shells events --json | jq 'select(.event == \"stall\")'");
+  CLI::App* command =
+      AddCommand(app, "events", "print the event log: flushes, compactions, write stalls and more",
+                 "  beach --db shells events --last 20\n"
+                 "  beach --db shells events --follow --kind compaction\n"
+                 "  beach --db shells events --json | jq 'select(.event == \"stall\")'");
   EventsArguments& events = line.events;
   command->add_flag("--follow", events.follow, "print new events until interrupted");
   AddNumber(*command, "--last", 1, "print only the last N existing events", events.last);

@@ -26,12 +26,12 @@
 namespace beachdb::tools {
 namespace {
 
-// A batch is committed when it has reached either.
+// A batch is committed as soon as it reaches either of these limits.
 constexpr std::uint32_t kBatchRecords = 1000;
 constexpr std::size_t kBatchBytes = 1u << 20;
 
-// Tells an observer, as soon as a batch is durable, up to which line of the input that is. Written
-// with one write(2) a line, so that it survives if this process is killed.
+// Implements --ack-log. After each durable batch, it appends the number of the last input line in
+// that batch. Each entry is one unbuffered write(2), so it survives if this process is killed.
 class AckLog {
  public:
   AckLog() = default;
@@ -96,13 +96,13 @@ Status WriteToServer(Remote& server, const WriteBatch& batch) {
 
 class Loader {
  public:
-  // `position`: where to store how far the load is; nullptr: nowhere.
+  // The loader saves its progress in `position`, unless that is nullptr.
   Loader(DatabaseUse& db, Remote* server, LoadInput& input, LoadPositionFile* position)
       : db_(db), server_(server), input_(input), position_(position) {}
 
   Status OpenAckLog(const std::string& path) { return ack_log_.Open(path); }
 
-  // Passes over what an earlier load stored, and makes sure that it is this input.
+  // Skips the input that an earlier load already stored. Fails if those bytes have changed since.
   Status SkipTo(const LoadPosition& stored) {
     while (done_.offset < stored.offset) {
       ASSIGN_OR_RETURN(const bool more, input_.Next());
@@ -118,7 +118,8 @@ class Loader {
                              done_.offset, position_->path()));
   }
 
-  // Loads unit by unit. One that cannot be taken ends it; those before it are committed.
+  // Loads the input until its end or the first invalid line. All records before an invalid line are
+  // committed.
   Status Run(Progress& progress) {
     read_ = done_;
     for (;;) {
@@ -161,7 +162,8 @@ class Loader {
 
  private:
   Status Take() {
-    // A batch of the stream may be as large as a batch can be.
+    // A batch from an export stream may already have the maximum batch size, so commit the pending
+    // records first.
     if (input_.size() > kBatchBytes) RETURN_IF_ERROR(Commit());
     RETURN_IF_ERROR(input_.AddTo(batch_));
     Advance(read_);
@@ -192,19 +194,20 @@ class Loader {
   }
 
   DatabaseUse& db_;
-  Remote* server_;  // nullptr: the database is local
+  Remote* server_;  // nullptr if the database is local
   LoadInput& input_;
   LoadPositionFile* position_;
   AckLog ack_log_;
   WriteBatch batch_;
-  LoadPosition read_;  // the batch included
-  LoadPosition done_;  // durable
+  LoadPosition read_;  // the input position after the pending batch
+  LoadPosition done_;  // the input position after the last durable batch
   std::uint64_t committed_ = 0;
   RepeatedKeys keys_;
   std::uint64_t expired_ = 0;
 };
 
-// Where a spreadsheet has written the quotes, they are not meant.
+// Prints a note if the first key is in quotes. A spreadsheet probably added them, but TSV treats
+// them as part of the key.
 void NoteQuotes(const WriteBatch& batch) {
   BatchReader reader(batch.bytes());
   BatchOp first;
@@ -214,9 +217,9 @@ void NoteQuotes(const WriteBatch& batch) {
                    " are part of the key; --format csv reads tables with quotes");
 }
 
-// So that a file that is refused has changed nothing, and leaves no database behind: all of it is
-// read before the first record is stored. Of a pipe, which passes once, only the first unit; and a
-// load that can be resumed stores what comes before a mistake, to go on there.
+// Validates the input before the database is opened, so that a rejected file changes nothing and
+// creates no database. Only the first line or batch is checked for a pipe, which can be read only
+// once, and for --resume, which stores the records before an error and later continues from there.
 Status CheckBefore(LoadInput& input, const LoadArguments& arguments, const Console& console) {
   const bool whole = input.is_file() && !arguments.resume;
   Progress progress(console, "checking ", "records");
@@ -250,14 +253,17 @@ Status CheckBefore(LoadInput& input, const LoadArguments& arguments, const Conso
   return whole ? input.Rewind() : OkStatus();
 }
 
-// The directory of a server is out of reach. What one has stored, no other may skip.
+// Returns the position file for --resume. The directory of a server is not accessible, so that file
+// is stored in the working directory. Its name identifies the server and the database number, so
+// that a load into another target does not skip records.
 LoadPositionFile PositionFileOf(const Common& common) {
   if (common.remote == nullptr) return LoadPositionFile(common.directory);
   return LoadPositionFile(
       ".", fmt::format("-{:08x}-{}", crc32c::Value(common.server), common.client.database));
 }
 
-// What --resume has to do before and behind the load itself.
+// Runs a load with --resume. It skips to the saved position, loads the rest, and then removes the
+// position file.
 Status LoadOn(Loader& loader, LoadPositionFile& position, LoadPosition& resumed_at,
               Progress& progress) {
   ASSIGN_OR_RETURN(const auto stored, position.Read());
@@ -302,7 +308,8 @@ Outcome Load(const Common& common, const LoadArguments& arguments, Console& cons
     std::string line = fmt::format("loaded {} ({})", Counted(loader.committed(), "record"),
                                    FormatBytes(input.bytes_read()));
     if (resumed_at.offset > 0) {
-      line += fmt::format(", resuming after {} of the previous load", Counted(resumed_at.records, "record"));
+      line += fmt::format(", resuming after {} of the previous load",
+                          Counted(resumed_at.records, "record"));
     }
     console.WriteLine(line);
   }

@@ -1,4 +1,4 @@
-// `beach load --sorted`: the records go straight into tables, all of them as one write.
+// Implements `beach load --sorted`, which writes table files directly and commits them atomically.
 #include <utility>
 
 #include <fmt/format.h>
@@ -15,9 +15,9 @@
 namespace beachdb::tools {
 namespace {
 
-constexpr std::uint64_t kShowEvery = 65'536;  // records
+constexpr std::uint64_t kShowEvery = 65'536;  // records between progress updates
 
-// Calls `add` with each key and value of the unit.
+// Calls `add` with each key and value in the current line, row or batch of the input.
 template <typename Add>
 Status VisitUnit(LoadInput& input, WriteBatch& batch, Add add) {
   batch.Clear();
@@ -33,7 +33,7 @@ Status VisitUnit(LoadInput& input, WriteBatch& batch, Add add) {
   return OkStatus();
 }
 
-// So that another kind of file does not leave an empty database behind.
+// Checks the first line or batch, so that a file of the wrong format creates no empty database.
 Status CheckFirst(LoadInput& input) {
   ASSIGN_OR_RETURN(const bool more, input.Next());
   if (!more) return OkStatus();
@@ -44,7 +44,8 @@ Status CheckFirst(LoadInput& input) {
   return OkStatus();
 }
 
-// A BulkLoad for a server, which takes writes through its log alone: one batch.
+// Provides the interface of BulkLoad for a server. A server accepts writes only through its log, so
+// all records are sent in one batch.
 class LoadInOneBatch {
  public:
   explicit LoadInOneBatch(DatabaseUse& db) : db_(db) {}
@@ -52,8 +53,8 @@ class LoadInOneBatch {
   Status Add(std::string_view key, std::string_view value) {
     if (key <= last_key_) {
       return Error(Code::kInvalidArgument,
-                   fmt::format("key '{}' is not greater than the previous key '{}'", EscapeBytes(key),
-                               EscapeBytes(last_key_)));
+                   fmt::format("key '{}' is not greater than the previous key '{}'",
+                               EscapeBytes(key), EscapeBytes(last_key_)));
     }
     last_key_ = key;
     return batch_.Put(key, value);
@@ -93,7 +94,7 @@ Status AddAll(LoadInput& input, Bulk& load, Progress& progress) {
   }
 }
 
-// Returns how many records it has stored.
+// Adds and commits all records of the input, and returns their number.
 template <typename Bulk>
 Result<std::uint64_t> AddAndCommit(LoadInput& input, Bulk load, const Console& console) {
   Progress progress(console, "loading  ", "records");

@@ -18,7 +18,8 @@
 namespace beachdb::tools {
 namespace {
 
-// The largest number of seconds means for ever, and so does whatever ends behind it.
+// Returns the Unix time that is `seconds` from now. The sum saturates at the largest value, which
+// means that the key never expires.
 std::uint64_t SecondsFromNow(std::uint64_t seconds) {
   const auto now = std::chrono::duration_cast<std::chrono::seconds>(
       std::chrono::system_clock::now().time_since_epoch());
@@ -26,7 +27,7 @@ std::uint64_t SecondsFromNow(std::uint64_t seconds) {
   return begin + std::min(seconds, std::numeric_limits<std::uint64_t>::max() - begin);
 }
 
-// All bytes of a file, whatever they are.
+// Returns the contents of a file without any decoding.
 Result<std::string> ReadValue(const std::string& path) {
   ASSIGN_OR_RETURN(InputFile file, InputFile::Open(path));
   constexpr std::size_t kPiece = 1u << 20;
@@ -38,13 +39,14 @@ Result<std::string> ReadValue(const std::string& path) {
     value.resize(had + got);
     if (got == 0) return value;
     if (value.size() > kMaxValueSize) {
-      return Error(Code::kInvalidArgument, fmt::format("{} is larger than the maximum size of a value ({})",
-                                                       file.name(), FormatBytes(kMaxValueSize)));
+      return Error(Code::kInvalidArgument,
+                   fmt::format("{} is larger than the maximum size of a value ({})", file.name(),
+                               FormatBytes(kMaxValueSize)));
     }
   }
 }
 
-// Whether somebody has sent something: a file with bytes in it, or a pipe.
+// Returns whether standard input is a file or a pipe with unread data.
 bool InputIsWaiting() {
   struct stat info {};
   if (::fstat(STDIN_FILENO, &info) != 0) return false;

@@ -1,4 +1,4 @@
-// The commands of single records and of ranges.
+// Declares the commands that read and write single records or ranges.
 #include <CLI/CLI.hpp>
 
 #include "tools/beach/declarations.h"
@@ -25,14 +25,14 @@ void AddPut(CLI::App& app, CommandLine& line) {
                        "read the value from this file, byte for byte ('-' is standard input)")
           ->option_text("FILE")
           ->excludes(value);
-  CLI::Option* absent = command->add_flag("--if-absent", line.put.if_absent,
-                                          "write only if the key does not exist; otherwise exit with code 1");
+  CLI::Option* absent =
+      command->add_flag("--if-absent", line.put.if_absent,
+                        "write only if the key does not exist; otherwise exit with code 1");
   command
       ->add_option("--if-equals", line.put.if_equals,
                    "write only if the key has this value; otherwise exit with code 1")
       ->excludes(absent);
-  AddSeconds(*command, "--expires-in",
-             "the TTL: seconds, or a duration such as 5m, 1h or 7d",
+  AddSeconds(*command, "--expires-in", "the TTL: seconds, or a duration such as 5m, 1h or 7d",
              [&line](std::uint64_t seconds) { line.put.expires_in = seconds; });
   command->callback([&line, value, file] {
     if (value->count() + file->count() == 0) throw CLI::RequiredError("VALUE");
@@ -56,9 +56,9 @@ void AddDelete(CLI::App& app, CommandLine& line) {
                                  "  beach --db shells delete --from-file gone.txt");
   command->add_option("KEY", line.remove.keys);
   command
-      ->add_option(
-          "--from-file", line.remove.from_file,
-          "also delete the keys in this file ('-' is standard input), one per line, escaped as in TSV")
+      ->add_option("--from-file", line.remove.from_file,
+                   "also delete the keys in this file ('-' is standard input), one per line, "
+                   "escaped as in TSV")
       ->option_text("FILE");
   command->callback([&line] {
     if (line.remove.keys.empty() && line.remove.from_file.empty()) {

@@ -1,4 +1,4 @@
-// What the commands that print records have in common: which ones, and how each becomes a line.
+// Helpers that scan, count and diff share to select records and to format them as lines.
 #pragma once
 
 #include <string>
@@ -10,7 +10,8 @@
 
 namespace beachdb::tools {
 
-// The bounds that a scan's arguments give. `bytes` holds them, and must outlive the options.
+// Holds the decoded bounds of a scan. The options that OptionsOf returns point into `bytes`, so
+// `bytes` must outlive them.
 struct Bounds {
   std::string from;
   std::string to;
@@ -19,7 +20,8 @@ struct Bounds {
 Result<IteratorOptions> OptionsOf(const Common& common, const ScanArguments& arguments,
                                   Bounds& bytes);
 
-// Without a line feed at the end. kInvalidArgument: CSV, and the record is no text.
+// Returns the current record as a line without a newline. Fails with kInvalidArgument if the format
+// is CSV and the record is not text.
 Result<std::string> ToLine(ScanFormat format, const Records& at);
 
 }  // namespace beachdb::tools

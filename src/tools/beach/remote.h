@@ -1,5 +1,5 @@
-// The server of --connect: its commands, and the files of its database for those commands of
-// `beach` that read files.
+// The connection to the server that --connect names. It sends commands, and gives read-only access
+// to the server's database files for the `beach` commands that inspect files.
 #pragma once
 
 #include <memory>
@@ -16,13 +16,15 @@ namespace beachdb::tools {
 
 class Remote {
  public:
-  // The password is that of BEACH_PASSWORD: a command line can be read by everybody.
+  // Connects and logs in. The password comes from BEACH_PASSWORD, because other users can read the
+  // command line of a process.
   static Result<std::unique_ptr<Remote>> Connect(const Common& common);
 
   Client& client() { return client_; }
   Result<Answer> Ask(const Client::Words& words);
   Result<std::string> AskText(const Client::Words& words);
-  // To read alone. Of a path only its last part counts.
+  // Returns a read-only view of the server's database directory. It uses only the last component of
+  // each path.
   FileSystem& files() { return *files_; }
 
  private:
@@ -32,9 +34,9 @@ class Remote {
   std::unique_ptr<FileSystem> files_;
 };
 
-// Where Common::directory lies.
+// Returns the file system that holds the database: the server's, or the local one.
 FileSystem& FilesOf(const Common& common);
-// A JSON object that a server has sent.
+// Parses a JSON object that a server sent. Fails with kIoError if the text is anything else.
 Result<nlohmann::json> ParseReport(const std::string& text);
 
 }  // namespace beachdb::tools

@@ -14,7 +14,7 @@
 namespace beachdb::tools {
 namespace {
 
-constexpr std::size_t kKeysShown = 50;  // at most, as completions
+constexpr std::size_t kKeysShown = 50;  // the maximum number of keys offered as completions
 
 std::string HistoryFile() {
   if (const char* named = std::getenv("BEACH_HISTORY")) return named;
@@ -22,7 +22,7 @@ std::string HistoryFile() {
   return home == nullptr ? std::string() : std::string(home) + "/.beach_history";
 }
 
-// Keys that can be typed as they are.
+// Returns whether the key can be typed without quotes or escapes.
 bool IsPlain(std::string_view key) {
   for (const char c : key) {
     if (c <= ' ' || c == '\'' || c == '"' || c == '\\' || c == '\x7f') return false;
@@ -45,7 +45,8 @@ class Session {
     common_.kept = &kept_;
   }
 
-  // Runs the commands until the end; returns the exit code of the first that failed.
+  // Runs commands until the session ends. Returns the exit code of the first failed command, or
+  // kExitDone if the input is a terminal.
   Outcome Run() {
     ASSIGN_OR_RETURN(Prompt prompt,
                      Prompt::Open(console_, "beach> ", HistoryFile(),
@@ -69,11 +70,12 @@ class Session {
  private:
   ExitCode RunCommand(const std::vector<std::string>& words) {
     if (words.front() == "repl") {
-      return Fail("beach", Error(Code::kInvalidArgument, "repl cannot be started within a repl session"));
+      return Fail("beach",
+                  Error(Code::kInvalidArgument, "repl cannot be started within a repl session"));
     }
     if (words.front() == "help") return RunInSession(common_, {"--help"}, console_);
     const ExitCode code = RunInSession(common_, words, console_);
-    // After a failed sync the database is read-only until it is opened again: by the next command.
+    // A failed sync leaves the database read-only. Close it, so that the next command reopens it.
     if (code == kExitIo) kept_ = KeptDatabase();
     return code;
   }

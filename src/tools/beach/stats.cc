@@ -14,7 +14,7 @@
 namespace beachdb::tools {
 namespace {
 
-// Puts what the writer's events tell into the levels.
+// Copies the counters that were derived from the writer's events into `stats`.
 void AddWork(const WriterWork& work, Stats& stats) {
   stats.flushes = work.flushes;
   for (LevelStats& level : stats.levels) {
@@ -27,8 +27,9 @@ void AddWork(const WriterWork& work, Stats& stats) {
   }
 }
 
-// The figures that are true of a database whose writer is another process. All others are left out:
-// those of this process say nothing about it.
+// Returns the statistics as JSON for a database that another process has open. It includes only
+// values that follow from the files and events, because the counters of this process say nothing
+// about the writer.
 std::string JsonBeside(const RunningWriter& writer, const Stats& stats) {
   using Json = nlohmann::ordered_json;
   constexpr std::array<std::string_view, 8> kOfTheFiles = {"levels",
@@ -113,7 +114,7 @@ Outcome PrintStats(const Common& common, Console& console) {
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
   Stats stats = db.local().GetStats();
   RETURN_IF_ERROR(db.Close());
-  // A session that writes has the figures itself.
+  // A repl session that opened the database for writing has the full statistics itself.
   const bool is_own = common.kept != nullptr && common.kept->db;
   std::optional<RunningWriter> writer;
   if (!is_own) {

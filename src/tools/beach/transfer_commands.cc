@@ -1,4 +1,4 @@
-// The commands that take records out and in.
+// Declares the commands export and load.
 #include <cctype>
 #include <string>
 #include <string_view>
@@ -12,9 +12,9 @@
 namespace beachdb::tools {
 namespace {
 
-// What the name of a file says of its content, in small letters or in capitals.
+// The format and compression that a file's extension indicates. Letter case is ignored.
 struct NamedContent {
-  std::string_view format;  // empty: nothing
+  std::string_view format;  // empty if the extension is unknown
   bool compressed = false;
 };
 
@@ -33,7 +33,7 @@ NamedContent ContentByName(std::string_view name) {
   return content;
 }
 
-// The words of --format and what they mean: to take out, and to take in.
+// These functions map the values of --format to formats, for export and for load.
 Choices<ExportFormat> ExportFormats() {
   return {{"tsv", ExportFormat::kTsv},
           {"jsonl", ExportFormat::kJsonl},
@@ -53,7 +53,7 @@ Choices<InputFormat> LoadFormats() {
           {"batches", {LoadFormat::kBatches}}};
 }
 
-// That of the file's name. Throws if that says nothing.
+// Returns the format that the file's extension indicates. Throws if the extension is unknown.
 template <typename Format>
 Format ByName(const Choices<Format>& formats, std::string_view path) {
   const std::string_view named = ContentByName(path).format;
@@ -75,7 +75,8 @@ void AddExport(CLI::App& app, CommandLine& line) {
       "batches is a binary format with checksums and an end marker, so load detects truncation.\n"
       "Only jsonl and batches keep TTLs. FILE must not exist, and is durable when beach reports\n"
       "success. To continue an interrupted export, give its last complete key to --from.");
-  command->add_option("FILE", line.export_.file, "the output file; default: '-', which is standard output");
+  command->add_option("FILE", line.export_.file,
+                      "the output file; default: '-', which is standard output");
   const CLI::Option* format = AddChoice(*command, "--format", ExportFormats(),
                                         "tsv, jsonl, csv (for spreadsheets), or batches (compact, "
                                         "checksummed); default: from the extension of FILE",
@@ -97,19 +98,19 @@ void AddColumns(CLI::App& command, LoadSource& source) {
                   "the csv column or jsonl field that holds the key; default: key")
       ->option_text("NAME");
   command
-      .add_option(
-          "--value", source.value,
-          "the column or field that holds the value; default: value, or with --key the whole row or JSON object")
+      .add_option("--value", source.value,
+                  "the column or field that holds the value; default: value, or with --key the "
+                  "whole row or JSON object")
       ->option_text("NAME");
   command.add_flag("--no-header", source.no_header,
-                   "the first line of csv or tsv is a record; for csv, --key and --value are then column numbers");
+                   "the first line of csv or tsv is a record; for csv, --key and --value are then "
+                   "column numbers");
   command
       .add_option(
           "--separator", source.separator,
           "the character between the columns of csv; default: a comma, semicolon, tab or bar")
       ->option_text("CHAR");
-  command.add_flag("--skip-empty-keys", source.skip_empty_keys,
-                   "skip rows whose key is empty");
+  command.add_flag("--skip-empty-keys", source.skip_empty_keys, "skip rows whose key is empty");
 }
 
 void AddLoad(CLI::App& app, CommandLine& line) {
@@ -122,7 +123,8 @@ void AddLoad(CLI::App& app, CommandLine& line) {
       "Text may be UTF-8, or UTF-16 with a byte order mark. It may have the line endings of any\n"
       "system, and may be compressed with gzip, zstd or lz4.\n\n"
       "A file is checked completely first, so nothing is stored if any line is invalid. With a\n"
-      "pipe, the records before an invalid line are committed, and the error gives their number.\n\n"
+      "pipe, the records before an invalid line are committed, and the error gives their "
+      "number.\n\n"
       "With --resume, the load saves its position in LOAD.position in the database directory. Run\n"
       "the same command again after a crash or an error to continue there. The input up to that\n"
       "position must be unchanged. It is read again, but not stored again.\n\n"
@@ -139,14 +141,16 @@ void AddLoad(CLI::App& app, CommandLine& line) {
   };
   const CLI::Option* format = AddWord(
       *command, "--format", std::move(words),
-      "tsv: KEY<tab>VALUE; jsonl: {\"key\":..,\"value\":..} with an optional \"expires_at\" in Unix seconds; csv: a table with a header; hex: the output of scan --format hex; batches: the binary format of export; default: from the extension or the first line of FILE",
+      "tsv: KEY<tab>VALUE; jsonl: {\"key\":..,\"value\":..} with an optional \"expires_at\" in "
+      "Unix seconds; csv: a table with a header; hex: the output of scan --format hex; batches: "
+      "the binary format of export; default: from the extension or the first line of FILE",
       [take, formats](std::size_t i) { take(formats[i].second); });
   AddColumns(*command, source);
   command->add_flag("--resume", line.load.resume,
                     "save the position, and continue an interrupted load --resume");
-  command->add_flag(
-      "--sorted", line.load.sorted,
-      "write table files directly, which is faster and atomic; the keys must be in ascending order");
+  command->add_flag("--sorted", line.load.sorted,
+                    "write table files directly, which is faster and atomic; the keys must be in "
+                    "ascending order");
   command
       ->add_option("--ack-log", line.load.ack_log,
                    "after each durable batch, append its last line number to this file")

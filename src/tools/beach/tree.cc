@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::size_t kJobsShown = 5;
 
-// The latest flushes and compactions, oldest first.
+// Returns the most recent flushes, compactions, moves and ingestions as text, oldest first.
 Result<std::string> LatestJobs(const Common& common, const PictureOptions& options) {
   ASSIGN_OR_RETURN(EventFile file, EventFile::Open(FilesOf(common), common.directory));
   std::deque<std::string> lines;

@@ -1,5 +1,5 @@
-// `beach why FILE`: where a table comes from and what became of it, from its own properties, the
-// manifest and the events.
+// Implements `beach why FILE`. It reconstructs the history of a table file from the table's
+// properties, the MANIFEST and the event log.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -29,7 +29,7 @@ struct Told {
   Json event;
 };
 
-// What the events say of a table: the one that made it, moves, and the one that used it up.
+// The events that created a table, moved it to another level, or compacted it into other tables.
 struct Life {
   std::vector<Told> events;
   bool used_up = false;
@@ -74,7 +74,7 @@ std::string OriginOf(const TableProperties& properties) {
                      properties.job.output_level, InputsOf(properties));
 }
 
-// Where the manifest has the table; nullopt: it does not name it.
+// Returns the level of the table, or nullopt if the MANIFEST does not list it.
 std::optional<int> LevelOf(const ClosedDatabase& database, std::uint64_t number) {
   for (int level = 0; level < kLevels; ++level) {
     for (const FileRef& file : database.state.version->levels[static_cast<std::size_t>(level)]) {
@@ -153,7 +153,7 @@ Outcome Why(const Common& common, const WhyArguments& arguments, Console& consol
   std::optional<TableProperties> properties;
   if (exists) {
     auto read = ReadTableProperties(FilesOf(common), path);
-    // A writer may have removed it meanwhile; then the events know more.
+    // A concurrent writer may have just removed the file. In that case, report only its events.
     if (!read.ok() && read.error().code() != Code::kIoError) return read.error();
     if (read.ok()) properties = *std::move(read);
   }

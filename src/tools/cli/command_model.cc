@@ -8,7 +8,7 @@
 namespace beachdb::tools {
 namespace {
 
-// "text|hex|tsv" as choices; any other word is the name of a value.
+// Splits a text such as "text|hex|tsv" into its choices. Returns none if the text has no '|'.
 std::vector<std::string> ChoicesIn(const std::string& text) {
   if (text.find('|') == std::string::npos) return {};
   std::vector<std::string> choices;
@@ -29,7 +29,8 @@ OptionModel DescribeOption(const CLI::Option& option) {
   if (option.get_items_expected_max() > 0) {
     const std::string& text = option.get_option_text();
     model.value = !text.empty() ? text : option.get_type_name();
-    model.value = model.value.substr(0, model.value.find(':'));  // behind it: the check
+    // CLI11 appends the name of the validator after a colon.
+    model.value = model.value.substr(0, model.value.find(':'));
     model.choices = ChoicesIn(text);
   }
   return model;
@@ -43,7 +44,7 @@ CommandModel DescribeCommand(const CLI::App& app) {
   model.about = app.get_description();
   model.footer = app.get_footer();
   for (const CLI::Option* option : app.get_options()) {
-    if (option->get_group().empty()) continue;  // hidden
+    if (option->get_group().empty()) continue;  // Options without a group are hidden.
     if (option->nonpositional()) {
       model.options.push_back(DescribeOption(*option));
     } else {

@@ -1,5 +1,5 @@
-// A program's command line as plain data, taken from the description that --help prints, too: what
-// completions and manual pages are made of.
+// Describes a program's commands and options as plain data. The data comes from the same CLI11
+// declarations as --help, and is used to generate shell completions and manual pages.
 #pragma once
 
 #include <string>
@@ -12,24 +12,24 @@ class App;
 namespace beachdb::tools {
 
 struct OptionModel {
-  std::vector<std::string> names;    // "--from", "-h"
-  std::string value;                 // what stands behind it, "DIR"; empty: it is a flag
-  std::vector<std::string> choices;  // of the value; empty: anything
+  std::vector<std::string> names;  // for example "--from" or "-h"
+  std::string value;               // the placeholder for its value, such as "DIR"; empty for a flag
+  std::vector<std::string> choices;  // the allowed values; empty if any value is allowed
   std::string about;
 };
 
 struct ArgumentModel {
-  std::string name;  // "KEY"
+  std::string name;  // for example "KEY"
   std::string about;
   bool required = false;
-  bool is_file = false;  // or a directory
+  bool is_file = false;  // true for the path of a file or a directory
   std::vector<std::string> choices;
 };
 
 struct CommandModel {
   std::string name;
   std::string about;
-  std::string footer;  // examples first, then whatever else --help says
+  std::string footer;  // the examples and notes at the end of --help
   std::vector<OptionModel> options;
   std::vector<ArgumentModel> arguments;
   std::vector<CommandModel> commands;

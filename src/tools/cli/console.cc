@@ -18,9 +18,10 @@ namespace {
 
 constexpr std::size_t kBufferBytes = 64u << 10;
 
-// A standard stream that is closed (`beach scan >&-`) leaves its number to the next file that is
-// opened, a table perhaps, and results would be written into that. So each number is taken, by
-// something that can be neither written (read, for standard input) nor mistaken.
+// Reserves file descriptors 0 to 2, and returns false if that fails. If a standard stream is closed
+// (`beach scan >&-`), the next opened file gets its number, and output could overwrite a table
+// file. Each closed stream is therefore opened on /dev/null in the wrong direction, so that using
+// it still fails.
 bool KeepStandardStreams() {
   for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; ++fd) {
     if (::fcntl(fd, F_GETFD) >= 0) continue;
@@ -36,10 +37,11 @@ Console::Console()
       err_is_terminal_(::isatty(STDERR_FILENO) == 1),
       width_(80) {
   if (!KeepStandardStreams()) {
-    failed_ = Error(Code::kIoError, "a standard stream is closed, and /dev/null could not be opened in its place");
+    failed_ = Error(Code::kIoError,
+                    "a standard stream is closed, and /dev/null could not be opened in its place");
     closed_ = true;
   }
-  ::signal(SIGPIPE, SIG_IGN);  // a closed pipe is told by write()
+  ::signal(SIGPIPE, SIG_IGN);  // write() reports a closed pipe as EPIPE instead.
   winsize size{};
   if (out_is_terminal_ && ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0) {
     width_ = size.ws_col;

@@ -1,4 +1,5 @@
-// Where a command writes. Standard output holds results only: progress and errors go to stderr.
+// Buffers the standard output of a command. Only results go there. Progress and errors go to
+// stderr.
 //
 // Thread safety: none.
 #pragma once
@@ -17,20 +18,21 @@ class Console {
 
   bool out_is_terminal() const { return out_is_terminal_; }
   bool err_is_terminal() const { return err_is_terminal_; }
-  // Columns of the terminal; 80 where there is none.
+  // Returns the width of the terminal in columns, or 80 if the output is not a terminal.
   std::size_t width() const { return width_; }
 
-  // Buffered. After the reader of a pipe has gone (`beach scan | head`), text goes nowhere and
-  // closed() is true: a reason to stop, not an error.
+  // Appends text to the buffer. If the reader closes the pipe (`beach scan | head`), further text
+  // is discarded and closed() returns true. The command should then stop without an error.
   void Write(std::string_view text);
   void WriteLine(std::string_view text) {
     Write(text);
     Write("\n");
   }
-  // Keys and values: every byte as it is; on a terminal without what it would obey (ForTerminal).
+  // Writes a key or value unchanged. On a terminal, control characters are escaped (see
+  // ForTerminal).
   void WriteBytes(std::string_view bytes);
   bool closed() const { return closed_; }
-  // Writes the buffer. kIoError: not all of the output has arrived.
+  // Writes the buffer to standard output. Fails with kIoError if any output could not be written.
   Status Flush();
 
  private:

@@ -8,7 +8,8 @@
 namespace beachdb::tools {
 namespace {
 
-// Whether the call that has just failed is to be made again: after a signal, or once `fd` is ready.
+// Returns whether to retry the call that just failed. On EAGAIN, it first waits until `fd` is
+// ready.
 bool TryAgain(int fd, short events) {
   if (errno == EINTR) return true;
   if (errno != EAGAIN) return false;

@@ -1,7 +1,7 @@
-// read(2) and write(2) on descriptors that somebody else has opened: a parent may have made them
-// non-blocking, and then "not now" means "wait", not "no".
+// Blocking read(2) and write(2) for inherited file descriptors. The parent process may have made
+// them non-blocking, so these functions wait on EAGAIN instead of failing.
 //
-// Thread safety: none. Errors: -1 or false, with the cause in errno.
+// Thread safety: none.
 #pragma once
 
 #include <sys/types.h>
@@ -11,10 +11,10 @@
 
 namespace beachdb::tools {
 
-// Some bytes, as soon as there are any; 0: the end.
+// Waits for data and returns the number of bytes read, 0 at end of file, or -1 with errno set.
 ssize_t ReadSome(int fd, std::span<char> out);
 
-// All of `bytes`.
+// Writes all of `bytes`. Returns false with errno set if that fails.
 bool WriteAll(int fd, std::string_view bytes);
 
 }  // namespace beachdb::tools

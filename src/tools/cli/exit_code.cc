@@ -18,7 +18,7 @@ ExitCode ExitCodeOf(Code code) {
       return kExitCorruption;
     case Code::kIoError:
     case Code::kNoSpace:
-    case Code::kShutDown:  // read-only after a failed sync
+    case Code::kShutDown:  // the database is read-only after a failed sync
       return kExitIo;
     case Code::kBusy:
       return kExitBusy;
@@ -32,9 +32,9 @@ ExitCode ExitCodeOf(Code code) {
 
 void Say(std::string_view program, std::string_view message) {
   std::string line = std::string(program) + ": " + std::string(message);
-  // Several lines would be read as several messages.
+  // Keep the message on one line, because scripts treat each line as one message.
   std::replace(line.begin(), line.end(), '\n', ' ');
-  // Who has closed stderr wants to hear nothing.
+  // Ignore a write error, because there is nowhere else to report it.
   static_cast<void>(WriteAll(STDERR_FILENO, ForTerminal(line) + "\n"));
 }
 

@@ -1,4 +1,4 @@
-// How the programs end. `beach --help` and docs print this table; scripts rely on it.
+// The exit codes of the programs. They are documented in `beach --help`, and scripts rely on them.
 #pragma once
 
 #include <string_view>
@@ -9,20 +9,20 @@ namespace beachdb::tools {
 
 enum ExitCode : int {
   kExitDone = 0,
-  kExitNotFound = 1,    // no such key; a check failed; databases differ; a file is damaged (dumps)
-  kExitUsage = 2,       // the command line or the input file is wrong; there is no database there
-  kExitCorruption = 3,  // bytes of the database are not what was written
-  kExitIo = 4,          // the operating system failed, or the disk is full
+  kExitNotFound = 1,    // a missing key, a failed check, a difference, or a corrupt file in a dump
+  kExitUsage = 2,       // an invalid command line or input file, or a missing database
+  kExitCorruption = 3,  // the database files are corrupt
+  kExitIo = 4,          // an I/O error, or a full disk
   kExitBusy = 5,        // another process has the database open
-  kExitNotSupported = 6,  // the files are of a newer version
+  kExitNotSupported = 6,  // the files were written by a newer version
 };
 
 ExitCode ExitCodeOf(Code code);
 
-// Prints "program: message" as one line on stderr, whatever the message holds.
+// Prints "program: message" on stderr as one line, with control characters escaped.
 void Say(std::string_view program, std::string_view message);
 
-// Says the error, and returns its exit code.
+// Prints the error on stderr and returns its exit code.
 ExitCode Fail(std::string_view program, const Error& error);
 
 }  // namespace beachdb::tools

@@ -12,7 +12,7 @@
 namespace beachdb::tools {
 namespace {
 
-// Text as roff takes it: nothing in it is a request or an escape.
+// Escapes text so that roff does not interpret any of it as a request or an escape sequence.
 std::string RoffText(std::string_view text) {
   std::string out;
   for (const char c : text) {
@@ -35,7 +35,7 @@ std::vector<std::string> LinesOf(const std::string& text) {
   return lines;
 }
 
-// What a footer is made of: blocks of lines, by the line that begins them.
+// The footer of a --help text, split into the sections of a manual page.
 struct HelpFooter {
   std::vector<std::string> examples;
   std::vector<std::string> notes;
@@ -73,13 +73,13 @@ class Page {
  public:
   void Section(std::string_view name) { Line(fmt::format(".SH {}", name)); }
   void Line(std::string_view line) {
-    // A paragraph begins behind a heading anyway.
+    // A heading already starts a paragraph, so .PP would be redundant.
     if (line == ".PP" && behind_heading_) return;
     behind_heading_ = line.starts_with(".SH ") || line.starts_with(".SS ");
     text_ += std::string(line) + "\n";
   }
 
-  // As they stand.
+  // Adds the lines without reflowing them.
   void Verbatim(const std::vector<std::string>& lines) {
     if (lines.empty()) return;
     Line(".PP");
@@ -87,7 +87,7 @@ class Page {
     for (const std::string& line : lines) Line(line.empty() ? "\\&" : RoffText(line));
     Line(".fi");
   }
-  // As paragraphs, each filled; indented lines as they stand.
+  // Adds the lines as reflowed paragraphs. Indented lines keep their layout.
   void Prose(const std::vector<std::string>& lines) {
     bool open = false;
     for (std::size_t i = 0; i < lines.size(); ++i) {
@@ -135,7 +135,7 @@ class Page {
   bool behind_heading_ = false;
 };
 
-// "KEY VALUE [FILE]", each in italics.
+// Returns the positional arguments in italics, for example "KEY VALUE [FILE]".
 std::string Positionals(const CommandModel& command) {
   std::string text;
   for (const ArgumentModel& argument : command.arguments) {
@@ -155,7 +155,8 @@ void AddCommand(Page& page, const std::string& path, const CommandModel& command
   std::copy_if(command.options.begin(), command.options.end(), std::back_inserter(own),
                [&](const OptionModel& option) {
                  return std::none_of(common.begin(), common.end(), [&](const OptionModel& known) {
-                   return known.names == option.names;  // --help
+                   // Skip options that the program also has, such as --help.
+                   return known.names == option.names;
                  });
                });
   page.Options(own);
@@ -181,7 +182,8 @@ std::string ManPage(const CommandModel& program, std::string_view what, std::str
   page.Line(fmt::format("{} \\- {}", program.name, RoffText(what)));
   page.Section("SYNOPSIS");
   page.Line(fmt::format("\\fB{}\\fR [\\fIOPTIONS\\fR]{}{}", program.name,
-                        program.commands.empty() ? "" : " \\fICOMMAND\\fR ...", Positionals(program)));
+                        program.commands.empty() ? "" : " \\fICOMMAND\\fR ...",
+                        Positionals(program)));
   page.Section("DESCRIPTION");
   page.Prose(LinesOf(program.about));
   page.Arguments(program.arguments);

@@ -1,4 +1,4 @@
-// The manual page of a program (section 1, man macros), out of the description that --help prints.
+// Generates a manual page (section 1, man macros) from the same declarations as --help.
 #pragma once
 
 #include <string>
@@ -15,13 +15,14 @@ class Success;
 
 namespace beachdb::tools {
 
-// `what`: the NAME section's half sentence. `version`: "beach 0.1.0". Deterministic: no date.
+// Returns the page as roff text. `what` is the summary in the NAME section, and `version` is a text
+// such as "beach 0.1.0". The page has no date, so that builds are reproducible.
 std::string ManPage(const CommandModel& program, std::string_view what, std::string_view version);
 
-// Adds the flag --man, which asks for the page.
+// Adds the flag --man, which prints the manual page.
 void AddManFlag(CLI::App& app, std::string what, std::string version);
 
-// What ends a program instead of its work: --help, --version and --man. Returns its exit code.
+// Prints the output of --help, --version or --man, and returns the exit code.
 ExitCode PrintAsked(const CLI::App& app, const CLI::Success& asked, Console& console);
 
 }  // namespace beachdb::tools

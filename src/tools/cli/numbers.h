@@ -1,4 +1,4 @@
-// Numbers for people.
+// Formats numbers for messages.
 #pragma once
 
 #include <cstdint>
@@ -6,7 +6,7 @@
 
 namespace beachdb::tools {
 
-// 1234567 as "1,234,567".
+// Returns the number with thousands separators, for example "1,234,567".
 inline std::string Grouped(std::uint64_t number) {
   std::string text = std::to_string(number);
   for (std::size_t at = text.size(); at > 3;) {
@@ -16,7 +16,8 @@ inline std::string Grouped(std::uint64_t number) {
   return text;
 }
 
-// "1 file", "2 files"; "1 entry", "2 entries"; "1 key", "2 keys"; "1 loss", "2 losses".
+// Returns the number followed by the noun, in the plural if needed: "1 file", "2 entries", "2 keys"
+// or "2 losses".
 inline std::string Counted(std::uint64_t number, std::string noun) {
   if (number != 1) {
     if (noun.ends_with('y') && !noun.ends_with("ey")) {

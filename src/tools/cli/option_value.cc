@@ -12,7 +12,8 @@
 namespace beachdb::tools {
 namespace {
 
-// nullopt: no number, or none that fits. Never octal: 010 is ten.
+// Parses a decimal or 0x-prefixed number. Returns nullopt if it is invalid or too large. A leading
+// zero does not mean octal, so 010 is ten.
 std::optional<std::uint64_t> ParseNumber(std::string_view text) {
   const bool is_hex = text.starts_with("0x") || text.starts_with("0X");
   if (is_hex) text.remove_prefix(2);
@@ -29,7 +30,8 @@ std::optional<std::uint64_t> ParseNumber(std::string_view text) {
       name, fmt::format("expected {}, found '{}'", expected, EscapeBytes(found, 40)));
 }
 
-// How many letters have to be put in, left out, changed or swapped with their neighbour.
+// Returns the edit distance, which counts insertions, deletions, substitutions and swaps of
+// adjacent letters.
 std::size_t Distance(std::string_view a, std::string_view b) {
   std::vector<std::vector<std::size_t>> steps(a.size() + 1, std::vector<std::size_t>(b.size() + 1));
   for (std::size_t i = 0; i <= a.size(); ++i) {
@@ -104,10 +106,11 @@ CLI::Option* AddWord(CLI::App& app, const std::string& name, std::vector<std::st
 }
 
 std::string_view NearestWord(std::string_view word, const std::vector<std::string>& known) {
-  constexpr std::size_t kLongest = 40;  // letters of anything that was meant
+  constexpr std::size_t kLongest = 40;  // No known word is close to a longer input.
   if (word.size() > kLongest) return {};
   std::string_view nearest;
-  std::size_t least = std::min<std::size_t>(3, (word.size() + 2) / 2);  // letters: above that, no
+  // Only an edit distance below this limit counts as a typo.
+  std::size_t least = std::min<std::size_t>(3, (word.size() + 2) / 2);
   for (const std::string& candidate : known) {
     const std::size_t distance = Distance(word, candidate);
     if (distance >= least) continue;

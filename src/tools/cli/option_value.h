@@ -1,5 +1,5 @@
-// Options whose value is a number or one of a few words: taken as people mean it, or refused in a
-// sentence that names what was expected and what was found.
+// Adds command-line options whose value is a number or one of a few words. For an invalid value,
+// the error states what was expected and what was found.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ class Option;
 
 namespace beachdb::tools {
 
-// A whole number, decimal or with 0x in front, at least `least`.
+// Adds an option that takes an integer of at least `least`, in decimal or with the prefix 0x.
 CLI::Option* AddNumber(CLI::App& app, const std::string& name, std::uint64_t least,
                        const std::string& about, std::function<void(std::uint64_t)> take);
 CLI::Option* AddNumber(CLI::App& app, const std::string& name, std::uint64_t least,
@@ -26,7 +26,7 @@ CLI::Option* AddNumber(CLI::App& app, const std::string& name, std::uint64_t lea
 CLI::Option* AddSeconds(CLI::App& app, const std::string& name, const std::string& about,
                         std::function<void(std::uint64_t)> take);
 
-// `take` hears the place of the word among `words`.
+// Adds an option that takes one of `words`. `take` receives the index of the chosen word.
 CLI::Option* AddWord(CLI::App& app, const std::string& name, std::vector<std::string> words,
                      const std::string& about, std::function<void(std::size_t)> take);
 
@@ -42,7 +42,8 @@ CLI::Option* AddChoice(CLI::App& app, const std::string& name, const Choices<T>&
                  [choices, &choice](std::size_t i) { choice = choices[i].second; });
 }
 
-// The word of `known` that was meant by `word`, which is none of them; empty: who knows.
+// Returns the entry of `known` that the misspelled `word` most likely means, or "" if none is
+// close.
 std::string_view NearestWord(std::string_view word, const std::vector<std::string>& known);
 
 }  // namespace beachdb::tools

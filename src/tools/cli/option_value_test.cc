@@ -9,7 +9,7 @@
 namespace beachdb::tools::option_value_test {
 namespace {
 
-// What the parser says to that value, or the number that it took.
+// Parses `value` as --limit, and returns the resulting number or the error message.
 std::string Given(const std::string& value, std::uint64_t least) {
   CLI::App app;
   std::uint64_t number = 77;

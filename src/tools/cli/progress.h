@@ -1,6 +1,6 @@
-// A line on the terminal that shows how far a long command is; nothing at all elsewhere.
+// Shows the progress of a long command on stderr. It prints nothing unless stderr is a terminal.
 //
-//   loading  [######........]  43%  1,234,000 records  512k/s
+//   loading  [######........]  43%  1,234,000 records  512,000/s
 #pragma once
 
 #include <chrono>
@@ -13,15 +13,16 @@ namespace beachdb::tools {
 
 class Progress {
  public:
-  // `what`: the word in front. `unit`: what is counted; kBytes: bytes, shown as "1.5 GiB".
+  // `what` is the label of the line, and `unit` names the items that are counted. With the unit
+  // kBytes, counts are shown as sizes, such as "1.5 GiB".
   static constexpr const char* kBytes = "bytes";
   Progress(const Console& console, std::string what, std::string unit);
-  ~Progress();  // removes the line
+  ~Progress();  // erases the progress line
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
 
-  // Cheap: draws the first time, then at most ten times a second. `whole` 0: how much there is in
-  // all is unknown.
+  // Shows `count` items and a bar for `part` of `whole`. The bar is omitted if `whole` is 0. The
+  // line is redrawn at most ten times per second, so frequent calls are cheap.
   void Show(std::uint64_t count, std::uint64_t part, std::uint64_t whole);
 
  private:

@@ -16,14 +16,15 @@ namespace {
 
 constexpr int kHistoryMax = 1000;  // lines
 
-// libedit calls back without a context: what the one Prompt that has the terminal completes with.
+// Returns the completion function of the active Prompt. It is global because libedit passes no
+// context to its callback.
 Prompt::Complete& Completer() {
   static Prompt::Complete complete;
   return complete;
 }
 
-// The candidates, the first of them being what all have in common, as libedit wants them: every
-// piece from malloc, and nullptr behind the last.
+// Converts the candidates to the array that libedit expects. The first entry is their common
+// prefix, and nullptr ends the array. All memory comes from malloc, because libedit frees it.
 char** ToMatches(const std::vector<std::string>& candidates) {
   if (candidates.empty()) return nullptr;
   std::string common = candidates.front();
@@ -37,7 +38,7 @@ char** ToMatches(const std::vector<std::string>& candidates) {
   const std::size_t count = candidates.size() == 1 ? 1 : candidates.size() + 1;
   auto** matches = static_cast<char**>(std::malloc((count + 1) * sizeof(char*)));
   if (matches == nullptr) return nullptr;
-  // Nothing is left to choose: on to the next word.
+  // A unique match completes the word, so append a space.
   if (candidates.size() == 1) common += ' ';
   matches[0] = ::strdup(common.c_str());
   for (std::size_t i = 1; i < count; ++i) matches[i] = ::strdup(candidates[i - 1].c_str());
@@ -46,7 +47,7 @@ char** ToMatches(const std::vector<std::string>& candidates) {
 }
 
 char** Attempt(const char* word, int start, int /*end*/) {
-  ::rl_attempted_completion_over = 1;  // never names of files
+  ::rl_attempted_completion_over = 1;  // Do not fall back to completing file names.
   if (!Completer()) return nullptr;
   const std::string_view line(::rl_line_buffer);
   return ToMatches(Completer()(line.substr(0, static_cast<std::size_t>(start)), word));
@@ -75,10 +76,10 @@ Result<Prompt> Prompt::Open(const Console& console, std::string name, std::strin
   Completer() = std::move(complete);
   ::rl_initialize();
   ::rl_attempted_completion_function = Attempt;
-  ::rl_completion_append_character = 0;  // ToMatches has seen to it
+  ::rl_completion_append_character = 0;  // ToMatches appends the space.
   ::using_history();
   ::stifle_history(kHistoryMax);
-  // None yet, or none that can be read: then it begins anew.
+  // If the history file is missing or unreadable, start with an empty history.
   if (!prompt.history_.empty()) static_cast<void>(::read_history(prompt.history_.c_str()));
   return prompt;
 }
@@ -87,7 +88,7 @@ Prompt::~Prompt() {
   if (!active_) return;
   Completer() = nullptr;
   if (history_.empty()) return;
-  const mode_t before = ::umask(0077);  // what was typed is nobody else's
+  const mode_t before = ::umask(0077);  // The history may contain private data.
   static_cast<void>(::write_history(history_.c_str()));
   ::umask(before);
 }
@@ -117,7 +118,7 @@ Result<std::vector<std::string>> SplitWords(std::string_view line) {
       if (++i == line.size()) {
         return Error(Code::kInvalidArgument, "expected a character after the last backslash");
       }
-      // Within "" a backslash stands for itself but before " and itself.
+      // Inside double quotes, a backslash escapes only a double quote or another backslash.
       if (quote == '"' && line[i] != '"' && line[i] != '\\') word += '\\';
       word += line[i];
       in_word = true;

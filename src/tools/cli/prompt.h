@@ -1,7 +1,8 @@
-// Lines that somebody types, with editing, history and completion (libedit); from a pipe or a file
-// plain lines. At most one at a time, as libedit has one terminal.
+// Reads input lines for the repl. On a terminal, libedit provides editing, history and completion.
+// From a pipe or a file, lines are read as they are. Only one Prompt may exist at a time, because
+// libedit has global state.
 //
-// Thread safety: none. Lifetime: `complete` is called until it dies.
+// Thread safety: none. The `complete` callback must stay valid until the Prompt is destroyed.
 #pragma once
 
 #include <functional>
@@ -18,11 +19,12 @@ namespace beachdb::tools {
 
 class Prompt {
  public:
-  // What the word `word`, which stands behind `before` in its line, may become.
+  // Returns the completions of `word`. `before` is the text that precedes it on the line.
   using Complete =
       std::function<std::vector<std::string>(std::string_view before, std::string_view word)>;
 
-  // `name` stands before the cursor. `history`: a file; empty: none.
+  // Opens a prompt that displays `name`. `history` is the path of the history file, or empty for
+  // none.
   static Result<Prompt> Open(const Console& console, std::string name, std::string history,
                              Complete complete);
   ~Prompt();
@@ -31,7 +33,7 @@ class Prompt {
   Prompt(const Prompt&) = delete;
   Prompt& operator=(const Prompt&) = delete;
 
-  // nullopt: the end.
+  // Returns the next line, or nullopt at the end of the input.
   Result<std::optional<std::string>> Next();
   bool is_terminal() const { return !reader_.has_value(); }
 
@@ -40,12 +42,12 @@ class Prompt {
 
   std::string name_;
   std::string history_;
-  std::optional<LineReader> reader_;  // where nobody types
-  bool active_ = false;               // this one has the terminal
+  std::optional<LineReader> reader_;  // set if the session is not on a terminal
+  bool active_ = false;               // true while this object uses libedit
 };
 
-// The words of a line as a shell splits it: by blanks, but for those within '' or "" or behind a
-// backslash. kInvalidArgument: a quote that is not closed, or a backslash at the end.
+// Splits a line into words as a shell does. Whitespace separates words unless it is quoted or
+// follows a backslash. Fails with kInvalidArgument for an unclosed quote or a trailing backslash.
 Result<std::vector<std::string>> SplitWords(std::string_view line);
 
 }  // namespace beachdb::tools

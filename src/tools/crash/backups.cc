@@ -24,7 +24,7 @@ Status CheckDatabase(const std::string& directory, const Options& options) {
   return Error(Code::kCorruption, report.problems.front());
 }
 
-// Empty: it is what it should be.
+// Checks a restored directory. Returns a description of the problem, or "" if there is none.
 std::string FaultOfRestored(const std::string& directory, const Options& options) {
   if (fs::is_empty(directory)) return {};
   const bool whole = fs::exists(JoinPath(directory, kCurrentName));

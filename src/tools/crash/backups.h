@@ -1,8 +1,8 @@
-// Backups under fire: what a worker does for OpKind::kBackup, and what must hold of all that such
-// operations have left, wherever they died.
+// Crash tests for backups. A worker calls BackUp for OpKind::kBackup, and FaultsOfBackups checks
+// the files that remain after the worker was killed at any point.
 //
-// Beside the database `new/db` there are the repository `new/db-backups` and a directory
-// `new/db-restored-<op>` for each restore.
+// For the database `new/db`, the repository is `new/db-backups`, and each restore writes to its own
+// directory `new/db-restored-<op>`.
 #pragma once
 
 #include <cstdint>
@@ -14,11 +14,12 @@
 
 namespace beachdb::tools::crash {
 
-// Adds a backup, prunes all others, and restores it into a directory of its own.
+// Creates a backup, prunes all older ones, and restores the new backup into its own directory.
 Status BackUp(Db& db, const std::string& directory, std::uint64_t op);
 
-// Every backup is whole, and the newest restores; a restored directory is a sound database, or none
-// at all. Removes the restored directories. One line per fault.
+// Checks that every backup is intact and that the newest one can be restored. Each restored
+// directory must either be a valid database or fail to open, and is then removed. Returns one
+// message per violation.
 std::vector<std::string> FaultsOfBackups(const std::string& directory, const Options& options);
 
 }  // namespace beachdb::tools::crash

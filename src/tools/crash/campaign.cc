@@ -10,22 +10,23 @@
 namespace beachdb::tools::crash {
 namespace {
 
-// What must go wrong first for a point to be reached at all; `from` is the first cycle in which.
+// Some failpoints are reached only after another failure. A Prelude names the failpoints that cause
+// that failure, starting with the cycle `from`.
 struct Prelude {
   std::string_view point;
   std::string_view failpoints;
   std::size_t from = 0;
 };
 constexpr Prelude kPreludes[] = {
-    // A full disk takes an edit back.
+    // When the disk is full, the engine rolls back a MANIFEST edit.
     {"manifest_append_undo", "manifest_append=error:enospc:1:1", 0},
     {"manifest_append_undo_sync", "manifest_append=error:enospc:1:1", 0},
-    // A full disk has no room for the new MANIFEST of an opening.
+    // When the disk is full, opening the database cannot write a new MANIFEST.
     {"manifest_rewrite", "manifest_snapshot_write=error:enospc:1", 1},
     {"manifest_recover_sync", "manifest_snapshot_write=error:enospc:1", 1},
     {"current_recover_directory_sync", "manifest_snapshot_write=error:enospc:1", 1},
     {"manifest_discard", "manifest_snapshot_write=error:enospc:1", 1},
-    // A job fails, and cleans up behind itself.
+    // A failed job removes its partial files.
     {"sst_discard", "sst_write_error=error:enospc:1", 0},
     {"publish_discard", "sst_publish_error=error:enospc:1", 0},
     {"recovery_discard", "sst_write_error=error:enospc:1:1", 2},
@@ -49,8 +50,9 @@ class Planner {
  public:
   explicit Planner(const CampaignOptions& options) : options_(options), random_(options.seed) {}
 
-  // Three cycles under the order, from an empty directory on: one that is closed, one that is
-  // killed and leaves logs, one that recovers them. Then one that nothing disturbs.
+  // Returns a scenario of four cycles that starts with an empty directory. The failpoint is armed
+  // in the first three: one closes normally, one is killed and leaves WAL files, and one recovers
+  // them. The fourth cycle runs without failpoints.
   Scenario ForPoint(const std::string& point, const std::string& order) {
     Scenario scenario = Begin(point + "=" + order, point);
     for (std::size_t i = 0; i < 4; ++i) {
@@ -59,11 +61,11 @@ class Planner {
       if (i == 1) cycle.ending = Ending::kKillAtEnd;
       scenario.cycles.push_back(std::move(cycle));
     }
-    // Leftovers of a crash in the middle, for the recovery that follows to find.
+    // Crash during a flush, so that the next recovery finds an orphaned table file.
     if (point == "recovery_remove_orphan") {
       scenario.cycles[1].failpoints = "flush_after_file_sync=crash";
     }
-    // Logs that make more than one table.
+    // Leave enough data in the WAL that recovery writes more than one table.
     if (point == "recovery_discard") {
       scenario.cycles[1].failpoints.clear();
       scenario.cycles[1].settings.write_buffer = 2u << 20;
@@ -77,8 +79,8 @@ class Planner {
     return scenario;
   }
 
-  // A crash when things are well under way, at a pass that may not come: nothing is required to be
-  // hit.
+  // Returns a scenario that crashes at a later pass of the failpoint. That pass may never happen,
+  // so the scenario does not require a hit.
   Scenario ForLaterPass(const std::string& point) {
     Scenario scenario = ForPoint(point, fmt::format("crash:{}", 2 + random_.Uniform(12)));
     scenario.point.clear();
@@ -123,13 +125,13 @@ class Planner {
                       .radix_tree = !random_.OneIn(3),
                       .compressed = random_.OneIn(2),
                       .direct_writes = !random_.OneIn(4)};
-    // What this point needs to be reached is there from the first cycle on.
+    // These failpoints are reachable only with particular settings.
     if (scenario.point == "sst_truncate") cycle.settings.direct_writes = true;
     if (scenario.point == "wal_prewrite") cycle.settings.write_buffer = 2u << 20;
     const WorkloadShape shape{.threads = scenario.threads,
                               .ops = options_.ops != 0 ? options_.ops : 200};
     cycle.ops = MakeOps(shape, next_op_, random_);
-    // Rare, or never there, in the ordinary course of things.
+    // The random workload rarely or never includes some operations, so add them where needed.
     const auto end_with = [&](OpKind kind) {
       cycle.ops.back().kind = kind;
       cycle.ops.back().changes.clear();
@@ -139,7 +141,7 @@ class Planner {
       end_with(OpKind::kBackup);
     }
     if (scenario.point.starts_with("ingest_") || scenario.point.starts_with("table_file_")) {
-      // A table that is moved in.
+      // Pick an operation with an even ID, which the worker ingests with IngestMode::kMove.
       Op& op = cycle.ops[cycle.ops.size() - 1 - (next_op_ + cycle.ops.size() - 1) % 2];
       op.kind = OpKind::kIngest;
       op.sync = true;
@@ -194,7 +196,7 @@ std::vector<Scenario> PlanCampaign(const CampaignOptions& options) {
     }
     if (wanted(options.fault_points, point) && Can(info, "error")) {
       add("error:eio:1");
-      // The way out of a full disk is another one: writes resume by themselves.
+      // Test a full disk separately, because writes then resume without reopening the database.
       if (info.kind == FailpointKind::kStep || info.kind == FailpointKind::kError) {
         add("error:enospc:2");
       }

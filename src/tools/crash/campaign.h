@@ -1,9 +1,9 @@
-// Which scenarios a run of the crash harness lives, and the count of what they have visited.
+// Plans the scenarios that one run of the crash harness executes.
 //
-// Profiles: `ci` visits every failpoint once in each way that it has (a crash before, a crash
-// after, an error), and kills at random moments; `full` does so with several seeds, at later
-// passes, and with many more random kills. A failpoint that was never hit is a failure: the list
-// promises that it can be.
+// The profile `ci` triggers each failpoint once with each action that it supports (crash before,
+// crash after, error), and adds kills at random moments. The profile `full` also crashes at later
+// passes of each failpoint, and has many more random kills. The run fails if a failpoint is never
+// hit, because every listed failpoint must be reachable.
 #pragma once
 
 #include <cstdint>
@@ -20,18 +20,19 @@ enum class Profile : std::uint8_t { kCi, kFull };
 struct CampaignOptions {
   std::uint64_t seed = 1;
   Profile profile = Profile::kCi;
-  std::vector<std::string> crash_points;  // only these; with fault_points empty too: all
+  // If either list is set, only the listed failpoints are tested.
+  std::vector<std::string> crash_points;
   std::vector<std::string> fault_points;
-  std::uint32_t threads = 0;       // 0: by the profile, 1 and several
-  std::uint64_t ops = 0;           // of one cycle; 0: by the profile
-  std::uint64_t random_kills = 0;  // cycles; 0: by the profile
+  std::uint32_t threads = 0;       // 0 chooses 1 or 3 threads at random
+  std::uint64_t ops = 0;           // operations per cycle; 0 means 200
+  std::uint64_t random_kills = 0;  // cycles that are killed at random; 0 for the profile's default
 };
 
-// The failpoints that can be hit as a crash, and as an error.
+// These functions return the names of the failpoints that support a crash or an error.
 std::vector<std::string> CrashPoints();
 std::vector<std::string> FaultPoints();
 
-// Same options, same scenarios.
+// Returns the scenarios to run. The same options always produce the same scenarios.
 std::vector<Scenario> PlanCampaign(const CampaignOptions& options);
 
 }  // namespace beachdb::tools::crash

@@ -1,7 +1,9 @@
-// A worker process as its controller holds it.
+// The controller's handle to a worker process.
 //
-// Thread safety: none. Lifetime: the destructor kills the process, if it still runs, and waits for
-// its end: no worker outlives its controller. Only this process is ever signalled.
+// The destructor kills the process if it is still running, and waits for it, so that no worker
+// outlives its controller. No other process is ever signalled.
+//
+// Thread safety: none.
 #pragma once
 
 #include <sys/types.h>
@@ -17,8 +19,8 @@ namespace beachdb::tools::crash {
 
 class Child {
  public:
-  // Starts `program worker` with BEACHDB_FAILPOINTS set; what it says on stderr is appended to
-  // `error_file`.
+  // Starts `program worker` with BEACHDB_FAILPOINTS set to `failpoints`. The worker's stderr is
+  // appended to `error_file`.
   static Result<Child> Start(const std::string& program, const std::string& failpoints,
                              const std::string& error_file);
   Child(Child&& other) noexcept;
@@ -26,24 +28,24 @@ class Child {
   Child(const Child&) = delete;
   ~Child();
 
-  // False: it has gone.
+  // Writes to the worker's standard input. Returns false if the worker has exited.
   bool Send(std::string_view text) const;
 
   enum class Read : std::uint8_t { kLine, kEnd, kTimeout };
-  // The next line of its output, without the newline. kEnd: it has closed its output; what stands
-  // behind the last newline is dropped.
+  // Reads the next line of the worker's output, without the newline. Returns kEnd once the output
+  // is closed, and discards an incomplete last line.
   Read NextLine(std::string* line, std::uint64_t timeout_ms);
 
   void Kill();
-  // Waits for the end; the status of waitpid(2).
+  // Waits until the worker exits, and returns its status from waitpid(2).
   int Wait();
 
  private:
   Child(pid_t pid, int in, int out) : pid_(pid), in_(in), out_(out) {}
 
   pid_t pid_;
-  int in_;   // its standard input
-  int out_;  // its standard output
+  int in_;   // the pipe to the worker's standard input
+  int out_;  // the pipe from the worker's standard output
   std::string buffer_;
   std::optional<int> status_;
 };

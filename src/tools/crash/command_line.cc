@@ -57,7 +57,7 @@ struct Arguments {
   std::uint64_t attempts = 1;
 };
 
-// What a campaign has done, for people and for `make proof`.
+// The totals of a run. They are printed in the summary line, which `make proof` also reads.
 struct Tally {
   std::uint64_t scenarios = 0, cycles = 0, crashes = 0, kills = 0, errors_hit = 0, operations = 0;
   std::set<std::string> crashed_at, failed_at;
@@ -97,15 +97,17 @@ Result<Workshop> OpenWorkshop(const Arguments& arguments) {
   return Workshop{.program = program.string(), .directory = directory};
 }
 
-// A directory that is not ours is not emptied.
+// Fails if the directory holds files that the harness did not create, because it will be emptied.
 Status CheckDirectory(const Workshop& workshop) {
   std::error_code failed;
   if (!std::filesystem::exists(workshop.directory, failed)) return OkStatus();
   for (const auto& entry : std::filesystem::directory_iterator(workshop.directory, failed)) {
     const std::string name = entry.path().filename().string();
     if (name == "new" || name == "copy" || name == "workers.stderr") continue;
-    return Error(Code::kInvalidArgument, workshop.directory + " holds " + name +
-                                             ", which this program did not create: give --dir a directory that may be emptied");
+    return Error(
+        Code::kInvalidArgument,
+        workshop.directory + " holds " + name +
+            ", which this program did not create: give --dir a directory that may be emptied");
   }
   return OkStatus();
 }
@@ -126,7 +128,7 @@ void PrintSummary(const Tally& tally, std::uint64_t seed, double seconds) {
       CrashPoints().size(), tally.failed_at.size(), FaultPoints().size(), seconds);
 }
 
-// Lives one scenario; false: it failed, and the artifact is written.
+// Runs one scenario. If it fails, this writes the artifact and returns false.
 Result<bool> LiveOne(const Workshop& workshop, const Scenario& scenario, const Arguments& arguments,
                      Tally& tally) {
   ASSIGN_OR_RETURN(ScenarioResult result, RunScenario(workshop, scenario));
@@ -164,7 +166,7 @@ Result<ExitCode> RunCampaign(const Arguments& arguments) {
     for (const Scenario& scenario : scenarios) {
       ASSIGN_OR_RETURN(good, LiveOne(workshop, scenario, arguments, tally));
       progress.Show(tally.scenarios, tally.scenarios - before, scenarios.size());
-      // The first round is always whole: it visits every failpoint.
+      // The first round always runs to its end, so that every failpoint is tested.
       const bool time_is_up = round.seed != arguments.campaign.seed &&
                               seconds() >= static_cast<double>(arguments.seconds);
       if (!good || time_is_up) break;
@@ -172,7 +174,7 @@ Result<ExitCode> RunCampaign(const Arguments& arguments) {
     ++round.seed;
   } while (good && seconds() < static_cast<double>(arguments.seconds));
   PrintSummary(tally, arguments.campaign.seed, seconds());
-  if (!good) return kExitNotFound;  // the files stay, to be looked at
+  if (!good) return kExitNotFound;  // Keep the files for debugging.
   std::error_code ignored;
   std::filesystem::remove_all(workshop.directory, ignored);
   return kExitDone;
@@ -222,8 +224,7 @@ void AddRun(CLI::App& app, Arguments& arguments) {
                    "inject errors only at this failpoint; may be repeated")
       ->check(CLI::IsMember(FaultPoints()))
       ->option_text("NAME");
-  command
-      ->add_option("--threads", campaign.threads, "threads per worker; default: 1 or 3")
+  command->add_option("--threads", campaign.threads, "threads per worker; default: 1 or 3")
       ->check(CLI::Range(1, 64));
   command->add_option("--ops", campaign.ops, "operations per worker process; default 200")
       ->check(CLI::PositiveNumber);
@@ -263,7 +264,8 @@ int RunCrash(int argc, char** argv, const char* version) {
   app.require_subcommand(1);
   AddRun(app, arguments);
   AddReplay(app, arguments);
-  app.add_subcommand("worker", "internal: run a worker that reads its workload from standard input");
+  app.add_subcommand("worker",
+                     "internal: run a worker that reads its workload from standard input");
   try {
     app.parse(argc, argv);
   } catch (const CLI::Success& e) {  // --help, --version
@@ -272,7 +274,7 @@ int RunCrash(int argc, char** argv, const char* version) {
     return Fail("crash",
                 Error(Code::kInvalidArgument, fmt::format("{}; see crash --help", e.what())));
   }
-  // A worker that is dead when it is told something must not kill who tells it.
+  // Writing to the pipe of a dead worker must not kill the controller.
   std::signal(SIGPIPE, SIG_IGN);
   if (app.got_subcommand("worker")) return RunWorker();
   const auto outcome = app.got_subcommand("run") ? RunCampaign(arguments) : Replay(arguments);

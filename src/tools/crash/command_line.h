@@ -1,9 +1,9 @@
-// The command line of `crash`: runs campaigns, replays artifacts, is the worker.
+// The command line of `crash`, with the commands run, replay and worker.
 #pragma once
 
 namespace beachdb::tools::crash {
 
-// `program`: the path of this executable, for starting workers. Returns the exit code.
+// Runs `crash` and returns its exit code. --version prints `version`.
 int RunCrash(int argc, char** argv, const char* version);
 
 }  // namespace beachdb::tools::crash

@@ -25,7 +25,8 @@ namespace {
 
 using nlohmann::json;
 
-constexpr std::uint64_t kSilenceMax = 60'000;  // milliseconds until a worker counts as hanging
+// milliseconds without output after which a worker counts as hung
+constexpr std::uint64_t kSilenceMax = 60'000;
 
 std::string Line(const json& value) { return value.dump() + "\n"; }
 
@@ -34,7 +35,7 @@ class Run {
   Run(const Workshop& workshop, const Scenario& scenario)
       : workshop_(workshop),
         scenario_(scenario),
-        // Two levels that do not exist: making them is a part of it.
+        // Neither directory exists yet, so that creating them is tested, too.
         database_(workshop.directory + "/new/db"),
         copy_(workshop.directory + "/copy"),
         errors_(workshop.directory + "/workers.stderr") {}
@@ -56,7 +57,7 @@ class Run {
   }
 
  private:
-  // What is wrong; empty: nothing.
+  // These steps return a description of the failure, or "" if there is none.
   Result<std::string> LiveCycle(const Cycle& cycle, CycleResult& result);
   std::string Listen(const Cycle& cycle, Child& worker, CycleResult& result);
   std::string JudgeEnd(int status, bool killed, CycleResult& result);
@@ -74,7 +75,7 @@ class Run {
   const std::string errors_;
   Oracle oracle_;
   ScenarioResult result_;
-  bool killed_ = false;  // by us, in this cycle
+  bool killed_ = false;  // whether the controller killed the worker in this cycle
 };
 
 Result<std::string> Run::LiveCycle(const Cycle& cycle, CycleResult& result) {
@@ -87,7 +88,7 @@ Result<std::string> Run::LiveCycle(const Cycle& cycle, CycleResult& result) {
                              {"threads", scenario_.threads},
                              {"close", cycle.ending == Ending::kClose}});
   for (const Op& op : cycle.ops) orders += Line(ToJson(op));
-  // A worker that has gone already shows so by its silence.
+  // If the worker has already died, Listen will see the end of its output.
   static_cast<void>(worker.Send(orders + "{\"go\":true}\n"));
   const auto kill_soon = [&] {
     SystemClock().SleepNanos(cycle.delay_micros * 1000);
@@ -100,7 +101,7 @@ Result<std::string> Run::LiveCycle(const Cycle& cycle, CycleResult& result) {
   return JudgeEnd(worker.Wait(), killed_, result);
 }
 
-// Takes events until there are no more; kills where the cycle says so.
+// Records the worker's events until its output ends, and kills it when the cycle specifies.
 std::string Run::Listen(const Cycle& cycle, Child& worker, CycleResult& result) {
   std::uint64_t answers = 0;
   std::string line;
@@ -140,9 +141,10 @@ std::string Run::JudgeEnd(int status, bool killed, CycleResult& result) {
       result.end = "killed by the harness";
       return {};
     }
-    if (armed.find("=crash") == std::string::npos) return "the worker was killed by another process";
+    if (armed.find("=crash") == std::string::npos)
+      return "the worker was killed by another process";
     result.end = "died at a failpoint";
-    // Orders name one point that crashes: the scenario's, or that of a prelude.
+    // The crash came from the scenario's own failpoint only if that one was armed in this cycle.
     if (!scenario_.point.empty() && armed.find(scenario_.point + "=crash") != std::string::npos) {
       result_.point_hit = true;
     }
@@ -174,7 +176,8 @@ std::vector<Fate> Run::FatesOf(const Cycle& cycle, const CycleResult& result) {
   return fates;
 }
 
-// Looks at a copy: what a crash left is for the next worker to recover, under its own orders.
+// Checks a copy of the database. The original stays as the crash left it, so that the next worker
+// recovers it with its own failpoints armed.
 Result<std::string> Run::Check(const Cycle& cycle, CycleResult& result) {
   std::error_code failed;
   std::filesystem::remove_all(copy_, failed);
@@ -203,7 +206,7 @@ Result<std::string> Run::Check(const Cycle& cycle, CycleResult& result) {
   return oracle_.Judge(cycle.ops, FatesOf(cycle, result), found).value_or("");
 }
 
-// What the checking process shows.
+// Collects the records that the checking process reports into `found`.
 std::string Run::Gather(Child& worker, State& found) {
   std::string line;
   std::string last;
@@ -219,12 +222,13 @@ std::string Run::Gather(Child& worker, State& found) {
     if (last == "entry") {
       found.emplace(BytesFromJson(value.at("key")), BytesFromJson(value.at("value")));
     }
-    if (last == "open_failed") return "the database cannot be reopened: " + value.value("message", "");
+    if (last == "open_failed")
+      return "the database cannot be reopened: " + value.value("message", "");
     if (last == "problem") return value.value("message", "");
   }
 }
 
-// What workers said on stderr: a failed CHECK, a sanitizer's report.
+// Returns the end of the workers' stderr, which may hold a failed CHECK or a sanitizer report.
 std::string Run::LastWords() const {
   constexpr std::size_t kShown = 4000;  // bytes
   std::ifstream in(errors_);

@@ -1,9 +1,10 @@
-// Lives a scenario: starts workers, kills them as it says, and asks the oracle after every cycle.
+// Runs a crash scenario. It starts a worker for each cycle, kills it as the scenario specifies, and
+// then checks the database with the Oracle.
 //
-// After each cycle a fresh process opens a copy of the database and shows it whole: scans in both
-// directions and gets must agree, Verify must find nothing, and the oracle must accept what is
-// there. A worker that dies in a way that nobody ordered, or does not answer for a minute, is a
-// failure.
+// After each cycle, a new process opens a copy of the database and reports all its records. Forward
+// scans, reverse scans and lookups must agree, Verify must find no problem, and the Oracle must
+// accept the records. The scenario also fails if a worker dies unexpectedly or prints nothing for a
+// minute.
 #pragma once
 
 #include <string>
@@ -14,11 +15,12 @@
 namespace beachdb::tools::crash {
 
 struct Workshop {
-  std::string program;    // of the workers: this very program
-  std::string directory;  // emptied before a scenario; databases and what workers said
+  std::string program;    // the path of the `crash` executable, to start workers
+  std::string directory;  // holds the databases and logs; emptied before each scenario
 };
 
-// An error: the harness itself could not run. A broken contract is in the result.
+// Runs the scenario. A failed check is reported in the result. An error means that the harness
+// itself could not run.
 Result<ScenarioResult> RunScenario(const Workshop& workshop, const Scenario& scenario);
 
 }  // namespace beachdb::tools::crash

@@ -1,4 +1,4 @@
-// crash: kills real processes of a real database, and judges what they leave. `crash --help`.
+// The entry point of `crash`, which kills processes that write to a database and checks their data.
 #include "tools/crash/command_line.h"
 
 int main(int argc, char** argv) {

@@ -30,7 +30,7 @@ std::string Shown(const State& state, const std::string& key) {
                      it->second.size());
 }
 
-// The keys whose values differ.
+// Returns the keys that are missing from either state or have different values.
 std::vector<std::string> Differences(const State& want, const State& found) {
   std::set<std::string> keys;
   for (const auto& [key, value] : want) {
@@ -43,7 +43,7 @@ std::vector<std::string> Differences(const State& want, const State& found) {
   return {keys.begin(), keys.end()};
 }
 
-// One thread: its operations, in order, that may be in the database.
+// The acknowledged and uncertain operations of one thread, in order.
 struct ThreadOps {
   std::vector<std::pair<const Op*, Fate>> ops;
   std::size_t uncertain = 0;
@@ -62,7 +62,8 @@ State Outcome(State state, const ThreadOps& thread, unsigned choice) {
   return state;
 }
 
-// For people: the choice that comes nearest, and its first difference.
+// Describes a violation. It finds the subset of uncertain operations whose result is closest to
+// `found`, and reports the first key that differs.
 std::string Explain(std::uint32_t number, const State& base, const ThreadOps& thread,
                     const State& found) {
   std::vector<std::string> nearest;

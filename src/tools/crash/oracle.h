@@ -1,11 +1,12 @@
-// What must be in the database after a crash, given what its users were told before it.
+// Decides whether the contents of a database are valid after a crash.
 //
-// Every acknowledged operation is there. One that was started and not acknowledged, or that
-// reported a failure, is there whole or not at all. Nothing else is there: no deleted key comes
-// back, no key that nobody wrote.
+// Every acknowledged operation must be present. An operation that failed, or that was started but
+// not acknowledged, is "uncertain", and must be present completely or not at all. Nothing else may
+// be present, so neither a deleted key nor a key that was never written may appear.
 //
-// Threads have keys of their own (workload.h), so each is judged alone: its part of the state must
-// be what its acknowledged operations and some choice of its uncertain ones make, in its order.
+// Each thread writes its own keys (workload.h), so each is checked separately. Its keys must match
+// the result of applying, in order, its acknowledged operations and some subset of its uncertain
+// ones.
 //
 // Thread safety: none.
 #pragma once
@@ -24,26 +25,27 @@ using State = std::map<std::string, std::string>;
 
 enum class Fate : std::uint8_t {
   kNotStarted,
-  kUncertain,  // started, without an answer; or its answer was an error
+  kUncertain,  // started but not acknowledged, or failed
   kAcknowledged,
 };
 
-// Uncertain operations of one thread, above which the choices are too many to try. Workers stop a
-// thread at this number.
+// The maximum number of uncertain operations per thread. The Oracle tries every subset of them, so
+// a worker stops a thread that reaches this limit.
 inline constexpr std::size_t kUncertainMax = 8;
 
 class Oracle {
  public:
-  // `fates[i]` is that of `ops[i]`; `found` is what a database holds after them. Returns what is
-  // wrong with it; nullopt: nothing, and from now on exactly `found` must be there.
-  // REQUIRES: at most kUncertainMax uncertain operations of a thread.
+  // Checks `found`, the contents of the database after `ops`. `fates[i]` is the outcome of
+  // `ops[i]`. Returns a description of the violation, or nullopt if there is none. In that case,
+  // `found` becomes the starting state for the next call. Each thread may have at most
+  // kUncertainMax uncertain operations.
   std::optional<std::string> Judge(const std::vector<Op>& ops, const std::vector<Fate>& fates,
                                    const State& found);
 
   const State& state() const { return state_; }
 
  private:
-  State state_;  // after the last Judge
+  State state_;  // the contents that the last successful Judge accepted
 };
 
 }  // namespace beachdb::tools::crash

@@ -88,7 +88,7 @@ Artifact ArtifactFromJson(const json& value) {
   return artifact;
 }
 
-// Like dump(), with a line of its own for every element of the outer arrays.
+// Serialises a JSON array with each element on its own line.
 std::string Lines(const json& array) {
   std::string out = "[";
   for (const json& element : array) {

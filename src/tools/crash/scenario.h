@@ -1,6 +1,6 @@
-// One database's life under the crash harness, written down before it begins: cycles of opening,
-// writing, and dying or closing. And what came of it. Both as JSON: the artifact, from which
-// `crash replay` lives it again.
+// Defines a crash scenario and its result. A scenario is a fixed sequence of cycles on one
+// database. In each cycle, a worker opens the database, writes, and then is killed or closes it. A
+// scenario and its result are saved as a JSON "artifact", which `crash replay` can run again.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@
 
 namespace beachdb::tools::crash {
 
-// What a cycle opens the database with.
+// The database options of one cycle.
 struct Settings {
   std::uint64_t write_buffer = 64u << 10;  // bytes
   std::uint64_t table_size = 64u << 10;    // bytes
@@ -33,26 +33,26 @@ struct Settings {
 Options ToOptions(const Settings& settings);
 
 enum class Ending : std::uint8_t {
-  kClose,        // Close, and a clean end
-  kKillAtEnd,    // SIGKILL when every operation has its answer
-  kKillAtAck,    // SIGKILL some time after the n-th answer
-  kKillAtStart,  // SIGKILL some time after it was started, most likely while it opens
+  kClose,        // close the database and exit normally
+  kKillAtEnd,    // SIGKILL after all operations have finished
+  kKillAtAck,    // SIGKILL shortly after `answers` operations have finished
+  kKillAtStart,  // SIGKILL shortly after the start, usually during recovery
 };
 
 struct Cycle {
   Settings settings;
-  std::string failpoints;  // BEACHDB_FAILPOINTS of the worker
+  std::string failpoints;  // the value of BEACHDB_FAILPOINTS for the worker
   Ending ending = Ending::kClose;
-  std::uint64_t answers = 0;       // kKillAtAck
-  std::uint64_t delay_micros = 0;  // kKillAtAck, kKillAtStart
+  std::uint64_t answers = 0;       // used by kKillAtAck
+  std::uint64_t delay_micros = 0;  // the delay before the kill, for kKillAtAck and kKillAtStart
   std::vector<Op> ops;
 
   bool operator==(const Cycle&) const = default;
 };
 
 struct Scenario {
-  std::string name;   // "wal_after_append=crash"
-  std::string point;  // the failpoint that must be hit; empty: none
+  std::string name;   // for example "wal_after_append=crash"
+  std::string point;  // the failpoint that must be hit; empty if there is none
   std::uint64_t seed = 0;
   std::uint32_t threads = 1;
   std::vector<Cycle> cycles;
@@ -60,20 +60,20 @@ struct Scenario {
   bool operator==(const Scenario&) const = default;
 };
 
-// One line that a worker wrote.
+// One event that a worker reported. The protocol is described in worker.h.
 struct Event {
   std::string kind;      // ready, start, ack, fail, open_failed, done, closed, close_failed
-  std::uint64_t op = 0;  // start, ack, fail
-  std::string message;   // of an error
-  std::map<std::string, std::uint64_t> hits;  // of failpoints: done, open_failed
+  std::uint64_t op = 0;  // the operation ID, for start, ack and fail
+  std::string message;   // the error message, if any
+  std::map<std::string, std::uint64_t> hits;  // hits per failpoint, for done and open_failed
 
   bool operator==(const Event&) const = default;
 };
 
 struct CycleResult {
   std::vector<Event> events;
-  std::string end;            // "killed by the harness", "died at its failpoint", "exit 0"
-  std::uint64_t entries = 0;  // found afterwards
+  std::string end;            // "killed by the harness", "died at a failpoint" or "exit 0"
+  std::uint64_t entries = 0;  // the number of records found after the cycle
 
   bool operator==(const CycleResult&) const = default;
 };
@@ -81,7 +81,7 @@ struct CycleResult {
 struct ScenarioResult {
   std::vector<CycleResult> cycles;
   bool point_hit = false;
-  std::string failure;  // the first one, with its cycle; empty: none
+  std::string failure;  // the first failure and its cycle; empty if there is none
 
   bool operator==(const ScenarioResult&) const = default;
 };
@@ -98,9 +98,9 @@ Settings SettingsFromJson(const nlohmann::json& value);
 nlohmann::json ToJson(const Event& event);
 Event EventFromJson(const nlohmann::json& value);
 
-// One line per operation and event, so that people and their tools can read it.
+// Returns the artifact as JSON, with one line per cycle so that line-based tools can read it.
 std::string WriteArtifact(const Artifact& artifact);
-// kInvalidArgument: no artifact, or one of another version.
+// Parses an artifact. Fails with kInvalidArgument if the text is not an artifact of this version.
 Result<Artifact> ReadArtifact(std::string_view text);
 
 }  // namespace beachdb::tools::crash

@@ -35,7 +35,7 @@ struct Orders {
   std::vector<json> lines;
 };
 
-// Until {"go":true}; nullopt: the controller is gone, or does not make sense.
+// Reads input lines up to {"go":true}. Returns nullopt if the input ends early or is not JSON.
 std::optional<Orders> ReadOrders() {
   Orders orders;
   for (std::string line; std::getline(std::cin, line);) {
@@ -51,15 +51,15 @@ std::optional<Orders> ReadOrders() {
   return std::nullopt;
 }
 
-// One write, so that the lines of several threads do not mix, and nothing waits in a buffer when
-// the process dies.
+// Prints an event with one unbuffered write, so that lines from different threads do not mix and no
+// event is lost when the process is killed.
 void Say(const json& event) {
   const std::string line = event.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
   std::string_view rest = line;
   while (!rest.empty()) {
     const ssize_t written = write(STDOUT_FILENO, rest.data(), rest.size());
     if (written < 0 && errno == EINTR) continue;
-    if (written < 0) _exit(kExitIo);  // the controller is gone
+    if (written < 0) _exit(kExitIo);  // The controller has exited.
     rest.remove_prefix(static_cast<std::size_t>(written));
   }
 }
@@ -75,7 +75,7 @@ std::map<std::string, std::uint64_t> Hits() {
   return hits;
 }
 
-// As a table from outside.
+// Writes the changes of `op` to an external table file and ingests it.
 Status Ingest(Db& db, const std::string& path, const Op& op) {
   auto table = TableFileBuilder::Create(path);
   if (!table.ok()) return table.error();
@@ -130,7 +130,7 @@ Status Perform(Db& db, const std::string& directory, const Op& op) {
   return OkStatus();
 }
 
-// The operations of one thread, in their order.
+// Runs the operations of one thread in order, and reports the start and outcome of each.
 void Work(Db& db, const std::string& directory, const std::vector<Op>& ops, std::uint32_t thread) {
   std::size_t uncertain = 0;
   for (const Op& op : ops) {
@@ -163,7 +163,7 @@ int Write(const Orders& orders) {
   for (std::thread& thread : threads) thread.join();
   if (!orders.head.at("close").get<bool>()) {
     Say(Event{.kind = "done", .op = 0, .message = {}, .hits = Hits()});
-    // Nothing more to do than to be killed; the end of the input says that nobody will.
+    // Wait to be killed. The end of the input means that the controller has exited instead.
     while (std::cin.get() != std::char_traits<char>::eof()) {
     }
     _exit(kExitDone);
@@ -249,7 +249,7 @@ int Check(const Orders& orders) {
 }  // namespace
 
 int RunWorker() {
-  // A controller that dies takes its workers with it.
+  // Make the kernel kill this worker if the controller dies.
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   const std::optional<Orders> orders = ReadOrders();
   if (!orders || orders->head.is_null()) return kExitUsage;

@@ -28,7 +28,7 @@ constexpr std::pair<OpKind, std::string_view> kKindNames[] = {
     {OpKind::kBackup, "backup"},
 };
 
-// Like the JSON library, whose exceptions the readers of whole documents turn into values.
+// Throws, as the JSON library does, so that callers handle all parse errors in one place.
 [[noreturn]] void Refuse(const std::string& what) { throw std::invalid_argument(what); }
 
 class Maker {
@@ -69,7 +69,8 @@ class Maker {
   }
 
  private:
-  // Some with bytes that a careless protocol would trip over.
+  // Returns a random key of the operation's thread. Some keys contain awkward bytes, such as NUL, a
+  // newline or invalid UTF-8, to test the escaping.
   std::string Key(const Op& op) {
     static constexpr std::string_view kOdd[] = {std::string_view("\0", 1), "\n", "\xff\xfe",
                                                 "\"\\"};

@@ -1,9 +1,9 @@
-// What the workers of the crash harness are told to do: operations made from a seed before anything
-// runs, so that a run can be repeated word for word.
+// Generates the operations that crash workers execute. They are derived from a seed in advance, so
+// that a run can be repeated with exactly the same workload.
 //
-// Every thread of a worker has keys of its own ("t<thread>/..."): then the order of the operations
-// on a key is that of its thread, and what must be there after a crash is known exactly. Every
-// value begins with the number of its operation, so no two are equal.
+// Each thread writes its own keys ("t<thread>/..."). The order of the operations on a key is
+// therefore known, and so is the expected state after a crash. Each value starts with the ID of its
+// operation, so different operations never write the same value.
 #pragma once
 
 #include <cstdint>
@@ -26,50 +26,52 @@ enum class OpKind : std::uint8_t {
   kFlush,
   kCompact,
   kCheckpoint,
-  kLoad,    // a bulk load: puts, in key order
-  kIngest,  // the same as a table from outside
-  kBackup,  // backups.h
+  kLoad,    // a bulk load of puts in key order
+  kIngest,  // the ingestion of an external table file
+  kBackup,  // see backups.h
 };
 
 struct Change {
   std::string key;
-  std::optional<std::string> value;  // nullopt: a deletion
+  std::optional<std::string> value;  // nullopt for a deletion
 
   bool operator==(const Change&) const = default;
 };
 
 struct Op {
-  std::uint64_t id = 0;  // from 1, unique in a scenario
+  std::uint64_t id = 0;  // starts at 1 and is unique within a scenario
   std::uint32_t thread = 0;
   OpKind kind = OpKind::kPut;
   bool sync = false;
-  std::vector<Change> changes;  // kPut, kDelete: one; kBatch, kLoad, kIngest: any number; else none
+  // A put or delete has one change. A batch, load or ingestion has any number, and other operations
+  // have none.
+  std::vector<Change> changes;
 
   bool operator==(const Op&) const = default;
 };
 
 struct WorkloadShape {
   std::uint32_t threads = 1;
-  std::uint64_t ops = 200;            // of one worker, all threads together
+  std::uint64_t ops = 200;            // the total for all threads of one worker
   std::uint64_t keys = 100;           // per thread
   std::uint64_t value_max = 300;      // bytes
-  std::uint64_t large_one_in = 150;   // operations with a value of large_value bytes; 0: none
+  std::uint64_t large_one_in = 150;   // one in this many values has `large_value` bytes; 0 for none
   std::uint64_t large_value = 40000;  // bytes
 };
 
-// Operations numbered from `first_id`, in an order in which each thread takes its own.
+// Returns random operations with IDs from `first_id`. Each thread runs its own in this order.
 std::vector<Op> MakeOps(const WorkloadShape& shape, std::uint64_t first_id, Random& random);
 
-// The thread that a key belongs to; nullopt: no thread writes such a key.
+// Returns the thread that owns a key, or nullopt if no thread writes such a key.
 std::optional<std::uint32_t> ThreadOf(std::string_view key);
 
-// Keys and values are base64.
+// Returns the operation as JSON, with keys and values in base64.
 nlohmann::json ToJson(const Op& op);
-// Throws a std::exception if it is not what ToJson makes; so do the other readers of JSON here, for
-// the one that reads the whole to turn into a value.
+// Parses the output of ToJson. Like the other JSON parsers of the harness, it throws a
+// std::exception on invalid input, which the top-level caller converts to an error.
 Op OpFromJson(const nlohmann::json& value);
 
-// Any bytes as a base64 string.
+// Convert between arbitrary bytes and a base64 JSON string.
 nlohmann::json BytesToJson(std::string_view bytes);
 std::string BytesFromJson(const nlohmann::json& value);
 

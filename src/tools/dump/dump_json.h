@@ -1,10 +1,10 @@
-// A line of a dump (format/dump_line.h) as one flat JSON object: what the dump programs print with
-// --json.
+// Converts a dump line (format/dump_line.h) to the flat JSON object that --json prints:
 //
 //   {"line":"put","seqno":1001,"key":"conch","value":"spiral"}
 //
-// Keys and values that are no UTF-8 stand as base64 under the name with "_base64" added. Of one
-// that is longer than the limit the first bytes are there, and "NAME_bytes" says how many it has.
+// A key or value that is not UTF-8 is printed as base64, in a field whose name ends in "_base64".
+// If it is longer than the limit, it is truncated, and the field "NAME_bytes" gives its full
+// length.
 #pragma once
 
 #include <cstddef>

@@ -22,11 +22,11 @@ namespace {
 constexpr const char* kExitCodes =
     "\n\nExit codes: 0 intact; 1 corrupt; 2 invalid command line, or no such file; 4 I/O error.";
 
-// Bytes of a key or value: a line for people, a line for programs. Every key fits into the latter.
+// The default number of bytes to show of a key or value. The JSON limit fits the longest key.
 constexpr std::size_t kTextLimit = 64;
 constexpr std::size_t kJsonLimit = 64u << 10;
 
-// Only regular files: a pipe has no offsets, and reading a device may never end.
+// Fails unless `path` is a regular file. A pipe is not seekable, and a device may never end.
 Status CheckIsFile(const std::string& path) {
   struct stat info {};
   if (::stat(path.c_str(), &info) != 0) {
@@ -38,7 +38,8 @@ Status CheckIsFile(const std::string& path) {
                            S_ISDIR(info.st_mode) ? "directory" : "special file"));
 }
 
-// CLI11 reads "-entries" as seven short flags.
+// Returns the arguments for CLI11. It rewrites "-entries" to "--entries", because CLI11 would read
+// the former as seven short flags.
 std::vector<std::string> Arguments(CLI::App& app, int argc, char** argv) {
   std::vector<std::string> arguments(argv + 1, argv + argc);
   for (std::string& argument : arguments) {
@@ -49,7 +50,7 @@ std::vector<std::string> Arguments(CLI::App& app, int argc, char** argv) {
       }
     }
   }
-  return {arguments.rbegin(), arguments.rend()};  // the order that CLI::App::parse wants
+  return {arguments.rbegin(), arguments.rend()};  // CLI::App::parse expects reverse order.
 }
 
 std::string Print(const DumpRequest& request, const DumpLine& line) {
@@ -57,7 +58,7 @@ std::string Print(const DumpRequest& request, const DumpLine& line) {
   return ToJson(line, request.limit.value_or(kJsonLimit));
 }
 
-// Dumps one file. The error is for stderr and says more than the lines do.
+// Prints the dump of one file. Returns an error if the file is unreadable or corrupt.
 Status DumpFile(const DumpFunction& dump, const DumpRequest& request, const std::string& file,
                 Console& console) {
   RETURN_IF_ERROR(CheckIsFile(file));
@@ -75,10 +76,10 @@ Status DumpFile(const DumpFunction& dump, const DumpRequest& request, const std:
 
 void DumpRequest::Declare(CLI::App& app) {
   app.add_option("FILE", files, "one or more files")->required();
-  AddNumber(
-      app, "--limit", 0,
-      fmt::format("bytes to show of each key or value; default: {}, or {} with --json", kTextLimit, kJsonLimit),
-      [this](std::uint64_t bytes) { limit = bytes; });
+  AddNumber(app, "--limit", 0,
+            fmt::format("bytes to show of each key or value; default: {}, or {} with --json",
+                        kTextLimit, kJsonLimit),
+            [this](std::uint64_t bytes) { limit = bytes; });
 }
 
 ExitCode DumpFiles(const std::string& program, const DumpFunction& dump, const DumpRequest& request,
@@ -88,7 +89,7 @@ ExitCode DumpFiles(const std::string& program, const DumpFunction& dump, const D
     const Status dumped = DumpFile(dump, request, file, console);
     if (dumped.ok()) continue;
     const ExitCode code = Fail(program, dumped.error());
-    // What the bytes are is damage, however it was noticed.
+    // Any error other than a usage or I/O error means that the file is corrupt.
     const bool is_damage = code != kExitUsage && code != kExitIo;
     worst = std::max(worst, is_damage ? kExitNotFound : code);
     if (const Status printed = console.Flush(); !printed.ok()) return code;

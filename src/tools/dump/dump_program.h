@@ -1,8 +1,9 @@
-// What wal_dump, sst_dump, manifest_dump and `beach dump` have in common: arguments, the walk over
-// the files, how lines are printed, the exit code.
+// The code that wal_dump, sst_dump, manifest_dump and `beach dump` share. It parses the common
+// arguments, prints each file, and computes the exit code.
 //
-// Each takes one or more files, --json for one JSON object a line, and --limit for the bytes that
-// are shown of a key or value. Options whose names are words are taken with one dash, too.
+// Each program takes one or more files, --json for one JSON object per line, and --limit for the
+// number of bytes to show of a key or value. The three stand-alone programs also accept long
+// options with a single dash.
 #pragma once
 
 #include <cstdint>
@@ -23,41 +24,41 @@ class App;
 
 namespace beachdb::tools {
 
-// Tells `out` what the file holds; returns the number of problems. An error if the file cannot be
-// read; kInvalidArgument: the options ask for what no such file has.
+// Sends the contents of a file to `out` and returns the number of problems found. Fails if the file
+// cannot be read, or with kInvalidArgument if the options ask for a part that does not exist.
 using DumpFunction = std::function<Result<std::uint64_t>(FileSystem& fs, const std::string& path,
                                                          const DumpSink& out)>;
 
-// What every dump is asked for.
+// The arguments that all dump programs have.
 struct DumpRequest {
   std::vector<std::string> files;
   bool json = false;
-  std::optional<std::uint64_t> limit;  // bytes shown of a key or value; nullopt: as --help says
+  std::optional<std::uint64_t> limit;  // bytes to show of a key or value; nullopt for the default
 
-  // Adds FILE and --limit.
+  // Adds the argument FILE and the option --limit.
   void Declare(CLI::App& app);
 };
 
 struct DumpProgram {
-  std::string name;      // "wal_dump"
-  std::string what;      // what the NAME of the manual page says
-  std::string about;     // what --help says first
-  std::string examples;  // and last
+  std::string name;      // for example "wal_dump"
+  std::string what;      // the summary in the NAME section of the manual page
+  std::string about;     // the first paragraph of --help
+  std::string examples;  // the examples at the end of --help
   // Adds the options that only this program has.
   std::function<void(CLI::App& app)> declare;
   DumpFunction dump;
 };
 
-// Prints the files, one after the other; `program` is who speaks of errors. Returns kExitDone,
-// kExitNotFound when a file is damaged, kExitUsage when one cannot be opened, kExitIo when reading
-// one failed.
+// Dumps each file in turn, and prefixes errors with `program`. Returns the highest exit code among
+// the files: kExitNotFound for a corrupt file, kExitUsage for a file that cannot be opened, and
+// kExitIo for a read error.
 ExitCode DumpFiles(const std::string& program, const DumpFunction& dump, const DumpRequest& request,
                    Console& console);
 
-// The same for a whole program; kExitUsage also when the command line is wrong.
+// Parses the command line and calls DumpFiles. Returns kExitUsage for an invalid command line.
 int RunDumpProgram(const DumpProgram& program, int argc, char** argv, const char* version);
 
-// Those that there are (dump_programs.cc).
+// These are the entry points of the three programs. They are defined in dump_programs.cc.
 int RunWalDump(int argc, char** argv, const char* version);
 int RunManifestDump(int argc, char** argv, const char* version);
 int RunSstDump(int argc, char** argv, const char* version);

@@ -1,4 +1,4 @@
-// The programs that print one kind of file each.
+// Defines wal_dump, manifest_dump and sst_dump, which each print one kind of file.
 #include <cstdint>
 #include <string>
 
@@ -19,7 +19,9 @@ int RunWalDump(int argc, char** argv, const char* version) {
       .name = "wal_dump",
       .what = "print a write-ahead log (WAL) file of a BeachDB database",
       .about =
-          "Prints the header of a write-ahead log and one line per record. The rest of the database is not needed. If the file is corrupt, the dump shows the readable parts and where reading stops.",
+          "Prints the header of a write-ahead log and one line per record. The rest of the "
+          "database is not needed. If the file is corrupt, the dump shows the readable parts and "
+          "where reading stops.",
       .examples =
           "Examples:\n"
           "  wal_dump shells/000003.wal\n"
@@ -42,7 +44,9 @@ int RunManifestDump(int argc, char** argv, const char* version) {
       .name = "manifest_dump",
       .what = "print a MANIFEST file of a BeachDB database",
       .about =
-          "Prints the header of a MANIFEST, every edit, and the resulting set of table files. The rest of the database is not needed. If the file is corrupt, the dump shows the readable parts.",
+          "Prints the header of a MANIFEST, every edit, and the resulting set of table files. The "
+          "rest of the database is not needed. If the file is corrupt, the dump shows the readable "
+          "parts.",
       .examples =
           "Examples:\n"
           "  manifest_dump shells/MANIFEST-000001\n"
@@ -50,9 +54,10 @@ int RunManifestDump(int argc, char** argv, const char* version) {
           "  manifest_dump --at 3 shells/MANIFEST-000001",
       .declare =
           [&](CLI::App& app) {
-            at_option = AddNumber(app, "--at", 0,
-                                  "print the state after this record; 0 is the initial snapshot", at)
-                            ->type_name("EDIT");
+            at_option =
+                AddNumber(app, "--at", 0,
+                          "print the state after this record; 0 is the initial snapshot", at)
+                    ->type_name("EDIT");
           },
       .dump =
           [&](FileSystem& fs, const std::string& path, const DumpSink& out) {
@@ -65,7 +70,7 @@ int RunManifestDump(int argc, char** argv, const char* version) {
 
 namespace {
 
-// What the command line asks for; nothing: a summary.
+// The parts of a table that the command line selects. If none is selected, a summary is printed.
 struct TableQuestion {
   bool properties = false;
   bool filter = false;
@@ -81,7 +86,8 @@ struct TableQuestion {
     app.add_flag("--blocks", blocks, "print one line per data block");
     app.add_flag("--entries", entries, "print one line per entry");
     app.add_option("--hex", hex,
-                   "print every byte of one part with its meaning: a data block number (from 0), header, filter, index, properties or footer")
+                   "print every byte of one part with its meaning: a data block number (from 0), "
+                   "header, filter, index, properties or footer")
         ->type_name("BLOCK");
   }
 
@@ -109,7 +115,10 @@ int RunSstDump(int argc, char** argv, const char* version) {
       .name = "sst_dump",
       .what = "print a table file of a BeachDB database",
       .about =
-          "Prints the header and footer of a table file (SSTable), and the parts that the options select. By default these are the properties, the filter and one line per block. The whole file is always checked, and the rest of the database is not needed. If the file is corrupt, the dump shows the readable parts and where reading stops.",
+          "Prints the header and footer of a table file (SSTable), and the parts that the options "
+          "select. By default these are the properties, the filter and one line per block. The "
+          "whole file is always checked, and the rest of the database is not needed. If the file "
+          "is corrupt, the dump shows the readable parts and where reading stops.",
       .examples =
           "Examples:\n"
           "  sst_dump shells/000012.sst\n"

@@ -1,4 +1,4 @@
-// manifest_dump: what a MANIFEST says, edit by edit.
+// The entry point of manifest_dump, which prints the edits in a MANIFEST.
 #include "tools/dump/dump_program.h"
 
 int main(int argc, char** argv) {

@@ -1,4 +1,4 @@
-// sst_dump: what a table file holds.
+// The entry point of sst_dump, which prints the contents of a table file.
 #include "tools/dump/dump_program.h"
 
 int main(int argc, char** argv) { return beachdb::tools::RunSstDump(argc, argv, BEACHDB_VERSION); }

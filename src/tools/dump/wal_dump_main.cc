@@ -1,4 +1,4 @@
-// wal_dump: what a log file holds.
+// The entry point of wal_dump, which prints the contents of a WAL file.
 #include "tools/dump/dump_program.h"
 
 int main(int argc, char** argv) { return beachdb::tools::RunWalDump(argc, argv, BEACHDB_VERSION); }

@@ -23,7 +23,7 @@ Error Damaged(std::string_view why) {
 
 }  // namespace
 
-// That of the one format; the others are nullptr.
+// Only the context of the format in use is set. The others are nullptr.
 struct Decompressor::Contexts {
   std::unique_ptr<inflate_state> gzip;
   ZSTD_DCtx* zstd = nullptr;
@@ -63,7 +63,8 @@ Decompressor::~Decompressor() = default;
 Decompressor::Decompressor(Decompressor&&) noexcept = default;
 
 Result<std::size_t> Decompressor::Expand(std::string_view& in, std::span<char> out) {
-  // What did not fit last time is written even if nothing new has come.
+  // The library may still hold output that did not fit last time, so call it even without new
+  // input.
   while (!in.empty() || !complete_) {
     const std::size_t before = in.size();
     const auto written = kind_ == FileKind::kGzip   ? ExpandGzip(in, out)
@@ -77,7 +78,7 @@ Result<std::size_t> Decompressor::Expand(std::string_view& in, std::span<char> o
 Result<std::size_t> Decompressor::ExpandGzip(std::string_view& in, std::span<char> out) {
   inflate_state& state = *contexts_->gzip;
   if (complete_ && state.block_state == ISAL_BLOCK_FINISH) {
-    isal_inflate_reset(&state);  // the next stream
+    isal_inflate_reset(&state);  // Another gzip stream follows.
     state.crc_flag = ISAL_GZIP;
   }
   constexpr std::size_t kMax = std::numeric_limits<std::uint32_t>::max();

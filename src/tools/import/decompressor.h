@@ -1,8 +1,9 @@
-// Expands what gzip, zstd and lz4 have written, a piece at a time; several streams one behind the
-// other are one, as their own programs have it.
+// Decompresses gzip, zstd and lz4 incrementally. Concatenated streams are read as one, as the
+// command-line tools of these formats do.
 //
-// Thread safety: none. Memory: what the format needs to look back, at most 128 MiB (zstd).
-// Errors: kInvalidArgument: damaged, or wants more memory.
+// Thread safety: none.
+// Memory: the window of the format, which is at most 128 MiB (for zstd).
+// Errors: kInvalidArgument if the data is corrupt or needs a larger window.
 #pragma once
 
 #include <cstddef>
@@ -17,7 +18,7 @@ namespace beachdb::tools {
 
 class Decompressor {
  public:
-  // REQUIRES: kGzip, kZstd or kLz4.
+  // `kind` must be kGzip, kZstd or kLz4.
   explicit Decompressor(FileKind kind);
   ~Decompressor();
   Decompressor(Decompressor&&) noexcept;
@@ -25,10 +26,10 @@ class Decompressor {
   Decompressor(const Decompressor&) = delete;
   Decompressor& operator=(const Decompressor&) = delete;
 
-  // Takes bytes off the front of `in`, and returns how many it has written to `out`: none when it
-  // needs more than `in` held.
+  // Consumes bytes from the front of `in`, and returns the number of bytes written to `out`.
+  // Returns 0 if it needs more input.
   Result<std::size_t> Expand(std::string_view& in, std::span<char> out);
-  // Whether the input may end here: no stream has begun that has not ended.
+  // Returns whether the input may end here, which is true between streams.
   bool complete() const { return complete_; }
 
  private:

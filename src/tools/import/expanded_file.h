@@ -1,9 +1,9 @@
-// An InputFile as it was before it was compressed: gzip, zstd and lz4 are recognised by their first
-// bytes, and all else is read as it is.
+// Reads an InputFile and decompresses it if necessary. gzip, zstd and lz4 are detected by their
+// magic bytes, and other files are read unchanged.
 //
 // Thread safety: none.
-// Errors: those of InputFile; kInvalidArgument: compressed bytes that are damaged or cut short, or
-// a kind of file that only other programs can read (the message names the command).
+// Errors: as for InputFile. In addition, kInvalidArgument if the compressed data is corrupt or
+// truncated, or if the file has a known but unsupported type. That message says how to convert it.
 #pragma once
 
 #include <cstddef>
@@ -22,33 +22,33 @@ namespace beachdb::tools {
 
 class ExpandedFile {
  public:
-  // "-" is standard input. Reads nothing yet.
+  // Opens the file without reading from it. The path "-" means standard input.
   static Result<ExpandedFile> Open(const std::string& path);
 
-  // Fewer bytes than asked: there may be more; none: the end.
+  // Returns the number of bytes read, which may be less than requested. It is 0 at the end.
   Result<std::size_t> Read(std::span<char> out);
-  // Goes back to where it began. REQUIRES: is_file().
+  // Restarts from the beginning of the input. Requires is_file().
   Status Rewind();
 
   const std::string& name() const { return file_.name(); }
   bool is_file() const { return file_.is_file(); }
-  // Of the file as it lies there.
+  // These two counts refer to the file on disk, before decompression.
   std::uint64_t bytes_read() const { return file_.bytes_read(); }
   std::uint64_t total_bytes() const { return file_.total_bytes(); }
 
  private:
   explicit ExpandedFile(InputFile file) : file_(std::move(file)) {}
 
-  // Reads as much as it takes to tell what it is.
+  // Reads enough of the file to detect its type.
   Status Recognise();
-  // Appends to input_; false: the end.
+  // Appends more of the file to input_. Returns false at the end of the file.
   Result<bool> ReadMore();
 
   InputFile file_;
   bool recognised_ = false;
   std::optional<Decompressor> decompressor_;
-  std::string input_;      // read from the file,
-  std::size_t taken_ = 0;  // and up to here handed on
+  std::string input_;      // bytes read from the file
+  std::size_t taken_ = 0;  // the number of bytes of input_ already consumed
 };
 
 }  // namespace beachdb::tools

@@ -8,7 +8,7 @@ namespace {
 using std::string_view_literals::operator""sv;
 
 struct Mark {
-  std::string_view bytes;  // '?' stands for any
+  std::string_view bytes;  // '?' matches any byte
   KnownKind means;
 };
 

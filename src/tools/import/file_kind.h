@@ -1,8 +1,8 @@
-// What a file is by its first bytes, where these say it: compressed, or something that holds no
-// records of its own.
+// Detects compressed files and unsupported file types by their magic bytes.
 //
-// Records may be any bytes, and so may a first line that means itself. So the marks are as long as
-// they can be, and who writes such a line puts a byte order mark in front (text_input.h).
+// Keys can hold any bytes, so a TSV file could start with such a signature by chance. The
+// signatures are therefore as long as possible, and an export puts a byte order mark before a first
+// line that would match one (see text_input.h).
 #pragma once
 
 #include <cstdint>
@@ -11,21 +11,21 @@
 namespace beachdb::tools {
 
 enum class FileKind : std::uint8_t {
-  kPlain,  // or nothing that is known here
+  kPlain,  // no known signature
   kGzip,
   kZstd,
   kLz4,
-  kUnreadable,  // `what` and `remedy` say more
-  kUnsure,      // more bytes are needed to tell
+  kUnreadable,  // an unsupported type; see `what` and `remedy`
+  kUnsure,      // more bytes are needed to decide
 };
 
 struct KnownKind {
   FileKind kind = FileKind::kPlain;
-  std::string_view what;    // "compressed by xz"
-  std::string_view remedy;  // the end of the sentence: "unpack it first: `xz -d`"
+  std::string_view what;    // for example "is compressed by xz"
+  std::string_view remedy;  // how to convert the file, for the error message
 };
 
-// By the bytes that a file begins with, as far as they are there.
+// Returns the type of a file from its first bytes.
 KnownKind KindOf(std::string_view beginning);
 
 }  // namespace beachdb::tools

@@ -1,7 +1,7 @@
-// Bytes of a file or of standard input, as a stream.
+// Reads a file or standard input sequentially.
 //
 // Thread safety: none.
-// Errors: kInvalidArgument: cannot be opened (a wrong name). kIoError: reading failed.
+// Errors: kInvalidArgument if the file cannot be opened, and kIoError if a read fails.
 #pragma once
 
 #include <cstddef>
@@ -15,7 +15,7 @@ namespace beachdb::tools {
 
 class InputFile {
  public:
-  // "-" is standard input.
+  // Opens the file. The path "-" means standard input.
   static Result<InputFile> Open(const std::string& path);
 
   InputFile(InputFile&& other) noexcept;
@@ -24,16 +24,17 @@ class InputFile {
   InputFile& operator=(const InputFile&) = delete;
   ~InputFile();
 
-  // Fewer bytes than asked: there may be more; none: the end.
+  // Returns the number of bytes read, which may be less than requested. It is 0 at the end.
   Result<std::size_t> Read(std::span<char> out);
-  // Goes back to where it began. REQUIRES: is_file().
+  // Restarts from the beginning of the input. Requires is_file().
   Status Rewind();
 
   const std::string& name() const { return name_; }  // for messages
   std::uint64_t bytes_read() const { return bytes_read_; }
-  // 0: unknown (a pipe).
+  // Returns the size of the input, or 0 if it is unknown, as for a pipe.
   std::uint64_t total_bytes() const { return total_bytes_; }
-  // Whether it can be read twice; standard input may be a file, too.
+  // Returns whether the input is a regular file, which can be read twice. Redirected standard input
+  // can be one.
   bool is_file() const { return is_file_; }
 
  private:
@@ -42,7 +43,7 @@ class InputFile {
   std::string name_;
   int fd_;
   bool is_file_ = false;
-  std::uint64_t begin_ = 0;  // where the file stood when it was opened
+  std::uint64_t begin_ = 0;  // the file offset when it was opened
   std::uint64_t total_bytes_ = 0;
   std::uint64_t bytes_read_ = 0;
 };

@@ -1,8 +1,8 @@
-// Lines of a file or of standard input as text_input.h gives them, as a stream: memory holds one
-// line and one buffer.
+// Reads the lines of a file or of standard input, decoded by TextInput. It holds only the current
+// line and one buffer in memory.
 //
 // Thread safety: none.
-// Errors: those of TextInput; kInvalidArgument: a line beyond the limits.
+// Errors: as for TextInput. In addition, kInvalidArgument if a line violates the LineLimits.
 #pragma once
 
 #include <cstdint>
@@ -18,28 +18,29 @@ namespace beachdb::tools {
 
 struct LineLimits {
   std::size_t bytes = 256u << 20;
-  // Sees the beginning of a line that is long (256 KiB), so that what can be no line of the kind is
-  // refused before it fills the memory. nullptr: nobody looks.
+  // An optional check that is called with the start of a line once the line exceeds 256 KiB. It can
+  // reject a file of the wrong format before one endless line fills the memory.
   Status (*look)(std::string_view beginning) = nullptr;
 };
 
 class LineReader {
  public:
-  // "-" is standard input.
+  // Opens the file. The path "-" means standard input.
   static Result<LineReader> Open(const std::string& path, const LineLimits& limits = {});
 
   struct Line {
     std::string_view text;  // without its newline; valid until the next call
-    bool ended;             // false: the input ended without a newline
+    bool ended;             // false if the input ended without a newline
   };
-  // nullopt: the end.
+  // Returns the next line, or nullopt at the end of the input.
   Result<std::optional<Line>> Next();
-  // Goes back to where the input began. REQUIRES: is_file().
+  // Restarts from the beginning of the input. Requires is_file().
   Status Rewind();
 
   const std::string& name() const { return input_.file().name(); }  // for messages
-  std::uint64_t line_number() const { return line_number_; }  // of the last line; the first is 1
-  // Of the file, however it is compressed; in all 0: unknown (a pipe).
+  // Returns the number of the line that was read last, counted from 1.
+  std::uint64_t line_number() const { return line_number_; }
+  // These two counts refer to the file before decompression. The total is 0 for a pipe.
   std::uint64_t bytes_read() const { return input_.file().bytes_read(); }
   std::uint64_t total_bytes() const { return input_.file().total_bytes(); }
   bool is_file() const { return input_.file().is_file(); }
@@ -54,7 +55,7 @@ class LineReader {
   LineLimits limits_;
   std::uint64_t line_number_ = 0;
   std::string buffer_;
-  std::size_t begin_ = 0;  // what is before it was handed out
+  std::size_t begin_ = 0;  // the start of the unread data in buffer_
   bool at_end_ = false;
 };
 

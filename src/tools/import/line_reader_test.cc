@@ -17,7 +17,7 @@ class LineReaderTest : public ::testing::Test {
               ::testing::UnitTest::GetInstance()->current_test_info()->name()) {}
   ~LineReaderTest() override { std::filesystem::remove_all(path_); }
 
-  // Every line, with "|" in place of its newline.
+  // Returns the lines of a file with these contents. Each newline is replaced by "|".
   std::vector<std::string> Lines(const std::string& contents) {
     std::ofstream(path_, std::ios::binary) << contents;
     auto reader = LineReader::Open(path_);

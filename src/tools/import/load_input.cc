@@ -42,7 +42,8 @@ Status CheckTogether(const LoadSource& source) {
   return OkStatus();
 }
 
-// What is no text at all has no tab for long, and no brace in front.
+// These two checks look at the start of a very long line. They reject a binary file early, because
+// it has no tab after a plausible key (TSV) or no opening brace (JSON).
 Status LookForTab(std::string_view beginning) {
   if (beginning.substr(0, 2 * kMaxKeySize + 1).find('\t') != std::string_view::npos) return {};
   return Error(Code::kInvalidArgument,
@@ -63,8 +64,8 @@ Result<std::string> FromHex(std::string_view text) {
                "--hex requires pairs of hex digits, found '" + EscapeBytes(text) + "'");
 }
 
-// A carriage return before the line feed is how Windows ends a line; one that is meant stands as
-// \r.
+// Strips the carriage return of a Windows line ending. A carriage return that belongs to the data
+// is escaped as \r.
 std::string_view WithoutReturn(std::string_view line) {
   if (line.ends_with('\r')) line.remove_suffix(1);
   return line;
@@ -167,7 +168,7 @@ Result<bool> LoadInput::NextLine() {
   line_ = *line;
   first_line_ = lines_->line_number();
   size_ = line_.text.size() + (line_.ended ? 1 : 0);
-  // Spreadsheets leave rows of bare tabs behind.
+  // Spreadsheets save empty rows as lines that hold only tabs, so these count as blank, too.
   const std::string_view text = WithoutReturn(line_.text);
   blank_ = text.find_first_not_of(' ') == std::string_view::npos ||
            text.find_first_not_of('\t') == std::string_view::npos;
@@ -217,10 +218,11 @@ Result<bool> LoadInput::NextRow() {
   return true;
 }
 
-// By the first line, which `blank_` tells to be no record.
+// Finds the separator and the columns from the first CSV line. Sets `blank_` if that line is not a
+// record.
 Status LoadInput::FindColumns() {
   std::string_view first = WithoutReturn(line_.text);
-  // What some spreadsheets put above a table, for themselves.
+  // Some spreadsheets write a line such as "sep=;" above the table. Skip it.
   blank_ = !source_.no_header || first.empty() || first.starts_with("sep=");
   if (first.empty() || first.starts_with("sep=")) return OkStatus();
   const std::string_view separators =
@@ -252,7 +254,7 @@ Status LoadInput::AddTo(WriteBatch& batch) {
 
 Status LoadInput::AddRowTo(WriteBatch& batch) {
   const std::vector<std::string>& fields = row_.fields();
-  // Spreadsheets may leave empty ones at the end.
+  // Spreadsheets may write extra empty columns at the end of a row. Ignore them.
   const auto past =
       fields.begin() + static_cast<std::ptrdiff_t>(std::min(columns_->count, fields.size()));
   const bool more =
@@ -337,7 +339,8 @@ Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
       Note("a row with an empty key was skipped");
       return OkStatus();
     }
-    // An export of a server has the empty key first. Anywhere else it is a missing cell.
+    // An export from a server can hold the empty key, but only as its first record. Anywhere else,
+    // an empty key is a missing cell.
     const bool may_be_export = source_.into_server || source_.format == LoadFormat::kJsonl;
     if (!may_be_export || first_line_ != first_record_line_ || !source_.key.empty()) {
       return Error(
@@ -349,7 +352,8 @@ Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
     key = kStoredEmptyKey;
   }
   if (record.expires_at_ms) return batch.PutExpiringMs(key, record.value, *record.expires_at_ms);
-  const std::uint64_t second = record.expires_at.value_or(0);  // 0: the value never expires
+  // 0 means that the value never expires.
+  const std::uint64_t second = record.expires_at.value_or(0);
   if (second == 0) return batch.Put(key, record.value);
   constexpr std::uint64_t kLooksLikeMilliseconds = 1'000'000'000'000;
   if (second >= kLooksLikeMilliseconds && second < 10 * kLooksLikeMilliseconds) {

@@ -1,9 +1,10 @@
-// What `beach load` reads, a unit at a time: a line of text, a row of a table, or a batch of an
-// export stream.
+// Reads the input of `beach load` one unit at a time. A unit is a line of TSV or JSON, a row of
+// CSV, or a batch of an export stream.
 //
-// Thread safety: none. Memory: one unit.
-// Errors: kInvalidArgument says where in the input, what was expected, what was found, and for what
-// people often have, what to type instead.
+// Thread safety: none.
+// Memory: one unit.
+// Errors: a kInvalidArgument message gives the position in the input, and what was expected and
+// found. For common mistakes, it also suggests a command that works.
 #pragma once
 
 #include <cstdint>
@@ -33,44 +34,47 @@ inline constexpr std::string_view kStoredEmptyKey(
     "d\0",
     4);
 
-// Guesses the format of a regular file from its first line. kInvalidArgument: it cannot be told.
+// Returns the format of a regular file, guessed from its first line. Fails with kInvalidArgument if
+// the format is ambiguous or the input is a stream.
 Result<LoadFormat> GuessFormat(const std::string& path);
 
 struct LoadSource {
-  std::string path;  // "-": standard input
+  std::string path;  // "-" is standard input
   LoadFormat format = LoadFormat::kTsv;
-  bool hex = false;  // of TSV: keys and values are hex digits
-  // Of CSV the columns, of JSON lines the fields that are taken; empty: "key" and "value".
+  bool hex = false;  // for TSV: keys and values are hex-encoded
+  // The CSV columns or JSON fields to load. They default to "key" and "value" if empty.
   std::string key;
   std::string value;
-  bool no_header = false;  // of CSV: the first line is a record, too
-  std::string separator;   // of CSV; empty: it is found in the first line
+  bool no_header = false;  // for CSV and TSV: the first line is a record
+  std::string separator;   // for CSV; detected from the first line if empty
   bool skip_empty_keys = false;
   bool into_server = false;
 };
 
 class LoadInput {
  public:
-  // kInvalidArgument also: options that mean nothing together.
+  // Opens the input. Fails with kInvalidArgument if the options in `source` conflict.
   static Result<LoadInput> Open(const LoadSource& source);
 
-  // Moves to the next unit; false: the end. A text line is not understood yet.
+  // Moves to the next unit, and returns false at the end. The record is parsed later, by AddTo.
   Result<bool> Next();
-  // The next call of Next stays at this unit. REQUIRES: it has returned true.
+  // Makes the next call of Next return the current unit again. Next must have returned true.
   void Stay() { stays_ = true; }
-  // Appends what the unit says; a blank line says nothing. On an error the batch is as it was.
+  // Appends the records of the current unit to the batch. A blank line or a header adds nothing. On
+  // an error, the batch is unchanged.
   Status AddTo(WriteBatch& batch);
   // Returns a message for each way in which records may not be stored as the user expects.
   std::vector<std::string> Notes() const;
-  // Goes back to where the input began. REQUIRES: is_file().
+  // Restarts from the beginning of the input. Requires is_file().
   Status Rewind();
 
-  // Of the unit: its bytes of the input, newline and all, and how many records it has.
+  // These methods describe the current unit. size() returns its length in the input, including the
+  // newline. Extend() adds its bytes to a running CRC-32C, and records() counts its records.
   std::uint64_t size() const { return size_; }
   std::uint32_t Extend(std::uint32_t checksum) const;
   std::uint32_t records() const;
   std::uint64_t line_number() const { return lines_ ? lines_->line_number() : 0; }
-  // "records.tsv:12: ", "all.batches: offset 64: ".
+  // Returns the position as a message prefix, such as "a.tsv:12: " or "a.batches: offset 64: ".
   std::string Where() const;
 
   const std::string& name() const { return lines_ ? lines_->name() : file_->name(); }
@@ -108,25 +112,25 @@ class LoadInput {
   std::uint64_t first_record_line_ = 0;
 
   LoadSource source_;
-  std::optional<LineReader> lines_;      // either this,
-  std::unique_ptr<ExpandedFile> file_;   // or this,
-  std::optional<ExportReader> batches_;  // which reads it
+  std::optional<LineReader> lines_;      // set for the text formats
+  std::unique_ptr<ExpandedFile> file_;   // set for the batches format
+  std::optional<ExportReader> batches_;  // reads from file_
   std::uint64_t size_ = 0;
-  bool blank_ = false;  // the unit says nothing
+  bool blank_ = false;  // the current unit holds no record
   bool stays_ = false;
 
-  // Of text.
+  // The state for text formats.
   LineReader::Line line_{};
-  std::uint64_t first_line_ = 0;  // of the unit
+  std::uint64_t first_line_ = 0;  // the line number where the current unit starts
   bool may_be_header_ = true;     // all lines so far were blank
   bool keys_ascend_ = true;
   std::string last_key_;  // updated only while the keys ascend
 
-  // Of CSV.
-  std::optional<CsvColumns> columns_;  // once the first line has been read
+  // The state for tables. TSV with a header uses only `columns_`.
+  std::optional<CsvColumns> columns_;  // set once the header or first row has been read
   bool has_export_header_ = false;
   CsvRecord row_{','};
-  std::string row_text_;  // all of its lines
+  std::string row_text_;  // all lines of the current row
 };
 
 }  // namespace beachdb::tools

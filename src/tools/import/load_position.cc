@@ -47,7 +47,7 @@ std::optional<LoadPosition> DecodeLoadPosition(std::string_view line) {
       !TakeNumber(rest, 8, 16, position.checksum)) {
     return std::nullopt;
   }
-  // Whatever else is wrong with it: it is not what that position would look like.
+  // Encoding the position again verifies the checksum and every other byte of the line.
   return line == EncodeLoadPosition(position) ? std::optional(position) : std::nullopt;
 }
 

@@ -1,14 +1,14 @@
-// How far a load has come: `LOAD.position` in the directory of the database, for `load --resume`.
-// Specified in docs/reference/formats/load_position.md.
+// Saves the progress of `load --resume` in the file `LOAD.position` in the database directory. The
+// format is specified in docs/reference/formats/load_position.md:
 //
 //   beachdb-load 1 <offset> <lines> <records> <CRC-32C of the input before offset> <CRC-32C>\n
 //
-// offset, lines and records are 20 digits, the checksums 8 hex digits; the last one covers the line
-// before it. So the line has one length and is replaced by one write in place.
+// The three counters have 20 digits, and the checksums have 8 hex digits. The last checksum covers
+// the rest of the line. Because the length is fixed, one write replaces the line in place.
 //
-// It is written after a batch is durable, never before, so it may lag behind the data and never
-// runs ahead of it. What is loaded twice after a crash is put twice, in the same order, which
-// changes nothing unless somebody else wrote those keys in between.
+// The position is written only after a batch is durable, so it can lag behind the data but is never
+// ahead of it. After a crash, some records may be written again in the same order. That is harmless
+// unless another writer changed those keys in between.
 //
 // Thread safety: none.
 #pragma once
@@ -25,16 +25,16 @@ namespace beachdb::tools {
 inline constexpr std::string_view kLoadPositionName = "LOAD.position";
 
 struct LoadPosition {
-  std::uint64_t offset = 0;    // bytes of the input that are stored
-  std::uint64_t lines = 0;     // of text, in them
-  std::uint64_t records = 0;   // the same
-  std::uint32_t checksum = 0;  // CRC-32C of those bytes: whether the input is still the same
+  std::uint64_t offset = 0;    // the number of input bytes that have been loaded
+  std::uint64_t lines = 0;     // the number of text lines in those bytes
+  std::uint64_t records = 0;   // the number of records in those bytes
+  std::uint32_t checksum = 0;  // the CRC-32C of those bytes, to detect a changed input
 
   friend bool operator==(const LoadPosition&, const LoadPosition&) = default;
 };
 
 std::string EncodeLoadPosition(const LoadPosition& position);
-// nullopt: damaged (a crash may have torn it).
+// Returns the position, or nullopt if the line is corrupt, for example torn by a crash.
 std::optional<LoadPosition> DecodeLoadPosition(std::string_view line);
 
 class LoadPositionFile {
@@ -44,10 +44,10 @@ class LoadPositionFile {
   LoadPositionFile(const LoadPositionFile&) = delete;
   LoadPositionFile& operator=(const LoadPositionFile&) = delete;
 
-  // What is stored; nullopt: nothing, or nothing that can be read.
+  // Returns the saved position, or nullopt if the file is missing or corrupt.
   Result<std::optional<LoadPosition>> Read();
   Status Write(const LoadPosition& position);
-  // The load is complete.
+  // Removes the file. Call this when the load is complete.
   Status Remove();
 
   const std::string& path() const { return path_; }

@@ -16,13 +16,14 @@ bool Has(std::string_view line, std::string_view part) {
   return line.find(part) != std::string_view::npos;
 }
 
-// Of lines without one tab. The first that fits counts.
+// Advice for TSV lines that do not have exactly one tab. The first matching entry is used.
 constexpr Sign kTsvSigns[] = {
     {[](std::string_view l) { return l.starts_with('{'); }, "--format jsonl reads JSON lines"},
     {[](std::string_view l) { return l.starts_with('['); },
      "try `jq -c '.[]' FILE | beach load - --format jsonl`"},
     {[](std::string_view l) { return l.starts_with("VERSION="); },
-     "if this is the output of mdb_dump without -p, try `sed -n '/^HEADER=END/,/^DATA=END/s/^ //p' FILE | "
+     "if this is the output of mdb_dump without -p, try `sed -n '/^HEADER=END/,/^DATA=END/s/^ //p' "
+     "FILE | "
      "paste - - | beach load - --format hex`"},
     {[](std::string_view l) { return l.starts_with("0x") && Has(l, " ==> 0x"); },
      "try `sed -n 's/ ==> /\\t/p' FILE | beach load - --format hex`"},
@@ -46,9 +47,10 @@ constexpr Sign kTsvSigns[] = {
      "try `sed 's/ /\\t/' FILE | beach load - --format tsv`"},
 };
 constexpr std::string_view kBackslashes =
-    "if the backslashes are literal, try `sed 's/\\\\/\\\\\\\\/g' FILE | beach load - --format tsv`";
+    "if the backslashes are literal, try `sed 's/\\\\/\\\\\\\\/g' FILE | beach load - --format "
+    "tsv`";
 
-// Of lines that are no JSON, or no object.
+// Advice for lines that are not a JSON object. The first matching entry is used.
 constexpr Sign kJsonSigns[] = {
     {[](std::string_view l) { return l.starts_with('['); },
      "try `jq -c '.[]' FILE | beach load - --format jsonl`"},

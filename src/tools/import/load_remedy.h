@@ -1,4 +1,4 @@
-// What to type when a file of another kind is loaded: what people have is known by a few signs.
+// Recognises common file types that `beach load` cannot read, and suggests how to load them.
 #pragma once
 
 #include <string>
@@ -8,8 +8,8 @@
 
 namespace beachdb::tools {
 
-// The second half of a message about `line`, which is no record of that format: "; try `...`".
-// Empty: nothing is known of such lines.
+// Returns advice to append to the error for `line`, which is invalid in `format`. The advice looks
+// like "; try `...`", and is empty if the line is not recognised.
 std::string RemedyFor(LoadFormat format, std::string_view line);
 
 }  // namespace beachdb::tools

@@ -1,4 +1,4 @@
-// Counts the records of a load whose key an earlier record had, in bounded memory.
+// Counts the records of a load that repeat an earlier key, using bounded memory.
 //
 // It keeps a 64-bit hash of each key. When the hashes fill their memory, it continues with a sample
 // of the keys, and the count becomes an estimate.

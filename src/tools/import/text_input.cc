@@ -14,13 +14,14 @@ namespace {
 using std::string_literals::operator""s;
 
 constexpr std::size_t kTextPieceBytes = 256u << 10;
-constexpr std::size_t kLookMax = 64u << 10;  // bytes of a first line that are looked at
+// the maximum number of bytes inspected to detect the encoding
+constexpr std::size_t kLookMax = 64u << 10;
 
 constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
 constexpr std::string_view kUtf16LowMark = "\xff\xfe";
 constexpr std::string_view kUtf16HighMark = "\xfe\xff";
 
-// Which byte of a UTF-16 character comes first.
+// The byte order of UTF-16: kLow is little-endian, and kHigh is big-endian.
 enum class ByteOrder : std::uint8_t { kLow, kHigh };
 
 std::uint32_t UnitAt(std::string_view bytes, std::size_t at, ByteOrder order) {
@@ -29,8 +30,8 @@ std::uint32_t UnitAt(std::string_view bytes, std::size_t at, ByteOrder order) {
   return order == ByteOrder::kLow ? first | second << 8 : first << 8 | second;
 }
 
-// Whether the first line of `bytes` is one of UTF-16. Records of other bytes hardly ever are: there
-// the line feed has no zero beside it, or the line holds what is no text.
+// Returns whether the first line of `bytes` is UTF-16 text. Other data rarely passes this test,
+// because its newline has no adjacent zero byte, or because it contains control characters.
 bool IsUtf16Line(std::string_view bytes, ByteOrder order) {
   const std::size_t newline = bytes.find('\n');
   bool has_latin = false;
@@ -50,11 +51,11 @@ std::optional<ByteOrder> UnmarkedUtf16(std::string_view bytes) {
   return IsUtf16Line(bytes, order) ? std::optional(order) : std::nullopt;
 }
 
-// Whether more bytes would not say more about the form.
+// Returns whether `bytes` hold the complete first line, which is enough to detect the encoding.
 bool HasFirstLine(std::string_view bytes) {
   const std::size_t newline = bytes.find('\n');
   if (newline == std::string_view::npos) return false;
-  // The second half of the line feed, if that has two.
+  // In little-endian UTF-16, a zero byte follows the '\n' and must be read, too.
   const bool may_be_low =
       bytes.starts_with(kUtf16LowMark) || (bytes.size() > 1 && bytes[1] == '\0');
   return !may_be_low || newline + 1 < bytes.size();

@@ -1,13 +1,14 @@
-// A file as the text that is meant, in UTF-8 with a line feed at the end of each line: however it
-// was compressed (expanded_file.h), with or without a byte order mark, in UTF-16 (which
-// spreadsheets call "Unicode text"), with the line ends of old Macs. A carriage return in front of
-// a line feed is left to who reads the lines.
+// Reads a text file as UTF-8 with '\n' line endings. It decompresses the file (expanded_file.h),
+// removes a byte order mark, converts UTF-16 (the "Unicode text" of spreadsheets), and converts the
+// '\r' line endings of old Macs. The caller must strip the '\r' of a Windows line ending.
 //
-// What none of this fits is read byte by byte as it is: keys and values need not be text. Whoever
-// writes lines that could be taken for more than they are puts ByteOrderMarkFor in front of them.
+// Any other input is passed through unchanged, because keys and values need not be text. Code that
+// writes such lines must start its output with ByteOrderMarkFor, so that the first line is not
+// mistaken for one of the encodings above.
 //
 // Thread safety: none.
-// Errors: those of ExpandedFile; kInvalidArgument: UTF-16 that is damaged, or that has no mark.
+// Errors: as for ExpandedFile. In addition, kInvalidArgument for UTF-16 that is invalid or has no
+// byte order mark.
 #pragma once
 
 #include <cstddef>
@@ -24,12 +25,12 @@ namespace beachdb::tools {
 
 class TextInput {
  public:
-  // "-" is standard input. Reads nothing yet.
+  // Opens the file without reading from it. The path "-" means standard input.
   static Result<TextInput> Open(const std::string& path);
 
-  // Fewer bytes than asked: there may be more; none: the end.
+  // Returns the number of bytes read, which may be less than requested. It is 0 at the end.
   Result<std::size_t> Read(std::span<char> out);
-  // Goes back to where it began. REQUIRES: file().is_file().
+  // Restarts from the beginning of the input. Requires file().is_file().
   Status Rewind();
 
   const ExpandedFile& file() const { return file_; }
@@ -39,23 +40,24 @@ class TextInput {
 
   explicit TextInput(ExpandedFile file) : file_(std::move(file)) {}
 
-  // Reads the first line, or as much of it as it takes to tell the form.
+  // Reads up to the end of the first line, and detects the encoding and the line endings.
   Status Recognise();
-  // Appends to input_; false: the end.
+  // Appends more of the file to input_. Returns false at the end of the file.
   Result<bool> ReadMore();
-  // Takes what it can of input_ into text_.
+  // Converts all complete characters in input_ to UTF-8, and appends them to text_.
   Status TranslateUtf16();
 
   ExpandedFile file_;
   Form form_ = Form::kUnknown;
-  std::string input_;             // read from the file, not translated
-  std::string text_;              // translated,
-  std::size_t taken_ = 0;         // and up to here handed on
-  std::uint64_t translated_ = 0;  // bytes of the input, for messages
+  std::string input_;             // bytes read from the file but not yet converted
+  std::string text_;              // converted text
+  std::size_t taken_ = 0;         // the number of bytes of text_ already returned
+  std::uint64_t translated_ = 0;  // the input offset of input_, for error messages
 };
 
-// What must stand in front of lines that begin with `line`, so that TextInput takes them for what
-// they are: nothing, but for a few first lines in the world a byte order mark.
+// Returns the prefix that a file starting with `line` needs so that TextInput reads it unchanged.
+// This is a UTF-8 byte order mark if the line looks like a file signature or UTF-16, and otherwise
+// empty.
 std::string_view ByteOrderMarkFor(std::string_view line);
 
 }  // namespace beachdb::tools

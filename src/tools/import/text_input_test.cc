@@ -53,7 +53,7 @@ std::string Lz4(const std::string& text) {
   return out;
 }
 
-// ASCII in UTF-16.
+// Encodes ASCII text as UTF-16, after the given byte order mark.
 std::string Utf16(const std::string& text, const std::string& mark, bool low_first) {
   std::string bytes = mark;
   for (const char c : text) bytes += low_first ? std::string{c, '\0'} : std::string{'\0', c};
@@ -64,7 +64,8 @@ class TextInputTest : public ::testing::Test {
  protected:
   ~TextInputTest() override { std::filesystem::remove(path_); }
 
-  // All of a file with those bytes, read in pieces of that size; an error in its words.
+  // Writes `bytes` to a file and reads it back in chunks of `piece` bytes. Returns the text, or
+  // "error: " and the message.
   std::string Read(const std::string& bytes, std::size_t piece = 1u << 20) const {
     std::ofstream(path_, std::ios::binary) << bytes;
     auto input = TextInput::Open(path_);
@@ -111,7 +112,7 @@ TEST_F(TextInputTest, WhatWasCompressedIsReadAsItWas) {
   for (const std::string& text : {"conch\tspiral\n"s, large}) {
     for (const auto& compress : {Gzip, Zstd, Lz4}) {
       for (const std::size_t piece : {7u, 100'000u}) {
-        if (piece < 100 && text.size() > 1000) continue;  // that takes long
+        if (piece < 100 && text.size() > 1000) continue;  // This combination would be too slow.
         EXPECT_TRUE(Read(compress(text), piece) == text);
       }
       EXPECT_TRUE(Read(compress(text) + compress("more\t1\n")) == text + "more\t1\n")

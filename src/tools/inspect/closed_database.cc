@@ -18,8 +18,9 @@
 namespace beachdb::tools {
 namespace {
 
-constexpr std::uint64_t kLineMax = 4096;       // bytes of CURRENT and IDENTITY
-constexpr std::size_t kCacheBytes = 4u << 20;  // nothing stays in it
+constexpr std::uint64_t kLineMax = 4096;  // the maximum size of CURRENT and IDENTITY, in bytes
+// Table::Open needs a block cache, but this one is discarded immediately.
+constexpr std::size_t kCacheBytes = 4u << 20;
 
 Result<ClosedDatabase> ReadOnce(FileSystem& fs, const std::string& directory) {
   ClosedDatabase database;
@@ -73,7 +74,7 @@ Status FindDatabase(const std::string& directory) {
 
 Result<ClosedDatabase> ClosedDatabase::Read(FileSystem& fs, const std::string& directory) {
   if (&fs == &PosixFileSystem()) RETURN_IF_ERROR(FindDatabase(directory));
-  // A writer may replace the MANIFEST between our look at CURRENT and that at the file it names.
+  // Retry once, because a writer may replace the MANIFEST after CURRENT has been read.
   auto database = ReadOnce(fs, directory);
   return database.ok() ? std::move(database) : ReadOnce(fs, directory);
 }

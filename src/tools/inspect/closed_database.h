@@ -1,5 +1,5 @@
-// A database as its files show it, without opening it: whether another process has it open or not,
-// and without changing anything. What is only in logs is not in tables yet, and not in this view.
+// Reads the metadata of a database from its files, without opening the database. It changes nothing
+// and works while another process writes. Data that is only in the WAL is not included.
 #pragma once
 
 #include <cstdint>
@@ -15,26 +15,27 @@
 
 namespace beachdb::tools {
 
-// kInvalidArgument: a file, or a link to nothing, is where the directory of a database should be.
+// Fails with kInvalidArgument if `path` is a file or a broken symbolic link.
 Status CheckMayBeDirectory(const std::string& path);
 
-// Whether there is a database at all. kInvalidArgument: the directory holds none; kCorruption: it
-// did, and CURRENT is lost.
+// Checks that the directory holds a database. Fails with kInvalidArgument if it does not, and with
+// kCorruption if it holds database files but CURRENT is missing.
 Status FindDatabase(const std::string& directory);
 
 struct ClosedDatabase {
   DatabaseId identity;
   ManifestState state;
-  std::uint64_t logs = 0;  // that hold, or may come to hold, what is not in tables yet
+  std::uint64_t logs = 0;  // the number of WAL files that may hold unflushed writes
 
-  // The errors of FindDatabase; kCorruption names file and offset.
+  // Reads the current MANIFEST. Fails like FindDatabase, or with a kCorruption error that names the
+  // file and the offset.
   static Result<ClosedDatabase> Read(FileSystem& fs, const std::string& directory);
 
-  // Levels and tables, as by Db::GetStats; what only a running engine knows is 0.
+  // Returns the levels and tables as Db::GetStats would. Runtime counters are 0.
   Stats ToStats() const;
 };
 
-// What a table says of itself. `path` may be of any database.
+// Returns the properties of the table file at `path`, which may belong to any database.
 Result<TableProperties> ReadTableProperties(FileSystem& fs, const std::string& path);
 
 }  // namespace beachdb::tools

@@ -19,8 +19,9 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr std::uint64_t kPiece = 1u << 20;  // bytes of one read; also the longest line believed
-constexpr std::size_t kFilesShown = 8;      // of one row of names
+// The number of bytes per read. Longer lines are skipped.
+constexpr std::uint64_t kPiece = 1u << 20;
+constexpr std::size_t kFilesShown = 8;  // the maximum number of file names in one list
 
 std::string Names(const Json& event, const char* field, std::string (*name)(std::uint64_t)) {
   const auto found = event.find(field);
@@ -44,7 +45,7 @@ std::string Duration(std::uint64_t micros) {
   return fmt::format("{}.{} s", micros / 1'000'000, micros % 1'000'000 / 100'000);
 }
 
-// What went through a job, and what became of it.
+// Describes how many entries and bytes a job read, dropped and wrote.
 std::string Work(const Json& event) {
   std::string text = fmt::format(": {}", Counted(EventNumber(event, "entries"), "entry"));
   const std::uint64_t shadowed = EventNumber(event, "shadowed");
@@ -96,7 +97,7 @@ Result<std::uint64_t> EventFile::Read(
   if (!exists) return std::uint64_t{0};
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs_.Open(path_, OpenMode::kRead));
   ASSIGN_OR_RETURN(const std::uint64_t size, file->Size());
-  if (size < offset_) offset_ = 0;  // it was cut down, or made anew
+  if (size < offset_) offset_ = 0;  // The file was truncated or replaced.
   std::uint64_t events = 0;
   std::string piece;
   for (;;) {
@@ -106,7 +107,7 @@ Result<std::uint64_t> EventFile::Read(
     const std::size_t end = piece.rfind('\n');
     if (end == std::string::npos) {
       if (got < kPiece) return events;
-      offset_ += got;  // a line of that length is none of ours
+      offset_ += got;  // The engine never writes such a long line, so skip it.
       continue;
     }
     for (std::size_t at = 0; at <= end;) {
@@ -139,7 +140,7 @@ std::string EventText(const nlohmann::json& event) {
     story += (story.empty() ? "" : ", ") + Duration(EventNumber(event, "micros"));
   }
   std::string text = fmt::format("{}  {:<10}  {}", EventWord(event, "time"), kind, story);
-  // The file may hold anything, and an event is one line.
+  // The file is not trusted, so keep the event on one line and escape control characters.
   std::replace(text.begin(), text.end(), '\n', ' ');
   text.erase(text.find_last_not_of(' ') + 1);
   return ForTerminal(text);

@@ -1,5 +1,5 @@
-// EVENTS.log as the programs read it (docs/reference/formats/events.md): whole lines, what does not
-// parse left out.
+// Reads and formats the event log, EVENTS.log (docs/reference/formats/events.md). Incomplete lines
+// and lines that do not parse are ignored.
 #pragma once
 
 #include <cstdint>
@@ -17,11 +17,11 @@ namespace beachdb::tools {
 
 class EventFile {
  public:
-  // A database that has none yet (an older build made it) has no events.
+  // Opens the event log of a database. A missing file is treated as an empty log.
   static Result<EventFile> Open(FileSystem& fs, const std::string& directory);
 
-  // Calls `sink` for each event that has been added since the last call, with its line. Returns how
-  // many there were.
+  // Calls `sink` with each event that was appended since the last call, and with its raw line.
+  // Returns the number of events.
   Result<std::uint64_t> Read(
       const std::function<void(const nlohmann::json& event, std::string_view line)>& sink);
 
@@ -30,15 +30,16 @@ class EventFile {
 
   FileSystem& fs_;
   std::string path_;
-  std::uint64_t offset_ = 0;  // behind the last whole line that was read
+  std::uint64_t offset_ = 0;  // the offset after the last complete line that was read
 };
 
-// What an event has under that name; 0 or empty if it is something else, or not there: the file may
-// hold anything.
+// These functions return a field of an event. They return 0 or "" if the field is missing or has
+// another type, because the file is not trusted.
 std::uint64_t EventNumber(const nlohmann::json& event, const char* name);
 std::string EventWord(const nlohmann::json& event, const char* name);
 
-// "2026-01-02T03:04:05.000006Z  flush       000008.wal -> L0 000009.sst, 4.0 KiB, ..."
+// Returns the event as one readable line, for example:
+//   2026-01-02T03:04:05.000006Z  flush       000008.wal -> L0 000009.sst: 4 entries, ...
 std::string EventText(const nlohmann::json& event);
 
 }  // namespace beachdb::tools

@@ -18,8 +18,8 @@ namespace {
 
 using Json = nlohmann::json;
 
-// Who holds the lock of the directory, in the words of io/posix_file_lock.h; nullopt: nobody. Asks
-// without taking it, so no writer can be in the way of this, nor this in that of a writer.
+// Returns the description of the process that holds the database lock (see io/posix_file_lock.h),
+// or nullopt if it is not locked. The lock is only queried, so this never blocks a writer.
 std::optional<std::string> HolderOf(const std::string& directory) {
   const int fd = ::open(JoinPath(directory, kLockName).c_str(), O_RDONLY | O_CLOEXEC);
   if (fd < 0) return std::nullopt;
@@ -36,8 +36,8 @@ std::optional<std::string> HolderOf(const std::string& directory) {
   return EscapeBytes(text.substr(0, text.find('\n')), sizeof line);
 }
 
-// Adds up the events of one opening: those since the lock was taken. Times are ISO 8601 in UTC, and
-// compare as text.
+// Sums up the events since the current writer took the lock. Timestamps are ISO 8601 in UTC, so
+// they can be compared as strings.
 class Account {
  public:
   explicit Account(std::string since) : since_(std::move(since)) {}
@@ -46,7 +46,7 @@ class Account {
     if (EventWord(event, "time").substr(0, since_.size()) < since_) return;
     const std::string kind = EventWord(event, "event");
     const std::string detail = EventWord(event, "detail");
-    // Who had the database before, in the same second.
+    // Start over, because earlier events in the same second may come from the previous writer.
     if (kind == "close" || kind == "recovery") *this = Account(since_);
     heard_ = true;
     if (kind == "open") {
@@ -57,9 +57,9 @@ class Account {
       ++work_.long_stalls;
       work_.stall_micros_max = std::max(work_.stall_micros_max, EventNumber(event, "micros"));
       work_.stall_reason = detail;
-    } else if (kind == "failure") {  // "flush: no space: ..."
+    } else if (kind == "failure") {  // `detail` looks like "flush: no space: ...".
       failing_[detail.substr(0, detail.find(':'))] = detail;
-    } else if (kind == "repair") {  // "flush"
+    } else if (kind == "repair") {  // `detail` names the job, such as "flush".
       failing_.erase(detail);
     } else if (kind == "read_only") {
       read_only_ = "read-only until it is opened again: " + detail;
@@ -87,20 +87,20 @@ class Account {
     if (kind == "move") ++into.trivial_moves;
   }
 
-  std::string since_;  // to the second
+  std::string since_;  // the time of the lock, truncated to seconds
   bool heard_ = false;
-  bool complete_ = false;  // from the opening on
+  bool complete_ = false;  // true if the writer's "open" event was seen
   WriterWork work_;
-  std::map<std::string, std::string> failing_;  // by what fails
+  std::map<std::string, std::string> failing_;  // the error of each kind of job that is failing
   std::string read_only_;
 };
 
-// "2026-01-02T03:04:05", as the holder says at the end of its line.
+// Returns the timestamp at the end of the lock holder's description, such as "2026-01-02T03:04:05".
 std::string SinceOf(const std::string& holder) {
   constexpr std::string_view kSince = " since ";
   constexpr std::size_t kToTheSecond = 19;
   const std::size_t since = holder.rfind(kSince);
-  // A lock without a name: no event is known to be of its holder.
+  // Without a timestamp, no event can be attributed to the holder. "~" sorts after every time.
   return since == std::string::npos ? "~" : holder.substr(since + kSince.size(), kToTheSecond);
 }
 

@@ -1,5 +1,5 @@
-// What can be known from outside of a process that has a database open: who it is, and what it has
-// written into EVENTS.log since it opened the database. Its other figures only it knows.
+// Describes the process that has a database open, using only the lock file and the events that the
+// process wrote to EVENTS.log. Its other statistics are not visible from outside.
 //
 // Thread safety: none.
 #pragma once
@@ -23,22 +23,23 @@ struct LevelWork {
   std::uint64_t entries_dropped = 0;
 };
 
-// Since the opening, as Stats has it.
+// The work since the database was opened. The fields correspond to those of Stats.
 struct WriterWork {
   std::array<LevelWork, kLevels> levels{};
   std::uint64_t flushes = 0;
-  std::uint64_t long_stalls = 0;  // of 10 ms or more: others have no events
+  std::uint64_t long_stalls = 0;  // write stalls of 10 ms or more; shorter ones are not logged
   std::uint64_t stall_micros_max = 0;
   std::string stall_reason;
 };
 
 struct RunningWriter {
   std::string who;  // "pid 4711 (server) on tidepool since 2026-01-02T03:04:05Z"
-  // What has failed and not worked since; empty: nothing has; nullopt: it writes no events.
+  // The current background error. It is empty if there is none, and nullopt if the writer has
+  // logged no events.
   std::optional<std::string> background_error;
-  std::optional<WriterWork> work;  // nullopt: the events do not reach back to the opening
+  std::optional<WriterWork> work;  // nullopt if the event log lacks the writer's "open" event
 
-  // nullopt: nobody has the database open to write.
+  // Returns the writer, or nullopt if no process has the database open for writing.
   static Result<std::optional<RunningWriter>> Of(const std::string& directory);
 };
 

@@ -15,7 +15,7 @@
 namespace beachdb::tools {
 namespace {
 
-constexpr std::size_t kFilesDrawn = 6;  // of one level; the rest is counted
+constexpr std::size_t kFilesDrawn = 6;  // per level; further files are only counted
 constexpr std::size_t kBarCells = 20;
 constexpr std::size_t kNarrowest = 50;
 constexpr std::string_view kIndent = "    ";
@@ -49,7 +49,7 @@ class Painter {
       const auto files = FilesOf(stats_, level.level);
       if (files.empty()) continue;
       LevelLine(level, files.size());
-      // Files of level 0 overlap, so one strip cannot show them.
+      // Level 0 files overlap, so their key ranges cannot be drawn on one line.
       if (level.level > 0 && files.size() > 1) Strip(files);
       for (std::size_t i = 0; i < files.size(); ++i) {
         if (i + 1 == kFilesDrawn && files.size() > kFilesDrawn) {
@@ -82,7 +82,7 @@ class Painter {
     if (stats_.pending_compaction_bytes > 0) {
       Line("compactions still have to write about " + FormatBytes(stats_.pending_compaction_bytes));
     }
-    // 0: nobody has it open here.
+    // The budget is 0 if the statistics come from the files instead of an open database.
     if (stats_.memory_budget > 0)
       Line(fmt::format("memtables {}, block cache {}, of a budget of {}",
                        FormatBytes(stats_.memtable_bytes), FormatBytes(stats_.block_cache_bytes),
@@ -90,7 +90,8 @@ class Painter {
     if (!stats_.background_error.empty()) Line("error: " + stats_.background_error);
   }
 
-  // How full the level is; without a target, its share of all bytes.
+  // Returns a bar that shows the size of the level relative to its target size, or relative to all
+  // levels if it has no target.
   std::string Bar(const LevelStats& level) const {
     std::uint64_t whole = level.target_bytes;
     if (whole == 0) {
@@ -118,7 +119,7 @@ class Painter {
       text += ", " + Counted(level.range_tombstones, "range tombstone");
     }
     out_ += '\n';
-    // Cut before the colours come in, which take no columns.
+    // Truncate only the text, because the colour codes of the bar take up no columns.
     const std::size_t beside = kIndent.size() + kBarCells + 4;
     const std::size_t room = line_max_ == std::string::npos ? line_max_ : line_max_ - beside;
     out_ += fmt::format("{:<4}{}  {}\n", fmt::format("L{}", level.level), Bar(level),
@@ -132,7 +133,8 @@ class Painter {
     return rank * (cells - 1) / (borders_.size() - 1);
   }
 
-  // Where the files lie between the smallest and the largest key of all levels; neighbours differ.
+  // Draws the key range of each file within the key range of all levels. Adjacent files use
+  // different characters.
   void Strip(const std::vector<const TableStats*>& files) {
     const std::size_t cells = width_ - kIndent.size() - 2;
     std::string strip(cells, ' ');
@@ -149,7 +151,7 @@ class Painter {
                                    FormatBytes(file.bytes), Counted(file.entries, "entry"));
     if (file.ingested) line += "ingested  ";
     const std::size_t room = line_max_ > line.size() + 12 ? (line_max_ - line.size() - 4) / 2 : 4;
-    // EscapeBytes adds "..." to what it cuts.
+    // EscapeBytes appends "..." when it truncates, so leave three columns for that.
     const std::size_t limit = room > 7 ? room - 3 : 4;
     line += EscapeBytes(file.smallest_key, limit) + " .. " + EscapeBytes(file.largest_key, limit);
     Line(line);
@@ -159,7 +161,7 @@ class Painter {
   const PictureOptions options_;
   const std::size_t width_;
   const std::size_t line_max_;
-  std::vector<std::string> borders_;  // of all files, ascending
+  std::vector<std::string> borders_;  // the smallest and largest keys of all files, sorted
   std::string out_;
 };
 

@@ -1,5 +1,5 @@
-// The levels of a database as a picture for the terminal: for each level how full it is, where in
-// the key space its files lie, and what they hold.
+// Draws the levels of the LSM tree as text. For each level, it shows how full the level is, the key
+// ranges of its files, and their sizes:
 //
 //   L1  [######..............]  24.1 MiB of 80.0 MiB, 3 files, 210,000 entries
 //       |=======-----------========                |
@@ -15,13 +15,13 @@
 namespace beachdb::tools {
 
 enum class Ink : std::uint8_t {
-  kPlain,     // ASCII without colour: files, pipes, tests
+  kPlain,     // ASCII without colour, for files and pipes
   kTerminal,  // block characters and colour
 };
 
 enum class LongLines : std::uint8_t {
-  kCut,    // for a terminal: none is longer than its width, but for widths below 50
-  kWhole,  // keys and all
+  kCut,    // truncate lines to the width, which counts as at least 50 columns
+  kWhole,  // never truncate lines or keys
 };
 
 struct PictureOptions {
@@ -32,7 +32,7 @@ struct PictureOptions {
 
 std::string TreePicture(const Stats& stats, const PictureOptions& options);
 
-// The same for programs: one JSON object with the levels and their files.
+// Returns the levels and their files as one JSON object.
 std::string TreeJson(const Stats& stats);
 
 }  // namespace beachdb::tools

@@ -53,7 +53,7 @@ TEST(TreePictureTest, ShowsHowFullEachLevelIsAndWhereItsFilesLie) {
   EXPECT_NE(picture.find("    000007.sst"), std::string::npos) << picture;
   EXPECT_NE(picture.find("a .. f"), std::string::npos) << picture;
   EXPECT_NE(picture.find("... 5 files more"), std::string::npos) << picture;
-  // The strip of level 1: its first file begins at the left edge, its second ends at the right.
+  // In level 1, the first file starts at the left edge and the second file ends at the right edge.
   EXPECT_NE(picture.find("    |="), std::string::npos) << picture;
   EXPECT_NE(picture.find("-|\n"), std::string::npos) << picture;
 }

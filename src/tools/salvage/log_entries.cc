@@ -38,7 +38,7 @@ void AddBatch(Seqno seqno, std::string_view batch, LogContents& contents) {
   }
 }
 
-// One log after the other, whatever is wrong with them.
+// Reads the WAL files in order. It skips corrupt parts and reports each of them as a loss.
 class TolerantReader {
  public:
   TolerantReader(FileSystem& fs, const SalvageSource& source, SalvageReport& report)
@@ -98,7 +98,7 @@ class TolerantReader {
     }
   }
 
-  // A record says by its first seqno whether something is missing in front of it.
+  // Adds the entries of a record. Its first seqno shows whether records before it were lost.
   void Take(const LogRecord& record) {
     const bool gap = source_.has_manifest ? record.first_seqno > next_
                                           : positioned_ && record.first_seqno > next_ && hole_;
@@ -108,7 +108,7 @@ class TolerantReader {
                            record.first_seqno - 1));
     }
     if (hole_ && gap) hole_->entries = record.first_seqno - next_;
-    // Nothing is missing: what stands between was dropped by an earlier recovery.
+    // No seqno is missing, so an earlier recovery had already discarded the skipped bytes.
     if (hole_ && !gap && positioned_) hole_.reset();
     CloseHole();
     AddBatch(record.first_seqno, record.batch, contents_);
@@ -116,7 +116,7 @@ class TolerantReader {
     positioned_ = true;
   }
 
-  // Bad bytes, of which the next record will tell what was lost there.
+  // Starts or extends a range of unreadable bytes. The next valid record shows how much was lost.
   void OpenHole(std::uint64_t begin, std::uint64_t end, std::string reason) {
     if (hole_ && hole_->file == name_) {
       hole_->end = end;
@@ -147,13 +147,14 @@ class TolerantReader {
   const SalvageSource& source_;
   SalvageReport& report_;
   LogContents contents_;
-  std::string name_;          // of the log that is read
-  std::optional<Loss> hole_;  // in front of the record that comes next
-  Seqno next_;                // what that must begin with
-  bool positioned_ = false;   // next_ comes from a record
+  std::string name_;          // the name of the current WAL file
+  std::optional<Loss> hole_;  // the unreadable range before the next record
+  Seqno next_;                // the expected first seqno of the next record
+  bool positioned_ = false;   // true once a record has set next_
 };
 
-// By the rules of recovery; nothing: they say that the logs are damaged.
+// Reads the WAL files with normal recovery. Returns nullopt if there is no MANIFEST, or if recovery
+// finds corruption.
 std::optional<LogContents> ReadByTheRules(FileSystem& fs, const SalvageSource& source,
                                           SalvageReport& report) {
   if (!source.has_manifest) return std::nullopt;
@@ -182,7 +183,8 @@ LogContents ReadLogs(FileSystem& fs, const SalvageSource& source, SalvageReport&
   LogContents contents = read ? *std::move(read) : TolerantReader(fs, source, report).Run();
   std::vector<LogEntry>& entries = contents.entries;
   report.entries += entries.size();
-  std::reverse(entries.begin(), entries.end());  // so that the later one of two equals is first
+  // Reverse first, so that the stable sort puts the later of two equal entries first.
+  std::reverse(entries.begin(), entries.end());
   std::stable_sort(entries.begin(), entries.end(), [](const LogEntry& a, const LogEntry& b) {
     const int order = a.key.compare(b.key);
     return order != 0 ? order < 0 : TrailerSeqno(a.trailer) > TrailerSeqno(b.trailer);

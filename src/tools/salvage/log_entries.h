@@ -1,10 +1,10 @@
-// The readable entries of the logs of a damaged database.
+// Reads all recoverable entries from the WAL files of a corrupt database.
 //
-// Where the logs are as a crash may leave them, they are read by the rules of recovery
-// (wal/log_recovery.h), and nothing is lost. Else every record whose checksum is right counts,
-// also behind a bad one.
+// If the files are in a state that a crash can leave, normal recovery (wal/log_recovery.h) reads
+// them and nothing is lost. Otherwise, every record with a valid checksum is used, including
+// records after a corrupt one.
 //
-// Memory: all of the entries.
+// Memory: all entries are held in memory.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +26,8 @@ struct LogEntry {
 };
 
 struct LogContents {
-  // In internal key order, the entries of later logs first where a seqno was given twice.
+  // Sorted by internal key. If two entries have the same key and seqno, the one from the later WAL
+  // comes first.
   std::vector<LogEntry> entries;
   std::vector<SalvagedRange> ranges;
 };

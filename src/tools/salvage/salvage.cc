@@ -25,7 +25,7 @@
 namespace beachdb::tools {
 namespace {
 
-// The entries of the logs, or of one table.
+// A sorted stream of entries, either from all WAL files or from one table.
 class Input {
  public:
   explicit Input(const std::vector<LogEntry>& entries) : entries_(&entries) {}
@@ -47,12 +47,13 @@ class Input {
   std::optional<TableCursor> cursor_;
 };
 
-// Puts into DST, in batches: what is lost by a crash is DST, as a whole.
+// Writes records to DST in batches. The batches are not synced, because an interrupted salvage is
+// discarded anyway.
 class Destination {
  public:
   explicit Destination(Db& db) : db_(db) {}
 
-  // `stored`: with its end, if it is a put that has one.
+  // Adds a record. For a put with a TTL, `stored` holds the expiry time followed by the value.
   Status Put(std::string_view key, Kind kind, std::string_view stored) {
     constexpr std::size_t kBytesAtOnce = 1u << 20;
     const std::uint64_t end = IsExpiring(kind) ? ExpiresAt(stored) : 0;
@@ -75,16 +76,16 @@ class Destination {
   std::uint64_t keys_ = 0;
 };
 
-// Merges the inputs; of equal seqnos the earlier input's entry counts.
+// Merges the sorted inputs. If two entries have the same key and seqno, the earlier input wins.
 class Merge {
  public:
-  // `deleted`: the newest deletion of a range over each key.
+  // `deleted` gives the seqno of the newest range tombstone that covers each key.
   Merge(std::vector<Input> inputs, RangeCover deleted)
       : inputs_(std::move(inputs)), deleted_(std::move(deleted)) {}
 
   Status Run(const SalvageOptions& options, std::uint64_t whole, Destination& out) {
     for (std::size_t i = 0; i < inputs_.size(); ++i) RETURN_IF_ERROR(Advance(i));
-    std::optional<std::string> key;  // the one whose newest version is done
+    std::optional<std::string> key;  // the last key that was processed
     for (std::uint64_t done = 0; !heap_.empty(); ++done) {
       std::pop_heap(heap_.begin(), heap_.end(), later_);
       const std::size_t i = heap_.back();
@@ -102,14 +103,14 @@ class Merge {
   }
 
  private:
-  // The newest version of a key.
+  // Writes the newest version of a key, unless the key is deleted.
   Status Decide(const Input& input, Destination& out) {
     const Kind kind = TrailerKind(input.trailer());
     const Seqno deleted = deleted_.At(input.key());
     if (kind == Kind::kDelete || (deleted != 0 && deleted >= TrailerSeqno(input.trailer()))) {
       return OkStatus();
     }
-    // Gone by every clock; to PutExpiring, 0 means never.
+    // A stored expiry time of 0 is in the past, but PutExpiring would treat it as "never".
     if (IsExpiring(kind) && ExpiresAt(input.value()) == 0) return OkStatus();
     return out.Put(input.key(), kind, input.value());
   }
@@ -157,7 +158,7 @@ Status CheckAbsent(FileSystem& fs, const std::string& path, const char* remedy) 
                fmt::format("{} already exists and is not overwritten: {}", path, remedy));
 }
 
-// Fills `directory` with a database of the merged entries.
+// Creates a database in `directory` from the merged inputs.
 Status WriteDatabase(const SalvageOptions& options, const std::string& directory,
                      std::vector<Input> inputs, RangeCover deleted, SalvageReport& report) {
   Options with;
@@ -218,8 +219,10 @@ Result<SalvageReport> Salvage(const SalvageOptions& options) {
   RETURN_IF_ERROR(CheckAbsent(fs, destination, "name another directory"));
   RETURN_IF_ERROR(CheckAbsent(fs, unfinished, "an interrupted salvage left it; remove it"));
   if (destination.starts_with(WithoutSlash(options.source) + "/")) {
-    return Error(Code::kInvalidArgument, fmt::format("{} is inside {}, which salvage does not change: name another directory",
-                                                     destination, options.source));
+    return Error(
+        Code::kInvalidArgument,
+        fmt::format("{} is inside {}, which salvage does not change: name another directory",
+                    destination, options.source));
   }
   SalvageReport report;
   ASSIGN_OR_RETURN(const SalvageSource source, SalvageSource::Look(fs, options.source, report));
@@ -236,7 +239,8 @@ Result<SalvageReport> Salvage(const SalvageOptions& options) {
 
   std::vector<Input> inputs;
   inputs.emplace_back(logs.entries);
-  // The later table first: of two equal entries it is the one that a merge wrote.
+  // Add newer tables first. Of two equal entries, the one in the newer table is a compaction's
+  // output.
   for (auto table = tables.rbegin(); table != tables.rend(); ++table) {
     inputs.emplace_back(TableCursor(fs, *table));
   }

@@ -1,7 +1,7 @@
-// Copies what can be read of a damaged database into a new one.
+// Copies the readable data of a corrupt database (SRC) into a new database (DST).
 //
-// Of each key the newest readable version counts, by seqno; if that is a deletion, the key is not
-// written. DST appears when it is whole: until then it is called DST.unfinished.
+// For each key, the readable version with the highest seqno is copied, unless it is a tombstone.
+// The new database is built as DST.unfinished and renamed to DST when it is complete.
 #pragma once
 
 #include <cstdint>
@@ -16,12 +16,13 @@ namespace beachdb::tools {
 struct SalvageOptions {
   std::string source;
   std::string destination;
-  // Hears how many entries are merged, and how many there are. Empty: nobody wants to know.
+  // An optional callback that receives the number of entries processed so far, and the total.
   std::function<void(std::uint64_t done, std::uint64_t whole)> progress;
 };
 
-// kInvalidArgument: SRC holds no database, or DST (or what an interrupted salvage left of it) is
-// there already. kBusy: a process has SRC open. An error says that no DST was made.
+// Runs the salvage and returns its report. Fails with kInvalidArgument if SRC holds no database, or
+// if DST or DST.unfinished already exists, and with kBusy if a process has SRC open. After an
+// error, there is no usable DST.
 Result<SalvageReport> Salvage(const SalvageOptions& options);
 
 }  // namespace beachdb::tools

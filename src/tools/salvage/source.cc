@@ -20,13 +20,14 @@
 namespace beachdb::tools {
 namespace {
 
-constexpr std::uint64_t kTextFileMax = 4096;  // bytes of CURRENT and IDENTITY
+constexpr std::uint64_t kTextFileMax = 4096;  // the maximum size of CURRENT and IDENTITY, in bytes
 
-// Whether a process holds the lock, without touching it: taking it would write our name there.
+// Fails with kBusy if a process holds the database lock. The lock is only queried, because taking
+// it would write to the source directory.
 Status CheckNotLocked(const std::string& directory) {
   const std::string path = JoinPath(directory, kLockName);
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-  if (fd < 0) return OkStatus();  // never opened, or lost
+  if (fd < 0) return OkStatus();  // Without a lock file, no process can hold the lock.
   struct flock whole {};
   whole.l_type = F_WRLCK;
   whole.l_whence = SEEK_SET;
@@ -65,7 +66,7 @@ class Looker {
   void Note(std::string text) { report_.notes.push_back(std::move(text)); }
   std::string PathOf(std::string_view name) const { return JoinPath(source_.directory, name); }
 
-  // IDENTITY, or what most files say.
+  // Reads the database ID from IDENTITY. If that fails, it uses the ID that most file headers have.
   Status FindIdentity() {
     const auto line = fs_.ReadFile(PathOf(kIdentityName), kTextFileMax);
     const auto id = line.ok() ? DecodeIdentity(*line) : Result<DatabaseId>(line.error());
@@ -92,8 +93,9 @@ class Looker {
     if (votes.empty()) {
       return Error(
           Code::kCorruption,
-          fmt::format("{}; and no other file has the database ID, which is needed to verify checksums",
-                      id.error().message()));
+          fmt::format(
+              "{}; and no other file has the database ID, which is needed to verify checksums",
+              id.error().message()));
     }
     const auto most =
         std::max_element(votes.begin(), votes.end(),
@@ -104,7 +106,7 @@ class Looker {
     return OkStatus();
   }
 
-  // The MANIFEST to follow; nothing: none.
+  // Returns the number of the MANIFEST to use, or nullopt if there is none.
   std::optional<std::uint64_t> FindManifest() {
     const auto line = fs_.ReadFile(PathOf(kCurrentName), kTextFileMax);
     const auto number = line.ok() ? DecodeCurrent(*line) : Result<std::uint64_t>(line.error());
@@ -146,7 +148,8 @@ class Looker {
     return true;
   }
 
-  // The last edit was never finished, or was damaged later: what it added may be the only copy.
+  // Adds the table files that the MANIFEST does not list. Its last edit is incomplete or corrupt,
+  // and a table that this edit added may hold the only copy of some data.
   void AddUnnamed(std::uint64_t manifest, const LoadedManifest& loaded,
                   std::map<std::uint64_t, FileRef>& live) {
     Note(
@@ -197,7 +200,7 @@ class Looker {
   FileSystem& fs_;
   SalvageSource& source_;
   SalvageReport& report_;
-  std::set<std::uint64_t> tables_, logs_, manifests_;  // that are there
+  std::set<std::uint64_t> tables_, logs_, manifests_;  // the numbers of the files in the directory
 };
 
 }  // namespace

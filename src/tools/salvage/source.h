@@ -1,8 +1,8 @@
-// The files of a damaged database that a salvage reads, and what is known of each.
+// Determines which files of a corrupt database a salvage reads.
 //
-// CURRENT names the MANIFEST; if it cannot be read, the newest one there is taken, as a new
-// MANIFEST is complete before CURRENT names it. If that cannot be read either, every table and
-// every log there is counts.
+// The MANIFEST lists the live files. If CURRENT is unreadable, the newest MANIFEST is used, because
+// a new MANIFEST is complete before CURRENT points to it. If that MANIFEST is also unreadable, all
+// table and WAL files in the directory are used.
 #pragma once
 
 #include <cstdint>
@@ -21,19 +21,19 @@ namespace beachdb::tools {
 struct SalvageSource {
   struct Table {
     std::uint64_t number = 0;
-    FileRef recorded;  // what the MANIFEST says of it; nullptr: nothing
+    FileRef recorded;  // the table's entry in the MANIFEST, or nullptr
   };
 
   std::string directory;
   DatabaseId identity{};
   bool has_manifest = false;
-  Seqno last_seqno = 0;             // in tables, by the MANIFEST
-  std::vector<Table> tables;        // that are there, in the order of their numbers
-  std::vector<std::uint64_t> logs;  // the same
+  Seqno last_seqno = 0;             // the highest seqno in tables, according to the MANIFEST
+  std::vector<Table> tables;        // the table files that exist, sorted by number
+  std::vector<std::uint64_t> logs;  // the WAL files that exist, sorted by number
 
-  // Looks at the directory. Files that are missing or cannot be understood are told in the report.
-  // kInvalidArgument: it is no directory, or holds no file of a database. kBusy: a process has it
-  // open. kCorruption: no file tells whose database it is.
+  // Inspects the directory, and adds missing or unreadable files to the report. Fails with
+  // kInvalidArgument if the path is not a directory with database files, with kBusy if a process
+  // has the database open, and with kCorruption if no file has a readable database ID.
   static Result<SalvageSource> Look(FileSystem& fs, const std::string& directory,
                                     SalvageReport& report);
 };

@@ -20,31 +20,32 @@
 namespace beachdb::tools {
 namespace {
 
-// Bytes that the search behind bad blocks may sum up, besides 8 for each byte of the file: values
-// may hold look-alikes of trailers, as many as they like.
+// Limits the bytes that the search after corrupt blocks may checksum, in addition to 8 times the
+// file size. The limit is needed because values can contain any number of false block trailers.
 constexpr std::uint64_t kSearchBudget = 64u << 20;
 
-// How far the end of a block is looked for, and so the memory that this may take: a larger value is
-// found by an index alone.
+// Limits how far the search looks for the end of a block, and therefore its memory. A larger block
+// can be found only through the index.
 constexpr std::uint64_t kWindowMax = 256u << 20;
 
-// The blocks of a table without its index.
+// Finds the blocks of a table without using its index.
 class BlockFinder {
  public:
   BlockFinder(File& file, std::uint64_t size, std::uint32_t seed)
       : file_(file), size_(size), seed_(seed), budget_(kSearchBudget + 8 * size) {}
 
-  // The whole block, of whatever type, that begins at `begin`; size 0: there is none.
+  // Returns the intact block of any type that starts at `begin`. Its size is 0 if there is none.
   Result<FoundBlock> At(std::uint64_t begin) {
     return SearchBlock(file_, size_, seed_, begin, buffer_, kWindowMax);
   }
 
-  // The first whole block that begins behind `bad`, at the end of something that may be one.
+  // Returns the first intact block after the offset `bad`. It tries each position that follows a
+  // possible block trailer.
   Result<FoundBlock> Behind(std::uint64_t bad) {
     constexpr std::uint64_t kWindow = 1u << 20;
     std::string window;
     for (std::uint64_t base = bad; base + kBlockTrailerSize < size_; base += kWindow) {
-      // What begins in the window may end behind it.
+      // Read a little more, because a trailer that starts in the window may end after it.
       window.resize(std::min(kWindow + kBlockTrailerSize - 1, size_ - base));
       RETURN_IF_ERROR(ReadExactly(file_, base, window));
       for (std::size_t i = 0; i + kBlockTrailerSize <= window.size() && i < kWindow; ++i) {
@@ -124,7 +125,8 @@ class Finder {
                               footer.filter.size != 0 ? footer.filter.offset : footer.index.offset);
   }
 
-  // Whose the file says it is, unless its header is damaged: one from outside keeps its identity.
+  // Returns the identity in the file header, or `own` if the header is corrupt. The two differ for
+  // an ingested table, which keeps its original identity.
   FileIdentity ClaimedIdentity(const FileIdentity& own) const {
     std::string bytes(kFileHeaderSize, '\0');
     if (!ReadExactly(file_, 0, bytes).ok()) return own;
@@ -158,7 +160,7 @@ class Finder {
     found_.baseless = properties->job.origin == TableOrigin::kIngest;
   }
 
-  // Takes the block, or tells what is wrong with it.
+  // Adds the block if it is readable, and otherwise records a loss.
   void Take(const BlockHandle& handle) {
     const auto raw = ReadDataBlock(file_, found_.seed, handle, buffer_);
     if (!raw.ok()) return Lose(handle.offset, handle.end(), raw.error().message());
@@ -172,7 +174,7 @@ class Finder {
     found_.blocks.push_back(handle);
   }
 
-  // Neighbouring bad bytes are one loss.
+  // Records a loss. Adjacent byte ranges are combined into one loss.
   void Lose(std::uint64_t begin, std::uint64_t end, const std::string& reason) {
     if (closed_ < found_.losses.size() && found_.losses.back().end == begin) {
       found_.losses.back().end = end;
@@ -202,7 +204,7 @@ class Finder {
       if (block->handle.size == 0) {
         return Lose(at, size_, fmt::format("no whole block from here on; and {}", why.message()));
       }
-      if (block->type != BlockType::kData) {  // the data ends before it
+      if (block->type != BlockType::kData) {  // The data blocks end here.
         seen_all_ = true;
         return SearchRanges(finder, block->handle.end());
       }
@@ -212,7 +214,7 @@ class Finder {
     Lose(size_, size_, fmt::format("the file ends here, in the middle; and {}", why.message()));
   }
 
-  // Among the whole blocks behind the data.
+  // Looks for range tombstones in the intact blocks after the data blocks.
   void SearchRanges(BlockFinder& finder, std::uint64_t at) {
     while (at < size_) {
       const auto block = finder.At(at);
@@ -225,7 +227,7 @@ class Finder {
   void CountLost() {
     if (!promised_ || found_.entries > *promised_) return;
     const std::uint64_t lost = *promised_ - found_.entries;
-    // Bytes behind the last entry are no loss of data, but for deletions of ranges.
+    // If no entry is missing, the unreadable bytes held no data, unless they held range tombstones.
     if (lost == 0) {
       const bool ranges_lost =
           recorded_ != nullptr && recorded_->range_tombstones != found_.ranges.size();
@@ -243,12 +245,13 @@ class Finder {
   const std::string name_;
   TableBlocks found_;
   std::string buffer_;
-  // The neighbours of what will be lost next: the last key that was read, or the table's first.
+  // The key bounds for the next loss. `from_` is the last key read, or the table's smallest key.
   std::optional<std::string> from_;
   std::optional<std::string> largest_;
-  std::optional<std::uint64_t> promised_;  // entries
-  bool seen_all_ = false;                  // data blocks, or what is left of them
-  std::size_t closed_ = 0;                 // losses before it know the key behind them
+  // the number of entries according to the MANIFEST or the properties
+  std::optional<std::uint64_t> promised_;
+  bool seen_all_ = false;   // true once the search has passed the last data block
+  std::size_t closed_ = 0;  // losses before this index have their final upper key bound
 };
 
 }  // namespace

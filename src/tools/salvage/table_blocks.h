@@ -1,12 +1,12 @@
-// Which data blocks of a table file can be read, and what of it is lost.
+// Finds the readable data blocks of a table file, and reports the parts that are lost.
 //
-// The index says where blocks are. Without it (the end of the file is gone or damaged) they are
-// found one behind the other: each ends in a trailer whose checksum covers it from its first byte
-// on and is bound to its offset, so a wrong guess never passes. Behind a bad block the search goes
-// on at every place that looks like the end of one.
+// Normally, the index locates the blocks. If the index is missing or corrupt, the file is scanned
+// for them. Each block ends in a trailer whose checksum covers the whole block and its offset, so a
+// wrong guess about a block's position is detected. After a corrupt block, the scan tries every
+// position that looks like the end of a block.
 //
-// Memory: 16 bytes a block and one block; behind a bad one without an index up to 256 MiB, and a
-// block above that size is not found then.
+// Memory: 16 bytes per block, plus one block. Scanning without an index uses up to 256 MiB, and
+// cannot find a block that is larger than that.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@
 
 namespace beachdb::tools {
 
-// A deletion of a range of keys, with bytes of its own.
+// A range tombstone that owns copies of its keys.
 struct SalvagedRange {
   std::string begin;  // inclusive
   std::string end;    // exclusive
@@ -33,23 +33,23 @@ struct SalvagedRange {
 
 struct TableBlocks {
   std::string path;
-  std::uint32_t seed = 0;  // IdentityChecksum
-  Seqno base_seqno = 0;    // added to every seqno in it
-  // Made outside of the database, and no MANIFEST says what its base is.
+  std::uint32_t seed = 0;  // the checksum seed, from IdentityChecksum
+  Seqno base_seqno = 0;    // added to every seqno in the table
+  // True if the table was ingested, and no MANIFEST records its base seqno.
   bool baseless = false;
   std::vector<SalvagedRange> ranges;
-  std::vector<BlockHandle> blocks;  // whole ones, in the order of the file and of the keys
-  std::uint64_t entries = 0;        // in them
+  std::vector<BlockHandle> blocks;  // the intact blocks, in file order, which is also key order
+  std::uint64_t entries = 0;        // the number of entries in `blocks`
   std::vector<Loss> losses;
-  std::optional<std::uint64_t> lost_entries;  // in all of them; nothing: not known
+  std::optional<std::uint64_t> lost_entries;  // the total for all losses; nullopt if unknown
 };
 
-// A data block, read, checked and expanded. `buffer` gets it and holds it.
+// Reads, verifies and decompresses a data block. The returned view points into `buffer`.
 Result<std::string_view> ReadDataBlock(File& file, std::uint32_t seed, const BlockHandle& handle,
                                        std::string& buffer);
 
-// Table `number` of `database`. `recorded`: what the MANIFEST says; nullptr: nothing. What cannot
-// be read, whether the bytes are bad or the device does not give them, is a loss.
+// Returns the readable blocks of the table file `number`. `recorded` is its entry in the MANIFEST,
+// or nullptr. Corrupt data and read errors are both reported as losses.
 TableBlocks FindBlocks(FileSystem& fs, const std::string& directory, const DatabaseId& database,
                        std::uint64_t number, const FileMetadata* recorded);
 

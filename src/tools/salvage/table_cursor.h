@@ -1,7 +1,8 @@
-// The entries of the readable blocks of one table, in order.
+// Iterates over the entries in the readable blocks of one table, in key order.
 //
-// Thread safety: none. Memory: one block. No file stays open between two reads, as there may be
-// thousands of tables.
+// Thread safety: none.
+// Memory: one block. The file is reopened for each block, because a salvage may have thousands of
+// cursors and would run out of file descriptors.
 #pragma once
 
 #include <cstdint>
@@ -17,12 +18,13 @@ namespace beachdb::tools {
 
 class TableCursor {
  public:
-  // `blocks` must outlive it.
+  // `blocks` must outlive the cursor.
   TableCursor(FileSystem& fs, const TableBlocks& blocks) : fs_(&fs), blocks_(&blocks) {}
 
-  // False: the end. kIoError, kCorruption: a block that could be read before cannot any more.
+  // Moves to the next entry, and returns false at the end. Fails with kIoError or kCorruption if a
+  // block that was readable earlier can no longer be read.
   Result<bool> Next();
-  // REQUIRES: Next has returned true; good until it is called again.
+  // These accessors require that Next returned true. Their results are valid until the next call.
   const std::string& key() const { return key_; }
   std::uint64_t trailer() const { return entry_.trailer + (blocks_->base_seqno << 8); }
   std::string_view value() const { return entry_.value; }
@@ -34,7 +36,7 @@ class TableCursor {
   std::string buffer_;
   DataBlock block_;
   std::uint32_t next_entry_ = 0;
-  std::uint32_t size_ = 0;  // entries of the block
+  std::uint32_t size_ = 0;  // the number of entries in the current block
   std::string key_;
   DataBlock::Entry entry_{};
 };
