@@ -24,14 +24,14 @@ class BeachTest : public ::testing::Test {
     arguments.insert(arguments.begin(), {"--db", folder_.Path("db")});
     return RunProgram("beach", arguments, input);
   }
-  // Runs it, expects success, returns its output.
+  // Runs `beach`, expects it to succeed, and returns its output.
   std::string Out(const std::vector<std::string>& arguments, const std::string& input = "") const {
     const ProgramResult result = Beach(arguments, input);
     EXPECT_EQ(result.exit_code, 0) << arguments[0] << ": " << result.err;
     EXPECT_EQ(result.err, "") << arguments[0];
     return result.out;
   }
-  // Expects that exit code, nothing on stdout, and one line on stderr that contains `part`.
+  // Expects the given exit code, no output, and one line on stderr that contains `part`.
   void ExpectFailure(int exit_code, const std::string& part,
                      const std::vector<std::string>& arguments,
                      const std::string& input = "") const {

@@ -1,11 +1,11 @@
 #!/bin/bash
-# The completions that `beach completion` prints do complete, in bash, zsh and fish.
+# Tests the scripts that `beach completion` prints, in bash, zsh and fish.
 set -euo pipefail
 bin=$BEACHDB_BIN_DIR
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 failures=0
-check() {  # what, expected, found
+check() {  # Arguments: the description, the expected text and the actual text.
   [ "$2" = "$3" ] && return
   echo "FAILED: $1: expected '$2', found '$3'"
   failures=$((failures + 1))
@@ -18,7 +18,7 @@ mkdir folder
 # ---- bash ---------------------------------------------------------------------------------------
 # shellcheck disable=SC1091
 . "$work/bash"
-typed() {  # the words typed so far, the last one unfinished: what bash would offer, sorted
+typed() {  # Prints the sorted completions that bash offers for the last of the given words.
   COMP_WORDS=("$@")
   COMP_CWORD=$(($# - 1))
   _beach

@@ -1,4 +1,4 @@
-// `beach diff`: what two databases do not have in common.
+// Tests `beach diff`, which prints the differences between two databases.
 #include <cstdint>
 #include <filesystem>
 #include <map>
@@ -23,7 +23,7 @@ using Records = std::map<std::string, std::string>;
 
 class DiffTest : public ::testing::Test {
  protected:
-  // Expects that exit code, and nothing on stderr.
+  // Expects the given exit code, and nothing on stderr.
   std::string Diff(int exit_code, std::vector<std::string> arguments = {}) const {
     arguments.insert(arguments.begin(), {"diff", first_, second_});
     const ProgramResult result = RunProgram("beach", arguments);
@@ -136,7 +136,7 @@ TEST_F(DiffTest, DamageIsNoDifference) {
   for (const auto& entry : std::filesystem::directory_iterator(second_)) {
     if (entry.path().extension() != ".sst") continue;
     std::string bytes = ReadWholeFile(entry.path());
-    bytes[70] ^= 1;  // in its first block, behind the header of 64 bytes
+    bytes[70] ^= 1;  // Corrupt the first block, which follows the 64-byte header.
     folder_.Write("second/" + entry.path().filename().string(), bytes);
   }
   const ProgramResult result = RunProgram("beach", {"diff", first_, second_});

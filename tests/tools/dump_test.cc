@@ -1,4 +1,4 @@
-// The dump programs end to end, on whole files, on damaged ones, and on files that are none.
+// Tests the dump programs end to end, on intact files, corrupt files and files of other types.
 #include <filesystem>
 #include <sstream>
 #include <string>
@@ -20,7 +20,7 @@ class DumpTest : public ::testing::TestWithParam<const char*> {
   DumpTest() {
     std::string lines;
     for (int i = 1000; i < 3000; ++i) lines += "key" + std::to_string(i) + "\tvalue\n";
-    // A table by a clean end, then a log that only a kill leaves behind.
+    // A clean shutdown leaves a table file, and a killed load then leaves a WAL file.
     const std::string db = folder_.Path("db");
     EXPECT_EQ(RunProgram("beach", {"--db", db, "load", "-", "--format", "tsv"}, lines).exit_code,
               0);
@@ -29,7 +29,7 @@ class DumpTest : public ::testing::TestWithParam<const char*> {
 
   ProgramResult Dump(const std::string& file) const { return RunProgram(GetParam(), {file}); }
 
-  // A file of the database that the program is for.
+  // Returns a file of the type that the program under test reads.
   std::string OwnFile() const {
     const std::string program = GetParam();
     for (const auto& entry : fs::directory_iterator(folder_.Path("db"))) {
@@ -44,7 +44,7 @@ class DumpTest : public ::testing::TestWithParam<const char*> {
     return "";
   }
 
-  // Damage is told in words and by the exit code, and never by a signal.
+  // Expects the program to report corruption with a message and an exit code, without crashing.
   void ExpectDamage(const std::string& what, const std::string& bytes) const {
     const ProgramResult result = Dump(folder_.Write("damaged", bytes));
     EXPECT_EQ(result.exit_code, 1) << what << ": " << result.out << result.err;
@@ -71,7 +71,7 @@ TEST_P(DumpTest, BeachDumpKnowsTheKindOfFileAndShowsTheSame) {
   EXPECT_EQ(result.out, Dump(elsewhere).out);
   EXPECT_GT(RunProgram("beach", {"dump", "--entries", file}).out.size(),
             std::string(GetParam()) == "manifest_dump" ? 0 : result.out.size());
-  // Without its first bytes the name says so.
+  // If the magic bytes are corrupt, the file name determines the type.
   const std::string name = fs::path(file).filename().string();
   const std::string damaged = folder_.Write(name, "?" + bytes.substr(1));
   EXPECT_EQ(RunProgram("beach", {"dump", damaged}).exit_code, 1);
@@ -110,7 +110,7 @@ TEST_P(DumpTest, AFlippedBitInTheHeaderIsDamage) {
 TEST_P(DumpTest, ATruncatedFileIsDamage) {
   const std::string bytes = ReadWholeFile(OwnFile());
   std::vector<std::size_t> lengths = {1, 40, 63};
-  // Behind its header a log may end anywhere: so it looks after a crash.
+  // A WAL may end anywhere after its header, because a crash can leave it that way.
   if (std::string(GetParam()) != "wal_dump") lengths.insert(lengths.end(), {70, bytes.size() - 1});
   for (const std::size_t keep : lengths) {
     ExpectDamage("cut to " + std::to_string(keep) + " bytes", bytes.substr(0, keep));
@@ -145,7 +145,7 @@ TEST_P(DumpTest, EveryOptionIsTakenWithOneDashOrTwo) {
     words.front() = "-" + name;
     const ProgramResult one = RunProgram(program, words);
     EXPECT_EQ(two.exit_code, 0) << name << two.err;
-    // This MANIFEST is its snapshot alone.
+    // This MANIFEST holds only its initial snapshot.
     EXPECT_EQ(two.out == plain, program == "manifest_dump") << name;
     EXPECT_EQ(one.exit_code, 0) << name << one.err;
     EXPECT_EQ(one.out, two.out) << name;

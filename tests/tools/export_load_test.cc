@@ -1,4 +1,4 @@
-// `beach export` and `beach load` of each format, whole, cut short, interrupted and resumed.
+// Tests `beach export` and `beach load` in each format, including truncated and resumed loads.
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -30,12 +30,12 @@ class ExportLoadTest : public ::testing::TestWithParam<const char*> {
                          const std::string& input = "") {
     const ProgramResult result = Beach(db, arguments, input);
     EXPECT_EQ(result.exit_code, 0) << arguments[0] << ": " << result.err;
-    // Who was killed may have left the next log half made: the open that meets it says so.
+    // A killed process may have left an incomplete WAL file, which the next open reports in a note.
     EXPECT_TRUE(result.err.empty() || result.err.starts_with("beach: note: ")) << result.err;
     return result.out;
   }
   std::string Scan(const std::string& db) const { return Out(db, {"scan", "--format", "hex"}); }
-  // `count` records; every byte is in some of them.
+  // Writes `count` records, which together contain every byte value.
   void Fill(int count) const {
     std::string lines;
     for (int i = 0; i < count; ++i) {
@@ -80,7 +80,7 @@ TEST_P(ExportLoadTest, AnExportKeepsItsBounds) {
   EXPECT_EQ(json["exported"], 10);
 }
 
-// What the first bytes of a file mean to a reader must not change a first key that has them.
+// A first key that starts with the magic bytes of another file type must survive a round trip.
 TEST_P(ExportLoadTest, AFirstKeyThatLooksLikeAFileOfAnotherKindComesBack) {
   for (const char* key :
        {"efbbbf61", "1f8b0808", "28b52ffd", "fffe6100", "504b0304", "6b00", "006b"}) {
@@ -149,7 +149,7 @@ TEST_P(ExportLoadTest, OfAStreamThatIsCutShortNothingIsLoadedUnlessThatIsAskedFo
   fs::resize_file(file_, fs::file_size(file_) - 3);
   const ProgramResult result = Beach(copy_, {"load", file_, "--format", format_});
   EXPECT_EQ(result.exit_code, 2);
-  // JSON lines may be cut between two of them; within one it shows.
+  // JSON lines reveal a truncation only if it falls within a line, as it does here.
   EXPECT_THAT(result.err, HasSubstr(format_ == "jsonl" ? "expected {\"key\"" : "cut short"));
   EXPECT_THAT(result.err, HasSubstr("; nothing was stored (--resume stores the "));
   EXPECT_FALSE(fs::exists(copy_));
@@ -163,7 +163,7 @@ TEST_P(ExportLoadTest, AnInterruptedLoadGoesOnWhereItStopped) {
   Fill(5000);
   Out(db_, {"export", file_, "--format", format_});
   const std::string whole = ReadWholeFile(file_);
-  // The input ends too early, then it is whole.
+  // Load a truncated input first, and then resume with the complete input.
   folder_.Write("records", whole.substr(0, whole.size() * 2 / 3));
   EXPECT_EQ(Beach(copy_, {"load", file_, "--format", format_, "--resume"}).exit_code, 2);
   ASSERT_TRUE(fs::exists(Position(copy_)));

@@ -1,5 +1,5 @@
-// A closed database made by hand, table by table, so that a test can say exactly what stands where,
-// and make any part of it lie while every checksum is right.
+// Builds a closed database table by table. A test can place each entry exactly, and can make any
+// part inconsistent while all checksums stay valid.
 #pragma once
 
 #include <cstdint>
@@ -29,18 +29,19 @@ class HandmadeDatabase {
  public:
   explicit HandmadeDatabase(std::string directory);
 
-  // Writes a table. REQUIRES: entries in internal key order, ranges in stored order.
+  // Writes a table. Entries must be in internal key order, and ranges in their stored order.
   void AddTable(int level, std::uint64_t number, const std::vector<HandEntry>& entries,
                 const TableOptions& options = {}, std::span<const RangeTombstone> ranges = {});
-  // What the MANIFEST will say of that table.
+  // Returns the metadata that the MANIFEST will record for the table.
   FileMetadata& Metadata(std::uint64_t number);
-  // Changes the contents of a block, seals it again, and puts the file's new checksum into the
-  // metadata. REQUIRES: `change` keeps the size. Of data blocks the first one.
+  // Modifies a block, and updates its checksum and the file checksum in the metadata. `change` must
+  // keep the size. If the type is a data block, the first one is modified.
   void ChangeBlock(std::uint64_t number, BlockType type,
                    const std::function<void(std::string& contents)>& change);
-  // A log of single puts, from `first_seqno` on. Give it a number above that of every table.
+  // Writes a WAL of single puts that starts at `first_seqno`. Its file number must be higher than
+  // that of every table.
   void AddLog(std::uint64_t number, Seqno first_seqno, const std::vector<HandEntry>& entries);
-  // Writes IDENTITY, the MANIFEST and CURRENT. Tables of level 0 stand there newest first.
+  // Writes IDENTITY, the MANIFEST and CURRENT. Level 0 tables are listed newest first.
   void Finish();
 
   std::string Path(std::uint64_t table_number) const;

@@ -1,5 +1,5 @@
-// Files and streams that mean harm, before every program: it ends with a line of error and an exit
-// code, not with a signal, a sanitizer's report, or never.
+// Feeds hostile files and streams to every program. Each must exit with an error message and an
+// exit code, and must not crash, hang or trigger a sanitizer.
 #include <sys/stat.h>
 #include <sys/wait.h>
 
@@ -33,8 +33,8 @@ class HostileTest : public testing::Test {
     LoadAndKill(db_, lines);
   }
 
-  // Runs "PROGRAM ARGUMENTS" by the shell; standard error goes into the result, output where the
-  // arguments say.
+  // Runs "PROGRAM ARGUMENTS" in the shell and captures stderr. The arguments may redirect standard
+  // output.
   ProgramResult Shell(const std::string& command) const {
     const std::string errors = folder_.Path("stderr");
     const int status = std::system(  // NOLINT(cert-env33-c): the shell's redirections are the test
@@ -54,7 +54,7 @@ class HostileTest : public testing::Test {
     EXPECT_EQ(result.err.find("runtime error"), std::string::npos) << what << ": " << result.err;
   }
 
-  // The file of the database that the program is for.
+  // Returns a file of the type that the given program reads.
   std::string FileFor(const std::string& program) const {
     for (const auto& entry : fs::directory_iterator(db_)) {
       const std::string name = entry.path().filename().string();
@@ -112,7 +112,7 @@ TEST_F(HostileTest, DumpsOfDamagedFilesNeverDie) {
 }
 
 TEST_F(HostileTest, OutputThatDoesNotArriveIsAnErrorAndAReaderThatLeavesIsNone) {
-  // The dumps first: opening the database retires the log that they read.
+  // Run the dump programs first, because opening the database deletes the WAL that they read.
   std::vector<std::string> commands;
   for (const std::string& dump : dumps_) commands.push_back(dump + " " + FileFor(dump));
   for (const char* subcommand : {"scan", "tree", "stats --json", "get key7", "export --format tsv",
@@ -130,7 +130,7 @@ TEST_F(HostileTest, OutputThatDoesNotArriveIsAnErrorAndAReaderThatLeavesIsNone) 
   }
 }
 
-// The number of a closed stream must not become that of a file of the database.
+// A database file must never get the descriptor number of a closed standard stream.
 TEST_F(HostileTest, OutputIsNeverWrittenIntoTheDatabase) {
   std::string lines;
   for (int i = 0; i < 3000; ++i) lines += fmt::format("wide{}\t{}\n", i, std::string(100, 'w'));

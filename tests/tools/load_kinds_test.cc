@@ -1,5 +1,5 @@
-// `beach load` before the files that people have: each is loaded as it is meant, or refused with
-// the cause and what to type instead, and then nothing of it is stored.
+// Tests `beach load` with the kinds of file that users have. Each file is either loaded correctly,
+// or rejected with the cause and a remedy, without storing anything.
 #include <cstdlib>
 #include <filesystem>
 #include <string>
@@ -170,7 +170,7 @@ TEST_F(LoadKindsTest, AMistakeLateInAFileIsToldBeforeAnythingIsStored) {
   for (int i = 0; i < 5000; ++i) lines += fmt::format("key{}\tvalue\n", 10'000 + i);
   ExpectRefused("a mistake at the end", lines + "no tab\n", kTsv,
                 "; nothing was stored (--resume stores the 5,000 records before it)");
-  // Of a pipe, which passes once, what came before is stored, and the error says so.
+  // A pipe can be read only once, so the records before the error are stored and reported.
   const std::string file = folder_.Write("file", lines + "no tab\n");
   const std::string command = fmt::format("cat {} | {}/beach --db {} load - --format tsv 2> {}",
                                           file, BEACHDB_BIN_DIR, db_, folder_.Path("said"));

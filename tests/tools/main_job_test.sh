@@ -1,5 +1,5 @@
 #!/bin/bash
-# The main job of `make run`, with the programs of this build, over what an earlier run left.
+# Runs the main job of `make run` with this build, in a directory that an earlier run left behind.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -12,7 +12,7 @@ grep -q 'All checks passed' <<< "$out" || { echo "$out" >&2; exit 1; }
 if grep -q $'\e' <<< "$out"; then echo "colours in a pipe" >&2; exit 1; fi
 if [ -e "$folder/run/left-behind" ]; then echo "it did not begin afresh" >&2; exit 1; fi
 
-# A folder that it did not make is left alone.
+# The job must not touch a directory that it did not create.
 mkdir "$folder/precious"
 touch "$folder/precious/file"
 if scripts/main-job "$folder/precious" > /dev/null 2>&1; then

@@ -1,5 +1,5 @@
 #!/bin/bash
-# The manual pages that the programs print of themselves are sound, complete, and the same each time.
+# Checks that the manual pages from --man are valid, complete and reproducible.
 set -euo pipefail
 bin=$BEACHDB_BIN_DIR
 work=$(mktemp -d)
@@ -11,15 +11,15 @@ for program in beach wal_dump sst_dump manifest_dump beachd; do
   page=$work/$program.1
   "$bin/$program" --man > "$page"
   "$bin/$program" --man | cmp - "$page" || fail "$program --man differs from run to run"
-  # No date, so that the same source gives the same page.
-  # Exit codes up to 2 are findings, which are judged here; above it mandoc itself has failed.
+  # The pages have no date, so that the same source always gives the same page.
+  # mandoc exits with 1 or 2 if it has findings, and with a higher code if it failed itself.
   mandoc -T lint -W warning "$page" > "$work/lint" || [ $? -le 2 ] || fail "$program: mandoc failed"
   grep -v 'missing date' "$work/lint" && fail "$program: mandoc finds fault"
   LC_ALL=C.UTF-8 MANWIDTH=80 man --warnings -l "$page" > "$work/text" 2> "$work/warnings" < /dev/null ||
     fail "$program: man cannot show it"
   [ ! -s "$work/warnings" ] || { cat "$work/warnings"; fail "$program: man warns"; }
-  [ "$program" != beachd ] || continue  # its page marks options in another way
-  # Everything that --help names is there, as it is written.
+  [ "$program" != beachd ] || continue  # The page of beachd formats its options differently.
+  # Every option in --help must appear in the page.
   for option in $("$bin/$program" --help | grep -oE '^  (-h,)?--[a-z-]+' | grep -oE -- '--[a-z-]+'); do
     grep -qF -- "\\fB${option//-/\\-}\\fR" "$page" || fail "$program: the page lacks $option"
   done

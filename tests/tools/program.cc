@@ -22,7 +22,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// In the child: makes `fd` the file `path`.
+// Redirects the descriptor `fd` to the file `path`. It is called in the child process.
 void Redirect(int fd, const std::string& path, int flags) {
   const int file = ::open(path.c_str(), flags, 0644);
   if (file < 0 || ::dup2(file, fd) < 0) ::_exit(127);
@@ -87,7 +87,8 @@ ProgramResult RunProgram(const std::string& name, const std::vector<std::string>
 void LoadAndKill(const std::string& database, const std::string& lines) {
   const std::string program = std::string(BEACHDB_BIN_DIR) + "/beach";
   const std::string wanted = std::to_string(std::count(lines.begin(), lines.end(), '\n')) + "\n";
-  const std::string ack_log = database + ".acks";  // a named pipe: reading it is the waiting
+  // The ack log is a named pipe, so that reading it waits for the acknowledgements.
+  const std::string ack_log = database + ".acks";
   ASSERT_EQ(::mkfifo(ack_log.c_str(), 0600), 0);
   const int acks = ::open(ack_log.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
   ASSERT_GE(acks, 0);

@@ -1,4 +1,4 @@
-// Runs a program of this repository as a user does, and keeps what it said.
+// Runs a program of this repository as a user would, and captures its output.
 #pragma once
 
 #include <string>
@@ -7,21 +7,21 @@
 namespace beachdb {
 
 struct ProgramResult {
-  int exit_code = -1;  // 128 + the signal's number if one killed it
+  int exit_code = -1;  // 128 plus the signal number if a signal killed the program
   std::string out;
   std::string err;
 };
 
-// `name`: "beach", "wal_dump", ... in the folder of built programs. `input`: standard input.
+// Runs the built program `name`, such as "beach", with `input` as its standard input.
 ProgramResult RunProgram(const std::string& name, const std::vector<std::string>& arguments,
                          const std::string& input = "");
 
-// Starts `beach load` of TSV lines, waits until all of them are acknowledged, and kills it with
-// SIGKILL: what it leaves behind has a log, which a clean end would have put into tables.
-// REQUIRES: the lines are a multiple of 1000, the size of a batch.
+// Starts `beach load` with the TSV lines, waits until all are acknowledged, and kills it with
+// SIGKILL. This leaves a WAL, which a clean shutdown would have flushed to tables. The number of
+// lines must be a multiple of the batch size, 1000.
 void LoadAndKill(const std::string& database, const std::string& lines);
 
-// A fresh folder for the running test, removed when it ends.
+// A temporary directory for the current test, which is removed when the test ends.
 class TestFolder {
  public:
   TestFolder();
@@ -30,7 +30,7 @@ class TestFolder {
   TestFolder& operator=(const TestFolder&) = delete;
 
   std::string Path(const std::string& name) const { return path_ + "/" + name; }
-  // Writes a file into it and returns its path.
+  // Writes a file in the directory and returns its path.
   std::string Write(const std::string& name, const std::string& contents) const;
 
  private:

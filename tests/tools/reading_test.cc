@@ -1,5 +1,5 @@
-// Commands that only look: they take no lock and change no file, whoever writes meanwhile, and what
-// they say of a running writer is true.
+// Tests that the read-only commands take no lock and change no file, even with a concurrent writer,
+// and that they report that writer's state correctly.
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -36,7 +36,8 @@ class ReadingTest : public ::testing::Test {
     arguments.insert(arguments.begin(), {"--db", db_});
     return RunProgram("beach", arguments);
   }
-  // Each file, and the directory, with all that changes when somebody writes to it or makes it.
+  // Describes the directory and its files, with the metadata that any write or creation would
+  // change.
   std::map<std::string, std::string> State() const {
     std::map<std::string, std::string> files;
     Strings paths = {db_};
@@ -75,7 +76,7 @@ TEST_F(ReadingTest, LookingChangesNoFileNotEvenBehindACrash) {
   for (int i = 1000; i < 3000; ++i) lines += "key" + std::to_string(i) + "\tv\n";
   LoadAndKill(db_, lines);
   const auto before = State();
-  const mode_t umask = ::umask(0077);  // files that anybody makes now would be private
+  const mode_t umask = ::umask(0077);  // Any file that is created from now on would be private.
   for (const Strings& command : kLooking) {
     const ProgramResult result = Beach(command);
     EXPECT_EQ(result.exit_code, command[0] == "why" ? 1 : 0) << command[0] << ": " << result.err;
@@ -95,7 +96,7 @@ TEST_F(ReadingTest, OneDamagedTableDoesNotHideTheOthers) {
     if (entry.path().extension() == ".sst") newest = std::max(newest, entry.path().string());
   }
   std::string bytes = ReadWholeFile(newest);
-  bytes[bytes.size() - 20] ^= 1;  // in its footer
+  bytes[bytes.size() - 20] ^= 1;  // Corrupt the footer.
   folder_.Write(newest.substr(folder_.Path("").size()), bytes);
   EXPECT_EQ(Beach({"get", "conch"}).out, "spiral\n");
   EXPECT_EQ(Beach({"get", "whelk"}).exit_code, 3);
@@ -150,7 +151,7 @@ TEST_F(BesideAWriterTest, FiguresAreTheWritersOrAreNotThere) {
   EXPECT_EQ(stats["background_error"], "");
   EXPECT_EQ(stats["last_seqno"], 2);
   EXPECT_EQ(stats["flushes"], 1);
-  // All that both have is the same, and what only the writer can know is not there.
+  // The counters that only the writer knows must be absent.
   for (const char* name : {"puts", "gets", "wal_syncs", "memtable_bytes", "stalls", "iterators"}) {
     EXPECT_FALSE(stats.contains(name)) << name;
   }

@@ -1,4 +1,4 @@
-// `beach repl`: from a pipe as scripts use it, and on a terminal as people do.
+// Tests `beach repl`, both with a pipe and on a terminal.
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/wait.h>
@@ -74,10 +74,10 @@ TEST_F(ReplTest, AnErrorDoesNotEndTheSessionAndTheFirstOneIsItsExitCode) {
       "get k\n");
   EXPECT_EQ(result.exit_code, 2) << "there was no database yet";
   EXPECT_EQ(result.out, "v\n");
-  for (const char* part : {"beach: ", "holds no database", "no such command: frobnicate",
-                           "VALUE is required", "expected a closing '", "within a repl session",
-                           "reads its commands from standard input", "--db cannot change",
-                           "beach: no such key: absent\n"}) {
+  for (const char* part :
+       {"beach: ", "holds no database", "no such command: frobnicate", "VALUE is required",
+        "expected a closing '", "within a repl session", "reads its commands from standard input",
+        "--db cannot change", "beach: no such key: absent\n"}) {
     EXPECT_THAT(result.err, HasSubstr(part));
   }
   EXPECT_EQ(Repl("get k\nget absent\n--frobnicate\n").exit_code, 1);
@@ -108,7 +108,7 @@ TEST_F(ReplTest, HelpNamesTheCommands) {
   EXPECT_THAT(result.out, HasSubstr("only the bytes of the value"));
 }
 
-// A session on a terminal of its own.
+// Runs a repl session on its own pseudo-terminal.
 class Terminal {
  public:
   Terminal(const std::string& db, const std::string& history) {
@@ -136,8 +136,8 @@ class Terminal {
   Terminal(const Terminal&) = delete;
   Terminal& operator=(const Terminal&) = delete;
 
-  // Waits until the session has the terminal: what is typed before is edited by the kernel, for
-  // which the end of the input is another thing.
+  // Types the keys once libedit has switched the terminal to raw mode. Before that, the kernel
+  // edits the line and treats the end-of-file key differently.
   void Type(const std::string& keys) const {
     termios mode{};
     for (int i = 0; i < 3000 && ::tcgetattr(master_, &mode) == 0; ++i) {
@@ -147,7 +147,7 @@ class Terminal {
     ASSERT_EQ(mode.c_lflag & ICANON, 0u) << "the session does not read";
     ASSERT_EQ(::write(master_, keys.data(), keys.size()), static_cast<ssize_t>(keys.size()));
   }
-  // Reads until the screen has shown `part`, behind what was awaited before.
+  // Reads the terminal's output until `part` appears after the previous match.
   void Await(const std::string& part) {
     std::size_t at = 0;
     while ((at = shown_.find(part)) == std::string::npos) {
@@ -162,11 +162,11 @@ class Terminal {
     shown_.erase(0, at + part.size());
   }
   int Wait() {
-    // What is still shown must be read, or nothing more can be; the end is that of the other side.
+    // Drain the output until the session closes the terminal, because a full buffer would block it.
     pollfd readable{.fd = master_, .events = POLLIN, .revents = 0};
     char bytes[4096];
     while (::poll(&readable, 1, 30'000) == 1 && ::read(master_, bytes, sizeof bytes) > 0) continue;
-    if (readable.revents == 0) ::kill(child_, SIGKILL);  // it does not end
+    if (readable.revents == 0) ::kill(child_, SIGKILL);  // The session hangs.
     int status = 0;
     while (::waitpid(child_, &status, 0) < 0 && errno == EINTR) continue;
     child_ = 0;
@@ -202,7 +202,7 @@ TEST_F(ReplTest, ATerminalHasHistoryAndCompletion) {
   EXPECT_THAT(ReadWholeFile(history), HasSubstr("get"));
   Terminal terminal(db_, history);
   terminal.Await("beach> ");
-  terminal.Type("\x1b[A\x1b[A\r");  // up, up: over exit to the scan
+  terminal.Type("\x1b[A\x1b[A\r");  // Press the up arrow twice, to skip exit and recall the scan.
   terminal.Await("636f6e6368\t73706972616c");
   terminal.Await("beach> ");
   terminal.Type("\x04");

@@ -1,4 +1,4 @@
-// What the tests of `beach salvage` share: a database to be damaged, and what is salvaged of it.
+// The fixture for the `beach salvage` tests. It builds a database, corrupts it and salvages it.
 #pragma once
 
 #include <cstddef>
@@ -28,10 +28,10 @@ class SalvageTest : public ::testing::Test {
   struct Outcome {
     int exit_code = -1;
     nlohmann::json report;
-    Contents contents;  // of DST
+    Contents contents;  // the records in the new database
   };
 
-  // Salvages src into a fresh place, twice: the same comes out, and src stays as it is.
+  // Salvages the source twice, and checks that both results agree and the source is unchanged.
   Outcome Salvage() {
     const auto before = FilesOf(src_);
     Outcome outcome = SalvageOnce();
@@ -54,7 +54,7 @@ class SalvageTest : public ::testing::Test {
     EXPECT_EQ(outcome.report["complete"], outcome.report["losses"].empty());
     EXPECT_FALSE(std::filesystem::exists(dst + ".unfinished"));
     outcome.contents = ContentsOf(dst);
-    EXPECT_GE(outcome.report["keys"], outcome.contents.size());  // some may have ended
+    EXPECT_GE(outcome.report["keys"], outcome.contents.size());  // Some keys may have expired.
     return outcome;
   }
 
@@ -92,7 +92,7 @@ class SalvageTest : public ::testing::Test {
     std::filesystem::resize_file(Src(name), size);
   }
 
-  // 000007 in level 0 above 000005 and 000006 in level 1, and a log.
+  // Builds a database with table 000007 in level 0, tables 000005 and 000006 in level 1, and a WAL.
   void MakeSmall() {
     HandmadeDatabase db(src_);
     db.AddTable(0, 7, {{"conch", 9, "new"}, {"kelp", 8, "", Kind::kDelete}});
@@ -104,7 +104,7 @@ class SalvageTest : public ::testing::Test {
   const Contents kSmall = {
       {"conch", "new"}, {"crab", "claw"}, {"limpet", "newer"}, {"squid", "ink"}};
 
-  // One table of 100 keys in many small blocks.
+  // Builds a database with one table of 100 keys in many small blocks.
   Contents MakeBlocks(Compression compression = Compression::kNone) {
     TableOptions options;
     options.block_size = 256;
@@ -122,7 +122,7 @@ class SalvageTest : public ::testing::Test {
     return contents;
   }
 
-  // What is left of `contents` without the keys that the losses name.
+  // Expects `found` to equal `contents`, except for keys in the ranges that `losses` reports.
   static void ExpectAllBut(const nlohmann::json& losses, const Contents& contents,
                            const Contents& found) {
     std::uint64_t missing = 0;

@@ -1,4 +1,4 @@
-// `beach salvage` after any damage at all.
+// Tests `beach salvage` with randomly corrupted databases.
 #include <cstdint>
 #include <filesystem>
 #include <map>
@@ -24,8 +24,7 @@ using Contents = std::map<std::string, std::string>;
 
 class SalvageRandomTest : public SalvageTest {};
 
-// A database that lived, in several levels, with deletions and a log that was not flushed. Returns
-// what it holds.
+// Builds a database with several levels, deletions and an unflushed WAL, and returns its contents.
 Contents Live(const std::string& directory) {
   Contents contents;
   {
@@ -59,7 +58,7 @@ Contents Live(const std::string& directory) {
   return contents;
 }
 
-// Outside the losses that are told everything is there, and nothing else.
+// Outside the reported losses, the salvaged data must equal the original data.
 TEST_F(SalvageRandomTest, WhatNoLossNamesIsWhole) {
   const std::uint64_t seed = SeedFromEnvironment(1);
   SCOPED_TRACE("replay: BEACHDB_SEED=" + std::to_string(seed));
@@ -104,8 +103,8 @@ TEST_F(SalvageRandomTest, WhatNoLossNamesIsWhole) {
   EXPECT_GT(told, 5);
 }
 
-// Whatever is flipped or cut: what comes out was written once, and a salvage that says that it is
-// complete is.
+// After any bit flip or truncation, every salvaged record must have been written at some time. A
+// salvage that reports no loss must be complete.
 TEST_F(SalvageRandomTest, AnyDamageGivesOnlyWhatWasWrittenAndNeverLiesAboutLosses) {
   const std::uint64_t seed = SeedFromEnvironment(1);
   SCOPED_TRACE("replay: BEACHDB_SEED=" + std::to_string(seed));
@@ -132,7 +131,7 @@ TEST_F(SalvageRandomTest, AnyDamageGivesOnlyWhatWasWrittenAndNeverLiesAboutLosse
       ASSERT_TRUE(written.contains(key)) << key;
       EXPECT_THAT(written.at(key), testing::Contains(value)) << key;
     }
-    // The end of the log is what a crash may have cut off: recovery takes it for that, too.
+    // Corruption at the end of the WAL looks like a write torn by a crash, so it is not a loss.
     if (outcome.exit_code == 0 && at->first != "000008.wal") {
       EXPECT_EQ(outcome.contents, kSmall) << at->first << " at " << place << outcome.report;
     }

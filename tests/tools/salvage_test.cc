@@ -1,5 +1,5 @@
-// `beach salvage`: of each kind of damage everything undamaged is there, what is lost is told, and
-// the damaged database is left as it is.
+// Tests `beach salvage` with each kind of corruption. All intact data must be recovered, all losses
+// must be reported, and the source must stay unchanged.
 #include <cstdint>
 #include <filesystem>
 #include <string>
@@ -208,7 +208,7 @@ TEST_F(SalvageTest, AStaleTableBringsDeletedKeysBackOnlyWithoutAManifest) {
   db.AddTable(1, 5, {{"conch", 3, "spiral"}});
   db.Finish();
   {
-    // A table that was merged away, together with its key's deletion.
+    // Add an obsolete table. A compaction has dropped both its key and the tombstone of that key.
     HandmadeDatabase stale(folder_.Path("stale"));
     stale.AddTable(1, 4, {{"ghost", 1, "deleted since"}});
     fs::copy(folder_.Path("stale/000004.sst"), Src("000004.sst"));
@@ -235,7 +235,7 @@ TEST_F(SalvageTest, ABadRecordInALogCostsItsOwnWritesAlone) {
   const Outcome outcome = Salvage();
   EXPECT_EQ(outcome.exit_code, 1);
   Contents want = kSmall;
-  want["whelk"] = "grey";  // its deletion is what was lost
+  want["whelk"] = "grey";  // The lost record was the deletion of this key.
   EXPECT_EQ(outcome.contents, want);
   ASSERT_THAT(outcome.report["losses"], SizeIs(1));
   const Json& loss = outcome.report["losses"][0];
@@ -314,7 +314,7 @@ TEST_F(SalvageTest, FilesThatAreNoneAreLossesBesideWhatIsThere) {
   Overwrite("000021.sst",
             std::string("\xff\xd8\xff\xe0\x00\x10JFIF\x00", 11) + std::string(9000, 'x'));
   Overwrite("000022.sst", "");
-  fs::resize_file(Src("000022.sst"), 300u << 20);  // a hole
+  fs::resize_file(Src("000022.sst"), 300u << 20);  // Extend the file with a sparse region.
   Overwrite("000023.wal", std::string(10'000, 'w'));
   Overwrite("000024.wal", "");
   fs::create_directory(Src("000025.sst"));
@@ -342,7 +342,7 @@ TEST_F(SalvageTest, PeopleAreToldWhatWasLost) {
   EXPECT_THAT(result.out, HasSubstr("\nwith 1 loss: 3 keys in "));
 }
 
-// Deleted ranges, puts with an end and loads.
+// Tests for range deletions, puts with a TTL and bulk loads.
 TEST_F(SalvageTest, EveryKindOfWriteInTablesIsHonoured) {
   Options options;
   options.log = [](LogLevel, std::string_view) {};
@@ -378,7 +378,7 @@ TEST_F(SalvageTest, EveryKindOfWriteInTablesIsHonoured) {
   EXPECT_EQ(outcome.contents, want);
 }
 
-// Only a MANIFEST knows the place of a load in the order of writes. The report says so.
+// Only the MANIFEST records the seqno of a bulk load. Without it, the report must warn about this.
 TEST_F(SalvageTest, ALoadWithoutAManifestCountsAsOlderThanEverything) {
   {
     Options options;
@@ -393,7 +393,7 @@ TEST_F(SalvageTest, ALoadWithoutAManifestCountsAsOlderThanEverything) {
     const std::string name = entry.path().filename();
     if (name.starts_with("MANIFEST") || name == "CURRENT") fs::remove(entry.path());
   }
-  // As Ingest leaves it. A database that is open might merge the two tables.
+  // Write the table by hand, as Ingest would. An open database might compact the two tables.
   auto load = TableFileBuilder::Create(JoinPath(src_, TableName(900)));
   ASSERT_TRUE(load.ok());
   ASSERT_TRUE(load->Add("conch", "loaded").ok());

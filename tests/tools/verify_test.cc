@@ -1,4 +1,4 @@
-// `beach verify --deep`: each kind of contradiction is found, and nothing else is complained of.
+// Tests that `beach verify --deep` finds each kind of inconsistency, and reports nothing else.
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/wait.h>
@@ -32,7 +32,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using Strings = std::vector<std::string>;
 
-// 000007 in level 0 above 000005 and 000006 in level 1.
+// Adds table 000007 to level 0, and tables 000005 and 000006 to level 1.
 void AddTables(HandmadeDatabase& db) {
   db.AddTable(0, 7, {{"conch", 9, "new"}, {"kelp", 8, "", Kind::kDelete}});
   db.AddTable(1, 5, {{"conch", 3, "old"}, {"kelp", 2, "green"}});
@@ -41,7 +41,8 @@ void AddTables(HandmadeDatabase& db) {
 
 class DeepVerifyTest : public ::testing::Test {
  protected:
-  // The complaints of `verify --deep` about the tables of AddTables after `change`.
+  // Applies `change` to the tables of AddTables, and returns the problems that `verify --deep`
+  // finds.
   Strings Problems(const std::function<void(HandmadeDatabase&)>& change) const {
     HandmadeDatabase db(folder_.Path("db"));
     AddTables(db);
@@ -250,7 +251,8 @@ TEST_F(DeepVerifyTest, ASeqnoThatIsUsedTwiceIsFound) {
 }
 
 TEST_F(DeepVerifyTest, AKeyInTwoFilesOfALevelIsFound) {
-  // A MANIFEST whose ranges overlap is refused when it is opened, so its ranges lie, too.
+  // Open rejects a MANIFEST with overlapping key ranges, so the recorded range must be falsified,
+  // too.
   const auto problems = Problems([](HandmadeDatabase& db) {
     db.AddTable(1, 4, {{"limpet", 3, "third"}, {"zebra", 3, "fine"}});
     db.Metadata(4).smallest = "x";
@@ -283,7 +285,7 @@ TEST_F(DeepVerifyTest, WithoutDeepTheFilesAreCheckedAlone) {
   EXPECT_EQ(RunProgram("beach", {"--db", path, "verify", "--deep"}).exit_code, 1);
 }
 
-// What the program writes to a terminal as its standard error.
+// Runs the program with a terminal as its stderr, and returns what it wrote there.
 std::string OnATerminal(const Strings& arguments) {
   const int terminal = ::posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC);
   EXPECT_GE(terminal, 0);
@@ -307,7 +309,7 @@ std::string OnATerminal(const Strings& arguments) {
   }
   std::string text;
   char bytes[4096];
-  // Reading fails when the last one who has the other side open has gone.
+  // The read fails once every process has closed the other end of the terminal.
   pollfd readable{.fd = terminal, .events = POLLIN, .revents = 0};
   while (::poll(&readable, 1, 60'000) == 1) {
     const ssize_t n = ::read(terminal, bytes, sizeof bytes);
