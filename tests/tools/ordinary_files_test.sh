@@ -24,6 +24,7 @@ check "column numbers" "b=c" load a.csv 'a;b;c\n' --no-header --key 2 --value 3
 check "an empty key" "*a.csv:2: the key (column 'id') is empty*<exit 2>" load a.csv 'id,value\n,1\nb,2\n' --key id
 check "is skipped on request" "*skipped (1 row) b=2" load a.csv 'key,value\n,1\nb,2\n' --skip-empty-keys
 check "a header in TSV" "*looks like a header*" load a.tsv 'key\tvalue\na\t1\n'
+check "a capitalised header in TSV" "*read as a header*row) a=1" load a.tsv 'Key\tValue\na\t1\n'
 check "swapped columns in TSV" "*read as a header* a=1 b=" load a.tsv '\nValue\tKey\r\n1\ta\r\n\tb\r\n'
 check "an extra column in TSV" "*read as a header* a=1 b=" load a.tsv 'key\tsize\tvalue\na\t7\t1\t\nb\t\t\n'
 check "a row that does not fit the header" "*a.tsv:2: expected 2 columns*<exit 2>" load a.tsv 'value\tkey\n1\t2\ta\n'

@@ -13,8 +13,10 @@ namespace beachdb::tools {
 Outcome Checkpoint(const Common& common, const CheckpointArguments& arguments, Console& console) {
   auto opened = OpenDatabase(common, IfMissing::kRefuse);
   if (!opened.ok() && opened.error().code() == Code::kBusy && !IsHeldByServer(opened.error())) {
-    return Error(Code::kBusy, opened.error().message() +
-                                  "; that program can make a live checkpoint with Db::Checkpoint or beachdb_checkpoint");
+    return Error(
+        Code::kBusy,
+        opened.error().message() +
+            "; that program can make a live checkpoint with Db::Checkpoint or beachdb_checkpoint");
   }
   ASSIGN_OR_RETURN(DatabaseUse db, std::move(opened));
   RETURN_IF_ERROR(db.Checkpoint(arguments.directory));

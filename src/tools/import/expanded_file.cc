@@ -72,7 +72,8 @@ Result<std::size_t> ExpandedFile::Read(std::span<char> out) {
     ASSIGN_OR_RETURN(const bool more, ReadMore());
     if (more) continue;
     if (decompressor_->complete()) return std::size_t{0};
-    return Error(Code::kInvalidArgument, name() + " is cut short: the end of the compressed stream is missing");
+    return Error(Code::kInvalidArgument,
+                 name() + " is cut short: the end of the compressed stream is missing");
   }
 }
 

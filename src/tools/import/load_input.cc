@@ -180,8 +180,8 @@ void LoadInput::FindTsvColumns(std::string_view line) {
   if (source_.format != LoadFormat::kTsv || source_.hex || source_.no_header) return;
   line = line.substr(0, line.find_last_not_of('\t') + 1);
   const auto found = ColumnsByName(line, "key", "value", "\t");
-  // An export writes the record "key" -> "value" as key<tab>value, so that line must stay a record.
-  if (!found.ok() || (found->count == 2 && found->key == 0)) return;
+  // The exact line key<tab>value stays a record, so that `put key value` survives an export.
+  if (!found.ok() || line == "key\tvalue") return;
   columns_ = *found;
   blank_ = true;
   Note("this line was read as a header, and only the columns key and value were loaded");
