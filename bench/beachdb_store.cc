@@ -1,4 +1,4 @@
-// BeachDB, through its public headers alone.
+// Adapts BeachDB to the benchmark's Store interface, using only its public API.
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
@@ -15,7 +15,8 @@
 namespace beachdb::bench {
 namespace {
 
-// The budget also holds the memtables, which the peers count beside their cache.
+// Returns BeachDB's memory budget. It must also cover the memtables, which the other engines
+// allocate in addition to their cache.
 std::size_t Budget(const StoreConfig& config) {
   constexpr std::size_t kLeast = 4u << 20;
   if (config.only_reads) return std::max(config.cache_bytes, kLeast);

@@ -48,7 +48,8 @@ Result<double> WritePlainly(const std::string& path, std::uint64_t bytes, ValueM
   }
   constexpr int kFlags = O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC;
   int fd = ::open(path.c_str(), kFlags | O_DIRECT, 0644);
-  if (fd < 0 && errno == EINVAL) fd = ::open(path.c_str(), kFlags, 0644);  // as BeachDB does
+  // Fall back to buffered I/O if O_DIRECT is not supported, as BeachDB does.
+  if (fd < 0 && errno == EINVAL) fd = ::open(path.c_str(), kFlags, 0644);
   if (fd < 0) return Failed(path);
   const Watch watch;
   bool written = true;

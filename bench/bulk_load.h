@@ -1,7 +1,8 @@
-// A bulk load beside the device: sorted records into tables, and as many bytes written plainly.
+// Compares the throughput of a bulk load with the raw write throughput of the device.
 //
-// The two take turns, as the speed of a device changes by the minute. Plainly: one file, O_DIRECT,
-// 1 MiB at a time, one after the other, then fsync; what `dd oflag=direct conv=fsync` does.
+// The two measurements alternate, because a device's speed varies from minute to minute. The raw
+// write stores as many bytes as the load did in one file, sequentially, with O_DIRECT and 1 MiB
+// writes, followed by fsync. This is what `dd oflag=direct conv=fsync` does.
 #pragma once
 
 #include <cstdint>
@@ -16,17 +17,18 @@ namespace beachdb::bench {
 
 struct LoadRound {
   double load_seconds = 0;    // from the first Add to the end of Commit
-  double device_seconds = 0;  // for as many bytes as the tables have
+  double device_seconds = 0;  // time to write table_bytes bytes directly
   std::uint64_t table_bytes = 0;
 
   double Ratio() const { return load_seconds > 0 ? device_seconds / load_seconds : 0; }
 };
 
-// Every record is read back, in order; a wrong one is an error. Leaves nothing in `directory`.
+// Runs `rounds` rounds and returns their timings. Each round reads all records back, and a wrong
+// record is an error. All files in `directory` that it creates are removed.
 Result<std::vector<LoadRound>> MeasureLoads(const Settings& settings, int rounds,
                                             const std::string& directory);
 
-// Markdown: each round, and the median of the ratios.
+// Returns a Markdown table of the rounds, with the median ratio of load to device throughput.
 std::string LoadReport(const Settings& settings, std::span<const LoadRound> rounds);
 
 }  // namespace beachdb::bench

@@ -20,12 +20,12 @@ constexpr std::string_view kMetColour = "#2f9e44";
 constexpr std::string_view kMissedColour = "#e03131";
 constexpr std::string_view kNeutralColour = "#748ffc";
 
-// Of the engines in the order of a run; they differ in lightness, too.
+// Engines get these colours in the order of the run. The colours also differ in lightness.
 constexpr std::array<std::string_view, 6> kColours = {"#0b7285", "#e8590c", "#9775fa",
                                                       "#495057", "#f2b200", "#d6336c"};
 std::string_view ColourOf(std::size_t engine) { return kColours[engine % kColours.size()]; }
 
-// 1, 2 and 5 times powers of ten within [low, high].
+// Returns the values within [low, high] that are 1, 2 or 5 times a power of ten.
 std::vector<double> LogTicks(double low, double high) {
   std::vector<double> ticks;
   for (double decade = std::pow(10, std::floor(std::log10(low))); decade <= high; decade *= 10) {
@@ -37,7 +37,7 @@ std::vector<double> LogTicks(double low, double high) {
   return ticks;
 }
 
-// About five round steps from 0 to `high`.
+// Returns about five evenly spaced round values from 0 to `high`.
 std::vector<double> LinearTicks(double high) {
   const double rough = high / 5;
   const double decade = std::pow(10, std::floor(std::log10(rough)));
@@ -56,7 +56,7 @@ std::string AxisNumber(double value) {
   return fmt::format("{:g}", value);
 }
 
-// Names of the engines with their colours, from `at` to the right.
+// Draws the engine names with their colours in a row that starts at `at`.
 void Legend(Svg& svg, Point at, const std::vector<std::string>& names) {
   for (std::size_t i = 0; i < names.size(); ++i) {
     svg.Box({at.x, at.y - 5}, 10, 10, ColourOf(i));
@@ -66,12 +66,12 @@ void Legend(Svg& svg, Point at, const std::vector<std::string>& names) {
 }
 
 constexpr double kWidth = 900;
-constexpr double kLeft = 200;   // room for the names of rows
-constexpr double kRight = 160;  // room for figures in words
-constexpr double kTop = 70;     // room for title and legend
-constexpr double kBottom = 30;  // room for the axis
+constexpr double kLeft = 200;   // margin for the row names, in pixels
+constexpr double kRight = 160;  // margin for the printed ratios
+constexpr double kTop = 70;     // margin for the title and the legend
+constexpr double kBottom = 30;  // margin for the axis
 
-constexpr double kLeastRatio = 0.05;  // that a chart of ratios has room for
+constexpr double kLeastRatio = 0.05;  // the smallest ratio that the chart can show
 
 struct Bar {
   const Line* line;
@@ -141,7 +141,8 @@ std::string RatioChart(const RunInfo& run, const std::vector<Outcome>& outcomes,
       high = std::max(high, bar.target->moonshot.value_or(bar.target->ratio));
     }
   }
-  // One row far off must not press the others together; its bar ends at the edge, its figure stays.
+  // Limit the axis so that an outlier does not squeeze the other bars. The outlier's bar stops at
+  // the edge, but its value is still printed.
   low = std::max(low, kLeastRatio);
   high = std::min(high, 1 / kLeastRatio);
   constexpr double kRow = 22;
@@ -223,7 +224,7 @@ std::string LatencyChart(const RunInfo& run, const std::vector<Outcome>& outcome
   for (const double tick : LogTicks(scale.low(), scale.high())) {
     const double x = scale.At(tick);
     svg.Stroke({x, kTop - 5}, {x, foot}, kGrid);
-    // A tick of 2 or 5 has no room for its number when there are many decades.
+    // Label only the powers of ten, because labels for 2 and 5 would overlap on a wide range.
     const bool is_decade = std::abs(std::remainder(std::log10(tick), 1.0)) < 1e-6;
     if (is_decade) svg.Text({x, foot + 14}, AxisNumber(tick), Anchor::kMiddle);
   }

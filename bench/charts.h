@@ -1,4 +1,4 @@
-// The charts of a report, as SVG text. They show what the tables say, at a glance.
+// Draws the charts of a benchmark report as SVG. They show the same data as its tables.
 #pragma once
 
 #include <cstdint>
@@ -13,15 +13,18 @@
 
 namespace beachdb::bench {
 
-// A bar per row: the rate of the first engine over the best peer's, on a log axis; its spread, its
-// target and moonshot, and the ratio to RocksDB beside it. Empty: there was nothing to compare.
+// Returns a chart with one bar per report row, on a log axis. The bar shows the first engine's
+// throughput divided by that of the best other engine. Marks show the spread, the target, the
+// stretch goal ("moonshot") and the ratio to RocksDB. Returns an empty string if there is nothing
+// to compare.
 std::string RatioChart(const RunInfo& run, const std::vector<Outcome>& outcomes,
                        const std::vector<Target>& targets);
 
-// p50, p99, p99.9 and maximum of every engine and row, on a log axis. Empty: no row has a latency.
+// Returns a chart of the p50, p99, p99.9 and maximum latency for every engine and row, on a log
+// axis. Returns an empty string if no row has latencies.
 std::string LatencyChart(const RunInfo& run, const std::vector<Outcome>& outcomes);
 
-// A figure of every second of several engines, from the first second on.
+// Holds one value per second for one engine, starting with the first second of the run.
 struct Series {
   std::string name;
   std::vector<double> values;
@@ -29,10 +32,10 @@ struct Series {
 enum class Axis : std::uint8_t { kFromZero, kLog };
 std::string TimeChart(const std::string& title, Axis axis, const std::vector<Series>& series);
 
-// A figure against another, on log axes; the names stand at the ends of the curves.
+// Holds one curve of a chart with two log axes. Its name is drawn at its end.
 struct Curve {
   std::string name;
-  std::vector<Point> points;  // x rises; both above 0
+  std::vector<Point> points;  // in ascending order of x; x and y must be positive
 };
 std::string CurveChart(const std::string& title, const std::string& across,
                        const std::vector<Curve>& curves);

@@ -22,7 +22,7 @@ double Share(double amount, std::uint64_t of) {
   return of == 0 ? 0 : amount / static_cast<double>(of);
 }
 
-// round -> value, of the rounds that have one.
+// Returns a map from round number to value, for the rounds that measured the metric.
 std::map<int, double> ByRound(const Line& line, const std::string& engine, Figure figure) {
   std::map<int, double> values;
   if (const auto found = line.by_engine.find(engine); found != line.by_engine.end()) {
@@ -65,7 +65,7 @@ std::string_view FigureName(Figure figure) {
 
 std::vector<Line> CollectLines(const std::vector<Outcome>& outcomes) {
   std::vector<Line> lines;
-  // The line of a row, made where it belongs: behind the others of its workload.
+  // Finds the line for a row, or inserts it after the other lines of the same workload.
   const auto line_of = [&](const std::string& workload, const std::string& row) -> Line& {
     auto last_of_workload = lines.end();
     for (auto it = lines.begin(); it != lines.end(); ++it) {
@@ -84,7 +84,7 @@ std::vector<Line> CollectLines(const std::vector<Outcome>& outcomes) {
       line.by_engine[outcome.engine].push_back({&outcome, &row});
     }
   }
-  // A workload whose rows all have names of their own needs no line beside them.
+  // Remove the empty main line of a workload that has only named rows.
   for (auto it = lines.begin(); it != lines.end();) {
     const auto next = it + 1;
     const bool is_bare = it->row.empty() && it->by_engine.empty();

@@ -1,7 +1,8 @@
-// From outcomes to figures: medians, spreads, and ratios that are taken within a round.
+// Computes medians, spreads and ratios from benchmark outcomes.
 //
-// A ratio is formed in each round, where both engines met the same minutes of the machine, and then
-// the median of the rounds is taken; it is not the ratio of the medians.
+// A ratio between two engines is computed separately for each round, because within a round both
+// ran under similar machine conditions. The reported value is the median of these ratios, which
+// differs from the ratio of the medians.
 #pragma once
 
 #include <cstdint>
@@ -16,51 +17,51 @@
 namespace beachdb::bench {
 
 enum class Figure : std::uint8_t {
-  kRate,      // per second
-  kP99,       // microseconds
-  kP999,      // microseconds
-  kMax,       // microseconds
-  kCpu,       // microseconds of processor time per operation, background work to its end included
-  kWriteAmp,  // bytes towards the disk per byte written
-  kSpaceAmp,  // bytes on disk per byte that lives
-  kPeakRss,   // bytes
+  kRate,      // operations per second
+  kP99,       // latency in microseconds
+  kP999,      // latency in microseconds
+  kMax,       // latency in microseconds
+  kCpu,       // CPU microseconds per operation, including all resulting background work
+  kWriteAmp,  // bytes sent to the disk per user byte written
+  kSpaceAmp,  // bytes on disk per byte of live data
+  kPeakRss,   // in bytes
 };
 
-// As targets.txt spells it; nullopt: no such figure.
+// Returns the metric that targets.txt calls `name`, or nullopt if there is none.
 std::optional<Figure> FigureFromName(std::string_view name);
 std::string_view FigureName(Figure figure);
 constexpr bool MoreIsBetter(Figure figure) { return figure == Figure::kRate; }
 
-// The rounds of one row of the report.
+// Collects the results of all engines and rounds for one row of the report.
 struct Line {
   std::string workload;
-  std::string row;  // empty: the workload's own
+  std::string row;  // empty for the workload's main row
   std::string unit;
   struct Round {
     const Outcome* outcome;
     const Row* row;
   };
-  std::map<std::string, std::vector<Round>> by_engine;  // engine -> rounds, ascending
+  std::map<std::string, std::vector<Round>> by_engine;  // each engine's rounds, in order
 
-  // "readrandom", or "readwhilewriting/its writer".
+  // Returns a name such as "readrandom" or "readwhilewriting/its writer".
   std::string Name() const { return row.empty() ? workload : workload + "/" + row; }
 };
 
-// In the order in which the rows first appear; a workload that every engine failed has a line
-// without rounds. Points into `outcomes`.
+// Groups `outcomes` into lines, in order of first appearance. A workload that failed on every
+// engine gets a line without rounds. The result points into `outcomes`.
 std::vector<Line> CollectLines(const std::vector<Outcome>& outcomes);
 
-// 0: this round has no such figure.
+// Returns the value of a metric in one round, or 0 if it was not measured.
 double ValueOf(Figure figure, const Line::Round& round);
 
-double Median(std::vector<double> values);  // 0 when there are none
+double Median(std::vector<double> values);  // returns 0 if `values` is empty
 
 struct Spread {
   double median = 0;
   double low = 0;
   double high = 0;
 };
-// Of the rounds that have the figure; nullopt: none has.
+// Returns the median, minimum and maximum of the measured values, or nullopt if there are none.
 std::optional<Spread> SpreadOf(const std::vector<double>& values);
 std::optional<Spread> SpreadOf(const Line& line, const std::string& engine, Figure figure);
 
@@ -68,11 +69,11 @@ struct Ratio {
   Spread spread;
   std::string peer;
 };
-// `engine` over `peer`, round by round. nullopt: no round in which both have the figure.
+// Returns the per-round ratios of `engine` to `peer`, or nullopt if no round measured both.
 std::optional<Ratio> RatioTo(const Line& line, const std::string& engine, const std::string& peer,
                              Figure figure);
-// `engine` over the peer that was best in each round, whichever that was; Ratio::peer is the one
-// with the best median.
+// Returns the per-round ratios of `engine` to whichever other engine was best in that round.
+// Ratio::peer names the engine with the best median.
 std::optional<Ratio> RatioToBest(const Line& line, const std::string& engine, Figure figure);
 
 }  // namespace beachdb::bench

@@ -1,5 +1,6 @@
-// The keys of micro/ and instructions/: 16 bytes, ordered as their indexes are. Recorded counts
-// depend on them, so they stay as they are, whatever the workloads come to write (records.h).
+// Generates the 16-byte keys for the benchmarks in micro/ and instructions/. The keys sort in the
+// order of their indexes. The recorded instruction counts depend on these keys, so they must not
+// change even if the keys of the workloads (records.h) do.
 #pragma once
 
 #include <array>
@@ -10,8 +11,8 @@
 namespace beachdb::fixed {
 
 enum class KeyShape : std::uint8_t {
-  kDecimal,  // "0000000000001234": a long prefix that all share
-  kHashed,   // 8 bytes that differ early, then 8 that look random
+  kDecimal,  // for example "0000000000001234"; all keys share a long prefix
+  kHashed,   // 8 bytes that differ early, followed by 8 pseudo-random bytes
 };
 
 inline constexpr std::size_t kKeyBytes = 16;
@@ -21,10 +22,10 @@ struct Key {
   std::string_view view() const { return {bytes.data(), bytes.size()}; }
 };
 
-// Keys by index in [0, count).
+// Maps each index in [0, count) to a key.
 class KeySpace {
  public:
-  // REQUIRES: 1 <= count < 2^32.
+  // `count` must be at least 1 and less than 2^32.
   KeySpace(KeyShape shape, std::uint64_t count)
       : shape_(shape), count_(count), stride_(~std::uint64_t{0} / count) {}
 
@@ -45,7 +46,7 @@ class KeySpace {
     return key;
   }
 
-  // A key that At never gives, right beside At(index).
+  // Returns a key close to At(index) that At never returns.
   Key Absent(std::uint64_t index) const {
     Key key = At(index);
     char& last = key.bytes.back();
@@ -54,7 +55,8 @@ class KeySpace {
   }
 
  private:
-  // The finaliser of SplitMix64 (Steele 2014): a bijection that spreads neighbours.
+  // Applies the finaliser of SplitMix64 (Steele 2014), a bijection that scatters consecutive
+  // inputs.
   static std::uint64_t Mix(std::uint64_t x) {
     x += 0x9e3779b97f4a7c15u;
     x = (x ^ (x >> 30)) * 0xbf58476d1ce4e5b9u;

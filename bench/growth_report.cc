@@ -22,7 +22,7 @@ std::string SizeName(std::uint64_t keys) {
   return fmt::format("{}", keys);
 }
 
-// The lines of every run; they point into it.
+// Returns the report lines of each run. They point into `runs`.
 std::vector<std::vector<Line>> LinesOf(const std::vector<Results>& runs) {
   std::vector<std::vector<Line>> lines;
   lines.reserve(runs.size());
@@ -36,7 +36,7 @@ const Line* Named(const std::vector<Line>& lines, std::string_view name) {
   return at == lines.end() ? nullptr : &*at;
 }
 
-// The medians of a figure at each size; nullopt where a run does not have it.
+// Returns the median of a metric at each size, with nullopt for the runs that did not measure it.
 using BySize = std::vector<std::optional<double>>;
 BySize MediansOf(const std::vector<std::vector<Line>>& lines, std::string_view row,
                  const std::string& engine, Figure figure) {
@@ -68,7 +68,7 @@ std::string Cells(const BySize& values) {
   return cells;
 }
 
-// From the smallest size to the largest.
+// Formats the value at the largest size divided by the value at the smallest size.
 std::string GrowthCell(const BySize& values) {
   if (!values.front() || !values.back() || *values.front() == 0) return " - |";
   return fmt::format(" {:.2f} |", *values.back() / *values.front());

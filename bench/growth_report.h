@@ -1,5 +1,5 @@
-// What an operation costs as the database grows: several runs of the same workloads, each with
-// another number of keys, side by side.
+// Reports how the cost of each operation changes with the size of the database. The input is
+// several runs of the same workloads with different numbers of keys.
 #pragma once
 
 #include <string>
@@ -10,17 +10,19 @@
 
 namespace beachdb::bench {
 
-// Puts the runs in the order of their keys. kInvalidArgument: fewer than two sizes, or one twice.
+// Sorts the runs by their number of keys. Returns kInvalidArgument if there are fewer than two
+// runs, or two of the same size.
 Status SortBySize(std::vector<Results>& runs);
 
-// Markdown: for every row and engine the time of one operation at each size and how it grew; then
-// memory and disk. REQUIRES: SortBySize(runs) succeeded; so below.
+// Returns a Markdown report of the time per operation at each size, for every row and engine,
+// followed by memory and disk use. This function and those below require that SortBySize(runs) has
+// succeeded.
 std::string GrowthReport(const std::vector<Results>& runs);
 
-// A line for each row of the first engine, both axes logarithmic.
+// Returns a log-log SVG chart with one curve for each row of the first engine.
 std::string GrowthChart(const std::vector<Results>& runs);
 
-// growth.md and growth.svg, into a folder that is made if it is not there.
+// Writes growth.md and growth.svg into `directory`, which is created if necessary.
 Status WriteGrowth(const std::string& directory, const std::vector<Results>& runs);
 
 }  // namespace beachdb::bench

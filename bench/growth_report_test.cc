@@ -1,4 +1,4 @@
-// From runs of several sizes to one table: each figure here was worked out by hand.
+// Tests the report that combines runs of several sizes, against precomputed expected values.
 #include "bench/growth_report.h"
 
 #include <filesystem>

@@ -1,7 +1,7 @@
-// Walks keys that lie sorted in a vector: the cheapest source there can be, so that what stands
-// above it is what is measured.
+// Iterates over a sorted vector of keys. It does almost no work, so a benchmark that uses it
+// measures only the code on top of it.
 //
-// Thread safety: none. Lifetime: the keys must outlive it. Errors: none.
+// The class is not thread-safe. The keys must outlive it. It never returns an error.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,8 @@
 
 namespace beachdb::bench {
 
-// `Key` has data() and size(). A seek goes to an end: seeking is not what it is for.
+// `Key` must have data() and size(). Seek and SeekForPrev ignore their target, and go to the first
+// and the last key.
 template <typename Key>
 class KeyIterator {
  public:

@@ -1,8 +1,10 @@
-// One thread of a workload: its session, its randomness, its checks and its clock.
+// Holds the state of one workload thread: its session, random generator, result checker and latency
+// histogram.
 //
-// Latency is sampled. The first operations are all timed; from their mean it follows how many to
-// leave out, so that reading the clock stays below 3% of the work (a sampled maximum may miss the
-// slowest operation; operations slower than about 3 us are all timed).
+// Latency is sampled. The first operations are all timed, and their median determines how many
+// later operations to skip, so that reading the clock costs less than 3% of the work. The sampled
+// maximum may therefore miss the slowest operation. Operations that typically take more than about
+// 3 us are all timed.
 #pragma once
 
 #include <cstdint>
@@ -34,7 +36,7 @@ class Lane {
   std::uint64_t RandomIndex() { return Uniform(keys_.count()); }
   std::uint64_t Uniform(std::uint64_t n) { return random_.Uniform(n); }
 
-  // Puts a fresh value under the key of `index`.
+  // Writes a newly generated value under the key with this index.
   Status PutIndex(std::uint64_t index, std::uint64_t stamp) {
     const Key key = keys_.At(index);
     return session_->Put(key.view(), values_.Make(key.view(), stamp));
@@ -43,8 +45,8 @@ class Lane {
     return values_.Make(key, stamp);
   }
 
-  // Calls `operation` (Status()) `limit` times, or until the deadline, whichever comes first; but
-  // `least` times in any case, however late a busy machine has let this thread begin.
+  // Calls `operation`, which returns a Status, `limit` times or until the deadline. The deadline is
+  // ignored for the first `least` calls, because a busy machine may start this thread late.
   template <typename Operation>
   Status Repeat(std::uint64_t limit, std::uint64_t deadline_ticks, Operation&& operation,
                 std::uint64_t least = 1) {
@@ -69,7 +71,7 @@ class Lane {
   static constexpr std::uint64_t kNoLimit = ~std::uint64_t{0};
   static constexpr std::uint64_t kNoDeadline = ~std::uint64_t{0};
 
-  // For tasks whose operations do not all write the same: bytes of keys and values.
+  // Counts the bytes of written keys and values, for tasks whose operations differ in size.
   void CountWritten(std::uint64_t bytes) { written_bytes_ += bytes; }
   std::uint64_t written_bytes() const { return written_bytes_; }
   std::uint64_t operations() const { return operations_; }
@@ -79,9 +81,10 @@ class Lane {
   static constexpr std::uint64_t kProbes = 256;
 
   std::uint64_t SamplesToLeaveOut() const {
-    // The median, not the mean: one slow operation must not make every one be timed.
+    // Use the median, so that a single slow operation cannot cause all operations to be timed.
     const double operation_nanos = TicksToNanos(latency_ticks_.Percentile(50));
-    const double cost_nanos = 2 * Rate().nanos_per_call + 5;  // two readings and the histogram
+    // two clock reads and a histogram update
+    const double cost_nanos = 2 * Rate().nanos_per_call + 5;
     const double wanted = cost_nanos / (0.03 * (operation_nanos + 1));
     return wanted < 1 ? 0 : static_cast<std::uint64_t>(wanted < 63 ? wanted : 63);
   }

@@ -1,4 +1,4 @@
-// LevelDB. It has one background thread, whatever is asked.
+// Adapts LevelDB to the benchmark's Store interface. LevelDB always uses one background thread.
 #include "bench/store.h"
 
 #if BEACHDB_BENCH_LEVELDB
@@ -15,7 +15,8 @@
 namespace beachdb::bench {
 namespace {
 
-// Its default of 2 MiB makes hundreds of files; 8 MiB writes and reads faster here.
+// LevelDB's default of 2 MiB creates hundreds of files. With 8 MiB, both writes and reads are
+// faster.
 constexpr std::size_t kTableBytes = 8u << 20;
 
 leveldb::Slice ToSlice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
@@ -45,7 +46,7 @@ class LevelDbSession final : public Session {
   Status Delete(std::string_view key) override { return Ours(db_.Delete(write_, ToSlice(key))); }
 
   Status DeleteRange(std::string_view from, std::string_view to) override {
-    // No call for a range: one batch of the keys that are in it.
+    // LevelDB has no range delete, so delete the keys of the range in one batch.
     batch_.Clear();
     const std::unique_ptr<leveldb::Iterator> it(db_.NewIterator(read_));
     for (it->Seek(ToSlice(from)); it->Valid() && ToView(it->key()) < to; it->Next()) {
@@ -61,7 +62,7 @@ class LevelDbSession final : public Session {
 
   Result<std::size_t> MultiGet(std::span<const std::string_view> keys,
                                RecordChecker& checker) override {
-    // No call for many keys: gets at one snapshot.
+    // LevelDB has no MultiGet, so read the keys one by one from a snapshot.
     leveldb::ReadOptions at_snapshot = read_;
     at_snapshot.snapshot = db_.GetSnapshot();
     std::size_t found = 0;
@@ -161,7 +162,7 @@ class LevelDbStore final : public Store {
 
  private:
   StoreConfig config_;
-  // The database, declared last, dies before what it uses.
+  // db_ is declared last, so that it is destroyed before the cache and the filter that it uses.
   std::unique_ptr<leveldb::Cache> cache_;
   std::unique_ptr<const leveldb::FilterPolicy> filter_;
   std::unique_ptr<leveldb::DB> db_;

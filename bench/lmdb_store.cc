@@ -1,5 +1,6 @@
-// LMDB: a copy-on-write B+tree in one mapped file. It has no cache of its own (the page cache
-// serves), no background work, no checksums, and one writer at a time.
+// Adapts LMDB to the benchmark's Store interface. LMDB is a copy-on-write B+tree in one mapped
+// file. It relies on the page cache, has no background work or checksums, and allows one writer at
+// a time.
 #include "bench/store.h"
 
 #if BEACHDB_BENCH_LMDB
@@ -20,7 +21,7 @@ namespace beachdb::bench {
 namespace {
 
 MDB_val ToVal(std::string_view bytes) {
-  return {bytes.size(), const_cast<char*>(bytes.data())};  // LMDB does not write through it
+  return {bytes.size(), const_cast<char*>(bytes.data())};  // LMDB does not modify the data
 }
 std::string_view ToView(const MDB_val& val) {
   return {static_cast<const char*>(val.mv_data), val.mv_size};
@@ -76,7 +77,7 @@ class LmdbSession final : public Session {
   }
 
   Status DeleteRange(std::string_view from, std::string_view to) override {
-    // No call for a range: a cursor that deletes what it stands on.
+    // LMDB has no range delete, so delete the keys with a cursor.
     MDB_txn* txn = nullptr;
     int code = mdb_txn_begin(env_, nullptr, 0, &txn);
     if (code != MDB_SUCCESS) return Ours(code);
@@ -135,8 +136,8 @@ class LmdbSession final : public Session {
   }
 
  private:
-  // The session's read transaction, renewed for one operation: a reader that stays would keep the
-  // writer from using freed pages again.
+  // Activates the session's read transaction for one operation. A long-lived read transaction would
+  // keep the writer from reusing freed pages.
   class ReadScope {
    public:
     explicit ReadScope(LmdbSession& session) : session_(session) {
@@ -195,9 +196,9 @@ class LmdbStore final : public Store {
   int Open(const std::string& directory, const StoreConfig& config) {
     directory_ = directory;
     config_ = config;
-    ::mkdir(directory.c_str(), 0755);  // if this fails, so does the open below
-    // Half-full pages after random inserts, freed pages that a reader holds, and room to spare: the
-    // file is sparse, so a large map costs nothing.
+    ::mkdir(directory.c_str(), 0755);  // if this fails, the open below reports it
+    // Make the map large enough for half-full pages after random inserts, and for freed pages that
+    // a reader still holds. The file is sparse, so a large map costs nothing.
     const std::size_t map_bytes = (std::size_t{1} << 30) + config.expected_bytes * 8;
     unsigned flags = MDB_NOTLS;
     if (config.ack == Ack::kUnsynced) flags |= MDB_NOSYNC | MDB_WRITEMAP;
@@ -216,7 +217,7 @@ class LmdbStore final : public Store {
     return std::make_unique<LmdbSession>(env_, dbi_);
   }
 
-  // A copy without free pages, in the order of the keys, takes the place of the file.
+  // Replaces the file with a compacted copy, which has no free pages and is in key order.
   Status Compact() override {
     const std::string copy = directory_ + "/copy";
     std::error_code error;

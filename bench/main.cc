@@ -1,4 +1,4 @@
-// bench: BeachDB beside its peers on the same work.
+// Implements `bench`, which runs the same workloads on BeachDB and on other storage engines.
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
@@ -76,7 +76,7 @@ struct Flags {
   std::string report;
   std::string targets;
   std::string source;
-  std::vector<std::string> growth;  // files of results
+  std::vector<std::string> growth;  // the result files that `bench growth` compares
   bool quick = false;
   bool list = false;
   bool sustain = false;
@@ -89,10 +89,11 @@ struct Flags {
   std::uint64_t writes_per_second = 0;
 };
 
-// Where targets are looked for when nobody says where.
+// The targets file that is used if --targets is not given.
 constexpr const char* kTargets = "bench/targets.txt";
 
-// The elements of `all` that `names` ask for, in the order of `all` or of the names.
+// Select returns the elements of `all` that `names` lists. Order decides whether they keep the
+// order of `all` or take that of `names`.
 enum class Order : std::uint8_t { kOfAll, kOfNames };
 template <typename T>
 std::vector<T> Select(const std::vector<T>& all, const std::vector<std::string>& names, Order order,
@@ -122,7 +123,7 @@ void DeclareWork(CLI::App& app, Flags& flags, Plan& plan) {
       ->delimiter(',');
   app.add_option("--workloads", flags.workloads, "which, comma separated (--list names them)")
       ->delimiter(',');
-  app.option_defaults()->take_last();  // so that options can be put behind those of a script
+  app.option_defaults()->take_last();  // lets a user override the options that a script passes
   app.add_option("--rounds", plan.rounds, "how often all of it is repeated")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
@@ -292,7 +293,7 @@ int Growth(const Flags& flags) {
   return 0;
 }
 
-// None, when nobody asked for them and they are not where the program was started.
+// Reads the targets. Returns none if --targets is not given and the default file does not exist.
 Result<std::vector<Target>> LoadTargets(const Flags& flags) {
   if (!flags.targets.empty()) return ReadTargets(flags.targets);
   std::error_code error;
@@ -300,7 +301,7 @@ Result<std::vector<Target>> LoadTargets(const Flags& flags) {
   return ReadTargets(kTargets);
 }
 
-// Opens the file of JSON lines that the flags ask for, if they ask for one.
+// Opens the JSON Lines output file, if the flags request one. Returns false if that fails.
 bool OpenJson(const Flags& flags, std::ofstream& json) {
   std::string path = flags.json_file;
   if (!flags.out.empty()) {
@@ -314,7 +315,7 @@ bool OpenJson(const Flags& flags, std::ofstream& json) {
   return json.is_open();
 }
 
-// Runs what the plan says and keeps every line as soon as it is known.
+// Runs the plan, and writes each outcome to `json` as soon as it is available.
 Status Measure(const Flags& flags, const Plan& plan, std::ofstream& json, Results& results) {
   json << ToJson(results.run) << std::endl;
   if (flags.sustain) {

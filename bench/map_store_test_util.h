@@ -1,4 +1,5 @@
-// A store in memory for tests, which can be told to lie. One thread.
+// Provides an in-memory Store for tests, which can be configured to return wrong results. It is not
+// thread-safe.
 #pragma once
 
 #include <cstdlib>
@@ -85,7 +86,7 @@ class MapSession final : public Session {
   Map& map_;
 };
 
-// Lives in memory; written to a file at Close, so that the next process finds it. Single-threaded.
+// Keeps its data in a map. Close writes the map to a file, so that the next process can load it.
 template <Lie kLie>
 class MapStore final : public Store {
  public:

@@ -42,7 +42,7 @@ double Seconds(const timeval& t) {
   return static_cast<double>(t.tv_sec) + static_cast<double>(t.tv_usec) * 1e-6;
 }
 
-// The number behind `label` in a file of "label: number" lines; 0 if it cannot be read.
+// Returns the number after `label` in a file of "label: number" lines, or 0 if it cannot be read.
 std::uint64_t ProcNumber(const char* path, const std::string& label) {
   std::ifstream in(path);
   std::string word;

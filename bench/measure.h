@@ -1,4 +1,4 @@
-// Time, processor time, memory and bytes written, at a cost far below what they measure.
+// Measures elapsed time, CPU time, memory and written bytes with little overhead.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 namespace beachdb::bench {
 
-// Ticks of a counter that runs at a constant rate.
+// Returns the value of a counter that advances at a constant rate.
 inline std::uint64_t Ticks() {
 #if defined(__x86_64__)
   return __rdtsc();
@@ -21,10 +21,11 @@ inline std::uint64_t Ticks() {
 #endif
 }
 
-// Measured once, at the first call, in about 20 ms: call it before the children are made.
+// Holds the calibration of Ticks. The first call of Rate measures it, which takes about 20 ms, so
+// call Rate before forking.
 struct TickRate {
   double nanos_per_tick;
-  double nanos_per_call;  // what one Ticks() costs
+  double nanos_per_call;  // the cost of one call of Ticks
 };
 const TickRate& Rate();
 
@@ -35,19 +36,20 @@ inline std::uint64_t SecondsToTicks(double seconds) {
   return static_cast<std::uint64_t>(seconds * 1e9 / Rate().nanos_per_tick);
 }
 
-// What this process has used so far.
+// Holds the resources that this process has used so far.
 struct Usage {
-  double cpu_seconds = 0;  // all threads, user and system
-  // Bytes sent towards the disk: dirtied pages (counted when they become dirty) and direct writes.
+  double cpu_seconds = 0;  // user and system time of all threads
+  // Bytes on their way to the disk. This counts direct writes, and cached pages when they become
+  // dirty.
   std::uint64_t write_bytes = 0;
-  std::uint64_t peak_rss_bytes = 0;  // file mappings included
+  std::uint64_t peak_rss_bytes = 0;  // includes mapped files
 };
 Usage ReadUsage();
 
-// Resident memory of this process now, file mappings included.
+// Returns the current resident memory of this process, including mapped files.
 std::uint64_t ReadRssBytes();
 
-// Disk blocks of everything under `directory`, in bytes.
+// Returns the disk space allocated to all files under `directory`, in bytes.
 std::uint64_t DiskBytes(const std::string& directory);
 
 }  // namespace beachdb::bench

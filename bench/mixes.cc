@@ -22,7 +22,7 @@
 namespace beachdb::bench {
 namespace {
 
-// In percent of the operations; the rest are gets of keys that are there.
+// `puts` and `absent` are percentages of the operations. The rest are gets of existing keys.
 struct Mix {
   const char* name;
   const char* what;
@@ -48,7 +48,8 @@ Options OptionsOf(const Settings& settings, int filter_bits) {
   return options;
 }
 
-// Background work ends by itself; nothing tells when, so this looks again and again.
+// Polls the statistics until no flush or compaction is due. The API has no call that waits for
+// this.
 Status AwaitRest(const Db& db) {
   const auto until = std::chrono::steady_clock::now() + kLongestRest;
   for (;;) {
@@ -83,7 +84,7 @@ Latency LatencyOf(const Histogram& ticks) {
           micros(ticks.Percentile(99.9)), micros(ticks.Max())};
 }
 
-// One thread that does what a mix says.
+// Performs the operations of one mix on the calling thread.
 class Client {
  public:
   Client(const Mix& mix, const Settings& settings, Db& db)

@@ -1,13 +1,13 @@
-// Three mixes on BeachDB alone, seen from inside: beside what the caller notices stands what the
-// engine counted meanwhile, so that one can be explained by the other.
+// Runs three operation mixes on BeachDB, and reports the caller's throughput and latency together
+// with the engine's own statistics, which help to explain them.
 //
-//   A  write-heavy   nine puts on stable storage to one get
-//   B  read-heavy    19 gets, by Zipf (0.99), to one put on stable storage
-//   C  miss-heavy    nine gets of keys that are not there to one of a key that is
+//   A  write-heavy   90% synced puts, 10% gets
+//   B  read-heavy    95% gets, 5% synced puts; keys follow a Zipf distribution (0.99)
+//   C  miss-heavy    90% gets of absent keys, 10% gets of existing keys
 //
-// Each on tables with filters and on tables without. One thread; the database is filled in
-// scattered order, comes to rest, and is opened anew for every mix; the memory budget is a tenth of
-// the data and two write buffers.
+// Each mix runs on one thread, with and without Bloom filters. The database is filled in random
+// order, finishes its background work, and is reopened for every mix. The memory budget is a tenth
+// of the data size plus two write buffers.
 #pragma once
 
 #include <cstdint>
@@ -22,22 +22,23 @@
 namespace beachdb::bench {
 
 struct MixOutcome {
-  std::string mix;   // "A"
-  std::string what;  // "write-heavy"
+  std::string mix;   // for example "A"
+  std::string what;  // for example "write-heavy"
   int filter_bits = 0;
   double seconds = 0;
   std::uint64_t puts = 0;
   std::uint64_t gets = 0;
-  Latency put;  // every call timed
+  Latency put;  // every call is timed
   Latency get;
-  Stats stats;  // since the database was opened for this mix
+  Stats stats;  // counted from the open for this mix
 };
 
-// In the order A, B, C, with filters first. Every answer is checked; a wrong one is an error.
-// Leaves nothing in `directory`.
+// Runs the mixes and returns their outcomes in the order A, B, C, each with filters first. Every
+// result is checked, and a wrong one is an error. All files in `directory` that it creates are
+// removed.
 Result<std::vector<MixOutcome>> RunMixes(const Settings& settings, const std::string& directory);
 
-// Markdown.
+// Returns the outcomes as a Markdown table.
 std::string MixReport(const Settings& settings, std::span<const MixOutcome> outcomes);
 
 }  // namespace beachdb::bench

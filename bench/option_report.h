@@ -1,5 +1,5 @@
-// What options do: a table for runs in which variants of the first engine took part,
-// "beachdb:block_size=16384" beside "beachdb".
+// Reports the effect of individual options, for runs that include variants of the first engine,
+// such as "beachdb:block_size=16384" in addition to "beachdb".
 #pragma once
 
 #include <string>
@@ -10,8 +10,9 @@
 
 namespace beachdb::bench {
 
-// A line for each variant: its rates over those of the first engine, row by row, then what
-// `overwrite` cost. Empty where there are no variants.
+// Returns a Markdown table with one line per variant. It shows the variant's throughput relative to
+// the first engine for each row, and its relative disk and memory costs in `overwrite`. Returns an
+// empty string if the run has no variants.
 std::string OptionTable(const RunInfo& run, const std::vector<Line>& lines);
 
 }  // namespace beachdb::bench

@@ -60,7 +60,7 @@ Result<std::string> RunInChild(const std::function<std::string()>& work) {
   if (::pipe(ends) != 0) {
     return Error(Code::kIoError, fmt::format("pipe: {}", std::strerror(errno)));
   }
-  std::fflush(nullptr);  // or the child would print it too
+  std::fflush(nullptr);  // or the child would print the buffered output again
   const pid_t child = ::fork();
   if (child == 0) {
     ::close(ends[0]);
@@ -114,7 +114,7 @@ bool Interrupted() { return interrupted != 0; }
 
 double Settle(Store& store, int quiet_ms, int longest_seconds) {
   using SteadyClock = std::chrono::steady_clock;
-  constexpr double kStillSeconds = 0.002;  // processor time that the polling itself may use
+  constexpr double kStillSeconds = 0.002;  // CPU time that the polling itself may use
   const auto begin = SteadyClock::now();
   const auto step = std::chrono::milliseconds(quiet_ms / 10 + 1);
   auto moved_at = begin;
@@ -132,7 +132,7 @@ double Settle(Store& store, int quiet_ms, int longest_seconds) {
 }
 
 std::uint64_t BytesSentToDevice(const std::string& directory) {
-  constexpr int kSectorsWritten = 6;  // the field of that number (Documentation/block/stat.rst)
+  constexpr int kSectorsWritten = 6;  // field index; see Documentation/block/stat.rst in Linux
   constexpr std::uint64_t kSector = 512;
   WriteBackEverything(directory);
   struct stat info {};

@@ -1,4 +1,5 @@
-// A process of its own for everything that is measured, and the quiet between two of them.
+// Runs each measurement in its own process, and waits for the system to become idle between
+// measurements.
 #pragma once
 
 #include <sys/types.h>
@@ -12,13 +13,15 @@
 
 namespace beachdb::bench {
 
-// Runs `work` in a child process and waits for it; gives what it returned. The child has SIGINT and
-// SIGTERM as they are by default. An error: no child could be made, or it did not end by itself.
+// Runs `work` in a child process, waits for it, and returns its result. The child uses the default
+// handlers for SIGINT and SIGTERM. Returns an error if the child cannot be created or does not exit
+// normally.
 Result<std::string> RunInChild(const std::function<std::string()>& work);
-// The same for work that only succeeds or fails.
+// Like RunInChild, for work that returns only a Status.
 Status TryInChild(const std::function<Status()>& work);
 
-// Another process, which keeps one processor busy from Start until this object or process ends.
+// Runs a process that keeps one CPU busy, from Start until this object is destroyed or this process
+// exits.
 class BusyNeighbour {
  public:
   BusyNeighbour() = default;
@@ -26,29 +29,33 @@ class BusyNeighbour {
   BusyNeighbour(const BusyNeighbour&) = delete;
   BusyNeighbour& operator=(const BusyNeighbour&) = delete;
 
-  // REQUIRES: the first call, and no store is open: its memory would become copy-on-write.
+  // Starts the process. Call it only once, and before opening a store, because fork would make the
+  // store's memory copy-on-write.
   Status Start();
 
  private:
   pid_t pid_ = -1;
 };
 
-// From here on SIGINT and SIGTERM end the children and let the parent clean up.
+// Installs handlers so that SIGINT and SIGTERM terminate only the children, and the parent can
+// clean up.
 void CatchInterrupts();
 bool Interrupted();
 
-// Waits until background work has ended: the engine says so, and neither processor time nor
-// written bytes have moved for `quiet_ms`. The same test for every engine. Gives up after
-// `longest_seconds`. Returns the seconds until the last movement.
+// Waits until background work has finished. That is the case when the engine reports no work, and
+// neither CPU time nor written bytes have increased for `quiet_ms`. Every engine gets this same
+// test. Gives up after `longest_seconds`. Returns the time until the last activity, in seconds.
 double Settle(Store& store, int quiet_ms, int longest_seconds = 60);
 
-// Bytes that the device below `directory` was ever sent, with everything written back first. It
-// must be nobody else's just now. What the kernel counts for a process would not do: there a store
-// of a hundred bytes through the page cache counts as much as the pages that are kept as one, up to
-// megabytes. Where no block device is found, it has to do.
+// Writes back all dirty pages, and returns the total number of bytes ever written to the device
+// that holds `directory`. No other program should be writing to that device.
+//
+// The kernel's per-process counter is too coarse: it charges a 100-byte write to the page cache for
+// a whole group of pages, which can be megabytes. It is used only if no block device is found.
 std::uint64_t BytesSentToDevice(const std::string& directory);
 
-// Leaves no dirty pages of the file system of `directory` to the engine that comes next.
+// Writes back all dirty pages of the file system that holds `directory`, so that they do not slow
+// down the next engine.
 void WriteBackEverything(const std::string& directory);
 
 }  // namespace beachdb::bench

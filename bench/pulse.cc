@@ -13,7 +13,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kBeat(5);
 
-// The calling thread stays on one processor, where it goes before all threads of ordinary priority.
+// Pins the calling thread to one CPU and gives it real-time priority. Returns false if either
+// fails.
 bool GoFirst(std::size_t processor) {
   ::cpu_set_t only;
   CPU_ZERO(&only);

@@ -1,13 +1,12 @@
-// Whether the machine itself stood still. A virtual machine loses its processors for tens of
-// milliseconds now and then, and nothing in it is told; whoever times a write then sees a stall
-// that no engine has made.
+// Detects pauses of the whole machine. A virtual machine sometimes loses its CPUs for tens of
+// milliseconds without notice. A benchmark would otherwise report such a pause as a write stall of
+// the engine.
 //
-// One thread on each processor sleeps for five milliseconds at a time, goes before everything else
-// when it wakes up, and notes by how much it has overslept. (After jHiccup, Tene 2012, which has
-// one thread of ordinary priority.)
+// One real-time thread per CPU repeatedly sleeps for 5 ms and records how late it wakes up. The
+// idea comes from jHiccup (Tene, 2012), which uses a single thread of normal priority.
 //
-// Thread safety: none. Cost: 0.6% of one processor, measured with two.
-// Limits: a standstill may seem up to five milliseconds shorter than it was.
+// A pause may be underestimated by up to 5 ms. The overhead is 0.6% of one CPU, measured on two
+// CPUs. The class is not thread-safe.
 #pragma once
 
 #include <atomic>
@@ -19,14 +18,15 @@ namespace beachdb::bench {
 
 class Pulse {
  public:
-  // Seconds count from `start_ticks` on (measure.h).
+  // Starts the threads. Seconds are counted from `start_ticks` (see measure.h).
   explicit Pulse(std::uint64_t start_ticks);
   ~Pulse() { Stop(); }
   Pulse(const Pulse&) = delete;
   Pulse& operator=(const Pulse&) = delete;
 
-  // Ends it. The longest standstill of any processor that ended in each second, in microseconds.
-  // Empty: this process may not go before others, and would measure how busy they are.
+  // Stops the threads. Returns, for each second, the longest pause of any CPU that ended in that
+  // second, in microseconds. Returns an empty vector if the process may not use real-time priority,
+  // because the delays would then reflect the load instead.
   std::vector<double> Stop();
 
  private:
@@ -35,7 +35,7 @@ class Pulse {
   const std::uint64_t start_ticks_;
   std::atomic<bool> stopping_{false};
   std::atomic<bool> refused_{false};
-  std::vector<std::vector<double>> longest_;  // by processor, then by second
+  std::vector<std::vector<double>> longest_;  // indexed by CPU, then by second
   std::vector<std::thread> threads_;
 };
 

@@ -22,17 +22,17 @@ KeySpace::KeySpace(KeyShape shape, std::uint64_t count)
 
 Key KeySpace::Added(std::uint64_t n) const {
   const std::uint64_t gap = n % gaps_ * gap_step_ % gaps_;
-  const std::uint64_t number = n / gaps_;  // within the gap
+  const std::uint64_t number = n / gaps_;  // position within the gap
   Key key = At(shape_ == KeyShape::kDecimal ? 10 * gap + 9 : gap);
   char& last = key.data()[kKeyBytes - 1];
   const auto byte = static_cast<unsigned char>(last);
-  // Absent has ';', the byte before '<', and the lowest bit flipped.
+  // Avoid the keys of Absent, which end in ';' (just before '<') or have the lowest bit flipped.
   last = static_cast<char>(shape_ == KeyShape::kDecimal ? '<' + number : byte ^ (2 + number));
   return key;
 }
 
 ValueMaker::ValueMaker(std::size_t value_bytes, std::uint64_t seed) : value_(value_bytes, '\0') {
-  // Eight random bytes, then eight that a compressor has seen: about half is redundant.
+  // Alternate eight random bytes with eight constant bytes, so that about half is redundant.
   constexpr std::size_t kFillerBytes = 1u << 20;
   Random random(seed);
   filler_.reserve(kFillerBytes + value_bytes);

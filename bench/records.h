@@ -1,11 +1,12 @@
-// What the workloads write and how an answer is told from a wrong one.
+// Generates the keys and values that the workloads write, and checks the results of reads.
 //
-// Every key is 16 bytes and its order is the order of its index, in both shapes:
-//   decimal  "0000000000001234": a long prefix that all keys share
-//   hashed   8 bytes that look random and differ early, then 8 that are random
-// Every value carries its key's last 8 bytes first, then 8 bytes that stamp the write, then filler,
-// then the key's last byte. So a read checks its answer with two loads, and a value that belongs to
-// another key, or is cut short, fails the run.
+// Every key has 16 bytes, and keys sort in the order of their indexes. There are two shapes:
+//   decimal  for example "0000000000001234"; all keys share a long prefix
+//   hashed   8 bytes that look random and differ early, followed by 8 random bytes
+//
+// A value consists of the last 8 bytes of its key, an 8-byte stamp that identifies the write,
+// filler, and the last byte of the key. A read can therefore check its result with two loads. A
+// truncated value or the value of another key fails the run.
 #pragma once
 
 #include <array>
@@ -37,10 +38,10 @@ class Key {
   std::array<char, kKeyBytes> bytes_{};
 };
 
-// The keys of one run, by index in [0, count).
+// Maps each index in [0, count) to a key.
 class KeySpace {
  public:
-  // REQUIRES: 1 <= count < 2^32.
+  // `count` must be at least 1 and less than 2^32.
   KeySpace(KeyShape shape, std::uint64_t count);
 
   std::uint64_t count() const { return count_; }
@@ -61,7 +62,7 @@ class KeySpace {
     return key;
   }
 
-  // A key that is never written, between At(index) and its neighbours.
+  // Returns a key close to At(index) that is never written.
   Key Absent(std::uint64_t index) const {
     Key key = At(index);
     char& last = key.data()[kKeyBytes - 1];
@@ -69,18 +70,19 @@ class KeySpace {
     return key;
   }
 
-  // The n-th key beyond the `count` ones, somewhere between them; n and n + 1 lie far apart. Each
-  // is another one, and none is any Absent. REQUIRES: n < MaxAdded().
+  // Returns additional key number `n`, which sorts between the regular keys. Consecutive numbers
+  // give distant keys. All of them are distinct, and differ from every key that At or Absent
+  // returns. `n` must be less than MaxAdded().
   Key Added(std::uint64_t n) const;
   std::uint64_t MaxAdded() const { return gaps_ * kAddedPerGap; }
 
  private:
-  // Added keys differ from a key of the series in their last byte alone. After a decimal 9, and
-  // before the digit before it changes, there is room from '<' on; hashed ones take what the
-  // random byte is not.
+  // An added key differs from a regular key only in its last byte. Decimal keys replace a final '9'
+  // with a byte from '<' upwards. Hashed keys use other values of their random last byte.
   static constexpr std::uint64_t kAddedPerGap = 190;
 
-  // A bijection that spreads consecutive numbers (the finaliser of SplitMix64, Steele 2014).
+  // Applies the finaliser of SplitMix64 (Steele 2014), a bijection that scatters consecutive
+  // inputs.
   static std::uint64_t Mix(std::uint64_t x) {
     x += 0x9e3779b97f4a7c15u;
     x = (x ^ (x >> 30)) * 0xbf58476d1ce4e5b9u;
@@ -91,15 +93,15 @@ class KeySpace {
   KeyShape shape_;
   std::uint64_t count_;
   std::uint64_t stride_;
-  std::uint64_t gaps_;      // places for added keys
-  std::uint64_t gap_step_;  // from one added key's to the next one's; coprime to gaps_
+  std::uint64_t gaps_;      // number of positions at which keys can be added
+  std::uint64_t gap_step_;  // distance in gaps between consecutive added keys; coprime to gaps_
 };
 
-// Makes values whose filler compresses to about half. Thread safety: one thread at a time.
+// Generates values whose filler compresses to about half its size. The class is not thread-safe.
 class ValueMaker {
  public:
   ValueMaker(std::size_t value_bytes, std::uint64_t seed);
-  // Valid until the next call.
+  // Returns the value for `key`. It remains valid until the next call.
   std::string_view Make(std::string_view key, std::uint64_t stamp) {
     if (filler_at_ + value_.size() > filler_.size()) filler_at_ = 0;
     char* out = value_.data();
@@ -107,7 +109,7 @@ class ValueMaker {
     std::memcpy(out, key.data() + 8, 8);
     StoreFixed64(out + 8, stamp);
     out[value_.size() - 1] = key[kKeyBytes - 1];
-    filler_at_ += 61;  // not a divisor of any block size: values stay different
+    filler_at_ += 61;  // divides no block size, so that the values keep differing
     return value_;
   }
 
@@ -119,19 +121,19 @@ class ValueMaker {
 
 inline std::uint64_t StampOf(std::string_view value) { return LoadFixed64(value.data() + 8); }
 
-// Takes the answers of one thread and counts what is wrong with them.
+// Checks the results that one thread reads, and counts the wrong ones.
 class RecordChecker {
  public:
   explicit RecordChecker(std::size_t value_bytes) : value_bytes_(value_bytes) {}
 
-  // The answer to a get.
+  // Checks the result of a get.
   void Answer(std::string_view key, std::string_view value) {
     if (!Fits(key, value)) Wrong("a value of another key, or damaged", key);
     ++records_;
     if (stamps_ != nullptr) stamps_->push_back(StampOf(value));
   }
 
-  // Walks: BeginWalk, then every record in the order of the walk.
+  // To check a scan, call BeginWalk and then Visit for each record in scan order.
   enum class Order : std::uint8_t { kAscending, kDescending };
   void BeginWalk(Order order) {
     order_ = order;
@@ -149,15 +151,16 @@ class RecordChecker {
     ++records_;
   }
   std::uint64_t walked() const { return walked_; }
-  // Whether the current walk began, or ended, at `key`.
+  // Return true if the first or the last record of the current scan has `key`.
   bool BeganAt(std::string_view key) const { return walked_ != 0 && first_ == NumberOf(key); }
   bool EndedAt(std::string_view key) const { return walked_ != 0 && previous_ == NumberOf(key); }
 
-  // For values that no ValueMaker made: from here on `judge` says whether a record is right.
+  // Makes `judge` decide whether later records are correct. Use it for values that do not come from
+  // a ValueMaker.
   using RecordJudge = std::function<bool(std::string_view key, std::string_view value)>;
   void JudgeBy(RecordJudge judge) { judge_ = std::move(judge); }
 
-  // From here on every Answer also appends its value's stamp there.
+  // Makes every later call of Answer append the value's stamp to `stamps`.
   void KeepStamps(std::vector<std::uint64_t>* stamps) { stamps_ = stamps; }
 
   void Wrong(std::string_view what, std::string_view key);
@@ -167,7 +170,7 @@ class RecordChecker {
   const std::string& first_wrong() const { return first_wrong_; }
 
  private:
-  // A key as a number that orders as its bytes do.
+  // Represents a key as a 128-bit number with the same sort order.
   struct KeyNumber {
     std::uint64_t high = 0;
     std::uint64_t low = 0;
@@ -184,7 +187,7 @@ class RecordChecker {
            LoadFixed64(value.data()) == LoadFixed64(key.data() + 8) &&
            value.back() == key[kKeyBytes - 1];
   }
-  // Out of line, so that Visit stays small enough to be part of the loop of a scan.
+  // This is not inline, so that Visit stays small enough to be inlined into scan loops.
   [[gnu::cold]] bool AskJudge(std::string_view key, std::string_view value) const;
 
   const std::size_t value_bytes_;
@@ -199,14 +202,14 @@ class RecordChecker {
   RecordJudge judge_;
 };
 
-// All indexes in [0, count), shuffled.
+// Returns all indexes in [0, count) in random order.
 std::vector<std::uint32_t> ShuffledIndexes(std::uint64_t count, std::uint64_t seed);
 
-// `draws` ranks in [0, count), Zipf distributed with exponent `theta`, 0 the most frequent.
-// Method: inversion by the closed form of Gray et al., 1994.
+// Returns `draws` ranks in [0, count) from a Zipf distribution with exponent `theta`. Rank 0 is the
+// most frequent. It uses the closed-form inversion of Gray et al. (1994).
 std::vector<std::uint32_t> ZipfRanks(std::uint64_t count, double theta, std::uint64_t draws,
                                      std::uint64_t seed);
-// The same for indexes: which of them has which rank is random.
+// Like ZipfRanks, but returns key indexes, which are assigned to the ranks at random.
 std::vector<std::uint32_t> ZipfIndexes(std::uint64_t count, double theta, std::uint64_t draws,
                                        std::uint64_t seed);
 

@@ -51,7 +51,7 @@ TEST(KeySpaceTest, AddedKeysAreOthersAndLieScatteredAmongTheKeys) {
         ASSERT_TRUE(all.emplace(keys.Added(n).view()).second) << n << " of " << count;
       }
     }
-    // Ten in a row lie in ten parts of the keys.
+    // Ten consecutive added keys must be spread over the key space.
     const KeySpace keys(shape, 100'000);
     std::set<std::uint64_t> parts;
     for (std::uint64_t n = 0; n < 10; ++n) {
@@ -154,7 +154,7 @@ TEST(ZipfRanksTest, LowRanksAreTheFrequentOnes) {
 }
 
 TEST(ZipfIndexesTest, TheMostFrequentKeyHasItsShare) {
-  // With exponent 0.99 over 1000 keys the first rank has 1/zeta(1000) = 13% of the draws.
+  // With exponent 0.99 and 1000 keys, the first rank gets 1/zeta(1000) = 13% of the draws.
   constexpr std::uint64_t kKeys = 1000;
   const auto drawn = ZipfIndexes(kKeys, 0.99, 100'000, 1);
   std::vector<std::uint64_t> counts(kKeys);

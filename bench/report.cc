@@ -11,7 +11,8 @@
 namespace beachdb::bench {
 namespace {
 
-// The peer that every reader knows, beside the best of each row.
+// The report always shows the ratio to RocksDB, the best-known engine, in addition to the ratio to
+// the best engine of each row.
 constexpr const char* kYardstick = "rocksdb";
 
 std::string Short(double rate) {
@@ -57,7 +58,7 @@ class Reporter {
   }
 
  private:
-  // Some rows are not for every engine.
+  // Returns true if `engine` ran this line's workload. Some workloads do not apply to every engine.
   bool WasRun(const Line& line, const std::string& engine) const {
     return std::any_of(outcomes_.begin(), outcomes_.end(), [&](const Outcome& o) {
       return o.workload == line.workload && o.engine == engine;
@@ -69,7 +70,7 @@ class Reporter {
                                                [](const auto& e) { return e.name == kYardstick; });
   }
 
-  // How many targets are met, and which are not.
+  // Returns the number of targets that were met, and lists the missed ones.
   std::string Summary() const {
     if (verdicts_.empty()) return "";
     std::string missed;
@@ -93,7 +94,8 @@ class Reporter {
     return out + (missed.empty() ? ".\n\n" : fmt::format(". Missed: {}.\n\n", missed));
   }
 
-  // "1.2 best, 2 leveldb" and whether all of them are met, of the targets of a row's rate.
+  // Appends two cells: the row's throughput targets, such as "1.2 best, 2 leveldb", and whether all
+  // of them were met.
   void AddTargetCells(const Line& line, std::string& out) const {
     std::string wanted;
     std::string met = "-";
@@ -196,8 +198,8 @@ class Reporter {
     return out;
   }
 
-  // What a process cost beside time: one figure, one table, one line for all rows of a workload.
-  // Lines whose figure is zero everywhere are left out.
+  // Returns a table of one cost metric. Costs are measured per process, so there is one line per
+  // workload instead of one per row. Lines that are zero for every engine are omitted.
   using CostOf = std::function<double(const Line::Round&)>;
   std::string CostTable(const CostOf& cost) const {
     std::vector<std::string> head = {"workload"};

@@ -1,4 +1,4 @@
-// What a run has to say to people: Markdown.
+// Formats the results of a benchmark run as Markdown.
 #pragma once
 
 #include <string>
@@ -10,8 +10,9 @@
 
 namespace beachdb::bench {
 
-// How many targets are met, then tables: throughput with the ratios of the first engine to its
-// peers, latency, cost; and what failed. The rows are those of `outcomes`.
+// Returns the report for `outcomes`. It starts with the number of targets met. Tables of throughput
+// (with the ratios of the first engine to the others), latency and cost follow, and then any
+// failures.
 std::string MarkdownReport(const RunInfo& run, const std::vector<Outcome>& outcomes,
                            const std::vector<Target>& targets);
 

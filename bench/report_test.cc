@@ -1,4 +1,4 @@
-// From outcomes to what people read: each figure here was worked out by hand.
+// Tests the benchmark report against precomputed expected values.
 #include "bench/report.h"
 
 #include <filesystem>
@@ -41,11 +41,11 @@ RunInfo MakeRun(const std::vector<std::string>& engines) {
   return run;
 }
 
-// Of "mine", "rocksdb" and "other", in three rounds.
-//          mine  rocksdb  other   mine/rocksdb  mine/best
-// round 1   200      100     50           2.00       2.00
-// round 2   300      300    600           1.00       0.50
-// round 3   800      200    100           4.00       4.00
+// Returns these throughputs for three engines in three rounds:
+//            mine  rocksdb  other   mine/rocksdb  mine/best
+//   round 1   200      100     50           2.00       2.00
+//   round 2   300      300    600           1.00       0.50
+//   round 3   800      200    100           4.00       4.00
 std::vector<Outcome> ThreeRounds() {
   return {
       MakeOutcome("mine", 1, 200), MakeOutcome("rocksdb", 1, 100), MakeOutcome("other", 1, 50),
@@ -62,7 +62,8 @@ std::vector<Target> Targets(const std::string& text) {
 TEST(ReportTest, RatiosAreTakenWithinARoundAndTheBestPeerIsThatOfTheRound) {
   const auto outcomes = ThreeRounds();
   const std::string report = MarkdownReport(MakeRun({"mine", "rocksdb", "other"}), outcomes, {});
-  // To the best: the median of 2, 0.5 and 4. The ratio of the medians would be 300 / 200.
+  // The ratio to the best engine is the median of 2, 0.5 and 4. The ratio of the medians would be
+  // 300 / 200.
   EXPECT_THAT(report,
               HasSubstr("| scan | records | 300 (200..800) | 200 (100..300) | "
                         "100 (50..600) | rocksdb | 2.00 (0.50..4.00) | 2.00 (1.00..4.00) |"));
@@ -90,7 +91,7 @@ TEST(ReportTest, VariantsOfTheFirstEngineAreHeldAgainstItOptionByOption) {
 
 TEST(ReportTest, ARoundThatOneOfTheTwoFailedInHasNoRatio) {
   auto outcomes = ThreeRounds();
-  outcomes[7].rows.clear();  // rocksdb's third
+  outcomes[7].rows.clear();  // the third round of rocksdb
   outcomes[7].error = "it broke";
   const auto lines = CollectLines(outcomes);
   const auto ratio = RatioTo(lines.front(), "mine", "rocksdb", Figure::kRate);
@@ -157,10 +158,10 @@ TEST(TargetsTest, EveryMistakeIsReportedWithItsLine) {
   }
 }
 
-// A row that was renamed would otherwise lose its target without a word.
+// Without this test, renaming a workload would silently disable its targets.
 TEST(TargetsTest, EveryTargetOfTheRepositoryIsOfAWorkloadThatExists) {
   std::set<std::string> workloads;
-  for (const int threads : {2, 4, 8, 16, 64}) {  // of the passes of scripts/bench
+  for (const int threads : {2, 4, 8, 16, 64}) {  // the thread counts that scripts/bench uses
     for (const Workload& workload : AllWorkloads(threads)) workloads.insert(workload.name);
   }
   for (const std::string name : {"targets.txt", "targets-1k.txt"}) {

@@ -1,10 +1,10 @@
-// A file of results and the folder that a report becomes.
+// Reads a result file and writes the report folder, which contains:
 //
-//   results.jsonl   one run (run_info.h), then its outcomes (runner.h, sustain.h), a line each
-//   report.md       what MarkdownReport and SustainReport make of it
+//   results.jsonl   one line for the run (run_info.h), then one per outcome (runner.h, sustain.h)
+//   report.md       the output of MarkdownReport and SustainReport
 //   *.svg           the charts
 //
-// Everything but results.jsonl can be made again from it.
+// The report and the charts can be regenerated from results.jsonl.
 #pragma once
 
 #include <string>
@@ -24,16 +24,16 @@ struct Results {
   std::vector<SustainOutcome> sustained;
 };
 
-// An error names file and line.
+// Reads a results.jsonl file. An error names the file and the line.
 Result<Results> ReadResults(const std::string& path);
 
-// Replaces the file.
+// Writes `text` to the file at `path`, replacing its contents.
 Status WriteText(const std::string& path, const std::string& text);
 
-// The whole Markdown.
+// Returns the complete report as Markdown.
 std::string ReportText(const Results& results, const std::vector<Target>& targets);
 
-// report.md and the charts, into a folder that is made if it is not there.
+// Writes report.md and the charts into `directory`, which is created if necessary.
 Status WriteReport(const std::string& directory, const Results& results,
                    const std::vector<Target>& targets);
 

@@ -1,4 +1,5 @@
-// RocksDB, set up as its tuning guide advises for a store that fits in the cache.
+// Adapts RocksDB to the benchmark's Store interface. It is configured as its tuning guide
+// recommends for data that fits in the cache.
 #include "bench/store.h"
 
 #if BEACHDB_BENCH_ROCKSDB
@@ -32,7 +33,8 @@ class RocksDbSession final : public Session {
  public:
   RocksDbSession(rocksdb::DB& db, const StoreConfig& config) : db_(db) {
     write_.sync = config.ack == Ack::kSynced;
-    read_.async_io = config.direct_reads;  // for builds that can: what one MultiGet misses, at once
+    // If the build supports it, MultiGet then reads its cache misses in parallel.
+    read_.async_io = config.direct_reads;
   }
 
   Status Put(std::string_view key, std::string_view value) override {
@@ -167,8 +169,8 @@ class RocksDbStore final : public Store {
   StoreConfig config_;
 };
 
-// Version 11 hands over a smart pointer, versions before it a bare one. A template, so that only
-// the call that this version has must compile.
+// Opens the database. RocksDB 11 returns a smart pointer, and earlier versions return a raw one.
+// This is a template so that only the call that exists in the installed version is compiled.
 template <typename Db>
 rocksdb::Status OpenDb(const rocksdb::Options& options, const std::string& directory,
                        std::unique_ptr<Db>* db) {

@@ -33,7 +33,8 @@ std::string FirstLineAfter(const char* path, const std::string& label) {
   return "unknown";
 }
 
-// Type and device of the file system that holds `path`, from the longest mount point above it.
+// Returns the type and device of the file system that holds `path`, by finding the longest matching
+// mount point.
 std::string FileSystemOf(const std::string& path) {
   std::error_code error;
   const std::string absolute = std::filesystem::weakly_canonical(path, error).string();

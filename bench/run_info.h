@@ -1,5 +1,6 @@
-// What a run was: machine, build, engines and sizes. Without it a number means nothing, so it is
-// the first line of every result file and the first lines of every report.
+// Describes the conditions of a benchmark run: the machine, the build, the engines and the data
+// sizes. Results are meaningless without them, so every result file and report starts with this
+// description.
 #pragma once
 
 #include <cstdint>
@@ -18,36 +19,36 @@ struct Machine {
   unsigned cores = 0;
   std::string memory;
   std::string kernel;
-  std::string file_system;   // of the databases: type and device
-  std::string load_average;  // of the last minute before the start
+  std::string file_system;   // type and device of the file system that holds the databases
+  std::string load_average;  // one-minute load average at the start
 };
 
 struct EngineInfo {
   std::string name;
   std::string version;
   std::string configuration;
-  std::string unsynced_writes;  // what they survive
+  std::string unsynced_writes;  // describes which failures unsynced writes survive
 };
 
 struct RunInfo {
-  std::string date;    // of the start, UTC
-  std::string source;  // what --source said: the commit
+  std::string date;    // start time in UTC
+  std::string source;  // the value of --source, normally a commit
   std::string build;   // compiler and flags
   Machine machine;
   Settings settings;
   int rounds = 0;
-  std::vector<EngineInfo> engines;  // ratios are of the first
+  std::vector<EngineInfo> engines;  // ratios compare the first engine with the others
 };
 
-// Here and now. Flags that are not known any more after the build come from CMake.
+// Describes a run of `plan` that starts now on this machine. CMake supplies the build flags.
 RunInfo DescribeRun(const Plan& plan, const std::string& source);
 
-// One line of JSON, its "type" is "run".
+// Returns one line of JSON whose "type" is "run".
 std::string ToJson(const RunInfo& run);
-// An error names what is missing.
+// Parses the output of ToJson. An error says what is missing.
 Result<RunInfo> RunInfoFromJson(const std::string& text);
 
-// A Markdown list.
+// Returns the description as a Markdown list.
 std::string ToMarkdown(const RunInfo& run);
 
 }  // namespace beachdb::bench

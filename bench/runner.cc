@@ -19,15 +19,16 @@ namespace {
 
 using Json = nlohmann::json;
 
-// Brings a database that was just opened into the state of one that has been in use: caches filled,
-// and done with what opening and first reads set going (LevelDB compacts after reads, too).
+// Brings a newly opened database into a steady state. It fills the caches, and waits for the
+// background work that opening and the first reads trigger. LevelDB also compacts in response to
+// reads.
 Status WarmUp(const Bench& bench, const Workload& workload) {
   const std::uint64_t keys = bench.settings.keys;
   const std::uint64_t present = workload.needs == State::kThinned ? ThinnedCount(keys) : keys;
   Settle(bench.store, bench.settings.quiet_ms);
   RETURN_IF_ERROR(WalkAll(bench, present).WithContext("before the start: "));
   if (workload.Writes()) return {};
-  // Long enough for reads to ask for the merge that they are going to ask for, which Settle awaits.
+  // Read for long enough to trigger any read-driven compaction, which Settle then waits for.
   constexpr double kLeastSeconds = 0.5;
   Settings shorter = bench.settings;
   shorter.seconds = std::max(shorter.seconds / 4, std::min(shorter.seconds, kLeastSeconds));
@@ -38,8 +39,9 @@ Status WarmUp(const Bench& bench, const Workload& workload) {
   return {};
 }
 
-// A workload that begins with nothing writes new keys only, as many as it has time for. 0: what is
-// left is of no further use, and nobody counted it.
+// Returns the size of the live keys and values after the workload, or 0 if it is unknown. A
+// workload that starts with an empty database writes only new keys, so its live size is the amount
+// that it wrote.
 std::uint64_t LiveBytes(const Settings& settings, const Workload& workload,
                         const Outcome& outcome) {
   if (workload.needs == State::kEmpty && !workload.cold) return outcome.UserBytes();
@@ -173,8 +175,8 @@ class Rounds {
     return outcome;
   }
 
-  // Brings the engine's database into a state, by the workloads that lead there, unmeasured.
-  // Returns the outcome of the step that failed.
+  // Brings the engine's database into the state `wanted`, by running the workloads that lead to it
+  // without measuring them. Returns the outcome of the step that failed, or nullopt on success.
   std::optional<Outcome> Prepare(const Engine& engine, State wanted, int round) {
     const auto fits = [&](State state) {
       return state == wanted || (wanted == State::kDisturbed && state == State::kNatural);
@@ -293,7 +295,7 @@ Result<Outcome> OutcomeFromJson(const std::string& text) {
 
 Result<std::vector<Outcome>> RunPlan(const Plan& plan,
                                      const std::function<void(const Outcome&)>& seen) {
-  Rate();  // measured here, so that the children need not
+  Rate();  // calibrates the clock once, before the children are forked
   const std::string root = fmt::format("{}/beachdb-bench-{}", plan.directory, ::getpid());
   std::error_code error;
   std::filesystem::create_directories(root, error);

@@ -1,8 +1,10 @@
-// Runs every (round, workload, engine) in a process of its own, interleaved: in each round, for
-// each workload, all engines one after the other, beginning with another one in every round. So a
-// slow minute of the machine hits all of them, and memory and background threads belong to one.
+// Runs each combination of round, workload and engine in its own process, so that memory use and
+// background threads can be attributed to it.
 //
-// The databases live in a new folder under `directory`, which is removed afterwards.
+// The engines are interleaved. Each workload runs on all engines in turn, and each round starts
+// with a different engine. A temporary slowdown of the machine therefore affects all engines alike.
+//
+// The databases are created in a new folder under Plan::directory, which is removed afterwards.
 #pragma once
 
 #include <cstdint>
@@ -25,32 +27,33 @@ struct Plan {
   std::string directory;
 };
 
-// What one process measured.
+// Holds the measurements of one workload on one engine in one round.
 struct Outcome {
   std::string engine;
   std::string workload;
   int round = 0;
-  std::string error;  // empty: it ran, and every answer was right
+  std::string error;  // empty if the workload ran and all results were correct
   std::vector<Row> rows;
-  double cpu_micros = 0;          // processor time of all threads, background work included
-  double settle_seconds = 0;      // until background work had ended, after the clock was stopped
-  std::uint64_t write_bytes = 0;  // that the device was sent, from open to close
+  double cpu_micros = 0;          // CPU time of all threads, including background work
+  double settle_seconds = 0;      // time from the last operation until background work ended
+  std::uint64_t write_bytes = 0;  // bytes sent to the device between open and close
   std::uint64_t peak_rss_bytes = 0;
-  std::uint64_t disk_bytes = 0;  // of the database afterwards
-  std::uint64_t live_bytes = 0;  // keys and values that it should then hold
+  std::uint64_t disk_bytes = 0;  // size of the database afterwards
+  std::uint64_t live_bytes = 0;  // size of the keys and values that it should hold afterwards
   std::optional<double> engine_write_amplification;
 
   std::uint64_t Count() const;
   std::uint64_t UserBytes() const;
 };
 
-// One line of JSON; the same text carries an outcome from the child to the parent.
+// Returns one line of JSON. The child process also uses this format to send its outcome to the
+// parent.
 std::string ToJson(const Outcome& outcome);
 Result<Outcome> OutcomeFromJson(const std::string& text);
 
-// All outcomes, in the order in which they ran. An outcome may carry an error; the call itself
-// fails only when it cannot run at all, or was interrupted. Progress goes to stderr, and every
-// outcome to `seen` as soon as it is there.
+// Runs the plan and returns all outcomes in execution order. A failed workload is reported in its
+// outcome. The call itself fails only if it cannot start or is interrupted. It prints progress to
+// stderr, and passes each outcome to `seen` as soon as it is available.
 Result<std::vector<Outcome>> RunPlan(const Plan& plan,
                                      const std::function<void(const Outcome&)>& seen = {});
 

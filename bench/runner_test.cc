@@ -1,5 +1,5 @@
-// The runner against a store of its own that can be told to lie: a benchmark that would not notice
-// is worth nothing.
+// Tests the runner with an in-memory store that can return wrong results. The benchmark must detect
+// every kind of wrong result.
 #include "bench/runner.h"
 
 #include <algorithm>
@@ -46,14 +46,14 @@ class RunnerTest : public ::testing::Test {
     return plan;
   }
 
-  // The error of the only outcome.
+  // Runs one workload on one engine, and returns the error of its outcome.
   std::string ErrorOf(Engine engine, const std::string& workload) const {
     const auto outcomes = RunPlan(MakePlan({std::move(engine)}, {workload}));
     EXPECT_TRUE(outcomes.ok()) << outcomes.error().ToString();
     return outcomes.ok() && outcomes->size() == 1 ? outcomes->front().error : "(no outcome)";
   }
 
-  // The program as people run it.
+  // Runs the `bench` program with --quick, and checks its exit code and output.
   void ExpectAQuickRun(const std::vector<Engine>& engines,
                        const std::vector<Workload>& workloads) const {
     std::string command =
@@ -98,8 +98,8 @@ TEST_F(RunnerTest, AnHonestStorePassesEveryWorkloadOfOneThread) {
 TEST_F(RunnerTest, AnHonestStorePassesEveryMixOfYcsb) {
   Plan plan = MakePlan({MapEngine<Lie::kNone>("honest")},
                        {"ycsb-a", "ycsb-b", "ycsb-c", "ycsb-d", "ycsb-e", "ycsb-f", "scan"});
-  for (Workload& w : plan.workloads) w.threads = 1;  // as many as the store can have
-  // Last, to see that what D and E add is taken away again.
+  for (Workload& w : plan.workloads) w.threads = 1;  // the map store is not thread-safe
+  // Run the scan last, to check that the keys added by YCSB D and E were removed again.
   std::stable_partition(plan.workloads.begin(), plan.workloads.end(),
                         [](const Workload& w) { return w.name != "scan"; });
   plan.workloads.back().needs = State::kDisturbed;
@@ -115,7 +115,7 @@ TEST_F(RunnerTest, AnHonestStorePassesEveryMixOfYcsb) {
 }
 
 TEST_F(RunnerTest, ALogThatIsNotRecoveredFailsTheRunAndNoLogMeansNoSuchRow) {
-  Engine forgetful = MapEngine<Lie::kNone>("forgetful");  // writes its file when it is closed
+  Engine forgetful = MapEngine<Lie::kNone>("forgetful");  // saves its data only in Close
   const std::string error = ErrorOf(forgetful, "recovery");
   EXPECT_NE(error.find("is missing"), std::string::npos) << error;
   forgetful.has_log = false;
@@ -224,8 +224,8 @@ TEST_F(RunnerTest, TheQuickRunOfTheProgramHasEveryRowAndNoFailure) {
   ExpectAQuickRun({*BeachDbEngine()}, AllWorkloads(2));
 }
 
-// The loops are the same for every engine. These rows and the steps towards them make every call of
-// an adapter.
+// The workload loops are the same for every engine, so a subset is enough. These workloads and
+// their preparation steps call every method of an adapter.
 TEST_F(RunnerTest, TheQuickRunOfEveryPeerHasNoFailure) {
   std::vector<Engine> peers = AllEngines();
   std::erase_if(peers, [](const Engine& e) { return e.name == "beachdb"; });

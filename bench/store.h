@@ -1,8 +1,9 @@
-// The one shape that every engine is given, so that all of them run the same loops.
+// Defines the interface through which the benchmark uses every engine, so that all engines run the
+// same workload code.
 //
-// An adapter (<engine>_store.cc) uses its engine as an expert would: the fastest call for each
-// job, per-thread state kept, no copy that the engine does not need. What differs between engines
-// in safety is said in Engine::unsynced_writes and printed beside the numbers.
+// Each adapter (<engine>_store.cc) uses its engine as an expert would. It picks the fastest call
+// for each job, reuses per-thread state and avoids unnecessary copies. Differences in durability
+// are described in Engine::unsynced_writes, and printed with the results.
 #pragma once
 
 #include <cstddef>
@@ -21,23 +22,23 @@
 namespace beachdb::bench {
 
 enum class Ack : std::uint8_t {
-  kUnsynced,  // a write returns once the operating system has it
-  kSynced,    // a write returns once stable storage has it
+  kUnsynced,  // a write returns once the operating system has received it
+  kSynced,    // a write returns once it is on stable storage
 };
 
 enum class Packing : std::uint8_t { kPlain, kLz4 };
 
-// The same sizes for every engine.
+// Holds the settings that every engine receives.
 struct StoreConfig {
-  std::size_t cache_bytes = 256u << 20;  // blocks
+  std::size_t cache_bytes = 256u << 20;  // size of the block cache
   std::size_t write_buffer_bytes = 32u << 20;
   int background_jobs = 2;
   int bloom_bits = 10;
   Packing packing = Packing::kPlain;
   Ack ack = Ack::kUnsynced;
-  std::uint64_t expected_bytes = 0;  // of all keys and values: LMDB must size its map
-  bool direct_reads = false;         // past the page cache; only for engines that can
-  // Nothing will be written: a budget that holds memtables, too, needs no room for them.
+  std::uint64_t expected_bytes = 0;  // total size of all keys and values, for sizing LMDB's map
+  bool direct_reads = false;         // bypasses the page cache; requires Engine::can_read_directly
+  // True if the workload only reads, so that a combined memory budget needs no share for memtables.
   bool only_reads = false;
 };
 
@@ -48,73 +49,74 @@ struct Record {
 
 enum class Direction : std::uint8_t { kForward, kReverse };
 
-// One thread's handle on a store. Must be gone before the store closes.
+// Represents one thread's handle to a store. It must be destroyed before the store is closed.
 class Session {
  public:
   virtual ~Session() = default;
 
   virtual Status Put(std::string_view key, std::string_view value) = 0;
-  // All of them or none.
+  // Writes all records atomically.
   virtual Status PutBatch(std::span<const Record> records) = 0;
-  // Each as a batch of its own, in one call. An engine without such a call writes one batch.
+  // Writes each record as its own batch, in one call. An engine without such a call writes a single
+  // batch.
   virtual Status PutEach(std::span<const Record> records) { return PutBatch(records); }
   virtual Status Delete(std::string_view key) = 0;
-  // Every key from `from` up to `to`, which stays; all of them or none.
+  // Atomically deletes all keys in [from, to).
   virtual Status DeleteRange(std::string_view from, std::string_view to) = 0;
 
-  // Shows the value to checker.Answer; false: absent.
+  // Passes the value of `key` to checker.Answer. Returns false if the key does not exist.
   virtual Result<bool> Get(std::string_view key, RecordChecker& checker) = 0;
-  // The same for many keys at one state; returns how many were found.
+  // Like Get, but reads all keys from one consistent state. Returns the number of keys found.
   virtual Result<std::size_t> MultiGet(std::span<const std::string_view> keys,
                                        RecordChecker& checker) = 0;
-  // Shows up to `limit` records to checker.Visit, from `start` on (empty: from the end that the
-  // direction begins with): at or after it going forward, at or before it in reverse. Opens its
-  // iterator anew, as a query of an application does.
+  // Passes up to `limit` records to checker.Visit. A forward scan starts at or after `start`, and a
+  // reverse scan at or before it. An empty `start` means the first or the last key. Each call opens
+  // a new iterator, as an application's query would.
   virtual Status Walk(std::string_view start, std::uint64_t limit, Direction direction,
                       RecordChecker& checker) = 0;
 };
 
 class Store {
  public:
-  virtual ~Store() = default;  // closes
+  virtual ~Store() = default;  // closes the store
 
-  // From any thread.
+  // Creates a session. This method is thread-safe.
   virtual std::unique_ptr<Session> NewSession() = 0;
-  // Whether the engine says that background work is under way. Asked beside the process's own
-  // processor time and writes (Settle in runner.cc).
+  // Returns true if the engine reports background work. Settle (process.h) uses this together with
+  // the process's CPU time and written bytes.
   virtual bool Busy() { return false; }
-  // Table bytes written per user byte, as the engine counts, if it does.
+  // Returns the engine's own count of table bytes written per user byte, or nullopt if it has none.
   virtual std::optional<double> WriteAmplification() { return std::nullopt; }
-  // Merges all that can be merged, as an operator does by hand; nothing, where there is no such
-  // call. REQUIRES: no session lives.
+  // Runs a full manual compaction, or does nothing if the engine has none. No session may exist.
   virtual Status Compact() { return {}; }
-  // REQUIRES: no session lives.
+  // Closes the store. No session may exist.
   virtual Status Close() = 0;
 };
 
 struct Engine {
   std::string name;
   std::string version;
-  std::string unsynced_writes;  // what they survive
+  std::string unsynced_writes;  // describes which failures unsynced writes survive
   std::function<std::string(const StoreConfig& config)> describe;
   std::function<Result<std::unique_ptr<Store>>(const std::string& directory,
                                                const StoreConfig& config)>
       open;
-  bool has_log = true;  // that opening must read
+  bool has_log = true;  // true if the engine replays a WAL when it opens after a crash
   bool can_read_directly = false;
 };
 
-// nullopt: not part of this build.
+// Each of these functions returns nullopt if its engine is not part of this build.
 std::optional<Engine> BeachDbEngine();
-// BeachDB with one option changed, to measure what the option does: "beachdb:block_size=16384".
-// kInvalidArgument names the options that there are.
+// Returns BeachDB with one option changed, so that the option's effect can be measured. `name` has
+// the form "beachdb:block_size=16384". For an invalid name, the kInvalidArgument error lists the
+// available options.
 Result<Engine> BeachDbVariant(std::string_view name);
 std::optional<Engine> RocksDbEngine();
 std::optional<Engine> LevelDbEngine();
 std::optional<Engine> LmdbEngine();
 std::optional<Engine> WiredTigerEngine();
 
-// Those of this build, in the order of the report.
+// Returns all engines of this build, in report order.
 std::vector<Engine> AllEngines();
 
 }  // namespace beachdb::bench

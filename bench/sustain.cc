@@ -25,7 +25,7 @@
 namespace beachdb::bench {
 namespace {
 
-constexpr std::uint64_t kQueueKeys = 0xffffffff;  // as many as ever pass through a queue
+constexpr std::uint64_t kQueueKeys = 0xffffffff;  // the most keys that can pass through a queue
 constexpr std::uint64_t kHeadRecords = 100;
 constexpr std::uint64_t kMovesPerScan = 100;
 constexpr int kLongestSettle = 900;  // seconds
@@ -36,7 +36,7 @@ Latency ToLatency(const Histogram& ticks) {
           micros(ticks.Percentile(99.9)), micros(ticks.Max())};
 }
 
-// Times every operation of one thread, and cuts them into seconds from `start_ticks` on.
+// Records the latency of every operation of one thread, grouped into seconds from `start_ticks` on.
 class Meter {
  public:
   explicit Meter(std::uint64_t start_ticks)
@@ -46,13 +46,13 @@ class Meter {
     Finish(end);
     second_.Add(end - begin);
   }
-  // Closes the seconds up to there: the last may have passed without an operation.
+  // Closes all seconds up to `end`, including those in which no operation completed.
   void Finish(std::uint64_t end) {
     while (end >= second_ends_) CloseSecond();
   }
   std::uint64_t count() const { return total_.Count() + second_.Count(); }
 
-  // The seconds that passed whole.
+  // Returns the completed seconds.
   const std::vector<Second>& seconds() const { return seconds_; }
   Latency Total() {
     total_.Merge(second_);
@@ -76,7 +76,8 @@ class Meter {
   std::vector<Second> seconds_;
 };
 
-// Sleeps as long as operation number `n` is not due. Coarse on purpose: short sleeps last too long.
+// Limits the rate of operations. Await sleeps until operation `n` is due, but skips sleeps under
+// 100 us because they would overshoot.
 class Pace {
  public:
   Pace(std::uint64_t start_ticks, std::uint64_t per_second)
@@ -96,7 +97,7 @@ class Pace {
   const std::uint64_t interval_;
 };
 
-// One engine under pressure. Every function runs on the calling thread, but for Press.
+// Runs the sustained load on one engine. Only Press starts threads.
 class Run {
  public:
   Run(const SustainPlan& plan, Store& store, SustainOutcome& outcome)
@@ -107,13 +108,13 @@ class Run {
                   ? KeySpace(KeyShape::kDecimal, kQueueKeys)
                   : KeySpace(plan.settings.key_shape, plan.settings.keys)) {}
 
-  // Every key once: in the order of a queue, or scattered.
+  // Writes every key once, in order for a queue and in scattered order otherwise.
   Status Fill() {
     constexpr std::size_t kBatch = 100;
     const std::uint64_t count = plan_.settings.keys;
     std::uint64_t stride = 1;
     if (plan_.pressure != Pressure::kQueue) {
-      stride = count * 618 / 1000 + 1;  // far from the last key, wherever that was
+      stride = count * 618 / 1000 + 1;  // the golden ratio keeps consecutive keys far apart
       while (std::gcd(stride, count) != 1) ++stride;
     }
     Lane lane = MakeLane(1);
@@ -135,7 +136,7 @@ class Run {
     return {};
   }
 
-  // The reader alone.
+  // Measures the read latency without a concurrent writer.
   Status ReadIdle() {
     Lane lane = MakeLane(2);
     const std::uint64_t start = Ticks();
@@ -185,7 +186,7 @@ class Run {
     return {};
   }
 
-  // Every key that should be there is there, in order, with a value of its own.
+  // Scans the store, and checks the number of keys, their order and their values.
   Status Verify() {
     Lane lane = MakeLane(5);
     RecordChecker& checker = lane.checker();
@@ -240,8 +241,8 @@ class Run {
     return Answers(lane.checker());
   }
 
-  // A consumer does not know where the head is: it asks for the first keys there are, past all that
-  // was deleted before them.
+  // Runs the queue workload. The consumer does not remember the head of the queue, so each scan
+  // starts at the first key and has to pass all deleted keys.
   Status Queue(Lane& lane, Meter& moves, Meter& scans, std::uint64_t start,
                std::uint64_t deadline) {
     const Pace pace(start, plan_.writes_per_second);
@@ -274,7 +275,7 @@ class Run {
     return {};
   }
 
-  // Once a second until the writer has ended.
+  // Samples the resident memory once a second until the writer finishes, and prints progress.
   void SampleMemory(std::uint64_t start) {
     constexpr std::size_t kSecondsPerLine = 10;
     std::uint64_t next = start + SecondsToTicks(1);
@@ -300,7 +301,7 @@ class Run {
   std::uint64_t writes_ = 0;
   std::atomic<bool> failed_{false};
   std::atomic<bool> writing_{true};
-  std::atomic<std::uint64_t> done_{0};  // writes so far, for the progress
+  std::atomic<std::uint64_t> done_{0};  // writes so far, for the progress output
 };
 
 Status RunHere(const SustainPlan& plan, const Engine& engine, const std::string& directory,
@@ -360,7 +361,7 @@ std::string_view PressureName(Pressure pressure) {
 }
 
 Result<std::vector<SustainOutcome>> RunSustained(const SustainPlan& plan) {
-  Rate();  // measured here, so that the children need not
+  Rate();  // calibrates the clock once, before the children are forked
   const std::string root = fmt::format("{}/beachdb-sustain-{}", plan.directory, ::getpid());
   std::error_code error;
   std::filesystem::create_directories(root, error);

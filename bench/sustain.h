@@ -1,8 +1,8 @@
-// Pressure for minutes: what an engine does when nothing lets it catch up, second by second.
+// Measures, second by second, how an engine behaves under minutes of continuous writes.
 //
-// Each engine in turn, in a process of its own: the database is filled in scattered order and comes
-// to rest, then one thread writes at full speed (or at a given rate) until time is up. Every write
-// is timed, so that no stall is missed; that costs two readings of the tick counter.
+// Each engine runs in its own process. The database is filled in scattered order and finishes its
+// background work. One thread then writes at full speed, or at a given rate, until the time is up.
+// Every write is timed so that no stall is missed, which costs two reads of the tick counter.
 #pragma once
 
 #include <cstdint>
@@ -19,21 +19,22 @@ namespace beachdb::bench {
 
 enum class Pressure : std::uint8_t {
   kOverwrite,  // puts of random keys
-  kMixed,      // the same beside one thread that gets random keys; before it, that thread alone
-  kQueue,      // put at the tail, delete at the head, now and then read 100 from the first key on
+  kMixed,      // like kOverwrite, with a thread that gets random keys and is first timed alone
+  kQueue,      // puts at the tail, deletes at the head, and periodic scans of the first 100 keys
 };
 std::string_view PressureName(Pressure pressure);
 
 struct SustainPlan {
-  Settings settings;  // keys: those that live; seconds: how long
+  Settings settings;  // `keys` is the number of live keys, and `seconds` the duration
   std::vector<Engine> engines;
   Pressure pressure = Pressure::kOverwrite;
-  std::uint64_t writes_per_second = 0;  // 0: as fast as it goes
-  double peer_seconds = 0;              // of every engine but the first; 0: as long as that
+  std::uint64_t writes_per_second = 0;  // 0 for full speed
+  double peer_seconds = 0;  // duration for all engines but the first; 0 for the same duration
   std::string directory;
 };
 
-// One thread's operations that ended within one second. Times in microseconds.
+// Summarises the operations that one thread completed within one second. Latencies are in
+// microseconds.
 struct Second {
   std::uint64_t count = 0;
   double p50 = 0;
@@ -44,25 +45,27 @@ struct Second {
 struct SustainOutcome {
   std::string engine;
   Pressure pressure = Pressure::kOverwrite;
-  std::string error;                     // empty: it ran, and every answer was right
-  std::vector<Second> writes;            // puts; of a queue: a put and a delete
-  std::vector<Second> reads;             // kMixed: gets; kQueue: scans of the head
-  std::vector<std::uint64_t> rss_bytes;  // at the end of each second
-  std::vector<double> standstills;       // of the machine, microseconds; empty: not known (pulse.h)
-  Latency write;                         // of the whole run
+  std::string error;                     // empty if the run finished and all results were correct
+  std::vector<Second> writes;            // puts; for kQueue, pairs of a put and a delete
+  std::vector<Second> reads;             // gets for kMixed, and scans for kQueue
+  std::vector<std::uint64_t> rss_bytes;  // sampled at the end of each second
+  std::vector<double> standstills;  // machine pauses in microseconds (pulse.h); empty if unknown
+  Latency write;                    // over the whole run
   Latency read;
-  Latency idle_read;               // kMixed: of the reader alone
-  double write_amplification = 0;  // bytes towards the disk per byte written, from rest to rest
-  double settle_seconds = 0;       // until background work had ended, afterwards
+  Latency idle_read;  // for kMixed, the latency of the reader without the writer
+  // Bytes sent to the device per user byte, including all resulting background work.
+  double write_amplification = 0;
+  double settle_seconds = 0;  // time from the last write until background work ended
   std::uint64_t disk_bytes = 0;
   std::uint64_t live_bytes = 0;
 };
 
-// One line of JSON, its "type" is "sustain"; the seconds are columns: "write_counts", ...
+// Returns one line of JSON whose "type" is "sustain". Per-second values are stored as arrays.
 std::string ToJson(const SustainOutcome& outcome);
 Result<SustainOutcome> SustainOutcomeFromJson(const std::string& text);
 
-// The engines in their order. Progress goes to stderr. An error: nothing could run at all.
+// Runs the engines in order and prints progress to stderr. An engine's failure is reported in its
+// outcome. The call itself fails only if it cannot start or is interrupted.
 Result<std::vector<SustainOutcome>> RunSustained(const SustainPlan& plan);
 
 }  // namespace beachdb::bench

@@ -24,7 +24,8 @@ Latency LatencyFrom(const Json& json, const char* name) {
           object.value("max_us", 0.0)};
 }
 
-// Columns, because a row of names for each second would be most of the file.
+// Stores one array per metric. With an object per second, the field names would take most of the
+// file.
 Json ToColumns(const std::vector<Second>& seconds) {
   Json counts = Json::array();
   Json p50 = Json::array();

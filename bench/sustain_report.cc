@@ -13,7 +13,7 @@ namespace beachdb::bench {
 namespace {
 
 constexpr double kMiB = 1 << 20;
-constexpr std::size_t kShortestForGrowth = 8;  // seconds: two in each quarter
+constexpr std::size_t kShortestForGrowth = 8;  // in seconds, so that each quarter has two
 
 std::vector<double> Column(const std::vector<Second>& seconds,
                            const std::function<double(const Second&)>& figure) {
@@ -32,7 +32,7 @@ std::vector<double> MemoryOf(const SustainOutcome& outcome) {
   return values;
 }
 
-// From the second quarter to the last one; the first is for warming up.
+// Compares the second quarter of a run with the last quarter. The first quarter is a warm-up.
 struct Growth {
   double from;
   double to;
@@ -50,18 +50,18 @@ double Highest(const std::vector<double>& values) {
   return *std::max_element(values.begin(), values.end());
 }
 
-// The write that the engine held up longest: without what the machine stood still meanwhile. Known
-// by the second only, so a standstill counts for the slowest write of its second.
+// Describes a slow write, and how much of its latency a pause of the machine explains. Pauses are
+// recorded only per second, so each is attributed to the slowest write of its second.
 struct Stall {
-  double micros = 0;      // of the whole write
-  double standstill = 0;  // of that
+  double micros = 0;      // total latency of the write
+  double standstill = 0;  // the part that was a machine pause
   double Own() const { return micros - standstill; }
 };
 Stall LongestStall(const SustainOutcome& outcome) {
   Stall longest;
   double seen = 0;
   for (std::size_t i = 0; i < outcome.writes.size(); ++i) {
-    // What ended at the turn of a second may be noted on either side of it.
+    // Also check the adjacent seconds, because a pause near a boundary may be recorded in either.
     double standstill = 0;
     for (std::size_t near = i > 0 ? i - 1 : 0; near <= i + 1; ++near) {
       if (near < outcome.standstills.size())
@@ -72,7 +72,7 @@ Stall LongestStall(const SustainOutcome& outcome) {
     if (stall.Own() > longest.Own()) longest = stall;
     seen = std::max(seen, micros);
   }
-  // In the part of a second at the end.
+  // The slowest write may be in the final, incomplete second.
   if (outcome.write.max > seen && outcome.write.max > longest.Own()) return {outcome.write.max};
   return longest;
 }
@@ -120,8 +120,8 @@ void JudgeReads(const SustainOutcome& outcome, std::vector<Check>& checks) {
 
 void JudgeCosts(const SustainOutcome& outcome, const std::vector<SustainOutcome>& peers,
                 std::vector<Check>& checks) {
-  // Its highest second: a merge holds old and new blocks for a while, so that half of the seconds
-  // may be far below.
+  // Compare peaks instead of medians. A compaction temporarily holds both old and new blocks, so
+  // memory use can be far below its peak half of the time.
   if (const auto growth = GrowthOf(MemoryOf(outcome), Highest)) {
     checks.push_back({"memory is flat",
                       fmt::format("up to {:.0f} MiB, later {:.0f} MiB: {:.2f} times", growth->from,

@@ -1,4 +1,4 @@
-// What minutes under pressure showed: checks with a verdict, a table, charts.
+// Evaluates a sustained-load run, and produces pass/fail checks, a table and charts.
 #pragma once
 
 #include <cstdint>
@@ -12,29 +12,32 @@
 namespace beachdb::bench {
 
 struct Check {
-  std::string what;   // "no second below half of the median"
-  std::string found;  // "the lowest 0.82 of it (second 17)"
+  std::string what;   // for example "no second below half of the median"
+  std::string found;  // for example "the lowest 0.82 of it (second 17)"
   bool passed;
 };
 
-// The limits that a check holds an engine to.
-inline constexpr double kLowestShareOfMedian = 0.5;  // of writes in a second
+// These are the limits that an engine must meet.
+inline constexpr double kLowestShareOfMedian = 0.5;  // worst second's throughput over the median
 inline constexpr double kLongestStallMicros = 50'000;
-inline constexpr double kMostReadSlowdown = 3;    // p99 of reads beside writes, over idle
-inline constexpr double kMostMemoryGrowth = 1.1;  // highest of the last quarter over the second
-inline constexpr double kMostScanGrowth = 1.5;    // the same of medians: scans of a queue's head
+inline constexpr double kMostReadSlowdown = 3;  // read p99 with a writer over p99 without
+// peak memory of the last quarter over the second quarter
+inline constexpr double kMostMemoryGrowth = 1.1;
+// Like kMostMemoryGrowth, for the median latency of scans at the head of a queue.
+inline constexpr double kMostScanGrowth = 1.5;
 
-// What `outcome` passes and fails; `peers` are all outcomes of the run, for what is judged against
-// RocksDB. A run that is too short for a check (eight seconds, for growth) is not asked.
+// Returns the checks for `outcome`. `peers` holds all outcomes of the run, for the comparison with
+// RocksDB. The growth checks are omitted for runs shorter than eight seconds.
 std::vector<Check> JudgeSustained(const SustainOutcome& outcome,
                                   const std::vector<SustainOutcome>& peers);
 
-// Whether the first engine of the run passed everything and no engine failed.
+// Returns true if the first engine passed all checks and no engine reported an error.
 bool AllPassed(const std::vector<SustainOutcome>& outcomes);
 
 std::string SustainReport(const RunInfo& run, const std::vector<SustainOutcome>& outcomes);
 
-// File names and SVG texts: writes, worst latencies and memory by second; reads, where there are.
+// Returns pairs of file name and SVG text. The charts show write throughput, worst latency and
+// memory per second, and read latency if the run had reads.
 std::vector<std::pair<std::string, std::string>> SustainCharts(
     const std::vector<SustainOutcome>& outcomes);
 

@@ -1,4 +1,5 @@
-// Pressure on small stores, and verdicts on figures that were made up to break each limit.
+// Tests sustained-load runs on small stores, and tests the checks with synthetic results that
+// violate each limit.
 #include "bench/sustain.h"
 
 #include <algorithm>
@@ -114,7 +115,7 @@ TEST_F(SustainTest, EveryLieFailsTheRun) {
   EXPECT_THAT(dead.error, HasSubstr("killed by signal"));
 }
 
-// Sixteen seconds in which nothing happens that a check could object to.
+// Returns a synthetic outcome of 16 seconds that passes every check.
 SustainOutcome Flawless(Pressure pressure) {
   SustainOutcome outcome;
   outcome.engine = "mine";
@@ -174,7 +175,7 @@ TEST(SustainVerdictTest, WhatTheMachineStoodStillIsNoStall) {
   SustainOutcome outcome = Flawless(Pressure::kOverwrite);
   outcome.write.max = outcome.writes[7].max = 93'600;
   EXPECT_FALSE(AllPassed({outcome}));
-  outcome.standstills[8] = 92'000;  // noted right behind the turn of the second
+  outcome.standstills[8] = 92'000;  // recorded just after the boundary between the seconds
   EXPECT_TRUE(AllPassed({outcome}));
   EXPECT_THAT(SustainReport(RunInfo(), {outcome}),
               HasSubstr("took 93.6 ms; but for standstills of the machine 1.6 ms"));

@@ -25,7 +25,7 @@ std::string Escaped(std::string_view text) {
         out += "&quot;";
         break;
       default:
-        // Control characters have no place in XML, escaped or not.
+        // XML does not allow control characters, even in escaped form.
         out += static_cast<unsigned char>(c) < 0x20 ? ' ' : c;
     }
   }
@@ -79,7 +79,8 @@ void Svg::Text(Point middle, std::string_view text, Anchor anchor, int size,
   const char* side = anchor == Anchor::kLeft     ? "start"
                      : anchor == Anchor::kMiddle ? "middle"
                                                  : "end";
-  // Most viewers know no dominant-baseline: the letters are a bit above 0.7 of the size high.
+  // Most viewers ignore dominant-baseline, so centre the text manually. Letters are about 0.7 times
+  // the font size high.
   body_ += fmt::format(
       "<text x=\"{:.1f}\" y=\"{:.1f}\" text-anchor=\"{}\" font-size=\"{}\" fill=\"{}\">{}</text>\n",
       middle.x, middle.y + 0.35 * size, side, size, colour, Escaped(text));

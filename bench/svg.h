@@ -1,5 +1,5 @@
-// A picture as SVG text: the few shapes that charts need, on white, in one font. Coordinates are
-// pixels from the upper left corner. Thread safety: none.
+// Builds an SVG image from the few shapes that the charts need, on a white background and in one
+// font. Coordinates are pixels from the top left corner. The classes are not thread-safe.
 #pragma once
 
 #include <span>
@@ -13,7 +13,7 @@ struct Point {
   double y;
 };
 
-enum class Anchor : unsigned char { kLeft, kMiddle, kRight };  // where in the text the point is
+enum class Anchor : unsigned char { kLeft, kMiddle, kRight };  // horizontal alignment of text
 
 class Svg {
  public:
@@ -24,7 +24,7 @@ class Svg {
   void Path(std::span<const Point> points, std::string_view colour);
   void Dot(Point centre, double radius, std::string_view colour);
   void Ring(Point centre, double radius, std::string_view colour);
-  // `middle.y` is the middle of the letters' height. Any text: what XML forbids is escaped.
+  // Draws `text`, centred vertically on `middle.y`. Special characters are escaped for XML.
   void Text(Point middle, std::string_view text, Anchor anchor = Anchor::kLeft, int size = 12,
             std::string_view colour = "#222222");
 
@@ -34,11 +34,12 @@ class Svg {
   std::string body_;
 };
 
-// Values to pixels, from `low` at `at_low` to `high` at `at_high`; beyond them it is cut off.
+// Maps values to pixel positions, with `low` at `at_low` and `high` at `at_high`. Values outside
+// that range are clamped.
 class Scale {
  public:
   enum class Kind : unsigned char { kLinear, kLog };
-  // REQUIRES: low < high; and 0 < low for kLog.
+  // `low` must be less than `high`, and positive for kLog.
   Scale(Kind kind, double low, double high, double at_low, double at_high);
   double At(double value) const;
   double low() const { return low_; }

@@ -1,15 +1,15 @@
-// What BeachDB is to reach, as data: targets.txt, one target a line,
+// Reads BeachDB's performance targets from targets.txt, and checks results against them. Each line
+// holds one target:
 //
 //   row | figure | peer | target | moonshot
 //
-//   row       as the report names it: a workload, or "workload/row"
-//   figure    rate, p99, p99.9, max, cpu, write-amp, space-amp, peak-rss
-//   peer      an engine, or "best": whichever was best in each round; "none": the figure itself
-//   target    BeachDB's figure over the peer's: at least this for a rate, at most this for the rest
-//   moonshot  the same, what would be really good; may be left out
+//   row       the name in the report: a workload, or "workload/row"
+//   figure    the metric: rate, p99, p99.9, max, cpu, write-amp, space-amp or peak-rss
+//   peer      an engine, "best" for the best one in each round, or "none" for an absolute target
+//   target    BeachDB's value divided by the peer's; a minimum for rate, and otherwise a maximum
+//   moonshot  an optional stretch goal in the same unit
 //
-// '#' begins a comment. Several targets for one row are several lines, each with another figure or
-// peer.
+// '#' starts a comment. A row may have several targets, each with a different metric or peer.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +26,7 @@ namespace beachdb::bench {
 struct Target {
   std::string row;
   Figure figure = Figure::kRate;
-  std::string peer;  // "best": any
+  std::string peer;  // an engine name, kBestPeer or kNoPeer
   double ratio = 0;
   std::optional<double> moonshot;
 };
@@ -34,7 +34,7 @@ struct Target {
 inline constexpr std::string_view kBestPeer = "best";
 inline constexpr std::string_view kNoPeer = "none";
 
-// An error names the line.
+// Parses the text of a targets file. An error names the line.
 Result<std::vector<Target>> ParseTargets(const std::string& text);
 Result<std::vector<Target>> ReadTargets(const std::string& path);
 
@@ -43,7 +43,8 @@ struct Verdict {
   Ratio ratio;
   bool met;
 };
-// What the outcomes say of one target; nullopt: the row, the engine or the peer did not run.
+// Checks one target against the results. Returns nullopt if the row, the engine or the peer did not
+// run.
 std::optional<Verdict> Judge(const Target& target, const std::vector<Line>& lines,
                              const std::string& engine);
 

@@ -1,5 +1,5 @@
-// The threads of a workload: each does one task, all begin together, and what they did becomes
-// rows.
+// Runs the threads of a workload. Each thread performs one task, all start at the same time, and
+// their measurements become report rows.
 #pragma once
 
 #include <cstdint>
@@ -14,34 +14,35 @@
 
 namespace beachdb::bench {
 
-// What one thread does; its work is timed from the start of the first thread to the end of the
-// last.
+// Describes the work of one thread. Time is measured from the common start until the last thread
+// finishes.
 using Work = std::function<Status(Lane& lane, std::uint64_t deadline_ticks)>;
 
 struct Task {
-  std::string row;  // name of the row that it counts for
+  std::string row;  // name of the report row that this task contributes to
   std::string unit;
   std::uint64_t count_per_operation;
-  std::uint64_t bytes_per_operation;  // keys and values written (Lane::CountWritten adds to it)
+  // bytes of keys and values written, besides Lane::CountWritten
+  std::uint64_t bytes_per_operation;
   Work work;
 };
 
-// No deadline for tasks that have a fixed amount of work.
+// Selects whether tasks run until their fixed amount of work is done, or until a deadline.
 enum class Until : std::uint8_t { kDone, kDeadline };
 
-// Runs each task on a thread of its own, all at once. Tasks of the same row, which stand together,
-// are added up. Fails if a task does, or any answer was wrong.
+// Runs all tasks concurrently, each on its own thread. Adjacent tasks with the same row name are
+// combined into one row. Returns an error if a task fails or any result was wrong.
 Result<std::vector<Row>> RunTasks(const Bench& bench, Until until, const std::vector<Task>& tasks);
 Result<std::vector<Row>> RunOne(const Bench& bench, Until until, Task task);
 
-// Bytes of a key and its value.
+// Returns the size of one key and its value, in bytes.
 std::uint64_t RecordBytes(const Bench& bench);
 
-// Errors for answers that are wrong.
+// These return the errors for wrong results and for a missing key.
 Status CheckAnswers(const RecordChecker& checker);
 Status Missing(std::string_view key);
 
-// Walks the whole store, which must hold `want` records.
+// Scans the whole store, and returns an error unless it holds `want` records.
 Status WalkOnce(Lane& lane, Direction direction, std::uint64_t want);
 
 }  // namespace beachdb::bench

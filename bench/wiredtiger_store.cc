@@ -1,5 +1,6 @@
-// WiredTiger: a B+tree with a log of its own, a page cache of its own and threads that write pages
-// out. Set up as its large users run it: log on, a checkpoint a minute.
+// Adapts WiredTiger to the benchmark's Store interface. WiredTiger is a B+tree with its own log,
+// its own page cache and background threads that write pages. It is configured as in typical large
+// deployments, with the log enabled and one checkpoint per minute.
 #include "bench/store.h"
 
 #if BEACHDB_BENCH_WIREDTIGER
@@ -19,10 +20,10 @@ namespace beachdb::bench {
 namespace {
 
 constexpr const char* kTable = "table:bench";
-// Larger leaves scan faster, smaller ones miss faster; its default is 32 KiB, with pages that
-// split at 5 MiB in memory.
+// Larger leaves make scans faster, and smaller leaves make cache misses cheaper. WiredTiger's
+// default is 32 KiB, and it splits in-memory pages at 5 MiB.
 constexpr std::size_t kLeafBytes = 16u << 10;
-// Sessions: one for each thread of a workload, a few of the engine's own.
+// This allows one session for each workload thread, plus a few for the engine itself.
 constexpr int kMaxSessions = 512;
 constexpr std::size_t kLeastCacheBytes = 1u << 20;
 
@@ -41,8 +42,9 @@ Status Ours(int code) {
   return Error(Code::kIoError, fmt::format("wiredtiger: {}", wiredtiger_strerror(code)));
 }
 
-// Its sessions belong to one thread at a time, as ours do. The cursor is kept, as its guide
-// advises, and reset after each operation, so that it pins nothing in between.
+// Wraps a WiredTiger session, which only one thread may use at a time. The cursor is reused, as the
+// WiredTiger guide recommends. It is reset after each operation, so that it pins nothing in
+// between.
 class WiredTigerSession final : public Session {
  public:
   explicit WiredTigerSession(WT_CONNECTION* connection) {
@@ -102,7 +104,7 @@ class WiredTigerSession final : public Session {
 
   Result<std::size_t> MultiGet(std::span<const std::string_view> keys,
                                RecordChecker& checker) override {
-    // No call for many keys: searches in one transaction.
+    // WiredTiger has no MultiGet, so search for the keys in one snapshot transaction.
     RETURN_IF_ERROR(Ours(opened_));
     RETURN_IF_ERROR(Ours(session_->begin_transaction(session_, "isolation=snapshot")));
     std::size_t found = 0;
@@ -115,12 +117,13 @@ class WiredTigerSession final : public Session {
       }
       if (*got) ++found;
     }
-    RETURN_IF_ERROR(Ours(session_->rollback_transaction(session_, nullptr)));  // resets the cursor
+    // also resets the cursor
+    RETURN_IF_ERROR(Ours(session_->rollback_transaction(session_, nullptr)));
     if (!failed.ok()) return failed.error();
     return found;
   }
 
-  // While the cursor stands on a record, its session reads one state.
+  // The scan is consistent, because the session keeps one snapshot while its cursor is positioned.
   Status Walk(std::string_view start, std::uint64_t limit, Direction direction,
               RecordChecker& checker) override {
     RETURN_IF_ERROR(Ours(opened_));
@@ -145,7 +148,7 @@ class WiredTigerSession final : public Session {
     const WT_ITEM v = ToItem(value);
     cursor_->set_key(cursor_, &k);
     cursor_->set_value(cursor_, &v);
-    return cursor_->insert(cursor_);  // overwrites, and leaves the cursor nowhere
+    return cursor_->insert(cursor_);  // overwrites, and leaves the cursor unpositioned
   }
 
   Result<bool> Search(std::string_view key, RecordChecker& checker) {
@@ -160,11 +163,12 @@ class WiredTigerSession final : public Session {
     return true;
   }
 
-  // Its call takes the first and the last key that go.
+  // Deletes [from, to). WiredTiger's truncate takes inclusive bounds, so `last` is moved before
+  // `to`.
   int Truncate(std::string_view from, std::string_view to, WT_CURSOR* last) {
     const WT_ITEM behind = ToItem(to);
     last->set_key(last, &behind);
-    int side = 0;  // where it landed: below 0 before `to`
+    int side = 0;  // negative if the cursor lands before `to`
     int code = last->search_near(last, &side);
     if (code == 0 && side >= 0) code = last->prev(last);
     if (code == 0) code = Position(from, Direction::kForward);
@@ -176,7 +180,7 @@ class WiredTigerSession final : public Session {
     if (start.empty()) return forward ? cursor_->next(cursor_) : cursor_->prev(cursor_);
     const WT_ITEM item = ToItem(start);
     cursor_->set_key(cursor_, &item);
-    int side = 0;  // where it landed: below 0 before `start`, above 0 after it
+    int side = 0;  // negative if the cursor lands before `start`, positive if after
     const int code = cursor_->search_near(cursor_, &side);
     if (code != 0) return code;
     if (forward && side < 0) return cursor_->next(cursor_);
@@ -184,7 +188,7 @@ class WiredTigerSession final : public Session {
     return 0;
   }
 
-  int opened_ = 0;  // the code that opening gave
+  int opened_ = 0;  // the result code of opening the session and the cursor
   WT_SESSION* session_ = nullptr;
   WT_CURSOR* cursor_ = nullptr;
 };
@@ -206,7 +210,7 @@ class WiredTigerStore final : public Store {
   WiredTigerStore& operator=(const WiredTigerStore&) = delete;
 
   int Open(const std::string& directory, const StoreConfig& config) {
-    ::mkdir(directory.c_str(), 0755);  // if this fails, so does the open below
+    ::mkdir(directory.c_str(), 0755);  // if this fails, the open below reports it
     int code =
         wiredtiger_open(directory.c_str(), nullptr, Configuration(config).c_str(), &connection_);
     WT_SESSION* session = nullptr;
@@ -214,7 +218,7 @@ class WiredTigerStore final : public Store {
     if (code != 0) return code;
     const std::string table =
         fmt::format("key_format=u,value_format=u,leaf_page_max={},checksum=on", kLeafBytes);
-    code = session->create(session, kTable, table.c_str());  // does nothing if it is there
+    code = session->create(session, kTable, table.c_str());  // does nothing if the table exists
     const int closed = session->close(session, nullptr);
     return code != 0 ? code : closed;
   }
@@ -223,7 +227,7 @@ class WiredTigerStore final : public Store {
     return std::make_unique<WiredTigerSession>(connection_);
   }
 
-  // Gives space back: a tree has nothing to merge.
+  // Returns free space to the file system. A B+tree has no sorted runs to compact.
   Status Compact() override {
     WT_SESSION* session = nullptr;
     RETURN_IF_ERROR(Ours(connection_->open_session(connection_, nullptr, nullptr, &session)));

@@ -1,5 +1,5 @@
-// What the table in workloads.cc is made of: the functions that run a workload, by the file that
-// holds them, and those that check afterwards what it left.
+// Declares the functions that the workload table in workloads.cc refers to, grouped by source file.
+// They prepare a workload, run it, or verify the database afterwards.
 #pragma once
 
 #include <cstdint>
@@ -16,15 +16,15 @@ using Rows = Result<std::vector<Row>>;
 Rows FillSeq(const Bench& bench);
 Rows FillBatch(const Bench& bench);
 Rows FillSeqBatch(const Bench& bench);
-Rows FillThrice(const Bench& bench);  // every key, in random order, in batches
-Rows FillRandom(const Bench& bench);  // the threads share the keys
-Rows FillSync(const Bench& bench);    // the same, until time is up
+Rows FillThrice(const Bench& bench);  // writes every key three times, in random batches
+Rows FillRandom(const Bench& bench);  // divides the keys among the threads
+Rows FillSync(const Bench& bench);    // like FillRandom, but stops at the deadline
 Rows SyncMany(const Bench& bench);
 Rows SyncBatch(const Bench& bench);
 Rows Overwrite(const Bench& bench);
 Rows Compact(const Bench& bench);
 Rows DeleteSeq(const Bench& bench);
-Rows DeleteRanges(const Bench& bench);  // every other one, then a scan of what is left
+Rows DeleteRanges(const Bench& bench);  // deletes every other range, then scans the rest
 
 // workloads_read.cc
 Rows ReadRandom(const Bench& bench);
@@ -46,7 +46,7 @@ Rows YcsbC(const Bench& bench);
 Rows YcsbD(const Bench& bench);
 Rows YcsbE(const Bench& bench);
 Rows YcsbF(const Bench& bench);
-// The keys that D and E added are there; and are taken away again.
+// The first checks that the keys added by YCSB D or E exist, and the second deletes them again.
 Status HoldsTheAdded(const Bench& bench, const std::vector<Row>& rows);
 Status DeleteTheAdded(const Bench& bench, const std::vector<Row>& rows);
 
@@ -63,7 +63,7 @@ Status LeaveABurstAtRest(const Site& site);
 Status LeaveARandomLoad(const Site& site);
 Status LeaveASortedLoad(const Site& site);
 Rows FirstSeeks(const Bench& bench);
-Rows LaterSeeks(const Bench& bench);  // from two seconds after the first; sooner in a smoke test
+Rows LaterSeeks(const Bench& bench);  // measures after two seconds of seeks, or less with --quick
 Rows SeeksAmongDeleted(const Bench& bench);
 void SizeTheMixed(Settings& settings);
 Rows MixedSizes(const Bench& bench);
@@ -75,12 +75,13 @@ Rows TurnTheQueue(const Bench& bench);
 Status HoldsAllKeys(const Bench& bench, const std::vector<Row>& rows);
 Status HoldsTheAcknowledged(const Bench& bench, const std::vector<Row>& rows);
 Status HoldsTheThinned(const Bench& bench, const std::vector<Row>& rows);
-// The newest value of every key after Overwrite.
+// Checks that the keys have the values that Overwrite wrote last.
 Status HoldsTheNewest(const Bench& bench, const std::vector<Row>& rows);
-// A sample of the keys holds the values with these stamps, by index.
+// Checks a sample of the keys. The key with index i must have a value with the stamp newest[i].
 Status CheckStamps(const Bench& bench, const std::vector<std::uint64_t>& newest);
 
-// The stamps of overwrites begin here, so that they differ from those of the fill.
+// Overwrites use stamps from this value on, so that they differ from the stamps of the initial
+// fill.
 inline constexpr std::uint64_t kOverwriteStamp = std::uint64_t{1} << 32;
 inline constexpr double kZipfTheta = 0.99;
 

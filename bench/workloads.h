@@ -1,8 +1,9 @@
-// What is measured: every row of the report is one of these, run in the same loop for every engine.
+// Defines the benchmark workloads. Every engine runs the same code for each of them.
 //
-// A workload runs in a process of its own, on a database in a known state, and checks its answers:
-// every value read (records.h), and afterwards that the database holds what was written. To add
-// one, write its function (workloads_*.cc) and a line in the table of workloads.cc.
+// A workload runs in its own process, on a database in a known state. It checks every value that it
+// reads (records.h), and afterwards verifies that the database holds what was written. To add a
+// workload, write its function in one of the workloads_*.cc files and add it to the table in
+// workloads.cc.
 #pragma once
 
 #include <cstdint>
@@ -16,33 +17,35 @@
 
 namespace beachdb::bench {
 
-// Synced workloads last so many times as long as others: a device that takes 40 ms for one sync, as
-// happens, takes 4% off the rate of a single second.
+// Synced workloads run this many times longer than the others. A single sync sometimes takes 40 ms,
+// which would lower the throughput of a one-second run by 4%.
 inline constexpr double kSyncedLasts = 3;
 
 struct Settings {
   std::uint64_t keys = 1'000'000;
   std::size_t value_bytes = 100;
   KeyShape key_shape = KeyShape::kDecimal;
-  double seconds = 2;  // how long workloads without a fixed amount of work run, unsynced
-  int threads = 2;     // of the rows whose names end in -N
+  double seconds = 2;  // duration of the unsynced workloads that have no fixed amount of work
+  int threads = 2;     // thread count of the workloads whose names end in -N
   std::uint64_t seed = 1;
-  int quiet_ms = 300;           // background work has ended when nothing happens for so long
-  std::uint64_t log_bytes = 0;  // of the row recovery; 0: as many as all keys, at most 256 MiB
+  int quiet_ms = 300;  // background work counts as finished after this much inactivity
+  // WAL size for the workload "recovery". 0 selects the size of all records, up to 256 MiB.
+  std::uint64_t log_bytes = 0;
   StoreConfig store;
 };
 
-// The state of a database, in the order in which a round goes through them.
+// Lists the states of a benchmark database, in the order in which a round passes through them.
 enum class State : std::uint8_t {
   kEmpty,
-  kFilled,     // every key once, in random order
-  kNatural,    // then as many random overwrites; background work finished; reopened
-  kDisturbed,  // then more overwrites, while being read
-  kCompacted,  // then compacted by hand; reopened
-  kThinned,    // three keys of four deleted, in order; background work finished; reopened
+  kFilled,     // every key was written once, in random order
+  kNatural,    // then as many random overwrites ran, background work finished, and it was reopened
+  kDisturbed,  // then more overwrites ran, concurrently with reads
+  kCompacted,  // then it was compacted manually and reopened
+  kThinned,  // then three in four keys were deleted, background work finished, and it was reopened
 };
 
-// Percentiles in microseconds; all zero where an operation has no latency of its own (scans).
+// Holds latency percentiles in microseconds. They are all zero for full scans, which are not timed
+// per record.
 struct Latency {
   double p50 = 0;
   double p99 = 0;
@@ -52,57 +55,58 @@ struct Latency {
 
 struct Row {
   std::string name;
-  std::string unit;              // what is counted: "puts", "gets", "records"
-  std::uint64_t count = 0;       // how many
-  std::uint64_t user_bytes = 0;  // keys and values written
+  std::string unit;              // for example "puts", "gets" or "records"
+  std::uint64_t count = 0;       // number of units
+  std::uint64_t user_bytes = 0;  // size of the keys and values that were written
   double seconds = 0;
   Latency latency;
   double PerSecond() const { return seconds > 0 ? static_cast<double>(count) / seconds : 0; }
 };
 
-// What a workload is given: an open store in the state it asked for.
+// Holds the inputs of a workload, including an open store in the state that it requested.
 struct Bench {
   Store& store;
   const Settings& settings;
   const KeySpace& keys;
-  std::uint64_t seed;            // of this round: the same for every engine
-  int threads;                   // of this workload
-  std::uint64_t open_ticks = 0;  // that opening the store took
+  std::uint64_t seed;            // depends on the round; equal for all engines
+  int threads;                   // number of threads for this workload
+  std::uint64_t open_ticks = 0;  // time taken to open the store
 };
 
-// What a workload is given before its store is opened.
+// Holds the inputs of a workload's `prepare` step, which runs before the store is opened.
 struct Site {
   const Engine& engine;
   const std::string& directory;
   const StoreConfig& config;
   const Settings& settings;
   const KeySpace& keys;
-  std::uint64_t seed;  // the same as Bench's
+  std::uint64_t seed;  // equal to Bench::seed
 };
 
 struct Workload {
   std::string name;
-  std::string what;  // one line for --list
+  std::string what;  // a one-line description for --list
   State needs = State::kEmpty;
-  State leaves = State::kEmpty;  // kEmpty: the database is of no further use
+  State leaves = State::kEmpty;  // kEmpty if the database is discarded afterwards
   Ack ack = Ack::kUnsynced;
   int threads = 1;
   Result<std::vector<Row>> (*run)(const Bench& bench);
-  // Checks afterwards that the database holds what it should; nullptr: the run itself checks all.
+  // Checks the contents of the database afterwards. It is null if `run` does all checks itself.
   Status (*verify)(const Bench& bench, const std::vector<Row>& rows) = nullptr;
-  // Undoes, on the database reopened, what would disturb the workloads after it. Not measured.
+  // Undoes changes that would disturb later workloads. It runs on the reopened database and is not
+  // measured.
   Status (*restore)(const Bench& bench, const std::vector<Row>& rows) = nullptr;
-  // Comes before the store is opened. What is measured begins with opening it.
+  // Runs before the store is opened. If it is set, the measured costs include opening the store.
   Status (*prepare)(const Site& site) = nullptr;
-  // Derives its own sizes from those of the run.
+  // Derives this workload's sizes from the settings of the run.
   void (*resize)(Settings& settings) = nullptr;
-  int cache_percent = 0;        // of keys and values, instead of what the settings say
-  bool needs_a_log = false;     // engines without one have no such row
-  bool direct_reads = false;    // engines that cannot have no such row
-  bool busy_neighbour = false;  // another process keeps one processor busy
-  bool cold = false;            // nobody waits for background work, before or after
+  int cache_percent = 0;        // if not 0, sets the cache to this percentage of the data size
+  bool needs_a_log = false;     // skipped for engines without a WAL
+  bool direct_reads = false;    // skipped for engines that cannot bypass the page cache
+  bool busy_neighbour = false;  // another process keeps one CPU busy
+  bool cold = false;            // does not wait for background work before or after the run
 
-  // Whether the engine has such a row.
+  // Returns true if `engine` can run this workload.
   bool IsFor(const Engine& engine) const {
     return (engine.has_log || !needs_a_log) && (engine.can_read_directly || !direct_reads);
   }
@@ -111,16 +115,17 @@ struct Workload {
   }
 };
 
-// All of them, in the order of a round. `threads`: of the rows fillrandom-N and so on.
+// Returns all workloads in the order of a round. `threads` is the N in names such as fillrandom-N.
 std::vector<Workload> AllWorkloads(int threads);
 
-// What leads from each state to the next, in their order.
+// Returns, in order, the workloads that take a database from each State to the next.
 std::vector<Workload> StepsBetweenStates();
 
-// Walks the whole store once, unmeasured: fills caches, and fails if it does not hold `count` keys.
+// Scans the whole store once without measuring, which fills the caches. Returns an error unless the
+// store holds `count` keys.
 Status WalkAll(const Bench& bench, std::uint64_t count);
 
-// Keys that are left in State::kThinned.
+// Returns the number of keys that remain in State::kThinned.
 constexpr std::uint64_t ThinnedCount(std::uint64_t keys) { return keys / 4; }
 
 }  // namespace beachdb::bench

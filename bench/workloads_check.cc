@@ -1,4 +1,4 @@
-// What a workload should have left.
+// Verifies the contents of the database after a workload.
 #include <cstdint>
 #include <vector>
 
@@ -27,7 +27,7 @@ Status HoldsTheThinned(const Bench& bench, const std::vector<Row>&) {
   return WalkAll(bench, ThinnedCount(bench.keys.count()));
 }
 
-// The overwrites are drawn again from the same seed, which tells for every key the stamp of its
+// Repeats the random choices of Overwrite with the same seed, to compute the stamp of each key's
 // newest value.
 Status HoldsTheNewest(const Bench& bench, const std::vector<Row>&) {
   RETURN_IF_ERROR(WalkAll(bench, bench.keys.count()));

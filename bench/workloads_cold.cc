@@ -1,6 +1,6 @@
-// What a user meets without a rehearsal: the first reads behind a burst of writes or of deletions,
-// a queue, values that do not fit the cache. Each row has a new database, since a read changes what
-// the next one finds.
+// Implements the workloads that run without a warm-up: the first reads after a burst of writes or
+// deletions, a queue, and values that do not fit in the cache. Each gets a new database, because
+// reads change the state that later reads find.
 #include <algorithm>
 #include <cmath>
 #include <cstddef>
@@ -18,14 +18,14 @@ namespace beachdb::bench {
 namespace {
 
 constexpr std::uint64_t kShortWalk = 10;
-constexpr std::uint64_t kSurvivorStep = 10;  // one key of so many is not deleted
+constexpr std::uint64_t kSurvivorStep = 10;  // one in this many keys is not deleted
 
-// What is `amount` with three million keys.
+// Scales `amount`, which is given for three million keys, to the configured number of keys.
 std::uint64_t ScaledToKeys(const Settings& settings, std::uint64_t amount) {
   return std::max<std::uint64_t>(amount * settings.keys / 3'000'000, 1);
 }
 
-// Opens the store with all of its cache in a process of its own, has `write` done, and closes it.
+// Opens the store with its full cache in a child process, runs `write`, and closes the store.
 Status WriteAndClose(const Site& site, Rows (*write)(const Bench&)) {
   StoreConfig config = site.settings.store;
   config.expected_bytes = site.config.expected_bytes;
@@ -36,14 +36,15 @@ Status WriteAndClose(const Site& site, Rows (*write)(const Bench&)) {
   });
 }
 
-// The workload's own row, and behind it that of what came before, under `name`.
+// Returns `rows` followed by the row of the preparatory phase `prelude`, which gets the name
+// `name`.
 Rows WithPrelude(Rows rows, const char* name, std::vector<Row> prelude) {
   prelude.front().name = name;
   if (rows.ok()) rows->push_back(std::move(prelude.front()));
   return rows;
 }
 
-// So many calls of `operation` (Status(Lane&)) on one thread.
+// Calls `operation`, a function Status(Lane&), `times` times on one thread.
 template <typename Operation>
 Rows RunTimes(const Bench& bench, std::uint64_t times, const char* unit, Operation operation) {
   return RunOne(bench, Until::kDone, {"", unit, 1, 0, [&](Lane& lane, std::uint64_t deadline) {
@@ -52,7 +53,8 @@ Rows RunTimes(const Bench& bench, std::uint64_t times, const char* unit, Operati
                                       }});
 }
 
-// Walks `limit` records from `start`: there must be `count`, beginning with that of index `first`.
+// Scans up to `limit` records from key index `start`. It must find `count` records, beginning with
+// key index `first`.
 Status WalkExpecting(Lane& lane, std::uint64_t start, std::uint64_t limit, std::uint64_t first,
                      std::uint64_t count) {
   const Key key = lane.keys().At(start);
@@ -66,7 +68,7 @@ Status WalkExpecting(Lane& lane, std::uint64_t start, std::uint64_t limit, std::
   return {};
 }
 
-// Short walks from random keys, of which the last of every `step` is there.
+// Runs short scans from random keys, in a store that holds only the last of every `step` keys.
 Rows SeekAmong(const Bench& bench, std::uint64_t seeks, std::uint64_t step) {
   return RunTimes(bench, seeks, "seeks", [step](Lane& lane) -> Status {
     const std::uint64_t start = lane.RandomIndex();
@@ -81,8 +83,8 @@ Rows SeekAmong(const Bench& bench, std::uint64_t seeks, std::uint64_t step) {
   });
 }
 
-// Operations on values of 10 B to 100 KB, as many in each power of ten, and what the store must
-// hold after them. Thread safety: one thread at a time.
+// Performs operations on values of 10 B to 100 KB, with log-uniformly distributed sizes, and tracks
+// the expected contents of the store. The class is not thread-safe.
 class SizedValues {
  public:
   static constexpr std::size_t kMeanBytes = 10'857;
@@ -129,8 +131,8 @@ class SizedValues {
     return WalkExpecting(lane, start, kShortWalk, next_, count);
   }
 
-  // The next answers must be the living records from `index` on. As in every row, a value is known
-  // by its size and its ends.
+  // Makes the checker expect the live records from `index` on. As in the other workloads, it checks
+  // only the size and both ends of a value.
   void ExpectFrom(Lane& lane, std::uint64_t index) {
     next_ = Living(index);
     lane.checker().JudgeBy([this](std::string_view key, std::string_view value) {
@@ -141,7 +143,8 @@ class SizedValues {
     });
   }
 
-  // The first index from `index` on that has a value, or the number of keys.
+  // Returns the first index at or after `index` that has a value, or the number of keys if there is
+  // none.
   std::uint64_t Living(std::uint64_t index) const {
     while (index < values_.size() && values_[index].empty()) ++index;
     return index;
@@ -149,15 +152,15 @@ class SizedValues {
 
   const KeySpace& keys_;
   ValueMaker maker_;
-  const std::string_view pool_;           // every value is a piece of it
-  std::vector<std::string_view> values_;  // by index; empty: deleted
-  std::uint64_t next_ = 0;                // the index of the answer that is due
+  const std::string_view pool_;           // every value is a substring of this
+  std::vector<std::string_view> values_;  // indexed by key; empty for a deleted key
+  std::uint64_t next_ = 0;                // key index of the next expected result
 };
 
 }  // namespace
 
 void TakeAThird(Settings& settings) {
-  settings.keys = 100 * ScaledToKeys(settings, 10'000);  // whole batches
+  settings.keys = 100 * ScaledToKeys(settings, 10'000);  // a multiple of the batch size
 }
 
 Status LeaveABurst(const Site& site) { return WriteAndClose(site, FillThrice); }
@@ -193,8 +196,8 @@ Rows SeeksAmongDeleted(const Bench& bench) {
 }
 
 void SizeTheMixed(Settings& settings) {
-  // With two write buffers of 32 MiB a budget of 256 MiB. The least holds some of the largest
-  // values.
+  // At full size, this cache and two 32 MiB write buffers make a budget of 256 MiB. The minimum
+  // cache still holds some of the largest values.
   settings.store.cache_bytes = std::max<std::size_t>(ScaledToKeys(settings, 192u << 20), 8u << 20);
   settings.keys = ScaledToKeys(settings, 100'000);
   settings.value_bytes = SizedValues::kMeanBytes;
@@ -212,13 +215,14 @@ Rows MixedSizes(const Bench& bench) {
 
 void SizeTheQueue(Settings& settings) {
   settings.keys = ScaledToKeys(settings, 100'000);
-  settings.key_shape = KeyShape::kDecimal;  // these go on beyond their count
-  settings.seconds *= 3;                    // what was deleted takes time to pile up
+  settings.key_shape = KeyShape::kDecimal;  // decimal keys also work for indexes beyond the count
+  settings.seconds *= 3;                    // tombstones take time to accumulate
 }
 
 Status LeaveAQueue(const Site& site) {
   RETURN_IF_ERROR(WriteAndClose(site, FillSeq));
-  // Some engines empty their log when they open: those bytes are not the row's.
+  // Some engines flush their WAL when they open. Do that now, so that those writes are not counted
+  // for the workload.
   return WriteAndClose(site, Reopen);
 }
 
@@ -233,7 +237,8 @@ Rows TurnTheQueue(const Bench& bench) {
   };
   Rows rows =
       RunOne(bench, Until::kDeadline, {"", "items", 1, RecordBytes(bench) + kKeyBytes, turn});
-  Settle(bench.store, bench.settings.quiet_ms);  // what is still to be written counts, too
+  // includes the pending background writes in the cost
+  Settle(bench.store, bench.settings.quiet_ms);
   return rows;
 }
 

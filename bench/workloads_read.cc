@@ -1,4 +1,4 @@
-// Gets, seeks and scans.
+// Implements the workloads that get, seek and scan.
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::size_t kMultiGetKeys = 16;
 
-// Gets the keys that `next_index` gives, all of which must be there.
+// Gets the keys whose indexes `next_index` returns, until the deadline. Every key must exist.
 template <typename NextIndex>
 Status GetKeys(Lane& lane, std::uint64_t deadline, NextIndex&& next_index) {
   return lane.Repeat(Lane::kNoLimit, deadline, [&]() -> Status {
@@ -33,7 +33,7 @@ Task RandomReader(std::string row) {
           }};
 }
 
-// As many threads as the workload has, each doing the same by its own random numbers.
+// Runs `task` on each thread of the workload, with a different random seed on each.
 Rows RunOnAllThreads(const Bench& bench, const Task& task) {
   return RunTasks(bench, Until::kDeadline,
                   std::vector<Task>(static_cast<std::size_t>(bench.threads), task));
@@ -70,7 +70,7 @@ Rows ScanAll(const Bench& bench, Direction direction, std::uint64_t records) {
                         return lane.Repeat(Lane::kNoLimit, deadline,
                                            [&] { return WalkOnce(lane, direction, records); });
                       }});
-  if (rows.ok()) rows->front().latency = {};  // that of a whole scan says nothing of a record
+  if (rows.ok()) rows->front().latency = {};  // only whole scans were timed
   return rows;
 }
 

@@ -1,9 +1,9 @@
-// Opening a database: how long until the first get is answered.
+// Implements the workloads that measure the time from opening a database to its first get.
 //
-// Reopen: one that was closed. Recovery: one whose process died, and whose log must be read first.
-// The log is filled by a process that has room to keep all of it in memory, so that nothing of it
-// is in tables yet, and that ends without closing. Its writes are synced, so that every engine must
-// know them again; the page cache still holds them.
+// Reopen uses a database that was closed cleanly. Recovery uses one whose process exited without
+// closing it, so that the WAL must be replayed. That process has enough memory to flush nothing to
+// tables. It syncs its writes, so every engine must recover all of them. The WAL is still in the
+// page cache.
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -20,9 +20,9 @@ namespace beachdb::bench {
 namespace {
 
 constexpr std::uint64_t kLoggedAtOnce = 1000;
-constexpr std::uint64_t kMostLogBytes = 256u << 20;  // where nobody says how many
+constexpr std::uint64_t kMostLogBytes = 256u << 20;  // applies if --log-bytes is not given
 
-// Records of the log: whole batches, at least one.
+// Returns the number of records in the WAL, which is a positive multiple of the batch size.
 std::uint64_t LogRecords(const Settings& settings) {
   const std::uint64_t record = kKeyBytes + settings.value_bytes;
   const std::uint64_t bytes =
@@ -30,7 +30,7 @@ std::uint64_t LogRecords(const Settings& settings) {
   return std::max(bytes / record / kLoggedAtOnce, std::uint64_t{1}) * kLoggedAtOnce;
 }
 
-// Record i goes to the index order[i % count].
+// Writes the records for the WAL. Record i has the key index order[i % count].
 Status PutTheLog(const Site& site, Session& session) {
   const auto order = ShuffledIndexes(site.keys.count(), site.seed);
   ValueMaker values(site.settings.value_bytes, site.seed);
@@ -56,11 +56,12 @@ Status FillAndAbandon(const Site& site) {
   roomy.write_buffer_bytes = std::max(roomy.write_buffer_bytes, 3 * log_bytes);
   roomy.cache_bytes = std::max(roomy.cache_bytes, 6 * log_bytes);
   ASSIGN_OR_RETURN(auto opened, site.engine.open(site.directory, roomy));
-  Store* const abandoned = opened.release();  // closing it would empty the log
+  Store* const abandoned = opened.release();  // leaked on purpose; closing would flush the WAL
   return PutTheLog(site, *abandoned->NewSession());
 }
 
-// Gets `first` from the store that was just opened; the row is about both together.
+// Gets `first` from the newly opened store. Returns a row whose time covers both the open and the
+// get.
 Rows OpenAndGet(const Bench& bench, const Key& first, const char* unit, std::uint64_t count) {
   const std::uint64_t before_get = Ticks();
   RecordChecker checker(bench.settings.value_bytes);

@@ -1,4 +1,4 @@
-// Puts, batches, synced puts, deletes and the compaction by hand.
+// Implements the workloads that put, write batches, sync, delete and compact manually.
 #include <array>
 #include <cstdint>
 #include <functional>
@@ -16,9 +16,10 @@ namespace beachdb::bench {
 namespace {
 
 constexpr std::uint64_t kBatchRecords = 100;
-constexpr std::uint64_t kRangeKeys = 100;  // of which a quarter is left in State::kThinned
+constexpr std::uint64_t kRangeKeys = 100;  // a quarter of them remain in State::kThinned
 
-// Puts batches of keys that `next_index` gives, until `batches` are written or time is up.
+// Writes batches of the keys that `next_index` selects, until `batches` are written or the deadline
+// passes.
 Status PutBatches(Lane& lane, std::uint64_t batches, std::uint64_t deadline,
                   const std::function<std::uint64_t()>& next_index,
                   std::size_t size = kBatchRecords,
@@ -37,7 +38,8 @@ Status PutBatches(Lane& lane, std::uint64_t batches, std::uint64_t deadline,
   });
 }
 
-// Each thread has keys of its own, so that afterwards there are as many as were acknowledged.
+// Divides the keys among the threads, so that the final key count equals the number of acknowledged
+// puts.
 Rows FillInShares(const Bench& bench, Until until, const char* unit) {
   const auto order = ShuffledIndexes(bench.keys.count(), bench.seed);
   const auto threads = static_cast<std::uint64_t>(bench.threads);
@@ -57,7 +59,8 @@ Rows FillInShares(const Bench& bench, Until until, const char* unit) {
   return RunTasks(bench, until, tasks);
 }
 
-// Whole batches only; the key count is a multiple (main.cc rounds it up).
+// Writes the keys in `order` in full batches. main.cc rounds the key count up to a multiple of the
+// batch size.
 Rows FillInBatches(const Bench& bench, const std::vector<std::uint32_t>& order) {
   return RunOne(bench, Until::kDone,
                 {"", "puts", kBatchRecords, kBatchRecords * RecordBytes(bench),
@@ -177,7 +180,7 @@ Rows DeleteRanges(const Bench& bench) {
                 return lane.Repeat(Lane::kNoLimit, deadline,
                                    [&] { return WalkOnce(lane, Direction::kForward, left); });
               }}));
-  scan.front().latency = {};  // that of a whole scan says nothing of a record
+  scan.front().latency = {};  // only whole scans were timed
   rows.push_back(std::move(scan.front()));
   return rows;
 }

@@ -1,10 +1,11 @@
-// The mixes A to F of YCSB (Cooper et al., 2010), two threads, popularity by Zipf with 0.99.
+// Implements the YCSB workloads A to F (Cooper et al., 2010). They use two threads and a Zipf
+// distribution with exponent 0.99.
 //
-//   A  half reads, half updates        D  95% reads of what was added last, 5% additions
-//   B  95% reads, 5% updates           E  95% walks of 1 to 100 records, 5% additions
-//   C  reads                           F  half reads, half read-then-update
+//   A  50% reads, 50% updates    D  95% reads of the latest records, 5% inserts
+//   B  95% reads, 5% updates     E  95% scans of 1 to 100 records, 5% inserts
+//   C  100% reads                F  50% reads, 50% read-modify-writes
 //
-// Added records lie scattered among those that are there, as those of YCSB's hashed order do.
+// Inserted keys are scattered among the existing ones, as with YCSB's hashed insert order.
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
@@ -18,7 +19,7 @@
 namespace beachdb::bench {
 namespace {
 
-// In percent of the operations; the rest are reads.
+// Holds percentages of the operations. The remaining operations are reads.
 struct YcsbMix {
   std::uint64_t updates = 0;
   std::uint64_t adds = 0;
@@ -30,21 +31,22 @@ constexpr std::size_t kYcsbDraws = std::size_t{1} << 20;
 constexpr std::uint64_t kLongestWalk = 100;
 constexpr std::uint64_t kYcsbStamp = 3 * kOverwriteStamp;
 
-// Numbers the records that the threads of a run add, and knows up to which all are there.
-// Thread safety: any thread; each uses a slot of its own.
+// Assigns numbers to the records that the threads insert, and tracks up to which number all inserts
+// are complete. It is thread-safe if each thread uses its own slot.
 class AddedRecords {
  public:
   explicit AddedRecords(std::size_t threads) : slots_(threads) {}
 
-  // The number of a record that the thread of `slot` is about to add.
+  // Starts an insert for the thread that owns `slot`, and returns the record's number.
   std::uint64_t Begin(std::size_t slot) {
-    // First a bound, then the number: whoever sees the number taken sees the bound, too.
+    // Publish a lower bound before taking the number. A thread that sees the number taken then also
+    // sees that an insert is pending.
     slots_[slot].pending = next_.load();
     return next_.fetch_add(1);
   }
   void End(std::size_t slot) { slots_[slot].pending = kNone; }
 
-  // All records below are there.
+  // Returns a count such that all records with a lower number have been inserted.
   std::uint64_t Count() const {
     std::uint64_t count = next_.load();
     for (const Slot& slot : slots_) count = std::min(count, slot.pending.load());
@@ -54,13 +56,13 @@ class AddedRecords {
  private:
   static constexpr std::uint64_t kNone = ~std::uint64_t{0};
   struct alignas(64) Slot {
-    std::atomic<std::uint64_t> pending{kNone};  // at most the number of what is being added
+    std::atomic<std::uint64_t> pending{kNone};  // a lower bound for the record being inserted
   };
   alignas(64) std::atomic<std::uint64_t> next_{0};
   std::vector<Slot> slots_;
 };
 
-// What the threads of one run share.
+// Holds the state that the threads of one run share.
 struct Shared {
   Shared(const Bench& bench, const YcsbMix& wanted)
       : mix(wanted),
@@ -69,12 +71,12 @@ struct Shared {
         added(static_cast<std::size_t>(bench.threads)) {}
 
   const YcsbMix mix;
-  const std::vector<std::uint32_t> order;  // the index of the n-th record that was loaded
+  const std::vector<std::uint32_t> order;  // the key index of each record in load order
   const std::vector<std::uint32_t> ranks;
   AddedRecords added;
 };
 
-// One thread.
+// Performs the operations of one YCSB thread.
 class YcsbClient {
  public:
   YcsbClient(Shared& shared, Lane& lane, std::size_t thread, std::uint64_t record_bytes)
@@ -109,7 +111,7 @@ class YcsbClient {
   std::uint64_t PopularIndex() { return shared_.order[Rank()]; }
   Key Popular() { return lane_.keys().At(PopularIndex()); }
 
-  // The record that was added last is the most popular one.
+  // Returns a random key, with the most recently inserted record as the most popular.
   Key Latest() {
     const std::uint64_t loaded = lane_.keys().count();
     const std::uint64_t record = loaded + shared_.added.Count() - 1 - Rank();
@@ -138,7 +140,8 @@ class YcsbClient {
     return {};
   }
 
-  // At least those that were loaded are met; between them may lie some that were added.
+  // Scans from the key with this index. The number of results is only checked against bounds,
+  // because inserted keys may lie between the loaded ones.
   Status Walk(std::uint64_t index) {
     const Key key = lane_.keys().At(index);
     const std::uint64_t length = 1 + lane_.Uniform(kLongestWalk);
@@ -161,7 +164,8 @@ class YcsbClient {
   std::uint64_t stamp_;
 };
 
-// Operations of a thread, however slow: so that each kind of a mix is drawn.
+// The minimum number of operations per thread, so that even a slow run includes every kind in the
+// mix.
 constexpr std::uint64_t kLeast = 256;
 
 Rows RunMix(const Bench& bench, const YcsbMix& mix) {

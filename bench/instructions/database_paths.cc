@@ -1,5 +1,5 @@
-// Whole operations of a database, single-threaded: its background work runs before the counting
-// begins (SimWorld, kInline), its files are real.
+// Defines the instruction-count benchmarks for complete database operations. They use real files
+// and a single thread. All background work runs before counting begins (SimWorld with kInline).
 #include <optional>
 #include <string>
 #include <utility>
@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::uint64_t kKeys = 60'000;
 constexpr std::size_t kSmallBuffer = 256u << 10;  // holds about 1,500 records
-constexpr std::size_t kLargeBuffer = 32u << 20;   // all of them
+constexpr std::size_t kLargeBuffer = 32u << 20;   // holds all records
 constexpr std::size_t kInMemTable = 500;
 constexpr int kBottom = 6;  // the deepest level
 constexpr WriteOptions kBuffered{.durability = Durability::kBuffered};
@@ -47,7 +47,8 @@ struct Database {
 
   void Put(const fixed::Key& key) {
     CHECK(db->Put(key.view(), ValueOf(key), kBuffered).ok());
-    // Often, so that flushes and compactions see what they would see beside the writes.
+    // Run background tasks often, so that the tree develops as it would with real background
+    // threads.
     if (++puts % 256 == 0) world.RunTasks();
   }
 
@@ -62,18 +63,19 @@ struct Database {
   std::optional<Db> db;
   std::uint64_t puts = 0;
   std::vector<fixed::Key> targets;
-  std::vector<std::string_view> views;  // of the targets
+  std::vector<std::string_view> views;  // views of `targets`
   std::optional<Iterator> iterator;
   std::uint64_t operations = 0;
 };
 
-// In the middle of its life: every key written and many of them again, in random order; two runs in
-// level 0, two levels below, a memtable that has begun to fill. All that reads need is cached.
+// Returns a database in a typical state. Every key was written in random order, and many were
+// overwritten. It has two level 0 runs, two deeper levels and a partly filled memtable. All blocks
+// are cached.
 std::shared_ptr<Database> Settled(const Job& job) {
   auto state = std::make_shared<Database>(job.directory, kSmallBuffer);
   state->operations = job.operations;
   const fixed::KeySpace keys = Keys(kKeys);
-  // A stride that shares no factor with the count visits every key once.
+  // The stride is coprime to the key count, so this visits every key once.
   for (std::uint64_t i = 0; i < kKeys; ++i) state->Put(keys.At(i * 7919 % kKeys));
   std::size_t again = 0;
   const std::vector<fixed::Key> drawn = Draw(keys, kKeys);
@@ -87,7 +89,7 @@ std::shared_ptr<Database> Settled(const Job& job) {
   std::uint64_t count = 0;
   for (it.SeekToFirst(); it.Valid(); it.Next()) ++count;
   CHECK(it.status().ok() && count == kKeys);
-  // What only point lookups touch, too.
+  // Also warm up the structures that only point lookups use.
   for (std::uint64_t i = 0; i < kKeys; ++i) {
     const auto got = state->db->GetPinned(keys.At(i).view());
     CHECK(got.ok() && got->has_value());
@@ -144,8 +146,8 @@ Loop GetMiss(const Job& job) {
   });
 }
 
-// What a reader meets beside a writer: a memtable that has begun to fill and one that waits for its
-// flush, over the rest. Keys are drawn evenly, so most of them are found below all that.
+// Measures gets in the state that a concurrent writer creates: a partly filled memtable and a full
+// one that waits for its flush. The keys are uniformly distributed, so most are found in tables.
 Loop GetBesideWrites(const Job& job) {
   auto state = Settled(job);
   const std::vector<fixed::Key> fresh = Draw(Keys(kKeys), kKeys);
@@ -184,7 +186,7 @@ Loop MultiGet16(const Job& job) {
 
 enum class Way : std::uint8_t { kNext, kPrev };
 
-// Steps from one end.
+// Measures single iterator steps, starting from the first or the last key.
 template <Way kWay>
 Loop Steps(const Job& job) {
   CHECK(job.operations < kKeys);
@@ -210,7 +212,8 @@ Loop Steps(const Job& job) {
   });
 }
 
-// Nearly all in the deepest level, a small run or two above it, a memtable that has begun to fill.
+// Returns a database with almost all data in the deepest level, one small level 0 run and a partly
+// filled memtable.
 std::shared_ptr<Database> MostlyDeep(const Job& job) {
   auto state = Settled(job);
   CHECK(state->db->CompactRange().ok());
@@ -225,7 +228,8 @@ std::shared_ptr<Database> MostlyDeep(const Job& job) {
   return state;
 }
 
-// As the workloads seek+10 and YCSB E do it: a new iterator, a seek, some records.
+// Measures short scans like those of the workloads seek+10 and YCSB E. Each creates an iterator,
+// seeks, and reads `kRecords` records.
 template <int kRecords>
 Loop Walks(std::shared_ptr<Database> state, const Job& job) {
   const fixed::KeySpace keys = Keys(kKeys);

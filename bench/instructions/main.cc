@@ -1,5 +1,6 @@
-// instructions: runs one hot path a fixed number of times, for callgrind to count.
-// scripts/bench-instructions calls it, path by path, and compares with baseline.txt.
+// Runs one hot path a fixed number of times, so that callgrind can count its instructions.
+// scripts/bench-instructions runs this program for each path and compares the counts with
+// baseline.txt.
 #include <cstdint>
 #include <filesystem>
 #include <string>
@@ -28,15 +29,16 @@ std::vector<Path> AllPaths() {
   return paths;
 }
 
-// What else the counts depend on. The compiler's version, not its build: a new build of the same
-// Debian package makes the same code.
+// Describes the toolchain, on which the counts also depend. It includes the compiler's version but
+// not its package revision, because a rebuild of the same Debian package generates the same code.
 std::string Toolchain() {
 #if defined(__clang__)
   constexpr std::string_view kCompiler = "clang " __clang_version__;
 #else
   constexpr std::string_view kCompiler = "gcc " __VERSION__;
 #endif
-  // The widest instructions that libraries choose between at run time, as far as valgrind has them.
+  // Libraries select their vector code at run time, so also report the widest extension that
+  // valgrind supports.
   const char* vectors = "no vector extensions known";
 #if defined(__x86_64__)
   vectors = __builtin_cpu_supports("avx2") ? "avx2" : "no avx2";

@@ -1,9 +1,10 @@
-// A hot path of the engine, made ready so that it alone is counted: what callgrind counts is the
-// same on a busy machine, and changes when the code does.
+// Defines a benchmark that counts the instructions of one hot path with callgrind, excluding its
+// setup. Unlike a timing, the count does not depend on machine load and changes only when the code
+// does.
 //
-// Every path is certain: fixed seeds, one thread, a clock that counts instead of telling the time.
-// The rest of the world (compiler, C library, what valgrind makes of the processor) is named beside
-// the counts, since they hold for nothing else.
+// Every path is deterministic: it uses fixed seeds, one thread and a simulated clock. The counts
+// are valid only for one compiler, C library and emulated processor, so these are recorded with
+// them.
 #pragma once
 
 #include <cstdint>
@@ -19,34 +20,34 @@
 
 namespace beachdb::instructions {
 
-// Does all operations that it was made for, once; returns how many answers were right. Owns what
-// set-up has built.
+// A Loop performs all operations of a job once, and returns the number of correct results. It owns
+// the state that the setup built.
 using Loop = std::function<std::uint64_t()>;
 
-// Where and how much.
+// Holds the parameters of one benchmark run.
 struct Job {
-  std::string directory;         // empty, for files
+  std::string directory;         // an empty directory for the benchmark's files
   std::uint64_t operations = 0;  // at least 1
 };
 
 struct Path {
   std::string_view name;
-  std::string_view operation;  // one of them, in words
-  // How many are counted: enough for the rare ones (a split node, the next block) to have their
-  // share, and for one execution under callgrind to last a second or two.
+  std::string_view operation;  // describes one operation
+  // The number of operations to count. It is large enough to include rare events, such as node
+  // splits and block changes, and to make a callgrind run last a second or two.
   std::uint64_t operations;
   Loop (*prepare)(const Job& job);
 };
 
-std::span<const Path> StructurePaths();  // one structure each
-std::span<const Path> DatabasePaths();   // through Db
+std::span<const Path> StructurePaths();  // paths that use a single data structure
+std::span<const Path> DatabasePaths();   // paths that go through Db
 
 inline constexpr std::size_t kValueBytes = 100;
 
-// Hashed keys: the harder shape for searches and comparisons.
+// Returns `count` hashed keys, which are harder to search and compare than decimal keys.
 inline fixed::KeySpace Keys(std::uint64_t count) { return {fixed::KeyShape::kHashed, count}; }
 
-// So many of them at random: drawn before the counting begins.
+// Returns `draws` random keys. Call it during setup, so that it is not counted.
 inline std::vector<fixed::Key> Draw(const fixed::KeySpace& keys, std::uint64_t draws) {
   Random random(1);
   std::vector<fixed::Key> drawn;
@@ -55,7 +56,7 @@ inline std::vector<fixed::Key> Draw(const fixed::KeySpace& keys, std::uint64_t d
   return drawn;
 }
 
-// A loop that owns `state` and calls `body(*state)`: closures that are moved, never copied.
+// Returns a Loop that owns `state` and calls `body(*state)`. The state itself is never copied.
 template <typename State, typename Body>
 Loop Owning(std::shared_ptr<State> state, Body body) {
   return [state = std::move(state), body] { return body(*state); };

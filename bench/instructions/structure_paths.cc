@@ -1,4 +1,4 @@
-// The structures, each alone.
+// Defines the instruction-count benchmarks for individual data structures.
 #include <array>
 #include <memory>
 #include <optional>
@@ -32,7 +32,7 @@ const std::string kValue(kValueBytes, 'v');
 
 // ---- memtable -----------------------------------------------------------------------------------
 
-constexpr std::uint64_t kMemTableKeys = 40'000;  // and as many absent ones
+constexpr std::uint64_t kMemTableKeys = 40'000;  // there are as many absent keys
 
 struct MemTableState {
   explicit MemTableState(MemTableKind kind) : table(kind) {}
@@ -45,7 +45,7 @@ struct MemTableState {
   std::vector<fixed::Key> targets;
 };
 
-// Not in the order of the keys.
+// Returns a memtable that was filled in random order.
 std::shared_ptr<MemTableState> FilledMemTable(MemTableKind kind) {
   auto state = std::make_shared<MemTableState>(kind);
   for (const fixed::Key& key : Draw(Keys(kMemTableKeys), kMemTableKeys)) state->Add(key);
@@ -69,7 +69,7 @@ Loop MemTablePut(const Job& job) {
 template <MemTableKind kKind>
 Loop MemTableGet(const Job& job) {
   auto state = FilledMemTable(kKind);
-  state->targets = Draw(Keys(kMemTableKeys), kMemTableKeys);  // the very ones that were added
+  state->targets = Draw(Keys(kMemTableKeys), kMemTableKeys);  // the same keys that were added
   state->targets.resize(job.operations, state->targets.front());
   return Owning(state, [](MemTableState& s) {
     std::uint64_t right = 0;
@@ -157,7 +157,7 @@ Loop LevelNext(const Job& job) {
 struct BlockState {
   std::string bytes;
   std::vector<fixed::Key> targets;
-  std::vector<std::uint32_t> positions;  // of the targets
+  std::vector<std::uint32_t> positions;  // the expected position of each target
 };
 
 Loop BlockSearch(const Job& job) {
@@ -191,7 +191,8 @@ struct FilterState {
   std::vector<fixed::Key> targets;
 };
 
-// Half of the keys are there. The hash is part of the probe: nobody has it otherwise.
+// Measures filter probes, half of them for keys that exist. Hashing the key is included, because
+// every lookup has to do it.
 Loop FilterProbe(const Job& job) {
   auto state = std::make_shared<FilterState>();
   const fixed::KeySpace keys = Keys(kTableKeys);
@@ -210,7 +211,7 @@ Loop FilterProbe(const Job& job) {
     for (const fixed::Key& key : s.targets) {
       passed += s.filter->MayContain(Hash64(key.view())) ? 1 : 0;
     }
-    // About one of a hundred absent keys passes too.
+    // Allow for about 1% false positives.
     const std::uint64_t half = (s.targets.size() + 1) / 2;
     return passed >= half && passed < half + half / 20 + 5 ? s.targets.size() : passed;
   });
@@ -226,7 +227,8 @@ struct MergeState {
   std::uint64_t operations = 0;
 };
 
-// Eight sources, each step likely to come from another one.
+// Measures steps of a merging iterator over eight sources. Consecutive keys usually come from
+// different sources.
 Loop MergeStep(const Job& job) {
   constexpr std::uint64_t kSources = 8;
   auto state = std::make_shared<MergeState>();
@@ -281,7 +283,8 @@ struct LogState {
   std::uint64_t operations = 0;
 };
 
-// Of 100 bytes of value, as a single buffered put (mapped) or a synced one (written) has it.
+// Measures appending a put with a 100-byte value to the WAL. A buffered put goes through the mapped
+// stage, and a synced put through pwrite.
 template <LogPath kHow>
 Loop WalAppend(const Job& job) {
   auto state = std::make_shared<LogState>();

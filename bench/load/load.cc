@@ -25,11 +25,12 @@ constexpr std::uint64_t kTimeout = 60 * kSecond;
 
 std::uint64_t Now() { return SystemClock().MonotonicNanos(); }
 
-// The n-th key that is asked for, of 16 bytes: as those of redis-benchmark.
+// Appends the key of request `n` to `out`. Keys have 16 bytes and the same format as in
+// redis-benchmark.
 void AppendKey(const LoadPlan& plan, Random& random, std::uint64_t n, std::string& out) {
   if (plan.order == KeyOrder::kUniform) n = random.Uniform(plan.keys);
   if (plan.order ==
-      KeyOrder::kZipf) {  // 0.99, by the inverse of its continuous form; then scattered
+      KeyOrder::kZipf) {  // exponent 0.99; inverts the continuous CDF, then scatters the ranks
     const double u = static_cast<double>(random.Next()) * 0x1p-64;
     const double rank =
         std::pow((std::pow(static_cast<double>(plan.keys + 1), 0.01) - 1) * u + 1, 100);
@@ -162,7 +163,7 @@ class Generator {
   const std::uint64_t weights_ = std::reduce(plan_.weights.begin(), plan_.weights.end());
   const std::string value_head_ = fmt::format("\r\n${}\r\n", plan_.value_bytes);
   Random random_;
-  std::string noise_;  // values are pieces of it
+  std::string noise_;  // random bytes from which values are cut
   std::vector<char> piece_ = std::vector<char>(256u << 10);
   std::unique_ptr<net::Poller> poller_;
   std::vector<Link> links_;
@@ -194,7 +195,7 @@ Result<LoadResult> LoadLibrary(const LoadPlan& plan, const std::string& director
   ASSIGN_OR_RETURN(const Db db,
                    Db::OpenReadOnly(directory, {.memory_budget = memory, .direct_reads = true}));
   LoadResult all{.elapsed_nanos = plan.ms * 1'000'000};
-  RETURN_IF_ERROR(GetUntil(db, plan, Random(0), Now() + kSecond));  // the cache fills
+  RETURN_IF_ERROR(GetUntil(db, plan, Random(0), Now() + kSecond));  // warms up the cache
   const std::uint64_t end = Now() + all.elapsed_nanos;
   std::vector<std::future<Result<LoadResult>>> threads;
   for (std::uint64_t i = 0; i < plan.connections; ++i) {

@@ -1,8 +1,10 @@
-// A load for any server that speaks RESP, from one thread with one read and one write a round trip.
+// Generates load for any RESP server. It uses one thread, with one write and one read per round
+// trip.
 //
-// Closed loop: each connection sends its next pipeline when the last is answered. Open loop:
-// pipelines are due at a fixed rate, and their time counts from then, however long they had to wait
-// for a connection; so a stall is charged to all that it held up (no coordinated omission).
+// In closed-loop mode, each connection sends its next pipeline when the previous one has been
+// answered. In open-loop mode, pipelines are scheduled at a fixed rate. Their latency is measured
+// from the scheduled time, even if they had to wait for a connection. A stall therefore counts
+// against every request that it delayed, which avoids coordinated omission.
 #pragma once
 
 #include <array>
@@ -21,9 +23,9 @@ enum class KeyOrder : std::uint8_t { kUniform, kZipf, kEachOnce };
 struct LoadPlan {
   std::string address = "localhost:6379";
   std::uint64_t connections = 50;
-  std::uint64_t idle = 0;  // further ones, which say PING once
+  std::uint64_t idle = 0;  // additional connections, which send only one PING
   std::uint64_t pipeline = 1;
-  std::uint64_t rate = 0;  // requests a second; 0: closed loop
+  std::uint64_t rate = 0;  // requests per second; 0 for closed-loop mode
   std::uint64_t ms = 3000;
   std::array<std::uint64_t, kLoadVerbs.size()> weights{};
   std::uint64_t keys = 100'000;
@@ -34,13 +36,15 @@ struct LoadPlan {
 
 struct LoadResult {
   std::array<Histogram, kLoadVerbs.size()> nanos;
-  std::uint64_t absent = 0;  // of the gets
+  std::uint64_t absent = 0;  // number of GETs that found no value
   std::uint64_t elapsed_nanos = 0;
 };
 
-// Any reply that is an error, or a value of another size, ends it with that error.
+// Runs the load against a server. Stops with an error if a reply is an error or a value has the
+// wrong size.
 Result<LoadResult> LoadServer(const LoadPlan& plan);
-// The same gets from the library alone, with a thread for each connection.
+// Runs the GETs of the plan directly against the library, with one thread instead of each
+// connection.
 Result<LoadResult> LoadLibrary(const LoadPlan& plan, const std::string& directory,
                                std::uint64_t memory);
 

@@ -1,4 +1,4 @@
-// bench_load: a load for beachd, Redis or Valkey. `bench_load --help`.
+// Implements bench_load, a load generator for beachd, Redis or Valkey. See `bench_load --help`.
 #include <sys/prctl.h>
 
 #include <cstdio>
@@ -72,7 +72,7 @@ int Main(int argc, char** argv) {
   plan.order = orders.at(order);
   if (plan.weights == LoadPlan().weights) plan.weights[0] = 1;
 
-  ::prctl(PR_SET_TIMERSLACK, 1);  // or every wait of an open loop is 50 us late
+  ::prctl(PR_SET_TIMERSLACK, 1);  // the default slack would delay each open-loop wait by 50 us
   const Result<LoadResult> result =
       library.empty() ? LoadServer(plan) : LoadLibrary(plan, library, memory);
   if (!result.ok()) std::fprintf(stderr, "bench_load: %s\n", result.error().message().c_str());

@@ -1,5 +1,5 @@
-// A search within one data block, found in cache or not: the block of 4 KiB, 16-byte keys and
-// 100-byte values. Numbers are per search.
+// Measures a search within one data block, with the block either in the CPU cache or not. Blocks
+// have 4 KiB, keys 16 bytes and values 100 bytes. Results are per search.
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -17,7 +17,7 @@ namespace {
 
 using fixed::KeyShape;
 
-// Blocks back to back, as many as asked for, and targets spread over all of them.
+// Builds `count` consecutive blocks, and search targets that are spread over all of them.
 class Blocks {
  public:
   Blocks(KeyShape shape, std::size_t count) {
@@ -52,7 +52,7 @@ class Blocks {
   }
 
  private:
-  static constexpr std::uint64_t kFirst = ~std::uint64_t{0};  // before all versions of a key
+  static constexpr std::uint64_t kFirst = ~std::uint64_t{0};  // sorts before all versions of a key
   struct Target {
     std::uint32_t block = 0;
     std::uint32_t position = 0;
@@ -72,7 +72,8 @@ void BM_BlockSearch(benchmark::State& state, KeyShape shape) {
   for (auto _ : state) benchmark::DoNotOptimize(blocks.Search(i++));
   state.SetItemsProcessed(state.iterations());
 }
-// 1: the instructions alone. 16,384: 64 MiB, each search meets its block's lines in memory.
+// With one block, only the instructions are measured. With 16,384 blocks (64 MiB), each search also
+// misses the CPU cache.
 BENCHMARK_CAPTURE(BM_BlockSearch, decimal, KeyShape::kDecimal)
     ->ArgName("blocks")
     ->Arg(1)

@@ -1,5 +1,5 @@
-// A hit in the block cache: what it costs to enter an epoch, to find a cached block in its slot,
-// and to keep it beyond the epoch. Numbers are per hit.
+// Measures the parts of a block cache hit: entering an epoch, finding the block in its slot, and
+// taking a reference that outlives the epoch. Results are per hit.
 #include <cstdint>
 #include <vector>
 
@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::size_t kBlockBytes = 4096;
 
-// Slots that are all filled. Each block holds its own number.
+// Provides a cache in which every slot is filled. Each block starts with its own number.
 class FilledCache {
  public:
   explicit FilledCache(std::size_t blocks) : slots_(blocks) {
@@ -33,7 +33,7 @@ class FilledCache {
   FilledCache(const FilledCache&) = delete;
   FilledCache& operator=(const FilledCache&) = delete;
 
-  // In an order that hops from block to block.
+  // Returns the block for lookup `i`. Consecutive lookups go to distant blocks.
   CachedBlock* Lookup(std::size_t i) { return cache_.Lookup(slots_[i * 7919 % slots_.size()]); }
 
  private:
@@ -60,7 +60,7 @@ void BM_CacheHit(benchmark::State& state) {
 }
 BENCHMARK(BM_CacheHit)->ArgName("blocks")->Arg(64)->Arg(1u << 14);
 
-// As an iterator and a pinned value keep it.
+// Measures a hit that also takes a reference to the block, as iterators and pinned values do.
 void BM_CacheHitKept(benchmark::State& state) {
   FilledCache cache(static_cast<std::size_t>(state.range(0)));
   std::size_t i = 0;

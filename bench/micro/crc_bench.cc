@@ -1,5 +1,5 @@
-// CRC-32C of a log record, of a data block, of a compaction's read.
-// docs/internals/decisions/0002-isa-l-for-crc32c.md says why it is ISA-L's.
+// Measures CRC-32C for the sizes of a WAL record, a data block and a compaction read.
+// docs/internals/decisions/0002-isa-l-for-crc32c.md explains why BeachDB uses ISA-L for it.
 #include <cstdint>
 #include <string>
 
@@ -12,7 +12,7 @@ namespace beachdb {
 namespace {
 
 void BM_Crc32c(benchmark::State& state) {
-  CHECK(crc32c::Value("123456789") == 0xe3069283);  // the check value that its catalogue gives
+  CHECK(crc32c::Value("123456789") == 0xe3069283);  // the standard check value of CRC-32C
   const std::string data(static_cast<std::size_t>(state.range(0)), 'x');
   for (auto _ : state) benchmark::DoNotOptimize(crc32c::Value(data));
   state.SetBytesProcessed(state.range(0) * state.iterations());

@@ -1,6 +1,6 @@
-// What a failpoint costs while nothing is armed: a call that does next to nothing, bare, behind a
-// Step, and behind three points, as many as a synced commit passes. Compare within one run; a
-// commit takes a microsecond at the very least.
+// Measures the overhead of failpoints when none is armed. It times a trivial function alone, inside
+// a Step, and with three failpoints, which is the number that a synced commit passes. Compare
+// results only within one run. For scale, a commit takes at least a microsecond.
 #include <cstdint>
 
 #include <benchmark/benchmark.h>
@@ -16,7 +16,7 @@ Status Tick(std::uint64_t& ticks) {
   return OkStatus();
 }
 
-// Nothing is armed, and every call was made.
+// Checks that no failpoint is armed and that every call was executed.
 void CheckAnswers(const benchmark::State& state, std::uint64_t ticks) {
   CHECK(!FailpointsLive() && ticks == static_cast<std::uint64_t>(state.iterations()));
 }

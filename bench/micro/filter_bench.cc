@@ -1,5 +1,5 @@
-// A filter's answer: 10 bits a key, the hash already known, as a lookup has it that asks several
-// tables. Numbers are per probe.
+// Measures Bloom filter probes with 10 bits per key. Hashing is excluded, because a lookup hashes
+// its key once for all tables. Results are per probe.
 #include <cstdint>
 #include <map>
 #include <utility>
@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::size_t kHashes = 1u << 16;
 
-// Built once, and kept.
+// Returns the filter for `keys`, which is built on first use and then cached.
 const Filter& FilterOf(const fixed::KeySpace& keys) {
   static std::map<std::uint64_t, Filter> filters;
   const auto known = filters.find(keys.count());
@@ -43,14 +43,14 @@ void BM_FilterProbe(benchmark::State& state, Asked asked) {
     hashes[i] = Hash64(key.view());
     passed += filter.MayContain(hashes[i]) ? 1 : 0;
   }
-  // No false negative, and not many more false positives than one of a hundred.
+  // There must be no false negatives, and less than 2% false positives.
   CHECK(asked == Asked::kPresent ? passed == kHashes : passed < kHashes / 50);
 
   std::size_t i = 0;
   for (auto _ : state) benchmark::DoNotOptimize(filter.MayContain(hashes[i++ % kHashes]));
   state.SetItemsProcessed(state.iterations());
 }
-// The larger one, 12 MiB, is the filters of a database of 1 GiB.
+// The larger filter takes 12 MiB, which equals all filters of a 1 GiB database.
 BENCHMARK_CAPTURE(BM_FilterProbe, present, Asked::kPresent)
     ->ArgName("keys")
     ->Arg(10'000)
@@ -62,7 +62,7 @@ BENCHMARK_CAPTURE(BM_FilterProbe, absent, Asked::kAbsent)
 
 void BM_Hash(benchmark::State& state) {
   const fixed::Key key = fixed::KeySpace(fixed::KeyShape::kHashed, 100).At(1);
-  CHECK(Hash64("") == 0x2d06800538d394c2);  // XXH3's, which stored filters rely on
+  CHECK(Hash64("") == 0x2d06800538d394c2);  // stored filters depend on this XXH3 result
   for (auto _ : state) benchmark::DoNotOptimize(Hash64(key.view()));
 }
 BENCHMARK(BM_Hash);

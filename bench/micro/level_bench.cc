@@ -1,5 +1,5 @@
-// A level of cached tables, walked as one. 16-byte hashed keys, 100-byte values, 20,000 entries a
-// table. Numbers are per step or per seek.
+// Measures iteration over a level of cached tables. Each table has 20,000 entries with 16-byte
+// hashed keys and 100-byte values. Results are per step or per seek.
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -21,7 +21,7 @@ constexpr std::uint64_t kTables = 8;
 constexpr std::uint64_t kEntriesPerTable = 20'000;
 constexpr std::uint64_t kEntries = kTables * kEntriesPerTable;
 
-// In memory, so that the disk has no say; read once, so that all of it is cached.
+// Builds a level in memory, so that the disk has no effect, and reads it once to fill the cache.
 class Level {
  public:
   Level() {
@@ -89,7 +89,7 @@ void BM_LevelBackward(benchmark::State& state) {
 }
 BENCHMARK(BM_LevelBackward);
 
-// The same iterator again and again, or a new one for each seek, as a short scan has it.
+// Selects whether all seeks reuse one iterator, or each creates its own as a short scan does.
 enum class Made : std::uint8_t { kOnce, kEachTime };
 
 void BM_LevelSeek(benchmark::State& state, Made made) {

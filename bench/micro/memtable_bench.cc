@@ -1,7 +1,8 @@
-// The memtable's two structures side by side: random 16-byte keys and 100-byte values unless the
-// name says otherwise. Every number is per entry.
-// docs/internals/decisions/0003-memtable-structure.md keeps the ratios; run in one go and compare
-// within the run, for absolute numbers move with the machine.
+// Compares the two memtable structures. Keys are 16 random bytes and values have 100 bytes, unless
+// a benchmark's name says otherwise. Results are per entry.
+//
+// docs/internals/decisions/0003-memtable-structure.md records the ratios. Compare results only
+// within one run, because absolute times vary with the machine.
 #include <array>
 #include <cstdint>
 #include <cstring>
@@ -26,7 +27,8 @@ using Key = std::array<char, kKeySize>;
 
 std::string_view View(const Key& key) { return {key.data(), key.size()}; }
 
-// The i-th random key: a bijective mix of i, so that any key can be had without a table of them.
+// Returns random key number `i`. It is computed from `i` by a bijection, so the keys need not be
+// stored.
 Key RandomKey(std::uint64_t i) {
   const auto mix = [](std::uint64_t x) {
     x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9u;
@@ -39,7 +41,7 @@ Key RandomKey(std::uint64_t i) {
   return key;
 }
 
-// 16 decimal digits, ascending: long shared prefixes.
+// Returns `i` as 16 decimal digits. These keys ascend and share long prefixes.
 Key DecimalKey(std::uint64_t i) {
   Key key;
   for (std::size_t at = kKeySize; at-- > 0; i /= 10) key[at] = static_cast<char>('0' + i % 10);
@@ -48,7 +50,7 @@ Key DecimalKey(std::uint64_t i) {
 
 const std::string kValue(100, 'v');
 
-constexpr std::uint64_t kFirstAbsent = 1u << 30;  // no benchmark inserts so many
+constexpr std::uint64_t kFirstAbsent = 1u << 30;  // above every key number that is inserted
 
 template <typename MakeKey>
 std::unique_ptr<MemTable> Filled(MemTableKind kind, std::uint64_t count, MakeKey make_key) {
@@ -59,7 +61,8 @@ std::unique_ptr<MemTable> Filled(MemTableKind kind, std::uint64_t count, MakeKey
   return table;
 }
 
-// What is timed below is right: every key is found, no other is, and walks go in order.
+// Checks the operations that are timed below. Every inserted key must be found, no other key may be
+// found, and scans must be in order.
 void CheckAnswers(const MemTable& table, std::uint64_t count) {
   MemHit hit;
   for (std::uint64_t i = 0; i < count; ++i) {
@@ -82,7 +85,7 @@ void CheckAnswers(const MemTable& table, std::uint64_t count) {
   CHECK(seen == 0);
 }
 
-// Filled once and kept for all benchmarks that only read it.
+// Returns a filled memtable, which is reused by consecutive read-only benchmarks.
 const MemTable& Shared(MemTableKind kind, std::uint64_t count) {
   static std::unique_ptr<MemTable> table;
   static std::optional<std::pair<MemTableKind, std::uint64_t>> what;
@@ -109,7 +112,7 @@ void Insert(benchmark::State& state, MemTableKind kind, MakeKey make_key) {
   for ([[maybe_unused]] auto _ : state) {
     auto table = Filled(kind, count, make_key);
     bytes = table->BytesUsed();
-    state.PauseTiming();  // unmapping is the flush thread's work
+    state.PauseTiming();  // in a database, the flush thread frees the memtable
     CHECK(table->entries() == count);
     table.reset();
     state.ResumeTiming();
@@ -122,7 +125,7 @@ void InsertSequential(benchmark::State& state, MemTableKind kind) {
   Insert(state, kind, DecimalKey);
 }
 
-// Keys from `first` on, in an order unlike that of insertion.
+// Measures gets of random keys, whose numbers start at `first`.
 void Get(benchmark::State& state, MemTableKind kind, std::uint64_t first) {
   const auto count = static_cast<std::uint64_t>(state.range(0));
   const MemTable& table = Shared(kind, count);
@@ -176,7 +179,7 @@ void SeekAndTen(benchmark::State& state, MemTableKind kind) {
 constexpr std::int64_t kSmall = 250'000;
 constexpr std::int64_t kLarge = 3'000'000;
 
-// Both structures, next to each other in the output.
+// Registers a benchmark for both structures, so that their results are adjacent in the output.
 #define MEMTABLE_BENCHMARK(name)                                                        \
   BENCHMARK_CAPTURE(name, skiplist, MemTableKind::kSkipList)->Arg(kSmall)->Arg(kLarge); \
   BENCHMARK_CAPTURE(name, radix, MemTableKind::kRadixTree)->Arg(kSmall)->Arg(kLarge)

@@ -1,6 +1,6 @@
-// Merging: the bare cost of a step by sources, run length and key shape, and whole compactions of
-// real files. docs/internals/decisions/0009-compaction.md keeps the numbers; compare within one
-// run.
+// Measures one step of the merging iterator for various source counts, run lengths and key shapes,
+// and complete compactions of real files. docs/internals/decisions/0009-compaction.md records the
+// results. Compare results only within one run.
 #include <algorithm>
 #include <array>
 #include <atomic>
@@ -45,12 +45,13 @@ Key MakeKey(std::int64_t shape, std::uint64_t rank, std::uint64_t of) {
   return key;
 }
 
-// ---- the merge alone ----------------------------------------------------------------------------
+// ---- the merging iterator -----------------------------------------------------------------------
 
 using Source = bench::KeyIterator<Key>;
 static_assert(EntryIterator<Source>);
 
-// Arguments: sources; how many entries in a row come from one of them, on average; key shape.
+// The arguments are the number of sources, the average number of consecutive entries from one
+// source, and the key shape.
 void BM_MergeStep(benchmark::State& state) {
   constexpr std::uint64_t kEntries = 100'000;
   const auto count = static_cast<std::uint64_t>(state.range(0));
@@ -88,7 +89,7 @@ BENCHMARK(BM_MergeStep)
 
 // ---- whole compactions --------------------------------------------------------------------------
 
-// A directory of its own, gone at the end.
+// Provides a temporary directory for table files, which the destructor removes.
 class Workshop {
  public:
   Workshop() {
@@ -129,7 +130,8 @@ class Workshop {
   BlockCache cache_{16u << 20};
 };
 
-// Four runs of 32 MiB of random keys and the 128 MiB below them; keys of 16, values of 100 bytes.
+// Measures the compaction of four 32 MiB runs of random keys into a level of 128 MiB. Keys have 16
+// bytes and values 100 bytes.
 void BM_Compaction(benchmark::State& state) {
   constexpr std::uint64_t kKeys = 1'150'000;
   Workshop shop;
@@ -180,7 +182,7 @@ void BM_Compaction(benchmark::State& state) {
     shop.Remove(merged->job.outputs);
     state.ResumeTiming();
   }
-  state.SetBytesProcessed(static_cast<std::int64_t>(bytes));  // read
+  state.SetBytesProcessed(static_cast<std::int64_t>(bytes));  // counts input bytes
   state.SetItemsProcessed(static_cast<std::int64_t>(entries));
 }
 BENCHMARK(BM_Compaction)

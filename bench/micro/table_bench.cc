@@ -1,6 +1,9 @@
-// Tables: building, and reading what is cached. 16-byte keys and 100-byte values, blocks of 4 KiB,
-// no compression unless the name says otherwise. Numbers are per entry or per lookup.
-// docs/internals/decisions/0004-block-layout.md keeps them; compare within one run.
+// Measures building tables and reading cached tables. Keys have 16 bytes, values 100 bytes and
+// blocks 4 KiB. There is no compression unless a benchmark's name says so. Results are per entry or
+// per lookup.
+//
+// docs/internals/decisions/0004-block-layout.md records the results. Compare results only within
+// one run.
 #include <cstdint>
 #include <cstring>
 #include <memory>
@@ -24,12 +27,13 @@ namespace beachdb {
 namespace {
 
 constexpr std::size_t kKeySize = 16;
-constexpr std::uint64_t kEntries = 290'000;  // a table of 32 MiB
-constexpr std::size_t kTargets = 1u << 16;   // random lookups, again and again
+constexpr std::uint64_t kEntries = 290'000;  // fills a table of 32 MiB
+constexpr std::size_t kTargets = 1u << 16;   // random lookup keys, which are used in a cycle
 
 enum class KeyShape { kDecimal, kHashed };
 
-// Keys by rank, in order: 16 decimal digits, or 16 bytes as a hash would spread them.
+// Returns the key at position `rank` in sort order. It is either 16 decimal digits or 16 bytes that
+// are distributed like hashes.
 std::string Key(KeyShape shape, std::uint64_t rank) {
   std::string key(kKeySize, '0');
   if (shape == KeyShape::kDecimal) {
@@ -44,7 +48,7 @@ std::string Key(KeyShape shape, std::uint64_t rank) {
   return key;
 }
 
-// Discards what is written: the builder alone is measured.
+// Discards all writes, so that only the builder is measured.
 class NullFile final : public File {
  public:
   NullFile() : File("null.sst") {}
@@ -61,7 +65,7 @@ class NullFile final : public File {
   std::size_t alignment() const override { return 1; }
 };
 
-// 100 bytes, half of them random: they compress by about a half.
+// Supplies 100-byte values that are half random, so they compress to about half their size.
 class Values {
  public:
   Values() : pool_(1u << 16, 'v') {
@@ -97,18 +101,19 @@ std::vector<std::string> AllKeys(KeyShape shape) {
   return keys;
 }
 
-// An open table, all of it cached or (with a cache of nothing) none of it.
+// Holds an open table. A large `budget` caches all of it, and a tiny one caches nothing.
 struct OpenedTable {
   OpenedTable(KeyShape shape, std::size_t budget, Compression compression) : cache(budget) {
     auto bytes = std::make_shared<std::string>();
-    // In memory, so that the disk has no say.
+    // Keep the file in memory, so that the disk has no effect.
     Build(std::make_unique<test::MemoryFile>(bytes), AllKeys(shape), compression);
     table = std::move(Table::Open(std::make_unique<test::MemoryFile>(bytes), FileIdentity{}, 0,
                                   cache, nullptr))
                 .value();
     TableIterator it(*table, ScanKind::kRead);
     for (it.SeekToFirst(); it.Valid(); it.Next()) benchmark::DoNotOptimize(it.value().data());
-    // In one piece, in the order of use: the targets themselves cost no cache miss.
+    // Store the lookup keys contiguously in the order of use, so that reading them causes no CPU
+    // cache misses.
     Random random(7);
     for (std::size_t i = 0; i < kTargets; ++i) targets += Key(shape, random.Uniform(kEntries));
   }
@@ -159,7 +164,7 @@ void BM_TableGet(benchmark::State& state, KeyShape shape) {
 BENCHMARK_CAPTURE(BM_TableGet, decimal, KeyShape::kDecimal);
 BENCHMARK_CAPTURE(BM_TableGet, hashed, KeyShape::kHashed);
 
-// The same few keys: what the instructions cost without the cache misses.
+// Looks up only 64 keys repeatedly, which measures a get without CPU cache misses.
 void BM_TableGetHot(benchmark::State& state, KeyShape shape) {
   OpenedTable& t = Cached(shape);
   std::size_t i = 0;
@@ -228,7 +233,7 @@ void BM_TableBackward(benchmark::State& state, KeyShape shape) {
 BENCHMARK_CAPTURE(BM_TableBackward, decimal, KeyShape::kDecimal);
 BENCHMARK_CAPTURE(BM_TableBackward, hashed, KeyShape::kHashed);
 
-// As a compaction reads: nothing cached, large pieces, every block verified.
+// Scans a table as a compaction does: without the cache, in large reads, and verifying every block.
 void BM_TableCompactionScan(benchmark::State& state, Compression compression) {
   OpenedTable t(KeyShape::kDecimal, 1, compression);
   std::uint64_t sum = 0;

@@ -1,6 +1,7 @@
-// What a log append, a sync and a recovery cost. docs/internals/decisions/0005-wal.md keeps the
-// ratios; run in one go and compare within the run, for absolute numbers move with the machine. The
-// files are made in the working directory: run where the database would be.
+// Measures WAL appends, syncs and recovery. docs/internals/decisions/0005-wal.md records the
+// ratios. Compare results only within one run, because absolute times vary with the machine.
+//
+// The files are created in the working directory, so run this on the disk that you want to measure.
 #include <cstdint>
 #include <filesystem>
 #include <memory>
@@ -24,7 +25,7 @@ namespace {
 constexpr std::uint64_t kCapacity = 64u << 20;
 constexpr DatabaseId kDatabase = {1};
 
-// A directory of logs that goes away with the benchmark.
+// Creates WAL files in a temporary directory, which the destructor removes.
 class Logs {
  public:
   Logs() {
@@ -43,7 +44,7 @@ class Logs {
     CHECK(log.ok());
     return std::move(log).value();
   }
-  // A log whose blocks were all written in a former life.
+  // Returns a recycled WAL file, all of whose disk blocks have been written before.
   std::unique_ptr<LogWriter> Recycled() {
     auto old = Create();
     const std::string zeros(kCapacity - kLogDataStart, '\0');
@@ -89,12 +90,13 @@ BENCHMARK_CAPTURE(Append, written, LogPath::kWritten);
 
 enum class Blocks : std::uint8_t { kRecycled, kUnwritten, kPrewritten };
 
-// One synced commit after the other.
+// Measures sequential commits that each append and sync.
 void AppendAndSync(benchmark::State& state, Blocks blocks) {
   Logs logs;
   const auto make = [&] { return blocks == Blocks::kRecycled ? logs.Recycled() : logs.Create(); };
   auto log = make();
-  // Past what Create has written, so that every sync meets blocks as the name says.
+  // First write past the region that Create has already filled, so that every sync hits the kind of
+  // blocks that `blocks` specifies.
   const std::string batch = Batch();
   const std::string large(LogWriter::kPrewriteBytes, 'x');
   Seqno seqno = 1;
@@ -108,7 +110,7 @@ void AppendAndSync(benchmark::State& state, Blocks blocks) {
     append(batch);
     CHECK(log->Sync().ok());
     if (blocks == Blocks::kPrewritten && log->needs_prewrite()) {
-      state.PauseTiming();  // another thread's work
+      state.PauseTiming();  // in a database, a background thread does this
       CHECK(log->PrewriteAhead().ok());
       state.ResumeTiming();
     }
@@ -120,7 +122,8 @@ BENCHMARK_CAPTURE(AppendAndSync, recycled, Blocks::kRecycled)->UseRealTime();
 BENCHMARK_CAPTURE(AppendAndSync, prewritten, Blocks::kPrewritten)->UseRealTime();
 BENCHMARK_CAPTURE(AppendAndSync, unwritten, Blocks::kUnwritten)->UseRealTime();
 
-// 256 MiB of logs with 2.2 million batches, read and validated, but not applied.
+// Measures reading and validating 256 MiB of WAL files with 2.2 million batches. The batches are
+// not applied.
 void Recover(benchmark::State& state) {
   Logs logs;
   std::vector<std::uint64_t> numbers;
