@@ -1,6 +1,6 @@
-// Any bytes as a sequence of calls of the public API, on a simulated disk, against the model: two
-// bytes choose the configuration, then each step takes a few. What the engine answers wrongly stops
-// the process.
+// Interprets the input as a sequence of public API calls, runs them on a simulated disk, and
+// compares the results with the model. The first two bytes select the configuration, and each step
+// consumes a few more. A wrong result aborts the process.
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
@@ -14,8 +14,8 @@ namespace beachdb::metamorphic {
 namespace {
 
 constexpr std::size_t kStepsMax = 300;
-// The first bytes of a step that mean one of the first kinds, and how many those are; the others
-// are for the rest.
+// A step whose first byte is below kOfFirstKinds has one of the first kFirstKinds operation kinds.
+// Higher bytes select the remaining kinds.
 constexpr std::uint8_t kFirstKinds = 19;
 constexpr std::uint8_t kOfFirstKinds = 12 * kFirstKinds;
 
@@ -28,7 +28,7 @@ class Input {
     --size_;
     return *data_++;
   }
-  // One of few keys, or up to 15 bytes of the input.
+  // Returns a key from a small fixed set, or up to 15 bytes of the input.
   std::string Key() {
     const std::uint8_t head = Byte();
     if (head < 128) return std::string(1 + head % 4, static_cast<char>(head / 4));

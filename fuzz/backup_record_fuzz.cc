@@ -1,5 +1,5 @@
-// Any bytes as the record of a backup and as the name of one of its files, as they are and with a
-// last line that vouches for them: refused, or exactly what we would have written.
+// Fuzzes the parsers for backup records and backup file names. Each input is tried unchanged and
+// with a valid checksum line appended. An accepted input must encode back to the same bytes.
 #include <cstddef>
 #include <cstdint>
 #include <string>

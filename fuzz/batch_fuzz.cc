@@ -1,4 +1,5 @@
-// Any bytes as a batch: refused, or walked to the end and encoded to the same bytes again.
+// Fuzzes the batch decoder. An accepted batch must be readable to its end and encode back to the
+// same bytes.
 #include <cstddef>
 #include <cstdint>
 #include <string>

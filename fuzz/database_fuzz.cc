@@ -1,9 +1,9 @@
-// Opens a database one of whose files was replaced, or changed in one place, by the input. It is
-// refused, or shows nothing that was never written. One that is opened read-only shows what an
-// ordinary opening shows, and changes nothing.
+// Opens a database in which the input has replaced or patched one file. The open must either fail
+// or return only data that was really written. A read-only open must see the same data as a normal
+// open, and must not modify any file.
 //
-// The first byte chooses the file (log, table, MANIFEST, CURRENT, IDENTITY), and whether the rest
-// replaces it or is laid over it at the offset that the next two bytes give.
+// The first byte selects the file (WAL, table, MANIFEST, CURRENT or IDENTITY), and whether the
+// input replaces it or overwrites a part. The next two bytes are the offset of that part.
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -19,11 +19,11 @@
 namespace beachdb {
 namespace {
 
-// A database of two levels and a log, as the death of its process has left it.
+// Holds a database with two levels and a WAL, in the state that a process crash left.
 struct Specimen {
   DiskImage image;
-  std::vector<std::string> files;              // by the number that the input gives
-  std::map<std::string, std::string> written;  // "key|value"
+  std::vector<std::string> files;              // the files that the input's first byte can select
+  std::map<std::string, std::string> written;  // every pair that was written, keyed by "key|value"
 };
 
 Options OptionsIn(Environment& world) {
@@ -86,7 +86,7 @@ void Use(Db& db, const Specimen& specimen) {
   }
 }
 
-// What a scan shows; nullopt: it met damage.
+// Returns all records of the database, or nullopt if the scan fails.
 std::optional<std::vector<std::string>> Scan(const Db& db) {
   std::vector<std::string> records;
   Iterator it = db.NewIterator();

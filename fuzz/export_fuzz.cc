@@ -1,5 +1,5 @@
-// Any bytes as an export stream: read to its end or refused, and what passes is what the writer
-// makes of the same operations.
+// Fuzzes the reader of export streams. It must reach the end or return an error. Every batch that
+// it returns must be valid and match the input bytes.
 #include <cstddef>
 #include <cstdint>
 #include <span>

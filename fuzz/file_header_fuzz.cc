@@ -1,6 +1,6 @@
-// Any bytes as a file header, as they are and with the checksum made right, so that what stands
-// behind it meets hostile fields too: refused with a message, or exactly what we would have
-// written.
+// Fuzzes the file header decoder. Each input is also tried with a corrected checksum, so that the
+// field validation is reached. A rejected header must get a short error message, and an accepted
+// one must encode back to the same bytes.
 #include <cstddef>
 #include <cstdint>
 #include <string>

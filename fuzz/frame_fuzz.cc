@@ -1,5 +1,6 @@
-// Any bytes as a native frame, and, behind checksums that are right, as a request, a reply, a batch
-// and a dump: refused, or read; and a request is written as the same bytes again.
+// Fuzzes the decoders of the native protocol. The input is parsed as a raw frame, a request in a
+// frame with valid checksums, a reply, a batch and a DUMP payload. An accepted request must encode
+// back to the same bytes.
 #include <cstddef>
 #include <cstdint>
 #include <string>

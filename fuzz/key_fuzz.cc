@@ -1,4 +1,4 @@
-// Any bytes as a key of several parts: refused, or exactly what its parts make.
+// Fuzzes the decoder for composite keys. An accepted key must encode back to the same bytes.
 #include <cstddef>
 #include <cstdint>
 #include <string>

@@ -1,6 +1,6 @@
-// Any bytes as a file that `beach load` is given, in each format: read to the end or refused with a
-// reason, the same both times, and what is taken are puts that a batch may hold. The first byte
-// chooses the format and the options.
+// Fuzzes the input formats of `beach load`. The first byte selects the format and its options.
+// Reading must reach the end or return an error, give the same result after a rewind, and produce
+// only valid batches.
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -17,7 +17,8 @@ namespace {
 using beachdb::WriteBatch;
 using namespace beachdb::tools;
 
-// The batch of all that could be read, and why it ended there.
+// Reads the whole input. Returns the bytes of the resulting batch, followed by the error message if
+// reading failed.
 std::string ReadAll(LoadInput& input) {
   WriteBatch batch;
   for (;;) {

@@ -1,6 +1,7 @@
-// Any bytes as a log: as the parts of a file, and as the payloads of records whose frames are
-// right, so that what stands behind the frames meets hostile fields too. What is recovered must be
-// valid and dense, and neither recovery nor the dump may change a byte.
+// Fuzzes WAL recovery and the WAL dump. The input is used as the raw parts of a file, and also as
+// the payloads of correctly framed records, so that the payload parser is reached. Recovered
+// batches must be valid and have consecutive sequence numbers. Neither recovery nor the dump may
+// modify the file.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -49,7 +50,8 @@ void TryFile(const std::string& bytes) {
   CHECK(next == 0 || report->last_seqno == std::max<Seqno>(4, next - 1));
 }
 
-// The file header, two bytes of length, so many bytes of the stage; the rest are records.
+// Builds a WAL file from `input`, which holds the file header, a two-byte length, that many bytes
+// for the stage, and then the records.
 std::string Parts(std::string_view input) {
   std::string bytes(input.substr(0, kFileHeaderSize));
   input.remove_prefix(bytes.size());
@@ -62,11 +64,12 @@ std::string Parts(std::string_view input) {
   input.remove_prefix(bytes.size() - kLogStageStart);
   bytes.resize(kLogDataStart, '\0');
   bytes += input;
-  bytes.resize(bytes.size() + 4096, '\0');  // for what is staged
+  bytes.resize(bytes.size() + 4096, '\0');  // space for the staged records
   return bytes;
 }
 
-// A log of records cut from the input: two bytes of length, then the payload.
+// Builds a WAL file with correctly framed records. In `input`, each payload follows a two-byte
+// length.
 std::string Framed(std::string_view input) {
   FileHeader header;
   header.magic = kWalMagic;

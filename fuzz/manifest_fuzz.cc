@@ -1,6 +1,6 @@
-// Any bytes as a MANIFEST: bare as the payload of an edit and of a snapshot, as a whole file
-// through recovery and the dump, and cut into the payloads of records whose frames are right, so
-// that what stands behind the frames meets hostile fields too.
+// Fuzzes the MANIFEST decoders. The input is decoded as an edit and as a snapshot, and passed to
+// recovery and the dump as a whole file. It is also split into correctly framed records, so that
+// recovery reaches the payload parser.
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -21,7 +21,7 @@ namespace {
 constexpr DatabaseId kDatabase{0xb3, 0xf0, 0xc2};
 constexpr std::uint64_t kNumber = 9;
 
-// What decodes can be encoded, and decodes to the same again.
+// Checks that a payload that decodes can be encoded and decoded again without change.
 void TryPayload(std::string_view payload) {
   if (const auto edit = DecodeVersionEdit(payload); edit.ok()) {
     const auto again = DecodeVersionEdit(EncodeVersionEdit(*edit));
@@ -41,7 +41,8 @@ void TryFile(const std::string& bytes) {
   CHECK(problems.ok());
   const auto loaded = LoadManifest(disk, "db", kNumber, kDatabase);
   if (!loaded.ok()) return;
-  // What recovery accepts, its own snapshot gives back, and the dump blames a torn end at most.
+  // An accepted MANIFEST must describe a valid version whose snapshot can be encoded. The dump may
+  // report only a torn tail.
   CHECK(CheckVersion(*loaded->state.version).ok());
   CHECK(*problems == (loaded->torn.empty() ? 0u : 1u));
   for (const std::string& payload : EncodeSnapshot(loaded->state, loaded->next_file_number)) {
@@ -49,7 +50,8 @@ void TryFile(const std::string& bytes) {
   }
 }
 
-// A file of a snapshot and edits, cut from the input: two bytes of length, then the payload.
+// Builds a MANIFEST of a snapshot followed by edits. In `input`, each payload follows a two-byte
+// length.
 std::string Framed(std::string_view input) {
   FileHeader header{.magic = std::string(kManifestMagic), .identity = {kDatabase, kNumber}};
   std::string bytes = EncodeFileHeader(header);

@@ -1,5 +1,5 @@
-// Any bytes as records: read to the first fault, then search by search to the end of the file.
-// What passes must be what the writer makes.
+// Fuzzes the record reader. After each corrupt record, it searches for the next valid one until the
+// file ends. Every accepted record must encode back to the same bytes.
 #include <cstddef>
 #include <cstdint>
 #include <string>

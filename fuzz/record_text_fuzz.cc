@@ -1,5 +1,5 @@
-// Lines that `beach load` reads: whatever they are, they are refused or mean one record, which
-// comes back from its own text.
+// Fuzzes the TSV and JSON line parsers of `beach load`. An accepted line must give a record that
+// survives being formatted and parsed again.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -24,15 +24,15 @@ bool Same(const beachdb::Result<TextRecord>& a, const TextRecord& b) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view line(reinterpret_cast<const char*>(data), size);
-  if (line.find('\n') != std::string_view::npos) return 0;  // two lines, then
+  if (line.find('\n') != std::string_view::npos) return 0;  // more than one line
   for (const auto& record : {ParseTsvLine(line), ParseJsonLine(line)}) {
     if (!record.ok()) continue;
     const std::uint64_t end = record->expires_at.value_or(0);
     CHECK(Same(ParseJsonLine(beachdb::ToJsonLine(record->key, record->value, end)), *record));
-    if (record->expires_at) continue;  // which TSV cannot say
+    if (record->expires_at) continue;  // TSV cannot express a TTL
     CHECK(Same(ParseTsvLine(beachdb::ToTsvLine(record->key, record->value)), *record));
   }
-  // TSV has one text for each record.
+  // Each record has exactly one TSV form, so formatting must reproduce the input.
   if (const auto record = ParseTsvLine(line); record.ok()) {
     CHECK(beachdb::ToTsvLine(record->key, record->value) == line);
   }

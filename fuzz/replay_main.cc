@@ -1,7 +1,8 @@
-// Feeds files to a fuzz target without libFuzzer, so that every build, whatever its compiler,
-// replays the committed corpus. Arguments are files or folders; the empty input always runs.
+// Runs a fuzz target on files without libFuzzer, so that a build with any compiler can replay the
+// committed corpus. The arguments are files or folders. The empty input is always run as well.
 //
-// Exit codes: 0 every input returned, 2 an argument cannot be read. A crash is the failure.
+// The exit code is 0 if all inputs ran, and 2 if an argument cannot be read. A failing input
+// crashes the process.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -18,7 +19,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// In name order, so that two runs print the same lines.
+// Returns the files under `root` in sorted order, so that the output is reproducible.
 std::vector<fs::path> FilesUnder(const fs::path& root) {
   if (!fs::is_directory(root)) return {root};
   std::vector<fs::path> files;
@@ -29,7 +30,8 @@ std::vector<fs::path> FilesUnder(const fs::path& root) {
   return files;
 }
 
-// The vector is sized exactly, so that ASan sees a read of even one byte past the input.
+// Runs the target on one file, and returns false if it cannot be read. The buffer has exactly the
+// size of the input, so that ASan detects a read of even one byte past its end.
 bool ReplayFile(const fs::path& path) {
   std::ifstream in(path, std::ios::binary);
   if (!in) {

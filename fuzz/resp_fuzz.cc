@@ -1,4 +1,5 @@
-// Any bytes as RESP: the same requests, or the same error, whether they come at once or one by one.
+// Fuzzes the RESP parser. It must return the same requests or the same error whether the input
+// arrives all at once or one byte at a time.
 #include <cstddef>
 #include <cstdint>
 #include <string>

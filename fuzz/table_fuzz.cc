@@ -1,7 +1,6 @@
-// Hostile tables. The first byte of the input chooses what the rest is:
-//   even: the contents of a data block, validated and then searched in every way;
-//   odd:  a whole file; its checksums are made right first, or no input would pass the first of
-//   them.
+// Fuzzes the table reader. If the first byte is even, the rest of the input is a data block, which
+// is validated and then searched. If it is odd, the rest is a whole table file. Its checksums are
+// corrected first, because otherwise no input would get past them.
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
@@ -52,7 +51,7 @@ void Require(bool condition) {
 
 void FuzzBlock(std::string_view input) {
   if (!DataBlock::Validate(input).ok()) return;
-  // Sized exactly: a read beyond the slack is seen.
+  // Allocate exactly the required size, so that ASan detects a read beyond the slack bytes.
   std::vector<char> bytes(input.begin(), input.end());
   bytes.resize(input.size() + kBlockSlack);
   const DataBlock block(bytes.data());
@@ -69,7 +68,7 @@ void FuzzBlock(std::string_view input) {
   }
 }
 
-// Makes the checksum at the end of [offset, end) right, if there is room for one.
+// Corrects the checksum at the end of [offset, end), if the range is large enough to hold one.
 void Reseal(std::string& file, std::uint32_t seed, std::uint64_t offset, std::uint64_t end) {
   if (end > file.size() || offset > end || end - offset < 5) return;
   const std::string_view covered(file.data() + offset, end - offset - 4);
@@ -91,7 +90,7 @@ void ResealAll(std::string& file, const FileIdentity& identity) {
     const std::uint64_t offset = LoadFixed64(file.data() + footer + at);
     Reseal(file, seed, offset, offset + LoadFixed32(file.data() + footer + at + 8));
   }
-  // The data blocks, as far as an index can be read.
+  // Correct the checksums of the data blocks, for as long as the index can be parsed.
   const std::uint64_t index = LoadFixed64(file.data() + footer + 16);
   const std::uint64_t size = LoadFixed32(file.data() + footer + 24);
   if (index > footer || size > footer - index || size < kBlockTrailerSize) return;
@@ -102,7 +101,7 @@ void ResealAll(std::string& file, const FileIdentity& identity) {
   for (std::uint32_t i = 0; count.ok() && i < *count; ++i) {
     const auto entry = reader.Next();
     if (!entry.ok()) return;
-    // Not over the blocks behind the data, which are sealed already.
+    // Stop before the footer, whose checksum is already correct.
     if (offset + entry->stored_size > footer) return;
     Reseal(file, seed, offset, offset + entry->stored_size);
     offset += entry->stored_size;
@@ -110,7 +109,7 @@ void ResealAll(std::string& file, const FileIdentity& identity) {
 }
 
 void Walk(Table& table, ScanKind kind) {
-  // A hostile order of keys may make seeks miss, never a walk endless.
+  // Unordered keys may make seeks miss, but must never make a scan run forever.
   const std::uint64_t limit = 1u << 20;
   std::uint64_t steps = 0;
   TableIterator it(table, kind);
@@ -133,7 +132,7 @@ void FuzzFile(std::string file) {
     InputFile dumped(file);
     TableDumpOptions options;
     options.index = options.entries = options.filter_lines = true;
-    // One part's bytes, by the file's first byte behind its header.
+    // The first byte after the header selects the part to dump in hex.
     constexpr std::uint32_t kKinds = 6;
     const auto choice = static_cast<std::uint8_t>(file.size() > 64 ? file[64] : 0);
     options.hex = TablePart{static_cast<TablePart::Kind>(choice % kKinds), choice / kKinds};

@@ -1,5 +1,5 @@
-// Any bytes as CURRENT, as IDENTITY and as a file name, as they are and as the words of a line
-// whose checksum is right: refused, or exactly what we would have written.
+// Fuzzes the parsers for CURRENT, IDENTITY and file names. Each input is tried unchanged and as the
+// text of a line with a valid checksum. An accepted input must encode back to the same bytes.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
