@@ -1,21 +1,22 @@
 # BeachDB: a durable, inspectable LSM-tree key-value store.
-# The floor plan stands in src/LAYERS; the modules in cmake/ turn it into targets:
+# src/LAYERS defines the layers and their dependencies. The modules in cmake/ turn them into
+# targets:
 #
-#   Compiler.cmake   warnings, sanitizers, invariants: how every line is compiled
-#   Packages.cmake   the libraries of others, each as one beachdb_pkg_* target
-#   Layers.cmake     one static library per layer, linked only to what it may see
-#   Programs.cmake   src/tools/*/*_main.cc, bench/, examples/
-#   Install.cmake    libbeachdb.a and .so, and what cmake --install puts where
-#   Tests.cmake      unit tests beside the code, tests/, examples, fuzz corpora, scripts
+#   Compiler.cmake   compiler settings: warnings, sanitizers and invariant checks
+#   Packages.cmake   third-party libraries, each as one beachdb_pkg_* target
+#   Layers.cmake     one static library per layer, linked only to its allowed dependencies
+#   Programs.cmake   the programs in src/tools/*/*_main.cc, bench/ and examples/
+#   Install.cmake    libbeachdb.a, libbeachdb.so and the install rules
+#   Tests.cmake      unit tests, tests/, examples, fuzz corpora and script tests
 cmake_minimum_required(VERSION 3.25)
-if(PROJECT_NAME AND NOT CMAKE_CXX_COMPILER_LOADED)  # of the project that embeds this one
+if(PROJECT_NAME AND NOT CMAKE_CXX_COMPILER_LOADED)  # checks the project that embeds BeachDB
   message(FATAL_ERROR "BeachDB is compiled as C++, and ${PROJECT_NAME} has no compiler for it: say "
                       "project(${PROJECT_NAME} LANGUAGES C CXX), or install BeachDB and find_package it")
 endif()
 project(beachdb VERSION 0.1.0 LANGUAGES C CXX)
 
 option(BEACHDB_INVARIANTS "Compile the expensive self-checks in (INVARIANT)" ${PROJECT_IS_TOP_LEVEL})
-# A project that embeds this one by add_subdirectory gets the library alone.
+# By default, a project that embeds BeachDB with add_subdirectory builds only the library.
 option(BEACHDB_PROGRAMS "Build the programs" ${PROJECT_IS_TOP_LEVEL})
 option(BEACHDB_BENCH "Build the benchmark programs" ${PROJECT_IS_TOP_LEVEL})
 option(BEACHDB_TESTS "Build the tests, examples and fuzz replays" ${PROJECT_IS_TOP_LEVEL})
@@ -25,8 +26,8 @@ option(BEACHDB_LIBFUZZER "Build fuzz/*_fuzz.cc as libFuzzer targets (clang only)
 option(BEACHDB_TIDY "Run clang-tidy over everything that is not a test" OFF)
 option(BEACHDB_QUICK "Compile all for one run of the tests, in the least time" OFF)
 option(BEACHDB_PRECOMPILE "Precompile the system headers that nearly all files include" OFF)
-# The library is the layer c and what that stands on. The others, and the packages that they need,
-# are for programs, benchmarks and tests.
+# The library consists of the layer c and its dependencies. The other layers and their packages are
+# needed only by programs, benchmarks and tests.
 set(BEACHDB_LIBRARY_ALONE ON)
 if(BEACHDB_PROGRAMS OR BEACHDB_BENCH OR BEACHDB_TESTS)
   set(BEACHDB_LIBRARY_ALONE OFF)

@@ -1,11 +1,13 @@
-# The front door. Every target is one line that a person could type; `make help` lists them.
+# Provides the entry points for building and testing. Each target only runs commands that you could
+# also type yourself. `make help` lists the targets.
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 MAKEFLAGS += --no-print-directory
 JOBS ?= 2
-# Many tests wait for the disk: one more keeps the processors busy.
+# Many tests wait for the disk, so one extra job keeps the processors busy.
 TEST_JOBS ?= $(shell expr $(JOBS) + 1)
-# The thread sanitizer of GCC 12 wants fewer random address bits than newer kernels give.
+# Disable address space randomisation for the thread sanitizer. The one in GCC 12 cannot handle the
+# larger random ranges of newer kernels.
 FIXED_ADDRESSES := $(shell setarch -R true 2> /dev/null && echo setarch -R)
 
 PROGRAMS := $(patsubst %_main.cc,%,$(notdir $(wildcard src/tools/*/*_main.cc))) beachd \

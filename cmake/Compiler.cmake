@@ -1,16 +1,16 @@
-# How every translation unit of this repository is compiled, whatever target it belongs to.
+# Sets the compiler options that apply to every target in this repository.
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
-# C is for the tests and the examples of the C API alone.
+# Only the tests and examples of the C API are written in C.
 set(CMAKE_C_STANDARD 99)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-# In position-independent code GCC expects any function to be replaced by another library's, and
-# inlines none of them, not even into its neighbour.
+# In position-independent code, GCC assumes that another library may replace any function, and
+# therefore does not inline it even within its own file. This flag removes that assumption.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT BEACHDB_SANITIZE)
   add_compile_options(-fno-semantic-interposition)
 endif()
@@ -19,21 +19,21 @@ if(NOT CMAKE_BUILD_TYPE)
   if(PROJECT_IS_TOP_LEVEL)
     set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "" FORCE)
   else()
-    set(CMAKE_BUILD_TYPE RelWithDebInfo)  # of this directory: the embedding project keeps its own
+    set(CMAKE_BUILD_TYPE RelWithDebInfo)  # does not affect the embedding project
   endif()
 endif()
-# No NDEBUG anywhere: a check is either worth its cost in every build (CHECK) or it is an INVARIANT.
+# No build defines NDEBUG. A CHECK runs in every build, and expensive checks use INVARIANT instead.
 foreach(language C CXX)
   set(CMAKE_${language}_FLAGS_RELEASE "-O3")
   set(CMAKE_${language}_FLAGS_RELWITHDEBINFO "-O1 -g1")
 endforeach()
 
-# One portable baseline for every machine and every build, so that a bug does not hide behind
-# the instruction set of the builder's processor.
+# Use the same portable instruction set on every machine and in every build, so that bugs do not
+# depend on the processor of the build machine.
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
   add_compile_options(-march=x86-64-v2)
-  # One object of every program says so: the loader then refuses an older processor with a message,
-  # where it would meet an illegal instruction later.
+  # Record the required instruction set in one object file that every program links. The loader then
+  # rejects an older processor with a message, instead of crashing later on an illegal instruction.
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 11)
     set_property(SOURCE "${PROJECT_SOURCE_DIR}/src/common/base/crc32c.cc" APPEND PROPERTY
                  COMPILE_OPTIONS -mneeded)
@@ -42,10 +42,10 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
   endif()
 endif()
 
-# __FILE__ in messages reads "src/common/base/arena.cc", wherever the tree lies.
+# Make __FILE__ relative, such as "src/common/base/arena.cc", wherever the source tree is located.
 add_compile_options("-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")
 
-if(PROJECT_IS_TOP_LEVEL)  # a newer compiler's new warning must not stop an embedding project
+if(PROJECT_IS_TOP_LEVEL)  # a new compiler warning must not break an embedding project
   add_compile_options(-Werror)
 endif()
 add_compile_options(
@@ -53,17 +53,18 @@ add_compile_options(
   -Wshadow "$<$<COMPILE_LANGUAGE:CXX>:-Wnon-virtual-dtor;-Wdeprecated-copy-dtor;-Woverloaded-virtual;-Wold-style-cast>" -Wcast-qual
   -Wunused "$<$<COMPILE_LANGUAGE:CXX>:-Wextra-semi>" -Wvla -Wundef
   "$<$<COMPILE_LANGUAGE:C>:-Wstrict-prototypes;-Wmissing-prototypes>"
-  # Designated initialisers leave out fields on purpose: the rest keep their defaults.
+  # Designated initialisers omit fields on purpose, so that those fields keep their defaults.
   -Wno-missing-field-initializers)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(
     -Wlogical-op -Wduplicated-cond
-    # GCC 12 reports std::string's own operator+ and assign (GCC bug 105651).
+    # GCC 12 gives false warnings inside std::string's operator+ and assign (GCC bug 105651).
     -Wno-restrict
-    # At -O3 GCC 12 thinks that fmt's own parser writes past its four bytes of fill characters.
+    # At -O3, GCC 12 wrongly reports that fmt's parser overflows its four-byte fill buffer.
     $<$<CONFIG:Release>:-Wno-stringop-overflow>)
   if(BEACHDB_SANITIZE)
-    # Instrumented code hides the data flow that these warnings need: they only guess.
+    # Sanitizer instrumentation hides the data flow that these warnings need, which causes false
+    # positives.
     add_compile_options(-Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-array-bounds)
   endif()
 elseif(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
@@ -83,7 +84,8 @@ if(BEACHDB_SANITIZE)
   add_link_options(-fsanitize=${BEACHDB_SANITIZE})
 endif()
 if(BEACHDB_SANITIZE MATCHES "undefined")
-  # Each check has a record with addresses in it: to relocate them is half of a short program's run.
+  # Each UBSan check has a record that contains addresses. Relocating them would take half of a
+  # short program's run time, so link executables at a fixed address.
   add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
 endif()
 if(BEACHDB_LIBFUZZER)
@@ -98,7 +100,8 @@ if(BEACHDB_LTO)
   check_ipo_supported(RESULT lto_works LANGUAGES CXX)
   if(lto_works)
     set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
-    # The link compiles once more, and guesses wrong about fmt again, and about the size of a varint.
+    # Link-time optimisation compiles again, and gives false warnings about fmt and the size of a
+    # varint.
     add_link_options("$<$<CXX_COMPILER_ID:GNU>:-Wno-stringop-overflow;-Wno-stringop-overread>")
   endif()
 endif()
@@ -107,16 +110,18 @@ if(BEACHDB_SANITIZE OR BEACHDB_TIDY)
   set(BEACHDB_QUICK ON)
 endif()
 
-# What runs for a moment and compiles for long (command lines, JSON, tests): under a sanitizer
-# several times as fast to compile without the optimiser.
+# Disables optimisation for a target in quick builds. Use it for code that runs briefly but compiles
+# slowly, such as option parsing, JSON and tests. With a sanitizer, it then compiles several times
+# faster.
 function(beachdb_compile_fast target)
   if(BEACHDB_QUICK)
     target_compile_options(${target} PRIVATE -O0)
   endif()
 endfunction()
 
-# With GCC, these checks of pointers are half of the time that it takes to compile sanitized code.
-# Code that casts no bytes does without them: the address sanitizer still finds its bad accesses.
+# Disables UBSan's pointer checks for a target. With GCC, they take half of the compile time of
+# sanitized code. Use it for code that does not cast raw bytes. The address sanitizer still detects
+# its invalid accesses.
 function(beachdb_without_pointer_checks target)
   if(BEACHDB_SANITIZE MATCHES "undefined" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(${target} PRIVATE
@@ -124,7 +129,7 @@ function(beachdb_without_pointer_checks target)
   endif()
 endfunction()
 
-# mold links the large sanitized programs many times as fast as the default linker.
+# mold links the large sanitized programs many times faster than the default linker.
 if(BEACHDB_QUICK AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT BEACHDB_LTO)
   find_program(BEACHDB_MOLD mold)
   if(BEACHDB_MOLD AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 12.1)
@@ -132,7 +137,7 @@ if(BEACHDB_QUICK AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT BEACHDB_LTO)
   endif()
 endif()
 
-# Two links at most at once: a sanitized link takes about a gigabyte.
+# Run at most two links at once, because a sanitized link needs about a gigabyte of memory.
 if(PROJECT_IS_TOP_LEVEL)
   set_property(GLOBAL PROPERTY JOB_POOLS link_pool=2)
   set(CMAKE_JOB_POOL_LINK link_pool)
@@ -141,8 +146,8 @@ endif()
 set(THREADS_PREFER_PTHREAD_FLAG ON)
 find_package(Threads REQUIRED)
 
-# clang-tidy runs as a part of compiling, so ninja repeats it only for what has changed. The hash
-# of the rules is on the command line: other rules, another command, a new run.
+# clang-tidy runs as part of each compilation, so ninja repeats it only for changed files. The hash
+# of .clang-tidy is on the command line, so that changing the rules rechecks every file.
 if(BEACHDB_TIDY)
   find_program(BEACHDB_CLANG_TIDY clang-tidy-14 REQUIRED)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
@@ -157,17 +162,19 @@ function(beachdb_lint target)
   set_property(GLOBAL APPEND PROPERTY BEACHDB_LINTED ${target})
 endfunction()
 
-# Compilers and clang-tidy spend most of their time on the headers of others, so a quick build takes
-# the files of a target as one (a unity build). Every other build compiles each file by itself.
+# Compiles all files of a target as one translation unit (a unity build) in quick builds. This helps
+# because compilers and clang-tidy spend most of their time on third-party headers. Other builds
+# compile each file separately.
 function(beachdb_compile_together target)
   if(BEACHDB_QUICK)
     set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-    # GCC takes an included .cc file for a header, in which a local type would be a mistake.
+    # GCC treats an included .cc file as a header, and would warn about its file-local types.
     target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
   endif()
 endfunction()
 
-# Builds that compile every file by itself can share the system headers that nearly all files get.
+# Builds that compile each file separately can precompile the system headers that nearly all files
+# include.
 set(BEACHDB_PARSE_OPTIONS -w -fdelayed-template-parsing)
 if(BEACHDB_PRECOMPILE)
   file(CONFIGURE OUTPUT "${PROJECT_BINARY_DIR}/common_headers.cc" CONTENT "")

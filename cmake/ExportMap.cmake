@@ -1,8 +1,10 @@
-# cmake -D OUT=libbeachdb.map -D HEADERS="a.h;b.h" -P ExportMap.cmake
-# Writes what libbeachdb.so shows, as a version script: the functions of the C API, and of the C++
-# headers every class and every function. Whatever else there is stays local, so that it can neither
-# clash with the program's names nor be relied on. Reads the headers as their formatter leaves them:
-# what begins a line belongs to the namespace itself.
+# Writes the linker version script that lists the symbols which libbeachdb.so exports:
+#
+#   cmake -D OUT=libbeachdb.map -D HEADERS="a.h;b.h" -P ExportMap.cmake
+#
+# It exports the functions of the C API, and all classes and functions of the public C++ headers.
+# Other symbols stay local, so applications can neither clash with them nor depend on them. The
+# parsing relies on clang-format, which starts namespace-level declarations in the first column.
 set(patterns "")
 foreach(header IN LISTS HEADERS)
   file(STRINGS "${header}" lines REGEX "^[A-Za-z[]")

@@ -1,13 +1,14 @@
-# The examples in other languages, run as tests against libbeachdb.so: examples/*.py with python3,
-# examples/node/*.cjs with node. Where one cannot run, ctest shows it as skipped, with the reason.
+# Runs the examples in other languages as tests against libbeachdb.so: examples/*.py with python3,
+# and examples/node/*.cjs with node. If an example cannot run, ctest shows it as skipped, with the
+# reason.
 
-# A sanitized library wants its runtime in the process before anything else.
+# A sanitized library requires that the sanitizer's runtime is loaded first.
 set(foreign_environment "BEACHDB_LIBRARY=$<TARGET_FILE:beachdb_shared>")
 set(foreign_obstacle "")
 if(BEACHDB_SANITIZE MATCHES "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libasan.so
                   OUTPUT_VARIABLE libasan OUTPUT_STRIP_TRAILING_WHITESPACE)
-  # Interpreters keep what they allocate, and are built without the other checks.
+  # Disable leak detection, because the interpreters do not free all their memory.
   list(APPEND foreign_environment "LD_PRELOAD=${libasan}" "ASAN_OPTIONS=detect_leaks=0")
 elseif(BEACHDB_SANITIZE)
   set(foreign_obstacle "interpreters do not run under this sanitizer (${BEACHDB_SANITIZE})")

@@ -1,18 +1,19 @@
-# libbeachdb as files that a stranger's project links, and what `cmake --install` puts where:
+# Builds the libraries that other projects link, and defines the install rules:
 #
-#   lib/libbeachdb.a, cmake: beachdb::beachdb   static; the engine's own libraries come from the system
-#   lib/libbeachdb.so, cmake: beachdb::shared   shows the public API alone (cmake/ExportMap.cmake)
-#   lib/libbeachdb-client.a, beachdb::client    the client of beachd, over the static library
-#   include/beachdb/                            the public headers
-#   lib/cmake/beachdb/                          for find_package(beachdb)
-#   lib/pkgconfig/                              beachdb.pc (shared), beachdb-static.pc, beachdb-client.pc
-#   bin/                                        the programs for users; not the proof's and the bench
-#   share/man, share/*completion*               what those say of themselves (--man, beach completion)
+#   lib/libbeachdb.a (beachdb::beachdb)        the static library; dependencies come from the system
+#   lib/libbeachdb.so (beachdb::shared)        exports only the public API (cmake/ExportMap.cmake)
+#   lib/libbeachdb-client.a (beachdb::client)  the client for beachd; needs the static library
+#   include/beachdb/                           the public headers
+#   lib/cmake/beachdb/                         the files for find_package(beachdb)
+#   lib/pkgconfig/                             beachdb.pc (shared), beachdb-static.pc, beachdb-client.pc
+#   bin/                                       the programs for users, without crash and bench
+#   share/man, share/*completion*              manual pages and shell completions
 #
-# Components: runtime (what a linked program needs), dev (what linking needs), tools, server.
-# tests/install/ builds a stranger's project in every one of these ways.
-# Debian's folder for libraries of one architecture, under any prefix: there its linker and its
-# pkg-config look, under /usr and /usr/local.
+# The install components are runtime (needed to run a linked program), dev (needed to link one),
+# tools and server. tests/install/ builds external projects against the installed files.
+#
+# On Debian, libraries go into the multi-arch folder under any prefix, because the linker and
+# pkg-config search that folder in both /usr and /usr/local.
 if(CMAKE_LIBRARY_ARCHITECTURE AND EXISTS /etc/debian_version)
   set(CMAKE_INSTALL_LIBDIR "lib/${CMAKE_LIBRARY_ARCHITECTURE}" CACHE PATH "Where libraries go")
 endif()
@@ -21,7 +22,7 @@ include(CMakePackageConfigHelpers)
 
 # ---- the two libraries --------------------------------------------------------------------------
 
-# The objects of the layers themselves: nothing is compiled twice.
+# Reuse the object files of the layers, so that nothing is compiled twice.
 set(library_objects "")
 set(library_packages "")
 foreach(layer IN LISTS BEACHDB_BELOW_engine ITEMS engine backup c)
@@ -53,7 +54,7 @@ add_custom_command(OUTPUT "${export_map}"
           -P "${PROJECT_SOURCE_DIR}/cmake/ExportMap.cmake"
   DEPENDS ${api_headers} "${PROJECT_SOURCE_DIR}/cmake/ExportMap.cmake" VERBATIM)
 target_sources(beachdb_shared PRIVATE "${export_map}")
-# Until 1.0 a minor version may change the API: it is part of the soname.
+# Before 1.0, a minor version may change the API, so it is part of the soname.
 set_target_properties(beachdb_shared PROPERTIES
   EXPORT_NAME shared
   VERSION ${PROJECT_VERSION}
@@ -61,7 +62,7 @@ set_target_properties(beachdb_shared PROPERTIES
   LINK_DEPENDS "${export_map}")
 target_link_options(beachdb_shared PRIVATE "-Wl,--version-script=${export_map}")
 
-set(beachdb_system_libraries "")  # as pkg-config names them
+set(beachdb_system_libraries "")  # linker flags for the pkg-config files
 foreach(package IN LISTS library_packages)
   target_link_libraries(beachdb_shared PRIVATE beachdb_pkg_${package})
   cmake_path(GET BEACHDB_${package}_LIBRARY STEM name)
@@ -72,10 +73,10 @@ endforeach()
 target_link_libraries(beachdb_archive INTERFACE Threads::Threads)
 target_link_libraries(beachdb_shared PRIVATE Threads::Threads)
 
-# It handles a signal and has threads: once loaded, it stays.
+# The library installs a signal handler and starts threads, so it must never be unloaded.
 target_link_options(beachdb_shared PRIVATE "-Wl,-z,nodelete")
-# On a processor that lacks what Compiler.cmake asks for, the loader says so, instead of an illegal
-# instruction in the middle of something.
+# Make the loader reject a processor that lacks the instruction set chosen in Compiler.cmake,
+# instead of crashing later on an illegal instruction.
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
   foreach(target IN ITEMS beachdb_shared beachd ${BEACHDB_TOOL_PROGRAMS})
     if(TARGET ${target})
@@ -84,7 +85,7 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
   endforeach()
 endif()
 
-# ---- what goes where ----------------------------------------------------------------------------
+# ---- install rules ------------------------------------------------------------------------------
 
 install(TARGETS beachdb_shared EXPORT beachdb
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT runtime NAMELINK_COMPONENT dev)
@@ -105,7 +106,7 @@ if(BEACHDB_PROGRAMS)
   set(user_programs ${BEACHDB_TOOL_PROGRAMS})
   list(REMOVE_ITEM user_programs crash)
   install(TARGETS ${user_programs} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tools)
-  # What the programs say of themselves, as manual pages and completions.
+  # Generate the manual pages and shell completions by running the programs.
   set(said "${PROJECT_BINARY_DIR}/said")
   file(MAKE_DIRECTORY "${said}")
   set(pages "")
@@ -146,7 +147,7 @@ install(FILES "${PROJECT_BINARY_DIR}/beachdbConfig.cmake"
               "${PROJECT_BINARY_DIR}/beachdbConfigVersion.cmake"
   DESTINATION ${package_folder} COMPONENT dev)
 
-# A .pc file says where it was installed, which is known then and not before.
+# Generate the .pc files at install time, because they contain the installation prefix.
 foreach(name IN LISTS pkg_configs)
   install(CODE "
     set(BEACHDB_PREFIX \"\${CMAKE_INSTALL_PREFIX}\")

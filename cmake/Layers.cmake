@@ -3,7 +3,7 @@
 # four layers. A layer without a .cc file is an INTERFACE library. With BEACHDB_LIBRARY_ALONE, only
 # the layer c and the layers below it are built.
 
-# The public API: the ground that every layer stands on.
+# This target holds the public headers, which every layer may include.
 file(GLOB api_headers CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/include/beachdb/*.h")
 add_library(beachdb_api INTERFACE)
 target_sources(beachdb_api INTERFACE FILE_SET HEADERS
@@ -11,17 +11,18 @@ target_sources(beachdb_api INTERFACE FILE_SET HEADERS
 target_include_directories(beachdb_api INTERFACE "${PROJECT_SOURCE_DIR}/include")
 target_compile_features(beachdb_api INTERFACE cxx_std_20)
 
-# Sources of one layer. Only src/tools has subfolders.
+# Lists the sources, headers and tests of one layer. Only src/tools has subfolders.
 function(beachdb_layer_files layer out_sources out_headers out_tests)
   set(folder "${PROJECT_SOURCE_DIR}/src/${BEACHDB_FOLDER_${layer}}")
   file(GLOB sources CONFIGURE_DEPENDS "${folder}/*.cc" "${folder}/*/*.cc")
   file(GLOB headers CONFIGURE_DEPENDS "${folder}/*.h" "${folder}/*/*.h")
-  # x_test.cc is a test; x_test_util.h and .cc are what tests of the layer share.
+  # x_test.cc is a test. x_test_util.h and x_test_util.cc are helpers for the tests of the layer.
   set(tests ${sources})
   list(FILTER tests INCLUDE REGEX "_test(_[a-z]+)?\\.cc$")
   list(FILTER sources EXCLUDE REGEX "_(test(_[a-z]+)?|main)\\.cc$")
   list(FILTER headers EXCLUDE REGEX "_test_[a-z]+\\.h$")
-  # That a header stands alone is shown by its .cc file, which includes it first.
+  # A header with its own .cc file needs no separate check that it is self-contained, because that
+  # file includes it first.
   list(TRANSFORM sources REPLACE "\\.cc$" ".h" OUTPUT_VARIABLE included_first)
   list(REMOVE_ITEM headers ${included_first})
   set(${out_sources} ${sources} PARENT_SCOPE)
@@ -51,7 +52,7 @@ endforeach()
 
 if(BEACHDB_LIBRARY_ALONE)
   set(needed c)
-  foreach(round IN LISTS BEACHDB_LAYERS)  # so often at most
+  foreach(round IN LISTS BEACHDB_LAYERS)  # enough rounds to reach all indirect dependencies
     foreach(layer IN LISTS needed)
       list(APPEND needed ${BEACHDB_BELOW_${layer}})
     endforeach()
@@ -72,13 +73,14 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
     beachdb_lint(beachdb_${layer})
     beachdb_compile_together(beachdb_${layer})
     if(layer STREQUAL "c" AND BEACHDB_TIDY)
-      # Its .cc files have global using-declarations, and pass for headers when read together.
+      # In a unity build, clang-tidy treats these .cc files as headers and would reject their global
+      # using-declarations.
       set_property(TARGET beachdb_c APPEND PROPERTY CXX_CLANG_TIDY
                    --checks=-google-global-names-in-headers)
     endif()
     if(layer MATCHES "^(backup|c|text|stream|protocol|client|cluster|service|commands|daemon|tools)$")
       beachdb_parse_alone(beachdb_${layer} ${sources} ${headers})
-    else()  # bench-instructions compiles each source of the other layers by itself
+    else()  # bench-instructions already compiles these layers' sources separately
       beachdb_parse_alone(beachdb_${layer} ${headers})
     endif()
     if(NOT BEACHDB_QUICK)
@@ -92,7 +94,7 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
     endif()
     if(layer STREQUAL "tools")
       beachdb_compile_fast(beachdb_tools)
-      if(NOT BEACHDB_PROGRAMS)  # only tests may need it, and not all builds have those
+      if(NOT BEACHDB_PROGRAMS)  # then only the tests need it, if they are built
         set_target_properties(beachdb_tools PROPERTIES EXCLUDE_FROM_ALL ON)
       endif()
     endif()
@@ -116,7 +118,8 @@ if(TARGET beachdb_service)
   target_compile_definitions(beachdb_service PRIVATE BEACHDB_VERSION="${PROJECT_VERSION}")
 endif()
 
-# What a user links: the whole engine and its C API, but only the public headers.
+# Applications link this target. It contains the whole engine and the C API, but exposes only the
+# public headers.
 add_library(beachdb INTERFACE)
 add_library(beachdb::beachdb ALIAS beachdb)
 target_link_libraries(beachdb INTERFACE beachdb_api $<LINK_ONLY:beachdb_c>)

@@ -1,9 +1,9 @@
-# The libraries of others, as Debian ships them. docs/dependencies.md says why each is here.
-# Found by library and header alone, so that neither pkg-config nor a CMake file of the package
-# has to exist.
+# Finds the third-party libraries, as Debian packages them. docs/dependencies.md explains why each
+# is used. They are found by their library and header files, so neither pkg-config nor a CMake
+# package file is needed.
 
-# Defines the target `beachdb_pkg_<name>`. A package without LIBRARY is header-only. An OPTIONAL
-# package that is absent defines nothing.
+# Defines the target `beachdb_pkg_<name>`. A package without LIBRARY is header-only. If an OPTIONAL
+# package is missing, no target is defined.
 function(beachdb_package name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "OPTIONAL" "LIBRARY;HEADER;DEBIAN" "")
   find_path(BEACHDB_${name}_INCLUDE ${arg_HEADER})
@@ -46,7 +46,7 @@ if(NOT BEACHDB_LIBRARY_ALONE)
   target_compile_definitions(beachdb_pkg_toml INTERFACE TOML_HEADER_ONLY=0 TOML_SHARED_LIB=1)
 endif()
 
-# What each layer takes from others; a layer that is not named takes nothing.
+# These are the third-party packages of each layer. Layers that are not listed use none.
 set(BEACHDB_PACKAGES_base fmt isal xxhash)
 set(BEACHDB_PACKAGES_io uring)
 set(BEACHDB_PACKAGES_sstable lz4 zstd)
@@ -57,11 +57,12 @@ set(BEACHDB_PACKAGES_service crypto)
 set(BEACHDB_PACKAGES_daemon beast toml)
 set(BEACHDB_PACKAGES_tools cli11 edit isal json lz4 zstd)
 
-# An engine to compare with: Debian's, or the build that BEACHDB_<NAME>_ROOT names (bench/README.md).
+# Finds another storage engine to compare with. It uses Debian's package unless BEACHDB_<NAME>_ROOT
+# names a custom build (see bench/README.md).
 function(beachdb_peer name header)
   string(TOUPPER "BEACHDB_${name}_ROOT" root)
   set(${root} "" CACHE PATH "Instead of Debian's ${name}: a folder with include/ and the library")
-  # Searched anew each time: the folder may be another one than last time.
+  # Search again on every configure, because the root folder may have changed.
   unset(BEACHDB_${name}_INCLUDE CACHE)
   unset(BEACHDB_${name}_LIBRARY CACHE)
   if(${root})
@@ -76,24 +77,25 @@ function(beachdb_peer name header)
   endif()
   beachdb_package(${name} OPTIONAL LIBRARY ${name} HEADER ${header} DEBIAN lib${name}-dev)
   if(${root})
-    # It may need a newer C++ library than the linker sees, and finds that beside itself when run.
+    # A custom build may need a newer C++ library than the linker sees. It finds that library in its
+    # own folder at run time.
     target_link_options(beachdb_pkg_${name} INTERFACE LINKER:--allow-shlib-undefined)
   endif()
 endfunction()
 
-# The independent engine that tests/metamorphic compares with, and a peer of bench/. Not under the
-# thread sanitizer, which cannot see into it.
+# LevelDB is the reference for tests/metamorphic, and is also benchmarked. It is not used with the
+# thread sanitizer, because it is not instrumented.
 if((BEACHDB_TESTS OR BEACHDB_BENCH) AND NOT BEACHDB_SANITIZE STREQUAL "thread")
   beachdb_peer(leveldb leveldb/db.h)
 endif()
 
-# The other peers and the timing library of bench/: used when present, never required.
+# The other engines and the timing library for bench/ are optional.
 if(BEACHDB_BENCH)
   beachdb_peer(rocksdb rocksdb/db.h)
   beachdb_peer(wiredtiger wiredtiger.h)
   beachdb_peer(lmdb lmdb.h)
   beachdb_package(benchmark OPTIONAL LIBRARY benchmark HEADER benchmark/benchmark.h
                   DEBIAN libbenchmark-dev)
-  # Only its header: the marks between which callgrind counts.
+  # Only the header is needed, for the macros that start and stop callgrind's counting.
   beachdb_package(valgrind OPTIONAL HEADER valgrind/callgrind.h DEBIAN valgrind)
 endif()

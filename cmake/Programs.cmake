@@ -1,6 +1,7 @@
-# Programs: src/tools/*/<name>_main.cc becomes <name>; bench/*.cc becomes bench.
+# Defines the programs. Each src/tools/*/<name>_main.cc becomes <name>, and bench/*.cc becomes
+# bench.
 
-# Programs that no test runs: a build for tests makes them when they are asked for.
+# Excludes a program that no test runs from sanitizer builds, unless it is requested by name.
 function(beachdb_spare_tests program)
   if(BEACHDB_SANITIZE)
     set_target_properties(${program} PROPERTIES EXCLUDE_FROM_ALL ON)
@@ -30,25 +31,26 @@ beachdb_program(beachd "${PROJECT_SOURCE_DIR}/src/server/daemon/beachd_main.cc")
 target_link_libraries(beachd PRIVATE beachdb_daemon)
 
 if(BEACHDB_BENCH)
-  # The workload runner, with every peer that this machine has. A library, so that its tests
-  # (bench/*_test.cc) can link it.
+  # Build the workload runner with every other engine that is installed. It is a library so that its
+  # tests (bench/*_test.cc) can link it.
   file(GLOB bench_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/bench/*.cc")
   list(FILTER bench_sources EXCLUDE REGEX "(_test|/main)\\.cc$")
   if(bench_sources)
     add_library(beachdb_bench STATIC ${bench_sources})
     beachdb_lint(beachdb_bench)
-    if(BEACHDB_TESTS OR BEACHDB_TIDY)  # any other build is made to measure
+    if(BEACHDB_TESTS OR BEACHDB_TIDY)  # other builds are used for measurements
       beachdb_compile_fast(beachdb_bench)
     endif()
     beachdb_compile_together(beachdb_bench)
     beachdb_without_pointer_checks(beachdb_bench)
     beachdb_parse_alone(beachdb_bench ${bench_sources})
-    # The peers' adapters have the same local names.
+    # The adapters use the same file-local names, so they cannot share a unity build.
     file(GLOB stores "${PROJECT_SOURCE_DIR}/bench/*_store.cc")
     set_source_files_properties(${stores} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
     target_include_directories(beachdb_bench PUBLIC "${PROJECT_SOURCE_DIR}")
     target_compile_definitions(beachdb_bench PRIVATE BEACHDB_VERSION="${PROJECT_VERSION}")
-    # A report says how it was built; of the options, those that change what the machine does.
+    # The report states how the program was built. Include only the options that affect the
+    # generated code.
     string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
     get_directory_property(build_options COMPILE_OPTIONS)
     list(FILTER build_options INCLUDE REGEX "^-(march|mtune|fsanitize)")
@@ -56,7 +58,7 @@ if(BEACHDB_BENCH)
     target_compile_definitions(beachdb_bench PRIVATE
       "BEACHDB_BUILD_FLAGS=\"${CMAKE_BUILD_TYPE} ${CMAKE_CXX_FLAGS_${build_type}} ${build_options}, link-time optimisation ${BEACHDB_LTO}, invariants ${BEACHDB_INVARIANTS}\"")
     target_link_libraries(beachdb_bench PUBLIC beachdb_tools)
-    # The report says whose builds the peers are.
+    # The report also states where the build of each other engine came from.
     set(system_build "the system's build")
     if(EXISTS /etc/debian_version)
       set(system_build "Debian's build")
@@ -79,7 +81,7 @@ if(BEACHDB_BENCH)
     target_link_libraries(bench PRIVATE beachdb_bench)
   endif()
 
-  # A load for servers.
+  # bench_load is the load generator for servers.
   file(GLOB load_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/bench/load/*.cc")
   beachdb_program(bench_load ${load_sources})
   beachdb_compile_together(bench_load)
@@ -91,12 +93,12 @@ if(BEACHDB_BENCH)
     beachdb_program(bench_micro ${micro_sources})
     target_include_directories(bench_micro PRIVATE "${PROJECT_SOURCE_DIR}")
     target_link_libraries(bench_micro PRIVATE beachdb_tools beachdb_pkg_benchmark benchmark_main)
-    # `for (auto _ : state)`, the library's idiom, is a dead store to the analyzer.
+    # The static analyser reports Google Benchmark's idiom `for (auto _ : state)` as a dead store.
     set_target_properties(bench_micro PROPERTIES CXX_CLANG_TIDY "")
     beachdb_spare_tests(bench_micro)
   endif()
 
-  # What callgrind counts, on a simulated world's one thread.
+  # `instructions` runs the hot paths that callgrind counts, in a single-threaded simulation.
   file(GLOB instructions_sources CONFIGURE_DEPENDS
        "${PROJECT_SOURCE_DIR}/bench/instructions/*.cc")
   if(instructions_sources AND TARGET beachdb_pkg_valgrind)
@@ -109,6 +111,7 @@ if(BEACHDB_BENCH)
   endif()
 endif()
 
-# Every line that is not a test. CMake adds all_verify_interface_header_sets: every public header alone.
+# The target lint checks all code except the tests. CMake also defines
+# all_verify_interface_header_sets, which compiles each public header separately.
 get_property(linted GLOBAL PROPERTY BEACHDB_LINTED)
 add_custom_target(lint DEPENDS ${linted})

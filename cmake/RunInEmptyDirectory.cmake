@@ -1,7 +1,8 @@
-# cmake -D PROGRAM=... -D DIRECTORY=... [-D INTERPRETER=...] [-D NEEDS=... -D REMEDY=...]
-#       -P RunInEmptyDirectory.cmake
-# Runs PROGRAM in DIRECTORY, emptied first, so that an example may leave its database behind. Where
-# the file NEEDS does not exist, says so and what to do, and runs nothing.
+# Empties DIRECTORY and runs PROGRAM in it, so that a database from an earlier run does no harm. If
+# the file NEEDS does not exist, it prints REMEDY and skips the program.
+#
+#   cmake -D PROGRAM=... -D DIRECTORY=... [-D INTERPRETER=...] [-D NEEDS=... -D REMEDY=...]
+#         -P RunInEmptyDirectory.cmake
 if(NEEDS AND NOT EXISTS "${NEEDS}")
   message(STATUS "skipped: there is no ${NEEDS}: ${REMEDY}")
   return()

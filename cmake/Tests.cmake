@@ -1,33 +1,34 @@
-# Tests. Every test is its own ctest entry, so that ctest runs them side by side and names the
-# one that fails; a test must therefore use a directory of its own.
+# Defines the tests. Each test case is a separate ctest entry, so that ctest can run them in
+# parallel and name the one that fails. Every test must therefore use its own directory.
 #
-#   src/<layer>/*_test.cc   <layer>_test, linked to that layer and the simulated world
-#   src/<layer>/*_test.c    a program of C99 each, linked to that layer, run in an empty directory
-#   tests/<dir>/*.cc        tests_<dir>, linked to everything
-#   tests/support/*.cc      what several of them share; #include "tests/support/<file>.h"
-#   tests/<dir>/*_test.sh   run as it is; finds the programs in $BEACHDB_BIN_DIR, the build in
-#                           $BEACHDB_BUILD_DIR; skips with a line `skipped: why`
-#   examples/*.cc, *.c      compiled against the public headers only, then run
-#   examples/ elsewhere     ForeignExamples.cmake: other languages, through the shared library
-#   fuzz/*_fuzz.cc          replayed over fuzz/corpus/<name>/; a libFuzzer target in preset fuzz
+#   src/<layer>/*_test.cc   become <layer>_test, which links that layer and the simulation
+#   src/<layer>/*_test.c    each becomes a C99 program that runs in an empty directory
+#   tests/<dir>/*.cc        become tests_<dir>, which may use all layers
+#   tests/support/*.cc      are shared helpers, included as "tests/support/<file>.h"
+#   tests/<dir>/*_test.sh   run directly, with the programs in $BEACHDB_BIN_DIR and the build in
+#                           $BEACHDB_BUILD_DIR; they print `skipped: REASON` to be skipped
+#   examples/*.cc, *.c      are compiled against only the public headers, and then run
+#   other examples          use the shared library from other languages (ForeignExamples.cmake)
+#   fuzz/*_fuzz.cc          replay fuzz/corpus/<name>/; the preset fuzz builds them with libFuzzer
 include(GoogleTest)
 find_package(GTest REQUIRED)
 
 set(BEACHDB_TEST_TIMEOUT_S 600)
-# Freed memory stays poisoned until 32 MiB more are freed, not 256: each page that is touched for the
-# first time is a fault, and those took up to a tenth of the time of tests.
+# Limit ASan's quarantine of freed memory to 32 MiB instead of 256 MiB. Every newly touched page
+# causes a page fault, and these faults took up to a tenth of the test time.
 set(BEACHDB_TEST_ENVIRONMENT
     "ASAN_OPTIONS=detect_leaks=1:detect_stack_use_after_return=1:strict_string_checks=1:quarantine_size_mb=32"
     "UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
     "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1")
 
-# These suites repeat the same calls many thousand times, and the search for uses of returned stack
-# frames would be a third of their time. The other suites make those calls with the search.
+# These suites repeat the same calls many thousands of times, and ASan's stack-use-after-return
+# detection would take a third of their time. It is disabled for them, because other suites cover
+# the same calls with it enabled.
 set(BEACHDB_ENUMERATING_SUITES
     "^(concurrency|crash|damage|errors|failpoints|metamorphic|model|mutation|power_cut|scale)$")
 
-# Unoptimised tests share one precompiled header. A test that lacks an #include of one of these
-# headers still compiles, but not in the preset dev.
+# Unoptimised tests share one precompiled header. A test that forgets to include one of its headers
+# therefore still compiles, except in the preset dev.
 set(BEACHDB_TESTS_SHARE_HEADERS OFF)
 if(BEACHDB_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   set(BEACHDB_TESTS_SHARE_HEADERS ON)
@@ -57,7 +58,7 @@ function(beachdb_test name label)
   endif()
   target_include_directories(${name} PRIVATE "${PROJECT_SOURCE_DIR}")
   target_link_libraries(${name} PRIVATE GTest::gmock GTest::gtest_main)
-  # Programs and data that a test may want, without any absolute path in the sources.
+  # Tell the tests where the sources and programs are, so that they need no hard-coded paths.
   target_compile_definitions(${name} PRIVATE
     BEACHDB_SOURCE_DIR="${PROJECT_SOURCE_DIR}" BEACHDB_BIN_DIR="${BEACHDB_BIN_DIR}")
   gtest_discover_tests(${name} TEST_PREFIX "${label}/" DISCOVERY_MODE PRE_TEST
@@ -66,7 +67,7 @@ function(beachdb_test name label)
                ENVIRONMENT "${environment}")
 endfunction()
 
-# Adds the test `name`: `program` in a directory of its own, emptied first.
+# Adds the test `name`, which runs `program` in its own empty directory.
 function(beachdb_program_test name label program)
   add_test(NAME ${name}
     COMMAND ${CMAKE_COMMAND} -D PROGRAM=$<TARGET_FILE:${program}>
@@ -85,12 +86,12 @@ if(support_sources)
   target_link_libraries(beachdb_test_support PUBLIC beachdb_backup beachdb_sim GTest::gtest)
 endif()
 
-# Where one thread runs at a time, in the simulated world, by itself, or in processes of their own,
-# nothing can race: the thread sanitizer is spared it.
+# With the thread sanitizer, skip the tests that cannot have data races. They run one thread at a
+# time, in the simulation, or in separate processes.
 set(tested_layers ${BEACHDB_LAYERS})
 if(BEACHDB_SANITIZE STREQUAL "thread")
   list(REMOVE_ITEM tested_layers format kv record manifest compaction text stream protocol tools)
-  # These layers start no threads themselves, so a test that names none has none.
+  # These layers start no threads, so a test that does not mention threads is single-threaded.
   foreach(layer base memtable wal sstable)
     foreach(source IN LISTS BEACHDB_UNIT_TESTS_${layer})
       file(STRINGS "${source}" threads REGEX "[Tt]hread|async")
@@ -126,7 +127,9 @@ endif()
 foreach(folder IN LISTS test_folders)
   get_filename_component(name "${folder}" NAME)
   file(GLOB sources CONFIGURE_DEPENDS "${folder}/*.cc")
-  if(BEACHDB_SANITIZE STREQUAL "thread")  # the histories take the same locks in the same orders
+  # Skip some files with the thread sanitizer, because the history tests take the same locks in the
+  # same order.
+  if(BEACHDB_SANITIZE STREQUAL "thread")
     list(FILTER sources EXCLUDE REGEX "/(beside_a_writer|last_room|standstill|shrinker)_test\\.cc$")
   endif()
   if(sources)
@@ -145,12 +148,12 @@ foreach(folder IN LISTS test_folders)
       beachdb_compile_test_fast(tests_${name})
     endif()
     if(name MATCHES "^(docs|golden|kaitai|tools)$")
-      add_dependencies(tests_${name} ${BEACHDB_TOOL_PROGRAMS})  # it runs them
+      add_dependencies(tests_${name} ${BEACHDB_TOOL_PROGRAMS})  # the tests run these programs
       if(name MATCHES "^(golden|kaitai)$")
         target_sources(tests_${name} PRIVATE "${PROJECT_SOURCE_DIR}/tests/tools/program.cc")
       endif()
     elseif(name STREQUAL "crash")
-      add_dependencies(tests_crash crash)  # the same
+      add_dependencies(tests_crash crash)  # the tests run this program
     endif()
     if(TARGET beachdb_test_support)
       target_link_libraries(tests_${name} PRIVATE beachdb_test_support)
@@ -186,7 +189,7 @@ if(TARGET beachdb_bench)
     beachdb_test(bench_test bench ${bench_tests})
     target_link_libraries(bench_test PRIVATE beachdb_bench)
     beachdb_compile_test_fast(bench_test)
-    add_dependencies(bench_test bench)  # one of them runs it
+    add_dependencies(bench_test bench)  # one of the tests runs this program
   endif()
 endif()
 
@@ -201,7 +204,7 @@ foreach(source IN LISTS examples)
   beachdb_without_pointer_checks(${target})
   beachdb_program_test(examples/${file} examples ${target})
 endforeach()
-# It needs a server: tests/server/clients_test.sh runs it.
+# This example needs a server, so tests/server/clients_test.sh runs it.
 add_executable(client_example "${PROJECT_SOURCE_DIR}/examples/client/client.cc")
 target_link_libraries(client_example PRIVATE beachdb_client)
 beachdb_compile_fast(client_example)
@@ -210,7 +213,7 @@ if(TARGET beachdb_shared)
 endif()
 
 file(GLOB fuzz_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/fuzz/*_fuzz.cc")
-add_custom_target(fuzzers)  # all of them, and nothing else
+add_custom_target(fuzzers)  # builds all fuzz targets
 if(NOT BEACHDB_LIBFUZZER)
   add_library(beachdb_fuzz_replay OBJECT "${PROJECT_SOURCE_DIR}/fuzz/replay_main.cc")
 endif()

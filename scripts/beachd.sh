@@ -1,11 +1,12 @@
 #!/bin/bash
-# For scripts that start a beachd of their own, on free ports of loopback. They source it.
+# Provides functions for scripts that run their own beachd on free loopback ports. Source this file.
 #
-#   start_beachd LOG [OPTION...]   returns when it is ready; sets $server (its pid), $port, $http_port
-#   await_line LOG TEXT [COUNT]    returns when the server has logged it so often; fails if it ends
-#   stop_beachd [SIGNAL]           returns its exit code; nothing if none runs
+#   start_beachd LOG [OPTION...]  waits until the server is ready; sets $server (its pid), $port
+#                                 and $http_port
+#   await_line LOG TEXT [COUNT]   waits until LOG has COUNT lines with TEXT; fails if the server exits
+#   stop_beachd [SIGNAL]          stops the server, if one is running, and returns its exit code
 #
-# BEACHDB_BIN_DIR names the folder of the programs (default: bin).
+# BEACHDB_BIN_DIR is the folder that holds the programs (default: bin).
 server=
 
 await_line() {
@@ -24,7 +25,7 @@ start_beachd() {
   "${BEACHDB_BIN_DIR:-bin}/beachd" --bind 127.0.0.1 --port 0 --http-port 0 "${@:2}" 2> "$1" &
   server=$!
   await_line "$1" 'is ready' || return
-  # shellcheck disable=SC2034  # for those who source it
+  # shellcheck disable=SC2034  # used by the scripts that source this file
   read -r port http_port < <(sed -nE 's/.*is ready.* port=([^ ]+) http-port=([^ ]+).*/\1 \2/p' "$1")
 }
 

@@ -37,7 +37,7 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-# The verdict of so short a run may be no: that is exit code 1.
+# Accept exit code 1, because such a short run may miss the benchmark's limits.
 case " ${words[*]} " in
   *' --report '*) exec "$programs/bench" "${words[@]}" ;;
   *) "$programs/bench" "${words[@]}" "${engines[@]}" --seconds 0.01 || [ $? -eq 1 ] ;;

@@ -1,14 +1,14 @@
 #!/bin/bash
-# The Debian packages hold what they promise and nothing else. Nothing is installed.
+# Checks that each Debian package contains exactly the expected files. Nothing is installed.
 # shellcheck source=tests/install/installed_tree.sh
 . "$(dirname "$0")/installed_tree.sh"
-export DPKG_DEB_COMPRESSOR_LEVEL=0  # sanitized programs are large
+export DPKG_DEB_COMPRESSOR_LEVEL=0  # skips compressing the large sanitized programs
 "$root/scripts/build-deb" "$build" "$work/out" > "$work/said" 2>&1 || { cat "$work/said"; exit 1; }
 version=$(cached CMAKE_PROJECT_VERSION)
 library=libbeachdb${version%.*}
 package() { echo "$work/out/$1_$version-1_$(dpkg --print-architecture).deb"; }
 
-# The files of a package, sorted, without the multi-arch folder and the folders themselves.
+# Prints the sorted files of a package, without directories and with the multi-arch folder removed.
 files() {
   dpkg-deb --contents "$(package "$1")" | awk '$1 !~ /^d/ { print $6 }' |
     sed -E 's,^\./,,; s,^usr/lib/[a-z0-9_]+-linux-gnu/,usr/lib/,' | sort | xargs

@@ -13,7 +13,8 @@ cat > "$work/bin/sudo" << 'END'
 #!/bin/bash
 exec "$@"
 END
-printf '#!/bin/bash\n' > "$work/bin/ldconfig"  # the machine's own libraries are as they were
+# a stub, so that the system's linker cache is untouched
+printf '#!/bin/bash\n' > "$work/bin/ldconfig"
 chmod +x "$work/bin/make" "$work/bin/sudo" "$work/bin/ldconfig"
 export PLAYED=$work/played
 install_into_prefix

@@ -1,6 +1,6 @@
 #!/bin/bash
-# The shared library shows the public API, all of it and nothing else, and everything that it ever
-# showed under this soname; the soname carries the version that may break.
+# Checks that the shared library exports exactly the public API, including every symbol that was
+# ever released under this soname. Also checks that the soname is the major and minor version.
 # shellcheck source=tests/install/installed_tree.sh
 . "$(dirname "$0")/installed_tree.sh"
 library=$build/libbeachdb.so
@@ -15,15 +15,15 @@ check "every function of c.h is exported" "" \
 check "every exported C name is a function of c.h" "" \
   "$(comm -13 <(echo "$functions") <(grep '^beachdb_' <<< "$exported") | xargs)"
 
-# Classes and functions that a header declares, as its formatter leaves them: those of the namespace
-# begin a line.
+# Extract the classes and functions that the headers declare. This relies on clang-format, which
+# starts namespace-level declarations in the first column.
 cat "$root"/include/beachdb/*.h > "$work/headers"
 classes=$(sed -nE 's/^(class|struct) (\[\[nodiscard\]\] )?([A-Za-z]+)( : [A-Za-z]+)? \{.*/\3/p' "$work/headers")
 free=$(grep -E '^[][A-Za-z]' "$work/headers" | grep -v '^inline' | grep -oE '^[^=(]* [A-Z][A-Za-z]*\(' |
   sed -E 's/.* ([A-Za-z]+)\(/\1/')
 check "the headers have classes and functions" "BulkLoad CreateBackup Db EventKindName" \
   "$(printf '%s\n' "$classes" "$free" | grep -xE 'BulkLoad|CreateBackup|Db|EventKindName' | sort | xargs)"
-# What the sanitizers put into every library is not ours.
+# Ignore the symbols that the sanitizers add to every library.
 check "nothing else is exported but what the headers declare" "" \
   "$(grep -vE "^(beachdb_|beachdb::(($(xargs <<< "$free" | tr ' ' '|'))(\[abi:cxx11\])?\(|($(xargs <<< "$classes" | tr ' ' '|'))::)|__(asan|odr_asan|ubsan)|_(init|fini)$)" \
     <<< "$exported" || true)"

@@ -1,12 +1,13 @@
 #!/bin/bash
-# For the tests of this folder, which source it: a directory of their own with the build of
-# $BEACHDB_BUILD_DIR installed into it, and compilers and interpreters that know how it was built.
+# Provides the setup that the tests in this folder source. It creates a temporary directory into
+# which they can install the build in $BEACHDB_BUILD_DIR, and wraps the compilers and interpreters
+# to match that build's sanitizers.
 #
-#   $work      removed at the end
-#   $prefix    where it is installed; pkg-config, CMake and the loader look there
-#   check      what, expected, found
+#   $work                       the temporary directory, which is removed at exit
+#   $prefix                     the installation prefix, where pkg-config, CMake and the loader look
+#   check NAME EXPECTED FOUND   compares two values and counts a failure if they differ
 set -euo pipefail
-# shellcheck disable=SC2034  # for those who source it
+# shellcheck disable=SC2034  # used by the scripts that source this file
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 build=${BEACHDB_BUILD_DIR:?names the build to install}
 work=$(mktemp -d)
@@ -31,9 +32,10 @@ if [ -n "$sanitizers" ] && "$(cached CMAKE_CXX_COMPILER)" --version | grep -q cl
   exit 0
 fi
 
-# What links a sanitized library is sanitized too; an interpreter loads the runtime first.
+# A program that links a sanitized library must be sanitized too, and an interpreter must preload
+# the sanitizer's runtime.
 mkdir "$work/bin"
-wrap() {  # name, then the command
+wrap() {  # NAME COMMAND...
   printf '#!/bin/bash\nexec %s "$@"\n' "${*:2}" > "$work/bin/$1"
   chmod +x "$work/bin/$1"
 }
@@ -56,7 +58,7 @@ install_into_prefix() {
   export PKG_CONFIG_PATH=$libdir/pkgconfig CMAKE_PREFIX_PATH=$prefix LD_LIBRARY_PATH=$libdir
 }
 
-# Runs a program in an empty directory of its own and prints what it says.
+# Runs a command in a new, empty directory.
 run_empty() {
   rm -rf "$work/run"
   mkdir "$work/run"

@@ -1,16 +1,18 @@
 #!/bin/bash
-# What the public headers and README show compiles outside of the tree, with the warnings that
-# strangers have, as errors; so does tests/install/calls.cc.
+# Checks that the code samples in the public headers and the README compile outside the source tree,
+# with common warnings treated as errors. It also compiles tests/install/calls.cc.
 #
-# A header shows code in a comment, indented by three blanks; README in its blocks of cpp. Each
-# piece becomes the body of a function that has the names which it takes for granted.
+# In a header, a sample is comment text that is indented by three spaces. In the README, it is a cpp
+# block. Each sample becomes the body of a function whose parameters supply the variables that it
+# uses.
 # shellcheck source=tests/install/installed_tree.sh
 . "$(dirname "$0")/installed_tree.sh"
 cp -r "$root/include" "$work/include"
 cd "$work"
 
-# Pieces of the files given, as functions. #line makes the compiler name file and line.
-functions() {  # head of a function after its name, statement at its end, files
+# Prints each sample in the given files as a function. #line makes errors point to the original file
+# and line.
+functions() {  # PARAMETERS LAST_STATEMENT FILE...
   awk -v head="$1" -v tail="$2" '
     function end() { if (open) print "}\n#line 1 \"made by shown_lines_test.sh\"\n" tail "\n}"; open = 0 }
     function show(code) {
@@ -53,7 +55,7 @@ END
     sed 's/^Shown\([0-9]*\)\(.*\) {$/void Shown\1\2;\nvoid Shown\1\2 {/'
 } > shown.c
 
-compiles() {  # what, command...
+compiles() {  # DESCRIPTION COMMAND...
   local said
   said=$("${@:2}" 2>&1 || echo "error: the compiler exited with $?")
   check "$1" "" "$(grep -m 5 -E 'error|warning' <<< "$said")"
@@ -62,7 +64,7 @@ warnings=(-I include -Wall -Wextra -Werror -fsyntax-only)
 check "there is something shown" yes \
   "$([ "$(grep -c '^Status Shown' shown.cc)" -ge 8 ] && [ "$(grep -c '^void Shown.*{' shown.c)" -ge 2 ] && echo yes)"
 compiles "the lines of c.h compile" cc -std=c99 -pedantic "${warnings[@]}" shown.c
-# As one file: the headers take most of the time.
+# Compile both as one file, because parsing the headers takes most of the time.
 printf '#include "%s"\n' "$root/tests/install/calls.cc" >> shown.cc
 compiles "the lines of README and the C++ headers compile, and calls as strangers write them" \
   c++ -std=c++20 -pedantic "${warnings[@]}" shown.cc

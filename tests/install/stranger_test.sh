@@ -1,14 +1,14 @@
 #!/bin/bash
-# Strangers build against the installed tree, in every way that is promised: CMake and pkg-config,
-# static and shared, C++ and C. And nothing that they get leads back to this tree. Who takes the tree
-# itself into his own gets the library and nothing else.
+# Builds external projects against the installed library in every supported way: with CMake and
+# pkg-config, static and shared, from C++ and C. No installed file may refer to the source tree. A
+# project that uses add_subdirectory must get only the library.
 # shellcheck source=tests/install/installed_tree.sh
 . "$(dirname "$0")/installed_tree.sh"
 install_into_prefix
 in_cpp="conch: spiral conch = spiral"
 in_c="conch: spiral conch = spiral cockle = ribbed"
 
-configure() {  # project
+configure() {  # PROJECT
   if ! cmake -S "$root/tests/install/$1" -B "$work/$1" -D EXAMPLES="$root/examples" \
     -D CMAKE_BUILD_TYPE=Debug > "$work/$1.log" 2>&1 ||
     ! cmake --build "$work/$1" >> "$work/$1.log" 2>&1; then
@@ -27,7 +27,7 @@ for how in beachdb shared; do
     "$(run_empty "$work/stranger_in_c/c_$how" | xargs)"
 done
 
-# The flags are words: they shall be split.
+# The output of pkg-config is unquoted on purpose, so that it is split into separate flags.
 # shellcheck disable=SC2046
 c++ -std=c++20 -c "$root/examples/basic.cc" $(pkg-config --cflags beachdb) -o "$work/cpp.o"
 # shellcheck disable=SC2046
@@ -44,7 +44,7 @@ for package in beachdb beachdb-static; do
     "$([ "$package" = beachdb ] && echo 1 || echo 0)" "$links"
 done
 
-# Configured only: what it would build is on the list.
+# Only configure this project. Its list of targets shows what it would build.
 cmake -S "$root/tests/install/stranger_that_embeds" -B "$work/embeds" -D TREE="$root" > "$work/embeds.log" 2>&1 ||
   { cat "$work/embeds.log"; exit 1; }
 ninja -C "$work/embeds" -t targets all > "$work/targets"

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Passes of the benchmark go on where they were interrupted, and the docs show what was measured. The
-# program is a stub.
+# Checks that scripts/bench resumes an interrupted run, and that the docs show the recorded results.
+# The bench program is replaced by a stub.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 work=$(mktemp -d)

@@ -1,6 +1,6 @@
 #!/bin/bash
-# The Makefile as a newcomer meets it, and continuous integration as a failure meets it. Nothing is
-# built: make only prints what it would do, or is a stub.
+# Checks the targets and the help of the Makefile, and that the CI script fails when a step fails.
+# Nothing is built, because make either does a dry run or is replaced by a stub.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 work=$(mktemp -d)
@@ -8,7 +8,7 @@ trap 'rm -rf "$work"' EXIT
 unset MAKEFLAGS MAKELEVEL MFLAGS
 
 failures=0
-check() {  # what, expected, found
+check() {  # DESCRIPTION EXPECTED FOUND
   if [ "$2" != "$3" ]; then
     printf 'FAILED: %s\n  expected: %s\n  found:    %s\n' "$1" "$2" "$3"
     failures=$((failures + 1))
@@ -16,7 +16,7 @@ check() {  # what, expected, found
     echo "ok: $1"
   fi
 }
-# The commands of a target, in order, without their arguments.
+# Prints the programs that a target runs, in order and without their arguments.
 plan() { make -C "$root" -n "$1" | sed -nE 's,.*\b(scripts/[a-z-]+|bin/[a-z]+).*,\1,p' | xargs; }
 
 check "make alone prints the help" "$(make -C "$root" help)" "$(make -C "$root")"
@@ -39,7 +39,7 @@ for step in install-ruff check-format check-scripts check-python check-the-check
   check "make check has the step $step" 1 "$(make -C "$root" -n check | grep -c "scripts/$step\$")"
 done
 
-# .ci/run with a make that fails where it is told to.
+# Run .ci/run with a stub for make, which fails on the target named in FAILS_AT.
 mkdir "$work/bin"
 cat > "$work/bin/make" << 'END'
 #!/bin/bash
@@ -47,7 +47,7 @@ echo "$1" >> "$WORK/calls"
 [ "$1" != "$FAILS_AT" ]
 END
 chmod +x "$work/bin/make"
-ci() {  # the target that fails; sets status and calls
+ci() {  # takes the target that should fail; sets $status and $calls
   : > "$work/calls"
   status=0
   WORK=$work FAILS_AT=$1 PATH=$work/bin:$PATH "$root/.ci/run" > /dev/null || status=$?

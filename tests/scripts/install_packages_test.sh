@@ -1,6 +1,7 @@
 #!/bin/bash
-# scripts/install-packages against a machine of stubs: dpkg-query knows only what we say, apt-get
-# and sudo only write down how they were called. Run from anywhere, no network, no root.
+# Tests scripts/install-packages with stubs. dpkg-query reports the packages that the test chooses,
+# and apt-get and sudo only record their calls. The test runs from any directory, and needs neither
+# the network nor root.
 set -euo pipefail
 script=$(cd "$(dirname "$0")/../.." && pwd)/scripts/install-packages
 work=$(mktemp -d)
@@ -17,7 +18,7 @@ beta-dev   # with a remark
 gamma
 END
 
-stub() {  # PATH, then the body
+stub() {  # PATH BODY
   printf '#!/bin/bash\n%s\n' "$2" > "$1"
   chmod +x "$1"
 }
@@ -25,13 +26,13 @@ stub "$work/bin/dpkg-query" 'cat "$WORK/installed"'
 stub "$work/bin/apt-get" 'echo "apt-get $DEBIAN_FRONTEND $*" >> "$WORK/calls"; [ "${2-}" != "$APT_FAILS_AT" ]'
 stub "$work/bin/id" 'echo "$USER_ID"'
 stub "$work/bin-sudo/sudo" 'echo sudo >> "$WORK/calls"; exec "$@"'
-# Only the stubs and the plain tools that the script needs: no sudo of the machine itself.
+# Put only the stubs and the basic tools on the PATH, so that the real sudo cannot be found.
 for tool in bash env awk sed grep comm sort dirname cat; do
   ln -s "$(command -v "$tool")" "$work/bin/$tool"
 done
 
 failures=0
-check() {  # what, expected, found
+check() {  # DESCRIPTION EXPECTED FOUND
   if [ "$2" != "$3" ]; then
     printf 'FAILED: %s\n  expected: %s\n  found:    %s\n' "$1" "$2" "$3"
     failures=$((failures + 1))
@@ -39,7 +40,7 @@ check() {  # what, expected, found
     echo "ok: $1"
   fi
 }
-run() {  # USER_ID APT_FAILS_AT PATH, then the arguments; sets status, output, calls
+run() {  # USER_ID APT_FAILS_AT PATH ARGUMENT...; sets $status, $output and $calls
   : > "$work/calls"
   status=0
   output=$(env -i WORK="$work" USER_ID="$1" APT_FAILS_AT="$2" PATH="$3" \
@@ -81,7 +82,7 @@ check "a failed index update is survived" 0 "$status"
 run 0 install "$work/bin" run
 check "a failed installation fails" 1 "$status"
 
-# A package that was removed but left its configuration is missing.
+# A package that was removed but still has its configuration files counts as missing.
 printf 'ii  alpha\nrc  beta-dev\n' > "$work/installed"
 run 0 none "$work/bin" --list run
 check "a removed package is missing" "beta-dev" "$output"

@@ -1,19 +1,20 @@
 #!/bin/bash
-# Who builds a sandbox from the manual's list of system calls is killed by the first one that it
-# lacks. So the examples, which use all of the API between them, make no other.
+# Checks that the manual lists every system call that the library makes. A sandbox built from an
+# incomplete list would kill the process. The test traces the examples, which together use the whole
+# API.
 set -euo pipefail
 manual=$(cd "$(dirname "$0")/../.." && pwd)/docs/reference/requirements.md
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 strace -qq -o /dev/null true 2> /dev/null || { echo "skipped: strace cannot trace here"; exit 0; }
 
-# Of the loader, the sanitizers, and the example that kills its child.
+# These calls come from the loader, the sanitizers, and the example that kills its child process.
 not_ours="access arch_prctl execve exit_group gettid ioctl kill open pipe2 read readlink
           sched_getaffinity set_tid_address sigaltstack wait4"
 
 for example in "${BEACHDB_BUILD_DIR:?names the build}"/example_*; do
   cd "$(mktemp -d -p "$work")"
-  # The leak sanitizer is a tracer itself.
+  # Disable the leak sanitizer, which uses ptrace and so cannot run under strace.
   ASAN_OPTIONS=detect_leaks=0 strace -f -qq -A -o "$work/trace" "$example" > /dev/null
 done
 made=$(sed -nE 's/^[0-9]+ +([a-z0-9_]+)\(.*/\1/p' "$work/trace" | sort -u)

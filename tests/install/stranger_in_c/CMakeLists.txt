@@ -1,4 +1,4 @@
-# A stranger's project that is C alone: there is no C++ compiler, not for linking either.
+# Imitates a user's project in pure C, which does not use a C++ compiler even for linking.
 cmake_minimum_required(VERSION 3.25)
 project(stranger_in_c LANGUAGES C)
 set(CMAKE_C_STANDARD 99)

@@ -1,4 +1,4 @@
-# A stranger's project with a copy of this tree inside.
+# Imitates a user's project that includes the BeachDB source tree with add_subdirectory.
 cmake_minimum_required(VERSION 3.25)
 project(stranger_that_embeds LANGUAGES CXX)
 add_subdirectory("${TREE}" beachdb)
