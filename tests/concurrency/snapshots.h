@@ -6,8 +6,7 @@
 //   1. A scan contains every commit that returned before the scan began, and no commit that was
 //      called after the scan ended.
 //   2. For any two scans, one contains all commits of the other. If they do not overlap in time,
-//   the
-//      later scan contains all commits of the earlier one.
+//      the later scan contains all commits of the earlier one.
 //   3. Each key has the value of a contained commit, which is ordered after all other contained
 //      commits that wrote the key. These ordering constraints, the order within each thread and the
 //      real-time order must not form a cycle. This rules out partial batches and lost updates.

@@ -10,8 +10,7 @@
 // These further rules apply:
 //   5. The target of a link to a file must exist.
 //   6. A C++ block in README.md or docs/ must be copied from a program in examples/, which the
-//   tests
-//      compile and run. Only the indentation may differ.
+//      tests compile and run. Only the indentation may differ.
 //   7. Every other block in those pages must be in a language that some test checks (sh, console,
 //      hex, cmake, text), be JSON, or have no language, as diagrams do.
 #pragma once

@@ -3,8 +3,7 @@
 //
 //   BEACHDB_SEED=<s>            sets the first seed of the workloads
 //   BEACHDB_MUTATE=<step>       skips only this sync
-//   BEACHDB_MUTATION_SEEDS=<n>  tries n seeds before a skipped sync counts as undetected (default
-//   1)
+//   BEACHDB_MUTATION_SEEDS=<n>  tries up to n seeds to detect each skipped sync (default 1)
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
