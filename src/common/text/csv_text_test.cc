@@ -49,7 +49,7 @@ TEST(CsvTextTest, ColumnsAreFoundByTheirNamesWhateverStandsBetweenThem) {
   for (const char* header : {"name,shape,size", "key,key,value", "conch,spiral"}) {
     const auto refused = ColumnsByName(header, "key", "value");
     ASSERT_FALSE(refused.ok()) << header;
-    EXPECT_THAT(refused.error().message(), HasSubstr("one 'key' and one 'value' among them"));
+    EXPECT_THAT(refused.error().message(), HasSubstr("one column 'key' and one column 'value'"));
   }
 }
 
