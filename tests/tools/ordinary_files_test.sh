@@ -32,6 +32,10 @@ check "a record that looks like a header" "value=key" load a.tsv 'value\tkey\n' 
 check "no final newline" "*a.tsv:2: the last line has no newline* a=1 b=2" load a.tsv 'a\t1\nb\t2'
 check "nor in a large unsorted file" "*has no newline* z=1" load a.tsv "z\\t1\\n$(seq 2000 | sed 's/$/\tx/')"
 check "a truncated export" "*may be cut short*<exit 2>" load a.tsv "$(seq 1000 3000 | sed 's/$/\tx/')"
+seq 1000 2000 | sed 's/$/\txxxxxxxx/' | head -c -4 | gzip > cut.tsv.gz
+check "a truncated export that compresses well" "*may be cut short*<exit 2>" beach --db db load cut.tsv.gz
+load a.tsv 'value\tkey\nw\t"1\n' --no-header > /dev/null 2>&1
+check "an export that begins like a header" '*value=key w="1' load b.tsv "$(beach --db db export - --format tsv)\n"
 check "a truncated pipe" "*may be cut short*<exit 2>" beach --db db load <(printf 'b\t1\na\t2') --format tsv
 check "a truncated CSV export" "*has no newline* a=1" load a.csv 'key,value\na,1'
 check "a title in TSV" "*may be a title*" load a.tsv 'Report\t\na\t1\n'

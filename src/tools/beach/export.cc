@@ -20,6 +20,7 @@
 #include "tools/cli/descriptor.h"
 #include "tools/cli/numbers.h"
 #include "tools/cli/progress.h"
+#include "tools/import/load_input.h"
 #include "tools/import/text_input.h"
 
 namespace beachdb::tools {
@@ -124,7 +125,11 @@ Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId
     switch (format) {
       case ExportFormat::kTsv: {
         const std::string line = ToTsvLine(it.key(), it.value());
-        if (exported.records == 0) RETURN_IF_ERROR(out.Write(ByteOrderMarkFor(line)));
+        if (exported.records == 0) {
+          // A first record that looks like a header needs a real header above it.
+          RETURN_IF_ERROR(
+              out.Write(TsvHeaderColumns(line) ? "Key\tValue\n" : ByteOrderMarkFor(line)));
+        }
         RETURN_IF_ERROR(out.Write(line + "\n"));
         if (it.expires_at() != 0) ++exported.ends_lost;
         break;

@@ -146,6 +146,7 @@ Status LoadInput::Rewind() {
   columns_.reset();
   may_be_header_ = true;
   keys_ascend_ = true;
+  text_bytes_ = 0;
   last_key_.clear();
   notes_.clear();
   stays_ = false;
@@ -168,6 +169,7 @@ Result<bool> LoadInput::NextLine() {
   line_ = *line;
   first_line_ = lines_->line_number();
   size_ = line_.text.size() + (line_.ended ? 1 : 0);
+  text_bytes_ += size_;
   // Spreadsheets save empty rows as lines that hold only tabs, so these count as blank, too.
   const std::string_view text = WithoutReturn(line_.text);
   blank_ = text.find_first_not_of(' ') == std::string_view::npos ||
@@ -176,15 +178,22 @@ Result<bool> LoadInput::NextLine() {
   return true;
 }
 
-void LoadInput::FindTsvColumns(std::string_view line) {
-  if (source_.format != LoadFormat::kTsv || source_.hex || source_.no_header) return;
+std::optional<CsvColumns> TsvHeaderColumns(std::string_view line) {
   line = line.substr(0, line.find_last_not_of('\t') + 1);
   const auto found = ColumnsByName(line, "key", "value", "\t");
-  // The exact line key<tab>value stays a record, so that `put key value` survives an export.
-  if (!found.ok() || line == "key\tvalue") return;
-  columns_ = *found;
+  // The exact line key<tab>value stays a record, because `put key value` is a common first step.
+  if (!found.ok() || line == "key\tvalue") return std::nullopt;
+  return *found;
+}
+
+void LoadInput::FindTsvColumns(std::string_view line) {
+  if (source_.format != LoadFormat::kTsv || source_.hex || source_.no_header) return;
+  columns_ = TsvHeaderColumns(line);
+  if (!columns_) return;
   blank_ = true;
-  Note("this line was read as a header, and only the columns key and value were loaded");
+  Note(
+      "this line was read as a header, and only the columns key and value were loaded; use "
+      "--no-header if it is a record");
 }
 
 Result<bool> LoadInput::NextRow() {
@@ -367,7 +376,7 @@ Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
 bool LoadInput::MayBeTruncatedExport() const {
   // A full disk or an interrupted copy leaves whole blocks, so a smaller file is not truncated.
   constexpr std::uint64_t kBlockBytes = 4096;
-  return !is_file() || (keys_ascend_ && total_bytes() >= kBlockBytes);
+  return !is_file() || (keys_ascend_ && std::max(total_bytes(), text_bytes_) >= kBlockBytes);
 }
 
 Status LoadInput::AddLineTo(WriteBatch& batch) {

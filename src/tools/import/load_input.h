@@ -123,6 +123,7 @@ class LoadInput {
   LineReader::Line line_{};
   std::uint64_t first_line_ = 0;  // the line number where the current unit starts
   bool may_be_header_ = true;     // all lines so far were blank
+  std::uint64_t text_bytes_ = 0;  // the size of the lines so far, after decompression
   bool keys_ascend_ = true;
   std::string last_key_;  // updated only while the keys ascend
 
@@ -132,5 +133,8 @@ class LoadInput {
   CsvRecord row_{','};
   std::string row_text_;  // all lines of the current row
 };
+
+// Returns the columns that a first line of TSV names, or nullopt if `load` reads it as a record.
+std::optional<CsvColumns> TsvHeaderColumns(std::string_view line);
 
 }  // namespace beachdb::tools
