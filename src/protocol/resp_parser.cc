@@ -87,6 +87,11 @@ Result<std::size_t> RespParser::Parse(std::string_view in, std::size_t bytes_max
     if (at_ > 0 && TakeShortArgument(in.substr(0, bytes_max))) continue;
     std::size_t next = 0;
     const std::optional<std::string_view> line = Line(in, next);
+    const bool is_inline = at_ == 0 && !in.starts_with('*');
+    if (is_inline && bytes_max < kLineMax && (line ? next > bytes_max : in.size() >= bytes_max)) {
+      request.too_large = true;
+      return ProtocolError("too big inline request: a request may have " + FormatBytes(bytes_max));
+    }
     if (!line && in.size() - at_ >= kLineMax) return ProtocolError("too big inline request");
     if (!line) return std::size_t{0};
     if (at_ == 0) {
