@@ -219,8 +219,9 @@ bool Connection::Dispatch() {
     if (!loop_.barrier && !barrier_) loop_.barrier = service_.log.RequestBarrier();
     if (!barrier_) barrier_ = {*loop_.barrier, Later(loop_.now, pipeline.timeout)};
     if (!service_.log.HasPassed(barrier_->number)) {
-      return loop_.now >= barrier_->deadline &&
-             refuse(service::TryAgain("the deadline has passed"));
+      if (loop_.now < barrier_->deadline) return false;
+      service_.metrics.deadlines_passed.Add(pipeline.commands().size() - pipeline.next);
+      return refuse(service::TryAgain("the deadline has passed"));
     }
     barrier_.reset();
   }
