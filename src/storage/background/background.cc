@@ -19,11 +19,12 @@
 namespace beachdb {
 namespace {
 
-// While running compactions may hold the disk space that a flush needs, a caller waits for this
-// many flush attempts, which take about a second. The wait is limited because a compaction may take
-// much longer, or may not even get a thread.
+// When a flush fails on a full disk, running compactions may be taking the space that it needs. A
+// caller that waits for the flush then allows this many more attempts, which take about a second,
+// before it returns the error. It does not wait for the compactions themselves, because they may
+// take much longer or may still be waiting for a thread.
 constexpr std::uint64_t kAttemptsDuringCompaction = 10;
-// This flush rate, in bytes per second, is assumed until a flush has been timed.
+// The flush rate that is assumed until a flush has been timed, in bytes per second.
 constexpr std::uint64_t kFlushRateGuess = 64u << 20;
 
 }  // namespace
@@ -63,7 +64,8 @@ void Background::Kick() {
 void Background::ScheduleFlushLocked() {
   if (flush_scheduled_ || stop_.load() || poisoned() || tree_.waiting() == 0) return;
   executor_.Schedule(Lane::kFlush, [this] { FlushTask(); });
-  // Set this only after Schedule succeeds, because Stop waits for the task.
+  // Set the flag only after Schedule has succeeded. If Schedule threw with the flag set, Stop would
+  // wait forever for a task that does not exist.
   flush_scheduled_ = true;
 }
 
@@ -78,8 +80,9 @@ void Background::PrepareLog(std::shared_ptr<LogWriter> current) {
       const SpaceGate::Inside inside = reserve_.EnterJob();
       const auto hold = [this](std::uint64_t bytes) { return context_.reserve.Hold(bytes); };
       if (current != nullptr) RETURN_IF_ERROR(current->PrewriteAhead(hold));
-      // Do not create a WAL file while the reserve is released. That space is needed for flushes,
-      // including those of a recovery after a crash.
+      // Create the next WAL file only if the disk reserve (preallocated emergency space) is intact.
+      // Otherwise the disk is nearly full, and the free space is needed for flushes, including
+      // those of a recovery after a crash.
       return context_.reserve.held() ? logs_->Prepare() : OkStatus();
     });
     health_.RecordLogPreparation(std::move(prepared));
@@ -104,8 +107,9 @@ void Background::FlushTask() {
     static_cast<void>(health_.Survive([&] { return FlushAll(); }));
     context_.events.TellSoon();
     MutexLock lock(mu_);
-    // Check again under the lock. A writer that has just sealed a memtable saw flush_scheduled_
-    // set, and so did not schedule another task.
+    // Check for sealed memtables again while holding the lock. A writer may have sealed one after
+    // FlushAll returned. That writer saw flush_scheduled_ set, so it relies on this task for the
+    // flush.
     if (tree_.waiting() > 0 && !stop_.load() && !poisoned()) continue;
     flush_scheduled_ = false;
     progress_.NotifyAll();
@@ -156,8 +160,9 @@ Status Background::FlushOldest(const MemTableRun& run) {
     auto entries = run.table->NewIterator();
     std::vector<RangeTombstone> ranges;
     run.table->AppendRanges(ranges);
-    // Flushing a recovered memtable must not activate the expiry clock, because the application may
-    // not have installed its own clock yet.
+    // Flushing values with a TTL normally marks the expiry clock as in use, which lets compactions
+    // remove expired values. Skip that for a memtable that was recovered from the WAL, because the
+    // application may not have installed its own clock yet.
     const bool recovered = logs_ != nullptr && run.log == nullptr;
     if (run.table->has_expiring() && !recovered) context_.expiry.Use();
     const TableOptions table{.block_size = context_.options.block_size,
@@ -216,7 +221,7 @@ Status Background::NotInstalled(const Error& error, const std::vector<std::uint6
   return error;
 }
 
-// The new measurement has a weight of one quarter.
+// The updated average is three quarters of the old average plus one quarter of the new measurement.
 void Background::Smooth(std::atomic<std::uint64_t>& rate, std::uint64_t bytes,
                         std::uint64_t nanos) {
   if (bytes == 0 || nanos == 0) return;
@@ -280,7 +285,7 @@ WriteDelay Background::Delay(double memtables) const {
   pressure.debt_bytes = debt_bytes_.load(std::memory_order_relaxed);
   pressure.level0_merged =
       level0_merge_runs_.load(std::memory_order_relaxed) * level0_merge_.part();
-  if (flush_.running()) {  // This is false during the pause after a failed flush.
+  if (flush_.running()) {  // No flush counts as running during the pause after a failed flush.
     const std::uint64_t rate = flush_rate_.load(std::memory_order_relaxed);
     pressure.flushed = flush_.part();
     pressure.flush_nanos = 1e9 * static_cast<double>(MemTableBytes(context_.options)) /
@@ -288,7 +293,9 @@ WriteDelay Background::Delay(double memtables) const {
   }
   pressure.compact_bytes_per_second = compact_rate_.load(std::memory_order_relaxed);
   const WriteLimits limits;
-  // Presses sums a counter over all threads, so call it only if it can affect the result.
+  // ReadDebt::Presses, which says whether level 0 is slowing reads down, is expensive because it
+  // sums a counter over all threads. Call it only if level 0 has enough tables for the answer to
+  // matter.
   pressure.read_pressure =
       pressure.level0_runs > limits.level0_slow_with_readers && context_.read_debt.Presses();
   return DelayFor(pressure, limits);
@@ -345,7 +352,7 @@ void Background::Stop() {
       executor_.Wait(mu_, progress_);
     }
   }
-  health_.EmitMessages();  // The last task may have queued a message as it ended.
+  health_.EmitMessages();  // Log any message that the last task queued as it ended.
 }
 
 }  // namespace beachdb

@@ -2,14 +2,14 @@
 // others. HealthTracker records the failures of these jobs, and ReserveManager handles a full disk.
 //
 // Invariants:
-//   1. A memtable is flushed only when every write in it is visible. A flush therefore never makes
-//      a write durable that was reported as failed.
+//   1. A memtable is flushed only when every write in it is visible to readers. A failed write
+//      never becomes visible, so a flush never makes such a write durable.
 //   2. A table is an input of at most one running compaction (busy_).
-//   3. A job reads the snapshot list, which decides what it may drop, after its inputs are fixed
-//      and before it processes its first entry.
+//   3. A job uses the list of live snapshots to decide which old versions it may drop. It reads
+//      that list after its inputs are fixed, and before it processes its first entry.
 //   4. While a compaction runs, no other job adds a table to its key range in its output level.
-//   5. A manual compaction that waits for a key range gets that range next (awaited_), so
-//      continuous writes cannot starve it.
+//   5. If a manual compaction is waiting for a key range (awaited_), no automatic compaction
+//      starts in that range. Continuous writes therefore cannot starve the manual compaction.
 //
 // Thread safety: thread-safe. mu_ is taken before the locks of the LsmTree, and is never held
 // during I/O or while user code runs.
@@ -45,7 +45,8 @@ namespace beachdb {
 
 class Background {
  public:
-  // `logs` is nullptr if the application owns the log, so that the database has no WAL.
+  // `logs` manages the WAL files. It is nullptr if the database has no WAL because the application
+  // keeps its own log.
   Background(EngineContext& context, Executor& executor, LsmTree& tree, TableCache& tables,
              LogFiles* logs);
   ~Background();  // REQUIRES: Stop has been called.
@@ -59,19 +60,23 @@ class Background {
   // Returns true if UseIdleTime would compact level 0.
   bool HasIdleCompaction();
   // Starts a background search for dead space, which is space taken by deleted, overwritten or
-  // expired values. The idle timer calls this when a reminder is due.
+  // expired values. The idle timer calls this function at the times that were requested with
+  // IdleTimer::RemindIn.
   void CheckSpace();
-  // Requests a new search for dead space in a second.
+  // Records that the amount of deleted, overwritten or expired data may have changed, and asks the
+  // idle timer to call CheckSpace within a second.
   void NoteSpaceChanged();
-  // Returns true if the latest search for dead space asked for a flush of the active memtable.
+  // Returns true if the latest search for deleted, overwritten and expired values found that
+  // flushing the active memtable would let compactions free more space.
   bool WantsFlush() const { return flush_wanted_at_.load() == tree_.sealed(); }
   // Schedules a task that creates the next WAL file and writes zeros ahead of the end of `current`,
   // which makes later syncs faster. `current` may be nullptr.
   void PrepareLog(std::shared_ptr<LogWriter> current);
 
-  // Says how a wait treats a flush that has already failed. With kLastAttempt, which writes use,
-  // the wait returns that error at once. With kNewAttempt, which explicit flushes use, it returns
-  // the result of a new attempt.
+  // Tells a function that waits for a flush what to do if the latest flush attempt has already
+  // failed. With kLastAttempt, which writes use, the function returns that error at once. With
+  // kNewAttempt, which explicit flushes use, it waits for a new attempt and returns that attempt's
+  // result.
   enum class RetryPolicy : std::uint8_t { kLastAttempt, kNewAttempt };
   // Waits until fewer than `count` sealed memtables are waiting to be flushed. Returns an error if
   // a flush fails, or if the database is read-only or closing.
@@ -91,16 +96,17 @@ class Background {
   void NoteReleased(Seqno snapshot);
 
   // Adds ingested tables to the tree, and returns an error if the manifest edit fails. Each table
-  // goes to the deepest level such that neither that level nor one above it overlaps the table's
+  // is placed as deep as possible, but above the first level that holds a table with an overlapping
   // key range. `last_seqno` is the largest seqno in the tables.
   // REQUIRES: all memtables are empty, and no flush runs during the call.
   Status InstallTables(const std::vector<FileMetadata>& tables, Seqno last_seqno);
 
   HealthTracker& health() { return health_; }
   ReserveManager& reserve() { return reserve_; }
-  // Returns true if the database is read-only.
+  // Returns true if a fatal error has made the database read-only.
   bool poisoned() const { return health_.poisoned(); }
-  // Returns the error that made the database read-only or that a job is retrying, or OK.
+  // Returns the error that made the database read-only, or else the error of a failed job that is
+  // being retried. Returns OK if there is neither.
   Status error() const { return health_.LatestError(); }
 
   // Returns how much writes must be slowed down. `memtables` is the number of memtables that are
@@ -118,14 +124,16 @@ class Background {
   void FlushTask();
   Status FlushAll();
   Status FlushOldest(const MemTableRun& run);
-  // Calls FlushOldest. If the disk is full, frees the disk reserve and tries once more.
+  // Calls FlushOldest. If the disk is full, frees the disk space that was preallocated for this
+  // case (see ReserveManager) and tries once more.
   Status FlushOldestUsingReserve(const MemTableRun& run);
   template <typename Condition>
   Status AwaitFlushWork(RetryPolicy retry, Condition reached);
   void ScheduleFlushLocked() REQUIRES(mu_);
   void ScheduleCompactionsLocked() REQUIRES(mu_);
-  // Runs one compaction whose inputs are already marked busy, on a compaction thread. After a
-  // failure, it also waits out the pause before the retry.
+  // Runs one compaction on a compaction thread. The caller has already added its input tables to
+  // busy_. If the compaction fails, this function sleeps for the retry interval before it schedules
+  // more work.
   void CompactTask(const CompactionPlan& plan);
   // Runs a step that needs mu_, and makes the database read-only if it runs out of memory.
   template <typename Step>
@@ -141,12 +149,14 @@ class Background {
   Status MoveFiles(const CompactionPlan& plan);
   Status DropFiles(const CompactionPlan& plan);
   Status ExamineFile(const CompactionPlan& plan);
-  // Cleans up after a job whose manifest edit failed, and returns `error`. If the edit may have
-  // reached the disk, the database becomes read-only. Otherwise the new tables in `made` are
-  // removed, so that retries do not use more and more disk space.
+  // Cleans up after a job whose manifest edit failed, and returns `error`. `made` holds the file
+  // numbers of the job's new tables. If the edit may have reached the disk, the database becomes
+  // read-only. Otherwise the new tables are removed, so that retries do not use more and more disk
+  // space.
   Status NotInstalled(const Error& error, const std::vector<std::uint64_t>& made);
-  // Calls NotInstalled for a compaction. If a retry would fail in the same way, the inputs are not
-  // picked again until the tree has changed.
+  // Cleans up after a compaction whose manifest edit failed, as NotInstalled does. If a retry would
+  // fail in the same way, this also keeps the compaction's input tables from being picked again
+  // until the set of tables has changed.
   Status PlanNotInstalled(const CompactionPlan& plan, const Error& error,
                           const std::vector<std::uint64_t>& made);
   std::optional<CompactionPlan> PickLocked() REQUIRES(mu_);
@@ -159,8 +169,8 @@ class Background {
   // Describes the levels and the key range that a compaction reads. The compaction writes no tables
   // outside them.
   struct Extent {
-    // The number of the first input table identifies the compaction, because a table is in at most
-    // one. It is 0 if the extent is unset.
+    // The file number of the first input table, or 0 if the extent is unset. This number identifies
+    // the compaction, because a table is an input of at most one running compaction.
     std::uint64_t first_input = 0;
     int input_level = 0;
     int output_level = 0;
@@ -175,26 +185,31 @@ class Background {
                                                         Extent& awaited) REQUIRES(mu_);
   bool IsAwaitedLocked(const CompactionPlan& plan) const REQUIRES(mu_);
 
-  // Records that the outputs of a rewrite hold no data of the range deletes in `plan.deleted`.
-  // Returns the slots of the outputs, which the caller must keep until the tables are installed.
+  // Records on each output table of a rewrite that the keys covered by the range deletes in
+  // `plan.deleted` have been removed. The record is stored in the tables' cache entries, which are
+  // returned. The caller must keep them alive until the tables are installed.
   std::vector<TableRef> MarkRangesPurged(const CompactionPlan& plan,
                                          const std::vector<FileMetadata>& outputs);
-  // Drops the tables that range deletes hide completely, and queues those that are at least half
-  // hidden for a rewrite (see range_deleted_tables.h).
+  // Runs the sweep, which frees the space of range-deleted data. The sweep drops each table whose
+  // keys are all deleted, and queues each table that is at least half deleted for a rewrite (see
+  // range_deleted_tables.h).
   void SweepTask();
   Status Sweep();
   int LevelForLocked(const Version& version, const FileMetadata& table) const REQUIRES(mu_);
-  // Updates everything that depends on the set of tables: the inputs of Delay, the size of the disk
-  // reserve, and the estimated cost of compacting level 0.
+  // Recomputes the values that depend on the set of tables: the compaction backlog that slows
+  // writes (see Delay), the amount of disk space kept in reserve, and the estimated cost of
+  // compacting level 0.
   void NoteShape();
-  // Records when tables will become worth compacting because a snapshot is released or values
-  // expire, so that Kick is called at that time.
+  // Finds the tables that will become worth compacting later, when a snapshot is released or when
+  // values expire. Arranges for Kick to be called at that time.
   void NoteDeadTables(const Version& version);
-  // Stores `horizon` for the compaction picker. Returns the next second at which a table becomes
-  // mostly expired.
+  // Stores `horizon`, the time in seconds up to which expired values may be removed, for the
+  // compaction picker. Returns the next second at which half of a table's entries will have
+  // expired.
   std::uint64_t NoteExpiries(const Version& version, std::uint64_t horizon);
 
-  // These functions reclaim dead space (background_space.cc).
+  // The following functions reclaim the space of deleted, overwritten and expired values. They are
+  // defined in background_space.cc.
   void SpaceTask();
   void WatchSpace();
   bool IsSurveyDue(std::uint64_t now);
@@ -204,16 +219,19 @@ class Background {
                                                  const std::set<std::uint64_t>& busy) REQUIRES(mu_);
   void NoteFailedLocked(const CompactionPlan& plan, const Error& error) REQUIRES(mu_);
 
-  // Opens the job's new tables and inserts the blocks that the job saved for them into the block
-  // cache. Returns references that keep the tables open until they are installed.
+  // Opens the tables that `job` has written, and inserts the data blocks that the job kept in
+  // memory into the block cache. Returns references that keep the tables open until they are
+  // installed.
   std::vector<TableRef> WarmUp(JobResult& job);
   void ReportEvent(Event event, std::uint64_t started_nanos);
-  // Adds a measurement to `rate`, which is a moving average in bytes per second.
+  // Updates `rate`, a moving average in bytes per second, with a job that processed `bytes` in
+  // `nanos` nanoseconds.
   static void Smooth(std::atomic<std::uint64_t>& rate, std::uint64_t bytes, std::uint64_t nanos);
   std::uint64_t ReadsSinceFlush();
   std::uint64_t BlockLookups() const;
-  // Returns true if the output of a job that writes `bytes` to `level` is likely to be read soon.
-  // Such a job writes through the page cache.
+  // Returns true if the tables of a job that writes `bytes` to `level` are likely to be read soon.
+  // Such a job writes through the page cache instead of using direct I/O, so that those reads find
+  // the data in memory.
   bool IsReadSoon(int level, std::uint64_t bytes) const;
   void ScheduleFetchLocked() REQUIRES(mu_);
   void FetchTask(const std::vector<FileRef>& files);
@@ -227,21 +245,24 @@ class Background {
 
   SharedAtomic<bool> stop_{false};
   std::atomic<std::uint64_t> next_job_{1};
-  // Only the flush thread uses these two counts, which it takes at the start of each flush.
+  // The total numbers of gets and of block cache lookups when the latest flush started. Only the
+  // flush thread uses these two fields.
   std::uint64_t gets_at_flush_ = 0;
   std::uint64_t lookups_at_flush_ = 0;
-  std::atomic<std::uint64_t> lookups_before_flush_{0};  // block lookups at the previous flush
+  // The total number of block cache lookups when the flush before the latest one started.
+  std::atomic<std::uint64_t> lookups_before_flush_{0};
 
-  // Delay reads the following fields without a lock.
+  // The following fields measure the backlog of flushes and compactions. Delay reads them without a
+  // lock to decide how much to slow down writes.
   std::atomic<int> level0_runs_{0};
   std::atomic<std::uint64_t> debt_bytes_{0};
   std::atomic<std::uint64_t> flush_rate_{0};  // moving average, in bytes per second
   JobProgress flush_;
-  // These fields hold the progress and the number of input runs of the latest compaction out of
-  // level 0.
+  // The progress of the latest compaction from level 0 to a deeper level, and the number of level 0
+  // tables that it reads.
   JobProgress level0_merge_;
   std::atomic<int> level0_merge_runs_{0};
-  // This is the moving average of the bytes per second that compactions move to a deeper level.
+  // The moving average of the bytes per second that compactions move to a deeper level.
   std::atomic<std::uint64_t> compact_rate_{0};
 
   Mutex mu_;
@@ -249,64 +270,83 @@ class Background {
   HealthTracker health_{context_, mu_, progress_, stop_};
   ReserveManager reserve_;
   CompactionPicker picker_ GUARDED_BY(mu_);
-  // These are the file numbers of the inputs of all running compactions.
+  // The file numbers of the input tables of all running compactions.
   std::set<std::uint64_t> busy_ GUARDED_BY(mu_);
-  std::vector<Extent> writing_ GUARDED_BY(mu_);      // the extents of running compactions
-  std::list<Extent> awaited_ GUARDED_BY(mu_);        // the extents that manual compactions wait for
-  std::set<std::uint64_t> refused_ GUARDED_BY(mu_);  // tables not to pick (see PlanNotInstalled)
-  int installing_ GUARDED_BY(mu_) = 0;               // InstallTables calls; they block compactions
-  int compactions_running_ GUARDED_BY(mu_) = 0;      // includes manual compactions and the sweep
-  // This is set when a flush fails for lack of disk space, because running compactions may hold
-  // that space. No compaction is scheduled until a flush succeeds, or fails although no compaction
-  // was running.
+  // The levels and key ranges of the running compactions.
+  std::vector<Extent> writing_ GUARDED_BY(mu_);
+  // The levels and key ranges that manual compactions are waiting for.
+  std::list<Extent> awaited_ GUARDED_BY(mu_);
+  // The file numbers of tables whose compaction could not be recorded in the manifest. They are not
+  // picked again until the set of tables changes.
+  std::set<std::uint64_t> refused_ GUARDED_BY(mu_);
+  // The number of InstallTables calls in progress. No compaction starts while it is above 0.
+  int installing_ GUARDED_BY(mu_) = 0;
+  // The number of running compactions, including manual compactions and SweepTask.
+  int compactions_running_ GUARDED_BY(mu_) = 0;
+  // True while no new compaction may be scheduled. It is set when a flush fails on a full disk,
+  // because the output files of running compactions may be taking the space that the flush needs.
+  // It is cleared when a flush succeeds, or when a flush fails even though no compaction was
+  // running.
   bool compactions_paused_ GUARDED_BY(mu_) = false;
 
-  // UseIdleTime enables idle compactions. They are not worth a retry, so a failure disables them
-  // until writes pause again.
+  // True if level 0 may be compacted early because writes have paused. UseIdleTime sets this flag.
+  // Such an optional compaction is not worth a retry, so a failed compaction clears the flag until
+  // writes pause again.
   bool idle_compactions_ GUARDED_BY(mu_) = false;
   bool fetching_ GUARDED_BY(mu_) = false;
-  std::weak_ptr<const Version> fetched_ GUARDED_BY(mu_);  // the version that was last prefetched
+  // The version whose tables were last prefetched into the page cache.
+  std::weak_ptr<const Version> fetched_ GUARDED_BY(mu_);
 
-  bool sweep_due_ GUARDED_BY(mu_) = false;  // set when a tree with range tombstones changes
+  // True if SweepTask must run, for example because the set of tables has changed and some table
+  // holds range tombstones.
+  bool sweep_due_ GUARDED_BY(mu_) = false;
   bool sweeping_ GUARDED_BY(mu_) = false;
-  // The latest sweep selected these tables for a rewrite.
+  // The tables that SweepTask last selected for a rewrite because at least half of their data is
+  // range-deleted.
   std::vector<RangeDeletedTable> range_deleted_ GUARDED_BY(mu_);
-  // This is the newest snapshot that kept the latest sweep from reclaiming a table, or 0 if none
-  // did.
+  // The seqno of the newest snapshot that kept SweepTask from reclaiming a range-deleted table in
+  // its latest run, or 0 if there was no such snapshot.
   std::atomic<Seqno> sweep_awaits_{0};
 
-  // Only SpaceTask uses the surveyor and the record of the latest survey.
+  // surveyor_ estimates how much of each table is deleted, overwritten or expired, and survey_
+  // describes its latest run. Only SpaceTask uses these two fields.
   SpaceSurvey surveyor_{context_, tree_, tables_};
   struct LatestSurvey {
     Activity activity = Activity::kWriting;
     Seqno seqno = 0;
     std::uint64_t due = ExpiryClock::kNever;
-    std::uint64_t ended_at = 0;  // monotonic nanoseconds
+    std::uint64_t ended_at = 0;  // when the survey ended, in monotonic nanoseconds
     std::uint64_t nanos = 0;     // the duration of the survey
     Status status;
-    std::uint64_t polled_at = 0;  // the second of the last poll, by the expiry clock
+    std::uint64_t polled_at = 0;  // when the expiry clock was last polled, in its own seconds
     std::uint64_t poll_seconds = 1;
   } survey_;
   static constexpr std::uint64_t kNoFlushWanted = ~std::uint64_t{0};
-  // This is the value of LsmTree::sealed when the survey asked for a flush.
+  // The value of LsmTree::sealed when SpaceTask asked for the active memtable to be flushed. The
+  // request lapses when that memtable is sealed, because the count then changes.
   std::atomic<std::uint64_t> flush_wanted_at_{kNoFlushWanted};
   std::atomic<Seqno> survey_awaits_{0};
-  // These flags say what has happened since the latest survey began.
+  // The next three flags record events since the latest survey of dead space began: the amount of
+  // dead data may have changed, the rewrite of a table failed, and writes paused.
   std::atomic<bool> space_changed_{true};
   std::atomic<bool> rewrite_failed_{false};
   std::atomic<bool> paused_{false};
   bool checking_space_ GUARDED_BY(mu_) = false;
-  std::vector<SparseTable> sparse_ GUARDED_BY(mu_);  // These tables wait to be rewritten.
+  // The tables that are waiting to be rewritten because much of their data is dead.
+  std::vector<SparseTable> sparse_ GUARDED_BY(mu_);
 
-  // A table that consists mostly of dead entries can be rewritten once no snapshot is older than
-  // this seqno. It is kMaxSeqno if there is no such table.
+  // When no snapshot is older than this seqno any more, a table that consists mostly of tombstones
+  // and old versions can be rewritten without them. The value is kMaxSeqno if no table is waiting
+  // for a snapshot to be released.
   std::atomic<Seqno> rewritable_at_{kMaxSeqno};
-  // This caches ExpiryClock::Horizon, which may run user code and so cannot be called under mu_.
+  // The time in seconds up to which compactions may remove expired values. This is a cached result
+  // of ExpiryClock::Horizon, which may run user code and so cannot be called while mu_ is held.
   std::atomic<std::uint64_t> now_{0};
   bool flush_scheduled_ GUARDED_BY(mu_) = false;
-  std::uint64_t flushes_begun_ GUARDED_BY(mu_) = 0;  // counts attempts, including failed ones
+  std::uint64_t flushes_begun_ GUARDED_BY(mu_) = 0;  // counts flush attempts, even failed ones
   std::uint64_t flushes_ended_ GUARDED_BY(mu_) = 0;
-  // This counts the memtables whose flush is complete, including the recording of its event.
+  // The number of memtables that have been flushed. A flush counts only after its event has been
+  // recorded.
   std::uint64_t flushed_ GUARDED_BY(mu_) = 0;
   int log_preparations_ GUARDED_BY(mu_) = 0;
 };

@@ -138,7 +138,8 @@ Status Background::RunPlan(const CompactionPlan& plan) {
   switch (plan.work) {
     case PlanWork::kMerge: {
       const auto merge = [&] { return RunMerge(plan); };
-      // A rewrite that drops dead data frees space, so it may use the disk reserve.
+      // A compaction with drop_obsolete rewrites a table without its dead entries. That frees space
+      // in the end, so on a full disk it may use the space that is kept in reserve.
       RETURN_IF_ERROR(plan.drop_obsolete ? reserve_.RetryUsingReserve(merge) : merge());
       break;
     }
@@ -185,8 +186,8 @@ Status Background::MoveFiles(const CompactionPlan& plan) {
   return OkStatus();
 }
 
-// Removes the input tables without reading them. The event describes this as a compaction with no
-// output.
+// Removes the plan's input tables from the tree without reading them. The event log records the
+// removal as a compaction with no output tables.
 Status Background::DropFiles(const CompactionPlan& plan) {
   const std::uint64_t started = context_.clock.MonotonicNanos();
   Event event{.kind = EventKind::kCompaction, .job = next_job_.fetch_add(1)};
@@ -207,8 +208,8 @@ Status Background::DropFiles(const CompactionPlan& plan) {
   return OkStatus();
 }
 
-// Reads the expiry times in a table that an older release wrote, and records their summary in the
-// manifest. The table file does not change.
+// Scans a table for its expiry times, and records a summary of them in the manifest. This is needed
+// for tables from older releases, which have no such summary. The table file does not change.
 Status Background::ExamineFile(const CompactionPlan& plan) {
   FileMetadata file = *plan.inputs.front();
   // If the table cannot be read, record an empty summary so that it is not examined again. The next
@@ -274,8 +275,9 @@ Status Background::RunMerge(const CompactionPlan& plan) {
   return OkStatus();
 }
 
-// The rewrite has removed all data that its range deletes cover, however little that was. Without
-// this mark, the next sweep could select the outputs for the same rewrite, endlessly.
+// A rewrite removes all keys that its range deletes cover, but those range deletes still overlap
+// the key ranges of the new tables. Without the mark that is set here, the next search for
+// range-deleted tables could select the new tables for the same rewrite, again and again.
 std::vector<TableRef> Background::MarkRangesPurged(const CompactionPlan& plan,
                                                    const std::vector<FileMetadata>& outputs) {
   std::vector<TableRef> slots;
@@ -289,8 +291,9 @@ std::vector<TableRef> Background::MarkRangesPurged(const CompactionPlan& plan,
   return slots;
 }
 
-// Unless the disk was full, the manifest would reject the same plan again after the same work. The
-// inputs are therefore skipped until the tree has changed.
+// If the manifest rejected the edit for a reason other than a full disk, a retry would redo the
+// whole compaction only to be rejected again. The input tables are therefore added to refused_,
+// which keeps them from being picked until the set of tables has changed.
 Status Background::PlanNotInstalled(const CompactionPlan& plan, const Error& error,
                                     const std::vector<std::uint64_t>& made) {
   if (!MayBeInstalled(error) && error.code() != Code::kNoSpace) {
@@ -303,8 +306,8 @@ Status Background::PlanNotInstalled(const CompactionPlan& plan, const Error& err
 // ---- manual compaction --------------------------------------------------------------------------
 
 Status Background::CompactRange(const std::string_view* from, const std::string_view* to) {
-  // Concurrent writes must not keep this call running. In level 0, runs that are newer than
-  // `newest` are ignored. Each deeper level is processed only once, in key order.
+  // This call must finish even if writes keep arriving. It therefore ignores level 0 tables that
+  // are newer than the seqno `newest`, and passes over each deeper level only once, in key order.
   const Seqno newest = context_.snapshots.visible();
   const std::uint64_t now = context_.expiry.Horizon();
   for (int level = 0; level < kLevels; ++level) {
@@ -319,7 +322,8 @@ Status Background::CompactRange(const std::string_view* from, const std::string_
         MutexLock lock(mu_);
         ClearBusyLocked(*plan);
         --compactions_running_;
-        // Let compactions that were waiting for these tables start before the next step.
+        // Give automatic compactions that were waiting for these tables a chance to start before
+        // the manual compaction continues.
         SurviveLocked([&]() REQUIRES(mu_) { ScheduleCompactionsLocked(); });
         progress_.NotifyAll();
       }

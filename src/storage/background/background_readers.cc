@@ -16,7 +16,8 @@ std::uint64_t TopBytes(const CompactionLimits& limits) { return 4 * limits.base_
 
 }  // namespace
 
-// The blocks are cached before the tables are installed, so even the first reader finds them.
+// WarmUp runs before the new tables are installed, so even their first reader finds the blocks in
+// the cache.
 std::vector<TableRef> Background::WarmUp(JobResult& job) {
   std::vector<TableRef> opened;
   for (std::size_t i = 0; i < job.outputs.size(); ++i) {
@@ -42,12 +43,14 @@ std::uint64_t Background::BlockLookups() const {
 }
 
 bool Background::IsReadSoon(int level, std::uint64_t bytes) const {
-  // This many device reads cost about as much time as writing two flushes through the page cache
-  // adds.
+  // With at least this many recent block lookups, it pays to write through the page cache. Reading
+  // that many blocks from the device takes about as long as the extra time that the page cache adds
+  // to two flushes.
   constexpr std::uint64_t kLookupsMin = 256;
   if (!tables_.PageCacheHelps()) return false;
   if (context_.idle.is_idle() || BlockLookups() >= lookups_before_flush_ + kLookupsMin) return true;
-  // The upper levels will be read by the next compaction, or prefetched when writes next pause.
+  // Even without readers, tables in the upper levels are read soon. Either the next compaction
+  // reads them, or they are prefetched when writes next pause.
   const VersionRef version = tree_.version();
   std::uint64_t top = 0;
   for (int upper = 0; upper <= level; ++upper) top += version->LevelBytes(upper);
@@ -86,7 +89,8 @@ void Background::ScheduleFetchLocked() {
 }
 
 void Background::FetchTask(const std::vector<FileRef>& files) {
-  // If memory runs out, skip the prefetch. The page cache would have no memory either.
+  // The prefetch is optional, so ignore an out-of-memory error. The page cache would have no memory
+  // for the tables in that case anyway.
   static_cast<void>(CatchOutOfMemory("the fetch of tables", [&] {
     for (const FileRef& file : files) {
       if (!stop_.load()) tables_.SlotOf(file)->Fetch();

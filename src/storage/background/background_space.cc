@@ -1,9 +1,11 @@
-// Reclaims the space of deleted, overwritten and expired values without help from readers.
+// Reclaims the space of deleted, overwritten and expired values, even if the database is never
+// read.
 //
-// The idle timer calls CheckSpace a second after a write, a change of the tree or the release of a
-// snapshot, and when values are due to expire. SpaceTask then reads the expiry clock, runs a survey
-// (space_survey.h) if its result may have changed, and requests the next reminder from the timer.
-// If nothing changes or expires, no reminder is requested.
+// The idle timer calls CheckSpace one second after a write, a change to the set of tables or the
+// release of a snapshot. It also calls CheckSpace when values are due to expire. CheckSpace
+// schedules SpaceTask, which reads the expiry clock and, if the result may have changed, runs a
+// survey to estimate the dead bytes in each table (space_survey.h). SpaceTask then tells the timer
+// when to call again. If nothing changes and nothing will expire, it requests no further call.
 #include <algorithm>
 #include <utility>
 
@@ -14,16 +16,18 @@ namespace beachdb {
 namespace {
 
 constexpr std::uint64_t kSecondNanos = IdleTimer::kReminderNanos;
-// The database is "resting" after this long without a write.
+// After this many nanoseconds without a write, the database is in the state Activity::kResting.
 constexpr std::uint64_t kRestNanos = 10 * kSecondNanos;
 
-// The pause between two surveys is at least this many times as long as the first of them took.
+// These factors limit the time spent on surveys of dead space. After a survey that took time T, the
+// next one waits at least 50 T while writes continue, and at least 10 T once they have paused.
 constexpr std::uint64_t kSurveyGapWriting = 50;
 constexpr std::uint64_t kSurveyGapIdle = 10;
 
-// The expiry clock may jump and an error may clear at any time, so both are polled. The interval is
-// an eighth of the time since the last write. Polling stops after 30 years without a write, so that
-// an idle simulation ends after about 170 polls.
+// The expiry clock may jump, and the cause of a failed survey or rewrite may go away, without any
+// notification. SpaceTask therefore polls for both, at an interval of up to an eighth of the time
+// since the last write. Polling stops after 30 years without a write, so that a simulation of an
+// idle database ends after about 170 polls.
 constexpr std::uint64_t kPollShare = 8;
 constexpr std::uint64_t kPollingEndsNanos = 1'000'000'000 * kSecondNanos;
 
@@ -50,7 +54,8 @@ Activity Background::CurrentActivity() const {
 }
 
 void Background::SpaceTask() {
-  // A survey changes nothing, so it is simply repeated if memory runs out.
+  // The survey only reads tables, so running out of memory does no harm. The survey is simply
+  // requested again.
   const Status outcome = CatchOutOfMemory("the survey of dead space", [&] {
     WatchSpace();
     return OkStatus();
@@ -81,7 +86,8 @@ void Background::WatchSpace() {
   }
   const std::uint64_t due = std::min(tables_due, survey_.due);
   if (due == ExpiryClock::kNever) return;
-  // If the expiry clock is advancing, wait until `due`. If it has stopped, double the polling
+  // Choose when to read the expiry clock again. If the clock has advanced since the last poll, wait
+  // until `due`, when the next values expire. If the clock has stopped, double the polling
   // interval.
   const bool runs = now != std::exchange(survey_.polled_at, now) && due > now;
   survey_.poll_seconds = std::min(runs ? due - now : 2 * survey_.poll_seconds, poll_max);
@@ -102,8 +108,8 @@ bool Background::IsSurveyDue(std::uint64_t now) {
     context_.idle.RemindIn(gap - passed);
     return false;
   }
-  // Do not survey again until the tables that the last survey selected are rewritten. Each rewrite
-  // requests a reminder when it ends.
+  // Do not start a survey while tables that the previous survey selected are still ready to be
+  // rewritten. The end of each rewrite triggers this check again.
   MutexLock lock(mu_);
   const auto can_run = [&](const SparseTable& table) { return table.needs <= activity; };
   if (std::none_of(sparse_.begin(), sparse_.end(), can_run)) return true;
@@ -119,7 +125,8 @@ void Background::RunSurvey(std::uint64_t horizon, std::uint64_t now) {
   survey_.activity =
       std::max(CurrentActivity(), paused_.exchange(false) ? Activity::kPaused : Activity::kWriting);
   survey_.seqno = context_.snapshots.visible();
-  // The release of any snapshot up to this seqno may make more entries dead.
+  // Releasing a snapshot that is older than this survey may make more entries dead. Store the
+  // survey's seqno, so that NoteReleased can request a new survey in that case.
   survey_awaits_.store(survey_.seqno);
   SurveyResult result =
       surveyor_.Run(survey_.activity, horizon, now, [this] { return stop_.load(); });
@@ -133,8 +140,9 @@ void Background::RunSurvey(std::uint64_t horizon, std::uint64_t now) {
   survey_.status = std::move(result.status);
   flush_wanted_at_.store(result.flush ? sealed : kNoFlushWanted);
   if (result.flush) {
-    // Repeat the request until the memtable is sealed, because FlushWhenIdle does nothing while a
-    // writer holds the commit lock.
+    // The survey wants the active memtable flushed. Check again in a second until the memtable has
+    // been sealed, because WritePath::FlushWhenIdle ignores the request while a writer holds the
+    // commit lock.
     space_changed_.store(true);
     if (!tree_.TakeCurrent()->active->empty()) context_.idle.RemindIn(kSecondNanos);
   }
@@ -146,8 +154,8 @@ void Background::RunSurvey(std::uint64_t horizon, std::uint64_t now) {
 std::optional<CompactionPlan> Background::PickSparseLocked(const Version& version,
                                                            const std::set<std::uint64_t>& busy) {
   if (sparse_.empty()) return std::nullopt;
-  // Forget tables that another compaction is using or has replaced. A new survey follows that
-  // compaction.
+  // Remove tables from the rewrite queue if another compaction is using them or has replaced them.
+  // A new survey runs after that compaction, and examines its output.
   std::erase_if(sparse_, [&](const SparseTable& table) {
     return busy.contains(table.file->number) || !version.Holds(table.level, *table.file);
   });
@@ -171,7 +179,8 @@ std::optional<CompactionPlan> Background::PickSparseLocked(const Version& versio
 void Background::NoteFailedLocked(const CompactionPlan& plan, const Error& error) {
   idle_compactions_ = false;
   if (!plan.drop_obsolete) return;
-  // The remaining tables hold more live data, so they would not fit either.
+  // The disk had no space for this rewrite, so cancel the queued ones too. Their tables have a
+  // larger share of live data, so their output would not fit either.
   if (error.code() == Code::kNoSpace) sparse_.clear();
   rewrite_failed_.store(true);
   context_.idle.RemindIn(std::max(context_.idle.IdleNanos() / kPollShare, kSecondNanos));

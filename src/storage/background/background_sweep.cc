@@ -1,6 +1,6 @@
-// Implements the sweep, which reclaims the space of tables that range deletes hide. A table that is
-// hidden completely is dropped without being read. That only writes a manifest edit, so it also
-// works on a full disk.
+// Implements the sweep, a background job that frees the space of range-deleted data. If range
+// deletes cover all keys of a table, the sweep drops the table without reading it. Dropping a table
+// needs only a manifest edit, so it also works on a full disk.
 #include <algorithm>
 #include <utility>
 
@@ -12,7 +12,8 @@ namespace beachdb {
 
 void Background::SweepTask() {
   const Status outcome = health_.Survive([&] { return Sweep(); });
-  // Take the reference now, because Stop may return as soon as this task releases mu_.
+  // Get the event log while this object is certain to exist. Once this task releases mu_, Stop may
+  // return and the object may be destroyed.
   EventLog& events = context_.events;
   {
     MutexLock lock(mu_);
@@ -43,7 +44,7 @@ Status Background::Sweep() {
       MutexLock lock(mu_);
       const VersionRef version = tree_.version();
       for (const RangeDeletedTable& table : found.gone) {
-        // Skip tables that a compaction is using. Another sweep runs when that compaction ends.
+        // Skip tables that a compaction is using. This job runs again when that compaction ends.
         if (table.level == level && !busy_.contains(table.file->number) &&
             version->Holds(level, *table.file)) {
           plan.inputs.push_back(table.file);
@@ -71,7 +72,8 @@ std::optional<CompactionPlan> Background::PickRangeDeletedLocked(
     RangeDeletedTable table = std::move(range_deleted_.back());
     range_deleted_.pop_back();
     if (is_busy(table.file) || !version.Holds(table.level, *table.file)) continue;
-    // Only one job at a time may remove runs from level 0.
+    // Rewriting a level 0 table removes it from level 0, and only one job at a time may do that.
+    // Skip the table if any level 0 table is being compacted.
     const std::vector<FileRef>& runs = version.levels[0];
     if (table.level == 0 && std::any_of(runs.begin(), runs.end(), is_busy)) continue;
     CompactionPlan plan;
@@ -91,7 +93,8 @@ void Background::NoteReleased(Seqno snapshot) {
   const bool sweep = awaited != 0 && snapshot <= awaited;
   const bool settled = rewritable != kMaxSeqno && rewritable <= context_.snapshots.OldestReadable();
   if (!sweep && !settled) return;
-  // Reset the threshold. NoteDeadTables computes it again when the tree changes.
+  // Reset rewritable_at_, so that later snapshot releases do not trigger the same work.
+  // NoteDeadTables computes it again when the set of tables changes.
   rewritable_at_.store(kMaxSeqno, std::memory_order_relaxed);
   {
     MutexLock lock(mu_);

@@ -8,9 +8,9 @@
 
 namespace beachdb {
 
-// Returns the deepest level that can take `table`. No table in that level or above may overlap it,
-// and no running compaction may write to its key range in that level. Returns 0 if no level
-// qualifies.
+// Returns the deepest level in which `table` can be placed, or 0 if no level qualifies. A level
+// qualifies if two conditions hold. First, `table` overlaps no table in that level or in a level
+// above it. Second, no running compaction is writing an overlapping key range to that level.
 int Background::LevelForLocked(const Version& version, const FileMetadata& table) const {
   const std::string_view smallest = table.smallest;
   const std::string_view largest = table.largest;
@@ -34,7 +34,8 @@ Status Background::InstallTables(const std::vector<FileMetadata>& tables, Seqno 
   Event event{.kind = EventKind::kIngest, .output_level = 0};
   {
     MutexLock lock(mu_);
-    // Block new compactions, because the picker cannot see the tables until they are installed.
+    // Keep new compactions from starting until the tables are installed. The compaction picker
+    // cannot see the tables yet, so it could choose an output range that overlaps them.
     ++installing_;
     const VersionRef version = tree_.version();
     for (const FileMetadata& table : tables) {

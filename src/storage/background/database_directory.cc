@@ -39,7 +39,8 @@ Result<std::vector<std::string>> MakeDirectory(FileSystem& fs, const Logger& log
                                                const std::string& directory) {
   struct Parent {
     std::string path;
-    bool names_new;  // true if it gets a new entry, so that its sync must succeed
+    // True if this call creates a subdirectory in `path`. Syncing `path` must then succeed.
+    bool names_new;
   };
   std::vector<std::string> made;
   ASSIGN_OR_RETURN(const bool there, fs.Exists(directory));
@@ -60,9 +61,10 @@ Result<std::vector<std::string>> MakeDirectory(FileSystem& fs, const Logger& log
         SyncStep("create_parent_sync", [&] { return fs.SyncDirectory(parent.path); });
     if (synced.ok()) continue;
     if (parent.names_new) return synced.error();
-    // This parent has no new entry. It is still synced, because an earlier attempt may have created
-    // its child and failed before the sync. An error is tolerated, because the directory may belong
-    // to another user.
+    // The sync failed for an ancestor directory in which this call created nothing. Such ancestors
+    // are synced only as a precaution, in case an earlier attempt created a subdirectory there and
+    // failed before syncing it. Just log the error, because the ancestor may belong to another
+    // user.
     logger.Info("not synced: " + synced.ToString());
   }
   return made;
@@ -70,7 +72,8 @@ Result<std::vector<std::string>> MakeDirectory(FileSystem& fs, const Logger& log
 
 void RemoveMadeDirectories(FileSystem& fs, const std::vector<std::string>& made) {
   for (const std::string& directory : made) {
-    // This directory is in use, so its parents are not empty either.
+    // Stop at the first directory that cannot be removed. The remaining directories are its
+    // parents, so they are not empty.
     if (!fs.RemoveDirectory(directory).ok()) return;
   }
 }

@@ -1,9 +1,10 @@
 // Creates and opens the directory of a database.
 //
-// A database stays bound to the directory that it opened, even if the path later leads elsewhere.
-// That happens when the working directory changes, when the directory is renamed and replaced, or
-// when a symbolic link in the path changes. To ensure this, all files of the database are accessed
-// through the view that FileSystem::Enter returns.
+// An open database keeps using the directory that it opened, even if its path later refers to a
+// different directory. A path can change its meaning when the working directory changes, when the
+// directory is renamed and replaced, or when a symbolic link in the path changes. The database
+// therefore accesses all of its files through a view of the directory, which FileSystem::Enter
+// returns.
 #pragma once
 
 #include <memory>
@@ -25,14 +26,14 @@ Result<std::vector<std::string>> MakeDirectory(FileSystem& fs, const Logger& log
 // Removes the directories that MakeDirectory created, and stops at the first that is not empty.
 void RemoveMadeDirectories(FileSystem& fs, const std::vector<std::string>& made);
 
-// Returns a view of the directory of a database that is opened for writing, and creates the
-// directory if needed. Returns kInvalidArgument if `create_if_missing` or `error_if_exists` forbids
-// the open.
+// Returns a FileSystem that is bound to `directory`, for opening a database for writing. Creates
+// the directory if needed. Returns kInvalidArgument if there is no database and `create_if_missing`
+// is false, or if there is one and `error_if_exists` is true.
 Result<std::shared_ptr<FileSystem>> EnterToWrite(FileSystem& fs, const Logger& logger,
                                                  const std::string& directory,
                                                  const Options& options);
-// Returns a view of the directory of a database that is opened read-only. Returns kInvalidArgument
-// if there is no database.
+// Returns a FileSystem that is bound to `directory`, for opening a database read-only. Returns
+// kInvalidArgument if the directory holds no database.
 Result<std::shared_ptr<FileSystem>> EnterToRead(FileSystem& fs, const std::string& directory);
 
 }  // namespace beachdb

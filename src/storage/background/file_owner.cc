@@ -27,9 +27,9 @@ Result<std::optional<std::string>> ReadBeginning(FileSystem& fs, const std::stri
   return std::optional(std::move(front));
 }
 
-// Returns true if `front` starts like the header of a file of `database`. Trailing zeros are
-// ignored, because a crash may have interrupted the write. Bytes after the database ID are ignored
-// too.
+// Returns true if `front`, the first bytes of a file, matches the header that `database` writes for
+// files with `magic`. Only the bytes up to the end of the database ID are compared. Trailing zeros
+// are ignored, because a crash may have interrupted the write of the header.
 bool BeginsAsFileOf(const DatabaseId& database, std::string_view front, std::string_view magic) {
   constexpr std::size_t kThroughDatabase = 40;  // header bytes up to the end of the database ID
   const std::string_view found = front.substr(0, kThroughDatabase);
@@ -49,9 +49,10 @@ std::string_view MagicOf(FileType type) {
                                   : kManifestMagic;
 }
 
-// Returns true if the file is too short for a single WAL record and does not start like any
-// database file. Recovery reads every other file that has the name of a WAL file. A corrupt WAL
-// must be reported, because it may have held acknowledged writes.
+// Returns true if the file at `path` is certainly not a WAL file, despite its name. That is the
+// case if it is too short to hold a WAL record and does not start like any file that a database
+// writes. The test is strict because recovery must report a corrupt WAL file instead of skipping
+// it: the file may have held acknowledged writes.
 Result<bool> WasNeverLog(FileSystem& fs, const std::string& path) {
   const auto size = fs.FileSize(path);
   if (!size.ok() || *size >= kLogDataStart) return false;
@@ -80,7 +81,8 @@ Result<bool> FileOwner::IsOurs(const std::string& name, const ParsedName& file) 
            (noted && BeginsAsFileOf(note->second.database, *front, magic));
   }
   if (noted && header->identity == note->second) return true;
-  // A recycled WAL file is renamed before its header is rewritten, so its numbers may differ.
+  // For a WAL file, the number in the header need not match the number in the name. A recycled WAL
+  // file is renamed first, and its header is rewritten afterwards.
   return header->identity.database == context_.database &&
          (header->identity.number == file.number || file.type == FileType::kLog);
 }

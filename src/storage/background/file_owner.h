@@ -28,11 +28,12 @@ namespace beachdb {
 
 class FileOwner {
  public:
-  // Reads the INGESTED file.
+  // Reads the INGESTED file, which lists the tables that were ingested into this database.
   explicit FileOwner(const EngineContext& context)
       : context_(context), ingested_(context.ingested.Read()) {}
 
-  // Returns true if this database created the file, which the manifest does not refer to.
+  // Returns true if this database created the file `name`. This is used for files that the manifest
+  // does not refer to, to decide whether they may be removed.
   // REQUIRES: the name is that of a table, a WAL file, a manifest or a temporary file.
   Result<bool> IsOurs(const std::string& name, const ParsedName& file) const;
 
@@ -43,8 +44,9 @@ class FileOwner {
   const IngestedTables::Notes ingested_;
 };
 
-// Returns the numbers of the WAL files from `lowest` on, in ascending order. Torn and corrupt files
-// are included. Only files that can never have been a WAL file are left out.
+// Returns the numbers of the WAL files that are numbered `lowest` or higher, in ascending order.
+// Torn and corrupt WAL files are included. A file with the name of a WAL file is left out only if
+// its contents show that it never was one.
 Result<std::vector<std::uint64_t>> ListLogs(const EngineContext& context, std::uint64_t lowest);
 
 // Returns true if the file starts like a table or a WAL file of any database.

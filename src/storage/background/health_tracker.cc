@@ -6,10 +6,11 @@ namespace beachdb {
 namespace {
 
 constexpr std::uint64_t kRetryPause = 100'000'000;  // nanoseconds between attempts of a failed job
-// A pausing job checks this often, in nanoseconds, whether it should stop or retry at once.
+// While a failed job waits for its retry, it wakes at this interval, in nanoseconds, to check
+// whether it should stop or retry at once.
 constexpr std::uint64_t kSleepSlice = 5'000'000;
 
-// Log messages and events use these names, which are indexed by HealthTracker::Job.
+// The names of the jobs in log messages and events, indexed by HealthTracker::Job.
 constexpr std::array<std::string_view, 3> kRetriedJobNames = {"flush", "compaction",
                                                               "the removal of deleted tables"};
 

@@ -37,8 +37,8 @@ namespace beachdb {
 
 class HealthTracker {
  public:
-  // These jobs are retried after a failure. If several are failing, LatestError reports the first
-  // in this order.
+  // The kinds of background jobs that are retried after a failure. kSweep drops range-deleted
+  // tables. If several kinds are failing, LatestError reports the one that is listed first here.
   enum class Job : std::uint8_t { kFlush, kCompaction, kSweep };
 
   // `progress` is notified when a job fails or the database becomes read-only. `stop` becomes true
@@ -47,7 +47,7 @@ class HealthTracker {
                 const SharedAtomic<bool>& stop)
       : context_(context), mu_(mu), progress_(progress), stop_(stop) {}
 
-  // Returns true if the database is read-only. This takes no lock.
+  // Returns true if a fatal error has made the database read-only. This function takes no lock.
   bool poisoned() const { return poisoned_.load(std::memory_order_acquire); }
   // Returns OK, or the error that every write must return because the database is read-only.
   Status CheckWritable() const EXCLUDES(mu_);
@@ -60,9 +60,10 @@ class HealthTracker {
 
   // Makes the database read-only until it is reopened. Only the first cause is kept.
   void Poison(const Error& cause) EXCLUDES(mu_);
-  // Runs one step of a job or a write, and returns its status. If the step runs out of memory, it
-  // is unknown how much of it was done, and other threads may be waiting for it. The database then
-  // becomes read-only, and an error is returned.
+  // Runs `step`, a part of a job or a write, and returns its status. If the step throws
+  // std::bad_alloc, this function makes the database read-only and returns an error. Continuing
+  // would be unsafe, because the step may be half done and other threads may be waiting for it to
+  // finish.
   template <typename Step>
   Status Survive(Step step) noexcept {
     try {
@@ -73,22 +74,25 @@ class HealthTracker {
       return error;
     }
   }
-  // Makes the database read-only because a step ran out of memory with the mutex held.
+  // Makes the database read-only after an allocation has failed. This variant is for callers that
+  // already hold the mutex.
   void PoisonOutOfMemoryLocked(const Mutex& mu) REQUIRES(mu);
 
   // Records the result of an attempt of `job`, and reports when the job starts or stops failing.
   // After a failure, this releases the mutex and sleeps until the retry is due, unless the database
   // is closing.
   void RecordOutcomeLocked(Mutex& mu, Job job, const Status& outcome) REQUIRES(mu);
-  // Ends all pauses before retries at once, until ResetRetryRequest is called.
+  // Makes failed jobs retry immediately instead of pausing first. This stays in effect until
+  // ResetRetryRequest is called.
   void RequestRetry() { retry_now_.store(true); }
   void ResetRetryRequest() { retry_now_.store(false); }
   // Records the result of preparing a WAL file, and queues a warning for the first of a series of
   // failures. Such a failure does not affect the health of the database.
   void RecordLogPreparation(Status prepared) EXCLUDES(mu_);
 
-  // Writes the queued messages to the logger, and starts the delivery of pending events. A task
-  // must call this before it counts as finished, so that Background::Stop waits for the call.
+  // Writes the queued log messages to the logger, and starts the delivery of pending events. A
+  // background task must call this before it marks itself as finished. Otherwise Background::Stop
+  // could return while the call is still running.
   void EmitMessages() EXCLUDES(mu_);
 
  private:
@@ -100,7 +104,8 @@ class HealthTracker {
   }
   static Error OutOfMemory();
   void PoisonLocked(const Error& cause) REQUIRES(mu_);
-  // Stores and reports the outcome. Returns true if the job must pause before its retry.
+  // Stores the result of an attempt of `job`, and logs it if the job has started or stopped
+  // failing. Returns true if the job must pause before its retry.
   bool StoreOutcomeLocked(const Mutex& mu, Job job, const Status& outcome) REQUIRES(mu);
   void QueueMessage(LogLevel level, std::string line) REQUIRES(mu_);
   void PauseBeforeRetry() EXCLUDES(mu_);
@@ -111,11 +116,13 @@ class HealthTracker {
   const SharedAtomic<bool>& stop_;
 
   SharedAtomic<bool> poisoned_{false};
-  SharedAtomic<bool> retry_now_{false};  // true if a caller is waiting for a new attempt
+  SharedAtomic<bool> retry_now_{false};  // true if failed jobs must retry without a pause
   Status poison_ GUARDED_BY(mu_);        // OK unless the database is read-only
   std::array<Status, kJobs> outcomes_ GUARDED_BY(mu_);  // the latest result of each Job
-  Status log_preparation_ GUARDED_BY(mu_);              // the result of the latest preparation
-  std::vector<std::pair<LogLevel, std::string>> messages_ GUARDED_BY(mu_);  // not yet logged
+  // The result of the latest attempt to prepare a WAL file in the background.
+  Status log_preparation_ GUARDED_BY(mu_);
+  // Log messages that are waiting for EmitMessages to write them.
+  std::vector<std::pair<LogLevel, std::string>> messages_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb

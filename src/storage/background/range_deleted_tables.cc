@@ -14,8 +14,9 @@
 namespace beachdb {
 namespace {
 
-// If range deletes divide a table into more intervals than this, they are small, and the table is
-// left to ordinary compactions.
+// The search gives up on a table if range deletes split its key range into more than this many
+// intervals. So many range deletes must each be small, so the table is left to ordinary
+// compactions.
 constexpr int kStretchesMax = 1024;
 
 bool IsHalf(std::uint64_t bytes, const FileMetadata& file) { return bytes >= file.size / 2; }
@@ -23,7 +24,7 @@ bool IsHalf(std::uint64_t bytes, const FileMetadata& file) { return bytes >= fil
 // Describes the part of one table that range deletes hide.
 struct Part {
   std::vector<DeletedRange> ranges;
-  std::uint64_t bytes = 0;  // an estimate
+  std::uint64_t bytes = 0;  // the estimated size of the hidden data
   bool all = false;
 };
 
@@ -52,8 +53,8 @@ class Finder {
     if (known && !IsHalf(stats.deleted_bytes.load(std::memory_order_relaxed), file)) return;
     Part part = DeletedOf(*deleted_, slot);
     stats.deleted_bytes.store(part.bytes, std::memory_order_relaxed);
-    // A range delete that could not be read was not counted, so examine the table again in the next
-    // search.
+    // If some range deletes could not be read, the estimate is incomplete. Mark it as unknown, so
+    // that the next search examines the table again.
     if (!deleted_->status().ok()) stats.known.store(false, std::memory_order_relaxed);
     if (!IsHalf(part.bytes, file)) return;
     if (!snapshots_.empty()) {
@@ -69,8 +70,9 @@ class Finder {
     }
   }
 
-  // Returns the part of the table that is also hidden from all snapshots. A range delete counts
-  // only if no snapshot is between it and the data that it deletes (compaction/snapshot_stripes.h).
+  // Returns the part of the table that range deletes hide from every snapshot. A snapshot that was
+  // taken after some data was written, but before it was deleted, still sees that data. Such a
+  // range delete therefore does not count (see compaction/snapshot_stripes.h).
   Part DeletedForAll(TableSlot& slot) {
     const FileMetadata& file = slot.file();
     const auto next = std::lower_bound(snapshots_.begin(), snapshots_.end(), file.smallest_seqno);
@@ -130,7 +132,7 @@ class Finder {
   const ReadState& state_;
   const std::vector<Seqno>& snapshots_;
   const std::unique_ptr<DeletedRanges> deleted_;  // all range deletes, ignoring snapshots
-  // the range deletes that each snapshot sees
+  // For each snapshot's seqno, the range deletes that the snapshot sees.
   std::map<Seqno, std::unique_ptr<DeletedRanges>> deleted_at_;
   RangeDeletedTables found_;
 };
@@ -138,8 +140,9 @@ class Finder {
 // Returns true if one of the range deletes overlaps the key range of the table.
 bool Touches(const RangeSet& ranges, const FileMetadata& file) {
   const RangeStretch first = ranges.Around(file.smallest, kMaxSeqno);
-  // If the first interval is not deleted, the next one is, so check whether that one starts within
-  // the table.
+  // `first` is the interval that contains the table's smallest key. If no range delete covers it, a
+  // deleted interval begins where it ends, so check whether that end is within the table's key
+  // range.
   return first.seqno > 0 || (!first.end.empty() && first.end <= file.largest);
 }
 

@@ -7,9 +7,9 @@
 // lost at least half of their bytes (FindRangeDeleted). It drops fully hidden tables without
 // reading them, and rewrites the others within their level.
 //
-// Data that is hidden from every reader stays hidden, because new snapshots are newer than the
-// range delete. A result therefore remains valid for the life of the table, however the tree
-// changes.
+// A result of FindRangeDeleted remains valid for the life of the table, however the tree changes.
+// Data that is hidden from every current reader is also hidden from future readers, because every
+// new snapshot is newer than the range delete.
 //
 // FindRangeDeleted recomputes the estimate of each table that it examines, but it ignores range
 // deletes that are still in memtables. LookAgainLater marks the tables under such deletes, so that
@@ -37,18 +37,21 @@ std::uint64_t CountDeleted(const ReadState& state, std::string_view begin, std::
 struct RangeDeletedTable {
   int level = 0;
   FileRef file;
-  std::vector<DeletedRange> deleted;  // the hidden ranges; empty if the whole table is hidden
+  // The key ranges to remove from the table. The list is empty if the whole table is deleted.
+  std::vector<DeletedRange> deleted;
 };
 
 struct RangeDeletedTables {
-  std::vector<RangeDeletedTable> gone;           // tables that are hidden completely
-  std::vector<RangeDeletedTable> range_deleted;  // tables that are at least half hidden
-  // This is the newest snapshot that keeps a further table from being listed, or 0 if there is
-  // none. Another search is useful after a snapshot up to this seqno is released.
+  std::vector<RangeDeletedTable> gone;           // tables whose keys are all deleted
+  std::vector<RangeDeletedTable> range_deleted;  // tables that are at least half deleted
+  // The seqno of the newest snapshot that still sees the deleted data of some table, and so keeps
+  // that table out of the lists above. It is 0 if there is no such snapshot. The search is worth
+  // repeating when a snapshot with this or a lower seqno is released.
   Seqno held_by = 0;
 };
-// Returns the tables to drop or rewrite. Only range deletes that are stored in tables count.
-// `snapshots` must hold the live snapshots in ascending order, and must be read after `state`.
+// Returns the tables that range deletes have made worth dropping or rewriting. Range deletes that
+// are still in memtables are ignored. `snapshots` must hold the seqnos of the live snapshots in
+// ascending order, and the caller must obtain that list after it has obtained `state`.
 RangeDeletedTables FindRangeDeleted(const ReadState& state, const std::vector<Seqno>& snapshots);
 
 // Marks the tables that may be covered by range deletes that FindRangeDeleted did not see, so that

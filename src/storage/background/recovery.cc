@@ -50,7 +50,8 @@ Status ClearEarlierTry(EngineContext& context) {
   ASSIGN_OR_RETURN(const NameKind kind, context.fs.KindOf(path));
   if (kind == NameKind::kNothing) return OkStatus();
   const auto contents = context.fs.ReadFile(path, kIdentitySizeMax);
-  // A power failure may have left garbage in the file, so also accept any file of the right size.
+  // Treat the file as ours if it starts with the label of an IDENTITY file. Also accept any file of
+  // exactly the right size, because a power failure may have left garbage in it.
   const bool ours =
       kind == NameKind::kFile && contents.ok() &&
       (MayBeginWith(*contents, kIdentityLabel) || contents->size() == EncodeIdentity({}).size());
@@ -80,7 +81,8 @@ Result<std::unique_ptr<Manifest>> CreateDatabase(EngineContext& context) {
   // FAILPOINT: identity_sync
   RETURN_IF_ERROR(context.fs.WriteFileSynced(PathOf(context, kIdentityName),
                                              EncodeIdentity(context.database), "identity_sync"));
-  // Creates and syncs the MANIFEST, then CURRENT, then the directory that names all three.
+  // Manifest::Create writes and syncs the MANIFEST and then CURRENT. It then syncs the directory,
+  // which makes the names of both files and of IDENTITY durable.
   ASSIGN_OR_RETURN(auto manifest, Manifest::Create(context.fs, context.clock, context.directory,
                                                    context.database));
   context.events.Note({.kind = EventKind::kCreate, .detail = FormatDatabaseId(context.database)});
@@ -143,12 +145,13 @@ Result<std::unique_ptr<Manifest>> OpenManifest(EngineContext& context) {
 
 namespace {
 
-// Returns kCorruption if a table that the manifest does not list proves that an edit was lost.
+// Checks table `number`, which the manifest does not list. Returns kCorruption if the table proves
+// that the manifest has lost its last edit.
 //
-// Corruption of the last manifest edit looks like a torn write, which recovery ignores. However, a
-// flush removes its WAL file only after its edit is durable, and the table records which WAL file
-// that was. If that file is gone although the manifest still needs it, the edit must have been
-// lost.
+// A corrupt last edit looks like a torn write, so recovery silently ignores it. This check detects
+// the loss of a flush's edit. A flushed table records which WAL files it was made from, and a flush
+// removes those files only after its edit is durable. So if one of them is gone while the manifest
+// still needs it, the edit was once durable and has been lost.
 Status CheckUnknownTable(EngineContext& context, const FileOwner& owner, const Manifest& manifest,
                          std::uint64_t number) {
   const std::string name = TableName(number);
@@ -159,7 +162,8 @@ Status CheckUnknownTable(EngineContext& context, const FileOwner& owner, const M
   const auto table =
       Table::Open(std::move(file), {context.database, number}, 0, context.blocks, nullptr);
   if (!table.ok()) {
-    // The table is incomplete, so its manifest edit was never written.
+    // A table that does not open was never completed, so no manifest edit can have added it.
+    // Nothing has been lost.
     if (table.error().code() == Code::kCorruption) return OkStatus();
     return table.error();
   }
@@ -232,7 +236,8 @@ Result<RecoveryReport> ReplayInto(EngineContext& context, const ManifestState& s
   return report;
 }
 
-// Replays the WAL files into tables and installs them. After kNoSpace, nothing has changed.
+// Replays the WAL files into level 0 tables and adds those to the manifest. If this fails with
+// kNoSpace, the database is unchanged.
 Result<RecoveryReport> ReplayIntoTables(EngineContext& context, Executor& executor, LsmTree& tree,
                                         const std::vector<std::uint64_t>& logs,
                                         std::uint64_t log_number, Event& event) {
@@ -270,8 +275,8 @@ Result<Recovered> ReplayLogs(EngineContext& context, Executor& executor, LsmTree
                       .unflushed = {}};
   ASSIGN_OR_RETURN(const std::vector<std::uint64_t> logs, ListLogs(context, state.log_number));
   if (logs.empty()) return recovered;
-  // All existing WAL files have lower numbers than this, and all future ones will have higher
-  // numbers.
+  // Allocate a file number that separates the existing WAL files, which all have lower numbers,
+  // from the WAL files that will be created later.
   recovered.log_number = tree.NewFileNumber();
   Event event{.kind = EventKind::kRecovery, .output_level = 0, .inputs = logs};
   const std::uint64_t started = context.clock.MonotonicNanos();
@@ -337,8 +342,9 @@ void RemoveReplayedLogs(EngineContext& context, const std::vector<std::uint64_t>
 
 namespace {
 
-// Rewrites the INGESTED file so that it lists only live tables. `listed` holds the sorted names
-// that were in the directory when the manifest became durable.
+// Rewrites the INGESTED file, which lists the ingested tables, so that it lists only those that are
+// still in `version`. `noted` holds the file's current entries. `listed` holds the sorted names of
+// the files that were in the directory when the manifest became durable.
 void NoteIngestedTables(EngineContext& context, const Version& version,
                         const IngestedTables::Notes& noted,
                         const std::vector<std::string>& listed) {
@@ -350,8 +356,9 @@ void NoteIngestedTables(EngineContext& context, const Version& version,
     }
   }
   if (live == noted) return;
-  // A table that was just removed may reappear after a power failure, so keep its record. The next
-  // open removes the record once the table is permanently gone.
+  // Leave INGESTED unchanged if it lists a table that this recovery has only just removed. The
+  // removal is not durable yet, so the table could reappear after a power failure, and its entry
+  // would then be needed to recognize it. The next open drops the entry.
   for (const auto& [number, identity] : noted) {
     if (live.contains(number)) continue;
     if (std::binary_search(listed.begin(), listed.end(), TableName(number))) return;

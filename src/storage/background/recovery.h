@@ -4,7 +4,7 @@
 //   1. OpenManifest reads CURRENT, IDENTITY and the manifest. For a new database it creates them,
 //      and writes CURRENT last.
 //   2. CheckTables verifies that every live table exists and has the size that the manifest
-//      records, and that no other table shows that the manifest has lost an edit.
+//      records. It also examines unlisted tables for signs that the manifest has lost an edit.
 //   3. ReplayLogs converts the WAL files, in order, into level 0 tables (replay.h). One manifest
 //      edit installs the tables and makes the files obsolete, so nothing is ever appended after a
 //      torn record. If the disk is full, the data is loaded into memtables instead, which are
@@ -47,9 +47,9 @@ Status CheckTables(EngineContext& context, const Manifest& manifest);
 struct Recovered {
   Seqno last_seqno = 0;
   std::uint64_t applied_index = 0;
-  std::uint64_t log_number = 0;  // the lowest number that a new WAL file may get
-  // These memtables, oldest first, hold data that could not be written to tables because the disk
-  // was full. Normally there are none.
+  std::uint64_t log_number = 0;  // new WAL files get this number or a higher one
+  // Memtables with recovered data that could not be written to tables because the disk was full,
+  // oldest first. Normally the list is empty.
   std::vector<MemTableRun> unflushed;
 };
 // Replays the WAL into level 0 tables, or into memtables if the disk is full.
@@ -64,9 +64,10 @@ Result<Recovered> ReplayLogsIntoMemory(EngineContext& context, Executor& executo
 void RemoveReplayedLogs(EngineContext& context, const std::vector<std::uint64_t>& logs,
                         std::uint64_t manifest_log_number);
 
-// Makes the manifest durable, and then removes the files that it does not refer to. A file that
-// cannot be removed is left for the next open. If the disk is too full to make the manifest
-// durable, this removes nothing and returns OK. Any other failure to make it durable is returned.
+// Makes the manifest durable, and then removes the database files that the manifest does not refer
+// to. A file that cannot be removed is left for the next open. If the manifest cannot be made
+// durable, no file is removed. In that case the function returns OK if the cause is a full disk,
+// and otherwise returns the error.
 Status RemoveOrphans(EngineContext& context, LsmTree& tree);
 
 }  // namespace beachdb

@@ -17,8 +17,8 @@
 
 namespace beachdb {
 
-// A segment is limited to three quarters of the write buffer, because a memtable takes more memory
-// than the batches in it.
+// The batches of one segment must fit in one memtable. A memtable needs more memory than the
+// batches in it, so segment_bytes_ is only three quarters of the write buffer size.
 Replay::Replay(EngineContext& context, Executor& executor, LsmTree& tree,
                const std::vector<std::uint64_t>& logs, Target target)
     : context_(context),
@@ -31,8 +31,8 @@ Replay::Replay(EngineContext& context, Executor& executor, LsmTree& tree,
       segment_pages_((kTasksMax + 1) * context.options.write_buffer,
                      [&context](std::int64_t bytes) { context.blocks.Charge(bytes); }) {}
 
-// A failed replay removes its tables. Otherwise each attempt on a full disk would leave even less
-// free space.
+// Removes the tables that were written but never installed, which happens if the replay failed.
+// Otherwise each attempt to recover on a full disk would leave even less free space.
 Replay::~Replay() {
   const Status written = AwaitTasks(0);
   if (!written.ok()) context_.logger.Info("replay: " + written.ToString());
@@ -86,7 +86,8 @@ Status Replay::FinishSegment() {
     MutexLock lock(mu_);
     ++tasks_running_;
   }
-  // These lanes of the executor are idle during recovery.
+  // Run each task on a different thread pool (lane) of the executor. These three pools have no
+  // other work during recovery.
   constexpr std::array<Lane, kTasksMax> kLaneOf = {Lane::kFlush, Lane::kFetch, Lane::kCompact};
   executor_.Schedule(
       kLaneOf[tasks_begun_++ % kTasksMax], [this, segment = std::move(segment)]() mutable {

@@ -58,7 +58,9 @@ class Replay {
   std::vector<MemTableRun> TakeHeld() { return std::move(held_); }
 
  private:
-  static constexpr int kTasksMax = 3;  // One of the tasks is usually waiting for the disk.
+  // The maximum number of tasks that write tables at the same time. One of them is usually waiting
+  // for the disk.
+  static constexpr int kTasksMax = 3;
 
   // Stores copies of consecutive batches, in commit order.
   class Segment {
@@ -79,13 +81,14 @@ class Replay {
     std::size_t size() const { return size_; }  // the total bytes of the batches
 
     Seqno last_seqno = 0;
-    std::uint64_t applied_index = 0;  // the highest applied index so far
+    // The highest applied index (the application's own log position) in this or an earlier segment.
+    std::uint64_t applied_index = 0;
 
    private:
     BlockCache& budget_;
     Arena memory_;
     const Batch* first_ = nullptr;
-    const Batch** end_ = &first_;  // the link that will point to the next batch
+    const Batch** end_ = &first_;  // where Add stores the pointer to the next batch
     std::size_t size_ = 0;
   };
 
@@ -105,8 +108,8 @@ class Replay {
   const std::atomic<bool> never_{false};
   OutputContext output_;
 
-  // Segments reuse these pages, because allocating new ones would cost more than copying the
-  // batches.
+  // A pool of memory pages that successive segments reuse. Allocating fresh pages for each segment
+  // would take longer than copying the batches into them.
   PagePool segment_pages_;
   std::unique_ptr<Segment> segment_;  // the segment that is being filled
   std::uint64_t applied_index_ = 0;
@@ -116,7 +119,7 @@ class Replay {
   Mutex mu_;
   CondVar progress_;
   int tasks_running_ GUARDED_BY(mu_) = 0;
-  Status outcome_ GUARDED_BY(mu_);  // the first error of a task
+  Status outcome_ GUARDED_BY(mu_);  // the first error that a background task returned
   VersionEdit edit_ GUARDED_BY(mu_);
 };
 

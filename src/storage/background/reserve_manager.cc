@@ -8,9 +8,10 @@
 namespace beachdb {
 namespace {
 
-// Returns the minimum size of the reserve. To free space on a full disk, a compaction must be able
-// to rewrite one table without its deleted data. The result is at most a sixteenth of the database,
-// and 0 if that is too little to help.
+// Returns the minimum number of bytes to keep in reserve for a full disk. To free space, a
+// compaction must be able to rewrite one table without its deleted data, so the result is the size
+// of one table. It is capped at a sixteenth of the database, and is 0 if that is too little to
+// help.
 std::uint64_t MinimumReserve(const Version& version, const Options& options) {
   std::uint64_t bytes = 0;
   for (const auto& level : version.levels) bytes += SizeOf(level);
@@ -32,7 +33,8 @@ void ReserveManager::Resize(const Version& version) {
 
 void ReserveManager::RefillAfterFlush() {
   if (context_.reserve.held()) return;
-  // On a full disk, free space is more useful than a spare WAL file for the next memtable.
+  // The disk was recently full, so remove the spare WAL files that were kept for later memtables.
+  // Their space is more useful in the reserve.
   if (logs_ != nullptr) logs_->RemoveSpares();
   context_.reserve.Refill();
 }

@@ -23,18 +23,20 @@ namespace beachdb {
 
 class ReserveManager {
  public:
-  // `logs` is nullptr if the application owns the log. Release calls `retry_jobs` after it has
-  // freed the space.
+  // `logs` is nullptr if the database has no WAL because the application keeps its own log.
+  // `retry_jobs` must make failed background jobs retry. Release calls it after freeing the
+  // reserved space.
   ReserveManager(EngineContext& context, Executor& executor, LogFiles* logs,
                  std::function<void()> retry_jobs)
       : context_(context), logs_(logs), retry_jobs_(std::move(retry_jobs)), gate_(executor) {}
 
-  // Returns a guard that a job must hold while it creates files. Waits while WithReservedSpace
-  // runs.
+  // Returns a guard that a background job must hold while it creates files. If another thread is in
+  // WithReservedSpace, this function waits until that call returns.
   [[nodiscard]] SpaceGate::Inside EnterJob() { return SpaceGate::Inside(gate_); }
 
-  // Runs `step`, which returns a Status. If it fails with kNoSpace, frees the reserve and runs it
-  // once more, unless the reserve was already freed. Returns the status of the last run.
+  // Runs `step`, which returns a Status. If the step fails with kNoSpace and reserved disk space is
+  // still available, frees that space and runs the step once more. Returns the status of the last
+  // run.
   template <typename Step>
   Status RetryUsingReserve(Step step) {
     Status status = step();
@@ -53,15 +55,16 @@ class ReserveManager {
     return step();
   }
 
-  // Sets the minimum size of the reserve from the total size of the tables in `version`. If the
-  // reserve was released, tries to allocate that minimum again.
+  // Sets the minimum size of the reserve file from the total size of the tables in `version`. If
+  // the file was removed earlier to free space, tries to allocate that minimum again.
   void Resize(const Version& version);
-  // If the reserve was released, moves the space that a successful flush has freed into it.
+  // If the reserve file was removed to free space, tries to allocate it again from the space that a
+  // successful flush has just freed.
   void RefillAfterFlush();
 
  private:
-  // Removes the reserve file and the spare WAL files. Returns false if the reserve was already
-  // released and no reserve file was removed.
+  // Removes the reserve file and the spare WAL files. Returns true if the reserve was intact before
+  // the call, or if a reserve file was removed.
   bool FreeSpares();
 
   EngineContext& context_;

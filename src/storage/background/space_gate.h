@@ -1,9 +1,10 @@
 // Keeps background jobs from using the last free disk space while a deletion creates its WAL file.
 //
 // On a full disk, a flush or compaction takes all free space before it fails and removes its
-// output. A deletion that runs in that interval would find no space, although the reserve was
-// released for it. Jobs therefore write only while they are inside the gate, which admits any
-// number of them, and the deletion closes the gate.
+// output. A deletion that runs at that moment would find no space, even though reserved space was
+// just freed for it. SpaceGate prevents this by working like a reader-writer lock. Any number of
+// jobs may hold it in shared mode (Inside) while they write, and the deletion holds it exclusively
+// (Closed).
 //
 // Thread safety: thread-safe, but only one thread at a time may close the gate.
 #pragma once
@@ -17,7 +18,8 @@ class SpaceGate {
  public:
   explicit SpaceGate(Executor& executor) : executor_(executor) {}
 
-  // A job holds this guard while it creates files. The constructor waits while the gate is closed.
+  // A guard that a background job holds while it creates files. The constructor waits while a
+  // Closed guard exists.
   class Inside {
    public:
     explicit Inside(SpaceGate& gate) : gate_(gate) {
@@ -36,8 +38,9 @@ class SpaceGate {
     SpaceGate& gate_;
   };
 
-  // Keeps the gate closed for its lifetime. The constructor waits until no job is inside. The
-  // holder must not wait for a job, because that would deadlock.
+  // A guard that keeps background jobs from creating files for as long as it exists. The
+  // constructor waits until all Inside guards are destroyed. The thread that owns this guard must
+  // not wait for a background job, because that would deadlock.
   class Closed {
    public:
     explicit Closed(SpaceGate& gate) : gate_(gate) {

@@ -10,26 +10,30 @@
 namespace beachdb {
 namespace {
 
-// A table is rewritten when a sixteenth of it is dead. The manual promises at most a tenth of the
-// live bytes, and the margin covers the sampling error.
+// A table is rewritten when a sixteenth of it is dead. The manual promises that dead bytes stay
+// below a tenth of the live bytes. The threshold is stricter than that promise to allow for
+// sampling error.
 constexpr std::uint64_t kDeadShare = 16;
-// the minimum of dead bytes in all tables together
+// No table is rewritten until all tables together hold at least this many dead bytes.
 constexpr std::uint64_t kReclaimMin = 256u << 10;
-constexpr std::uint64_t kLargeValue = 512;  // bytes
+constexpr std::uint64_t kLargeValue = 512;  // a value of at least this many bytes counts as large
 // A new survey is due when a hundredth of all table bytes has expired.
 constexpr std::uint64_t kExpiringShare = 100;
 
 constexpr double kSamplesInAll = 2048;
-constexpr double kSamplesMin = 64;  // for each table
+constexpr double kSamplesMin = 64;  // the minimum number of samples per table
 constexpr double kSamplesMax = 512;
 constexpr std::size_t kCachedSampleBytes = 4u << 20;
 
 std::uint64_t StoredSize(const DataBlock::Entry& entry) {
-  constexpr std::uint64_t kOverhead = 15;  // head, offset, key size and trailer
+  // The bytes that an entry takes in a block besides its value and the rest of its key: 4 key bytes
+  // in the block's search array, the entry's offset, the key size, and the seqno and kind.
+  constexpr std::uint64_t kOverhead = 15;
   return kOverhead + entry.tail_size() + entry.value.size();
 }
 
-// Returns the entry that is stored at `position`, a fraction of the block's size.
+// Returns the index of the entry that occupies the byte at `position` in the block. `position` is a
+// fraction of the block's size, from 0 to 1.
 std::uint32_t EntryAtPosition(const DataBlock& block, double position) {
   std::uint64_t total = 0;
   for (std::uint32_t i = 0; i < block.size(); ++i) total += StoredSize(block.At(i));
@@ -42,7 +46,8 @@ std::uint32_t EntryAtPosition(const DataBlock& block, double position) {
   return block.size() - 1;
 }
 
-// Returns false if metadata alone shows that every entry of the table is live and has no TTL.
+// Returns true if the table may hold dead entries or values with a TTL. Returns false if the
+// metadata alone proves that it holds neither, so that it need not be sampled.
 bool MayHoldDead(const ReadState& state, int level, const FileMetadata& file) {
   if (!file.endings.has_value() || file.endings->count > 0) return true;
   if (file.tombstones + file.old_versions() + file.range_deleted > 0) return true;
@@ -93,7 +98,8 @@ SurveyResult SpaceSurvey::Run(Activity activity, std::uint64_t horizon, std::uin
   if (round.table_bytes < LeastWorthwhile()) return result;
   std::vector<Tally> tallies;
   std::size_t cached_bytes = 0;
-  // Deep tables live longest, so their samples are the first to be cached.
+  // Visit the deepest level first. The sample cache has limited space, and tables in deep levels
+  // benefit most from it because they live longest.
   for (int level = kLevels - 1; level >= 0; --level) {
     for (const FileRef& file : version->levels[level]) {
       if (stopped()) return {};
@@ -114,7 +120,9 @@ SurveyResult SpaceSurvey::Run(Activity activity, std::uint64_t horizon, std::uin
     }
     return bytes;
   };
-  // Unless the database is resting, an early flush must free more bytes than it writes.
+  // Decide whether to flush the active memtable early, so that its deletes and overwrites make more
+  // tables worth rewriting. The flush must free more bytes than it writes, unless the database has
+  // been idle for a long time (kResting).
   const std::uint64_t cost =
       activity == Activity::kResting ? 0 : tree_.TakeCurrent()->active->BytesUsed();
   const double gain = freed(Select(round, tallies, &Tally::flushed)) - freed(result.sparse);
@@ -141,7 +149,8 @@ Result<std::vector<SpaceSurvey::Sample>> SpaceSurvey::TakeSamples(const FileRef&
   const std::uint64_t count = std::min(
       bytes,
       static_cast<std::uint64_t>(std::clamp(kSamplesInAll * share, kSamplesMin, kSamplesMax)));
-  // A random offset in each stride keeps periodic data from biasing the estimate.
+  // Divide the table into `count` equal intervals, and sample a random offset in each. Fixed
+  // offsets would bias the estimate if the data had a periodic pattern.
   Random random(file->number);
   BlockRef block;
   std::uint32_t number = 0;
@@ -173,10 +182,11 @@ Result<std::vector<SpaceSurvey::Sample>> SpaceSurvey::TakeSamples(const FileRef&
 
 Status SpaceSurvey::Examine(Round& round, std::vector<Sample>& samples, Tally& tally) {
   const FileMetadata& file = *tally.file;
-  // A table that holds only range deletes always has one point entry, which no rewrite could
-  // remove.
+  // Skip a table that holds only range deletes. Such a table always contains one placeholder
+  // tombstone, which would look dead although no rewrite can remove it.
   if (file.range_tombstones > 0 && file.entries == 1 && file.tombstones == 1) return OkStatus();
-  // Take a new read state for each table, so that a long survey does not keep obsolete files alive.
+  // Get the current set of memtables and tables anew for each table. Holding one set for the whole
+  // survey would keep obsolete files from being deleted.
   const ReadStateRef state = tree_.TakeCurrent();
   if (!state->version->Holds(tally.level, file) || !MayHoldDead(*state, tally.level, file)) {
     return OkStatus();

@@ -7,8 +7,9 @@
 // stored metadata and therefore works on tables of every release. Samples are cached, and a later
 // survey checks them only against newer data.
 //
-// Nothing is selected until a sixteenth of all table bytes is dead, so a small delete never causes
-// a rewrite. The write activity (see Activity) decides which dead bytes count.
+// No table is selected until a sixteenth of all table bytes is dead, so a small delete never causes
+// a rewrite. Which kinds of dead bytes count depends on how recently the database was written to
+// (see Activity).
 //
 // Thread safety: not thread-safe.
 // Memory: about 4 MiB of samples are cached. Tables whose samples do not fit are sampled again by
@@ -28,13 +29,16 @@
 
 namespace beachdb {
 
-// Says how recently the database was written to. Small values, and values that were replaced by
-// ones of similar size, count as dead only after ten seconds without writes (kResting). The level
-// sizes already bound their space, and reclaiming it sooner would raise write amplification.
+// Says how recently the database was written to. The longer it has been idle, the more readily a
+// table is rewritten to drop dead entries.
+//
+// Two kinds of dead entries count only after ten seconds without writes (kResting): small values,
+// and values that were overwritten by a value of similar size. Ordinary compactions already limit
+// the space that they take, and reclaiming it sooner would raise write amplification.
 enum class Activity : std::uint8_t {
-  kWriting,  // A table is rewritten if dead large values take half of it.
-  kPaused,   // A table is rewritten if dead large values take a sixteenth of it.
-  kResting,  // A table is rewritten if dead entries of any kind take a sixteenth of it.
+  kWriting,  // Rewrite a table if at least half of it consists of large, dead values.
+  kPaused,   // Rewrite a table if at least a sixteenth of it consists of large, dead values.
+  kResting,  // Rewrite a table if at least a sixteenth of it consists of dead entries.
 };
 
 // Describes a table that holds enough dead bytes to be rewritten.
@@ -42,14 +46,14 @@ struct SparseTable {
   int level = 0;
   FileRef file;
   double dead_share = 0;
-  // The rewrite starts only if the database is at least this idle.
+  // How idle the database must be before this table is rewritten.
   Activity needs = Activity::kWriting;
 };
 
 struct SurveyResult {
-  std::vector<SparseTable> sparse;  // The table with the largest dead share comes first.
+  std::vector<SparseTable> sparse;  // the tables to rewrite, largest share of dead bytes first
   bool flush = false;  // If true, flushing the memtable would make more tables worth rewriting.
-  // At this second, expiring values may change the result.
+  // The time, in seconds, at which enough values will have expired to justify another survey.
   std::uint64_t due = ExpiryClock::kNever;
   Status status;  // the first error; the table that caused it was skipped
 };
@@ -59,8 +63,9 @@ class SpaceSurvey {
   SpaceSurvey(EngineContext& context, LsmTree& tree, TableCache& tables)
       : context_(context), tree_(tree), tables_(tables) {}
 
-  // Surveys all tables. `horizon` is ExpiryClock::Horizon, and `now` is ExpiryClock::InUseNow.
-  // Returns an empty result as soon as `stopped` returns true.
+  // Estimates the dead bytes in all tables, and returns the tables to rewrite. `now` is the current
+  // second (ExpiryClock::InUseNow), and `horizon` is the second up to which expired values may be
+  // removed (ExpiryClock::Horizon). Returns an empty result as soon as `stopped` returns true.
   SurveyResult Run(Activity activity, std::uint64_t horizon, std::uint64_t now,
                    const std::function<bool()>& stopped);
 
@@ -70,10 +75,11 @@ class SpaceSurvey {
     ValueShape entry;
     bool tombstone = false;
     std::uint64_t weight = 0;  // The sample represents this many bytes of the table.
-    Seqno checked = 0;         // Tables have been searched for versions up to this seqno.
+    // Newer versions of the key have been looked for in tables up to this seqno.
+    Seqno checked = 0;
     bool hidden = false;
-    // Until this second, a live value of similar size replaces the hidden entry. It is 0 if there
-    // is no such value.
+    // If a value of similar size has overwritten this entry, the second at which that newer value
+    // expires. Otherwise 0.
     std::uint64_t replaced_until = 0;
 
     void HideBy(const ValueShape& newer);
@@ -87,8 +93,8 @@ class SpaceSurvey {
   struct Tally {
     int level = 0;
     FileRef file;
-    DeadBytes durable;  // A rewrite could drop these bytes now.
-    DeadBytes flushed;  // A rewrite could drop these bytes after a flush.
+    DeadBytes durable;  // the dead bytes that a rewrite could drop now
+    DeadBytes flushed;  // the dead bytes that a rewrite could drop after the memtables are flushed
   };
   struct Round {
     Activity activity = Activity::kWriting;

@@ -12,7 +12,8 @@
 namespace beachdb {
 namespace {
 
-// A cursor releases a larger block at once, so that many cursors cannot hold much memory.
+// A cursor keeps its last data block only if the block has at most this many bytes. This limits the
+// memory that all cursors hold together.
 constexpr std::uint32_t kCursorBlockMax = 256u << 10;
 
 }  // namespace
@@ -113,7 +114,9 @@ VersionFinder::Found VersionFinder::InTable(Cursor& cursor, TableSlot& slot, std
   Table& table = *cursor.table;
   std::optional<ValueShape> found;
   if (!table.MayContain(Hash64(key))) return found;
-  // The caller has checked the file's smallest seqno, so the subtraction cannot wrap.
+  // An ingested table stores its seqnos relative to a base seqno, so subtract that base from the
+  // search target. This cannot underflow, because the caller has checked that `up_to` is at least
+  // the table's smallest seqno.
   const std::uint64_t trailer = SeekTrailer(up_to) - table.base_trailer();
   const std::uint32_t number = table.blocks().Find(key, trailer);
   if (!cursor.block || cursor.number != number) {

@@ -1,9 +1,10 @@
 // Finds the other versions of a table entry's key, to decide whether any reader needs the entry.
 //
-// An entry is hidden if a newer version or a range delete exists that the oldest reader of the
-// entry also sees. A hidden entry stays hidden, because new snapshots are newer than both. A
-// tombstone is unused if no table holds an older version of its key. A compaction may drop both
-// kinds without merging the table with another one.
+// A compaction may drop two kinds of entries without merging their table with another one:
+//
+//   hidden entry       A newer version or a range delete replaces the entry for every reader that
+//                      could see it. Future snapshots will see the replacement too.
+//   unused tombstone   No table holds an older version of the key, so there is nothing to delete.
 //
 // Lookups bypass the block cache. They are cheapest for keys in ascending order.
 //
@@ -27,7 +28,8 @@ namespace beachdb {
 // Reads a data block without caching it, and without counting it as a user's read.
 Result<BlockRef> ReadBlockUncounted(const BlockLoader& blocks, std::uint32_t number);
 
-// Describes one version of a key. A deletion has no value bytes.
+// Describes one version of a key by its seqno, value size and expiry time. For a tombstone,
+// value_bytes is 0.
 struct ValueShape {
   static constexpr std::uint64_t kNoExpiry = UINT64_MAX;
   static ValueShape Of(std::uint64_t trailer, std::string_view value);
@@ -40,12 +42,13 @@ struct ValueShape {
 
 class VersionFinder {
  public:
-  // The entries to check belong to `file`, which is a table of `level` in `state`. `readable` is
-  // the result of SnapshotList::Readable, and must be read after `state`.
+  // Prepares to check entries of `file`, which is a table of `level` in `state`. `readable` holds
+  // the seqnos at which readers may read (SnapshotList::Readable). The caller must obtain that list
+  // after it has obtained `state`.
   VersionFinder(ReadStateRef state, std::vector<Seqno> readable, int level, FileRef file);
 
-  // Returns the seqno of the oldest snapshot or current state that includes `seqno`, or 0 if
-  // `seqno` is not visible yet.
+  // Returns the seqno of the oldest reader that can see a write with `seqno`. That reader is a
+  // snapshot, or else a read of the latest state. Returns 0 if the write is not visible yet.
   Seqno OldestReader(Seqno seqno) const;
   Seqno visible() const { return readable_.back(); }
 
@@ -56,11 +59,12 @@ class VersionFinder {
                                                      Seqno up_to);
   // Returns whether a table holds a version of `key` that is older than `seqno`.
   Result<bool> HasOlder(std::string_view key, Seqno seqno);
-  // Returns whether the entry is hidden by durable data, or is an unused tombstone.
+  // Returns true if no reader needs the entry. That is the case if a newer version or a range
+  // delete in a table hides it, or if it is a tombstone with no older version left to delete.
   Result<bool> IsObsolete(std::string_view key, std::uint64_t trailer);
 
  private:
-  // Holds the block that was last read from one run of level 0, or from one deeper level.
+  // Caches the data block that was read last from one level 0 table, or from one deeper level.
   struct Cursor {
     std::uint64_t file = 0;
     std::shared_ptr<Table> table;

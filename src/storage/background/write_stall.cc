@@ -6,11 +6,11 @@
 namespace beachdb {
 namespace {
 
-// This compaction throughput, in bytes per second, is assumed until a compaction has been timed. It
-// corresponds to a slow disk.
+// The compaction throughput that is assumed until a compaction has been timed, in bytes per second.
+// It corresponds to a slow disk.
 constexpr double kDrainGuess = 64.0 * 1024 * 1024;
 
-// Writing the entries takes this share of the time of a flush. Syncs take the rest.
+// The fraction of a flush's time that is spent writing entries. The rest is spent on syncs.
 constexpr double kEntriesShare = 0.9;
 
 // Returns 0 up to `slow` and 1 from `stop` on, and rises linearly in between.
@@ -25,8 +25,9 @@ WriteDelay DelayFor(const WritePressure& pressure, const WriteLimits& limits) {
     double strain;
     const char* reason;
   };
-  // Always count at least half of the runs, because a compaction may fail repeatedly just before it
-  // ends.
+  // Count the level 0 tables that the running compaction has not processed yet, but always at least
+  // half of all level 0 tables. A compaction may fail repeatedly just before it ends, and writes
+  // must still slow down in that case.
   const double level0_left =
       pressure.level0_runs - std::min(pressure.level0_merged, pressure.level0_runs / 2.0);
   const Source sources[] = {
@@ -45,14 +46,15 @@ WriteDelay DelayFor(const WritePressure& pressure, const WriteLimits& limits) {
   if (worst.strain > 0) {
     delay.reason = worst.reason;
     delay.stop = worst.strain >= 1;
-    // At a strain of 0.25, writes are limited to the compaction throughput. At a higher strain they
-    // are limited to a fraction of it.
+    // The strain runs from 0 at the soft limit to 1 at the hard limit. At 0.25, the delay limits
+    // writes to the compaction throughput. At 0.5 it limits them to half of that, and so on.
     const double drain = pressure.compact_bytes_per_second > 0
                              ? static_cast<double>(pressure.compact_bytes_per_second)
                              : kDrainGuess;
     delay.nanos_per_byte = 1e9 / drain * worst.strain * 4;
   }
-  // Compute how much of the last memtable's worth of memory is in use.
+  // `filled` rises from 0 to 1 as memtable memory grows from one memtable below the limit up to the
+  // limit. The writer is delayed if `filled` is ahead of the progress of the running flush.
   const double filled =
       Strain(pressure.memtables, pressure.memtables_max - 1, pressure.memtables_max);
   const double ahead = filled - kEntriesShare * pressure.flushed;

@@ -57,7 +57,7 @@ struct BackupRecord {
   friend bool operator==(const BackupRecord&, const BackupRecord&) = default;
 };
 
-// The first bytes of every record.
+// The text with which every backup record begins.
 inline constexpr std::string_view kRecordLabel = "beachdb-backup ";
 
 std::string EncodeBackupRecord(const BackupRecord& record);

@@ -1,5 +1,6 @@
-// Implements CreateBackup. It copies the files of one database state that the repository does not
-// have yet, and then writes the record that lists them. repository.h explains this order.
+// Implements CreateBackup. It takes a consistent set of the database's files, and copies those that
+// the repository does not have yet. It then writes the backup record, which lists all files of the
+// backup. repository.h explains why the steps are in this order.
 #include <algorithm>
 #include <set>
 #include <string>
@@ -77,7 +78,8 @@ void Creation::Describe() {
 // Removes the files that an interrupted backup left behind, except those that this backup can
 // reuse.
 Status Creation::MakeRoom() {
-  // An unreadable record might need any of the files, so remove nothing.
+  // Remove nothing if the record of some backup is unreadable, because that backup might need any
+  // of the files.
   if (!repository_.problems().empty()) return OkStatus();
   std::set<std::string> wanted;
   for (const StoredFile& table : record_.tables) {
@@ -87,8 +89,9 @@ Status Creation::MakeRoom() {
   return OkStatus();
 }
 
-// Returns the tables that must be copied. A stored file is complete, because it was renamed only
-// after it was synced. If its size is wrong, it has been damaged since, so it is copied again.
+// Returns the tables that must be copied because the repository does not have them. A file in the
+// repository gets its final name only after it is synced, so an existing file is known to be
+// complete. If its size is wrong anyway, it was damaged later and is copied again.
 Result<std::vector<Creation::Missing>> Creation::FindMissing() {
   std::vector<Missing> missing;
   for (const StoredFile& table : record_.tables) {
@@ -131,8 +134,8 @@ Status Creation::Store(const std::string& path, Fill fill) {
   // FAILPOINT: backup_copy_rename
   if (stored.ok()) stored = Step("backup_copy_rename", [&] { return fs_.Rename(temporary, path); });
   if (stored.ok()) return stored;
-  // Remove the partial file, because the disk may be full. If that fails, the next backup removes
-  // it.
+  // Remove the partial file to free its space, because the disk may be full. If the removal fails,
+  // the next backup removes the file.
   // FAILPOINT: backup_copy_discard
   static_cast<void>(Step("backup_copy_discard", [&] { return fs_.RemoveFile(temporary); }));
   return stored;

@@ -15,7 +15,9 @@ constexpr std::size_t kPieceBytes = 1u << 20;
 
 template <typename Take>
 Result<FileSum> ReadPieces(File& from, CopyMeter& meter, Take take) {
-  const AlignedBuffer piece(kPieceBytes);  // not zeroed, because most files fill only part of it
+  // The buffer is left uninitialized. Zeroing it would be wasted work, because most files fill only
+  // part of it.
+  const AlignedBuffer piece(kPieceBytes);
   FileSum sum;
   for (;;) {
     ASSIGN_OR_RETURN(const std::size_t got, from.ReadAt(sum.size, {piece.data(), kPieceBytes}));

@@ -44,8 +44,8 @@ Result<PruneReport> PruneBackups(const std::string& repository, std::uint64_t ke
     report.removed.push_back(id);
   }
   report.kept = opened.records().size();
-  // Without this sync, a removed record could reappear after a power failure while its files are
-  // gone.
+  // Make the removal of the backup records durable before removing their files. Otherwise a record
+  // could reappear after a power failure and list files that are gone.
   // FAILPOINT: backup_prune_directory_sync
   RETURN_IF_ERROR(SyncStep("backup_prune_directory_sync",
                            [&] { return opened.fs().SyncDirectory(opened.RecordsDirectory()); }));

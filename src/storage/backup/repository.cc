@@ -122,18 +122,21 @@ Status Repository::Lock() {
   return OkStatus();
 }
 
-// Creates the repository if necessary, and locks it. A directory without the REPOSITORY marker is
-// accepted only if it is empty, so the marker must be durable before any other file is added.
+// Creates the repository if necessary, and locks it. The marker file REPOSITORY is made durable
+// before the subdirectories are created. Otherwise a crash could leave a non-empty directory
+// without the marker, which the next attempt would reject.
 Status Repository::Make() {
   const Logger silent([](LogLevel, std::string_view) {});
-  ASSIGN_OR_RETURN(fs_, fs_->Enter(""));  // resolves a relative path against the current directory
+  // Bind to the current working directory, so that a relative path keeps its meaning.
+  ASSIGN_OR_RETURN(fs_, fs_->Enter(""));
   ASSIGN_OR_RETURN(const bool exists, fs_->Exists(JoinPath(directory_, kRepositoryName)));
   if (!exists) RETURN_IF_ERROR(MakeDirectory(*fs_, silent, directory_));
   ASSIGN_OR_RETURN(fs_, fs_->Enter(directory_));
   if (!exists) {
     ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_->List(directory_));
     for (const std::string& name : names) {
-      // An interrupted attempt may have left the lock file and a temporary marker.
+      // Ignore the lock file and the temporary REPOSITORY file, which an interrupted attempt to
+      // create the repository may have left.
       if (name == kLockName) continue;
       if (name == kRepositoryTemporary) {
         ASSIGN_OR_RETURN(const bool ours, MayBeginAs(JoinPath(directory_, name), kRepositoryWords));
@@ -171,7 +174,8 @@ Status Repository::ReadRecords() {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_->List(RecordsDirectory()));
   for (const std::string& name : names) {
     if (const auto half = ParseHalfRecordName(name)) {
-      // If this file is not ours, skip its id so that our temporary record will not overwrite it.
+      // The file has the name of a temporary backup record. If its contents show that it is an
+      // unrelated file, skip its backup id, so that a new backup does not overwrite it.
       ASSIGN_OR_RETURN(const bool ours,
                        MayBeginAs(JoinPath(RecordsDirectory(), name), kRecordLabel));
       if (!ours) next_id_ = std::max(next_id_, *half + 1);

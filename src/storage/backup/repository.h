@@ -14,8 +14,8 @@
 // An interrupted operation may leave *.tmp files and files that no record lists. The next create or
 // prune removes them.
 //
-// The object keeps using the directory that it opened, even if that is renamed (see
-// FileSystem::Enter).
+// A Repository object keeps using the directory that it opened, even if the directory is renamed
+// (see FileSystem::Enter).
 //
 // Thread safety: this class is not thread-safe.
 //
@@ -92,12 +92,15 @@ class Repository {
   Status Lock();
   Status Make();
   Status ReadRecords();
-  // Returns true if the file at `path` could be what a crash left of a file that starts with
-  // `label`. This tells our own temporary files from unrelated files with the same name.
+  // Returns true if the file at `path` starts with `label`, or holds what a crash could have left
+  // of such a file. This distinguishes the repository's own temporary files from unrelated files
+  // with the same name.
   Result<bool> MayBeginAs(const std::string& path, std::string_view label) const;
   std::set<std::string> NeededNames() const;
 
-  std::shared_ptr<FileSystem> fs_;  // a non-owning pointer to the environment's until Enter
+  // The file system, bound to directory_. Until Enter is called, this is a non-owning pointer to
+  // the environment's file system.
+  std::shared_ptr<FileSystem> fs_;
   Clock* clock_;
   std::string directory_;
   std::unique_ptr<FileLock> lock_;

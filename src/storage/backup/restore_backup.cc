@@ -63,8 +63,9 @@ class Restore {
   FileSystem& outside_;
   const std::string directory_;
   std::shared_ptr<FileSystem> target_;  // bound to the target directory
-  // The files and directories that the destructor removes if the restore fails. The marker file is
-  // the last element of made_, so that it is removed after the other files.
+  // The files and directories that the destructor removes if the restore fails. RESTORING.tmp,
+  // which marks the restore as incomplete, is the last element of made_, so that it is removed
+  // after the other files.
   std::vector<std::string> made_;
   std::vector<std::string> made_directories_;
 };
@@ -168,7 +169,8 @@ Status Restore::Run(const BackupOptions& options) {
   RETURN_IF_ERROR(Begin());
   for (const StoredFile& table : record_.tables) RETURN_IF_ERROR(CopyTable(table, meter));
   RETURN_IF_ERROR(WriteIdentity());
-  // Even if the next step fails, CURRENT may exist, so no files may be removed from now on.
+  // Keep the destructor from removing any files from now on. Manifest::CreateWith may write CURRENT
+  // even if it then fails, and CURRENT must not refer to missing files.
   made_.clear();
   made_directories_.clear();
   RETURN_IF_ERROR(Manifest::CreateWith(*target_, repository_.clock(), directory_, record_.database,

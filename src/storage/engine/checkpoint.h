@@ -8,8 +8,9 @@
 //   4. Write CURRENT, which makes the directory a database.
 // A crash before the last step leaves a directory that Open does not accept as a database.
 //
-// Both databases have the same identity, and will assign the same numbers to different new files.
-// Never copy a table from one into the other.
+// The checkpoint and the original have the same database ID, and each will give the same file
+// numbers to different new files. Never copy a table from one into the other, because it could be
+// mistaken for that database's own table.
 #pragma once
 
 #include <string>

@@ -73,8 +73,8 @@ Db::~Db() {
   if (const Status closed = Close(); !closed.ok()) {
     std::fprintf(stderr, "beachdb: closing: %s\n", closed.ToString().c_str());
   }
-  // If readers still use the engine, leak it instead of leaving them with dangling pointers (see
-  // invariant 2 in engine.h).
+  // If iterators, snapshots or other objects still refer to the engine, leak it instead of leaving
+  // them with dangling pointers (see invariant 2 in engine.h).
   if (engine_ != nullptr && engine_->in_use()) static_cast<void>(engine_.release());
 }
 

@@ -107,8 +107,9 @@ Status Engine::Start() {
   const std::uint64_t started = context_.clock.MonotonicNanos();
   const Options& options = context_.options;
   ASSIGN_OR_RETURN(lock_, fs.Lock(JoinPath(context_.directory, kLockName)));
-  // Take the second lock, which is on IDENTITY, before anything is modified. A new database has no
-  // IDENTITY yet, so it takes the lock right after creating that file.
+  // Lock IDENTITY as well as LOCK, so that other writers stay excluded even if LOCK is deleted. Do
+  // this before any file is modified. A new database has no IDENTITY yet, so in that case the lock
+  // is taken right after the file is created.
   const std::string identity = JoinPath(context_.directory, kIdentityName);
   ASSIGN_OR_RETURN(const bool identified, fs.Exists(identity));
   if (identified) {
@@ -130,7 +131,8 @@ Status Engine::Start() {
         // FAILPOINT: sst_remove
         return Step("sst_remove", [&] { return context_.fs.RemoveFile(path); });
       });
-      // A warning is enough, because the next Open removes the file as an orphan.
+      // Only warn if the removal fails. The manifest no longer refers to the file, so the next Open
+      // removes it.
       if (!removed.ok()) {
         context_.logger.Warning("removing " + TableName(number) + ": " + removed.ToString());
       }
@@ -185,8 +187,9 @@ Status Engine::Close() {
   }
   if (read_only_ != nullptr) return OkStatus();
   context_.idle.Stop();
-  // A poisoned engine (read-only after a failed sync) does not flush. Its unflushed writes are in
-  // the WAL, and recovery decides which of them survived.
+  // Do not flush if a fatal error, such as a failed sync, has made the database read-only. The
+  // unflushed writes are in the WAL, and the next recovery determines which of them reached the
+  // disk.
   Status flushed = background_->poisoned() ? OkStatus() : Flush();
   background_->Stop();
   CrashPoint("close_after_flush");  // FAILPOINT: close_after_flush
@@ -198,7 +201,8 @@ Status Engine::Close() {
     context_.reserve.Trim();
   }
   if (!flushed.ok() && flushed.error().code() == Code::kNoSpace && logs_ != nullptr) {
-    // The disk is too full to flush, but the data is in the WAL and is as durable as was promised.
+    // Closing succeeds even though the disk is too full to flush. The data is still in the WAL,
+    // where each write is as durable as its caller requested.
     context_.logger.Warning("closing without a flush: " + flushed.ToString());
     flushed = OkStatus();
   }
@@ -212,11 +216,14 @@ Engine::~Engine() {
   if (background_ != nullptr) background_->Stop();
   write_path_.reset();
   background_.reset();
-  // Another database may briefly hold one of our tables while evicting it to free a file
-  // descriptor. Unregister the table cache first, so that this can no longer happen.
+  // All databases in the process share one limit on open files, so another database may briefly
+  // hold one of our tables while closing it to free a file descriptor. Unregister our table cache
+  // before destroying the tree, so that this can no longer happen.
   if (tables_ != nullptr) OpenTables::OfProcess().Remove(*tables_);
   tree_.reset();
-  // Retired read states still hold tables, and deleting those tables needs the executor.
+  // Old versions of the tree are freed lazily, once no reader can be using them, and they still
+  // refer to tables. Free them now, because deleting the files of obsolete tables needs the
+  // executor, which is destroyed below.
   DrainRetired();
   logs_.reset();
   executor_.reset();
@@ -225,8 +232,8 @@ Engine::~Engine() {
 
 Result<VerifyReport> Engine::Verify(const VerifyOptions& options) {
   if (read_only_ == nullptr) return CheckIntegrity(context_, *tree_, options);
-  // A read-only engine checks only the tables. It read the other files completely while opening,
-  // and the writer may have deleted them since.
+  // A read-only engine checks only the tables. It read the manifest and the WAL files completely
+  // while opening, and the process that writes to the database may have deleted them since.
   VerifyReport report = CheckTableContents(*tree_, options);
   report.files += found_.files;
   return report;
@@ -238,8 +245,8 @@ inline void Engine::Fill(Writer& writer, std::string_view batch, std::uint32_t c
                          const WriteOptions& options) const {
   writer.batch = batch;
   writer.count = count;
-  writer.durability =
-      logs_ != nullptr ? options.durability : Durability::kBuffered;  // no WAL to sync
+  // A database without a WAL has nothing to sync, so all of its writes are buffered.
+  writer.durability = logs_ != nullptr ? options.durability : Durability::kBuffered;
   writer.applied_index = options.applied_index;
 }
 
@@ -274,9 +281,11 @@ void Engine::WriteMany(std::span<BatchWrite> writes) {
     Writer& writer = writers[count++];
     write.result = std::move(writer.result);
     if (write.result.ok()) continue;
-    // kNoSpace and kBusy promise that the batch was not applied. A batch that got a sequence number
-    // may have reached the WAL, so report kIoError for it. For any other batch, report an I/O error
-    // as kBusy, unless the database has become read-only and a retry cannot succeed.
+    // Adjust the error code so that it tells the caller whether the batch may have been applied.
+    // kNoSpace and kBusy promise that it was not. A batch that got a sequence number may have
+    // reached the WAL, so its kNoSpace becomes kIoError. A batch without one was certainly not
+    // applied, so its kIoError becomes kBusy, which invites a retry. If the database has become
+    // read-only, a retry cannot succeed, so kIoError stays.
     const Error& error = write.result.error();
     if (writer.first_seqno != 0) {
       if (error.code() == Code::kNoSpace) write.result = Error(Code::kIoError, error.message());
@@ -328,8 +337,9 @@ Status Engine::Ingest(std::span<const std::string> paths, IngestMode mode) {
   for (const std::string& path : paths) {
     // FAILPOINT: ingest_remove_source
     const Status removed = Step("ingest_remove_source", [&] { return outside->RemoveFile(path); });
-    // The ingestion has succeeded. A leftover hard link to the table is harmless as long as the
-    // file is not modified.
+    // Only warn if the source file cannot be removed, because the ingestion has succeeded. The
+    // leftover file may be a hard link to the table, which is harmless as long as it is not
+    // modified.
     if (!removed.ok()) context_.logger.Warning("removing " + path + ": " + removed.ToString());
   }
   return OkStatus();

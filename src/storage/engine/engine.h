@@ -7,7 +7,7 @@
 //
 // Invariants:
 //   1. Components are created from the lowest layer up, and destroyed in the order given in
-//      ~Engine. Each one stays alive until the others have released and deleted what they need to.
+//      ~Engine. That order keeps each component alive while others need it for their cleanup.
 //   2. The engine is not closed while an iterator, pinned value, bulk load or snapshot exists.
 //      Close returns kBusy. If the Db is destroyed anyway, it prints an error and leaks the engine,
 //      so that those objects are not left with dangling pointers.
@@ -49,8 +49,9 @@ class Engine {
                                                       const Options& options);
   ~Engine();
 
-  // The public classes check IsOpen before every call, and return the error from WhyClosed if it is
-  // false. IsHere returns false in a forked child process.
+  // IsHere returns true in the process that opened the database, and false in a forked child.
+  // IsOpen also checks that the engine exists. The public classes call IsOpen before every
+  // operation, and if it is false, they return the error from WhyClosed.
   bool IsHere() const { return context_.home.IsHere(); }
   static bool IsOpen(const Engine* engine) { return engine != nullptr && engine->IsHere(); }
   static Error WhyClosed(const Engine* engine);
@@ -104,7 +105,8 @@ class Engine {
   EventLog& events() { return context_.events; }
   Result<VerifyReport> Verify(const VerifyOptions& options);
 
-  // Flushes and stops background work. Returns kBusy and stays open if in_use() is true.
+  // Flushes the memtables and stops background work. If an iterator, snapshot, pinned value or bulk
+  // load still exists, returns kBusy and leaves the database open.
   Status Close();
   bool in_use() const;
 
@@ -120,25 +122,29 @@ class Engine {
   void Fill(Writer& writer, std::string_view batch, std::uint32_t count,
             const WriteOptions& options) const;
   static Status CheckKey(std::string_view key);
-  // Returns the read state for a read, and stores its sequence number in `*snapshot`. The state is
-  // loaded before the sequence number (see read_state.h). REQUIRES: the caller holds an EpochGuard.
+  // Returns the set of memtables and tables that a read must search, and stores the sequence number
+  // to read at in `*snapshot`. The set is loaded before the sequence number (read_state.h explains
+  // why).
+  // REQUIRES: the caller holds an EpochGuard.
   ReadState* StateFor(const ReadOptions& options, Seqno* snapshot) const;
   std::unique_ptr<DbIterator> OpenIterator(const IteratorOptions& options);
 
   // Results of a read-only open that AppliedIndex and Verify need later.
   struct Found {
     std::uint64_t applied_index = 0;
-    std::uint64_t files = 0;  // files read completely: IDENTITY, CURRENT, manifest and logs
+    std::uint64_t files = 0;  // how many files the open read: IDENTITY, CURRENT, manifest and WAL
   };
 
   const std::unique_ptr<ReadOnlyEnvironment> read_only_;  // nullptr if the database is writable
   EngineContext context_;
   Found found_;
   std::unique_ptr<FileLock> lock_;
-  std::unique_ptr<FileLock> second_lock_;  // still excludes other writers if LOCK is deleted
+  // A lock on the IDENTITY file. It keeps other processes from opening the database for writing
+  // even if the LOCK file is deleted.
+  std::unique_ptr<FileLock> second_lock_;
   std::unique_ptr<Executor> executor_;
   std::unique_ptr<TableCache> tables_;
-  std::unique_ptr<LogFiles> logs_;  // nullptr when the caller owns the log
+  std::unique_ptr<LogFiles> logs_;  // the WAL files; nullptr if the application keeps its own log
   std::unique_ptr<LsmTree> tree_;
   std::unique_ptr<Background> background_;
   std::unique_ptr<WritePath> write_path_;

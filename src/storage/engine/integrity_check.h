@@ -1,12 +1,12 @@
 // Implements Db::Verify, which reads every live file completely and checks the following.
 //
-//   tables     Every block has a valid checksum, entries are sorted, the filter has no false
+//   Tables:    Every block has a valid checksum, entries are sorted, the filter has no false
 //              negatives, and the counts are correct. The key range, sequence number range, size
 //              and file checksum match the manifest.
-//   the tree   With VerifyDepth::kTree, the tables are consistent with each other (tree_check.h).
-//   MANIFEST   Every record is valid, CURRENT names this manifest, and IDENTITY names this
-//   database. WAL        Every record is valid, except for the incomplete tail that a live WAL may
-//   have.
+//   Tree:      With VerifyDepth::kTree, the tables are consistent with each other (tree_check.h).
+//   Manifest:  Every record is valid, CURRENT names this manifest, and IDENTITY holds the ID of
+//              this database.
+//   WAL:       Every record is valid, except for the incomplete tail that a live WAL may have.
 //
 // Thread safety: the check may run concurrently with reads, writes and background work. It checks
 // the files of the state that was current when it began.
@@ -24,7 +24,7 @@ namespace beachdb {
 
 Result<VerifyReport> CheckIntegrity(EngineContext& context, LsmTree& tree,
                                     const VerifyOptions& options);
-// Checks only the tables, and returns the report.
+// Verifies the tables, but not the manifest or the WAL, and returns the report.
 VerifyReport CheckTableContents(LsmTree& tree, const VerifyOptions& options);
 
 }  // namespace beachdb

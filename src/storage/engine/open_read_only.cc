@@ -42,11 +42,13 @@
 namespace beachdb {
 namespace {
 
-// An attempt typically fails because a compaction deletes a table just before it is opened.
+// The maximum number of attempts to open the database while another process is changing it. An
+// attempt typically fails because a compaction deletes a table just before it is opened.
 constexpr int kTriesMax = 20;
 
-// Returns options that downgrade warnings to kInfo. A record that looks torn may simply be in the
-// middle of being written.
+// Returns a copy of `options` whose logger reports warnings at level kInfo. Recovery warns about
+// torn records, but in a read-only open such a record may simply be one that another process is
+// still writing.
 Options WithoutWarnings(Options options) {
   options.log = [log = std::move(options.log)](LogLevel level, std::string_view line) {
     if (log) log(std::min(level, LogLevel::kInfo), line);
@@ -84,9 +86,10 @@ std::set<std::uint64_t> TablesOf(const ManifestState& state) {
   return numbers;
 }
 
-// Checks that no table or manifest edit has been lost. A failure is meaningful only if no writer is
-// adding and removing tables, so it is ignored if the manifest has changed in the meantime. A
-// running writer has already made this check when it opened the database.
+// Returns an error if a table or a manifest edit has been lost. The check can fail falsely while
+// another process is adding and removing tables, so a failure is ignored if the manifest has
+// changed in the meantime. That is safe, because the other process made the same check when it
+// opened the database.
 Status CheckNothingLost(EngineContext& context, const Manifest& manifest) {
   const Status checked = CheckTables(context, manifest);
   if (checked.ok()) return checked;

@@ -5,7 +5,8 @@
 namespace beachdb {
 
 PinnedTables::PinnedTables(EngineContext& context, LsmTree& tree) : context_(&context) {
-  // Retry if a manifest edit was applied between the two reads, so that both show the same version.
+  // hold_ keeps the table files from being deleted, and state_ describes them, so both must refer
+  // to the same version. Retry if a manifest edit was applied between the two calls.
   do {
     hold_ = tree.TakeCurrent();
     state_ = tree.manifest_state();

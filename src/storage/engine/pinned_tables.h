@@ -32,7 +32,8 @@ class PinnedTables {
   const std::string& directory() const { return context_->directory; }
   const DatabaseId& database() const { return context_->database; }
   const ManifestState& state() const { return state_; }
-  // Returns a newly reserved file number, which is greater than that of every file in the state.
+  // Returns a file number that the constructor reserved for the caller. It is greater than the
+  // number of every pinned file.
   std::uint64_t file_number() const { return file_number_; }
 
  private:

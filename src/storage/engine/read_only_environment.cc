@@ -114,8 +114,9 @@ Result<ReadOnlyFileSystem::LogState> ReadOnlyFileSystem::HoldLog(const std::stri
   }
   File& file = **opened;
   auto held = std::make_shared<Held>();
-  // Copy the header and the staging area first. Staged records are the newest in the log, and the
-  // log is copied from newest to oldest.
+  // The WAL must be copied from its newest records to its oldest. Start with the front of the file,
+  // which holds the header and the staging area where the newest records are collected
+  // (wal/log_stage.h).
   ASSIGN_OR_RETURN(held->bytes, ReadFront(file, kLogDataStart));
   ASSIGN_OR_RETURN(held->size, file.Size());
   ASSIGN_OR_RETURN(const std::uint64_t end, WrittenEnd(file, held->size));
@@ -126,7 +127,9 @@ Result<ReadOnlyFileSystem::LogState> ReadOnlyFileSystem::HoldLog(const std::stri
     rest -= size;
     ASSIGN_OR_RETURN(const std::size_t got,
                      file.ReadAt(rest, std::span<char>(held->bytes).subspan(rest, size)));
-    if (got < size) return LogState::kObsolete;  // a log that is in use is never truncated
+    // A short read means that the file has shrunk. The writer never truncates a WAL file that it
+    // still needs, so this one is obsolete.
+    if (got < size) return LogState::kObsolete;
   }
   ASSIGN_OR_RETURN(const std::string after, ReadFront(file, kFileHeaderSize));
   const std::string_view before = std::string_view(held->bytes).substr(0, kFileHeaderSize);

@@ -39,10 +39,10 @@ class ReadOnlyFileSystem final : public FileSystem {
     kUnused,    // The log was still being created, and had no records when the call began.
     kObsolete,  // The log was deleted, renamed or recycled during the call.
   };
-  // Copies the WAL file at `path` into memory, and returns the outcome. It copies the staging area
-  // (wal/log_stage.h) first, and then the rest from the end to the beginning. If a record is in the
-  // copy, all earlier records had therefore been written when they were copied, so concurrent
-  // appends cannot leave a gap.
+  // Copies the WAL file at `path` into memory, and returns the outcome. The file is copied from the
+  // newest records to the oldest: first the staging area (wal/log_stage.h), and then the rest from
+  // the end to the beginning. When a record is copied, all older records have already been written,
+  // so concurrent appends cannot leave a gap in the copy.
   Result<LogState> HoldLog(const std::string& path, std::uint64_t number);
   // Returns the memory used by the copies of WAL files, in bytes.
   std::uint64_t held_bytes() const;
@@ -82,7 +82,8 @@ class ReadOnlyFileSystem final : public FileSystem {
 
   class HeldTable;
   struct OpenTable {
-    std::shared_ptr<OpenTables::Permit> place;  // counts the descriptor against the limit
+    // Counts this file against the process-wide limit on open tables.
+    std::shared_ptr<OpenTables::Permit> place;
     std::unique_ptr<File> file;
   };
 

@@ -33,7 +33,7 @@ class Run {
   }
 
   bool Valid() const { return iterator_.has_value(); }
-  // REQUIRES: Valid(). This also applies to the methods below.
+  // The following methods describe or advance the current entry, and require that Valid() is true.
   std::string_view user_key() const { return iterator_->user_key(); }
   std::uint64_t trailer() const { return iterator_->trailer(); }
   int level() const { return level_; }
@@ -95,7 +95,8 @@ std::string PlaceOf(Table& table, std::string_view key, std::uint64_t trailer) {
                      trace.handle.offset);
 }
 
-// Looks up the range tombstones of one run. Keys must be queried in ascending order.
+// Looks up the range tombstones of one sorted run, which is a level 0 table or a whole deeper
+// level. Keys must be queried in ascending order.
 class RunRanges {
  public:
   // `tables` lists the run's tables that have range tombstones, in key order.
@@ -181,7 +182,8 @@ class TreeCheck {
     std::uint64_t more = 0;
   };
 
-  // Registers the range tombstones of `run`, which the caller must append to runs_ next.
+  // Records which tables of `run` have range tombstones. The caller must append `run` to runs_
+  // right after this call, because the record refers to it by that index.
   void AddRanges(int level, std::span<const TableRef> run) {
     std::vector<TableRef> tables;
     std::copy_if(run.begin(), run.end(), std::back_inserter(tables),
@@ -202,8 +204,9 @@ class TreeCheck {
             TrailerSeqno(run.trailer()), EscapeBytes(run.user_key()), last_.table->path());
       });
     } else if (same_key && number < last_.run) {
-      // Versions arrive newest first, so this entry is older than the last one but in a shallower
-      // run.
+      // The merge returns the versions of a key newest first, so this entry is older than the
+      // previous one. It is also stored in a shallower run, so a lookup would wrongly find the
+      // older version first.
       Complain(run, last_.number, [&] {
         return fmt::format(
             "level {} holds {} @ {}: expected every version below it to be older, found @ {} in "
@@ -230,7 +233,9 @@ class TreeCheck {
                            run.level(), last.table->path(), EscapeBytes(last.key),
                            EscapeBytes(run.user_key()));
       });
-      return;  // keep comparing this table's keys with the end of the previous table
+      // Leave `last` unchanged, so that this table's later keys are also compared with the end of
+      // the previous table.
+      return;
     }
     last.key.assign(run.user_key());
     if (last.number != run.number() || last.table == nullptr) {
@@ -239,8 +244,9 @@ class TreeCheck {
     }
   }
 
-  // Checks the current entry against the range tombstones of another run. A covering tombstone must
-  // follow the same age order as a version of the key in that run would.
+  // Checks the current entry of `run` against the range tombstones of another run. A range
+  // tombstone that covers the entry's key must be older than the entry if it is in a deeper run,
+  // and newer if it is in a shallower run.
   void CheckRanges(Run& run, std::size_t number, RunRanges& ranges) {
     if (ranges.run() == number) return;
     const Seqno seqno = TrailerSeqno(run.trailer());

@@ -12,7 +12,7 @@
 // Corruption inside a single table is reported by Table::Verify. This check ignores the rest of a
 // table after the first block that it cannot read.
 //
-// It keeps one block in memory for each level 0 table, and one for each deeper level.
+// The check keeps one data block in memory for each level 0 table, and one for each deeper level.
 #pragma once
 
 #include <functional>
@@ -23,8 +23,9 @@
 
 namespace beachdb {
 
-// Adds one problem to `report` for each pair of tables that contradict each other. It calls
-// `passed` after it has finished reading each table.
+// Checks that the tables in `state` are consistent with each other, and adds one problem to
+// `report` for each pair of tables that contradict each other. Calls `passed` each time it has
+// finished reading a table.
 void CheckTree(const ReadState& state, const std::function<void(const FileMetadata&)>& passed,
                VerifyReport& report);
 

@@ -6,9 +6,9 @@
 //        0    64  file header   format/file_header.h, magic BEACHEXP, number 0, creation time 0
 //       64     n  records       record/record_format.h, type kBatch
 //
-// Each record has the same payload as a WAL record (see wal/log_format.h). Its "first seqno" field
-// numbers the operations in the stream, starting at 1. The last record holds an empty batch, and no
-// bytes may follow it.
+// Each record has the same payload as a WAL record (see wal/log_format.h). The operations in the
+// stream are numbered from 1, and the "first seqno" field of a record holds the number of its first
+// operation. The last record holds an empty batch, and no bytes may follow it.
 //
 // The output is deterministic: exporting the same data from the same database gives the same bytes.
 //

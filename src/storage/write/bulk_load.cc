@@ -20,7 +20,9 @@ BulkLoadWriter::BulkLoadWriter(EngineContext& context, Executor& executor, LsmTr
 Status BulkLoadWriter::Add(std::string_view key, std::string_view value) {
   RETURN_IF_ERROR(status_);
   status_ = Check(key, value);
-  last_key_.reserve(key.size());  // Allocate first, so that running out of memory changes nothing.
+  // Reserve memory for the key before adding the entry. If the allocation throws, nothing has been
+  // added yet.
+  last_key_.reserve(key.size());
   if (status_.ok()) status_ = tables_.Add(key, value);
   if (!status_.ok()) return status_;
   last_key_ = key;

@@ -2,7 +2,8 @@
 // the tables to the write path.
 //
 // The entries are written with seqno 0, because their position in the commit order is not known
-// until Commit. Each table then gets a base seqno in its FileMetadata.
+// until Commit. Commit then stores a base seqno in each table's FileMetadata, and readers use it as
+// the seqno of all entries in that table.
 //
 // Thread safety: not thread-safe.
 #pragma once
@@ -45,7 +46,9 @@ class BulkLoadWriter {
   BulkTables tables_;
   std::string last_key_;
   std::uint64_t entries_ = 0;
-  Status status_;  // the first error; after Commit, an error that rejects further calls
+  // The first error, which all later calls return. Commit stores an error here too, so that the
+  // load cannot be used again.
+  Status status_;
 };
 
 }  // namespace beachdb

@@ -19,11 +19,12 @@
 namespace beachdb {
 namespace {
 
-// A piece stores each entry as a 4-byte key size and a 4-byte value size, followed by the key and
-// the value.
+// The size of an entry's header in a Piece buffer. Each entry is stored as a 4-byte key size and a
+// 4-byte value size, followed by the key and the value.
 constexpr std::size_t kSizes = 8;
-// At most this many pieces exist. One is being filled, one is waiting, and the caller and each
-// thread may be building one.
+// The maximum number of entry buffers (pieces) that exist at a time. One is being filled and one is
+// waiting in the queue. In addition, the caller and each background thread may be building a table
+// from one.
 constexpr std::size_t kPieces = 3 + kLoadThreads;
 
 }  // namespace
@@ -40,8 +41,9 @@ struct BulkTables::Piece {
   }
 };
 
-// Queues full pieces and builds their tables. A task that starts late keeps this object alive after
-// the load has ended, and then finds no work.
+// Queues full buffers of entries (pieces), and builds a table from each. Background tasks share
+// ownership of this object, because a task may start after the bulk load has ended. Such a task
+// finds the queue empty and returns.
 class BulkTables::PieceBuilder {
  public:
   PieceBuilder(EngineContext& context, Executor& executor, LsmTree& tree)
@@ -53,8 +55,8 @@ class BulkTables::PieceBuilder {
     spare_.reserve(kPieces);
   }
 
-  // Returns an empty piece of at least `bytes`. It reuses the memory of a finished piece if
-  // possible.
+  // Returns an empty Piece with a buffer of at least `bytes`. The buffer of a finished Piece is
+  // reused if possible.
   std::unique_ptr<Piece> NewPiece(std::size_t bytes) {
     auto piece = std::make_unique<Piece>();
     {
@@ -64,8 +66,9 @@ class BulkTables::PieceBuilder {
         spare_.pop_back();
       }
     }
-    // Do not reuse a buffer that was enlarged for a huge entry, or later tables would be oversized
-    // too.
+    // Allocate a new buffer if the reused one is too small or too large. The buffer size determines
+    // the table size, so a buffer that was enlarged for one huge entry would make later tables
+    // oversized too.
     const std::size_t size = piece->memory.size();
     if (size < bytes || size >= bytes + AlignedBuffer::kAlignment) {
       piece->memory = AlignedBuffer(bytes);
@@ -73,7 +76,8 @@ class BulkTables::PieceBuilder {
     return piece;
   }
 
-  // Moves `piece` into the queue. If memory runs out, the caller keeps the piece.
+  // Moves `piece` into the queue. If growing the queue throws std::bad_alloc, `piece` is left
+  // unchanged.
   void Offer(std::unique_ptr<Piece>& piece) {
     MutexLock lock(mu_);
     pieces_.emplace_back();
@@ -83,7 +87,8 @@ class BulkTables::PieceBuilder {
     MutexLock lock(mu_);
     return pieces_.size() - next_;
   }
-  // Returns true if the caller must schedule another task for the waiting pieces.
+  // Returns true if work is queued and fewer than kLoadThreads tasks are active. The caller must
+  // then schedule another task, which this function has already counted.
   bool WantsTask() {
     MutexLock lock(mu_);
     if (next_ == pieces_.size() || tasks_ == kLoadThreads) return false;
@@ -97,7 +102,8 @@ class BulkTables::PieceBuilder {
     --tasks_;
   }
 
-  // Builds the oldest waiting piece. Returns false if no piece is waiting.
+  // Takes the oldest buffer from the queue and builds its table. Returns false if the queue is
+  // empty.
   bool BuildNext() {
     Piece* piece = nullptr;
     {
@@ -182,7 +188,7 @@ class BulkTables::PieceBuilder {
   std::deque<std::unique_ptr<Piece>> pieces_ GUARDED_BY(mu_);  // in key order
   std::size_t next_ GUARDED_BY(mu_) = 0;  // the index of the first waiting piece
   std::size_t building_ GUARDED_BY(mu_) = 0;
-  int tasks_ GUARDED_BY(mu_) = 0;  // scheduled or running
+  int tasks_ GUARDED_BY(mu_) = 0;  // the number of tasks that are scheduled or running
   std::vector<AlignedBuffer> spare_ GUARDED_BY(mu_);
   Status failure_ GUARDED_BY(mu_);  // the first build error
 };

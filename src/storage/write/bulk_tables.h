@@ -1,8 +1,8 @@
 // Builds the tables of a bulk load in parallel, while the caller adds entries.
 //
-// The caller collects entries into a "piece", which holds about one table of data. Threads of
-// Lane::kLoad build a table from each full piece. If another piece is already waiting, the caller
-// builds a table too, which keeps all CPUs and the disk busy.
+// The caller's entries are collected in a buffer called a piece, which holds about one table of
+// data. Background threads (Lane::kLoad) build a table from each full piece. If more than one piece
+// is waiting, the calling thread builds a table too, which keeps all CPUs and the disk busy.
 //
 // Thread safety: not thread-safe. Internally, a mutex protects the queue of pieces.
 // Memory: up to five pieces exist at a time. Each has the size of a table, but at most an eighth of
@@ -32,7 +32,8 @@ class BulkTables {
   BulkTables(const BulkTables&) = delete;
   BulkTables& operator=(const BulkTables&) = delete;
 
-  // Adds an entry, and returns the error of an earlier piece if one has failed.
+  // Adds an entry. Tables are built in the background, so a returned error may come from building a
+  // table of earlier entries.
   // REQUIRES: the key is greater than the previous key, and the key and value are within the size
   // limits.
   Status Add(std::string_view key, std::string_view value);
@@ -66,7 +67,7 @@ class BulkTables {
   Executor& executor_;
   const std::size_t piece_bytes_;
   std::shared_ptr<PieceBuilder> builder_;  // shared with the scheduled tasks
-  std::unique_ptr<Piece> filling_;         // the piece being filled, or nullptr
+  std::unique_ptr<Piece> filling_;         // the buffer that Add is filling, or nullptr
   NewFiles made_;
 };
 

@@ -5,9 +5,10 @@
 // and on its seqno, which compactions preserve. It must not depend on anything that a compaction
 // may drop, such as tombstones, older versions and expired values.
 //
-// A batch comes after all earlier groups, and after the earlier batches of its own group. The
-// earlier groups are complete, so their writes are read from the tree. The earlier batches of the
-// same group are not stored yet, so the caller passes them to Include.
+// Batches are committed in groups (write_queue.h). A check must see the writes of all earlier
+// groups, and those of the earlier batches in its own group. The writes of earlier groups are read
+// from the LSM tree. The earlier batches of the same group are not in the tree yet, so the caller
+// passes them to Include.
 //
 // Thread safety: only the leader of the commit group uses this object.
 // Lifetime: the batches must outlive this object.
@@ -30,8 +31,8 @@ class GuardCheck {
   GuardCheck(EngineContext& context, const LsmTree& tree, Seqno last_seqno)
       : context_(context), tree_(tree), last_seqno_(last_seqno) {}
 
-  // Records the writes of a batch of this group, so that later calls of Check take them into
-  // account.
+  // Records the writes of `batch`, which is part of the current commit group, so that later calls
+  // of Check take them into account.
   void Include(std::string_view batch);
 
   // Returns OK if all preconditions of `batch` hold. Returns kConflict, with the key in the
@@ -39,13 +40,16 @@ class GuardCheck {
   Status Check(std::string_view batch) const;
 
  private:
-  // Describes a key as the checked batch would see it.
+  // The state of one key just before the batch that is being checked.
   struct State {
     bool exists = false;
     std::string_view value;
-    Seqno seqno = 0;  // the seqno of the newest version, or of the deletion if it is still known
+    // The seqno of the key's newest version. For a deleted key, this is the seqno of its tombstone,
+    // unless a compaction has dropped that tombstone.
+    Seqno seqno = 0;
   };
-  // Holds an operation of the group and its position among the group's operations.
+  // An operation from an earlier batch of the commit group, and its position among all operations
+  // of that group.
   struct Written {
     BatchOp op;
     std::size_t order;

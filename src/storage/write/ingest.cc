@@ -22,8 +22,8 @@ struct Candidate {
   FileMetadata file;
 };
 
-// Opens the table with the identity from its header, verifies all of its contents, and returns its
-// metadata.
+// Opens the table file at `path`, verifies all of its contents, and returns its metadata. The file
+// was built elsewhere, so its database ID and file number are taken from its own header.
 Result<Candidate> Examine(EngineContext& context, FileSystem& outside, const std::string& path) {
   ASSIGN_OR_RETURN(auto file, outside.Open(path, OpenMode::kRead));
   char bytes[kFileHeaderSize];
@@ -47,7 +47,8 @@ Result<Candidate> Examine(EngineContext& context, FileSystem& outside, const std
       .file = MetadataOf(
           0, {.properties = properties, .file_size = size, .file_checksum = found.file_checksum})};
   candidate.file.origin = FileOrigin{.identity = header->identity};
-  // Use the expiry times that Verify found, because files from older releases lack this property.
+  // Take the summary of expiry times from Verify's scan of the entries, because table files from
+  // older releases do not store that summary.
   candidate.file.endings = found.endings;
   return candidate;
 }
@@ -107,7 +108,8 @@ Status LinkOrCopy(EngineContext& context, FileSystem& outside, const Candidate& 
 
 NewFiles::~NewFiles() {
   for (const std::uint64_t number : numbers_) {
-    // A file that cannot be removed now is an orphan, which the next open removes.
+    // Ignore a failed removal. The manifest does not refer to the file, so the next open removes
+    // it.
     // FAILPOINT: ingest_discard
     static_cast<void>(Step("ingest_discard", [&] {
       return context_.fs.RemoveFile(JoinPath(context_.directory, TableName(number)));

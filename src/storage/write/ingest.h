@@ -1,11 +1,13 @@
 // Copies or links table files that were built elsewhere (beachdb/table_file.h) into the database
 // directory.
 //
-// Each table is renamed to a file number of this database. It keeps its original identity, on which
-// its checksums depend, and the manifest records that identity (FileMetadata::origin). The contents
-// and the name of the file are durable before it is added to the manifest. After a crash in
-// between, the next open removes the file as an orphan. It can do so because the file was first
-// listed in INGESTED (tree/ingested_tables.h).
+// Each table gets a new name, with a file number of this database. Its header keeps the original
+// database ID and file number, because its checksums depend on them, and the manifest records both
+// (FileMetadata::origin).
+//
+// The file's contents and name are made durable before the table is added to the manifest. If the
+// process crashes between those two steps, the next open removes the file. Recovery recognizes the
+// file as its own because it was listed in the INGESTED file beforehand (tree/ingested_tables.h).
 #pragma once
 
 #include <cstdint>
@@ -21,8 +23,8 @@
 
 namespace beachdb {
 
-// Owns table files that are not in the manifest yet. The destructor removes them, unless
-// NoteOutcome has said to keep them.
+// Owns table files that are not in the manifest yet. The destructor removes the files, unless
+// NoteOutcome has been told that they were, or may have been, added to the manifest.
 class NewFiles {
  public:
   explicit NewFiles(EngineContext& context) : context_(context) {}
@@ -31,8 +33,9 @@ class NewFiles {
   NewFiles& operator=(const NewFiles&) = delete;
 
   void Add(std::uint64_t number) { numbers_.push_back(number); }
-  // Keeps the files if they were installed, or if the outcome is unknown because the database
-  // became read-only (`poisoned`).
+  // Records the result of adding the files to the manifest. The files are kept if that succeeded.
+  // They are also kept if the database became read-only (`poisoned`), because the manifest edit may
+  // then have reached the disk.
   void NoteOutcome(const Status& installed, bool poisoned) {
     if (installed.ok() || poisoned) numbers_.clear();
   }
@@ -42,10 +45,10 @@ class NewFiles {
   std::vector<std::uint64_t> numbers_;
 };
 
-// Verifies every byte of the files and checks that their key ranges do not overlap. Then copies or
-// links each file into the database directory, and adds it to `made`. Returns the metadata of the
-// tables, without base seqnos. `paths` are resolved in the file system `outside`. Error messages
-// name the file.
+// Verifies every byte of the table files at `paths`, and checks that their key ranges do not
+// overlap. Then copies or links each file into the database directory, and adds it to `made`.
+// Returns the metadata of the tables, whose seqnos are assigned later, at commit. `paths` are
+// resolved in the file system `outside`. Error messages name the file.
 Result<std::vector<FileMetadata>> PrepareIngest(EngineContext& context, LsmTree& tree,
                                                 FileSystem& outside,
                                                 std::span<const std::string> paths, IngestMode mode,

@@ -14,7 +14,8 @@
 namespace beachdb {
 namespace {
 
-// Each file gets its own database ID, so the file number is constant.
+// The file number in the header of every table file that is built here. It can be constant, because
+// each file gets its own random database ID.
 constexpr std::uint64_t kNumber = 1;
 
 // Returns the directory part of `path`, or "" for a file in the working directory.

@@ -16,24 +16,29 @@
 namespace beachdb {
 namespace {
 
-// Range deletes that hide this many table bytes trigger a flush. Once level 0 has kFewRuns runs,
-// the threshold rises to an eighth of a memtable.
+// The memtable is flushed early once its range deletes cover kDeletedMin bytes of table data. If
+// level 0 already has kFewRuns tables, the threshold rises to an eighth of the memtable size, so
+// that small flushes do not crowd level 0.
 constexpr std::uint64_t kDeletedMin = 256u << 10;
 constexpr std::size_t kFewRuns = 4;
 
 constexpr std::uint64_t kNameCheckNanos = 100'000'000;
 
-// Returns true if the batch failed for a reason that is local to this database. Conflicts and
-// invalid arguments are not local, because every replica rejects such a batch in the same way.
+// Returns true if the writer's batch failed for a reason that affects only this copy of the
+// database, such as an I/O error or a full disk. Conflicts and invalid arguments do not count,
+// because every replica would reject such a batch in the same way.
 bool FailedLocally(const Writer& writer) {
   if (writer.kind != WriterKind::kBatch || writer.result.ok()) return false;
   const Code code = writer.result.error().code();
   return code != Code::kConflict && code != Code::kInvalidArgument;
 }
 
-// Preconditions and applied indexes were checked against the earlier batches of the group. If one
-// of those has failed since, a rejection may depend on a write that never happened, so it is
-// replaced by that batch's error. `applied` is the highest index that earlier groups applied.
+// Corrects the results of batches that were rejected because of a write that later failed.
+//
+// A batch's preconditions and applied index are checked on the assumption that the earlier batches
+// of its group succeed. If one of those fails afterwards, the rejection may be wrong, so the
+// rejected batch gets that batch's error instead. `applied` is the highest index that earlier
+// groups applied.
 void RetractRejections(Writer* writers, std::uint64_t applied) {
   const Status* failure = nullptr;
   for (Writer* writer = writers; writer != nullptr; writer = writer->next) {
@@ -49,8 +54,9 @@ void RetractRejections(Writer* writers, std::uint64_t applied) {
   }
 }
 
-// If `writer` has an applied index and failed locally, fails every later batch of the group that
-// has an index. Otherwise the applied index would pass an entry that was never applied.
+// If the batch of `writer` has an applied index and failed locally (see FailedLocally), fails every
+// later batch of the group that has an applied index too. Otherwise the database's applied index
+// would advance past a log entry that was never applied.
 void RefuseLaterIndexes(const Writer& writer) {
   if (writer.applied_index == 0 || !FailedLocally(writer)) return;
   for (Writer* later = writer.next; later != nullptr; later = later->next) {
@@ -79,7 +85,9 @@ WritePath::WritePath(EngineContext& context, Executor& executor, LsmTree& tree,
       settled_(logs == nullptr),
       durable_seqno_(recovered.last_seqno),
       applied_index_(recovered.applied_index) {
-  // Estimate the cost of a flush from a full memtable with 128 bytes per entry.
+  // Set the estimated cost of a flush, assuming a full memtable with 128 bytes per entry. When
+  // scans have spent enough time skipping the memtable's tombstones to justify that cost, the
+  // callback below requests an early flush.
   context_.deletion_debt.SetPrices(
       {.all = MergePrices::Of(memtable_bytes_ / 128, memtable_bytes_, false)});
   context_.deletion_debt.OnDue(
@@ -119,8 +127,9 @@ void WritePath::WriteMany(std::span<Writer> writers) {
   if (range_flush_due_.load(std::memory_order_relaxed)) FlushDeletedRanges();
 }
 
-// Starts a flush after a large range delete, because no further write may come to trigger one. An
-// error is ignored, because the next flush includes the range delete.
+// Starts a flush if a large range delete has requested one, so that the space is freed even if no
+// further write arrives. An error is ignored, because the range delete stays in the memtable and a
+// later flush includes it.
 void WritePath::FlushDeletedRanges() {
   if (!range_flush_due_.exchange(false)) return;
   Writer flush;
@@ -141,7 +150,8 @@ Status WritePath::Ingest(std::vector<FileMetadata> tables) {
   Writer writer;
   writer.kind = WriterKind::kIngest;
   writer.tables = &tables;
-  // Count the call before its writer can join a group.
+  // Increment ingests_ before joining a commit group, because the group's leader looks for tables
+  // to ingest only if the counter is above 0.
   ingests_.fetch_add(1, std::memory_order_relaxed);
   Status done = Write(writer);
   ingests_.fetch_sub(1, std::memory_order_relaxed);
@@ -154,8 +164,8 @@ bool WritePath::CommitGroup(WaitFor wait) {
   Status outcome = health_.Survive([&] { return Store(group); });
   if (group.sync && outcome.ok()) {
     outcome = health_.Survive([&] { return SyncLogs(); });
-    // The group is already in the WAL and the memtable, so only recovery can tell whether it is
-    // durable.
+    // If the sync failed, make the database read-only. The group is already in the WAL and the
+    // memtable and cannot be undone, and only recovery can tell whether it reached the disk.
     if (!outcome.ok()) health_.Poison(outcome.error());
   }
   const bool noted = std::exchange(events_noted_, false);
@@ -172,7 +182,8 @@ Status WritePath::Store(Group& group) {
   }
   if (!room.ok()) [[unlikely]]
     return ExplainFailure(std::move(room));
-  // The application's logging callback may have forked, so this could now be the child process.
+  // MakeRoom may have called the application's logging callback, which may have called fork. If
+  // this is now the child process, it must not write to the parent's files.
   if (!context_.home.IsHere()) [[unlikely]]
     return context_.home.Refusal(context_.directory);
   if (group.sync) RETURN_IF_ERROR(CheckLogName());
@@ -191,7 +202,8 @@ Status WritePath::CheckLogName() {
   if (now < check_name_at_) return OkStatus();
   check_name_at_ = now + kNameCheckNanos;
   if (!log->HasLostName(context_.fs)) return OkStatus();
-  // Acknowledged writes are now only in memory. A flush saves them if the directory still exists.
+  // The WAL file has been removed or replaced, so its acknowledged writes now exist only in the
+  // memtable. Try to save them with a flush, which works if the directory still exists.
   const std::string path = log->path();
   Status saved = SwitchMemTable();
   if (saved.ok())
@@ -225,8 +237,9 @@ void WritePath::UpdateEmptyRanges(const Group& group) {
 
 void WritePath::EmptyStage() {
   LogWriter* const log = tree_.active().log.get();
-  // If the write fails, nothing more is appended to this file, so the sync still covers all of its
-  // records.
+  // If the staged records cannot be copied, mark the WAL file as broken. They then stay in the
+  // file's staging area, where no later append will overwrite them, so the sync still makes them
+  // durable.
   if (log != nullptr && !log->WriteStaged().ok()) broken_log_ = log;
 }
 
@@ -243,7 +256,8 @@ WritePath::Group WritePath::Collect(WaitFor wait) {
     if (writer->kind == WriterKind::kSync) group.sync = true;
     if (writer->kind != WriterKind::kBatch) continue;
     if (writer->applied_index != 0 || HasGuards(writer->batch) || guards.has_value()) [[unlikely]] {
-      if (!writer->result.ok()) continue;  // RefuseLaterIndexes has failed this batch.
+      // RefuseLaterIndexes has already failed this batch, because an earlier one failed.
+      if (!writer->result.ok()) continue;
       writer->result = health_.Survive([&] { return Admit(*writer, group, guards); });
       if (!writer->result.ok()) {
         writer->count = 0;
@@ -294,8 +308,9 @@ Status WritePath::InstallTables(std::vector<FileMetadata>& tables) {
 
 Status WritePath::Admit(const Writer& writer, const Group& group,
                         std::optional<GuardCheck>& guards) {
-  // After a failed sync, the memtable holds a group that never became visible. No precondition may
-  // be checked against that data.
+  // Fail before checking preconditions if the database is read-only. After a failed sync, the
+  // memtable holds writes that never became visible, and a precondition must not be evaluated
+  // against them.
   RETURN_IF_ERROR(health_.CheckWritable());
   if (writer.applied_index != 0 && writer.applied_index <= group.applied_index) {
     return Error(Code::kInvalidArgument, "applied index " + std::to_string(writer.applied_index) +
@@ -334,8 +349,9 @@ bool WritePath::RefuseAllButDeletions(Group& group, const Status& full) const {
     RefuseLaterIndexes(*writer);
     break;
   }
-  // A batch may have been rejected for repeating the applied index of a deletion that has now
-  // failed too.
+  // Correct the rejections once more, because the loop above may have failed more deletions. A
+  // batch that was rejected for repeating the applied index of such a deletion must get the
+  // deletion's error instead.
   RetractRejections(group.writers, last_index_);
   group.batches = group.operations = group.guards = 0;
   group.bytes = 0;
@@ -436,14 +452,15 @@ void WritePath::Publish(const Group& group, Status outcome) {
     counters.user_bytes.fetch_add(group.bytes, std::memory_order_relaxed);
     counters.commit_groups.fetch_add(1, std::memory_order_relaxed);
     if (!context_.reserve.held()) [[unlikely]] {
-      // Ignore an error here, because the next write tries again.
+      // The reserved disk space has been freed because the disk is full, so flush any deletions to
+      // let compactions free more. Ignore an error, because the next write tries again.
       static_cast<void>(health_.Survive([&] { return FlushDeletions(); }));
     }
   }
   if (!outcome.ok()) {
     for (Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
-      // Ingested tables are already in the manifest, so the failure of the batches does not affect
-      // them.
+      // Do not pass the group's error to an ingestion. Its tables were committed separately, before
+      // the batches, and it already has its own result.
       if (writer->kind == WriterKind::kIngest) continue;
       if (writer->result.ok()) writer->result = outcome;
     }

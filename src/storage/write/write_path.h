@@ -6,7 +6,8 @@
 //   MakeRoom           Stalls the group if flushes or compactions are lagging, seals a full
 //                      memtable, and gives the new one a WAL file (write_path_room.cc). On a full
 //                      disk, only deletions continue (RefuseAllButDeletions).
-//   UpdateEmptyRanges  Removes the keys that the group puts from the ranges that scans skip.
+//   UpdateEmptyRanges  Updates the key ranges that scans skip as known to be empty, so that they
+//                      exclude the keys that the group writes.
 //   AppendToLog        Assigns seqnos, and appends the group to the WAL in one write.
 //   ApplyToMemTable    Inserts the entries, which are not visible yet.
 //   SyncLogs           Syncs the WAL if any writer asked for it.
@@ -19,18 +20,19 @@
 //      all earlier groups are visible.
 //   3. After a sync fails or a step runs out of memory, no further write becomes visible or is
 //      acknowledged (HealthTracker::Poison).
-//   4. After a failed append, recovery might find records of the failed group, with seqnos that
-//      the next group reuses. The WAL file (broken_log_) is therefore made obsolete before any
+//   4. A failed append may leave records in the WAL file, and the next group reuses their seqnos.
+//      Recovery must never replay both, so that file (broken_log_) is made obsolete before any
 //      later write, ingestion or flush succeeds. To do so, its memtable is sealed and flushed,
 //      even if it is empty.
 //   5. A memtable is sealed only when all of its entries are visible.
 //   6. A memtable gets its WAL file with its first write. A database that is only read creates no
 //      WAL file, so it can be opened, read, flushed and closed on a full disk.
-//   7. While writes other than deletions are accepted, the reserve (space_reserve.h) covers the
-//      tables of all unflushed memtables, so that they can be flushed on a full disk. It is also
-//      as large as the active WAL file, up to the usual capacity of such a file.
-//   8. If a batch with an applied index fails for any reason but a conflict or an invalid argument,
-//      no later batch of its group with an index is applied.
+//   7. Writes other than deletions are accepted only while enough disk space is preallocated (the
+//      reserve, see space_reserve.h) to flush all memtables on a full disk. The reserve is also
+//      at least as large as the active WAL file, up to the usual capacity of such a file.
+//   8. A batch may carry an applied index, which is its position in the application's own log. If
+//      such a batch fails, the later batches of its group that carry an index fail too. Conflicts
+//      and invalid arguments do not count as failures for this rule.
 //
 // Thread safety: any thread may call the public functions. The commit lock protects all fields that
 // are not constant or atomic.
@@ -59,8 +61,9 @@ namespace beachdb {
 
 class WritePath {
  public:
-  // Starts the tree with the recovered memtables. `logs` is nullptr if the application owns the
-  // log, so that the database has no WAL.
+  // Initializes `tree` with the memtables that recovery left unflushed, and with a new active
+  // memtable. `logs` is nullptr if the database has no WAL because the application keeps its own
+  // log.
   WritePath(EngineContext& context, Executor& executor, LsmTree& tree, Background& background,
             LogFiles* logs, Recovered recovered);
 
@@ -71,8 +74,9 @@ class WritePath {
   // REQUIRES: `writers` is not empty.
   void WriteMany(std::span<Writer> writers);
 
-  // Must be called before a batch with a TTL in milliseconds is written. The next commit group then
-  // sets the feature bit in the manifest and the WAL, unless it is already set.
+  // Must be called before writing a batch that has a TTL in milliseconds. Older releases cannot
+  // read such TTLs, so the next commit first sets a feature flag in the manifest and the WAL,
+  // unless the flag is already set.
   void ExpectMillisecondTtl() {
     if (has_millisecond_ttl_.load(std::memory_order_acquire)) return;
     pending_.fetch_or(kPendingFeature, std::memory_order_relaxed);
@@ -80,15 +84,16 @@ class WritePath {
 
   // Seals the active memtable unless it is empty, and waits until all sealed memtables are flushed.
   Status Flush();
-  // Seals the active memtable if its flush would let compactions free much space. In an idle
-  // database, it also seals a memtable that is full or mostly tombstones, or that an idle
-  // compaction would otherwise leave out. It never waits, and does nothing if the commit lock is
-  // taken.
+  // Seals the active memtable early, so that it gets flushed, if the flush would let compactions
+  // free a lot of space. If writes have paused, the memtable is also sealed in three more cases: it
+  // is full, it holds mostly tombstones, or level 0 is about to be compacted and should include its
+  // data. This function never waits, and does nothing if another thread holds the commit lock.
   void FlushWhenIdle();
 
-  // Adds tables to the database as one atomic write, and assigns their base seqnos. Their entries
-  // must have seqno 0. All earlier writes are flushed first, so that each table can be placed by
-  // looking only at the levels. The tables are committed before the batches of their group.
+  // Adds tables to the database as one atomic write. Their entries must have seqno 0, and this
+  // function assigns one real seqno to each table. All earlier writes are flushed first, so that
+  // the level for each table can be chosen without checking the memtables for overlapping keys. The
+  // tables are committed before any batches in the same commit group.
   Status Ingest(std::vector<FileMetadata> tables);
 
   bool poisoned() const { return health_.poisoned(); }
@@ -98,10 +103,11 @@ class WritePath {
   struct Group {
     Writer* writers = nullptr;
     std::uint32_t writer_count = 0;
-    // accepted batches, including those that only carry an applied index
+    // The number of accepted batches, including those that have no operations and only advance the
+    // applied index.
     std::uint32_t batches = 0;
     std::uint32_t operations = 0;
-    std::uint32_t guards = 0;  // the operations that are preconditions and write nothing
+    std::uint32_t guards = 0;  // how many of the operations are preconditions, which write nothing
     std::size_t bytes = 0;     // the total size of the batches
     std::uint64_t applied_index = 0;
     bool sync = false;
@@ -110,8 +116,8 @@ class WritePath {
   };
 
   void FlushDeletedRanges();
-  // Commits one group and releases the commit lock. Returns true if it recorded events, which the
-  // caller must then deliver.
+  // Commits one group of writes and releases the commit lock. Returns true if the commit added
+  // events to the event log, in which case the caller must deliver them with EventLog::Tell.
   bool CommitGroup(WaitFor wait);
   Group Collect(WaitFor wait);
   void InstallAllTables(const Group& group);
@@ -129,22 +135,26 @@ class WritePath {
   Status ExplainFailure(Status failure);
   Status StopAfterRemoval(const std::string& path);
   void UpdateEmptyRanges(const Group& group);
-  // Writes the staged WAL records to their final position in the file. A sync that has no batch to
-  // append needs this first.
+  // Copies the records in the WAL's memory-mapped staging area (wal/log_stage.h) to their final
+  // position in the file. This must be done before syncing the WAL for a group that has no batches
+  // to append.
   void EmptyStage();
-  // Fails every batch with the error `full`, except batches that only delete or only carry an
-  // applied index. Returns false if no batch is left.
+  // Handles a full disk by failing the group's batches with the error `full`. Batches that only
+  // delete keys, or only advance the applied index, are kept. Returns true if any batch is kept.
   bool RefuseAllButDeletions(Group& group, const Status& full) const;
-  // Says which writes need space. With kDeletions, the reserve has been released for them, so steps
-  // that failed for lack of space are retried. Deletions also do not wait for compactions.
+  // Tells MakeRoom which writes the group contains. kDeletions means that the disk is full, the
+  // group holds only deletions, and the reserved disk space has been freed for them. MakeRoom then
+  // retries steps that failed for lack of space, and does not wait for compactions.
   enum class RoomFor : std::uint8_t { kAll, kDeletions };
   Status MakeRoom(const Group& group, RoomFor whom);
-  // Runs the steps in pending_ that the group depends on.
+  // Runs the one-time steps that are marked in pending_, if they must be done before this group is
+  // committed.
   Status RunPendingSteps(const Group& group, RoomFor whom, Background::RetryPolicy retry);
   Status AddMillisecondTtlFeature();
-  // These functions return a new WAL file with a capacity of at least `least` bytes. ReservedLog
-  // first grows the reserve to the size of the file. LogForDeletions uses the space of the reserve
-  // instead.
+  // These functions return a new WAL file with a capacity of at least `least` bytes. ReservedLog,
+  // which is for normal writes, first grows the disk reserve (preallocated emergency space) to the
+  // size of the file. LogForDeletions, which is for a full disk, frees the reserve and uses its
+  // space for the file.
   Result<std::unique_ptr<LogWriter>> ReservedLog(std::uint64_t least);
   Result<std::unique_ptr<LogWriter>> LogForDeletions(std::uint64_t least);
   Status GiveLog(const Group& group, RoomFor whom);
@@ -152,17 +162,18 @@ class WritePath {
   // first.
   Result<bool> GrowLog(const Group& group, RoomFor whom);
   Status HoldReserve(std::uint64_t log_bytes);
-  // Makes the reserve cover an active memtable of `bytes`. Returns false if the disk is too full
-  // for that, and the memtable must be sealed first.
+  // Reserves enough disk space to flush the active memtable once it has grown to `bytes`. Returns
+  // false if the disk is too full for that, in which case the caller must seal the memtable first.
   Result<bool> CoverMemTable(std::uint64_t bytes);
   Status HoldForMemTable(std::uint64_t bytes);
-  // Restores a reserve that was given up. Until this succeeds, only deletions are accepted.
+  // Allocates the disk reserve again after it was freed on a full disk. Until this succeeds, only
+  // deletions are accepted.
   Status RegainReserve();
   // Seals the active memtable if it holds tombstones and no other memtable is waiting. On a full
   // disk, this lets compactions see the deletions and free space.
   Status FlushDeletions();
-  // Returns true if the active memtable holds writes, or if its WAL file must be made obsolete
-  // (invariant 4).
+  // Returns true if the active memtable holds writes, or if an append to its WAL file has failed.
+  // In the second case, a flush is needed to make that file obsolete (invariant 4 above).
   bool NeedsFlush() const;
   // Returns true if the tombstones in the active memtable have slowed scans enough to justify an
   // early flush (tree/read_debt.h).
@@ -175,8 +186,9 @@ class WritePath {
   void NoteStall(std::uint64_t nanos, const char* reason);
   Status AppendToLog(Group& group);
   void ApplyToMemTable(const Group& group);
-  // Estimates how many table bytes the memtable's range deletes hide, starting with the one at
-  // index `first`. Requests an immediate flush once the total justifies a new run in level 0.
+  // Estimates how many bytes of table data the active memtable's new range deletes cover. `first`
+  // is the index of the first new range delete. Once the total is large enough to justify another
+  // level 0 table, this requests an immediate flush so that the space can be freed.
   void NoteDeletedRanges(std::uint64_t first);
   Status SyncLogs();
   Status SyncLog(LogWriter* log);
@@ -194,34 +206,40 @@ class WritePath {
   // The commit lock protects the following fields.
   Seqno last_seqno_;          // the last seqno assigned
   std::uint64_t last_index_;  // the highest applied index assigned
-  // These are the values of last_seqno_ and last_index_ when the active memtable was created.
+  // The values that last_seqno_ and last_index_ had when the active memtable was created.
   Seqno sealed_seqno_;
   std::uint64_t sealed_index_;
   LogWriter* broken_log_ = nullptr;  // a WAL file whose append failed (invariant 4)
   bool log_clean_ = true;            // true if the last group in the active WAL file was synced
   bool settled_;                     // true once the recovered manifest is durable
-  double pace_debt_nanos_ = 0;       // accumulated delay that is too short to sleep for
+  // Write delay that has accumulated but is still too short to sleep for.
+  double pace_debt_nanos_ = 0;
   bool events_noted_ = false;        // true if the current group has recorded events
   std::uint64_t deleted_bytes_ = 0;  // table bytes hidden by the active memtable's range deletes
-  std::uint64_t covered_bytes_ = 0;  // the reserve covers an active memtable up to this size
-  std::uint64_t check_name_at_ = 0;  // monotonic nanoseconds; see CheckLogName
-  std::vector<LogEntry> entries_;    // a reused buffer for AppendToLog
-  // These WAL files of sealed memtables end with data that is not synced yet.
+  // Enough disk space is reserved to flush the active memtable until it exceeds this size.
+  std::uint64_t covered_bytes_ = 0;
+  // When CheckLogName next checks that the WAL file still exists, in monotonic nanoseconds.
+  std::uint64_t check_name_at_ = 0;
+  std::vector<LogEntry> entries_;  // a reused buffer for AppendToLog
+  // The WAL files of sealed memtables whose last records have not been synced yet.
   std::vector<std::shared_ptr<LogWriter>> unsynced_;
 
-  // These bits mark steps that must run once. They share a word, so that a write checks all of them
-  // with one load.
+  // The bits of pending_. Each marks a one-time step that must run before a later commit. They
+  // share one word, so that a write can check all of them with a single load.
   static constexpr std::uint32_t kPendingOpening = 1;  // SettleManifest and AwaitRecovered
   static constexpr std::uint32_t kPendingFeature = 2;  // AddMillisecondTtlFeature
   std::atomic<std::uint32_t> pending_{kPendingOpening};
-  // This is true once the manifest and the active WAL file have the feature bit.
+  // True once the manifest and the active WAL file have the feature flag that allows TTLs in
+  // milliseconds.
   std::atomic<bool> has_millisecond_ttl_{false};
 
   SharedAtomic<int> ingests_{0};  // the number of Ingest calls in progress
-  // Readers set this flag when tombstones slow their scans. Sealing the memtable clears it.
+  // True if the active memtable should be flushed early because its tombstones are slowing scans
+  // down. Readers set the flag, and sealing the memtable clears it.
   SharedAtomic<bool> tombstone_flush_due_{false};
-  // The leader sets this flag after large range deletes. The writer that then starts the flush
-  // clears it.
+  // True if the active memtable should be flushed early because its range deletes cover a lot of
+  // data. The thread that commits them sets the flag, and the thread that starts the flush clears
+  // it.
   SharedAtomic<bool> range_flush_due_{false};
   // All writes up to this seqno are in synced WAL files or in tables.
   SharedAtomic<Seqno> durable_seqno_;

@@ -1,5 +1,6 @@
-// Makes space for a commit group in the memtable, the WAL and the disk reserve. Also stalls writes
-// when flushes or compactions cannot keep up.
+// Makes space for a group of writes in the memtable, in the WAL, and in the disk reserve, which is
+// space preallocated for flushing on a full disk. Also stalls writes when flushes or compactions
+// cannot keep up.
 #include <algorithm>
 #include <utility>
 
@@ -18,17 +19,20 @@ namespace {
 // one stalls.
 constexpr std::size_t kWaitingMax = 2;
 
-// On a full disk, a compaction may start during the first flush attempt and take its space. The
-// second attempt runs without compactions.
+// How often a deletion on a full disk tries to flush the sealed memtables. The first attempt may
+// fail because a compaction starts and takes the free space. Compactions are paused after that
+// failure, so the second attempt does not compete with them.
 constexpr int kFlushAttempts = 2;
 
-// A memtable is flushed early only if it has at least this many tombstones. With fewer, the slow
-// scans may have been reading an older state, and the flush would not help them.
+// When tombstones slow scans down, the active memtable is flushed early only if it holds at least
+// this many. If it holds fewer, the slow scans may have been reading an older memtable, and the
+// flush would not help them.
 constexpr std::uint64_t kTombstonesMin = 1000;
 
-// An entry takes at most this many bytes more in a table than in a batch.
+// The maximum number of bytes by which an entry grows when it is stored in a table instead of a
+// batch.
 constexpr std::uint64_t kTableBytesPerEntry = 20;
-// The reserve covers a memtable in multiples of this many bytes.
+// Disk space for a memtable's flush is reserved in steps of this many bytes.
 constexpr std::uint64_t kCoverStep = 16u << 10;
 
 // A stall of at least this many nanoseconds is recorded as an event.
@@ -70,7 +74,8 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
       full = !covered;
     }
     if (full) {
-      // A batch that only carries an applied index needs no space if the application owns the log.
+      // Do not seal the full memtable if the group has no operations and the database has no WAL.
+      // Such a group only advances the applied index, which takes no space.
       if (whom == RoomFor::kDeletions && group.operations == 0 && logs_ == nullptr) break;
       RETURN_IF_ERROR(SwitchMemTable(retry));
       continue;
@@ -104,9 +109,10 @@ Status WritePath::RunPendingSteps(const Group& group, RoomFor whom, Background::
   return OkStatus();
 }
 
-// Update the manifest first, because an older release reads it before changing any file, and
-// rejects unknown features. The header of a WAL file is never rewritten, so the active file is
-// replaced.
+// Sets the feature flag that allows TTLs in milliseconds. The manifest gets the flag first, because
+// an older release reads the manifest before it changes any file, and refuses to open a database
+// with an unknown flag. The WAL needs the flag in its header. Headers are never rewritten, so the
+// active memtable is sealed, and the next one gets a new WAL file.
 Status WritePath::AddMillisecondTtlFeature() {
   if (!context_.reserve.held()) RETURN_IF_ERROR(RegainReserve());
   if (Status added = tree_.AddFeature(kFeatureMillisecondTtl); !added.ok()) {
@@ -120,12 +126,14 @@ Status WritePath::AddMillisecondTtlFeature() {
 }
 
 Result<std::unique_ptr<LogWriter>> WritePath::ReservedLog(std::uint64_t least) {
-  // A process that writes little needs no reserve for its first WAL file.
+  // Do not reserve disk space for the first WAL file if it has the minimum size. A process that
+  // writes little then never creates a reserve file.
   const std::uint64_t size = logs_->SizeOfNext(least);
   const bool first = size == LogFiles::kBytesMin && tree_.sealed() == 0;
   RETURN_IF_ERROR(HoldReserve(first ? 0 : size));
   ASSIGN_OR_RETURN(std::unique_ptr<LogWriter> log, logs_->Next(least));
-  // A prepared or recycled file may be larger than expected.
+  // Grow the reserve again to the file's actual size, because a preallocated or recycled WAL file
+  // may be larger than `size`.
   if (const Status held = HoldReserve(first ? 0 : log->allocated()); !held.ok()) {
     logs_->TakeBack(*log);
     return held.error();
@@ -133,11 +141,13 @@ Result<std::unique_ptr<LogWriter>> WritePath::ReservedLog(std::uint64_t least) {
   return log;
 }
 
-// Let waiting flushes use the space first. The reserve is sized for them, and each frees a WAL
-// file. Also, a deletion can never reach a table while an earlier flush keeps failing.
+// Before creating the WAL file, let the flushes of sealed memtables use the freed reserve. The
+// reserve was sized for those flushes, and each of them frees a WAL file. Memtables are also
+// flushed in order, so the deletion could never reach a table while an earlier flush keeps failing.
 Result<std::unique_ptr<LogWriter>> WritePath::LogForDeletions(std::uint64_t least) {
   for (int attempt = 0; attempt < kFlushAttempts && tree_.waiting() > 0; ++attempt) {
-    // Wait for running jobs, which may hold the free space.
+    // The empty call waits until running jobs have finished writing, because their output files may
+    // be taking the free space. It then frees the reserve.
     background_.reserve().WithReservedSpace([] {});
     const Status flushed =
         background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt);
@@ -163,9 +173,11 @@ Status WritePath::GiveLog(const Group& group, RoomFor whom) {
   context_.events.Note({.kind = EventKind::kLog, .outputs = {(*log)->number()}});
   events_noted_ = true;
   tree_.GiveLog(*std::move(log));
-  check_name_at_ = 0;  // A prepared file may have been removed before its first use.
-  // Prepare the next WAL file only after a first memtable was sealed. A program that writes little
-  // needs only one file.
+  // Make the next CheckLogName call verify that the file exists. A WAL file that was created in
+  // advance may have been removed since.
+  check_name_at_ = 0;
+  // Create the next WAL file in the background, but only once the first memtable has been sealed. A
+  // program that writes little never needs a second file.
   if (tree_.sealed() > 0 && context_.reserve.held()) background_.PrepareLog(nullptr);
   return OkStatus();
 }
@@ -174,7 +186,8 @@ Result<bool> WritePath::GrowLog(const Group& group, RoomFor whom) {
   LogWriter& log = *tree_.active().log;
   if (!log.HasRoom(group.bytes, group.writer_count)) return false;
   const bool empty = tree_.active().table->empty();
-  // The space of the reserve must first go to flushing the data that is already in this file.
+  // On a full disk, do not grow a WAL file that already holds data. The freed reserve must be used
+  // to flush that data first, so have the caller seal the memtable.
   if (whom == RoomFor::kDeletions && !empty) return false;
   const auto hold = [this](std::uint64_t bytes) { return HoldReserve(bytes); };
   const Status grown = whom == RoomFor::kAll
@@ -182,13 +195,15 @@ Result<bool> WritePath::GrowLog(const Group& group, RoomFor whom) {
                            : background_.reserve().WithReservedSpace(
                                  [&] { return log.Reserve(group.bytes, group.writer_count); });
   if (grown.ok()) return true;
-  // Seal the memtable instead, because its flush frees the whole WAL file.
+  // The disk has no space to grow the file. Have the caller seal the memtable instead, because
+  // flushing it frees the whole WAL file.
   if (grown.error().code() == Code::kNoSpace && !empty) return false;
   return grown.error();
 }
 
 Result<bool> WritePath::CoverMemTable(std::uint64_t bytes) {
-  // A process that writes little needs no reserve.
+  // While the first memtable is still small, only record its size and do not allocate disk space. A
+  // process that writes little then never creates a reserve file.
   if (tree_.sealed() == 0 && bytes <= LogFiles::kBytesMin) {
     covered_bytes_ = RoundUp(bytes, kCoverStep);
     context_.reserve.NoteTable(0, FlushBytes(context_.options, covered_bytes_));
@@ -197,14 +212,16 @@ Result<bool> WritePath::CoverMemTable(std::uint64_t bytes) {
   const auto lacks_space = [](const Status& status) {
     return !status.ok() && status.error().code() == Code::kNoSpace;
   };
-  // Double the covered size, so that the reserve is rarely resized. The limit is 9/8 of
-  // memtable_bytes_, because the last group of a memtable slightly exceeds that size.
+  // Reserve space for twice the requested memtable size, so that the reserve file is rarely
+  // resized. Cap the doubled size at 9/8 of a full memtable, which allows for the last write going
+  // slightly over the memtable's size limit.
   const std::uint64_t least = RoundUp(bytes, kCoverStep);
   const std::uint64_t ample = std::min<std::uint64_t>(2 * least, memtable_bytes_ / 8 * 9);
   Status held = HoldForMemTable(std::max(least, ample));
   if (lacks_space(held) && ample > least) held = HoldForMemTable(least);
   if (lacks_space(held)) {
-    // Flush first, because each flush frees its WAL file and its part of the reserve.
+    // The disk is too full to grow the reserve. Get the memtables flushed and then try again,
+    // because each flush frees a WAL file and the space that was reserved for that memtable.
     if (!tree_.active().table->empty()) return false;
     RETURN_IF_ERROR(
         background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kLastAttempt));
@@ -222,8 +239,9 @@ Status WritePath::HoldForMemTable(std::uint64_t bytes) {
   return OkStatus();
 }
 
-// Grows the reserve to the size of a WAL file, up to the usual capacity. For a larger file,
-// CoverMemTable reserves the space that the flush needs.
+// Grows the disk reserve to `log_bytes`, the size of a WAL file, but at most to the usual WAL
+// capacity. If an oversized batch makes the file larger than that, CoverMemTable reserves the space
+// for its flush.
 Status WritePath::HoldReserve(std::uint64_t log_bytes) {
   return context_.reserve.Hold(std::min(log_bytes, LogCapacity(context_.options)));
 }
@@ -232,7 +250,8 @@ Status WritePath::RegainReserve() {
   RETURN_IF_ERROR(FlushDeletions());
   const LogWriter* const log = tree_.active().log.get();
   const std::uint64_t bytes = log != nullptr ? log->allocated() : 0;
-  // Space is short, so ask only for what the active memtable holds now.
+  // The disk is nearly full, so reserve only enough to flush the active memtable at its current
+  // size, with no allowance for growth.
   covered_bytes_ = tree_.active().table->BytesUsed();
   context_.reserve.NoteTable(tree_.sealed(), FlushBytes(context_.options, covered_bytes_));
   Status regained = background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kLastAttempt);

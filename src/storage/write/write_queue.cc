@@ -7,7 +7,8 @@ namespace {
 
 constexpr int kPointerBits = 48;
 constexpr std::uint64_t kPointerMask = (std::uint64_t{1} << kPointerBits) - 1;
-// This takes about a microsecond, which is less than a sleep and a wake-up.
+// How many times a waiting writer spins before it sleeps. The spins take about a microsecond, which
+// is less than the cost of sleeping and being woken.
 constexpr int kSpins = 40;
 
 std::uint32_t GroupOf(std::uint64_t head) {
@@ -17,8 +18,9 @@ Writer* PointerOf(std::uint64_t head) { return reinterpret_cast<Writer*>(head & 
 
 }  // namespace
 
-// The leader sets `finished` before it increments the word. A follower that has seen neither will
-// therefore be woken by the increment.
+// Waits until the leader has marked `writer` as finished. The leader sets `finished` first and then
+// increments the futex word, while this function reads them in the opposite order. If it finds
+// `finished` still false, the increment is yet to come, so the wake-up cannot be missed.
 void WriteQueue::AwaitFinished(Gate& gate, const Writer& writer, WaitFor wait) {
   for (;;) {
     const std::uint32_t word = gate.word.load(std::memory_order_acquire);
@@ -35,8 +37,9 @@ void WriteQueue::AwaitFinished(Gate& gate, const Writer& writer, WaitFor wait) {
   }
 }
 
-// The group number must be read first. If the writer is still unfinished after that read, the
-// numbers cannot have wrapped, so an equal number means the same group.
+// The order of the two loads matters, because group numbers have 16 bits and wrap around. The
+// number can only wrap back to `group` after the writer's own group has finished. So if the writer
+// is still unfinished after the number was read, an equal number really means the same group.
 bool WriteQueue::IsOpen(const Writer& writer, std::uint32_t group) const {
   return GroupOf(head_.load(std::memory_order_acquire)) == group &&
          !writer.finished.load(std::memory_order_acquire);
@@ -44,7 +47,8 @@ bool WriteQueue::IsOpen(const Writer& writer, std::uint32_t group) const {
 
 bool WriteQueue::TakeCommitLock(const Writer& writer, std::uint32_t group) {
   if (!TryCommitLock()) return false;
-  // The group stays open, because only the holder of the commit lock closes groups.
+  // Check that no other leader has closed the writer's group. If the group is open, it stays open,
+  // because closing it requires the commit lock that this thread now holds.
   if (IsOpen(writer, group)) return true;
   ReleaseCommitLock();
   return false;
@@ -81,8 +85,8 @@ bool WriteQueue::Join(Writer& oldest, Writer& writer, WaitFor wait) {
   return false;
 }
 
-// The list is safe to traverse, because the members of an open group stay inside Join and set
-// `next` before they join.
+// Traversing the list is safe while other threads join it. Each writer sets its `next` pointer
+// before it joins, and its Writer object stays alive until the group has been committed.
 std::uint32_t WriteQueue::CountMembers() const {
   std::uint32_t count = 0;
   for (const Writer* writer = PointerOf(head_.load(std::memory_order_acquire)); writer != nullptr;
@@ -92,8 +96,9 @@ std::uint32_t WriteQueue::CountMembers() const {
   return count;
 }
 
-// The members of the previous group are just waking up, and most will write again at once. Without
-// this wait, they would miss this sync and need another one.
+// Yields the CPU a few times so that more writers can join before the leader syncs. The threads of
+// the previous group are just waking up, and most of them will write again at once. Without this
+// wait, they would miss this sync and need another one.
 void WriteQueue::AwaitMembers() {
   if (hasty_groups_ > 0) {
     --hasty_groups_;
@@ -127,8 +132,9 @@ Writer* WriteQueue::LeadGroup(WaitFor wait) {
 
 void WriteQueue::Finish(Writer* writers) {
   const bool synced = synced_;
-  // Expect the members of this group to write again, in addition to those that joined during its
-  // sync.
+  // Estimate the size of the next group for AwaitMembers. expected_ already counts this group's
+  // members, which will probably write again. Add the writers that joined the next group during
+  // this group's sync.
   if (synced) expected_ += CountMembers();
   Gate* const gate = writers->next != nullptr ? &followers_[closed_ % kFollowerGates] : nullptr;
   while (writers != nullptr) {
@@ -136,8 +142,9 @@ void WriteQueue::Finish(Writer* writers) {
     writers->finished.store(true, std::memory_order_release);
     writers = next;
   }
-  // Without a sync, release the lock before waking the followers, so that any running thread can
-  // lead at once. After a sync, wake them first, so that they can join the next group.
+  // If the leader did not need a sync, release the commit lock before waking the other members, so
+  // that any running thread can lead the next group at once. After a sync, wake the members first,
+  // so that they can join the next group and share its sync.
   if (!synced) ReleaseCommitLock();
   if (gate != nullptr) {
     gate->word.fetch_add(1, std::memory_order_seq_cst);

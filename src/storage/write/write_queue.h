@@ -1,14 +1,15 @@
 // Implements group commit, in which threads that write at the same time share one WAL write and one
 // sync.
 //
-// A group is a linked list that each writer joins with one compare-and-swap. A writer that finds
-// the commit lock free takes it and becomes the leader. The leader closes the group and commits it
-// for all members. The first writer of each group waits for the lock, which guarantees that every
-// group gets a leader. The list head also holds the group's number, so a writer learns its group
-// when it joins.
+// A group is a linked list of writers, and each writer joins it with one compare-and-swap. A writer
+// that finds the commit lock free takes it and becomes the leader. The leader closes the group to
+// new writers and commits it for all members. Only the first writer of each group waits for the
+// lock, which guarantees that every group gets a leader. The list head also holds the group's
+// number, so a writer learns which group it is in when it joins.
 //
-// A thread that is already running, with the WAL and the memtable in its CPU caches, can therefore
-// commit the writes of others. This avoids handing the lock from thread to thread.
+// Any member can become the leader, so the work is usually done by a thread that is already running
+// and has the WAL and the memtable in its CPU caches. This avoids handing the lock from thread to
+// thread.
 //
 // A group goes through three stages:
 //
@@ -23,9 +24,9 @@
 //   1. Groups are closed and finished in the order of their numbers, which is the commit order.
 //   2. The leader does not access a Writer after marking it finished, because the Writer is on the
 //      stack of another thread, which may then return.
-//   3. Group numbers have 16 bits, so they can wrap while a writer is descheduled. A matching
-//      number identifies the writer's group only if the writer is still unfinished afterwards. For
-//      the same reason, each writer waits for its own `finished` flag and not for a number.
+//   3. Group numbers have 16 bits, so they can wrap around while a writer's thread is not running.
+//      A writer therefore trusts a matching number only if its own `finished` flag is still false
+//      afterwards. For the same reason, each writer waits for that flag and not for a number.
 //
 // Thread safety: any thread may call Join and TryCommitLock. The other functions require the commit
 // lock.
@@ -60,21 +61,21 @@ enum class WriterKind : std::uint8_t {
 // thread.
 struct Writer {
   WriterKind kind = WriterKind::kBatch;
-  bool ends_call = true;   // false if more writers of the same call follow
-  std::string_view batch;  // validated bytes (kv/batch_format.h)
+  bool ends_call = true;   // False if another writer from the same WriteMany call follows this one.
+  std::string_view batch;  // the encoded batch, already validated (kv/batch_format.h)
   std::uint32_t count = 0;
   Durability durability = Durability::kSync;
   std::uint64_t applied_index = 0;
   std::vector<FileMetadata>* tables = nullptr;  // only for kIngest
 
-  Seqno first_seqno = 0;  // set by the leader
-  Status result;          // set by the leader
+  Seqno first_seqno = 0;  // the seqno of the batch's first operation; set by the group's leader
+  Status result;          // the result of the write; set by the group's leader
   Writer* next = nullptr;
   SharedAtomic<bool> finished{false};  // true once `result` is final
 };
 
-// Returns whether the writer's own request needs the disk or only the CPU. Other members of its
-// group may still need the disk.
+// Returns what the writer will wait for: only the CPU for a buffered batch, and the disk for any
+// other request. This ignores the other members of its commit group, which may still need the disk.
 inline WaitFor WaitForOf(const Writer& writer) {
   const bool buffered =
       writer.kind == WriterKind::kBatch && writer.durability == Durability::kBuffered;
@@ -89,14 +90,15 @@ class WriteQueue {
   // holds the commit lock and must call LeadGroup and Finish. Returns false once another thread has
   // stored the writer's final result.
   bool Join(Writer& writer) { return Join(writer, writer, WaitForOf(writer)); }
-  // Adds several writers of one thread, and returns like the function above. They must be linked
-  // through `next` from `writer`, the newest, back to `oldest`. They stay adjacent in one group,
-  // and count as one member.
+  // Adds several writers of one thread to the open group. Returns true if the caller is the leader,
+  // and false once another thread has stored their results. The writers must be linked through
+  // `next`, from `writer`, the newest, back to `oldest`. They stay adjacent in the group, and count
+  // as one member.
   bool Join(Writer& oldest, Writer& writer, WaitFor wait);
 
-  // Closes the group and returns its writers, oldest first. `wait` is WaitForOf the leader's own
-  // request. A leader that will sync first waits briefly for other threads that are likely to write
-  // again.
+  // Closes the open group to new writers, and returns its writers, oldest first. `wait` says
+  // whether the leader's own request needs the disk (see WaitForOf). If it does, the leader first
+  // waits briefly for more threads to join, so that they can share its sync.
   Writer* LeadGroup(WaitFor wait);
 
   // Marks the writers as finished, wakes their threads, and releases the commit lock. `writers` is
@@ -123,7 +125,8 @@ class WriteQueue {
   // Takes the commit lock and returns true if the lock is free and the writer's group is still
   // open.
   bool TakeCommitLock(const Writer& writer, std::uint32_t group);
-  // Waits until the commit lock is released. It may return earlier.
+  // Waits until the commit lock is released. The function may wake spuriously, so the caller must
+  // check the lock again.
   void AwaitCommitLock(WaitFor wait);
   void AwaitFinished(Gate& gate, const Writer& writer, WaitFor wait);
   // Returns the number of members in the open group.
@@ -133,13 +136,16 @@ class WriteQueue {
   // Waits briefly until the open group has the expected number of members.
   void AwaitMembers();
 
-  // This exceeds the number of groups whose members are still waking up at any time.
+  // The number of futexes on which the non-leading members of groups sleep. Groups use them in
+  // rotation. There are enough that a group's members have woken up before their futex is used
+  // again.
   static constexpr std::uint32_t kFollowerGates = 8;
-  // The leader yields at most this often while it waits for members. That takes a few microseconds
-  // on an idle CPU, and a few time slices on a busy one.
+  // The maximum number of times that a leader yields the CPU while it waits for more writers to
+  // join its group. That takes a few microseconds on an idle CPU, and a few time slices on a busy
+  // one.
   static constexpr int kYieldsForMembers = 20;
-  // On a busy CPU, a yield can cost the leader milliseconds. After such a yield, this many groups
-  // do not wait for members.
+  // On a busy CPU, a single yield can delay the leader by milliseconds. After such a slow yield,
+  // the leaders of this many groups commit at once, without waiting for more writers to join.
   static constexpr std::uint32_t kHastyGroups = 1000;
 
   // These are the states of the commit lock. kAwaited means that it is taken and that a thread may
@@ -151,13 +157,15 @@ class WriteQueue {
   // group's number.
   alignas(64) SharedAtomic<std::uint64_t> head_{std::uint64_t{1} << 48};
   // The commit lock protects the next four fields.
-  std::uint32_t closed_ = 0;        // the number of the group that was closed last
-  std::uint32_t expected_ = 0;      // the expected number of members of the next group
-  std::uint32_t hasty_groups_ = 0;  // remaining groups that will not wait for members
-  bool synced_ = false;             // true if the leader of the closed group needs the disk
+  std::uint32_t closed_ = 0;    // the number of the group that was closed last
+  std::uint32_t expected_ = 0;  // the expected number of members of the next group
+  // How many more groups will be committed without waiting for more writers to join.
+  std::uint32_t hasty_groups_ = 0;
+  bool synced_ = false;  // true if the leader of the closed group needs the disk
   alignas(64) SharedAtomic<std::uint32_t> commit_lock_{kFree};
-  // The followers of a group sleep on the gate at the group's number modulo kFollowerGates. The
-  // gate's word is incremented each time such a group finishes.
+  // The futexes on which the members of a group wait for their leader. A group uses the element at
+  // its number modulo kFollowerGates. The element's word is incremented each time such a group
+  // finishes.
   Gate followers_[kFollowerGates];
 };
 
