@@ -9,10 +9,12 @@
 namespace beachdb {
 namespace {
 
-// Eviction takes blocks from the probation ring while that ring holds more than 1/kProbationShare
-// of the cached bytes.
+// Blocks that scans have loaded and that have not been used again are kept in probation_. Eviction
+// takes blocks from probation_ first, as long as it holds more than 1/kProbationShare of the cached
+// bytes.
 constexpr std::size_t kProbationShare = 8;
-// Evict processes this many slots per lock acquisition, which takes a few microseconds.
+// The number of slots that Evict clears each time it takes the mutex. This limit keeps it from
+// holding the mutex for more than a few microseconds.
 constexpr std::size_t kEvictedTogether = 32;
 
 }  // namespace
@@ -28,8 +30,8 @@ BlockRef BlockCache::Insert(Slot& slot, BlockRef block, CachePriority priority) 
   Victims victims;
   {
     MutexLock lock(mu_);
-    // No thread can evict the existing block while we hold the mutex, so it is safe to take a
-    // reference to it.
+    // If another thread has already cached this block, return that thread's copy. Taking a
+    // reference to the copy is safe, because no thread can evict it while we hold the mutex.
     if (CachedBlock* winner = slot.load(std::memory_order_relaxed)) return BlockRef(winner);
     if (size > RoomForBlocks() / 2) return block;
     EvictUntilFits(size, victims);
@@ -38,7 +40,8 @@ BlockRef BlockCache::Insert(Slot& slot, BlockRef block, CachePriority priority) 
     cached->slot_ = &slot;
     cached->on_probation_ = priority == CachePriority::kScan;
     RingOf(*cached).Add(cached);
-    // Take the cache's own reference only after Add, which may throw std::bad_alloc.
+    // Take the cache's own reference only now. The call to Add above may throw std::bad_alloc,
+    // which would leak a reference that was taken earlier.
     cached->Ref();
     block_bytes_.fetch_add(size);
     slot.store(cached, std::memory_order_release);
@@ -62,9 +65,10 @@ void BlockCache::Evict(std::span<Slot> slots) {
   }
 }
 
-// Takes the mutex only if blocks must be evicted. Insert reads charged_ before it adds to
-// block_bytes_, so a concurrent Insert and Charge can miss each other's update. The total can then
-// exceed the budget by that one block, until the next Insert or positive Charge evicts.
+// Charge takes the mutex only if it has to evict blocks, so it can race with Insert. Insert may
+// read charged_ before Charge updates it, while Charge reads block_bytes_ before Insert updates it.
+// Neither of them then evicts, and memory use exceeds the budget by at most the inserted block. The
+// next Insert, or the next Charge of a positive amount, evicts the excess.
 void BlockCache::Charge(std::int64_t bytes) {
   charged_.fetch_add(bytes);
   if (bytes <= 0 || block_bytes_.load() <= RoomForBlocks()) return;
@@ -92,16 +96,17 @@ void BlockCache::EvictUntilFits(std::size_t more, Victims& victims) {
   }
 }
 
-// Returns the next block to evict. Two passes of the clock hand are enough to find an unused block,
-// unless readers mark blocks faster than the hand clears them. In that case, the function returns
-// an arbitrary block. REQUIRES: the cache holds at least one block.
+// Returns the next block to evict, chosen by the CLOCK algorithm. One pass over the blocks clears
+// their used bits, so a second pass normally finds an unused block. If readers set the bits again
+// too quickly, the function gives up after two passes and returns an arbitrary block.
+// REQUIRES: the cache holds at least one block.
 CachedBlock* BlockCache::PickVictim() {
   for (std::size_t mercy = 2 * (main_.count() + probation_.count()); mercy > 0; --mercy) {
     const bool probation_goes =
         main_.count() == 0 || probation_.bytes() > block_bytes() / kProbationShare;
     CachedBlock* block = (probation_goes ? probation_ : main_).Advance();
     if (!block->TakeUsed()) return block;
-    if (probation_goes) {  // the block was used again, so promote it to the main ring
+    if (probation_goes) {  // a scan loaded the block and it was used again, so move it to main_
       probation_.Remove(block);
       block->on_probation_ = false;
       main_.Add(block);

@@ -42,7 +42,7 @@ class BlockCache {
   using Slot = std::atomic<CachedBlock*>;
 
   explicit BlockCache(std::size_t budget) : budget_(budget) {}
-  ~BlockCache();  // REQUIRES: all slots have been evicted
+  ~BlockCache();  // REQUIRES: Evict has removed all blocks from the cache
   BlockCache(const BlockCache&) = delete;
   BlockCache& operator=(const BlockCache&) = delete;
 
@@ -62,7 +62,8 @@ class BlockCache {
     CountHit(*block);
     return block;
   }
-  // Record a miss or a hit as Lookup does, for callers that looked for the block with Peek.
+  // CountMiss and CountHit update the statistics as Lookup does, and CountHit also marks the block
+  // as used. They are for callers that looked for the block with Peek, which does neither.
   void CountMiss() const { misses_.Add(1); }
   void CountHit(CachedBlock& block) const {
     block.MarkUsed();
@@ -75,10 +76,11 @@ class BlockCache {
   bool HasRoomFor(std::size_t size) const {
     return block_bytes_.load(std::memory_order_relaxed) + size <= RoomForBlocks();
   }
-  // Returns whether to cache a block of `size` bytes that could be read again from the page cache.
-  // While the cache has free space, it admits every block. Once it is full, it admits one block in
-  // eight. Frequently read blocks still get in, and most others cause no eviction work. This is
-  // bimodal insertion (Qureshi et al. 2007), used as an admission policy.
+  // Decides whether to cache a block of `size` bytes that is cheap to read again because it is in
+  // the kernel's page cache. Returns true for every block while the block cache has free space, and
+  // for one block in eight once it is full. A frequently read block is offered often and so is soon
+  // admitted, while most rarely read blocks are rejected and cause no eviction. The idea comes from
+  // bimodal insertion (Qureshi et al. 2007).
   bool Admits(std::size_t size) const {
     constexpr unsigned kOneIn = 8;
     if (HasRoomFor(size)) return true;
@@ -91,8 +93,8 @@ class BlockCache {
   BlockRef Insert(Slot& slot, BlockRef block, CachePriority priority) EXCLUDES(mu_);
   // Removes the blocks in `slots` from the cache when a table closes. Each block is freed at once,
   // unless a BlockRef still refers to it.
-  // REQUIRES: no thread holds an EpochGuard under which it has read, or could still read, these
-  // slots.
+  // REQUIRES: no reader can access `slots` any more. Every reader that has accessed them must also
+  // have released its EpochGuard.
   void Evict(std::span<Slot> slots) EXCLUDES(mu_);
 
   // Charges `bytes` of other memory, such as memtables and indexes, against the budget. A negative
@@ -129,7 +131,8 @@ class BlockCache {
 
   Mutex mu_;
   ClockRing main_ GUARDED_BY(mu_);
-  ClockRing probation_ GUARDED_BY(mu_);  // blocks loaded by scans and not yet reused
+  // blocks that scans loaded and that have not been used since; evicted first
+  ClockRing probation_ GUARDED_BY(mu_);
 
   mutable Counter hits_;
   mutable Counter misses_;

@@ -14,13 +14,15 @@ namespace {
 constexpr std::size_t kLine = 64;
 constexpr std::align_val_t kLineAlignment{kLine};
 constexpr std::size_t kSteps = 16;  // size classes per power of two
-// up to this size, classes are one cache line apart
+// Up to this allocation size in bytes, consecutive size classes differ by one cache line.
 constexpr std::size_t kFineMax = kSteps * kLine;
 constexpr std::size_t kChunkHeader = kLine;
 constexpr std::size_t kPage = 4096;
 
-// Returns the offset of the first cell in a chunk. Cells whose size is a multiple of the page size
-// are page-aligned, so that they span no extra page if the system does not provide huge pages.
+// Returns the offset of the first allocation (cell) within a huge page (chunk), after the chunk's
+// header. If the cell size is a multiple of 4 KiB, the offset is 4 KiB, so that all cells are
+// page-aligned. Each cell then touches as few pages as possible, which matters if the system backs
+// the chunk with normal pages.
 std::size_t FirstCell(std::size_t cell_size) {
   return cell_size % kPage == 0 ? kPage : kChunkHeader;
 }

@@ -1,12 +1,12 @@
 // A slab allocator for cached blocks that uses huge pages. With normal pages, a random block read
 // would miss the TLB whenever it misses the CPU cache.
 //
-// Each allocation is a cell of some size class. A chunk is one huge page that is divided into cells
-// of one class. There are 16 classes per power of two, so rounding up wastes at most one sixteenth
-// of a cell. A class starts to use chunks only when a whole chunk's worth of its cells is in use,
-// which keeps the memory use of a small database low. Until then, and for sizes above 64 KiB, cells
-// come from the general allocator. Empty chunks are returned to the system, except for one per
-// class.
+// Each allocation, called a "cell", is rounded up to a size class. There are 16 classes per power
+// of two, so rounding up wastes at most one sixteenth of a cell. A "chunk" is one huge page that is
+// divided into cells of one class. At first, the cells of a class come from the general allocator
+// (operator new). The class switches to chunks once enough of its cells are in use to fill a chunk,
+// which keeps the memory use of a small database low. Cells above 64 KiB always come from the
+// general allocator. Empty chunks are returned to the system, except for one per class.
 //
 // The free cells in a chunk do not count against the budget of any cache. New allocations use them
 // before another chunk is allocated.
@@ -52,29 +52,33 @@ class BlockMemory {
 
   // Returns the actual size of the cell that New allocates for `bytes` bytes.
   static std::size_t CellSize(std::size_t bytes);
-  // Returns the total size of the chunks that are currently allocated.
+  // Returns the total size in bytes of the huge pages that the allocator currently holds.
   std::size_t chunk_bytes() const { return chunk_bytes_.load(std::memory_order_relaxed); }
 
  private:
   static constexpr std::size_t kCellMax = 64u << 10;
-  // 16 classes up to 1 KiB, then 16 for each of 6 doublings
+  // The number of size classes. There are 16 classes up to 1 KiB, and 16 more for each of the 6
+  // powers of two from there to 64 KiB.
   static constexpr std::size_t kSizes = 16 + 16 * 6;
 
   struct FreeCell {
     FreeCell* next;
   };
-  // The header of a chunk, stored at the start of its huge page.
+  // The header at the start of a chunk, which is a huge page divided into cells of one size.
   struct Chunk {
-    Chunk* previous;  // links the chunks of this size class that have free cells
+    // `previous` and `next` link the chunks of one size class that have free cells
+    Chunk* previous;
     Chunk* next;
     FreeCell* free;
     std::uint32_t used;   // number of cells in use
-    std::uint32_t fresh;  // index of the first cell never used; all later cells are unused too
+    std::uint32_t fresh;  // index from which on the cells have never been allocated
   };
   struct Size {
     Mutex mu;
     Chunk* with_room GUARDED_BY(mu) = nullptr;
-    std::size_t outside GUARDED_BY(mu) = 0;  // bytes of this class taken from the general allocator
+    // The total size in bytes of this size class's live cells that came from operator new and not
+    // from a chunk.
+    std::size_t outside GUARDED_BY(mu) = 0;
   };
 
   static std::size_t IndexOf(std::size_t bytes);

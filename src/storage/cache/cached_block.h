@@ -43,8 +43,9 @@ class CachedBlock {
 
   std::size_t Footprint() const { return FootprintOf(size_); }
 
-  // Sets the used bit. It skips the store if the bit is already set, so that the cache line of a
-  // hot block stays shared among all cores.
+  // Marks the block as recently used, for CLOCK eviction. It does not write the flag if the flag is
+  // already set, because each write would invalidate the cache line on all other cores that read
+  // this block.
   void MarkUsed() {
     if (!used_.load(std::memory_order_relaxed)) used_.store(true, std::memory_order_relaxed);
   }
@@ -61,17 +62,21 @@ class CachedBlock {
   }
 
   std::atomic<std::uint32_t> refs_{1};
-  std::uint32_t frame_ = 0;  // index in its ClockRing; guarded by the cache's mutex
+  std::uint32_t frame_ = 0;  // the block's index in its ClockRing; guarded by the cache's mutex
   const std::uint32_t size_;
   std::atomic<bool> used_{false};
-  bool on_probation_ = false;  // whether it is in the probation ring; guarded by the cache's mutex
-  const bool in_chunk_;        // must be passed back to BlockMemory::Delete
+  // True if a scan loaded the block and it is still in BlockCache::probation_, whose blocks are
+  // evicted first. The cache's mutex guards this field.
+  bool on_probation_ = false;
+  // True if the block's memory is part of a huge page. BlockMemory::Delete needs to know this.
+  const bool in_chunk_;
   // The cache's mutex guards this union.
   union {
     std::atomic<CachedBlock*>* slot_ = nullptr;  // while cached, the slot that points to this block
     CachedBlock* next_;  // after eviction, the next block in the list to free
   };
-  std::atomic<void*> keeper_{nullptr};  // the `keeper` argument of BlockRef::Leak
+  // the object to notify when a reference from BlockRef::Leak is released
+  std::atomic<void*> keeper_{nullptr};
 };
 static_assert(sizeof(CachedBlock) == 32);
 
@@ -99,10 +104,11 @@ class BlockRef {
   std::string_view bytes() const { return block_->bytes(); }
   CachedBlock* block() const { return block_; }
 
-  // Converts this reference to an opaque pointer, for public API handles that cannot depend on the
-  // block types. The pointer must later be passed to ReleaseLeaked. `keeper` is the object to
-  // notify of that release, and KeeperOf returns it. It must be the same for all references to a
-  // block.
+  // Converts this reference to an opaque pointer, which keeps the block in memory until it is
+  // passed to ReleaseLeaked. Handles in the public API store such pointers, because public headers
+  // cannot use the block types. `keeper` is the object that the caller wants to notify when the
+  // pointer is released, and KeeperOf(pointer) returns it. It is stored in the block, so all calls
+  // for one block must pass the same `keeper`.
   void* Leak(void* keeper) && {
     block_->keeper_.store(keeper, std::memory_order_relaxed);
     return std::exchange(block_, nullptr);

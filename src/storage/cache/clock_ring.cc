@@ -9,7 +9,8 @@ namespace beachdb {
 void ClockRing::Add(CachedBlock* block) {
   if (free_.empty()) {
     CHECK(frames_.size() < UINT32_MAX);
-    // Grow free_ together with frames_, so that Remove never needs to allocate.
+    // Reserve as much capacity in the free list as in frames_, so that Remove can always push onto
+    // the free list without allocating memory.
     if (frames_.size() == frames_.capacity()) {
       const std::size_t more = std::max<std::size_t>(64, 2 * frames_.size());
       free_.reserve(more);

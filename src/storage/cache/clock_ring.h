@@ -1,7 +1,9 @@
-// The circular array of frames for CLOCK eviction. Each frame holds one cached block or is free.
+// The circular array that the block cache uses for CLOCK eviction. Each element, called a frame,
+// holds one cached block or is free. A cursor, called the hand, moves around the array to look for
+// blocks to evict.
 //
-// A new block takes the most recently freed frame, which is the frame that the hand has just
-// passed. The hand therefore visits all older blocks before it reaches the new one.
+// A new block takes the most recently freed frame. After an eviction, that is the frame that the
+// hand has just passed, so the hand visits all older blocks before it reaches the new one.
 //
 // This class is not thread-safe, so the cache's mutex guards it. It supports up to 2^32 frames and
 // never shrinks. It uses 12 to 24 bytes for each block that it held at its peak.

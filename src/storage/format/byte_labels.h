@@ -24,20 +24,24 @@ class ByteLabels {
  public:
   enum class Base : std::uint8_t { kDecimal, kHex };
 
-  // `offset` is the offset to print for the first byte. It is relative to the file, or to a part of
-  // the file that the caller has named in its output.
+  // Creates an object that prints `bytes` to `out`. `offset` is the offset to print next to the
+  // first byte. It is usually a file offset, but may be relative to a part of the file that the
+  // caller has named in its output.
   ByteLabels(const DumpSink& out, std::uint64_t offset, std::string_view bytes)
       : out_(out), offset_(offset), rest_(bytes) {}
 
-  // Return the offset of the next byte to label, and the bytes that are not labelled yet.
+  // offset() returns the offset of the next byte to print, and rest() returns the bytes that have
+  // not been printed yet.
   std::uint64_t offset() const { return offset_; }
   std::string_view rest() const { return rest_; }
 
   // Prints the next `size` bytes with the label `meaning`. Returns false if fewer bytes remain.
   bool Take(std::size_t size, std::string_view meaning);
-  // Prints `size` bytes that should be zero. If any is not, the label is "expected zeros".
+  // Prints the next `size` bytes, which the format requires to be zero. Their label is "zero" if
+  // they are all zero, and "expected zeros" otherwise. Returns false if fewer bytes remain.
   bool TakeZeros(std::size_t size);
-  // Prints `size` bytes, labelled with `name` and the bytes as text.
+  // Prints the next `size` bytes. Their label is `name`, followed by the same bytes as quoted text.
+  // Returns false if fewer bytes remain.
   bool TakeText(std::size_t size, std::string_view name);
   // Each of these methods prints one integer, labelled with `name` and its value, and returns it.
   std::optional<std::uint8_t> TakeByte(std::string_view name);

@@ -17,8 +17,8 @@
 namespace beachdb {
 
 std::string EncodeCurrent(std::uint64_t manifest_number);
-// Returns the file number of the MANIFEST, or kCorruption with the expected and the actual
-// contents.
+// Returns the file number of the MANIFEST that the CURRENT file names. If `contents` is malformed,
+// returns kCorruption with a message that shows the expected and the actual contents.
 Result<std::uint64_t> DecodeCurrent(std::string_view contents);
 
 }  // namespace beachdb

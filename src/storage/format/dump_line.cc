@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::string_view kHexLabel = "hex";
 constexpr std::size_t kPartIndent = 2;
-constexpr std::size_t kLabelWidth = 9;         // columns before the first value
+constexpr std::size_t kLabelWidth = 9;         // width in columns of the label that starts a line
 constexpr std::size_t kHexWidth = 16 * 3 - 1;  // columns needed for 16 bytes in hex
 
 std::string Spaced(std::string_view name) {
@@ -95,7 +95,8 @@ std::string DumpLine::ToText(std::size_t bytes_limit) const {
   return text;
 }
 
-// Formats a line made by Hex or HexZeros. It relies on the order in which they add their values.
+// Returns the text of a hex dump line, which Hex or HexZeros has created. It accesses values_ by
+// index, so it depends on the order in which those two functions add the values.
 std::string DumpLine::HexText() const {
   const std::string& digits = values_[1].text;
   std::string bytes;

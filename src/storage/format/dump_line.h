@@ -25,21 +25,21 @@ class DumpLine {
  public:
   enum class Kind : std::uint8_t {
     kInteger,
-    kText,   // a name or checksum that BeachDB generated
-    kWords,  // a sentence; the text format omits its name
+    kText,   // a short string that BeachDB generated, such as a name or checksum
+    kWords,  // a sentence, which the text format prints without the value's name
     kBytes,  // user data, of any content and length
   };
   struct Value {
     std::string_view name;
     Kind kind = Kind::kInteger;
-    std::uint64_t number = 0;  // used by kInteger
-    std::string text;          // used by kText and kWords
-    std::string_view bytes;    // used by kBytes
+    std::uint64_t number = 0;  // the value if `kind` is kInteger
+    std::string text;          // the value if `kind` is kText or kWords
+    std::string_view bytes;    // the value if `kind` is kBytes
   };
 
   explicit DumpLine(std::string_view label) : label_(label) {}
-  // Returns a line that describes a part of the item on the preceding line. The text format indents
-  // it.
+  // Returns a line that describes one part of the item on the preceding line, such as one operation
+  // of a WAL record. The text format indents the returned line.
   static DumpLine PartOf(std::string_view label);
   // Returns a hex dump line that shows `bytes`, their file offset and their meaning. It looks like
   // the examples in docs/reference/formats:

@@ -12,7 +12,7 @@ namespace beachdb {
 
 namespace {
 
-// The offsets of the fields. file_header.h shows the layout.
+// The byte offsets of the fields in a file header. file_header.h shows the layout.
 constexpr std::size_t kMagicSize = 8;
 constexpr std::size_t kVersionAt = 8;
 constexpr std::size_t kIncompatibleAt = 12;
@@ -24,7 +24,8 @@ constexpr std::size_t kCreatedAt = 48;
 constexpr std::size_t kSecondZeroAt = 56;
 constexpr std::size_t kChecksumAt = 60;
 
-// The incompatible feature bits that this build supports.
+// The feature bits that this build understands in the header's "incompatible features" field. A
+// file that has any other bit set in that field is rejected.
 constexpr std::uint32_t kKnownIncompatible = kFeatureMillisecondTtl;
 
 // Returns whether the 8-4-4-4-12 UUID notation has a dash before the byte with this index.
@@ -115,8 +116,8 @@ std::string EncodeFileHeader(const FileHeader& header) {
   return out;
 }
 
-// The magic is checked first, because "bad magic" is the most helpful error for a file of another
-// type. No other field is used until the checksum has been verified.
+// DecodeFileHeader checks the magic before the checksum, because "bad magic" is the most helpful
+// error for a file of another type. It uses no other field until it has verified the checksum.
 Result<FileHeader> DecodeFileHeader(std::string_view bytes, std::string_view want_magic) {
   if (bytes.size() < kFileHeaderSize) {
     return Corruption(fmt::format("file header is cut short: want {} bytes, found {}",

@@ -39,10 +39,12 @@ struct FileIdentity {
   friend bool operator==(const FileIdentity&, const FileIdentity&) = default;
 };
 
-// BoundChecksum returns the checksum of `bytes` stored at `offset` of a file. It is the CRC-32C of
-// the database identity, the file number (8 bytes), the offset (8 bytes) and `bytes`. `seed` is the
-// file's IdentityChecksum, which the caller computes once. A CRC of 0 is replaced by
-// kZeroChecksumStandIn, so a zeroed block is always detected as corruption.
+// BoundChecksum returns a checksum that ties `bytes` to the file and the offset at which they are
+// stored. It is the CRC-32C of the database identity, the file number (8 bytes), the offset (8
+// bytes) and `bytes`. `seed` is the result of IdentityChecksum, which covers the first two of these
+// and which the caller computes once per file. If the CRC is 0, BoundChecksum returns
+// kZeroChecksumStandIn instead. A valid checksum is thus never 0, so a block that was overwritten
+// with zeros always fails verification.
 inline constexpr std::uint32_t kZeroChecksumStandIn = 0xffffffff;
 std::uint32_t IdentityChecksum(const FileIdentity& file);
 std::uint32_t BoundChecksum(std::uint32_t seed, std::uint64_t offset, std::string_view bytes);
@@ -52,15 +54,16 @@ std::uint32_t BoundChecksum(std::uint32_t seed, std::uint64_t offset, std::strin
 
 inline constexpr std::size_t kFileHeaderSize = 64;
 inline constexpr std::uint32_t kFormatVersion = 1;
-// An incompatible feature bit, set if the file may contain entries of Kind::kPutExpiringMs. In a
-// MANIFEST, the bit applies to the whole database.
+// This bit of the header's incompatible features is set if the file may contain values whose expiry
+// time is in milliseconds (Kind::kPutExpiringMs). In a MANIFEST, the bit means that any file of the
+// database may contain such values.
 inline constexpr std::uint32_t kFeatureMillisecondTtl = 1;
 inline constexpr std::string_view kWalMagic = "BEACHWAL";
 inline constexpr std::string_view kManifestMagic = "BEACHMAN";
 inline constexpr std::string_view kTableMagic = "BEACHSST";
 
 struct FileHeader {
-  std::string magic;  // 8 bytes
+  std::string magic;  // 8 characters that identify the file type
   std::uint32_t version = kFormatVersion;
   std::uint32_t incompatible_features = 0;
   std::uint32_t compatible_features = 0;

@@ -14,8 +14,9 @@ constexpr std::string_view kNextCurrentPrefix = "CURRENT-";
 constexpr std::string_view kNextCurrentSuffix = ".tmp";
 constexpr std::size_t kDigitsMin = 6;
 
-// Parses a file number, or returns nullopt. Accepts only the exact output of the format "{:06}", so
-// that each number has exactly one name.
+// Parses the number in a file name, or returns nullopt if `digits` is not a valid number. The
+// digits must be zero-padded exactly as the format "{:06}" pads them, so that two different names
+// never map to the same file number.
 std::optional<std::uint64_t> ParseNumber(std::string_view digits) {
   if (digits.size() < kDigitsMin || digits.size() > 20) return std::nullopt;
   if (digits.size() > kDigitsMin && digits[0] == '0') return std::nullopt;

@@ -25,7 +25,7 @@ enum class FileType : std::uint8_t {
 
 struct ParsedName {
   FileType type;
-  std::uint64_t number = 0;  // set only for kTable, kLog and kManifest
+  std::uint64_t number = 0;  // file number; set only for kTable, kLog and kManifest
 };
 
 inline constexpr std::string_view kCurrentName = "CURRENT";
@@ -45,14 +45,15 @@ inline constexpr std::string_view kManifestPrefix = "MANIFEST-";
 std::string TableName(std::uint64_t number);
 std::string LogName(std::uint64_t number);
 std::string ManifestName(std::uint64_t number);
-// Returns an alternative temporary name for a CURRENT file that points to the given MANIFEST. It is
-// used when a file that does not belong to the database already has the name kNextCurrentName.
+// Returns a fallback name for the temporary file that is renamed to CURRENT, such as
+// CURRENT-000009.tmp for MANIFEST 9. The engine uses the fallback if another program's file already
+// has the usual name, CURRENT.tmp.
 std::string OtherNextCurrentName(std::uint64_t manifest_number);
 std::string JoinPath(std::string_view directory, std::string_view name);
 
-// Returns the type and number of a file name, or nullopt if BeachDB does not use such a name. The
-// engine never touches such files. A file whose name does parse may still belong to another program
-// (see background/file_owner.h).
+// Returns the file type and number that `name` encodes. Returns nullopt if the name matches none of
+// BeachDB's patterns, and the engine never touches a file with such a name. A matching name does
+// not prove that BeachDB created the file (see background/file_owner.h).
 std::optional<ParsedName> ParseFileName(std::string_view name);
 
 }  // namespace beachdb

@@ -9,7 +9,8 @@
 namespace beachdb {
 
 namespace {
-constexpr std::size_t kTailSize = 10;  // a space, 8 digits, a newline
+// bytes after the text: a space, 8 checksum digits and a newline
+constexpr std::size_t kTailSize = 10;
 }  // namespace
 
 std::string EncodeTextLine(std::string_view words) {

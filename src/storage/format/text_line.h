@@ -21,9 +21,10 @@ std::string EncodeTextLine(std::string_view words);
 // exactly one line, or fails its checksum. The error message starts with the file name `what`.
 Result<std::string> DecodeTextLine(std::string_view contents, std::string_view what);
 
-// Returns whether `contents` could remain after a crash while writing a file that starts with
-// `label`. This is true if `contents` is empty, matches `label` as far as both extend, or has only
-// zeros in that part.
+// Returns whether `contents` could be the start of a file that begins with `label`, allowing for a
+// crash while the file was being written. Only the first label.size() bytes of `contents` are
+// examined. The result is true if those bytes are a prefix of `label` (possibly an empty one), or
+// if they are all zero.
 bool MayBeginWith(std::string_view contents, std::string_view label);
 
 }  // namespace beachdb

@@ -49,11 +49,13 @@ struct Guard {
   enum class Condition : std::uint8_t {
     kAbsent = 1,  // the key has no value
     kEqual = 2,   // the key's value equals `value`
-    // The key was not written after `seqno`. Only batches that predate kVersion use this condition.
-    // It can miss a deletion, because the only evidence of a deletion is a tombstone, which a
-    // compaction may have dropped.
+    // Requires that the key has not been written since `seqno`. This condition occurs only in
+    // batches from older releases, which did not have kVersion. It can wrongly succeed after the
+    // key was deleted, because a compaction may have dropped the tombstone, which is the only
+    // record of the deletion.
     kUnchanged = 3,
-    // The key's current value was written with `seqno`. If `seqno` is 0, the key has no value.
+    // Requires that the key's current value has the sequence number `seqno`. If `seqno` is 0, it
+    // requires that the key has no value.
     kVersion = 4,
   };
   Condition condition = Condition::kAbsent;

@@ -21,8 +21,9 @@ namespace beachdb {
 
 inline constexpr std::size_t kExpirySize = 8;
 
-// A time on the database's clock. Seconds and milliseconds are separate fields, because a clock may
-// use any origin and its seconds may need all 64 bits.
+// A point in time on the database's clock. The seconds and the milliseconds are kept in separate
+// fields, because a clock may count from any starting point. Its seconds may then need all 64 bits,
+// and a single count of milliseconds would overflow.
 struct Moment {
   std::uint64_t second = 0;
   std::uint32_t milli = 0;  // 0 to 999
@@ -40,8 +41,9 @@ struct Moment {
   }
 };
 
-// Returns the expiry time of a stored value, in the unit of its kind. This function and the others
-// that take `stored` require it to have at least kExpirySize bytes.
+// Returns the expiry time at the start of the encoded value `stored`. The time is in seconds for
+// kPutExpiring and in milliseconds for kPutExpiringMs. All functions in this file require `stored`
+// to have at least kExpirySize bytes.
 inline std::uint64_t ExpiresAt(std::string_view stored) { return LoadFixed64(stored.data()); }
 // Returns the expiry time of a stored value as a Moment. REQUIRES: IsExpiring(kind).
 inline Moment EndOf(Kind kind, std::string_view stored) {

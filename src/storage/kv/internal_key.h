@@ -24,9 +24,9 @@ inline constexpr Seqno kMaxSeqno = (Seqno{1} << 56) - 1;
 enum class Kind : std::uint8_t {
   kDelete = 1,
   kPut = 2,
-  kDeleteRange = 3,    // a range tombstone, stored apart from the entries (range_tombstones.h)
-  kGuard = 4,          // a precondition; occurs only in batches
-  kPutExpiring = 5,    // a put whose value starts with its expiry time in seconds (expiry.h)
+  kDeleteRange = 3,  // a range tombstone; stored separately from point entries (range_tombstones.h)
+  kGuard = 4,        // a precondition; occurs only in batches
+  kPutExpiring = 5,  // a put whose value starts with its expiry time in seconds (expiry.h)
   kPutExpiringMs = 6,  // a put whose value starts with its expiry time in milliseconds
 };
 inline constexpr Kind kLastKind = Kind::kPutExpiringMs;
@@ -41,8 +41,9 @@ inline constexpr std::string_view KindName(Kind kind) {
   const auto i = static_cast<std::uint8_t>(kind);
   return kNames[i <= static_cast<std::uint8_t>(kLastKind) ? i : 0];
 }
-// The largest possible kind. A trailer with this kind sorts before all other trailers that have the
-// same sequence number.
+// A placeholder kind for seek targets, which is larger than every real kind. Trailers sort in
+// descending order, so a target with this kind sorts before every entry that has the same key and
+// sequence number.
 inline constexpr Kind kKindForSeek = Kind{255};
 
 inline constexpr std::uint64_t PackTrailer(Seqno seqno, Kind kind) {

@@ -1,7 +1,8 @@
-// The head of a key is its first 16 bytes as an integer that sorts like those bytes. Comparing
-// heads decides most comparisons in a merging iterator, and nearly all of them for keys of up to 16
-// bytes. Shorter keys are padded with zeros, so two keys with equal heads still need a full
-// comparison.
+// Converts the first 16 bytes of a key into an integer, called the key's "head". Heads sort in the
+// same order as the bytes that they contain, so a merging iterator can order most keys with one
+// integer comparison. If two heads are equal, the caller must compare the full keys. This is true
+// even for short keys, because they are padded with zeros, so that "a" and "a\0" have the same
+// head.
 #pragma once
 
 #include <cstdint>

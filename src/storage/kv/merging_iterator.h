@@ -1,19 +1,22 @@
 // Merges several sorted iterators, called sources, into one. Every scan and compaction uses it.
 //
-// The algorithm is a tournament tree of losers (Knuth, TAOCP 3, 5.4.1). The iterator caches the
-// first 16 bytes of each source's current key as an integer (the head), so most comparisons are
-// integer comparisons. When the keys of the sources are interleaved, the next winner is
-// unpredictable, so the path to the root is replayed without branches. When one source wins many
-// times in a row, as the deepest level or a dense key range does, it is compared only with the
-// runner-up until it loses. A single source needs no comparisons.
+// The algorithm is a tournament tree of losers (Knuth, TAOCP 3, 5.4.1). The "winner" is the source
+// whose current entry comes next. Three optimizations make finding the winner cheap:
+//   - The first 16 bytes of each source's current key are cached as an integer (the "head"), so
+//     most comparisons are integer comparisons.
+//   - The tree is updated without branches, because the CPU cannot predict the winner when the
+//     keys of the sources are interleaved.
+//   - One source often wins many times in a row, such as the deepest level. It is then compared
+//     only with the second-best source (the "runner-up") until it loses.
+// If there is only one source, no comparisons are needed.
 //
 // The sources must be ordered by age, newest first. Internal keys should be unique across sources.
 // If two are equal anyway, the newer source comes first, which keeps the order deterministic.
 //
 // To change the direction of iteration, the caller must seek.
 //
-// This class is not thread-safe. It owns its sources, is movable if they are, and allocates only in
-// its constructor.
+// This class is not thread-safe. It owns its sources, and can be moved if the Source type can be
+// moved. It allocates memory only in its constructor.
 //
 // If any source fails, the iterator becomes invalid and status() returns that error until the next
 // seek. Continuing without the failed source would silently skip its keys.
@@ -61,9 +64,9 @@ class MergingIterator {
   void SeekToLast() {
     Restart<Direction::kReverse>([](Source& source) { source.SeekToLast(); });
   }
-  // Moves to the first entry at or after the given internal key. If the sources can seek in stages,
-  // all of them finish one stage before any starts the next, so that their CPU cache misses
-  // overlap.
+  // Moves to the first entry at or after the given internal key. Some source types split a seek
+  // into the steps Locate, Approach and Aim, which prefetch what the seek will read. Each step then
+  // runs on all sources before the next step starts, so that their CPU cache misses overlap.
   void Seek(std::string_view key, std::uint64_t trailer) {
     if constexpr (requires(Source source) { source.Locate(key, trailer); }) {
       for (Source& source : sources_) source.Locate(key, trailer);
@@ -82,10 +85,14 @@ class MergingIterator {
   }
   // Moves to the next entry. REQUIRES: Valid(), and the last seek was Seek or SeekToFirst.
   void Next() { Step<Direction::kForward>(); }
-  // Returns the source of the current entry if it is the only source or has won several times in a
-  // row, and nullptr otherwise. On input, `*end` is the caller's upper bound, or empty for no
-  // bound. Leader lowers it to the next user key of any other source. The caller may then advance
-  // the returned source directly, but must use Next() for the step that reaches or passes `*end`.
+  // Lets the caller advance one source directly, without the cost of merging, while that source
+  // supplies all of the next entries. Returns the source of the current entry if it is the only
+  // source, or if it has supplied several entries in a row. Otherwise returns nullptr.
+  //
+  // On input, `*end` is the caller's exclusive upper bound, or empty if there is none. If another
+  // source has a smaller next key, Leader sets `*end` to that key. The caller may advance the
+  // returned source over keys that are less than `*end`, and must call Next() for the step that
+  // reaches or passes `*end`.
   // REQUIRES: Valid(), and the iterator is moving forward.
   Source* Leader(std::string_view* end) {
     if (count_ == 1) return current_;
@@ -121,7 +128,8 @@ class MergingIterator {
   };
 
   static constexpr std::uint32_t kNone = ~std::uint32_t{0};
-  // After this many consecutive wins, a source is compared only with the runner-up.
+  // Once a source has stayed the winner of the tournament this many times in a row, Step compares
+  // it only with the second-best source instead of updating the tree.
   static constexpr std::uint32_t kStreak = 2;
 
   template <Direction kDirection>
@@ -134,8 +142,9 @@ class MergingIterator {
   }
 
   // Returns whether the current entry of source `a` comes before that of source `b` in the
-  // direction of iteration. An exhausted source comes last, because it has the last possible head
-  // and loses ties in BeforeBeyondHead.
+  // direction of iteration. An exhausted source always comes last. Refill sets its cached key
+  // prefix (`head`) to the last possible value, and BeforeBeyondHead breaks a tie in favour of the
+  // source that still has entries.
   template <Direction kDirection>
   bool Before(std::uint32_t a, std::uint32_t b) const {
     const KeyHead128 head_a = fronts_[a].head;
@@ -160,8 +169,8 @@ class MergingIterator {
     return kDirection == Direction::kForward ? order < 0 : order > 0;
   }
 
-  // Updates the cached head of source `s` after the source has moved. Returns false if the source
-  // has failed.
+  // Updates fronts_[s], which caches the first 16 bytes of the current key of source `s`, after
+  // that source has moved. Returns false if the source has failed.
   template <Direction kDirection>
   bool Refill(std::uint32_t s) {
     const Source& source = sources_[s];
@@ -191,8 +200,10 @@ class MergingIterator {
     for (std::uint32_t s = 0; s < count_; ++s) {
       if (!Refill<kDirection>(s)) return;
     }
-    // Node i has the children 2i and 2i + 1, and source s is leaf count_ + s. The first source to
-    // reach a node is stored there until the second one arrives and is compared with it.
+    // Move each source up the tree from its leaf. Node i has the children 2i and 2i + 1, and the
+    // leaf of source s is node count_ + s. The first source to reach a node stays there. When the
+    // second one arrives, the two are compared. The loser stays at the node and the winner
+    // continues upward.
     for (std::uint32_t& loser : losers_) loser = kNone;
     for (std::uint32_t s = 0; s < count_; ++s) {
       std::uint32_t climber = s;
@@ -219,7 +230,9 @@ class MergingIterator {
     for (std::uint32_t node = (count_ + s) / 2; node > 0; node /= 2) {
       const std::uint32_t waiting = losers_[node];
       const bool wins = Before<kDirection>(waiting, climber);
-      // Swap with bit operations, because compilers tend to turn a conditional swap into a branch.
+      // Swap `climber` and losers_[node] if `wins` is true. The swap uses bit operations, because
+      // compilers tend to turn a conditional swap into a branch, which the CPU would often
+      // mispredict.
       const std::uint32_t swap = (waiting ^ climber) & (0u - std::uint32_t{wins});
       losers_[node] = waiting ^ swap;
       climber ^= swap;
@@ -231,8 +244,10 @@ class MergingIterator {
       return;
     }
     if (++streak_ < kStreak) return;
-    // This source is likely to keep winning, so find the runner-up, which is the best of the
-    // sources that lost directly to it.
+    // The same source has won several times in a row and is likely to keep winning. Find the
+    // second-best source, so that Step needs only one comparison per entry. The second-best source
+    // can have lost only to the winner, so it is one of the losers on the winner's path to the
+    // root.
     for (std::uint32_t node = (count_ + climber) / 2; node > 0; node /= 2) {
       if (runner_up_ == kNone || Before<kDirection>(losers_[node], runner_up_)) {
         runner_up_ = losers_[node];
@@ -269,12 +284,12 @@ class MergingIterator {
 
   std::vector<Source> sources_;
   std::uint32_t count_;                // number of sources
-  std::vector<Front> fronts_;          // indexed by source
+  std::vector<Front> fronts_;          // the cached start of each source's current key
   std::vector<std::uint32_t> losers_;  // the source that lost at each tree node; the root is node 1
-  Source* current_ = nullptr;          // the winning source; nullptr if the iterator is invalid
+  Source* current_ = nullptr;  // source of the current entry; nullptr if the iterator is invalid
   std::uint32_t winner_ = kNone;
   std::uint32_t runner_up_ = kNone;  // the second-best source; kNone if not computed
-  std::uint32_t streak_ = 0;         // number of consecutive repeat wins of the winner
+  std::uint32_t streak_ = 0;  // how many times in a row the winning source has stayed the same
   Direction direction_ = Direction::kForward;
   Status status_;
 };

@@ -7,8 +7,10 @@
 namespace beachdb {
 namespace {
 
-// Orders the heap of tombstones that start at or before the current key, with the newest on top. A
-// tombstone that has already ended is removed only when it reaches the top.
+// The comparator of a heap that keeps the newest range tombstone on top. The RangeCover constructor
+// visits the keys in ascending order and pushes each tombstone when it reaches the tombstone's
+// start key. A tombstone whose end key has been passed stays in the heap until it reaches the top,
+// and is popped then.
 struct ByAge {
   bool operator()(const RangeTombstone* a, const RangeTombstone* b) const {
     return a->seqno < b->seqno;
@@ -51,7 +53,9 @@ RangeCover::RangeCover(std::vector<RangeTombstone> tombstones) {
       fragments_.push_back({begin, end, seqno});
     }
   }
-  here_.last = false;  // Make the cached range empty, so that the first call to At does a search.
+  // Make here_, which caches the last lookup, an empty range, so that the first call to At has to
+  // search the fragments.
+  here_.last = false;
   here_.first = false;
 }
 

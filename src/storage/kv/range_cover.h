@@ -26,14 +26,15 @@ namespace beachdb {
 class RangeCover {
  public:
   RangeCover() = default;
-  // Builds the fragments from `tombstones`, which need not be sorted.
+  // Splits `tombstones`, which need not be sorted, into non-overlapping key ranges ("fragments").
   explicit RangeCover(std::vector<RangeTombstone> tombstones);
   RangeCover(RangeCover&&) = default;
   RangeCover& operator=(RangeCover&&) = default;
 
   bool empty() const { return fragments_.empty(); }
-  // Returns the fragments in key order. They do not overlap, and two fragments that touch have
-  // different sequence numbers.
+  // Returns the non-overlapping key ranges into which the tombstones were split, in key order. Each
+  // has the sequence number of the newest tombstone that covers it. Adjacent ranges with the same
+  // sequence number have been joined.
   const std::vector<RangeTombstone>& fragments() const { return fragments_; }
 
   // Returns the sequence number of the newest tombstone that covers `key`, or 0 if none covers it.
@@ -42,7 +43,8 @@ class RangeCover {
       Find(key);
     return here_.seqno;
   }
-  // Return the bounds of the fragment that the last call to At found.
+  // BeginHere and EndHere return the start key and the exclusive end key of the deleted range that
+  // contained the key in the last call to At.
   // REQUIRES: that call returned a nonzero sequence number.
   std::string_view BeginHere() const { return here_.begin; }
   std::string_view EndHere() const { return here_.end; }
@@ -52,7 +54,8 @@ class RangeCover {
   Seqno OldestOver(std::string_view first, std::string_view last) const;
 
  private:
-  // A key range that is either a fragment or a gap between fragments.
+  // A key range in which At returns the same result for every key. It is either an element of
+  // fragments_ or a gap that no tombstone covers.
   struct Place {
     std::string_view begin;  // inclusive
     std::string_view end;    // exclusive; ignored if `last` is set

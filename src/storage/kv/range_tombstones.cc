@@ -47,8 +47,9 @@ RangeTombstones::RangeTombstones(std::vector<RangeTombstone> tombstones) {
   Summarize(0, nodes_.size());
 }
 
-// Computes the subtree summaries of the nodes in [first, end). The middle element of a range is the
-// root of its subtree, and the two halves are the children.
+// Computes end_max, seqno_min and seqno_max for the nodes at the indexes [first, end). The array is
+// an implicit binary tree. The middle element of an index range is the root of a subtree, and the
+// elements to its left and right form its two child subtrees.
 void RangeTombstones::Summarize(std::size_t first, std::size_t end) {
   if (first == end) return;
   const std::size_t middle = first + (end - first) / 2;
@@ -115,8 +116,9 @@ RangeStretch RangeTombstones::Around(std::string_view key, Seqno snapshot) const
   RangeStretch stretch;
   const RangeTombstone* newest = Newest(key, snapshot);
   if (newest != nullptr) stretch = {newest->begin, newest->end, newest->seqno};
-  // The result cannot change between the last tombstone end at or before `key` and the first
-  // tombstone start after `key`.
+  // Narrow the returned range so that no tombstone starts or ends inside it. Its upper bound is at
+  // most the first tombstone start after `key`, and its lower bound is at least the last tombstone
+  // end at or before `key`. All keys in the range then have the same newest covering tombstone.
   const auto next = std::partition_point(
       nodes_.begin(), nodes_.end(), [&](const Node& node) { return node.tombstone.begin <= key; });
   if (next != nodes_.end() && (stretch.end.empty() || next->tombstone.begin < stretch.end)) {

@@ -48,8 +48,9 @@ struct RangeStretch {
     seqno = std::max(seqno, other.seqno);
   }
 };
-// Returns the range around `key` that is entirely inside or entirely outside `tombstone`. Its
-// sequence number is 0 unless the tombstone covers `key` and is visible at `snapshot`.
+// Returns a key range that contains `key` and is either entirely inside or entirely outside
+// `tombstone`. The result has the tombstone's sequence number if the tombstone covers `key` and is
+// visible at `snapshot`. Otherwise its sequence number is 0.
 RangeStretch StretchAround(std::string_view key, const RangeTombstone& tombstone, Seqno snapshot);
 
 // Returns whether `a` is stored before `b`. Tombstones are sorted by start key, then newest first,
@@ -59,9 +60,10 @@ bool StoredBefore(const RangeTombstone& a, const RangeTombstone& b);
 // Returns the smallest valid key that is greater than `key`, or an empty string if there is none. A
 // valid key has at most kMaxKeySize bytes.
 std::string KeySuccessor(std::string_view key);
-// Returns an inclusive upper bound for the keys that are less than `end`. If `end` ends in a zero
-// byte, as most results of KeySuccessor do, the bound is the exact predecessor of `end`. Otherwise
-// the predecessor would be a key of the maximum length, so the function returns `end` itself.
+// Converts the exclusive upper bound `end` into an inclusive one. If `end` ends in a zero byte, as
+// most results of KeySuccessor do, removing that byte gives exactly the largest key before `end`.
+// In all other cases, the largest key before `end` is impractically long (kMaxKeySize bytes), so
+// the function returns `end` itself, which is a slightly loose bound.
 std::string_view LastBefore(std::string_view end);
 
 class RangeTombstones {
@@ -81,8 +83,9 @@ class RangeTombstones {
     const RangeTombstone* newest = Newest(key, snapshot);
     return newest != nullptr ? newest->seqno : 0;
   }
-  // Returns the result of Covering together with a range around `key` in which that result is the
-  // same. The range extends at least to the nearest start or end of a tombstone on each side.
+  // Returns the sequence number that Covering(key, snapshot) returns, together with a key range
+  // around `key` in which every key gives that same result. The range extends at least to the
+  // nearest start or end of a tombstone on each side.
   RangeStretch Around(std::string_view key, Seqno snapshot) const;
   // Calls `visit(tombstone)` for each tombstone that covers `key`, in the order of StoredBefore.
   template <typename Visit>
@@ -93,7 +96,8 @@ class RangeTombstones {
  private:
   struct Node {
     RangeTombstone tombstone;
-    // These three fields summarize the subtree of this node, including the node itself.
+    // The largest end key, and the smallest and largest sequence numbers, of all tombstones in the
+    // subtree that is rooted at this node.
     std::string_view end_max;
     Seqno seqno_min = 0;
     Seqno seqno_max = 0;
@@ -102,7 +106,8 @@ class RangeTombstones {
   const RangeTombstone* Newest(std::string_view key, Seqno snapshot) const;
   void Search(std::size_t first, std::size_t end, std::string_view key, Seqno snapshot,
               const RangeTombstone** newest) const;
-  // Raises `*last` to the largest end key that is at most `key`, among the nodes in [first, end).
+  // Finds the largest tombstone end key that is at most `key` among the nodes [first, end), and
+  // stores it in `*last` if it is greater than `*last`.
   void SearchEnd(std::size_t first, std::size_t end, std::string_view key,
                  std::string_view* last) const;
   template <typename Visit>

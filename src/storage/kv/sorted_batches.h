@@ -2,9 +2,10 @@
 // class to build tables from the WAL. A memtable would do more work, because it keeps its entries
 // sorted after every insertion.
 //
-// The sort moves only small items. Each item holds the address of an operation and the 8 key bytes
-// that follow the common prefix of all keys. The operations themselves are read when they are added
-// and prepared for sorting, and again, with prefetching, during iteration.
+// To keep the sort fast, it moves small items instead of the operations. Each item holds the
+// address of an operation and 8 bytes of its key, taken from just after the prefix that all keys
+// share. These bytes decide most comparisons. The operations themselves are read when they are
+// added, when Sort extracts the 8 bytes, and again (with prefetching) during iteration.
 //
 // This class is an EntryStream (kv/iterator.h) that never fails. It is not thread-safe. The bytes
 // of the batches must outlive it.
@@ -59,7 +60,7 @@ class SortedBatches {
 
  private:
   struct Item {
-    std::uint64_t head;  // the 8 key bytes after common_, as an integer
+    std::uint64_t head;  // the 8 key bytes after the prefix that all keys share, as an integer
     const char* op;
     Seqno seqno;
   };

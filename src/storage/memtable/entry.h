@@ -23,7 +23,9 @@ namespace beachdb {
 struct Entry {
   std::uint64_t trailer;
   std::uint32_t key_size : 31;
-  std::uint32_t has_older : 1;  // whether VersionLinks precede it (memtable/version_chain.h)
+  // 1 if the key has an older version. The links to older versions are then stored just before this
+  // header (memtable/version_chain.h).
+  std::uint32_t has_older : 1;
   std::uint32_t value_size;
 
   std::string_view key() const { return {Bytes(), key_size}; }
@@ -41,8 +43,9 @@ inline constexpr std::size_t EntrySize(std::size_t key_size, std::size_t value_s
   return (sizeof(Entry) + key_size + value_size + 7) & ~std::size_t{7};
 }
 
-// Allocates an entry with copies of `key` and `value`, and returns it. It reserves `room_before`
-// bytes (a multiple of 8) before the header for the structure's own use.
+// Allocates an entry with copies of `key` and `value`, and returns it. It also allocates
+// `room_before` bytes (a multiple of 8) just before the entry, in which the skip list or the radix
+// tree stores its links.
 inline Entry* NewEntry(Arena& arena, std::size_t room_before, std::string_view key,
                        std::uint64_t trailer, std::string_view value) {
   CHECK(key.size() >= kMinKeySize && key.size() <= kMaxKeySize && value.size() <= kMaxValueSize);

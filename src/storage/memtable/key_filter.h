@@ -7,8 +7,8 @@
 // (F. Putze, P. Sanders and J. Singler, "Cache-, hash- and space-efficient Bloom filters", 2007).
 //
 // Thread safety: one thread may call Add while any number of threads call MayContain, without
-// locks. A reader is guaranteed to see a key if it has acquired a value that the writer released
-// after adding that key.
+// locks. The filter itself uses relaxed atomics. A reader is guaranteed to see a key only if the
+// writer did a release store after Add and the reader saw that store with an acquire load.
 #pragma once
 
 #include <atomic>

@@ -10,8 +10,8 @@
 namespace beachdb {
 namespace {
 
-// Every memtable uses the same seed. An attacker could therefore predict the node heights, but
-// could only use that to make the skip list slow.
+// The seed for the random node heights of the skip list, which is the same in every memtable. An
+// attacker could therefore predict the heights, but could use that only to make the skip list slow.
 constexpr std::uint64_t kSkipListSeed = 0xbeac4;
 
 // Increments a counter without an atomic read-modify-write, which is safe because there is only one
@@ -32,11 +32,13 @@ MemTable::Structure MemTable::Build(MemTableKind kind, Arena& arena) {
 MemTable::MemTable(MemTableKind kind, std::size_t full_bytes, PagePool* pool)
     : filter_(full_bytes / kFilterShare), arena_(pool), structure_(Build(kind, arena_)) {}
 
-// No readers remain, so the range set can be deleted at once instead of being retired.
+// Delete the range tombstones directly. Deferring the deletion with Retire (base/epoch.h) is
+// unnecessary, because a memtable has no readers left when it is destroyed.
 MemTable::~MemTable() { delete ranges_.load(std::memory_order_relaxed); }
 
-// Prefetches the paths to the batch's next keys. It does nothing if the keys appear to be
-// ascending, because they then share most of one path, which is already in the CPU cache.
+// Prefetches the radix tree nodes that inserting the batch's next keys will visit. It skips the
+// prefetch if the first four of those keys are in ascending order. Sequential keys visit mostly the
+// same nodes, which are already in the CPU cache.
 void MemTable::PrefetchNext(BatchReader reader) const {
   std::array<std::string_view, RadixTree::kPrefetchMax> keys;
   std::size_t count = 0;
@@ -108,7 +110,8 @@ void MemTable::AppendRanges(std::vector<RangeTombstone>& out) const {
 }
 
 void MemTable::Add(std::string_view key, std::uint64_t trailer, std::string_view value) {
-  filter_.Add(Hash64(key));  // must happen before readers can see the entry
+  // Update the filter first, so that it never rules out an entry that readers can already see.
+  filter_.Add(Hash64(key));
   if (auto* tree = std::get_if<RadixTree>(&structure_)) {
     tree->Add(key, trailer, value);
   } else {

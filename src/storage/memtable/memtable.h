@@ -44,8 +44,9 @@ struct MemHit {
 
 class MemTable {
  public:
-  // `full_bytes` is the size at which the caller will consider the memtable full, and determines
-  // the size of the filter. `pool` is passed to the Arena.
+  // Creates an empty memtable. `full_bytes` is the size at which the caller will consider the
+  // memtable full, and is used to size the Bloom filter. The memtable's Arena gets its memory from
+  // `pool`, if one is given.
   explicit MemTable(MemTableKind kind, std::size_t full_bytes = 0, PagePool* pool = nullptr);
   ~MemTable();
   MemTable(const MemTable&) = delete;
@@ -66,7 +67,8 @@ class MemTable {
   // Looks up the newest version of `key` with seqno <= snapshot, which may be a tombstone. Returns
   // true and fills `hit` if there is one.
   bool Get(std::string_view key, Seqno snapshot, MemHit* hit) const;
-  // Prefetches the paths to keys that are about to be looked up or added (see RadixTree::Prefetch).
+  // Loads the radix tree nodes that lead to `keys` into the CPU cache, before the caller looks up
+  // or adds those keys. It does nothing for a skip list.
   void Prefetch(std::span<const std::string_view> keys) const {
     if (const auto* tree = std::get_if<RadixTree>(&structure_)) tree->Prefetch(keys);
   }
@@ -114,8 +116,8 @@ class MemTable {
   void AddRange(std::string_view begin, std::string_view end, Seqno seqno);
   void PublishRanges();
 
-  // The filter's size is full_bytes / kFilterShare, which is about two bytes for each 100-byte
-  // entry.
+  // The Bloom filter gets 1/kFilterShare of the size of a full memtable, which is about two bytes
+  // for each 100-byte entry.
   static constexpr std::size_t kFilterShare = 64;
 
   KeyFilter filter_;
@@ -124,7 +126,8 @@ class MemTable {
   std::atomic<std::uint64_t> entries_{0};
   std::atomic<std::uint64_t> tombstones_{0};
 
-  // Only the writing thread uses this list. The keys are stored in the arena.
+  // All range tombstones, in the order in which they were added. Their keys are stored in the
+  // arena. Only the writing thread uses this list, while readers use ranges_.
   std::vector<RangeTombstone> all_ranges_;
   std::atomic<const RangeSet*> ranges_{nullptr};
   std::atomic<std::uint64_t> range_tombstones_{0};
@@ -181,7 +184,9 @@ class MemTable::Iterator {
   }
 
   Structure structure_;
-  const Entry* entry_ = nullptr;  // cached position of structure_, so that reads need no branch
+  // The entry that structure_ is positioned at. It is cached here, so that the accessors need not
+  // check which data structure is in use.
+  const Entry* entry_ = nullptr;
 };
 static_assert(EntryIterator<MemTable::Iterator>);
 

@@ -13,13 +13,14 @@ template <typename N>
 N* Make(Arena& arena, const Node& header) {
   N* node = new (arena.AllocateAligned(sizeof(N))) N(header.depth);
   node->shared_size = header.shared_size;
-  std::memcpy(node->bytes, header.bytes, sizeof node->bytes);  // copies `bytes` or `sample`
+  // `bytes` and `sample` form a union, so this copies whichever of them is in use.
+  std::memcpy(node->bytes, header.bytes, sizeof node->bytes);
   node->terminal.store(header.terminal.load(kRelaxed), kRelaxed);
   return node;
 }
 
-// Returns `order` with `slot`, the first unused slot, inserted at the sorted position of its key
-// byte.
+// Returns `order` with the newly filled `slot` inserted. `order` lists the node's slot numbers, 4
+// bits each, sorted by the key byte of each slot. `byte_of(s)` returns the key byte of slot s.
 template <typename ByteOf>
 std::uint64_t WithSlot(std::uint64_t order, unsigned slot, ByteOf byte_of) {
   unsigned rank = 0;
@@ -29,7 +30,8 @@ std::uint64_t WithSlot(std::uint64_t order, unsigned slot, ByteOf byte_of) {
   return below | std::uint64_t{slot} << 4 * rank | above << 4;
 }
 
-// Returns `keys` with the byte for `slot` set to `byte`.
+// Returns a copy of `keys`, which packs one key byte per slot, with the byte of `slot` set to
+// `byte`.
 template <typename Word>
 Word WithByte(Word keys, unsigned slot, std::uint8_t byte) {
   const unsigned shift = 8 * slot;
@@ -43,8 +45,8 @@ void Add(Node4& node, std::uint8_t byte, Ref child) {
   node.children[slot].store(child, kRelease);
   node.keys.store(keys, kRelease);
   const auto byte_of = [keys](std::uint64_t s) { return keys >> 8 * s & 255; };
-  // Extend the 16-bit order to 64 bits with "unused" markers for WithSlot, and truncate the result
-  // again.
+  // WithSlot works on a 64-bit list of slot numbers, but a Node4 stores only 16 bits. Fill the
+  // upper bits with ones, which mark unused positions, and truncate the result back to 16 bits.
   const std::uint64_t order = node.order.load(kRelaxed) | ~std::uint64_t{0xffff};
   node.order.store(static_cast<std::uint16_t>(WithSlot(order, slot, byte_of)), kRelease);
 }

@@ -11,11 +11,12 @@
 // the order of the slots in one atomic word comes from Y. Mao, E. Kohler and R. Morris, "Masstree",
 // 2012.
 //
-// Thread safety: one writer and any number of readers may use a node without locks. Only AddChild
-// extends a node. It makes three release stores: first the child, then the data for lookups by
-// byte, and then the data for ordered iteration. Readers use acquire loads in the opposite order. A
-// full node is never extended in place. Grow copies it, and readers that are still in the old node
-// can keep using it.
+// Thread safety: one writer and any number of readers may use a node without locks. AddChild is the
+// only function that adds to a node. It makes three release stores, in this order: the child
+// pointer, the key byte that lookups search for, and the ordering data that iterators use. Readers
+// use acquire loads in the opposite order, so a reader that finds the key byte also sees the child.
+// When a node is full, Grow copies it into a larger one, and readers that are still using the old
+// node can continue to do so.
 // Lifetime: a node lives as long as its arena.
 #pragma once
 
@@ -31,8 +32,8 @@ namespace beachdb::radix {
 
 struct Node;
 
-// A reference to a child, which is empty, an entry or a node. The lowest bit of the address is set
-// for an entry.
+// A tagged pointer to a child in the radix tree. It is null, or points to an entry (a leaf) or to
+// an inner node. The lowest bit of the address is set if it points to an entry.
 class Ref {
  public:
   Ref() = default;
@@ -61,14 +62,18 @@ static_assert(Slot::is_always_lock_free && sizeof(Slot) == 8);
 
 enum class NodeKind : std::uint8_t { k4, k15, k48, k256 };
 
-// The header of every node. `depth` is measured from the start of the key, so a node stays valid
-// when another node is inserted above it. All keys under the node share their first `depth` bytes.
-// The node gives access to the shared bytes that its path skips. It stores a copy if there are only
-// a few, and otherwise points to one of its keys.
+// The header of every inner node. All keys under a node have the same first `depth` bytes, and the
+// next byte selects the child. `depth` counts from the start of the key and not from the parent, so
+// it stays correct when another node is inserted above this one.
+//
+// With path compression, some of those shared bytes lie between the parent's depth and this node's
+// depth, and no node branches on them. The node stores a copy of these bytes if there are at most
+// kInline of them. Otherwise it points to a full key that contains them.
 struct Node {
   Node(NodeKind node_kind, std::uint32_t node_depth) : kind(node_kind), depth(node_depth) {}
 
-  // Returns a pointer just past the shared bytes. shared_end()[-1] is the key byte at depth - 1.
+  // Returns a pointer just past the key bytes that all keys under this node share. For example,
+  // shared_end()[-1] is the byte that these keys have at index depth - 1.
   const char* shared_end() const {
     return shared_size <= kInline ? bytes + shared_size : sample + depth;
   }
@@ -76,9 +81,11 @@ struct Node {
   static constexpr std::uint32_t kInline = 8;
 
   NodeKind kind;
-  std::uint8_t shared_size = 0;  // length of `bytes`; if above kInline, `sample` is used instead
-  std::uint16_t count = 0;       // number of children; used only by the writer
-  std::uint32_t depth;           // index of the key byte that selects the child
+  // The number of shared key bytes that are stored in `bytes`. A value above kInline means that
+  // they did not fit, and must be read from `sample`.
+  std::uint8_t shared_size = 0;
+  std::uint16_t count = 0;  // number of children; used only by the writer
+  std::uint32_t depth;      // index of the key byte that selects the child
   union {
     char bytes[kInline] = {};
     const char* sample;  // the complete key of an entry under this node
@@ -90,11 +97,11 @@ struct Node4 : Node {
   static constexpr int kCapacity = 4;
   explicit Node4(std::uint32_t node_depth) : Node(NodeKind::k4, node_depth) {}
 
-  // The slot numbers in ascending order of their key bytes, 4 bits each. The value 15 marks an
-  // unused position.
+  // Lists the indexes into `children` in ascending order of their key bytes, for iterators. Each
+  // index takes 4 bits, and the value 15 marks an unused position.
   std::atomic<std::uint16_t> order{0xffff};
-  // Byte i is the key byte of slot i. Unused slots repeat the byte of slot 0, so that the lowest
-  // match is always a slot in use.
+  // Byte i of this word is the key byte that selects children[i]. The bytes of unused slots repeat
+  // the byte of slot 0. A search takes the first matching byte, so it never selects an unused slot.
   std::atomic<std::uint32_t> keys{0};
   std::array<Slot, kCapacity> children{};
 };
@@ -134,7 +141,8 @@ struct Node48 : Node {
   explicit Node48(std::uint32_t node_depth) : Node(NodeKind::k48, node_depth) {}
 
   ByteSet present;
-  std::array<std::atomic<std::uint8_t>, 256> index{};  // slot number + 1, or 0 for no child
+  // For each key byte, the child's index in `children` plus 1, or 0 if there is no such child.
+  std::array<std::atomic<std::uint8_t>, 256> index{};
   std::array<Slot, kCapacity> children{};
 };
 static_assert(sizeof(Node48) == 696);
@@ -148,8 +156,9 @@ struct Node256 : Node {
 };
 static_assert(sizeof(Node256) == 2104);
 
-// Returns a new, empty Node4 whose path skips the bytes [from, depth) of `key`. `key` must outlive
-// the node.
+// Returns a new, empty Node4 that branches on the key byte at index `depth`. The node records the
+// bytes [from, depth) of `key` as the compressed path that all of its keys share. `key` must
+// outlive the node.
 Node4* NewNode(Arena& arena, const char* key, std::uint32_t from, std::uint32_t depth);
 
 // Returns the slot of the child for `byte`, or nullptr if there is none. A returned slot is never
@@ -167,8 +176,9 @@ void AddChild(Node& node, std::uint8_t byte, Ref child);
 Node* Grow(Arena& arena, const Node& node);
 
 // Returns the index of the lowest byte of `keys` that equals `byte`, or sizeof(Word) if none does.
-// The subtraction borrows only through zero bytes, so false marks can appear only above a real
-// match.
+// The XOR turns every matching byte into zero, and the subtraction then sets the top bit of each
+// zero byte. A borrow can also set that bit in a byte that does not match, but only in a byte above
+// a real match, so the lowest set bit is always correct.
 template <typename Word>
 int FindByte(Word keys, std::uint8_t byte) {
   constexpr Word kOnes = static_cast<Word>(0x0101010101010101);

@@ -31,7 +31,9 @@ std::uint8_t Place::ByteOf(unsigned slot) const {
   return static_cast<std::uint8_t>(keys >> 8 * (slot % 8));
 }
 
-// Slots in use are numbered 0 to 14, so a group of four set bits always marks an unused position.
+// order_ lists the node's slot numbers, 4 bits each, and its unused upper positions hold the value
+// 15. No real slot has that number, so counting the leading one bits gives the number of unused
+// positions.
 int Place::Count() const { return 16 - std::countl_one(order_) / 4; }
 
 int Place::After(int position) const {
@@ -42,7 +44,8 @@ int Place::After(int position) const {
 }
 
 int Place::Before(int position) const {
-  static_assert(kTerminal == -1);  // AtMost returns -1 if there is no child
+  // AtMost returns -1 if it finds no child, and that result must mean kTerminal.
+  static_assert(kTerminal == -1);
   if (!IsSmall()) return PresentIn(*node_).AtMost(position - 1);
   return (position == kEnd ? Count() : position) - 1;
 }
@@ -67,7 +70,8 @@ Ref Place::MoveTo(int position) {
 }
 
 Ref Place::SeekTo(int position) {
-  ahead_ = static_cast<std::int16_t>(position);  // no prefetch, as the scan may end here
+  // Prefetch nothing yet, because the caller may read only the entry that it seeks to.
+  ahead_ = static_cast<std::int16_t>(position);
   lead_ = 0;
   return MoveTo(position);
 }
@@ -111,8 +115,8 @@ Ref Place::Last() {
   return Previous();
 }
 
-// Each step prefetches up to two children, so a scan that starts in the middle of a node gradually
-// builds up its full prefetch distance.
+// Next and Previous move by one child but prefetch up to two. A scan that starts with a seek has
+// prefetched nothing, so this lets the prefetching gradually get kLead children ahead of it.
 Ref Place::Next() {
   const Ref next = MoveTo(After(position_));
   if (lead_ > 0) --lead_;

@@ -2,15 +2,16 @@
 // position. An empty result means that there are no more children, and the cursor is then past that
 // end of the node.
 //
-// Within a node, the terminal entry comes first, because a key sorts before the keys that it is a
-// prefix of. The children follow in ascending order of their byte. The cursor prefetches the next
-// few children. They are laid out in insertion order, not key order, so waiting for them is most of
-// the cost of a scan.
+// The first position in a node is its "terminal" entry, whose key ends exactly at this node. That
+// key is a prefix of all other keys under the node, so it sorts first. The children follow in
+// ascending order of their key byte. They are laid out in memory in insertion order and not in key
+// order, so most of the cost of a scan is CPU cache misses. The cursor therefore prefetches the
+// next few children.
 //
 // Thread safety: a cursor may be used concurrently with the writer, and sees every child that
-// existed when it was created. It traverses a small node in the order that the node had at that
-// time. It traverses a large node by byte value, which only moves one way, so a traversal ends
-// after at most 257 steps.
+// existed when the cursor was created. For a Node4 or Node15, it follows a copy of the child order
+// that it took at that time. For a larger node, it steps through the 256 byte values in order, so a
+// traversal takes at most 257 steps however many children the writer adds.
 #pragma once
 
 #include <cstdint>
@@ -21,20 +22,26 @@ namespace beachdb::radix {
 
 class Place {
  public:
-  Place() = default;  // has no node; assign to it before use
+  Place() = default;  // creates an uninitialized cursor, which must be assigned before use
   explicit Place(const Node& node);
 
   Ref First();
   Ref Last();
   Ref Next();
   Ref Previous();
-  Ref Terminal();                  // if empty, the cursor is before all children
-  Ref AtLeast(std::uint8_t byte);  // the first child whose byte is at least `byte`
-  Ref AtMost(std::uint8_t byte);   // the last child whose byte is at most `byte`, or the terminal
+  // Moves to the position before all children. Returns the entry whose key ends at this node, or an
+  // empty Ref if there is none.
+  Ref Terminal();
+  // Moves to the first child whose key byte is at least `byte`, and returns that child.
+  Ref AtLeast(std::uint8_t byte);
+  // Moves to the last child whose key byte is at most `byte`, and returns that child. If there is
+  // no such child, it acts like Terminal().
+  Ref AtMost(std::uint8_t byte);
 
-  // REQUIRES: the last move returned a child.
+  // Returns whether the cursor is at the entry whose key ends at this node.
+  // REQUIRES: the last move returned a non-empty Ref.
   bool at_terminal() const { return position_ == kTerminal; }
-  std::uint8_t byte() const;  // REQUIRES: !at_terminal()
+  std::uint8_t byte() const;  // returns the current child's key byte; REQUIRES: !at_terminal()
 
  private:
   // In a small node (Node4 or Node15), a position is an index into order_. In a large node, it is
@@ -57,14 +64,14 @@ class Place {
   void PrefetchForward(int children);
   void PrefetchBackward(int children);
 
-  // The fields have no default values, because every iterator holds an array of places and uses
-  // only a few of them.
+  // The fields below are deliberately left uninitialized. Every iterator holds an array of Place
+  // objects and uses only a few of them, so initializing them all would waste time.
   const Node* node_;
-  // A copy of a small node's slot order. It is taken once, because later insertions shift the
-  // positions.
+  // For a Node4 or Node15, a copy of the node's list of slots in key order. The constructor copies
+  // the list, because a concurrent insertion shifts the positions in the node's own list.
   std::uint64_t order_;
   std::int32_t position_;
-  std::int16_t ahead_;  // the furthest position prefetched
+  std::int16_t ahead_;  // position of the last child that was prefetched
   std::int16_t lead_;   // children prefetched but not yet reached; at most kLead
 };
 

@@ -29,13 +29,14 @@ std::uint8_t ByteAt(std::string_view key, std::size_t at) {
   return static_cast<std::uint8_t>(key[at]);
 }
 
-constexpr int kEnd = -1;  // used instead of a byte when the key has ended
+constexpr int kEnd = -1;  // stands for the key byte at an index past the end of the key
 int ByteOrEnd(std::string_view key, std::size_t at) {
   return at < key.size() ? ByteAt(key, at) : kEnd;
 }
 
-// Returns the first position at which `key` diverges from the prefix that the node's keys share, or
-// node.depth if it matches all of it. The bytes before `from` are known to match.
+// Returns the index of the first byte at which `key` differs from the prefix that all keys under
+// `node` share. Returns node.depth if `key` starts with that whole prefix. The caller has already
+// matched the bytes before `from`.
 std::uint32_t WhereItParts(const Node& node, std::string_view key, std::uint32_t from) {
   const std::size_t size = std::min<std::size_t>(key.size(), node.depth) - from;
   const char* shared = node.shared_end() - (node.depth - from);
@@ -45,15 +46,16 @@ std::uint32_t WhereItParts(const Node& node, std::string_view key, std::uint32_t
 }  // namespace
 
 const Entry* RadixTree::Find(std::string_view key, std::uint64_t trailer) const {
-  // Skipped bytes are not compared during the descent. A wrong path ends at an entry with another
-  // key, which the final comparison rejects.
+  // Descend by looking only at the key bytes that nodes branch on, and ignore the bytes that path
+  // compression skips. If `key` differs in a skipped byte, the descent ends at an entry with
+  // another key, and the full key comparison after the loop rejects that entry.
   Ref ref = root_.load(kAcquire);
   while (!ref.none() && !ref.is_entry()) {
     const Node& node = *ref.node();
     if (key.size() <= node.depth) {
       if (key.size() < node.depth) return nullptr;
       ref = node.terminal.load(kAcquire);
-      break;  // a terminal is an entry or empty
+      break;  // node.terminal never points to another node, so the descent is over
     }
     const Slot* slot = radix::FindSlot(node, ByteAt(key, node.depth));
     if (slot == nullptr) return nullptr;
@@ -85,7 +87,7 @@ void RadixTree::Add(std::string_view key, std::uint64_t trailer, std::string_vie
   std::uint32_t depth = 0;  // bytes of `key` consumed on the way to `slot`
   for (;;) {
     const Ref ref = slot->load(kRelaxed);
-    if (ref.none()) {  // the tree is empty, or this is an empty terminal slot
+    if (ref.none()) {  // The tree is empty, or `key` ends at a node that has no entry for it yet.
       slot->store(Ref::To(NewEntry(arena_, 0, key, trailer, value)), kRelease);
       return;
     }
@@ -129,9 +131,10 @@ void RadixTree::AddToNode(Slot& slot, Node& node, std::uint8_t byte, Entry* entr
   slot.store(Ref::To(larger), kRelease);
 }
 
-// Handles a `slot` that points to the entry `old`, whose key matches `key` on the bytes before
-// `from`. Adds a new version if the keys are equal, and otherwise inserts a node where they
-// diverge.
+// Inserts `key` when the descent has reached a `slot` that already holds the entry `old`. If `old`
+// has the same key, the new entry becomes its newest version. Otherwise a new node, which branches
+// at the first byte where the two keys differ, replaces `old` in the slot. The keys are known to
+// match before index `from`.
 void RadixTree::AddVersionOrFork(Slot& slot, const Entry* old, std::uint32_t from,
                                  std::string_view key, std::uint64_t trailer,
                                  std::string_view value) {
@@ -147,8 +150,9 @@ void RadixTree::AddVersionOrFork(Slot& slot, const Entry* old, std::uint32_t fro
        NewEntry(arena_, 0, key, trailer, value), from, depth);
 }
 
-// Replaces `old` with a new node at `depth`, whose children are `old` and `entry`. The path to
-// `slot` has consumed the bytes before `from`, and the two children diverge at `depth`.
+// Replaces `old` in `slot` with a new node that has two children, `old` and `entry`. Their keys
+// first differ at index `depth`, where `old` has the byte `old_byte`. `from` is the number of key
+// bytes that the nodes above `slot` have already matched.
 void RadixTree::Fork(Slot& slot, Ref old, int old_byte, Entry* entry, std::uint32_t from,
                      std::uint32_t depth) {
   Node4* node = radix::NewNode(arena_, entry->key().data(), from, depth);

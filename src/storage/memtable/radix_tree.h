@@ -8,7 +8,8 @@
 //
 // The tree has three invariants:
 //   1. It only grows. A filled child slot never becomes empty again. A child may be replaced by a
-//      larger copy, a new node above it or a newer version, which leads to everything that it did.
+//      larger copy, by a new node above it or by a newer version. Every entry that was reachable
+//      through the old child is also reachable through its replacement.
 //   2. Everything reachable is fully initialised. Bytes are written before the release store that
 //      publishes them, and readers load slots with acquire.
 //   3. A replaced node is never written again and stays in the arena. A reader that is still in it
@@ -17,8 +18,9 @@
 //
 // Thread safety: one writer and any number of concurrent readers, without locks.
 // Lifetime: the tree lives as long as its arena, and iterators must not outlive it.
-// Limits: nodes take at most 64 bytes per key, including replaced nodes, because a node grows only
-// when it is full. With random keys they take about 30. A key of n bytes is at most n nodes deep.
+// Limits: inner nodes take at most 64 bytes per key, including nodes that have been replaced,
+// because a node grows only when it is full. With random keys, they take about 30 bytes per key.
+// The path to a key of n bytes has at most n nodes.
 #pragma once
 
 #include <array>
@@ -46,8 +48,10 @@ class RadixTree {
   // Returns the newest version of `key` whose trailer is at most `trailer`, or nullptr. Skipping n
   // newer versions of the key takes O(log n) steps.
   const Entry* Find(std::string_view key, std::uint64_t trailer) const;
-  // Prefetch loads the paths to `keys` into the CPU cache. It advances all keys one node at a time,
-  // so that their cache misses overlap. REQUIRES: keys.size() <= kPrefetchMax.
+  // Prefetch loads the nodes that lead to `keys` into the CPU cache. It descends one level for
+  // every key before it descends to the next level, so that the cache misses of different keys
+  // overlap.
+  // REQUIRES: keys.size() <= kPrefetchMax.
   static constexpr std::size_t kPrefetchMax = 16;
   void Prefetch(std::span<const std::string_view> keys) const;
 
@@ -70,15 +74,18 @@ class RadixTree {
 // Iterates over all versions of all keys in both directions, in the order that EntryIterator
 // defines.
 //
-// The iterator sees every entry that existed when it was created, and may see later ones. It reads
-// the root after its creation, and by invariant 1 that root leads to all such entries. Each node on
-// its stack was current when it was read or, if it was read from a replaced node, when that node
-// was replaced (invariant 3). Both times are after the iterator's creation, so that node also leads
-// to all such entries. Within a node, a Place skips no child and moves in only one direction, so
-// every scan terminates and stays in order.
+// The iterator sees every entry that existed when it was created, and may see later ones. The
+// reason is that the tree only grows, so a node leads to every entry that was under it at the last
+// moment at which the node was part of the tree. The iterator loads the root after its own
+// creation. It loads every other node from a parent that either is still in the tree or has not
+// changed since it was replaced. Every node that it visits was therefore part of the tree at some
+// time after the iterator was created.
 //
-// Memory: holds one 24-byte Place for each node on the current path. The first 16 need no
-// allocation.
+// Within a node, the cursor (radix::Place) skips no child and moves in only one direction, so every
+// scan terminates and returns the keys in order.
+//
+// Memory: holds one 24-byte cursor for each node between the root and the current entry. The first
+// 16 cursors are stored inline and need no allocation.
 class RadixTree::Iterator {
  public:
   explicit Iterator(const RadixTree& tree) : tree_(&tree) {}
@@ -106,8 +113,8 @@ class RadixTree::Iterator {
   void ToPreviousKey();
   void ToFirstKeyIn(Ref ref);
   void ToLastKeyIn(Ref ref);
-  // These move to the first key at or after `key`, and to the last key at or before it. They return
-  // true if they find `key` itself.
+  // ToKeyAtLeast moves to the first key at or after `key`, and ToKeyAtMost moves to the last key at
+  // or before `key`. Both return true if they find `key` itself.
   bool ToKeyAtLeast(std::string_view key);
   bool ToKeyAtMost(std::string_view key);
 
@@ -115,8 +122,9 @@ class RadixTree::Iterator {
 
   const RadixTree* tree_;
   const Entry* entry_ = nullptr;
-  const Entry* newest_ = nullptr;  // newest version of the current key when it was reached
-  std::size_t depth_ = 0;          // number of places in use
+  // The version of the current key that was newest when the iterator moved to that key.
+  const Entry* newest_ = nullptr;
+  std::size_t depth_ = 0;  // number of nodes between the root and the current entry
   std::array<Place, kInlinePlaces> places_;
   std::vector<Place> more_places_;
 };

@@ -7,9 +7,10 @@ namespace {
 using radix::Node;
 using radix::Place;
 
-// Compares the bytes that the path to `node` skips with `key`, given that the bytes before `from`
-// are equal. Returns a negative or positive number if all keys under the node sort before or after
-// `key`, and zero if `key` has the same bytes.
+// Compares `key` with the compressed path of `node`, which is the bytes [from, node.depth) that all
+// keys under the node share. The bytes before `from` are known to be equal. Returns a negative
+// number if all keys under the node sort before `key`, a positive number if they all sort after it,
+// and zero if `key` matches the compressed path.
 int CompareSkipped(const Node& node, std::string_view key, std::uint32_t from) {
   if (node.depth == from) return 0;
   const std::string_view skipped(node.shared_end() - (node.depth - from), node.depth - from);
@@ -61,7 +62,7 @@ void RadixTree::Iterator::ToPreviousKey() {
 
 bool RadixTree::Iterator::ToKeyAtLeast(std::string_view key) {
   depth_ = 0;
-  std::uint32_t spelled = 0;  // bytes of `key` consumed on the way to `ref`
+  std::uint32_t spelled = 0;  // number of bytes of `key` that the descent has matched so far
   Ref ref = tree_->root_.load(std::memory_order_acquire);
   while (!ref.none() && !ref.is_entry()) {
     const Node& node = *ref.node();
@@ -88,8 +89,9 @@ bool RadixTree::Iterator::ToKeyAtLeast(std::string_view key) {
     }
     ++spelled;
   }
-  // `ref` is now empty, or an entry that matches all bytes examined so far. If that is not the
-  // result, the next key is.
+  // The descent ended at an empty slot, or at an entry that matches `key` in all bytes examined so
+  // far. That entry is the result if its full key is at least `key`. In every other case, the
+  // result is the next key in the tree.
   if (!ref.none()) {
     newest_ = ref.entry();
     const int order = newest_->key().compare(key);

@@ -19,12 +19,14 @@ namespace beachdb {
 
 class RangeSet {
  public:
-  // The maximum length of the unsorted list, which every lookup scans in full.
+  // The maximum number of recently added tombstones that are kept in the unsorted list recent_. The
+  // limit is small, because every lookup scans that whole list.
   static constexpr std::size_t kRecentMax = 32;
 
-  // `all` lists the range tombstones in the order in which they were added. `before` is an earlier
-  // set built from a prefix of `all`, or nullptr. The new set shares the sorted part of `before` if
-  // at most kRecentMax tombstones are missing from that part.
+  // Builds a set from `all`, which lists the range tombstones in the order in which they were
+  // added. `before` is the memtable's previous set, or nullptr. If at most kRecentMax tombstones
+  // were added since the sorted part of `before` was built, the new set shares that part and keeps
+  // the additions in an unsorted list. Otherwise it sorts all tombstones again.
   RangeSet(std::span<const RangeTombstone> all, const RangeSet* before) {
     if (before != nullptr && all.size() - before->sorted_->size() <= kRecentMax) {
       sorted_ = before->sorted_;
@@ -72,7 +74,8 @@ class RangeSet {
   }
 
   std::size_t MemoryUsage() const { return sorted_->MemoryUsage() + RecentMemory(); }
-  // Returns the bytes that destroying this set would free while `kept` still exists.
+  // Returns the number of bytes that destroying this set would free. The result excludes the sorted
+  // tombstones if the set `kept` shares them.
   std::size_t MemoryBeside(const RangeSet& kept) const {
     return kept.sorted_ == sorted_ ? RecentMemory() : MemoryUsage();
   }

@@ -65,7 +65,8 @@ void SkipList::Add(std::string_view key, std::uint64_t trailer, std::string_view
 SkipList::Place SkipList::Locate(std::string_view key, std::uint64_t trailer) const {
   Place place{head_, nullptr};
   for (int level = height_.load(std::memory_order_relaxed) - 1; level >= 0; --level) {
-    const Entry* stopped_above = place.at_or_after;  // already compared on the level above
+    // The search on the level above stopped at this entry, so there is no need to compare it again.
+    const Entry* stopped_above = place.at_or_after;
     const Entry* next = Next(place.before, level);
     while (next != nullptr && next != stopped_above && IsBefore(next, key, trailer)) {
       place.before = next;

@@ -26,7 +26,7 @@ class SkipList {
   static constexpr int kMaxHeight = 12;
   static constexpr std::uint64_t kBranching = 4;  // one node in four reaches the next level
 
-  // `seed` determines only the heights of the nodes, and has no effect on results.
+  // Creates an empty list. `seed` seeds the random node heights, which affect only performance.
   SkipList(Arena& arena, std::uint64_t seed);
   SkipList(const SkipList&) = delete;
   SkipList& operator=(const SkipList&) = delete;
@@ -59,8 +59,9 @@ class SkipList {
   Entry* NewNode(int height, std::string_view key, std::uint64_t trailer, std::string_view value);
   int RandomHeight();
 
-  // The two neighbours of an internal key. Both come from the same step of the search, because
-  // loading the link between them again could return an entry that was inserted in the meantime.
+  // The result of Locate, which is the two entries on either side of an internal key. Locate
+  // returns both, because a caller that followed the link from `before` later could get an entry
+  // that the writer has inserted in the meantime.
   struct Place {
     const Entry* before;       // the last entry before the key, or the head
     const Entry* at_or_after;  // the first entry at or after the key, or nullptr
@@ -69,14 +70,16 @@ class SkipList {
   const Entry* Last() const;  // returns the head if the list is empty
 
   Arena& arena_;
-  Random random_;            // used only by the writer
-  Entry* const head_;        // has no key, and kMaxHeight links
-  std::atomic<int> height_;  // a reader that sees a stale height just starts lower
+  Random random_;      // used only by the writer
+  Entry* const head_;  // sentinel node with no key and kMaxHeight links
+  // The number of levels in use. A reader may see an outdated value, which only makes its search
+  // start at a lower level.
+  std::atomic<int> height_;
 };
 
-// Iterates in order over all entries that existed when it was created, and possibly over later
-// ones. This is safe because entries are never removed. Prev searches again from the head, which
-// takes O(log n) steps.
+// Iterates in order over all entries that existed when the iterator was created, and possibly over
+// later ones. Concurrent writes are safe, because entries are never removed. Nodes have no backward
+// links, so Prev searches from the head of the list, which takes O(log n) steps.
 class SkipList::Iterator {
  public:
   explicit Iterator(const SkipList& list) : list_(&list) {}

@@ -5,8 +5,9 @@
 namespace beachdb {
 namespace {
 
-// Returns the links of `entry`. The oldest version stores none, so it is treated as a list of
-// length one that jumps to itself.
+// Returns the links from `entry` to the older versions of its key. The oldest version has no stored
+// links. For that version, the function returns a length of 1 and a `jump` pointer to `entry`
+// itself, so that PushVersion needs no special case.
 VersionLinks LinksOrRoot(const Entry* entry) {
   return entry->has_older ? LinksOf(entry) : VersionLinks{nullptr, entry, 1};
 }
@@ -20,7 +21,10 @@ Entry* PushVersion(Arena& arena, const Entry* newest, std::string_view key, std:
   const VersionLinks head = LinksOrRoot(newest);
   const VersionLinks first = LinksOrRoot(head.jump);
   const VersionLinks second = LinksOrRoot(first.jump);
-  // If the next two jumps have equal lengths, the new jump spans both of them.
+  // Choose the target of the new entry's `jump` pointer, which lets searches skip versions.
+  // Starting at `newest`, follow two `jump` pointers. If both skip the same number of versions, the
+  // new pointer goes to where the second one ends. Otherwise it goes to `newest`. This rule keeps
+  // searches at O(log n) steps.
   const bool merge = head.length - first.length == first.length - second.length;
   new (reinterpret_cast<char*>(entry) - sizeof(VersionLinks))
       VersionLinks{newest, merge ? first.jump : newest, head.length + 1};

@@ -24,7 +24,8 @@ struct VersionLinks {
 };
 static_assert(sizeof(VersionLinks) == 24);
 
-// Returns the links that precede `entry`. REQUIRES: entry->has_older.
+// Returns the links to older versions, which are stored in memory just before `entry`.
+// REQUIRES: entry->has_older.
 inline const VersionLinks& LinksOf(const Entry* entry) {
   return reinterpret_cast<const VersionLinks*>(entry)[-1];
 }

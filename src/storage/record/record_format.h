@@ -14,8 +14,9 @@
 //
 // The checksum covers the length, so a corrupt length is always detected. It also covers the file
 // identity and the offset, so a leftover record in a recycled file or a record from a misdirected
-// write fails the check. The padding must be zero and needs no checksum. It shares an aligned
-// 8-byte word with the end of the payload, so a torn write cannot separate the two.
+// write fails the check. The checksum does not cover the padding, which readers simply require to
+// be zero. The padding is in the same aligned 8-byte word as the end of the payload, so a torn
+// write cannot store one without the other.
 #pragma once
 
 #include <cstddef>
@@ -63,7 +64,7 @@ RecordHeader LoadRecordHeader(const char* p);
 enum class RecordFault : std::uint8_t {
   kEndOfFile,    // the remaining bytes, if any, are all zero and too few for a header
   kZeros,        // the header is all zeros, so nothing was written here
-  kStale,        // the header has another file number, such as old data in a recycled file
+  kStale,        // The header has the wrong file number, as leftover records in a recycled file do.
   kCutShort,     // the file ends inside the record
   kBadLength,    // the length exceeds kMaxRecordPayload
   kBadType,      // the type is not a RecordType
@@ -78,9 +79,10 @@ std::string_view RecordFaultName(RecordFault fault);
 // ends.
 inline bool IsCleanEnd(RecordFault fault) { return fault <= RecordFault::kStale; }
 
-// Returns the fault that can be detected from the header alone, or nullopt if the header is
-// plausible and the checksum must decide. `bytes_left` is the distance from the start of the record
-// to the end of the file, and must be at least kRecordHeaderSize.
+// Validates the fields of a record header without reading the payload. Returns the fault if a field
+// is invalid. Returns nullopt if the header is plausible, in which case the caller must still
+// verify the checksum. `bytes_left` is the distance from the start of the record to the end of the
+// file, and must be at least kRecordHeaderSize.
 std::optional<RecordFault> CheckRecordHeader(const RecordHeader& header, std::uint32_t file_number,
                                              std::uint64_t bytes_left);
 

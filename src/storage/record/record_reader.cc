@@ -67,7 +67,8 @@ Result<const char*> RecordReader::View(std::uint64_t offset, std::uint64_t size)
   if (offset >= buffer_offset_ && offset + size <= end) {
     return static_cast<const char*>(buffer_.data() + (offset - buffer_offset_));
   }
-  // Keep the requested bytes that are already buffered, and read the rest. Fill at least one chunk,
+  // The buffer does not hold the whole requested range. Move the part that it does hold to the
+  // front, and read the rest. To save system calls, fill the buffer with at least kChunkSize bytes,
   // unless the file ends first.
   const std::uint64_t wanted =
       std::min(std::max<std::uint64_t>(size, kChunkSize), file_size_ - offset);
@@ -167,9 +168,9 @@ Result<std::optional<std::uint64_t>> RecordReader::FindNextValid(std::uint64_t f
   };
   while (at < file_size_ && file_size_ - at >= kRecordHeaderSize) {
     if (at + kRecordHeaderSize > buffer_offset_ + buffer_size_ && zeros_before()) {
-      // Skip the space that the WAL preallocated but never wrote. A valid header is never all
-      // zeros, so it may start before the first written byte but must include that byte or a later
-      // one.
+      // Skip the space that the WAL preallocated but never wrote, which reads as zeros. A valid
+      // header may begin with zero bytes but is never all zeros. The search therefore resumes at
+      // the first aligned offset at which a header would include `data`, the next written byte.
       const std::uint64_t data = file_->SkipUnwritten(at);
       if (data >= at + kRecordHeaderSize) {
         at = (data - kRecordHeaderSize) / kRecordAlignment * kRecordAlignment + kRecordAlignment;
@@ -179,7 +180,8 @@ Result<std::optional<std::uint64_t>> RecordReader::FindNextValid(std::uint64_t f
     ASSIGN_OR_RETURN(const char* p, View(at, kRecordHeaderSize));
     // Search only the buffered bytes. A later iteration of the loop reads the next chunk.
     const std::uint64_t size = buffer_offset_ + buffer_size_ - at;
-    // Compare the file number first, because it rejects nearly every offset.
+    // Advance to the next offset at which a header would contain this file's number. This cheap
+    // test rejects nearly every offset before the full header is checked.
     std::uint64_t i = 0;
     while (i + kRecordHeaderSize <= size && LoadFixed32(p + i + 12) != number) {
       i += kRecordAlignment;

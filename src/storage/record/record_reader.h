@@ -70,10 +70,11 @@ class RecordReader {
   // Searches every multiple of kRecordAlignment at or after `from` for a valid record. Moves the
   // reader to the first one and returns its offset, or returns nullopt if there is none.
   //
-  // The header check rejects almost every offset. However, user values may contain any number of
-  // nested byte sequences that look like records, so the search limits its checksum work to
-  // kScanBudget bytes plus 8 times the size of the searched range. It returns kCorruption if it
-  // reaches that limit, because it cannot tell whether valid records follow.
+  // A cheap header check rejects almost every offset, and only the remaining ones need a checksum.
+  // However, user values may contain any number of overlapping byte sequences that look like record
+  // headers. To bound its running time, the search checksums at most kScanBudget bytes plus 8 times
+  // the size of the searched range. If it reaches that limit, it returns kCorruption, because it
+  // cannot tell whether valid records follow.
   Result<std::optional<std::uint64_t>> FindNextValid(std::uint64_t from);
 
   static constexpr std::size_t kChunkSize = 1u << 20;      // bytes
@@ -97,7 +98,7 @@ class RecordReader {
   std::uint64_t file_size_;
   RecordStop stop_;
 
-  std::vector<char> buffer_;  // holds [buffer_offset_, buffer_offset_ + buffer_size_)
+  std::vector<char> buffer_;  // the file's bytes [buffer_offset_, buffer_offset_ + buffer_size_)
   std::uint64_t buffer_offset_ = 0;
   std::uint64_t buffer_size_ = 0;
   RecordHeader found_;  // the most recently read header, kept for error messages

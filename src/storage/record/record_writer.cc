@@ -12,8 +12,8 @@ char* RecordWriter::Encode(char* out, std::uint64_t offset, RecordType type, std
   const std::size_t length = head.size() + body.size();
   CHECK(length <= kMaxRecordPayload && offset % kRecordAlignment == 0);
   const std::size_t size = RecordSize(length);
-  // Zero the whole last word first. The header and the payload then overwrite the part of it that
-  // is not padding.
+  // Write the padding by zeroing the last 8 bytes of the record. The header and the payload, which
+  // are written next, overwrite those of the 8 bytes that are not padding.
   std::memset(out + size - kRecordAlignment, 0, kRecordAlignment);
   StoreFields(out, length, type);
   char* p = out + kRecordHeaderSize;

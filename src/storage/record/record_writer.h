@@ -25,8 +25,9 @@ class RecordWriter {
   char* Encode(char* out, std::uint64_t offset, RecordType type, std::string_view head,
                std::string_view body) const;
 
-  // Returns only the bytes that Encode would write before `body`, which avoids copying a large
-  // body. The caller writes these bytes, then `body`, and then zeros up to RecordSize.
+  // Encodes a record without copying `body`, which may be large. Returns the bytes that precede
+  // `body` in the file, which are the record header and `head`. The caller writes these bytes, then
+  // `body`, and then zero padding up to RecordSize.
   std::string EncodeFront(std::uint64_t offset, RecordType type, std::string_view head,
                           std::string_view body) const;
 

@@ -34,7 +34,7 @@ CoveringRange BlockBatch::RangeOf(const Item& item) {
 }
 
 void BlockBatch::Read() {
-  std::optional<ReadBuffer> buffer;  // needed only for files that require aligned reads
+  std::optional<ReadBuffer> buffer;  // allocated only if a file requires aligned reads (direct I/O)
   Round round;
   for (Item& item : Items()) {
     Status possible = item.table->CheckSize(item.number);

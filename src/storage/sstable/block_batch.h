@@ -33,8 +33,8 @@ class BlockBatch {
  public:
   static constexpr std::size_t kBlocksMax = 16;
 
-  // `fs` is the file system that opened the tables' files. `fill_cache` has the same meaning as
-  // ReadOptions::fill_cache.
+  // Creates an empty batch. `fs` is the file system that opened the tables' files. If `fill_cache`
+  // is true, the blocks that are read are offered to the block cache.
   BlockBatch(FileSystem& fs, bool fill_cache, LoadLimit* limit = nullptr)
       : fs_(fs), fill_cache_(fill_cache), limit_(limit) {}
 
@@ -52,13 +52,13 @@ class BlockBatch {
   struct Item {
     BlockLoader* table = nullptr;
     std::uint32_t number = 0;
-    // The buffer that receives the aligned range around the block, or nullptr if the read goes
-    // straight into `block`.
+    // With direct I/O, the read must cover an aligned range around the block, and this field points
+    // to the buffer that receives that range. It is nullptr if the read goes straight into `block`.
     char* memory = nullptr;
     Result<BlockRef> block = BlockRef();
     bool taken = false;
   };
-  // The items that one FileSystem::ReadMany call reads.
+  // A group of block reads that are submitted together in one FileSystem::ReadMany call.
   struct Round {
     std::size_t count = 0;
     std::size_t used = 0;  // bytes of the read buffer in use

@@ -80,7 +80,8 @@ bool BlockCompressor::WorthATry() {
 std::string_view BlockCompressor::Compress(std::string_view raw) {
   CHECK(compression_ != Compression::kNone);
   const std::size_t limit = raw.size() - raw.size() / 8;
-  // The buffer needs only `limit` bytes, because a larger result would be discarded anyway.
+  // Size the output buffer for `limit` bytes, which is 7/8 of the input. If the compressed block
+  // does not fit, it would save too little to be used anyway.
   if (out_.size() < limit) out_.resize(limit);
   std::size_t size = 0;
   if (compression_ == Compression::kLz4) {

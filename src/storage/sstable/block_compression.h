@@ -23,11 +23,13 @@ class BlockCompressor {
   BlockCompressor(const BlockCompressor&) = delete;
   BlockCompressor& operator=(const BlockCompressor&) = delete;
 
-  // Returns whether the caller should try to compress the next block. After many blocks in a row
-  // have failed to shrink, the next ones rarely do, so only a sample of them is tried.
+  // Returns whether the caller should try to compress the next block. If many blocks in a row have
+  // failed to shrink, the data is probably incompressible. To save CPU time, the function then
+  // returns true for only one block in 16, until a block shrinks again.
   bool WorthATry();
-  // Returns the compressed bytes, which stay valid until the next call. Returns an empty view if
-  // compression would save less than an eighth, which is not worth the time to decompress.
+  // Compresses `raw` and returns the compressed bytes, which stay valid until the next call.
+  // Returns an empty view if compression saves less than an eighth of the size, because such a
+  // small saving does not justify the cost of decompressing the block on every read.
   std::string_view Compress(std::string_view raw);
 
  private:
@@ -37,7 +39,8 @@ class BlockCompressor {
   std::unique_ptr<ZstdContext> zstd_;
   std::string out_;
   unsigned in_vain_ = 0;  // consecutive attempts that did not shrink the block
-  unsigned passed_ = 0;   // blocks seen while sampling; selects which ones are tried
+  // Counts the blocks since compression stopped paying off, so that WorthATry can pick every 16th.
+  unsigned passed_ = 0;
 };
 
 // Decompresses `block` into `out`, which must hold block.raw_size bytes.

@@ -12,7 +12,8 @@
 namespace beachdb {
 namespace {
 
-// Neighbouring blocks are loaded speculatively only while the cache has this much free space.
+// A cache miss also loads the neighbouring blocks, but only while the block cache has at least this
+// many bytes free.
 constexpr std::size_t kRoom = 128u << 10;
 
 }  // namespace
@@ -27,8 +28,10 @@ void BlockLoader::SetIndex(TableIndex index) {
 }
 
 void BlockLoader::OnManyReads(std::function<void()> tell) {
-  // A device reads 1 MiB in about the time of eight single-block reads. The threshold is only one
-  // read per MiB, because the prefetch runs in the background and no reader waits for it.
+  // Run the callback, which prefetches the whole file, after one single-block read per MiB of the
+  // file. Reading 1 MiB takes a device about as long as eight single-block reads, so the break-even
+  // point would be eight reads per MiB. The threshold is lower than that, because the prefetch runs
+  // in the background and no reader waits for it.
   constexpr std::uint64_t kBytesForARead = 1u << 20;
   constexpr std::uint64_t kReadsMin = 16;
   if (size() == 0) return;
@@ -43,15 +46,16 @@ void BlockLoader::CountSingleRead() const {
   }
 }
 
-// A block read with direct I/O is always admitted, because reading it again would cost another
-// device read.
+// Offer applies the cache's admission policy only to files that are read through the page cache. A
+// block that was read with direct I/O is always inserted, because reading it again would cost
+// another device read.
 BlockRef BlockLoader::Offer(std::uint32_t i, BlockRef block, CachePriority priority) {
   if (file_->alignment() == 1 && !cache_.Admits(handle(i).size)) return block;
   return cache_.Insert(slots_[i], std::move(block), priority);
 }
 
-// The run stays within an aligned group of eight blocks, so that misses on adjacent blocks choose
-// the same group.
+// LackingAround extends the range only within the aligned group of eight blocks that contains block
+// i. Cache misses on nearby blocks thus pick the same group instead of overlapping ranges.
 std::pair<std::uint32_t, std::uint32_t> BlockLoader::LackingAround(std::uint32_t i) const {
   constexpr std::uint32_t kGroup = 8;
   constexpr std::size_t kBytesMax = 64u << 10;
@@ -64,8 +68,8 @@ std::pair<std::uint32_t, std::uint32_t> BlockLoader::LackingAround(std::uint32_t
   return {first, last};
 }
 
-// A device reads 32 KiB almost as fast as 4 KiB. Loading the neighbours therefore warms up a cache
-// with free space, after startup or a compaction, with an eighth of the reads.
+// LoadAround reads up to eight blocks at once, because a device reads 32 KiB almost as fast as 4
+// KiB. After startup or a compaction, the cache therefore warms up with an eighth as many reads.
 void BlockLoader::LoadAround(std::uint32_t i, LoadLimit* limit) {
   const auto [first, last] = LackingAround(i);
   if (first == last) return;

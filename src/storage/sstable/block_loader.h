@@ -44,7 +44,8 @@ struct TableCounters {
 
 class BlockLoader {
  public:
-  // `seed` is the file's IdentityChecksum. `counters` may be nullptr.
+  // Creates a loader for `file`. `seed` is the file's IdentityChecksum, which is needed to verify
+  // block checksums. `counters` may be nullptr.
   BlockLoader(std::unique_ptr<File> file, std::uint32_t seed, BlockCache& cache,
               TableCounters* counters)
       : file_(std::move(file)), seed_(seed), cache_(cache), counters_(counters) {}
@@ -83,12 +84,14 @@ class BlockLoader {
   // Works like Lookup, but does not count as an access to the block.
   CachedBlock* Peek(std::uint32_t i) const { return BlockCache::Peek(slots_[i]); }
 
-  // The next functions return block i as described at the top of this file. If `limit` is given,
-  // they charge the decompressed bytes to it, and the caller charges the stored bytes.
-  // REQUIRES: the caller holds no EpochGuard, because they may block.
+  // Load and Read both read block i from the file, verify it and return it. Load also offers the
+  // block to the block cache, while Read bypasses the cache. If `limit` is given, they charge the
+  // block's decompressed size to it, and the caller must charge its size in the file.
+  // REQUIRES: the caller holds no EpochGuard, because these functions may block on I/O.
   Result<BlockRef> Load(std::uint32_t i, LoadLimit* limit = nullptr);
   Result<BlockRef> Read(std::uint32_t i, LoadLimit* limit = nullptr) const;
-  // Returns an empty reference on any failure. Call Read to get the block or the error.
+  // Returns block i if it can be read from the kernel's page cache. Returns an empty reference if
+  // it cannot, or if it is corrupt. The caller can then call Read to get the block or the error.
   BlockRef ReadCached(std::uint32_t i, LoadLimit* limit = nullptr) const;
   // Works like ReadCached, but may use a system call that never waits for the device.
   BlockRef ReadWithoutWaiting(std::uint32_t i, LoadLimit* limit = nullptr) const;
@@ -110,24 +113,28 @@ class BlockLoader {
   // Allocates memory for the stored bytes of block i. If the block is not compressed, this memory
   // becomes the block itself.
   BlockRef AllocateStored(std::uint32_t i) const;
-  // Verifies and returns block i after a read into `stored` (from AllocateStored) returned `got`.
+  // Verifies and returns block i, which the caller has read into `stored`, a buffer from
+  // AllocateStored. `got` is the result of that read, which is a byte count or an error.
   Result<BlockRef> Adopt(std::uint32_t i, BlockRef stored, const Result<std::size_t>& got,
                          LoadLimit* limit = nullptr) const;
-  // Verifies block i and returns a copy of it. The caller has read `range`, which contains the
-  // block, into `memory`, and that read returned `got`.
+  // Verifies block i and returns a copy of it. The caller has read the file range `range`, which
+  // contains the block, into `memory`. `got` is the result of that read, which is a byte count or
+  // an error.
   Result<BlockRef> Copy(std::uint32_t i, const CoveringRange& range, const char* memory,
                         const Result<std::size_t>& got, LoadLimit* limit = nullptr) const;
   // Verifies and decompresses the stored bytes of block i, and returns the block.
   Result<BlockRef> Make(std::uint32_t i, std::string_view stored, LoadLimit* limit = nullptr) const;
-  // Verifies the checksum of the stored bytes and returns their parts. Open, Expand and Validate
-  // are the three steps of Make, for callers that supply their own memory.
+  // Verifies the checksum of `stored`, the bytes of block i in the file, and returns the block's
+  // contents, compression type and uncompressed size. Callers that supply their own memory call
+  // Open, Expand and Validate, in that order, instead of Make.
   Result<StoredBlock> Open(std::uint32_t i, std::string_view stored) const;
   // Decompresses the block into `raw`, which must hold its raw size plus kBlockSlack bytes.
   Status Expand(std::uint32_t i, const StoredBlock& stored, char* raw) const;
   // Checks the structure of the decompressed contents (DataBlock::Validate).
   Status Validate(std::uint32_t i, std::string_view contents) const;
 
-  // Counts a read for OnManyReads. Call it before each system call that is made for a single block.
+  // Counts one single-block read toward the threshold that triggers the OnManyReads callback. Call
+  // it before each system call that reads a single block.
   void CountSingleRead() const;
   void CountRead(std::uint64_t bytes) const;
   Error BlockError(std::uint32_t i, const Error& error) const;
@@ -138,8 +145,8 @@ class BlockLoader {
   // Tries to load block i and its neighbours into the cache with one read. It does so only while
   // the cache has free space, and it ignores errors.
   void LoadAround(std::uint32_t i, LoadLimit* limit);
-  // Returns the first and last block (inclusive) of the uncached run around block i. Returns {i, i}
-  // if loading the neighbours is not worthwhile.
+  // Returns the numbers of the first and last of the consecutive uncached blocks around block i.
+  // Returns {i, i} if loading the neighbouring blocks is not worthwhile.
   std::pair<std::uint32_t, std::uint32_t> LackingAround(std::uint32_t i) const;
 
   const std::unique_ptr<File> file_;

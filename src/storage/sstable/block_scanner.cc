@@ -16,8 +16,9 @@ constexpr int kRunBeforePieces = 2;
 constexpr std::size_t kFirstPiece = 16u << 10;
 constexpr std::size_t kLargestPiece = 256u << 10;
 constexpr std::size_t kCompactPiece = 512u << 10;
-// The longest run of cached blocks that a piece may include. Up to this size, reading them again is
-// cheaper than a second request to the device.
+// One read-ahead request may span blocks that are already cached, but at most this many bytes of
+// them in a row. Up to this size, reading them again is cheaper than a second request to the
+// device.
 constexpr std::size_t kLargestGap = 64u << 10;
 
 }  // namespace
@@ -93,9 +94,10 @@ Result<DataBlock> BlockScanner::FetchFromPiece(std::uint32_t i, ScanStep step) {
   return Hold(i, std::move(block));
 }
 
-// Returns the last block of the piece that begins at block i. This is the furthest uncached block
-// in the direction of the scan that is within `wanted` bytes and does not follow a long run of
-// cached blocks.
+// Returns the number of the last block to include in a read-ahead request that begins at block i.
+// That is the furthest uncached block in the direction of the scan that keeps the request within
+// `wanted` bytes. The request also stops before more than kLargestGap bytes of consecutive cached
+// blocks.
 std::uint32_t BlockScanner::EndOfPiece(std::uint32_t i, ScanStep step, std::size_t wanted) const {
   const BlockHandle first = blocks_->handle(i);
   const bool back = step == ScanStep::kBackward;
@@ -113,8 +115,8 @@ std::uint32_t BlockScanner::EndOfPiece(std::uint32_t i, ScanStep step, std::size
   return end;
 }
 
-// Reads block i, and as many of the following blocks in the direction of the scan as fit in a
-// piece.
+// Reads block i into the read-ahead buffer piece_, together with as many of the next blocks in the
+// direction of the scan as fit in the current read-ahead size.
 Status BlockScanner::ReadPiece(std::uint32_t i, ScanStep step) {
   const BlockHandle handle = blocks_->handle(i);
   File& file = blocks_->file();
@@ -125,7 +127,7 @@ Status BlockScanner::ReadPiece(std::uint32_t i, ScanStep step) {
   const std::uint64_t end = std::max(handle.end(), last.end());
   const std::uint64_t from = begin / file.alignment() * file.alignment();
   const std::size_t size = RoundUp(end - from, file.alignment());
-  piece_end_ = 0;  // the piece is empty until the read succeeds
+  piece_end_ = 0;  // mark the read-ahead buffer as empty until the read succeeds
   piece_begin_ = 0;
   Resize(blocks_->cache(), piece_, size + kBlockSlack);
   ASSIGN_OR_RETURN(const std::size_t got, file.ReadAt(from, {piece_.data(), size}));
@@ -145,8 +147,9 @@ Status BlockScanner::ReadPiece(std::uint32_t i, ScanStep step) {
 
 Result<DataBlock> BlockScanner::OpenInPlace(std::uint32_t i, std::string_view stored) {
   ASSIGN_OR_RETURN(const StoredBlock opened, blocks_->Open(i, stored));
-  // An uncompressed block is used in place. Its trailer and the spare bytes at the end of the
-  // buffer provide the kBlockSlack bytes after it.
+  // Use an uncompressed block directly in the read-ahead buffer. DataBlock may read up to
+  // kBlockSlack bytes past the end of a block. That is safe here, because ReadPiece allocates that
+  // many spare bytes at the end of the buffer.
   const char* raw = opened.contents.data();
   if (opened.compression != Compression::kNone) {
     Resize(blocks_->cache(), raw_, opened.raw_size + kBlockSlack);

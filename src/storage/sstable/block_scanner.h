@@ -1,10 +1,11 @@
 // Fetches the data blocks of one table, one after another, for an iterator.
 //
-// A cached block is used in place. After a seek, uncached blocks are first read one at a time. From
-// the third block after the seek's own, the scanner reads ahead in "pieces" that grow from 16 KiB
-// to 256 KiB, so a long scan in either direction needs few reads. Compactions read 512 KiB pieces
-// from the start. A piece ends at an uncached block and includes the cached blocks in between.
-// Otherwise a scan of a mostly cached table would need one read for each missing block.
+// A cached block is used in place. If the block that a seek lands in or the two blocks after it are
+// not cached, they are read one at a time. After that, the scanner reads ahead. Each read-ahead
+// request, called a "piece", is larger than the last, from 16 KiB up to 256 KiB, so a long scan in
+// either direction needs few reads. Compactions read 512 KiB pieces from the start. A piece runs
+// from one uncached block to another and includes any cached blocks in between. Otherwise a scan of
+// a mostly cached table would need one read for each missing block.
 //
 // Thread safety: not thread-safe.
 // Lifetime: the block that Fetch returns is valid until the next Fetch, or longer if KeepsBehind is
@@ -34,14 +35,16 @@ enum class ScanKind : std::uint8_t {
 // The iterator operation that needs the block.
 enum class ScanStep : std::uint8_t { kSeek, kForward, kBackward };
 
-// The cost of a scan so far. It is updated only once per block, so it is cheap enough to be always
-// on.
+// Statistics about the work that a scan has done so far. They are always collected, which is cheap
+// because they are updated only once per block.
 struct ScanCost {
-  std::uint64_t tables = 0;  // tables entered; counted by the caller that iterates over several
+  // The number of tables that the scan has visited. BlockScanner does not set this field. The
+  // iterator that moves from table to table does.
+  std::uint64_t tables = 0;
   std::uint64_t blocks_cached = 0;
   std::uint64_t blocks_read = 0;
   std::uint64_t reads = 0;       // read calls on the file
-  std::uint64_t bytes_read = 0;  // bytes that those calls returned
+  std::uint64_t bytes_read = 0;  // bytes read from the file
 
   ScanCost& operator+=(const ScanCost& other) {
     tables += other.tables;
@@ -57,7 +60,8 @@ class BlockScanner {
  public:
   BlockScanner(BlockLoader& blocks, ScanKind kind) : blocks_(&blocks), kind_(kind) {}
   ~BlockScanner();
-  BlockScanner(BlockScanner&&) noexcept = default;  // the cache charge moves with the buffers
+  // The new object takes over the buffers, and with them their charge against the cache's budget.
+  BlockScanner(BlockScanner&&) noexcept = default;
 
   std::uint32_t blocks() const { return blocks_->size(); }
   std::uint32_t Find(std::string_view key, std::uint64_t trailer) const {
@@ -70,11 +74,11 @@ class BlockScanner {
   // Returns whether the last fetched block came from the cache. REQUIRES: ScanKind::kCompact.
   bool from_cache() const { return static_cast<bool>(block_); }
   const ScanCost& cost() const { return cost_; }
-  // Returns whether the last fetched block stays valid through one more Fetch with
-  // ScanStep::kBackward.
+  // Returns whether the block that Fetch returned last will remain valid after the next call to
+  // Fetch, provided that the call passes ScanStep::kBackward.
   bool KeepsBehind() const { return static_cast<bool>(block_); }
-  // Returns data block i, verified. After an error, the only block still valid is the one that
-  // KeepsBehind promised to keep.
+  // Returns data block i, after verifying it. The call invalidates the previously fetched block,
+  // even if it fails. The exception is a backward step for which KeepsBehind() returned true.
   Result<DataBlock> Fetch(std::uint32_t i, ScanStep step);
 
  private:
@@ -85,7 +89,8 @@ class BlockScanner {
   Status ReadPiece(std::uint32_t i, ScanStep step);
   Result<DataBlock> OpenInPlace(std::uint32_t i, std::string_view stored);
   DataBlock Hold(std::uint32_t i, BlockRef block);
-  // Makes `buffer` hold at least `size` bytes, and updates the charge to the cache.
+  // Makes `buffer` hold at least `size` bytes, and charges the change in its size to the memory
+  // budget of `cache`.
   static void Resize(BlockCache& cache, AlignedBuffer& buffer, std::size_t size);
 
   BlockLoader* blocks_;
@@ -97,12 +102,12 @@ class BlockScanner {
   // values.
   BlockRef behind_;
 
-  AlignedBuffer piece_;  // holds the file's bytes [piece_begin_, piece_end_)
+  AlignedBuffer piece_;  // read-ahead buffer with the file's bytes [piece_begin_, piece_end_)
   std::uint64_t piece_begin_ = 0;
   std::uint64_t piece_end_ = 0;
   std::size_t piece_size_ = 0;  // bytes to request in the next read
 
-  AlignedBuffer raw_;  // one decompressed block of the piece
+  AlignedBuffer raw_;  // the current block of the read-ahead buffer, after decompression
 };
 
 }  // namespace beachdb

@@ -12,7 +12,8 @@
 namespace beachdb {
 namespace {
 
-// The size of the first search window. The window grows if the block does not end within it.
+// The number of bytes that SearchBlock reads at first. It reads more if it finds no end of a block
+// in them.
 constexpr std::uint64_t kFirstWindow = 16u << 10;
 
 // Returns the stored size of the block at the start of `bytes`, or 0 if no block ends within
@@ -23,7 +24,7 @@ std::size_t FindBlockEnd(std::string_view bytes, std::uint32_t seed, std::uint64
   std::uint32_t crc = crc32c::Extend(seed, {position, sizeof position});
   std::size_t summed = 0;
   for (std::size_t at = 1; at + kBlockTrailerSize <= bytes.size(); ++at) {
-    // Compute the checksum only where the bytes look like a trailer.
+    // Skip the positions whose bytes cannot be a block trailer, so that few checksums are computed.
     if (!MayBeBlockTrailer(bytes.data() + at)) continue;
     const std::size_t covered = at + 8;
     crc = crc32c::Extend(crc, bytes.substr(summed, covered - summed));

@@ -17,7 +17,7 @@ namespace beachdb {
 inline constexpr std::uint64_t kBlockSearchWindow = 8u << 20;  // bytes
 
 struct FoundBlock {
-  BlockHandle handle;  // size is 0 if no block was found within the window
+  BlockHandle handle;  // handle.size is 0 if the search found no block
   BlockType type = BlockType::kData;
 };
 

@@ -18,8 +18,9 @@ struct BlockTrace {
   BlockHandle handle;
   bool cached = false;
   std::uint32_t entries = 0;
-  std::uint32_t compared = 0;  // key heads compared
-  std::uint32_t newer = 0;     // versions of the key that are newer than the snapshot
+  // number of 4-byte key prefixes that the search in the block compared
+  std::uint32_t compared = 0;
+  std::uint32_t newer = 0;  // versions of the key that are newer than the snapshot
 };
 
 // The place where a lookup found the block.

@@ -48,7 +48,8 @@ Result<Shape> ReadShape(std::string_view raw) {
   if (shape.entries == 0 || shape.prefix_size > kMaxKeySize) {
     return Bad(fmt::format("{} entries, prefix of {} bytes", shape.entries, shape.prefix_size));
   }
-  // Both sums are computed in 64 bits, so they cannot overflow.
+  // The entry count comes from the file and may be huge. The two offsets below are computed in 64
+  // bits, so they cannot overflow.
   shape.offsets_at = kDataBlockHeaderSize + shape.prefix_size + std::size_t{4} * shape.entries;
   shape.entries_at = shape.offsets_at + std::size_t{shape.width} * (std::size_t{shape.entries} + 1);
   if (shape.entries_at > raw.size()) {
@@ -57,7 +58,8 @@ Result<Shape> ReadShape(std::string_view raw) {
   return shape;
 }
 
-// Checks the encoded `entry`, whose key head is `head`. Returns a description of the fault, or
+// Checks one encoded entry of a data block. `head` holds the 4 key bytes that follow the block's
+// common prefix, which are stored apart from the entry. Returns a description of the fault, or
 // nullptr if the entry is well formed.
 const char* EntryFault(std::string_view entry, std::uint32_t head, std::uint32_t prefix_size) {
   std::uint32_t remainder = 0;
@@ -123,21 +125,24 @@ void DataBlock::CopyKey(std::uint32_t i, std::string* key) const {
   key->append(entry.tail, entry.tail_size());
 }
 
-// Compares entry i with a target that has the same head. `rest` is the target's key after the
-// prefix. Returns a negative number, zero or a positive number if the entry sorts before, at or
-// after the target.
+// Compares entry i with a search target. `rest` is the target's key without the block's common
+// prefix, and the caller has checked that its first 4 bytes match Head(i). Returns a negative
+// number if the entry sorts before the target, zero if they are equal, and a positive number
+// otherwise.
 int DataBlock::Compare(std::uint32_t i, std::string_view rest, std::uint64_t trailer) const {
   const Entry entry = At(i);
   const int order = std::string_view(entry.tail, entry.tail_size()).compare(Tail(rest));
   if (order != 0) return order;
-  // The heads and tails are equal. If the lengths differ, the shorter key's head was padded with
-  // zeros, so that key is a prefix of the longer one.
+  // All key bytes compared so far are equal, but the keys can still differ in length, because
+  // Head() pads a short key with zeros. In that case the shorter key is a prefix of the longer one,
+  // and sorts first.
   if (entry.remainder_size != rest.size()) return entry.remainder_size < rest.size() ? -1 : 1;
   return entry.trailer > trailer ? -1 : entry.trailer < trailer ? 1 : 0;
 }
 
-// Returns the first entry whose head is not less than `head`. The search is branch-free. It turns
-// each comparison into a mask, because compilers would emit a branch for a conditional addition.
+// Returns the index of the first entry i for which Head(i), the first 4 key bytes after the block's
+// common prefix, is at least `head`. The binary search avoids unpredictable branches by turning
+// each comparison into a bit mask. Compilers would emit a branch for a plain conditional addition.
 std::uint32_t DataBlock::FirstByHead(std::uint32_t head) const {
   std::uint32_t first = 0;
   for (std::uint32_t length = size_; length > 1;) {
@@ -169,7 +174,8 @@ bool DataBlock::Find(std::uint32_t aim, std::string_view key, std::uint64_t trai
   };
   const std::uint32_t head = KeyHead32(rest);
   if (Head(aim) != head) return false;
-  // The first entry with a matching head is almost always the one we want.
+  // `aim` is the first entry whose leading key bytes match those of `key`. It is almost always the
+  // wanted entry, so check it before searching further.
   if (is_at(aim) && entry->trailer <= trailer) return true;
   const std::uint32_t i = LowerBoundAmongEqualHeads(aim, rest, trailer);
   return i < size_ && Head(i) == head && is_at(i);
@@ -189,9 +195,10 @@ std::uint32_t DataBlock::LowerBound(std::uint32_t aim, std::string_view key,
   return Head(aim) == KeyHead32(rest) ? LowerBoundAmongEqualHeads(aim, rest, trailer) : aim;
 }
 
-// Returns the first entry at or after the target, given that `first` is the first entry with the
-// target's head. Usually `first` is the answer. Otherwise thousands of entries may share the head
-// (versions of one key), so this uses a binary search too.
+// Returns the index of the first entry at or after the search target. `first` is the first entry
+// that matches the target in the 4 key bytes after the block's common prefix, and is usually the
+// answer. If it is not, the function does a binary search, because thousands of entries (such as
+// the versions of one key) may match in those bytes.
 std::uint32_t DataBlock::LowerBoundAmongEqualHeads(std::uint32_t first, std::string_view rest,
                                                    std::uint64_t trailer) const {
   if (Compare(first, rest, trailer) >= 0) return first;

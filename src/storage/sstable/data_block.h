@@ -19,10 +19,10 @@
 //   8            trailer         seqno << 8 | kind
 //   rest         value
 //
-// A search compares the prefix once and then does a binary search in the array of heads, which
-// takes two or three cache lines in a 4 KiB block. It reads only the entries whose head equals the
-// target's. The layout is a slotted page with key heads ("poor man's normalized keys", Graefe and
-// Larson 2001).
+// A search compares the prefix once and then does a binary search in the array of heads (the next 4
+// bytes of each key), which takes two or three cache lines in a 4 KiB block. It reads only the
+// entries whose head equals that of the key it is looking for. The layout is a slotted page with
+// "poor man's normalized keys" (Graefe and Larson 2001).
 #pragma once
 
 #include <bit>
@@ -38,8 +38,8 @@
 namespace beachdb {
 
 inline constexpr std::size_t kDataBlockHeaderSize = 12;
-// Readers copy key bytes 16 at a time, so they may read this many bytes past the end of a block.
-// They never use those bytes.
+// The number of bytes after the end of a data block that must be readable memory. Iterators copy
+// keys 16 bytes at a time, so they may read that far past the block. They ignore the extra bytes.
 inline constexpr std::size_t kBlockSlack = 16;
 
 // A view of a data block that has passed Validate or that this process built. It is cheap to copy.
@@ -47,8 +47,8 @@ inline constexpr std::size_t kBlockSlack = 16;
 class DataBlock {
  public:
   struct Entry {
-    std::uint32_t remainder_size;  // length of the key after the prefix
-    const char* tail;              // the key bytes after the head
+    std::uint32_t remainder_size;  // key length without the block's common prefix
+    const char* tail;              // the key without the common prefix and the 4 bytes after it
     std::uint64_t trailer;
     std::string_view value;
 
@@ -64,10 +64,10 @@ class DataBlock {
         heads_(base + kDataBlockHeaderSize + prefix_size_),
         offsets_(heads_ + std::size_t{4} * size_) {}
 
-  // Checks, in one pass, everything that the functions below rely on: sizes, offsets, key limits
-  // and entry kinds. If it succeeds, no search can read outside the block. It does not check the
-  // order of the keys. Since the checksum has matched, a wrong order can only come from a bug. It
-  // would cause wrong results, and Table::Verify detects it.
+  // Checks the structure of the block `raw` in one pass: its sizes, offsets, key lengths and entry
+  // kinds. If the check succeeds, no DataBlock method can read outside the block. Validate does not
+  // check the order of the keys. The caller has already verified the checksum, so only a bug could
+  // cause a wrong order. Such a block would give wrong results, and Table::Verify detects it.
   static Status Validate(std::string_view raw);
 
   std::uint32_t size() const { return size_; }  // number of entries
@@ -79,7 +79,9 @@ class DataBlock {
     const char* end = base_ + Offset(i + 1);
     std::uint32_t remainder_size = static_cast<unsigned char>(*p++);
     if (remainder_size >= 0x80) [[unlikely]] {
-      std::uint32_t long_size = 0;  // separate, so that remainder_size can stay in a register
+      // Pass the address of a separate variable, so that the compiler can keep remainder_size in a
+      // register.
+      std::uint32_t long_size = 0;
       p = LoadLongSize(p, &long_size);
       remainder_size = long_size;
     }
@@ -92,8 +94,8 @@ class DataBlock {
   // Returns the address of the first entry.
   const char* entries() const { return base_ + Offset(0); }
 
-  // Prefetches the cache lines that a search of the block at `base` reads first: the header, the
-  // heads and the offsets. `base` need not point to valid memory.
+  // Prefetches the start of the block at `base`, which a search reads first. It holds the header
+  // and the arrays of 4-byte key prefixes and entry offsets. `base` need not point to valid memory.
   static void Prefetch(const char* base) {
     constexpr int kLines = 4;
     for (int line = 0; line < kLines; ++line) __builtin_prefetch(base + 64 * line);
@@ -115,8 +117,9 @@ class DataBlock {
     for (std::ptrdiff_t line = 1; line <= kLines; ++line) __builtin_prefetch(entry - 64 * line);
   }
 
-  // Returns whether the block has only a few large entries. The hardware prefetcher cannot predict
-  // where the next one begins.
+  // Returns whether the block has at most kSparse entries, which usually means that they are large.
+  // Callers prefetch the entries of such a block explicitly, because the hardware prefetcher cannot
+  // predict where each one begins.
   bool sparse() const { return size_ <= kSparse; }
   // Prefetches the beginning of every entry. REQUIRES: sparse().
   void PrefetchEntries() const {
@@ -127,16 +130,17 @@ class DataBlock {
     }
   }
 
-  // Copies the complete user key of entry i into `key`. This is meant for tools. Iterators avoid
-  // copying the prefix for every entry.
+  // Copies the complete user key of entry i into `key`. This function is meant for tools. Iterators
+  // do not use it, because it copies the block's common key prefix again for every entry.
   void CopyKey(std::uint32_t i, std::string* key) const;
 
-  // Aim and Find split a lookup into two steps, so that the caller can do other work while the
-  // prefetch completes.
+  // Aim and Find split a lookup into two steps, so that the caller can do other work while the CPU
+  // prefetches the entry.
   //
-  // Aim returns the first entry that could have `key`, or size() if there is none, and prefetches
-  // it. Find takes that result and sets `entry` to the newest version of `key` at or after
-  // `trailer` in internal key order. It returns false if the block has no such version.
+  // Aim returns the index of the first entry that could have the user key `key`, and prefetches
+  // that entry. It returns size() if no entry can match. Find takes that index as `aim`, and looks
+  // for the newest version of `key` whose trailer is at most `trailer`. If the block has such a
+  // version, Find stores it in `entry` and returns true.
   std::uint32_t Aim(std::string_view key) const;
   bool Find(std::uint32_t aim, std::string_view key, std::uint64_t trailer, Entry* entry) const;
 
@@ -145,7 +149,8 @@ class DataBlock {
   std::uint32_t LowerBound(std::string_view key, std::uint64_t trailer) const;
   // Works like the overload above, but continues from `aim`, the result of Aim(key).
   std::uint32_t LowerBound(std::uint32_t aim, std::string_view key, std::uint64_t trailer) const;
-  // Returns how many heads a search compares: those of the binary search plus one final comparison.
+  // Returns the number of 4-byte key prefixes that a search in this block compares, which is one
+  // for each step of the binary search plus one at the end. Lookup traces report this number.
   std::uint32_t HeadsCompared() const {
     return static_cast<std::uint32_t>(std::bit_width(size_ - 1)) + 1;
   }
@@ -165,8 +170,8 @@ class DataBlock {
     return wide_ ? LoadFixed32(offsets_ + std::size_t{4} * i)
                  : LoadFixed16(offsets_ + std::size_t{2} * i);
   }
-  // Decodes a multi-byte varint whose first byte is p[-1] into `size`. Returns the address after
-  // it.
+  // Finishes decoding a varint of several bytes, whose first byte the caller has already read from
+  // p[-1]. Stores the value in `size` and returns the address after the varint.
   static const char* LoadLongSize(const char* p, std::uint32_t* size);
   std::uint32_t FirstByHead(std::uint32_t head) const;
   int Compare(std::uint32_t i, std::string_view rest, std::uint64_t trailer) const;

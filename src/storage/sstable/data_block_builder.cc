@@ -14,7 +14,7 @@ constexpr std::size_t kNarrowLimit = 1u << 16;  // bytes that 2-byte offsets can
 
 struct Layout {
   std::size_t prefix_size = 0;
-  std::size_t entry_bytes = 0;  // total size of the entries only
+  std::size_t entry_bytes = 0;  // total size of the entries, without the block's header and arrays
 
   std::size_t TotalSize(std::size_t entries, std::size_t width) const {
     return kDataBlockHeaderSize + prefix_size + 4 * entries + width * (entries + 1) + entry_bytes;
@@ -104,8 +104,9 @@ bool DataBlockBuilder::Add(const EntryView& entry, std::size_t target) {
   if (!empty() && size > target) return false;
   const std::string_view user_key = Copy(entry.user_key);
   const std::string_view value = Copy(entry.value);
-  // Assign field by field. Copying a temporary EntryView would stall, because the CPU would load it
-  // from the stack before the stores to it have completed.
+  // Assign the fields one by one instead of copying a temporary EntryView. The copy would load the
+  // temporary from the stack right after it was stored there, which stalls the CPU (a
+  // store-forwarding stall).
   EntryView& added = entries_.emplace_back();
   added.user_key = user_key;
   added.trailer = entry.trailer;
@@ -122,9 +123,12 @@ std::string_view DataBlockBuilder::Copy(std::string_view bytes) {
   return {copy, bytes.size()};
 }
 
-// Starts a new chunk. Existing entries are never moved, so they stay in the earlier chunks.
+// Allocates a new buffer of at least `at_least` bytes for copies of keys and values. The earlier
+// buffers are kept, because entries_ still points into them.
 void DataBlockBuilder::NewChunk(std::size_t at_least) {
-  constexpr std::size_t kFirst = 8192;  // fits a default-size block with its key prefixes repeated
+  // The size of the first buffer. It is twice the default block size, because the buffer holds full
+  // keys while a block stores their common prefix only once.
+  constexpr std::size_t kFirst = 8192;
   const std::size_t size = std::max({at_least, 2 * chunk_size_, kFirst});
   chunks_.push_back(std::make_unique_for_overwrite<char[]>(size));
   chunk_size_ = size;
@@ -141,8 +145,8 @@ void DataBlockBuilder::Clear() {
   free_ = chunks_.back().get();
 }
 
-// Returns the totals as they would be after adding `entry`. Keys arrive in order, so a prefix
-// shared by the first and last keys is shared by all.
+// Returns the block's counts and sizes as they would be after adding `entry`. Keys arrive in sorted
+// order, so the common prefix of the first key and the new key is the common prefix of all keys.
 DataBlockBuilder::Totals DataBlockBuilder::TotalsWith(const EntryView& entry) const {
   Totals sum = totals_;
   const std::size_t key_size = entry.user_key.size();

@@ -59,11 +59,12 @@ class DataBlockBuilder {
   std::string_view Copy(std::string_view bytes);
   void NewChunk(std::size_t at_least);
 
-  std::vector<EntryView> entries_;               // keys and values point into chunks_
-  std::vector<std::unique_ptr<char[]>> chunks_;  // each larger than the previous one
-  std::size_t chunk_size_ = 0;                   // size of the last chunk
-  char* free_ = nullptr;                         // start of the last chunk's free space
-  char* end_ = nullptr;                          // end of the last chunk
+  std::vector<EntryView> entries_;  // keys and values point into chunks_
+  // Buffers that hold the copies of the keys and values. Each is larger than the previous one.
+  std::vector<std::unique_ptr<char[]>> chunks_;
+  std::size_t chunk_size_ = 0;  // size of the last chunk
+  char* free_ = nullptr;        // start of the last chunk's free space
+  char* end_ = nullptr;         // end of the last chunk
   Totals totals_;
   std::size_t size_ = 0;
 };

@@ -13,14 +13,17 @@ namespace beachdb {
 namespace {
 
 constexpr std::size_t kBitsPerLine = kFilterLineSize * 8;
-// A filter must fit in one block. With more keys than that allows, its false positive rate rises.
+// The maximum number of 64-byte lines in a Bloom filter, which must fit in one block. If a table
+// has so many keys that it would need more lines, its false positive rate is higher than
+// configured.
 constexpr std::size_t kMaxLines = (kMaxBlockSize - kFilterHeaderSize) / kFilterLineSize;
 
 }  // namespace
 
-// A plain Bloom filter is best with ln 2 * bits_per_key probes. The best number for a blocked
-// filter is a little lower, because some lines are fuller than average. The measurements are in
-// docs/internals/decisions/0004-block-layout.md.
+// The number of bits to set per key is 0.6 * bits_per_key. For a classic Bloom filter, the best
+// factor is ln 2 (0.69). This filter keeps all bits of a key in one cache line, and some lines get
+// more keys than average, so a slightly lower factor gives fewer false positives. The measurements
+// are in docs/internals/decisions/0004-block-layout.md.
 int FilterProbes(int bits_per_key) {
   return std::clamp(bits_per_key * 6 / 10, 1, kMaxFilterProbes);
 }

@@ -35,11 +35,13 @@ inline constexpr std::uint64_t kProbeMultiplier = 0x9e3779b97f4a7c15;  // 2^64 /
 
 __extension__ using Uint128 = unsigned __int128;
 
-// Returns the number of probes that minimises false positives for the given bits per key.
+// Returns how many bits the filter should set for each key (the number of probes) in order to
+// minimise false positives, given a filter size of `bits_per_key` bits per key.
 int FilterProbes(int bits_per_key);
 
-// Calls `visit(bit)` for each of a key's bit positions within its line. Stops and returns false as
-// soon as `visit` returns false, and otherwise returns true.
+// Calls `visit(bit)` for each bit position that the key with this hash uses within its 512-bit line
+// of the filter. Stops and returns false as soon as `visit` returns false, and otherwise returns
+// true.
 template <typename Visit>
 inline bool VisitFilterBits(std::uint64_t hash, int probes, Visit visit) {
   std::uint64_t product = hash * kProbeMultiplier;
@@ -65,7 +67,8 @@ class FilterBuilder {
   std::size_t Lines() const;
 
   int bits_per_key_;
-  std::deque<std::uint64_t> hashes_;  // a deque grows in small steps without copying
+  // The hashes of all added keys. Unlike a vector, a deque grows without copying its elements.
+  std::deque<std::uint64_t> hashes_;
 };
 
 class Filter {

@@ -13,14 +13,15 @@
 //   k       separator key
 //   8       trailer         present only if continues is 1
 //
-// A separator is the smallest internal key that belongs to its block. It is greater than the last
-// entry of the previous block, and not greater than the first entry of its own block.
+// A block's separator is a lower bound for the internal keys in that block. It is greater than the
+// last entry of the previous block, and less than or equal to the first entry of its own block.
 //
-// If those two entries have different user keys, the separator is the shortest prefix of the second
-// key that is greater than the first, and it sorts before all versions of that prefix. If the
-// versions of one user key continue across the block boundary, the separator is that key with the
-// previous entry's trailer minus one, and `continues` is 1. The first block has an empty separator.
-// As a result, a lookup reads exactly one block, however many versions the key has.
+// If those two entries have different user keys, the separator is the shortest prefix of the later
+// key that is greater than the earlier key. It has no trailer and sorts before all versions of that
+// prefix. If both entries are versions of one user key, the separator is that key with the earlier
+// entry's trailer minus one, and `continues` is 1. The first block has an empty separator.
+// Separators can thus distinguish the versions of a key, so a lookup reads exactly one block,
+// however many versions the key has.
 #pragma once
 
 #include <cstdint>
@@ -36,8 +37,9 @@ inline constexpr std::size_t kIndexHeaderSize = 8;
 struct IndexEntry {
   std::uint32_t stored_size = 0;  // size of the data block in the file
   std::string_view separator;
-  // If true, the separator has a trailer and sorts between two versions of its key. If false, it
-  // sorts before all versions.
+  // True if the versions of one user key continue from the previous block into this block. The
+  // separator is then that key, and `trailer` says which version divides the two blocks. If false,
+  // the separator sorts before all versions of its key.
   bool continues = false;
   std::uint64_t trailer = UINT64_MAX;
 };

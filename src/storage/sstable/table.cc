@@ -14,8 +14,9 @@
 namespace beachdb {
 namespace {
 
-// Verifies a metadata block (any block after the data blocks) and returns its contents. Such blocks
-// are never compressed, so the contents cannot be larger than the file.
+// Verifies a metadata block (filter, index, range tombstones or properties) and returns its
+// contents. Metadata blocks are never compressed, and this function rejects one that is. A corrupt
+// file therefore cannot make Open allocate more memory for a block than the file's size.
 Result<std::string_view> OpenMetaBlock(std::string_view stored, BlockType type, std::uint32_t seed,
                                        std::uint64_t offset) {
   ASSIGN_OR_RETURN(const StoredBlock block, OpenBlock(stored, type, seed, offset));
@@ -153,8 +154,9 @@ Result<bool> Table::GetFromFile(std::uint32_t number, std::string_view key, Seqn
                    fill_cache ? blocks_.Load(number, limit) : blocks_.Read(number, limit));
   notes.Search(blocks_.handle(number), DataBlock(block.block()->data()), key, trailer);
   const bool found = Search(block.block(), key, trailer, hit);
-  // Set the pin only on a hit. The caller reuses `hit` for the next table, and would mistake a
-  // leftover pin for the pin of that table's block.
+  // Store the block reference in hit->pin only if the key was found. Otherwise the caller reuses
+  // `hit` for the next table, and would wrongly assume that the leftover reference keeps that
+  // table's value in memory.
   if (found) hit->pin = std::move(block);
   if (!found) RARE_BRANCH("get_reads_block_in_vain");
   return found;
@@ -195,8 +197,9 @@ template Result<bool> Table::GetFromFile(std::uint32_t, std::string_view, Seqno,
 template Result<bool> Table::GetFromFile(std::uint32_t, std::string_view, Seqno, bool, TableHit*,
                                          BlockNotes, LoadLimit*);
 
-// Searches one block. The separators guarantee that if the table has a version of `key` at or after
-// `trailer`, the first such version is in this block (index_block.h).
+// Searches `block` for the newest version of `key` whose trailer is at most `trailer`, and returns
+// whether it found one. No other block needs to be searched, because the index always selects the
+// block that holds that version if the table has it (index_block.h).
 bool Table::Search(CachedBlock* block, std::string_view key, std::uint64_t trailer,
                    TableHit* hit) const {
   const DataBlock data(block->data());

@@ -35,8 +35,8 @@ namespace beachdb {
 struct TableHit {
   std::uint64_t trailer = 0;
   std::string_view value;
-  // The block that contains `value`. Construct BlockRef(block) to keep it after releasing the
-  // guard.
+  // The block that contains `value`. To keep using `value` after releasing the EpochGuard,
+  // construct a BlockRef from this block first.
   CachedBlock* block = nullptr;
   BlockRef pin;
 };
@@ -57,8 +57,9 @@ class Table : public std::enable_shared_from_this<Table> {
   Table(const Table&) = delete;
   Table& operator=(const Table&) = delete;
 
-  // Prefetches the key's cache line of the filter. Call it for all tables before testing the first,
-  // so that the cache misses overlap.
+  // Prefetches the part of the Bloom filter that MayContain will read for this key. A lookup should
+  // call it on all candidate tables before it calls MayContain on any, so that the CPU cache misses
+  // overlap.
   void PrefetchFilter(std::uint64_t key_hash) const { filter_.Prefetch(key_hash); }
   // Returns false if the key is certainly absent. Always returns true if the table has no filter.
   bool MayContain(std::uint64_t key_hash) const { return filter_.MayContain(key_hash); }
@@ -70,15 +71,18 @@ class Table : public std::enable_shared_from_this<Table> {
   template <typename Notes = NoBlockNotes>
   Result<bool> Get(std::string_view key, Seqno snapshot, bool fill_cache, TableHit* hit,
                    Notes notes = {});
-  // GetCached is the first half of Get, which never reads the file. If it returns kNotCached, pass
-  // *number to GetFromFile.
+  // GetCached looks up `key` as Get does, but uses only the block cache and never reads the file.
+  // If the block is not cached, it returns kNotCached and stores the block's number in *number. The
+  // caller then passes that number to GetFromFile.
   // REQUIRES: the caller holds an EpochGuard.
   enum class Answer : std::uint8_t { kFound, kAbsent, kNotCached };
   template <typename Notes = NoBlockNotes>
   Answer GetCached(std::string_view key, Seqno snapshot, TableHit* hit, std::uint32_t* number,
                    Notes notes = {});
-  // Reads block `number` and searches it. This is the second half of Get, and has the same result.
-  // REQUIRES: the caller holds a reference to the table but no EpochGuard, because it may block.
+  // Completes a lookup for which GetCached returned kNotCached. Reads block `number` from the file,
+  // searches it, and returns the same result as Get.
+  // REQUIRES: the caller holds a reference to the table. It must not hold an EpochGuard, because
+  // the read may block.
   template <typename Notes = NoBlockNotes>
   Result<bool> GetFromFile(std::uint32_t number, std::string_view key, Seqno snapshot,
                            bool fill_cache, TableHit* hit, Notes notes = {},
@@ -101,15 +105,17 @@ class Table : public std::enable_shared_from_this<Table> {
   // Returns the range tombstones, which are valid as long as the table is open.
   const RangeTombstones& ranges() const { return ranges_; }
 
-  // Returns the properties as stored in the file. Their seqnos do not include the base seqno.
+  // Returns the properties as stored in the file. The `base_seqno` that was passed to Open has not
+  // been added to their sequence numbers.
   const TableProperties& properties() const { return properties_; }
   // Returns the bytes charged to the cache for the index, filter, properties and cache slots.
   std::size_t memory_usage() const { return memory_usage_; }
   const std::string& path() const { return blocks_.path(); }
   std::uint64_t file_size() const { return file_size_; }
   BlockLoader& blocks() { return blocks_; }
-  // Returns the amount that is added to every stored trailer, which is the base seqno shifted left
-  // by 8.
+  // Returns the amount that readers must add to the trailer (seqno << 8 | kind) of every stored
+  // entry. It is the `base_seqno` that was passed to Open, shifted left by 8 bits, and is nonzero
+  // only for ingested tables.
   std::uint64_t base_trailer() const { return base_trailer_; }
 
   // Verify reads and checks every byte of the file. It checks all blocks, the order of the entries,
@@ -118,7 +124,7 @@ class Table : public std::enable_shared_from_this<Table> {
   struct VerifyResult {
     std::uint64_t bytes = 0, blocks = 0, entries = 0;
     std::uint32_t file_checksum = 0;  // CRC-32C of the whole file, to compare with the manifest's
-    Endings endings;                  // computed from the entries, not taken from the properties
+    Endings endings;                  // summary of the expiry times that were found in the entries
     std::vector<std::string> problems;
   };
   VerifyResult Verify();
@@ -141,17 +147,21 @@ class Table : public std::enable_shared_from_this<Table> {
   bool Search(CachedBlock* block, std::string_view key, std::uint64_t trailer, TableHit* hit) const;
   bool FindIn(const DataBlock& data, std::uint32_t aim, std::string_view key, std::uint64_t trailer,
               CachedBlock* block, TableHit* hit) const;
-  // Converts a seek trailer to the form stored in the blocks by subtracting the base. A trailer
-  // older than the base becomes 0, which sorts after all versions of a key.
+  // Converts the trailer of a search target so that it can be compared with the trailers in the
+  // file, which do not include the table's base seqno. If the target is older than the base seqno,
+  // no entry of the table is visible to it. The result is then 0, which sorts after all versions of
+  // a key.
   std::uint64_t StoredTrailer(std::uint64_t trailer) const {
     return trailer >= base_trailer_ ? trailer - base_trailer_ : 0;
   }
 
   const std::uint64_t base_trailer_;
-  bool has_ranges_ = false;  // placed in the cache line that every lookup reads
+  // Whether the table has range tombstones. Every lookup checks this field, so it is placed in the
+  // same cache line as the other fields that lookups read.
+  bool has_ranges_ = false;
   BlockLoader blocks_;
   Filter filter_;
-  std::string range_bytes_;  // the bytes that ranges_ points into
+  std::string range_bytes_;  // the encoded range tombstones, which ranges_ points into
   RangeTombstones ranges_;
   TableProperties properties_;
   std::uint64_t file_size_ = 0;

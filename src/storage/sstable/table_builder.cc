@@ -15,15 +15,17 @@
 namespace beachdb {
 namespace {
 
-// A larger target block size would only waste memory.
+// The upper limit for TableOptions::block_size. Larger settings are reduced to it, because larger
+// blocks would only waste memory.
 constexpr std::size_t kMaxBlockTarget = 64u << 20;
 // The scratch buffer is reused for the next block unless a very large block has grown it beyond
 // this size.
 constexpr std::size_t kMaxScratch = 4u << 20;
 
-// Returns the maximum size of a block's contents. In memory, a block also has a CachedBlock header
-// and kBlockSlack bytes. If `target` is a page or more, it must include this overhead, so that a
-// one-page block really fits in one page and a lookup in it causes only one TLB miss.
+// Returns the maximum size of a block's contents for the configured block size `target`. In the
+// block cache, a block also needs a CachedBlock header and kBlockSlack spare bytes. If `target` is
+// at least one page, the result leaves space for this overhead. A 4 KiB block then fits in exactly
+// one page of memory, so a lookup in it causes only one TLB miss.
 std::size_t LargestBlock(std::size_t target) {
   constexpr std::size_t kPage = 4096;
   constexpr std::size_t kBeside = sizeof(CachedBlock) + kBlockSlack;

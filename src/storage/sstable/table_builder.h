@@ -43,22 +43,24 @@ struct TableOptions {
 
 class TableBuilder {
  public:
-  // `job` records which job writes the table and from which inputs (table_properties.h). Warm
-  // blocks (warm_blocks.h) are charged to `cache`. If `cache` is nullptr, none are kept.
+  // Creates a builder that writes to `file`. `job` is stored in the table's properties, and says
+  // which flush or compaction wrote the table and from which inputs. If `cache` is given, the
+  // builder keeps copies of the new blocks that are likely to be read soon (warm_blocks.h), and
+  // charges their memory to `cache`.
   TableBuilder(std::unique_ptr<File> file, const FileIdentity& identity,
                const TableOptions& options, TableJob job, std::uint64_t created_micros,
                BlockCache* cache = nullptr);
-  ~TableBuilder();  // the caller must remove an unfinished file
+  ~TableBuilder();  // if Finish has not succeeded, the caller must remove the file
 
   TableBuilder(const TableBuilder&) = delete;
   TableBuilder& operator=(const TableBuilder&) = delete;
 
   // Adds an entry. Returns kInvalidArgument if the entry does not sort after all earlier entries,
-  // or if it exceeds the limits of the data model. This keeps corrupt input that passed its
+  // or if its key or value exceeds the size limits. These checks stop corrupt input that passed its
   // checksums from spreading to new tables.
   //
-  // `warm` says that the entry came from a cached block. A block in which most entries are warm is
-  // kept for the cache.
+  // Pass true for `warm` if the entry was read from a block in the block cache. If that is true for
+  // most entries of a new block, the builder keeps a copy of the block to insert into the cache.
   Status Add(std::string_view user_key, std::uint64_t trailer, std::string_view value,
              bool warm = false);
 
@@ -69,14 +71,18 @@ class TableBuilder {
 
   // Writes the rest of the table, syncs and closes the file, and returns the table's summary.
   //
-  // `ranges` are the table's range tombstones in stored order (kv/range_tombstones.h). `reach` is
-  // the largest key that they may cover, whatever their end keys say, or empty if it is unknown.
+  // `ranges` are the table's range tombstones, in the order of StoredBefore
+  // (kv/range_tombstones.h). The table's recorded key range is extended to include them. `reach` is
+  // the largest key that the tombstones can cover, and caps that extension even if their end keys
+  // are larger. Pass an empty `reach` if that key is unknown.
+  //
   // Every table needs at least one entry. If there are only range tombstones, Finish adds a
   // redundant point tombstone for the first key of the first range.
   // REQUIRES: an entry was added, or `ranges` is not empty.
   Result<TableSummary> Finish(std::span<const RangeTombstone> ranges = {},
                               std::string_view reach = {});
-  // Returns the blocks that were kept for the cache. Call it after Finish.
+  // Returns the copies of the new blocks that should be inserted into the block cache, because
+  // their entries came from cached blocks. Call it after Finish.
   WarmBlocks TakeWarmBlocks() { return std::move(warm_blocks_); }
 
  private:
@@ -108,12 +114,15 @@ class TableBuilder {
   TableProperties properties_;
   std::vector<std::uint64_t> ends_;   // expiry times of the values with a TTL, in seconds
   std::uint64_t estimated_size_ = 0;  // file size without the current block
-  // The last entry of the previous block. The current block's separator must be greater than it.
+  // The key and trailer of the last entry in the previous block. They are needed to compute the
+  // index key that separates that block from the current one.
   std::string previous_block_key_;
   std::uint64_t previous_block_trailer_ = 0;
   std::string scratch_;  // a block before compression
   WarmBlocks warm_blocks_;
-  int warm_balance_ = 0;  // warm entries minus cold entries in the current block
+  // The number of entries in the current block that came from cached blocks, minus the number that
+  // did not. If it is positive, the finished block is kept for the cache.
+  int warm_balance_ = 0;
   bool has_millisecond_ttl_ = false;
   Status status_;
 };

@@ -112,9 +112,11 @@ class TableDumper {
     if (footer->ranges.size != 0) DumpRanges(footer->ranges);
   }
 
-  // Prints the header and takes the checksum seed from the identity in it, even if the header is
-  // corrupt. If that identity is wrong, every checksum in the file fails and is reported. An
-  // identity given by the caller is only compared with the header's.
+  // Prints the file header, and sets seed_, which is needed to verify block checksums. The seed
+  // comes from the database identity and file number in the header, even if the header is corrupt.
+  // If those fields are damaged, every checksum in the file fails and is reported.
+  // options_.identity does not affect the seed. It is only compared with the header, and a mismatch
+  // is reported.
   void DumpHeader() {
     char bytes[kFileHeaderSize];
     if (const Status read = ReadExactly(file_, 0, bytes); !read.ok()) {
@@ -224,6 +226,8 @@ class TableDumper {
     TellFilterBits(*contents);
   }
 
+  // Prints how many bits of the Bloom filter are set, in total and per line, as the options
+  // request.
   // REQUIRES: Filter::Decode has accepted `contents`.
   void TellFilterBits(std::string_view contents) {
     const std::uint32_t lines = LoadFixed32(contents.data() + 8);
@@ -319,7 +323,9 @@ class TableDumper {
       DumpHex(footer.index, {Part::kIndex});
       return SearchBlocks();
     }
-    const std::string kept(*contents);  // copied, because the data blocks reuse the buffer
+    // Copy the index, because reading the data blocks overwrites the buffer that `contents` points
+    // to.
+    const std::string kept(*contents);
     DumpHex(footer.index, {Part::kIndex});
     IndexBlockReader reader(kept);
     const auto count = reader.ReadCount();

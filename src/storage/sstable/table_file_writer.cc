@@ -17,8 +17,8 @@ constexpr std::size_t kPiece = 1u << 20;  // bytes per write
 
 }  // namespace
 
-// The buffer is a quarter larger than kPiece, so the block that crosses that boundary rarely needs
-// a bigger buffer.
+// The writer flushes its buffer once it holds kPiece bytes. The buffer is a quarter larger than
+// that, so that the block that crosses this threshold usually fits without a reallocation.
 TableFileWriter::TableFileWriter(std::unique_ptr<File> file)
     : file_(std::move(file)), buffer_(kPiece + kPiece / 4) {
   CHECK(AlignedBuffer::kAlignment % file_->alignment() == 0);
@@ -26,7 +26,8 @@ TableFileWriter::TableFileWriter(std::unique_ptr<File> file)
 
 char* TableFileWriter::Reserve(std::size_t size) {
   if (used_ + size > buffer_.size()) {
-    // AlignedBuffer rounds up to whole pages, so the padding of the last write always fits.
+    // Finish pads the last write to the file's alignment. That padding needs no extra space here,
+    // because AlignedBuffer rounds its size up to whole pages.
     AlignedBuffer buffer(used_ + size);
     std::memcpy(buffer.data(), buffer_.data(), used_);
     buffer_ = std::move(buffer);
@@ -38,7 +39,8 @@ Status TableFileWriter::Commit(std::size_t size) {
   checksum_ = crc32c::Extend(checksum_, {buffer_.data() + used_, size});
   used_ += size;
   if (used_ < kPiece) return OkStatus();
-  // Write only multiples of kPiece, so that the page cache can keep each piece as one large folio.
+  // Write only whole multiples of kPiece (1 MiB), so that the kernel's page cache can hold each MiB
+  // in one large folio (a group of pages that it manages as a unit).
   return WriteFront(used_ / kPiece * kPiece);
 }
 
@@ -47,8 +49,9 @@ Status TableFileWriter::Append(std::string_view bytes) {
   return Commit(bytes.size());
 }
 
-// checksum_ stays valid. A header ends with its own CRC, so the CRC over a whole header is the same
-// for all headers.
+// AddFeature rewrites the file header, but need not update checksum_, the CRC of the whole file. A
+// header ends with its own CRC, and the CRC of any data followed by its own CRC is a constant.
+// Every valid header therefore contributes the same value to checksum_.
 Status TableFileWriter::AddFeature(std::uint32_t feature) {
   const auto patch = [feature](char* bytes) -> Status {
     ASSIGN_OR_RETURN(FileHeader header, DecodeFileHeader({bytes, kFileHeaderSize}, kTableMagic));

@@ -55,9 +55,10 @@ Status CheckPlaces(const Footer& footer, std::uint64_t footer_offset) {
   return OkStatus();
 }
 
-// Returns the highest possible compression ratio. LZ4 needs at least one byte per 255 bytes, and
-// Zstandard at least four per 128 KiB. A block that claims more is corrupt, and is rejected before
-// memory is allocated for it.
+// Returns the highest compression ratio that the algorithm can achieve. LZ4 needs at least one byte
+// of output per 255 bytes of input, and Zstandard needs at least four bytes per 128 KiB. A block
+// whose recorded uncompressed size implies a higher ratio is corrupt, and is rejected before memory
+// is allocated for it.
 std::uint64_t MaxRatio(Compression compression) {
   switch (compression) {
     case Compression::kNone:
@@ -189,8 +190,9 @@ Result<Footer> DecodeFooter(std::string_view bytes, std::uint32_t seed, std::uin
     return Error(Code::kNotSupported, fmt::format("footer: format version {}, this build reads {}",
                                                   version, kFormatVersion));
   }
-  // Version 1 does not use these bytes. A later format that uses them must have a higher version
-  // number.
+  // Check that the footer's reserved bytes are zero. Format version 1 does not use them, and a
+  // later format that uses them must have a higher version number, so any other value is
+  // corruption.
   const bool clean = AllZero(bytes.substr(12, 4)) && AllZero(bytes.substr(28, 4)) &&
                      AllZero(bytes.substr(44, 4)) && AllZero(bytes.substr(60, 4)) &&
                      AllZero(bytes.substr(76, 4)) && AllZero(bytes.substr(88, 36));

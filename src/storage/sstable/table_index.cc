@@ -39,7 +39,8 @@ Result<TableIndex> TableIndex::Decode(std::string_view contents, std::uint64_t d
                                                 index.offsets_.back(), data_end));
   }
   if (entries.empty()) return index;
-  // The separators are sorted, so a prefix shared by the first and the last is shared by all.
+  // Find the common prefix of all separator keys. They are sorted, so it is enough to compare the
+  // first with the last.
   const std::string_view first = entries.front().separator;
   index.prefix_ = first.substr(0, SharedPrefix(first, entries.back().separator));
   std::vector<std::uint64_t> heads;
@@ -68,8 +69,8 @@ void TableIndex::BuildLevels(const std::vector<std::uint64_t>& heads) {
     std::vector<Node> nodes((level.size() + kFanout - 1) / kFanout);
     std::vector<std::uint64_t> greatest;
     for (std::size_t i = 0; i < nodes.size() * kFanout; ++i) {
-      // Pad the last node with UINT64_MAX, which is never less than a target and so is never
-      // counted.
+      // Fill the unused positions of the last node with UINT64_MAX. A search counts the values that
+      // are less than its target, so it never counts these.
       nodes[i / kFanout].heads[i % kFanout] = i < level.size() ? level[i] : UINT64_MAX;
     }
     for (std::size_t i = 0; i < nodes.size(); ++i) {
@@ -82,8 +83,10 @@ void TableIndex::BuildLevels(const std::vector<std::uint64_t>& heads) {
   }
 }
 
-// Returns how many heads are less than `head`. It descends the tree and reads one cache line per
-// level. The cache slots for one leaf are as large as the leaf, so two prefetches cover them.
+// Returns how many separator keys have a head (their first 8 bytes after the common prefix) that is
+// less than `head`. It descends the B-tree and reads one cache line per level. If `slots` is given,
+// it also prefetches the block cache slots of the blocks under the leaf that it reaches. Those
+// slots take as many bytes as one cache line, so two prefetches cover them at any alignment.
 std::uint32_t TableIndex::CountLess(std::uint64_t head, const BlockCache::Slot* slots) const {
   static_assert(sizeof(BlockCache::Slot) * kFanout == sizeof(Node));
   std::size_t node = 0;
@@ -98,8 +101,9 @@ std::uint32_t TableIndex::CountLess(std::uint64_t head, const BlockCache::Slot* 
   return static_cast<std::uint32_t>(node * kFanout + levels_[0][node].CountLess(head));
 }
 
-// Returns whether separator i, which has the same head as the target, sorts at or before the
-// target.
+// Returns whether separator key i sorts at or before the search target. `rest` is the target's key
+// without the common prefix. The caller has checked that the first 8 bytes of `rest` match the
+// separator.
 bool TableIndex::AtOrBefore(std::uint32_t i, std::string_view rest, std::uint64_t trailer) const {
   std::string_view in = std::string_view(tails_).substr(tail_at_[i]);
   std::uint32_t packed = 0;
@@ -109,7 +113,8 @@ bool TableIndex::AtOrBefore(std::uint32_t i, std::string_view rest, std::uint64_
   if (const int order = in.substr(0, tail).compare(SeparatorTail(rest)); order != 0)
     return order < 0;
   if (size != rest.size()) return size < rest.size();
-  // The user keys are equal. A separator without a trailer sorts before all versions of its key.
+  // The user keys are equal, so compare the trailers. A separator that has no trailer (its lowest
+  // bit in `packed` is 0) sorts before all versions of its key.
   return (packed & 1) == 0 || LoadFixed64(in.data() + tail) >= trailer;
 }
 
@@ -126,8 +131,8 @@ std::uint32_t TableIndex::Find(std::string_view key, std::uint64_t trailer,
   const std::uint64_t head = KeyHead64(rest);
   std::uint32_t low = CountLess(head, slots);
   if (low == separators || Head(low) != head) return low;
-  // Some separators have the same head as the target. Do a binary search among them by the full
-  // key.
+  // Some separator keys match the target in the 8 bytes that the B-tree holds. Do a binary search
+  // among them that compares the full keys.
   std::uint32_t high = head == UINT64_MAX ? separators : CountLess(head + 1, nullptr);
   while (low < high) {
     const std::uint32_t middle = low + (high - low) / 2;

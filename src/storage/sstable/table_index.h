@@ -1,10 +1,11 @@
 // The in-memory index of an open table, laid out for fast searches.
 //
-// The common prefix of the separators is stored once. The 8 bytes of each separator after that
-// prefix, read as a number, are its "head". The heads are the leaves of a static B-tree without
+// The index holds one separator key for each data block, which is a lower bound for the keys in
+// that block. The common prefix of the separators is stored once. The next 8 bytes of each
+// separator, read as a number, are its "head". The heads are the leaves of a static B-tree without
 // pointers, in which each node is one cache line of 8 heads (the layout of Khuong and Morin 2017).
 // A search over 8000 blocks reads five cache lines, and the upper three are almost always in the
-// CPU cache. The rest of a separator is read only if its head equals the target's.
+// CPU cache. The rest of a separator is read only if its head equals that of the search key.
 //
 // Thread safety: immutable after Decode, and therefore thread-safe.
 // Limits: accepts any valid index block, and uses at most a small multiple of that block's size in
@@ -36,12 +37,12 @@ class TableIndex {
     return {offsets_[i], static_cast<std::uint32_t>(offsets_[i + 1] - offsets_[i])};
   }
 
-  // Returns the number of the only block that can hold (key, trailer). The first entry at or after
-  // the target is either in that block or is the first entry of the next block. In the second case,
-  // the table has no version of `key` at or after the target.
+  // Returns the number of the only block that can hold the newest version of `key` whose trailer is
+  // at most `trailer`. If every entry of that block sorts before (key, trailer), the table has no
+  // such version, and a seek continues at the first entry of the next block.
   //
-  // Pass the table's cache slots as `slots` if you will read the resulting block's slot next. The
-  // search then prefetches the slot while it reads its own last cache line.
+  // A caller that will look up the block in the block cache should pass the table's array of cache
+  // slots as `slots`. Find then prefetches the block's slot during the last step of the search.
   std::uint32_t Find(std::string_view key, std::uint64_t trailer,
                      const BlockCache::Slot* slots = nullptr) const;
 
@@ -68,15 +69,19 @@ class TableIndex {
   bool AtOrBefore(std::uint32_t i, std::string_view rest, std::uint64_t trailer) const;
 
   std::vector<std::uint64_t> offsets_;  // start of each block, then the end of the last
-  // The fields below hold the separators of all blocks except the first, whose separator sorts
-  // before every key.
+  // The common prefix of the separator keys, which are the lower bounds of the blocks. This field
+  // and the ones below omit the first block, which needs no lower bound.
   std::string prefix_;
-  // The levels of the B-tree, leaves first. Each higher level holds the greatest head of every node
-  // in the level below.
+  // The levels of the B-tree, leaves first. The leaves hold the first 8 bytes after prefix_ of each
+  // separator key, as integers. Each higher level holds the greatest value of every node in the
+  // level below.
   std::vector<std::vector<Node>> levels_;
   std::vector<std::uint32_t> tail_at_;  // start of each separator in tails_
-  // Holds, for each separator, a varint (length after the prefix << 1 | continues), the bytes after
-  // the head, and the trailer if `continues` is set.
+  // The parts of the separator keys that the B-tree does not hold. Each separator is encoded as
+  // follows:
+  //   - a varint with the value (key length after prefix_) << 1 | IndexEntry::continues
+  //   - the key bytes that follow prefix_ and the 8 bytes in the B-tree
+  //   - the 8-byte trailer, only if IndexEntry::continues is set
   std::string tails_;
 };
 

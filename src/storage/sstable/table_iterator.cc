@@ -62,7 +62,9 @@ void TableIterator::SeekForPrev(std::string_view key, std::uint64_t trailer) {
   if (block_.sparse()) {
     LookAhead(ScanStep::kBackward);
   } else {
-    ahead_ = 0 - 2 * kWithinBlock;  // prefetch backward, which the hardware does not do
+    // Use a negative prefetch distance, because the hardware prefetcher does not follow a reverse
+    // scan.
+    ahead_ = 0 - 2 * kWithinBlock;
   }
   position_ = block_.LowerBound(std::exchange(aim_, size_), key, trailer);
   const bool exact = position_ < size_ && block_.KeyEquals(position_, key) &&
@@ -70,7 +72,7 @@ void TableIterator::SeekForPrev(std::string_view key, std::uint64_t trailer) {
   if (exact) {
     LoadEntry();
   } else {
-    Prev();  // position_ is at the first entry after the target
+    Prev();  // position_ is after the target, so the previous entry is the result
   }
 }
 
@@ -105,9 +107,10 @@ void TableIterator::LookAhead(ScanStep step) {
   if (back ? block_index_ == 0 : block_index_ + 1 == scanner_.blocks()) return;
   const char* next = scanner_.Peek(back ? block_index_ - 1 : block_index_ + 1);
   if (next == nullptr) return;
-  // In a forward scan, the next block's header, heads and offsets are prefetched while the first
-  // entries of this block are read. In a reverse scan they would come last, and a sparse block has
-  // too few entries to cover them, so in those cases prefetch them now.
+  // Prefetch the start of the next block, which holds the arrays that are needed to read any of its
+  // entries. A forward scan normally does not need this, because each step prefetches the matching
+  // position in the next block, beginning with its start. A reverse scan would reach that start
+  // last, and a block with few entries takes too few steps to cover it.
   if (back || block_.sparse()) DataBlock::Prefetch(next);
   ahead_ = reinterpret_cast<std::uintptr_t>(next) -
            reinterpret_cast<std::uintptr_t>(back ? block_.base() : block_.entries());
@@ -136,8 +139,8 @@ void TableIterator::Invalidate() {
   size_ = position_ = 0;
 }
 
-// Grows the key buffer to hold a key of `size` bytes, plus the words that LoadEntry copies past its
-// end.
+// Grows the key buffer to hold a key of `size` bytes. It adds spare space, because LoadEntry copies
+// 16 bytes at a time and may write past the end of the key.
 void TableIterator::GrowKey(std::size_t size) {
   const std::size_t wanted = size + 2 * kBlockSlack;
   if (wanted <= key_capacity_) return;

@@ -1,10 +1,10 @@
 // Iterates over the entries of one table in both directions. It satisfies the EntryIterator concept
 // (kv/iterator.h) without virtual calls.
 //
-// A step within a block takes only a few instructions. The block's key prefix is copied into the
-// key buffer once, when the block is entered. Each step then reads the entry's offset and key size,
-// and copies the 4-byte head and the rest of the key after that prefix. Long scans read ahead in
-// growing chunks (block_scanner.h).
+// A step within a block takes only a few instructions. The prefix that all keys of the block share
+// is copied into the key buffer once, when the iterator enters the block. Each step then reads the
+// entry's offset and key size, and copies only the part of the key that follows the prefix. Long
+// scans read ahead in growing chunks (block_scanner.h).
 //
 // Thread safety: not thread-safe. The iterator can be moved but not copied.
 // Lifetime: the Table must outlive the iterator, which pins its current block with a BlockRef.
@@ -30,7 +30,7 @@ class TableIterator {
       : scanner_(table.blocks(), kind), base_trailer_(table.base_trailer()) {}
 
   bool Valid() const { return position_ < size_; }
-  // REQUIRES: Valid() is true for user_key, trailer, value and PrevKeepsValue.
+  // user_key, trailer, value and PrevKeepsValue may be called only if Valid() is true.
   std::string_view user_key() const { return {key_.get(), key_size_}; }
   std::uint64_t trailer() const { return trailer_; }
   std::string_view value() const { return value_; }
@@ -48,10 +48,10 @@ class TableIterator {
   //
   // Locate finds the block for the target of the next Seek or SeekForPrev.
   void Locate(std::string_view key, std::uint64_t trailer);
-  // Prefetches the cache lines of the located block that a search reads first.
+  // Prefetches the start of the block that Locate found, which a search in that block reads first.
   void Approach();
-  // Enters the located block, and prefetches the target entry and the entries that follow it in the
-  // direction of the scan.
+  // Aim and AimForPrev load the block that Locate found. They prefetch the entry for `key` and the
+  // entries that a forward scan (Aim) or a reverse scan (AimForPrev) would read next.
   void Aim(std::string_view key);
   void AimForPrev(std::string_view key);
 
@@ -100,14 +100,17 @@ class TableIterator {
   std::uint32_t BlockOf(std::string_view key, std::uint64_t trailer) {
     return located_ != kNoBlock ? std::exchange(located_, kNoBlock) : scanner_.Find(key, trailer);
   }
-  // Enters the located block and returns whether that succeeded. After a failure, the seek that
-  // follows reads the block again and reports the error.
+  // Makes the block that Locate found the current block, and returns whether that succeeded. The
+  // caller can ignore a failure, because the seek that follows reads the block again and reports
+  // the error.
   bool EnterLocated() { return located_ != kNoBlock && EnterBlock(located_, ScanStep::kSeek); }
   // Makes block i the current block. On an error, it invalidates the iterator and returns false.
   bool EnterBlock(std::uint32_t i, ScanStep step);
-  // Chooses what to prefetch after `step` has entered a block. After a seek, the scan most likely
-  // continues within this block. If the block is sparse, the seek functions call this again with a
-  // direction, because the scan will probably leave the block.
+  // Sets ahead_, which determines what each step prefetches, after the iterator has entered a
+  // block. For kSeek, it prefetches within the current block, where the scan most likely continues.
+  // For kForward and kBackward, it prefetches the adjacent block if that block is cached. If a seek
+  // lands in a block with few entries, the scan will probably leave that block soon, so the seek
+  // calls LookAhead again with the direction of the scan.
   void LookAhead(ScanStep step);
   void NextBlock();
   void PrevBlock();
@@ -119,8 +122,9 @@ class TableIterator {
     if (entry.remainder_size >= kShortRemainder) [[unlikely]] {
       GrowKey(prefix_size_ + entry.remainder_size);
     }
-    // Copy whole words, even past the end of the key. Both the key buffer and the block have enough
-    // slack.
+    // Copy the key in fixed-size pieces, which is faster than copying its exact length but may run
+    // past its end. That is safe, because both the key buffer and the block are followed by spare
+    // bytes.
     char* key = key_.get() + prefix_size_;
     const std::uint32_t head = __builtin_bswap32(block_.Head(position_));
     std::memcpy(key, &head, 4);
@@ -133,11 +137,13 @@ class TableIterator {
     __builtin_prefetch(next + 64);
     key_size_ = prefix_size_ + entry.remainder_size;
     trailer_ = entry.trailer + base_trailer_;
-    // Copy the pointer and the size separately. A single 16-byte load would stall on the two 8-byte
-    // stores that have just written them.
+    // Copy the value's pointer and size separately. Copying the whole string_view would use one
+    // 16-byte load right after two 8-byte stores have written it, which stalls the CPU (a
+    // store-forwarding stall).
     value_ = {entry.value.data(), entry.value.size()};
   }
-  // Does the same as Table::StoredTrailer.
+  // Subtracts the table's base seqno from the trailer of a search target, so that it can be
+  // compared with the trailers in the file. This is the same conversion as Table::StoredTrailer.
   std::uint64_t Stored(std::uint64_t trailer) const {
     return trailer >= base_trailer_ ? trailer - base_trailer_ : 0;
   }
@@ -147,13 +153,16 @@ class TableIterator {
   DataBlock block_;
   std::uint32_t block_index_ = kNoBlock;
   std::uint32_t located_ = kNoBlock;
-  std::uint32_t aim_ = 0;  // result of DataBlock::Aim for the next seek; size_ if there is none
+  // The index of the entry at which the next seek starts its search, as computed by Aim. It equals
+  // size_ if Aim has not been called.
+  std::uint32_t aim_ = 0;
   std::uint32_t position_ = 0;
   std::uint32_t size_ = 0;  // entries in the current block; 0 if the iterator is invalid
   std::uint32_t prefix_size_ = 0;
-  // The distance from the current entry to the address that each step prefetches. If the next block
-  // is cached, that address is the same position in the next block, because the hardware prefetcher
-  // stops at the end of a page. Otherwise it is a little further on in this block.
+  // The distance in bytes from the current entry to the address that each step prefetches. If the
+  // next block is cached, that address is the matching position in the next block. The hardware
+  // prefetcher would not load that block, because it does not cross page boundaries. If the next
+  // block is not cached, the address is a little further on in the current block.
   std::uintptr_t ahead_ = 0;
 
   std::unique_ptr<char[]> key_;  // the block's prefix, then the rest of the current key

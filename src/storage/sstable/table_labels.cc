@@ -111,8 +111,8 @@ void LabelPropertiesBlock(ByteLabels& bytes) {
     const std::string_view name = TablePropertyName(tag);
     bytes.Take(static_cast<std::size_t>(VarintLength(tag)), fmt::format("tag {}: {}", tag, name));
     bytes.TakeVarint("size");
-    // Note where the value should end, to detect one that is shorter or longer than its declared
-    // size.
+    // Remember how many bytes should remain after this property's value, to detect a value that is
+    // shorter or longer than its declared size.
     const std::size_t behind = in.size();
     LabelPropertyValue(bytes, name, value.size());
     if (bytes.rest().size() < behind) break;
@@ -150,8 +150,8 @@ void LabelContents(ByteLabels& bytes, BlockType type) {
   }
 }
 
-// Labels the checksum of `covered` at file position `offset`. On a mismatch, it also prints the
-// expected value.
+// Prints the next 4 bytes, which are the stored checksum of the bytes `covered` at file position
+// `offset`. If the checksum is wrong, the label also shows the expected value.
 void LabelChecksum(ByteLabels& bytes, std::string_view covered, std::uint64_t offset,
                    std::uint32_t seed) {
   const std::uint32_t found = LoadFixed32(bytes.rest().data());

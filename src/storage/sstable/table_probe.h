@@ -34,7 +34,8 @@ class TableProbe {
     pin_ = BlockRef();
     table.blocks_.PrefetchSlot(number_);
   }
-  // Prefetches the block and returns true if it is cached. Otherwise returns false.
+  // Returns whether the block that Aim selected is in the block cache. If it is, the function also
+  // prefetches the start of the block into the CPU cache.
   bool AskForBlock() {
     block_ = table_->blocks_.Peek(number_);
     if (block_ == nullptr) return false;
@@ -42,8 +43,9 @@ class TableProbe {
     return true;
   }
   bool missing() const { return block_ == nullptr; }
-  // Pins the block, if it is cached, and returns a reference to the table. As long as the caller
-  // holds that reference, it may release its EpochGuard and take a new one.
+  // Prepares the lookup to outlive the caller's EpochGuard. Takes a reference to the block, if it
+  // is cached, and returns a reference to the table. While the caller holds the returned reference,
+  // it may release its EpochGuard and take a new one.
   std::shared_ptr<Table> Pin() {
     if (!missing()) {
       table_->blocks_.cache().CountHit(*block_);
@@ -51,8 +53,9 @@ class TableProbe {
     }
     return table_->shared_from_this();
   }
-  // Miss adds the uncached block to `batch`. After the batch has been read, Take fetches the block
-  // from it.
+  // Miss and Take handle a block that is not cached. Miss adds the block to the reads in `batch`.
+  // After the caller has called batch.Read(), Take gets the block from the batch, or returns the
+  // read error.
   void Miss(BlockBatch& batch) { place_ = batch.Add(table_->blocks_, number_); }
   Status Take(BlockBatch& batch) {
     ASSIGN_OR_RETURN(pin_, batch.Take(place_));
@@ -78,8 +81,8 @@ class TableProbe {
   std::uint64_t trailer_ = 0;
   std::uint32_t number_ = 0;
   CachedBlock* block_ = nullptr;
-  BlockRef pin_;           // set by Take or Pin
-  std::size_t place_ = 0;  // position of the missing block in its batch
+  BlockRef pin_;           // keeps block_ in memory; set by Take or Pin
+  std::size_t place_ = 0;  // position of the uncached block in the BlockBatch passed to Miss
   DataBlock data_;
   std::uint32_t entry_ = 0;
 };

@@ -10,7 +10,8 @@
 namespace beachdb {
 namespace {
 
-// These numbers are stored on disk. Never reuse one.
+// The tags that identify the properties in a properties block. Their numbers are stored on disk, so
+// a number must never be reused for another property.
 enum class Tag : std::uint32_t {
   kEntries = 1,
   kTombstones = 2,
@@ -39,7 +40,9 @@ enum class Tag : std::uint32_t {
   kLastEnd = 25,
 };
 constexpr auto kLastTag = static_cast<std::uint32_t>(Tag::kLastEnd);
-constexpr std::uint64_t kMaxSmallNumber = 1u << 20;  // limit for bits per key, level and enums
+// The largest valid value of the properties that are decoded into an int or an enum, such as the
+// output level and the filter's bits per key.
+constexpr std::uint64_t kMaxSmallNumber = 1u << 20;
 
 Error BadProperties(std::uint32_t tag, const std::string& message) {
   return Error(Code::kCorruption, fmt::format("properties block: tag {} {}", tag, message));

@@ -25,7 +25,7 @@ enum class TableOrigin : std::uint8_t { kFlush = 1, kCompaction = 2, kIngest = 3
 // Describes the job that wrote the table.
 struct TableJob {
   TableOrigin origin = TableOrigin::kFlush;
-  std::uint64_t id = 0;  // unique only until the database is reopened
+  std::uint64_t id = 0;  // the job's number, which is unique only until the database is reopened
   int output_level = 0;
   std::vector<std::uint64_t> inputs;  // table numbers for a compaction, WAL numbers for a flush
 };
@@ -38,11 +38,12 @@ struct TableProperties {
   std::uint64_t raw_key_bytes = 0;
   std::uint64_t raw_value_bytes = 0;
   std::uint64_t data_blocks = 0;
-  std::uint64_t data_bytes = 0;  // as stored, after compression
+  std::uint64_t data_bytes = 0;  // size of the data blocks in the file, after compression
   std::uint64_t index_bytes = 0;
   std::uint64_t filter_bytes = 0;
-  // Inclusive bounds on the user keys of all entries and of all keys that the range tombstones
-  // cover. largest_key may be the exclusive end of a range, which is neither an entry nor covered.
+  // The table's key range. Both bounds are inclusive, and the range contains the user keys of all
+  // entries and all keys that the range tombstones cover. largest_key may be slightly too large,
+  // because it can be the exclusive end key of a range tombstone.
   std::string smallest_key;
   std::string largest_key;
   Seqno smallest_seqno = 0;

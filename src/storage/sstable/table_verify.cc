@@ -28,7 +28,8 @@ class TableVerifier {
       if (!status.ok()) Report(table_.blocks_.BlockError(i, status.error()));
     }
     if (const Status meta = CheckMeta(); !meta.ok()) ReportHere(meta.error().message());
-    // If a block was unreadable, the totals cannot match, and that block has already been reported.
+    // Compare the totals with the table's properties only if every block was readable. Otherwise
+    // they cannot match, and the unreadable block has already been reported.
     if (complete_) CheckSums();
     return std::move(result_);
   }
@@ -153,9 +154,10 @@ class TableVerifier {
     }
   }
 
-  // Returns whether `key` is a valid value for the largest_key property. The table must not hold or
-  // delete any key after it, and it must not be beyond everything that the table holds or deletes.
-  // sums_.largest_key is the last entry's key, or the end of a range if that is greater.
+  // Returns whether `key` is a valid value for the table's largest_key property. It must be at
+  // least as large as every key that the table holds or that its range tombstones cover. It must
+  // also be at most sums_.largest_key, which is the last entry's key or the largest end key of a
+  // range tombstone, whichever is greater.
   bool MayBeLargest(std::string_view key) const {
     if (key < key_ || key > sums_.largest_key) return false;
     if (sums_.largest_key == key_) return true;
@@ -168,7 +170,8 @@ class TableVerifier {
     sums_.largest_key = key_;
     CountRanges();
     result_.endings = EndingsOf(ends_);
-    // Tables written by older versions have no expiry properties.
+    // Compare the expiry times only if the properties record them. Tables written by older releases
+    // do not, even if they contain entries with a TTL.
     if (p.endings.count > 0 && p.endings != result_.endings) {
       ReportHere(
           fmt::format("properties block: {} entries that expire from {} to {}, found {}, {}, {}",

@@ -24,11 +24,13 @@
 namespace beachdb {
 namespace {
 
-// The offsets of the identity fields in a file header (docs/reference/formats/file_header.md). They
-// are used to read the identity from a header that is corrupt elsewhere.
+// The offsets of the database identity and the file number in a file header
+// (docs/reference/formats/file_header.md). GuessIdentity reads these two fields directly when the
+// header is too corrupt to decode.
 constexpr std::size_t kDatabaseAt = 24;
 constexpr std::size_t kNumberAt = 40;
-// The number of bytes to print of a corrupt record, whose length field cannot be trusted.
+// The maximum number of bytes of a corrupt record that the hex dump prints. The limit is fixed,
+// because the length field of such a record cannot be trusted.
 constexpr std::size_t kDamageShown = 256;
 
 class LogDumper {
@@ -51,10 +53,12 @@ class LogDumper {
  private:
   Result<std::optional<FileIdentity>> DumpHeader();
   Result<std::optional<FileIdentity>> GuessIdentity(std::string_view block);
-  // Prints the annotated bytes that precede the first record: the header block and the stage.
+  // Prints an annotated hex dump of the bytes before the first record, which are the header block
+  // and the staging area for small records (wal/log_stage.h).
   Status LabelFront() const;
-  // Replaces file_ with a view in which the staged records of `identity` appear at their final
-  // offset.
+  // Replaces file_ with a view of the log that includes the records that are still in its staging
+  // area (wal/log_stage.h). The view shows each of them at the offset to which the writer would
+  // have copied it. Only records that belong to the file `identity` are included.
   Status Unstage(const FileIdentity& identity);
   Status DumpRecords(const FileIdentity& identity);
   // Reports why the reader stopped. Returns true if a valid record follows, and leaves the reader
@@ -109,8 +113,9 @@ Result<std::optional<FileIdentity>> LogDumper::DumpHeader() {
   return std::optional(header->identity);
 }
 
-// Returns the identity from a corrupt header if a record's checksum confirms it, and otherwise
-// nullopt.
+// Extracts the database identity and the file number from a corrupt header. Record checksums cover
+// both, so the function returns them only if at least one record in the file is valid with them.
+// Otherwise it returns nullopt.
 Result<std::optional<FileIdentity>> LogDumper::GuessIdentity(std::string_view block) {
   if (block.size() < kFileHeaderSize) return std::optional<FileIdentity>();
   FileIdentity identity;
@@ -295,7 +300,8 @@ Status LogDumper::LabelRecord(const Record& frame) const {
   LabelRecordHeader(header);
   ByteLabels payload(out_.sink(), frame.offset + kRecordHeaderSize, frame.payload);
   LabelLogEntry(payload);
-  // The reader has already checked that the padding is zero.
+  // Print zeros for the padding without reading it from the file. RecordReader has already checked
+  // that it is zero.
   const std::string padding(
       RecordSize(frame.payload.size()) - kRecordHeaderSize - frame.payload.size(), '\0');
   ByteLabels(out_.sink(), payload.offset(), padding).TakeRest("padding");

@@ -39,8 +39,9 @@ struct LogDumpOptions {
 };
 
 // Dumps the log to `out` and returns the number of problems found, or an error if the file cannot
-// be read. A bad record with no valid record after it also counts as a problem, because one file is
-// not enough to distinguish a torn tail from corruption.
+// be read. An invalid record at the end of the log counts as a problem, although it may be only a
+// write that a crash interrupted. The dump sees just this one file, so it cannot rule out
+// corruption.
 Result<std::uint64_t> DumpLog(FileSystem& fs, const std::string& path,
                               const LogDumpOptions& options, const DumpSink& out);
 

@@ -34,8 +34,9 @@ Result<std::unique_ptr<LogWriter>> LogFiles::Next(std::uint64_t capacity_min) {
   auto log = [&]() -> Result<std::unique_ptr<LogWriter>> {
     MutexLock lock(mu_);
     if (prepared_ != nullptr && prepared_->capacity() >= capacity_min) return std::move(prepared_);
-    // Any prepared log is too small for this entry. It cannot be used later either, because its
-    // number is lower than that of the log made now.
+    // If a log was prepared in advance, it is too small for this request, so discard it and make a
+    // new one. It cannot be kept for a later call, because logs must be used in order of file
+    // number and the new log gets a higher number.
     overtaken = std::move(prepared_);
     return Make({std::max(capacity_, capacity_min), SizeOfNext(capacity_min)});
   }();
@@ -90,8 +91,8 @@ Result<std::unique_ptr<LogWriter>> LogFiles::CreateOrRecycle(const FileIdentity&
   if (size.capacity != capacity_ || reusable_.empty()) {
     return LogWriter::Create(fs_, path, identity, size, now, features_);
   }
-  // Remove the file from the list first, because after an error we would not know which name it
-  // has.
+  // Remove the old log from reusable_ before recycling it. Recycle renames the file, so after an
+  // error we would not know whether the file still has its old name.
   const Reusable old = reusable_.back();
   reusable_.pop_back();
   return LogWriter::Recycle(fs_, PathOf(old.number), path, identity, size, old.log, now, features_);
@@ -111,8 +112,8 @@ bool LogFiles::KeepForReuse(const Reusable& log) {
 }
 
 void LogFiles::Remove(std::uint64_t number) const {
-  // The removal is not durable until the directory is next synced. It is harmless if the file
-  // reappears after a crash, because either its number is below the MANIFEST's log number or it
+  // The directory is not synced here, so the removed file may reappear after a crash. That is
+  // harmless. Either the MANIFEST already marks the log as obsolete, or the log was never used and
   // holds no records.
   // FAILPOINT: wal_remove
   const Status removed = Step("wal_remove", [&] { return fs_.RemoveFile(PathOf(number)); });

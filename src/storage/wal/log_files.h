@@ -36,8 +36,9 @@ namespace beachdb {
 
 class LogFiles {
  public:
-  // `new_number` must return a file number that is higher than all earlier ones, for files of any
-  // kind. It is called with this object's lock held. `capacity` is the size of a full log in bytes.
+  // `new_number` allocates the file number of each new log. It must return a number that is higher
+  // than that of every earlier file of any type, and it is called with this object's lock held.
+  // `capacity` is the size of a full log in bytes.
   LogFiles(FileSystem& fs, Clock& clock, const Logger& logger, std::string directory,
            const DatabaseId& database, std::uint64_t capacity,
            std::function<std::uint64_t()> new_number);
@@ -46,10 +47,11 @@ class LogFiles {
   // (see LogWriter::CapacityFor; 0 accepts any log). It uses the prepared log if that is large
   // enough, and otherwise makes one now.
   Result<std::unique_ptr<LogWriter>> Next(std::uint64_t capacity_min = 0);
-  // Records that `bytes` of the last log were used. Later logs start at twice that size, up to the
-  // capacity.
+  // Tells this object that the previous log used `bytes` bytes. New log files then start at twice
+  // that size, but never above the capacity.
   void Expect(std::uint64_t bytes);
-  // Returns the initial file size of a log that Next would make now.
+  // Returns the initial size in bytes of the file that Next(capacity_min) would create if it were
+  // called now.
   std::uint64_t SizeOfNext(std::uint64_t capacity_min) const {
     return std::max(expected_.load(std::memory_order_relaxed), std::max(kBytesMin, capacity_min));
   }
@@ -57,7 +59,8 @@ class LogFiles {
   // Sets the incompatible features in the header of every log that Next returns from now on.
   void SetFeatures(std::uint32_t features);
 
-  // Makes the log that Next will return, unless it already exists. A background thread calls this.
+  // Creates the next log file in advance, so that Next can return it without waiting for I/O. Does
+  // nothing if a prepared log already exists. A background thread calls this function.
   Status Prepare();
   bool prepared() const;
 
@@ -71,8 +74,8 @@ class LogFiles {
   // Removes the prepared file and the files kept for recycling. Call it when the database closes.
   void RemoveSpares();
 
-  // Returns the numbers of the prepared file and of the files kept for recycling, so that the
-  // cleanup of unused files can skip them.
+  // Returns the file numbers of the log that was prepared in advance and of the obsolete logs that
+  // are kept for recycling. The job that deletes unused files must skip these files.
   std::vector<std::uint64_t> Spares() const;
 
   static constexpr std::size_t kReusableMax = 2;
@@ -104,7 +107,9 @@ class LogFiles {
 
   std::atomic<std::uint64_t> expected_{kBytesMin};  // initial size of the next log, in bytes
 
-  // Held while a file is being made. A thread that needs a log would have to wait for that anyway.
+  // Guards the fields below, and is held during the I/O that creates or recycles a log file. This
+  // costs nothing extra, because another thread that needs a log would have to wait for that file
+  // anyway.
   mutable Mutex mu_;
   std::unique_ptr<LogWriter> prepared_ GUARDED_BY(mu_);
   std::uint32_t features_ GUARDED_BY(mu_) = 0;

@@ -46,7 +46,8 @@ struct LogRecord {
   Seqno first_seqno = 0;
   Seqno durable_seqno = 0;
   std::uint64_t applied_index = 0;
-  std::uint32_t count = 0;  // number of operations; an empty batch carries only its applied index
+  // The number of operations in the batch. It is 0 if the record only advances applied_index.
+  std::uint32_t count = 0;
   std::string_view batch;
 
   // Returns the seqno that follows the last operation of this batch.

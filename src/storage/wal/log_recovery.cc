@@ -23,9 +23,10 @@ struct Place {
   bool clean = true;  // true if this is a normal end of a log
 };
 
-// Returns whether `stop`, at the offset of the first record, is consistent with a log that was
-// never used. Such a log has zeros there, or a record of the lower-numbered log that was being
-// recycled.
+// Returns whether the log with file number `number` may never have been used, given that `stop`
+// describes why its first record is unreadable. In an unused log, the place of the first record
+// holds zeros if the file is new. If the file was recycled, it holds a leftover record with a lower
+// file number.
 bool MayBeUnused(const RecordStop& stop, std::uint64_t number) {
   if (stop.fault != RecordFault::kStale) return IsCleanEnd(stop.fault);
   RARE_BRANCH("log_recycled_before_its_first_record");
@@ -66,8 +67,10 @@ class Recovery {
   std::string NothingBefore() const;
   void EndLog(const RecordStop& stop, std::uint64_t number, std::uint64_t records);
 
-  // Returns whether a log may begin with seqno `first`, given that next_ is expected. It may if no
-  // seqnos are missing in between, or if the missing ones are already in tables.
+  // Returns whether a log whose first record has the seqno `first` continues the data recovered so
+  // far without a gap. That is true if `first` is the expected seqno, next_, or if all seqnos
+  // before `first` are already stored in tables. Once a record has been read, `first` must also be
+  // at least next_.
   bool Continues(Seqno first) const {
     if (first == next_) return true;
     return first <= in_tables_ + 1 && (first > next_ || !positioned_);
@@ -82,12 +85,13 @@ class Recovery {
 
   RecoveryReport report_;
   Seqno next_;  // expected first seqno of the next record
-  // Whether next_ comes from a record. Until then, a log may begin with seqnos that are already in
-  // tables.
+  // True once a valid record has been read and has set next_. Before that, next_ is just the first
+  // seqno that is not in tables, and a log may legitimately begin with a lower one.
   bool positioned_ = false;
-  std::optional<Place> end_;   // end of the last log that was not empty
-  std::optional<Place> hole_;  // where next_ is missing although more records follow
-  std::uint64_t dropped_ = 0;  // valid records after the hole
+  std::optional<Place> end_;  // where the most recent non-empty log ended
+  // The position of the first bad record or gap in the seqnos, if more records follow it.
+  std::optional<Place> hole_;
+  std::uint64_t dropped_ = 0;  // number of valid records after hole_, which are not replayed
 };
 
 Status Recovery::ReadLog(std::uint64_t number) {
@@ -112,7 +116,9 @@ Status Recovery::ReadLog(std::uint64_t number) {
       return OkStatus();
     }
     if (!hole_.has_value()) hole_ = Place{LogName(number), stop.offset, stop.message, false};
-    ++records;  // count the bad record, so that the next one is not taken for the first
+    // Count the bad record too, so that the next valid record is not mistaken for the first record
+    // of the log.
+    ++records;
   }
 }
 
@@ -137,13 +143,17 @@ Result<bool> Recovery::IsUsable(LogReader& log, std::uint64_t number) {
                   fmt::format("{}: its header names file {}", log.path(), found.number));
 }
 
-// Handles a log whose header is invalid or names another file. Returns false if the log was never
-// used, and otherwise kCorruption.
+// Decides whether a log whose header is invalid, or has the wrong file number, can be ignored.
+// Returns false (the log is not usable) if the log was never used. Returns kCorruption if it was
+// used, because its records would otherwise be lost.
 //
-// A crash while a file is being created or recycled leaves zeros or the previous log's records, but
-// no record with the new number. Any other contents mean that the log was used. The exception is a
-// header that is unwritten or still belongs to the previous log. The old records may then be torn
-// too, because no sync had covered them either.
+// A crash while a log is being created or recycled can leave such a header, but never a valid
+// record with the new file number. The place of the first record then normally holds zeros or a
+// record of the recycled log, and any other bytes there mean that the log was used.
+//
+// The caller passes kAnyGarbage to accept any invalid bytes in that place. It does so if the header
+// is all zeros or is the header of another log. The file may then not have been synced, so the
+// recycled log's records may be partly written too.
 Result<bool> Recovery::IsUnused(LogReader& log, std::uint64_t number, FirstRecord may_be,
                                 const std::string& why) {
   ASSIGN_OR_RETURN(const bool found, log.SeekValid(kLogDataStart));
@@ -169,10 +179,13 @@ Result<bool> Recovery::IsUnused(LogReader& log, std::uint64_t number, FirstRecor
   return false;
 }
 
-// Returns kCorruption if a log whose header names another file was renamed by a user. A crash
-// during recycling can also cause this mismatch, in two harmless ways. A file with the new name and
-// the old header holds only records that are already in tables. A file with the new header and the
-// old name holds no records of the new log, because appends start only after the name is durable.
+// Handles a log whose header has a different file number than its name. Returns kCorruption if a
+// user renamed the file, and OK if a crash during recycling explains the mismatch. A crash can
+// leave two harmless states:
+//   - The file has the new name and the old header. It then holds only old records, which are
+//     already in tables.
+//   - The file has the old name and the new header. It then holds no records of the new log,
+//     because appends start only after the new name is durable.
 Status Recovery::CheckNotMisnamed(const FileIdentity& found, std::uint64_t number) {
   const std::string path = JoinPath(directory_, LogName(number));
   ASSIGN_OR_RETURN(auto log, LogReader::Open(fs_, path, found));
@@ -180,7 +193,9 @@ Status Recovery::CheckNotMisnamed(const FileIdentity& found, std::uint64_t numbe
   if (found.number < number) {
     LogRecord record;
     ASSIGN_OR_RETURN(const bool any, log->Next(record));
-    misnamed = any && record.first_seqno == next_;  // it continues the earlier logs
+    // If the file starts with exactly the seqno that recovery needs next, it is a live log that was
+    // renamed.
+    misnamed = any && record.first_seqno == next_;
   } else {
     ASSIGN_OR_RETURN(misnamed, log->SeekValid(kLogDataStart));
     if (!misnamed) RARE_BRANCH("log_recycled_name_lost");
@@ -204,8 +219,8 @@ Status Recovery::TakeFirst(const LogRecord& record, std::uint64_t number) {
     return Replay(record, number);
   }
   if (!hole_.has_value() && record.first_seqno > next_) {
-    // The earlier logs end too soon. The missing records were at their end, or in a log that no
-    // longer exists.
+    // This log starts after the expected seqno, so records are missing. They were at the end of the
+    // previous log, or in a log that no longer exists. Record the position of the gap.
     hole_ = end_.has_value() ? *end_ : Place{LogName(number), record.offset, NothingBefore()};
     hole_->reason = fmt::format("{}; {} begins with seqno {}", hole_->reason, LogName(number),
                                 record.first_seqno);
@@ -213,8 +228,9 @@ Status Recovery::TakeFirst(const LogRecord& record, std::uint64_t number) {
   return TakeNext(record, number);
 }
 
-// Returns the reason to report when no earlier log has records. It lists the unused logs, because a
-// log whose contents were lost looks the same as one that was never used.
+// Returns the explanation for the error message when seqnos are missing before the first log that
+// has records. The text names the earlier logs that appeared to be unused, because one of them may
+// instead have lost its contents.
 std::string Recovery::NothingBefore() const {
   std::string why = "no log before it";
   for (const std::string& name : report_.never_used) {
@@ -226,7 +242,8 @@ std::string Recovery::NothingBefore() const {
 Status Recovery::TakeNext(const LogRecord& record, std::uint64_t number) {
   if (hole_.has_value()) return TakeBehindHole(record, number);
   if (record.first_seqno == next_) return Replay(record, number);
-  // This record and the previous one are both valid, so a crash cannot explain the gap.
+  // The seqnos jump between two adjacent valid records. A crash cannot cause that, so report
+  // corruption.
   return Error(Code::kCorruption,
                fmt::format("{}: offset {}: first seqno: expected {}, found {}", LogName(number),
                            record.offset, next_, record.first_seqno));
@@ -234,8 +251,9 @@ Status Recovery::TakeNext(const LogRecord& record, std::uint64_t number) {
 
 Status Recovery::TakeBehindHole(const LogRecord& record, std::uint64_t number) {
   if (!positioned_) {
-    // The hole comes before any valid record, among seqnos that may already be in tables. All we
-    // know is that the missing seqnos end before this record.
+    // The bad record or gap precedes the first valid record, so we do not know which seqnos are
+    // missing, and they may be lower than next_. We know only that they come before this record.
+    // Lower next_, if necessary, to the seqno just before this record.
     next_ = std::min(next_, std::max<Seqno>(record.first_seqno, 2) - 1);
     positioned_ = true;
   }
@@ -275,8 +293,9 @@ Status Recovery::Replay(const LogRecord& record, std::uint64_t number) {
 
 void Recovery::EndLog(const RecordStop& stop, std::uint64_t number, std::uint64_t records) {
   const bool clean = IsCleanEnd(stop.fault);
-  // An empty log does not change the recorded end of the logs, unless its first record is bad and
-  // the previous log ended cleanly.
+  // end_ records where the last log with records ended, so a log without records normally leaves it
+  // unchanged. The exception is a log whose first record is damaged. If the previous log ended
+  // cleanly, that damaged record becomes the end.
   const bool silent = records == 0 && end_.has_value() && (clean || !end_->clean);
   if (!hole_.has_value() && !silent) {
     end_ = Place{LogName(number), stop.offset, stop.message, clean};

@@ -43,7 +43,8 @@ struct TornTail {
   std::uint64_t offset = 0;
   Seqno first_missing = 0;
   std::string reason;
-  // The number of valid records after that point. None of them was known to be durable.
+  // The number of valid records that followed the damaged or missing record and were dropped. None
+  // of them was known to be durable.
   std::uint64_t dropped_records = 0;
 };
 
@@ -68,9 +69,10 @@ using ApplyBatch =
 // Returns kCorruption, with the file and offset, if a log is corrupt, and kNotSupported if a log
 // has a newer format. An error from `apply` is returned unchanged.
 //
-// The caller must flush the replayed data to tables before it acknowledges any later write. The
-// data may exist only in the page cache, even in pages that the kernel considers clean, if a sync
-// failed in an earlier process.
+// The caller must flush the replayed data to tables before it acknowledges any later write, because
+// that data may not be on disk. If a sync failed in an earlier process, the kernel may have marked
+// the log's pages as clean without writing them. Recovery can then read them from the page cache,
+// but syncing the log again would not write them.
 Result<RecoveryReport> RecoverLogs(FileSystem& fs, const std::string& directory,
                                    const DatabaseId& database,
                                    std::span<const std::uint64_t> log_numbers_ascending,

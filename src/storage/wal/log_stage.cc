@@ -43,8 +43,10 @@ std::string_view LogStage::WholePages() {
   return {records, whole};
 }
 
-// It is harmless if clearing the stored offset fails. The old staged records have also been written
-// at that offset, and the checksums of later ones cover a different offset.
+// Clear zeroes the field at the start of the staging area that holds the destination offset of the
+// staged records. It ignores a failure to do so, because an outdated offset is harmless. Recovery
+// would find either the old records, which are already stored at that offset, or newer records,
+// which fail their checksums because they were encoded for a different offset.
 void LogStage::Clear() {
   size_ = 0;
   if (memory_ == nullptr) return StoreFixed64(mapped_, 0);

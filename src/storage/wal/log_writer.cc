@@ -11,17 +11,19 @@
 namespace beachdb {
 namespace {
 
-// How much an append claims at a time when it reaches blocks that were not prewritten. The step is
-// small so that PrewriteAhead can soon take over again.
+// When appends overtake the zeros that PrewriteAhead writes ahead of them, they reserve the file
+// for themselves in steps of this many bytes (see Claim). PrewriteAhead cannot write to a reserved
+// range, so the step is small, which lets it get ahead of the appends again soon.
 constexpr std::uint64_t kClaimStep = 64u << 10;
-// How many bytes of zeros are written and synced at a time. A concurrent synced commit may have to
-// wait for that much I/O.
+// The number of zero bytes that PrewriteAhead writes and syncs in one step. A concurrent synced
+// commit may have to wait for one such step.
 constexpr std::uint64_t kZeroStep = 256u << 10;
-// The largest group that is staged, in bytes. A larger group would fill the stage quickly, and
-// would be copied twice for little gain.
+// The maximum size in bytes of an append that goes through the memory-mapped staging area
+// (wal/log_stage.h). Larger appends are written directly. They would fill the staging area quickly,
+// so staging would copy them twice and save few system calls.
 constexpr std::uint64_t kStagedMax = 16u << 10;
-// Groups of at least this size are written without being copied, so that memory never holds a
-// second copy of a huge value.
+// Appends of at least this many bytes are written straight from the caller's memory, without being
+// encoded into a buffer first. This avoids holding a second copy of a huge value.
 constexpr std::uint64_t kHugeMin = 4u << 20;
 
 // Removes a file and ignores any failure, because the caller is already returning a more important
@@ -78,7 +80,8 @@ Result<std::unique_ptr<LogWriter>> LogWriter::Recycle(FileSystem& fs, const std:
   const auto prepare = [&]() -> Status {
     RETURN_IF_ERROR(log->OpenLanes(fs, OpenMode::kReadWrite, new_path));
     {
-      MutexLock lock(log->claim_mu_);  // allocating blocks that already exist is cheap
+      // The recycled file already has most of its blocks, so the allocation below is cheap.
+      MutexLock lock(log->claim_mu_);
       RETURN_IF_ERROR(log->Allocate(*log->appends_.file,
                                     std::max(old.allocated, RoundUpToLogPage(size.at_first))));
     }
@@ -101,21 +104,23 @@ Status LogWriter::OpenLanes(FileSystem& fs, OpenMode mode, const std::string& pa
   return OkStatus();
 }
 
-// If the existence check fails, this returns false, because the failure proves nothing.
+// If fs.Exists fails, HasLostName returns false, because the error does not show that the file is
+// gone.
 bool LogWriter::HasLostName(FileSystem& fs) const {
   if (counts_links_ && appends_.file->IsUnlinked()) return true;
   const Result<bool> exists = fs.Exists(path_);
   return exists.ok() && !*exists;
 }
 
-// If the file cannot be mapped, the log has no stage and every append uses a write call.
+// Maps the start of the file as the staging area for small records. If the mapping fails, the log
+// works without a staging area, and every append makes a write system call.
 void LogWriter::SetUpStage() {
   const auto mapping = appends_.file->Map(kLogDataStart);
   if (!mapping.ok()) return;
   stage_ =
       LogStage(*appends_.file, *mapping,
                StoresMayNeedRoom(path()) ? LogStage::Stores::kGuarded : LogStage::Stores::kPlain);
-  stage_.Clear();  // a recycled file may have old staged records
+  stage_.Clear();  // a recycled file may still hold records in its staging area
 }
 
 Status LogWriter::WriteHeaderBlock(std::uint64_t created_micros, std::uint32_t features) {
@@ -159,8 +164,8 @@ Status LogWriter::Allocate(File& file, std::uint64_t size, const Consent& consen
   if (allocated.ok()) {
     allocated_.store(size, std::memory_order_release);
   } else if (const std::uint64_t before = allocated_.load(std::memory_order_relaxed); before > 0) {
-    // The allocation may have partly succeeded and taken all the free space. Release it, because
-    // other files need it.
+    // Shrink the file back to its previous size. An allocation that failed or was vetoed may still
+    // have used up the disk's free space, which other files need.
     static_cast<void>(file.Truncate(before));
   }
   return allocated;
@@ -265,7 +270,8 @@ Status LogWriter::Sync() {
 
 Status LogWriter::SyncLane(Lane& lane) {
   MutexLock lane_lock(lane.mu);
-  if (lane.file == nullptr) return OkStatus();  // closed; its records are already in tables
+  // Close was called, so the log is obsolete and its records are already durable in tables.
+  if (lane.file == nullptr) return OkStatus();
   // FAILPOINT: wal_sync
   Status synced = SyncStep("wal_sync", [&] { return lane.file->Sync(); });
   if (synced.ok()) synced = ErrorPoint("wal_sync_error");  // FAILPOINT: wal_sync_error
@@ -277,8 +283,8 @@ Status LogWriter::SyncLane(Lane& lane) {
     if (sync_failure_.ok()) sync_failure_ = Error(Code::kIoError, synced.error().message());
     sync_failed_.store(true, std::memory_order_release);
   }
-  // A failed sync on the other descriptor fails this sync too, because the lost data may have been
-  // written through this one.
+  // Also fail if a sync on the log's other file descriptor has failed. Both descriptors refer to
+  // the same file, so the data lost in that failure may include writes made through this one.
   return sync_failed_.load(std::memory_order_acquire) ? SyncFailure() : OkStatus();
 }
 

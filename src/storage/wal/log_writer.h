@@ -1,16 +1,17 @@
 // Appends batches to one WAL file.
 //
 // The file grows in large steps, and Reserve allocates its blocks before anything is appended to
-// them. A full disk is therefore detected between appends and leaves the log unchanged. Blocks are
-// also written once before they are needed ("prewritten"), because a sync takes about 50% longer if
-// it must also convert unwritten extents. A recycled file has already been written. In a new file,
-// PrewriteAhead writes zeros ahead of the appends, by a distance that grows with the log up to a
-// few MiB.
+// them. A full disk is therefore detected between appends and leaves the log unchanged.
+//
+// Blocks are also written once before they are needed ("prewritten"). The file system marks newly
+// allocated blocks as unwritten, and a sync takes about 50% longer if it must update that metadata
+// too. The blocks of a recycled file have already been written. In a new file, PrewriteAhead writes
+// zeros ahead of the appends, by a distance that grows with the log up to a few MiB.
 //
 // The first write to a page covers the whole page, with zeros after the records. Otherwise, a
 // partial write to a page of a recycled file that is not in the page cache would make the kernel
-// read that page from the device first. Groups of several MiB may still cause one or two such
-// reads.
+// read that page from the device first. Appends of several MiB are not padded, so each may still
+// cause one or two such reads.
 //
 // Thread safety: only one thread at a time may call Reserve, Append and WriteStaged. Any thread may
 // call Sync, PrewriteAhead and the accessors, concurrently with appends and with each other.
@@ -51,11 +52,11 @@ struct LogEntry {
 // Selects how Append gets bytes into the file. The two methods can be mixed. With both, the data is
 // in the page cache, and so survives a process crash, as soon as Append returns.
 enum class LogPath : std::uint8_t {
-  // For unsynced commits. Records are stored in the stage (wal/log_stage.h), and an occasional
-  // pwrite writes them out together. Large groups, and files that cannot be mapped, fall back to
-  // kWritten.
+  // Used for unsynced commits. Append copies the records into a memory-mapped staging area
+  // (wal/log_stage.h), and an occasional pwrite moves many of them to their final offset at once.
+  // Append falls back to kWritten if the records are large or the file cannot be mapped.
   kStaged,
-  // For synced commits. Each append is one pwrite.
+  // Used for synced commits. Each append makes one pwrite call.
   kWritten,
 };
 
@@ -67,7 +68,8 @@ struct LogSize {
 
 // The facts about an obsolete log that Recycle needs.
 struct ReusableLog {
-  // The blocks before this offset have been written on the device.
+  // The file's blocks before this offset have been written to the device at least once, so the next
+  // log in this file need not fill them with zeros in advance.
   std::uint64_t written_through = kLogDataStart;
   bool synced = true;           // true if the log was ever synced, or if that is unknown
   std::uint64_t allocated = 0;  // size of the file in bytes
@@ -97,8 +99,8 @@ class LogWriter {
   //     recovery sees that the log was never used.
   //   - If the header is half written, its checksum is wrong, and recovery concludes the same.
   //   - If the rename is lost, the file has its old name and a new header, and is still obsolete.
-  //   - If old pages were never synced, even older ones may appear, which also belong to other
-  //   logs.
+  //   - If the old log was never synced, the file may show pages of an even older log. Their
+  //     records do not have the new number either.
   // Old records are never mistaken for new ones, because their checksums cover the old file number.
   //
   // REQUIRES: all of the old log's records are durable in tables, and the MANIFEST records that.
@@ -127,9 +129,10 @@ class LogWriter {
   bool IsReserved(std::size_t batch_bytes_total, std::size_t entries) const {
     return end_offset() + BytesNeeded(batch_bytes_total, entries) <= allocated();
   }
-  // A callback that decides whether the file may keep its new size. It is called after the file has
-  // grown, and an error shrinks the file again. If it were called before, its answer could be out
-  // of date by the time the space is allocated.
+  // A callback that can veto the growth of the log file. It receives the new size after the file
+  // has grown. If it returns an error, the file is truncated to its previous size. It runs after
+  // the allocation, because a decision that was made earlier could be out of date by the time the
+  // space is allocated.
   using Consent = std::function<Status(std::uint64_t file_bytes)>;
   // Grows the file, if necessary, so that the given batches fit. On a nearly full disk, the file
   // grows only as much as required. After kNoSpace, nothing has changed and the call can be
@@ -138,20 +141,21 @@ class LogWriter {
   Status Reserve(std::size_t batch_bytes_total, std::size_t entries, const Consent& consent = {})
       EXCLUDES(claim_mu_);
 
-  // Appends the entries in order, one record for each. The caller asserts that all seqnos up to
-  // `durable_seqno` are now on stable storage, and recovery relies on that
-  // (docs/reference/formats/wal.md).
+  // Appends the entries in order, one record for each. The caller guarantees that all seqnos up to
+  // `durable_seqno` are already on stable storage. Each record stores that number, and recovery
+  // uses it to tell corruption from an interrupted write (docs/reference/formats/wal.md).
   // REQUIRES: Reserve was called, unless the whole capacity was allocated at the start. The
   // entries' seqnos are consecutive and greater than `durable_seqno`.
   Status Append(std::span<const LogEntry> group, Seqno durable_seqno, LogPath how);
 
-  // Writes the staged records to their final offset and empties the stage.
+  // Copies the records that have collected in the staging area (wal/log_stage.h) to their final
+  // offset in the file, and empties the staging area.
   Status WriteStaged();
 
   // Makes every append that returned before this call durable.
-  // REQUIRES: the last append used LogPath::kWritten, or WriteStaged was called after it, or there
-  // will be no more appends. Records that are synced while in the stage stay durable only until new
-  // records overwrite the stage.
+  // REQUIRES: the staging area (wal/log_stage.h) is empty, or there will be no more appends. It is
+  // empty after WriteStaged, and after an append with LogPath::kWritten. A record that is synced
+  // while it is in the staging area stays durable only until later appends overwrite that area.
   Status Sync();
 
   // Returns true if the file is known to have been removed, renamed or replaced, so that recovery
@@ -165,13 +169,14 @@ class LogWriter {
     return claimed < capacity_ && synced_.load(std::memory_order_relaxed) &&
            claimed < end_offset() + PrewriteGoal() / 2;
   }
-  // Writes and syncs zeros ahead of the appends. The distance equals the bytes appended so far, up
-  // to kPrewriteAhead. A background thread calls this. Unless the error comes from a sync, a
-  // failure only makes later syncs slower.
+  // Writes and syncs zeros ahead of the appends, because later syncs are faster on blocks that have
+  // been written before. The zeros extend as far beyond the last record as the log is long, but at
+  // most kPrewriteAhead bytes. A background thread calls this function. If its sync fails, the log
+  // fails as it does after a failed Sync. Any other error only makes later syncs slower.
   Status PrewriteAhead(const Consent& consent = {});
 
-  // Stops all prewriting, including by later calls to PrewriteAhead, so that the file can be
-  // recycled. Returns the information that Recycle needs.
+  // Prevents PrewriteAhead from writing any more zeros, now or later, so that the file can be
+  // recycled safely. Returns the information that Recycle needs.
   ReusableLog Finish();
   // Closes the file of an obsolete log, so that removing it frees its space immediately. It waits
   // for a running sync, and later syncs do nothing.
@@ -187,22 +192,27 @@ class LogWriter {
   std::uint64_t end_offset() const { return end_.load(std::memory_order_acquire); }
   std::uint64_t bytes_appended() const { return end_offset() - kLogDataStart; }
 
-  static constexpr std::uint64_t kPrewriteBytes = 1u << 20;  // prewritten by Create
+  // The number of bytes at the start of a new file that Create fills with zeros.
+  static constexpr std::uint64_t kPrewriteBytes = 1u << 20;
   static constexpr std::uint64_t kPrewriteAhead = 4u << 20;
 
  private:
-  // An open descriptor of the log. Appends and prewriting run concurrently, and each writes and
-  // syncs through its own descriptor. The kernel reports a write error only once per open file, and
-  // NFS may report it only on the descriptor that did the write.
+  // An open file descriptor of the log. The log has two, one for appends and one for the zeros that
+  // PrewriteAhead writes concurrently. Each activity writes and syncs through its own descriptor,
+  // so that it cannot miss an I/O error. The kernel reports a writeback error only once per open
+  // file, and NFS may report the error only on the descriptor that did the write.
   struct Lane {
-    Mutex mu;  // held during a sync, because only one of two concurrent syncs would see an error
+    // Serializes the syncs on `file`. If two syncs ran concurrently, the kernel would report an I/O
+    // error to only one of them.
+    Mutex mu;
     std::unique_ptr<File> file;
   };
 
   LogWriter(const FileIdentity& identity, LogSize size, std::uint64_t written);
   void SetUpStage();
-  // Opens both descriptors up front. A descriptor that is opened after an error has been reported
-  // on another one would not see that error.
+  // Opens the file twice, once for appends and once for PrewriteAhead. Both descriptors are opened
+  // before any write, because a descriptor does not see I/O errors that were reported before it was
+  // opened.
   Status OpenLanes(FileSystem& fs, OpenMode mode, const std::string& path);
   Status WriteHeaderBlock(std::uint64_t created_micros, std::uint32_t features);
   Status SyncHeader(bool alone) const;
@@ -212,8 +222,8 @@ class LogWriter {
            entries * (kRecordHeaderSize + kLogEntryHeaderSize + kRecordAlignment - 1);
   }
   std::uint64_t PrewriteGoal() const { return std::min(bytes_appended(), kPrewriteAhead); }
-  // Returns the size to grow to in order to reach `end`. The size normally doubles, so that the
-  // file grows in few steps.
+  // Returns the new file size for a file that must grow to at least `end` bytes. The size normally
+  // doubles, up to the log's capacity, so that the file grows in few steps.
   std::uint64_t GrownSize(std::uint64_t end) const {
     return std::max(RoundUpToLogPage(end), std::min(2 * allocated(), capacity_));
   }
@@ -233,8 +243,11 @@ class LogWriter {
   const std::uint64_t capacity_;
   // OpenLanes sets path_ and counts_links_.
   std::string path_;
-  bool counts_links_ = false;  // some file systems report no links for any file
-  Lane appends_;               // used only by the appending thread, except for syncs
+  // True if the file's link count shows whether it was deleted. Some file systems report a link
+  // count of zero for every file.
+  bool counts_links_ = false;
+  // The descriptor for appends. Only the appending thread writes to it, but any thread may sync it.
+  Lane appends_;
   Lane zeros_;
 
   // Only the appending thread uses these three fields.
@@ -245,15 +258,18 @@ class LogWriter {
   // The offset after the last append. Only the appending thread writes it.
   std::atomic<std::uint64_t> end_{kLogDataStart};
 
-  // The bytes below claimed_ belong to appends. PrewriteAhead writes zeros only from claimed_ on,
-  // and then advances it past them. It changes only under claim_mu_. An append that catches up with
-  // the prewriting therefore waits for the current chunk of zeros, and zeros never overwrite a
-  // record.
+  // claimed_ is the file offset that keeps PrewriteAhead from overwriting records with zeros.
+  // Appends write only below it, and advance it first if necessary. PrewriteAhead writes zeros only
+  // from claimed_ on, and then advances it past them. claimed_ changes only while claim_mu_ is
+  // held, and PrewriteAhead holds that mutex while it writes. An append that catches up with the
+  // zeros therefore waits until the current write of zeros is complete.
   Mutex claim_mu_;
   std::atomic<std::uint64_t> claimed_;
-  std::atomic<std::uint64_t> allocated_{0};  // also changes only under claim_mu_
+  std::atomic<std::uint64_t> allocated_{0};  // file size in bytes; changes only under claim_mu_
 
-  const std::uint64_t written_at_first_;  // initial value of ReusableLog::written_through
+  // The number of bytes at the start of the file that had been written when this log was created or
+  // recycled.
+  const std::uint64_t written_at_first_;
   std::atomic<bool> ever_synced_{false};
   std::atomic<bool> synced_{false};  // whether Sync was called since the last PrewriteAhead
 
