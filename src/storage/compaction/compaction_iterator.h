@@ -1,7 +1,8 @@
 // Filters the input of a flush or a compaction, and yields only the entries that must be kept.
 //
-// The live snapshots divide the seqnos into stripes (snapshot_stripes.h), and no reader can
-// distinguish between versions in the same stripe. That leads to four rules:
+// The live snapshots divide the sequence numbers into intervals, called stripes
+// (snapshot_stripes.h). A reader that can see one version in a stripe can see all of them, so it
+// only ever reads the newest. That leads to four rules:
 //   1. Only the newest version of a key in each stripe is kept. The others are "shadowed".
 //   2. A tombstone is kept only if it hides something: an older version of its key that is kept,
 //      or one that may exist in a deeper level. Otherwise, readers get the same result without it.
@@ -9,10 +10,11 @@
 //   4. A put whose TTL has expired is turned into a tombstone.
 // Seqnos are never changed.
 //
-// The caller must take the list of snapshots after all entries of the source have become visible.
-// Any snapshot created later then falls in the last stripe and sees that stripe's newest version.
-// If a snapshot is released in the meantime, the output is merely larger than necessary. Readers
-// without a snapshot are safe, because they pin the files and memtables that they read.
+// The caller must take the list of snapshots after all entries of the source have become visible. A
+// snapshot that is created later, and so is missing from the list, then needs only the newest
+// version of each key, which rule 1 keeps. If a listed snapshot is released during the job, the
+// output is merely larger than necessary. Readers without a snapshot are not affected, because they
+// keep the files and memtables that they read alive.
 //
 // Thread safety: not thread-safe.
 // Lifetime: the source and `below` must outlive the iterator.
@@ -41,20 +43,23 @@ namespace beachdb {
 
 struct CompactionCounts {
   std::uint64_t entries_in = 0;
-  std::uint64_t shadowed = 0;         // dropped by rule 1
-  std::uint64_t tombstones_done = 0;  // dropped by rule 2
-  std::uint64_t covered = 0;          // dropped by rule 3
-  std::uint64_t expired = 0;          // turned into tombstones by rule 4; not counted as dropped
+  std::uint64_t shadowed = 0;         // dropped because a newer version hides them from all readers
+  std::uint64_t tombstones_done = 0;  // tombstones dropped because they have nothing left to hide
+  std::uint64_t covered = 0;          // dropped because a range tombstone deletes them
+  std::uint64_t expired = 0;          // expired puts turned into tombstones; not part of dropped()
   std::uint64_t dropped() const { return shadowed + tombstones_done + covered; }
 };
 
 template <EntryStream Source>
 class CompactionIterator {
  public:
-  // `snapshots` lists the live snapshots in ascending order. `below` describes the levels under the
-  // output. A flush passes nullptr, and then every tombstone that might hide something is kept.
-  // `ranges` holds the range tombstones of all sources, divided by the same snapshots, or is
-  // nullptr if there are none. Puts that expire at or before `now` (in seconds) count as expired.
+  // Creates an iterator that filters `source`. `snapshots` lists the live snapshots in ascending
+  // order. Puts that expire at or before `now` (in seconds) count as expired.
+  //
+  // `below` tells which keys may exist in the levels under the output level. A flush passes
+  // nullptr, and then every tombstone that might hide something is kept. `ranges` holds the range
+  // tombstones of the job's input, and must have been built with the same snapshots. It may be
+  // nullptr if there are no range tombstones.
   CompactionIterator(Source& source, std::vector<Seqno> snapshots, KeysBelow* below,
                      RangeStripes* ranges = nullptr, std::uint64_t now = 0)
       : source_(source),
@@ -75,7 +80,7 @@ class CompactionIterator {
     if (show_ == Show::kTombstone) {
       RARE_BRANCH("tombstone_held_back_and_shown");
       tombstone_ = 0;
-      show_ = Show::kSource;  // show the version that the tombstone hides
+      show_ = Show::kSource;  // next, yield the older version that the tombstone hides
       return;
     }
     tombstone_ = 0;
@@ -92,14 +97,16 @@ class CompactionIterator {
   const CompactionCounts& counts() const { return counts_; }
 
  private:
+  // Says which entry the iterator currently yields.
   enum class Show : std::uint8_t {
     kNothing,
     kSource,     // the source's current entry
-    kTombstone,  // the held-back tombstone; the source is at the older version that it hides
+    kTombstone,  // the pending tombstone (tombstone_); the source is already at an older version
     kDeletion,   // the source's current entry (a tombstone or an expired put), as a tombstone
   };
 
-  // Drops the held-back tombstone, if there is one, because it has nothing to hide.
+  // Drops the pending tombstone, if there is one. Call this once it is clear that the tombstone is
+  // not needed to hide any older version of its key.
   void DropTombstone() {
     if (tombstone_ == 0) return;
     RARE_BRANCH("tombstone_dropped");
@@ -107,9 +114,10 @@ class CompactionIterator {
     ++counts_.tombstones_done;
   }
 
-  // Advances the source to the next entry to keep, starting at its current position. A tombstone
-  // that hides nothing in deeper levels is held back until we know whether an older version of its
-  // key is kept.
+  // Advances the source to the next entry to keep, starting at its current position. If a
+  // tombstone's key cannot exist in a deeper level, the tombstone is needed only if the output
+  // keeps an older version of that key. Such a tombstone stays pending in tombstone_ until the
+  // following entries show whether it is needed.
   void FindNext() {
     for (; source_.Valid(); source_.Next()) {
       const std::string_view key = source_.user_key();
@@ -144,7 +152,7 @@ class CompactionIterator {
           show_ = tombstone_ != 0 ? Show::kTombstone : Show::kSource;
           return;
         case Kind::kDelete:
-          DropTombstone();  // this older tombstone hides the same versions
+          DropTombstone();  // this older tombstone makes a pending newer one redundant
           tombstone_ = PackTrailer(TrailerSeqno(trailer), Kind::kDelete);
           if (below_ == nullptr || below_->MayHold(key_)) {
             show_ = Show::kDeletion;
@@ -174,10 +182,13 @@ class CompactionIterator {
   const std::uint64_t now_;
 
   Show show_ = Show::kNothing;
-  std::string key_;                 // user key of the last entry examined
-  std::size_t stripe_ = 0;          // stripe of the last version of key_ that was not shadowed
+  std::string key_;  // user key of the last entry examined
+  // The interval between snapshots (snapshot_stripes.h) that holds the most recently examined
+  // version of key_. Further versions in the same interval are dropped.
+  std::size_t stripe_ = 0;
   std::uint64_t last_trailer_ = 0;  // trailer of the last entry examined
-  // The trailer of the tombstone for key_ that is being shown or held back, or 0 if there is none.
+  // The trailer (seqno and kind) of the tombstone for key_, or 0 if there is none. The iterator is
+  // either yielding this tombstone, or has not yet decided whether to keep it.
   std::uint64_t tombstone_ = 0;
   CompactionCounts counts_;
   Status status_;

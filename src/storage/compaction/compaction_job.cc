@@ -17,8 +17,8 @@
 namespace beachdb {
 namespace {
 
-// Appends the range tombstones of `files` to `out`. They point into the open tables, which are
-// added to `held` to keep them alive.
+// Appends the range tombstones of `files` to `out`. The tombstones point into memory that the open
+// tables own, so the tables are added to `held` to keep them open.
 Status CollectRanges(const std::vector<FileRef>& files, const TableOpener& open,
                      std::vector<std::shared_ptr<Table>>& held, std::vector<RangeTombstone>& out) {
   for (const FileRef& file : files) {
@@ -30,7 +30,8 @@ Status CollectRanges(const std::vector<FileRef>& files, const TableOpener& open,
   return OkStatus();
 }
 
-// Returns the files that must be read, which are those that the ranges do not hide completely.
+// Returns `files` without the files whose entries are all deleted by the range tombstones in
+// `ranges`. The compaction needs to read only the returned files.
 std::vector<FileRef> NotHidden(const std::vector<FileRef>& files, const RangeStripes& ranges) {
   std::vector<FileRef> kept;
   for (const FileRef& file : files) {
@@ -49,8 +50,9 @@ std::string LargestKey(const CompactionPlan& plan) {
   return std::string(largest);
 }
 
-// Returns a merging iterator over the inputs, newest source first. Each run of level 0 is a source
-// of its own, and the files of any other level form one source.
+// Returns a merging iterator over the input files, with the newest data as its first source. Level
+// 0 tables can overlap, so each one is a separate source. The files of a deeper level do not
+// overlap, so together they form one source.
 MergingIterator<FileRunIterator> Inputs(int input_level, const std::vector<FileRef>& inputs,
                                         const std::vector<FileRef>& overlapping,
                                         const TableOpener& open) {
@@ -101,7 +103,9 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
     for (const FileRef& file : files) {
       job.inputs.push_back(file->number);
       result.edit.removed.push_back({level, file->number});
-      result.job.entries_dropped += file->entries;  // the files that are read are subtracted below
+      // Count every input entry as dropped for now. The entries of the files that are actually read
+      // are subtracted below, which leaves only those of the files that are dropped unread.
+      result.job.entries_dropped += file->entries;
     }
   };
   consume(plan.input_level, plan.inputs);
@@ -117,7 +121,8 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
 
   MergingIterator<FileRunIterator> merged = Inputs(plan.input_level, inputs, overlapping, open);
   KeysBelow below(version, plan.output_level, plan.inputs.back()->smallest_seqno);
-  // Output to level 0 is never split, because each run there is one table.
+  // Split the output into several tables only if it goes below level 0. In level 0, a sorted run
+  // must be a single table.
   TableCuts cuts;
   if (plan.output_level > 0) cuts = {limits.table_size, plan.grandparents};
   TableWriter writer(output, options, std::move(job), std::move(cuts));
@@ -138,7 +143,8 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
   RETURN_IF_ERROR(survivors.status());
   result.job.entries_in = survivors.counts().entries_in;
   if (result.job.entries_in != entries_expected) {
-    // Entries are missing or extra. Whatever the cause, applying the edit could lose data.
+    // The number of entries read differs from the number that the manifest records. Fail the
+    // compaction, because replacing the inputs with this output could lose data.
     return Error(Code::kCorruption,
                  "compaction " + std::to_string(job_id) + " into level " +
                      std::to_string(plan.output_level) + ": read " +
@@ -152,7 +158,8 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
   result.job.entries_dropped += survivors.counts().dropped();
   result.job.tombstones_dropped = survivors.counts().tombstones_done;
   for (const FileMetadata& file : result.job.outputs) {
-    INVARIANT(file.largest <= largest);  // or it could overlap a file outside the plan
+    // A larger key could make the output overlap a file that is not part of this compaction.
+    INVARIANT(file.largest <= largest);
     result.job.bytes_written += file.size;
     result.edit.added.push_back({plan.output_level, file});
   }

@@ -19,7 +19,8 @@ struct CompactionResult {
   JobResult job;
 };
 
-// Returns whether tables outside the plan make an entry unnecessary, so that it can be dropped.
+// A callback that returns true if the compaction may drop an entry because tables outside the
+// compaction make it obsolete, for example by holding a newer version of its key.
 using ObsoleteTest = std::function<Result<bool>(std::string_view key, std::uint64_t trailer)>;
 
 // Reads the plan's files through `open`, drops the entries that no reader can see

@@ -10,13 +10,15 @@ namespace {
 
 using Busy = std::set<std::uint64_t>;
 
-// One in this many picks from a level takes the next file in key order instead of the file with the
-// least overlap.
+// The picker normally compacts the file that overlaps the least data in the next level. Once in
+// this many picks, it takes the level's next file in key order instead, so that every file is
+// compacted eventually.
 constexpr unsigned kTurnEvery = 8;
 constexpr std::uint64_t kPlanTables = 12;  // maximum size of a plan, in multiples of table_size
-// The maximum input from level 0, in multiples of base_size.
+// The most data that OutOfLevel0 takes from level 0 for one compaction, in multiples of base_size.
 constexpr std::uint64_t kLevel0BaseSizes = 4;
-// Small runs total at most 1/kSmallInMerge of the bytes in level 0 and the base level.
+// Level 0 tables count as small enough to merge with each other (see SmallRuns) only if their total
+// size is at most 1/kSmallInMerge of the combined size of level 0 and the level below it.
 constexpr std::uint64_t kSmallInMerge = 8;
 constexpr std::size_t kIdleRunsMin = 4;
 
@@ -41,8 +43,9 @@ struct KeyHull {
   }
 };
 
-// Returns the runs of level 0 that overlap `hull` directly or transitively, in the version's order.
-// These runs can be compacted together, whichever other runs stay in level 0.
+// Returns the level 0 tables that overlap the key range `hull`, either directly or through a chain
+// of overlapping tables. The result keeps the order of `runs`. No other table in level 0 overlaps
+// the returned ones, so they can be moved down while the others stay.
 std::vector<FileRef> OverlappingRuns(const std::vector<FileRef>& runs, KeyHull hull) {
   std::vector<bool> chosen(runs.size(), false);
   for (bool grown = true; grown;) {
@@ -60,8 +63,9 @@ std::vector<FileRef> OverlappingRuns(const std::vector<FileRef>& runs, KeyHull h
   return result;
 }
 
-// Returns the oldest runs, up to `bytes_max` in total but at least one. They may overlap runs that
-// stay in level 0, because all of those are newer.
+// Returns the oldest level 0 tables, up to `bytes_max` in total but at least one. It is safe to
+// move them down even if they overlap tables that stay in level 0, because the tables that stay are
+// all newer.
 std::vector<FileRef> OldestRuns(const std::vector<FileRef>& runs, std::uint64_t bytes_max) {
   std::size_t first = runs.size() - 1;
   std::uint64_t bytes = runs[first]->size;
@@ -69,9 +73,9 @@ std::vector<FileRef> OldestRuns(const std::vector<FileRef>& runs, std::uint64_t 
   return {runs.begin() + static_cast<std::ptrdiff_t>(first), runs.end()};
 }
 
-// Returns the newest runs, up to `bytes_max` in total, such that no single run is more than half of
-// the total. Without that condition, an application that writes a little between idle periods would
-// cause the same large run to be rewritten in every one.
+// Returns the newest level 0 tables, up to `bytes_max` in total, such that no single table is more
+// than half of the total. Without that condition, an application that writes only a little between
+// idle periods would cause the same large table to be rewritten in every idle period.
 std::vector<FileRef> NewestRunsAlike(const std::vector<FileRef>& runs, std::uint64_t bytes_max) {
   auto end = runs.begin();
   std::uint64_t bytes = 0;
@@ -107,17 +111,19 @@ class Overlaps {
   }
 
   bool Free(std::size_t i) const { return spans_[i].free; }
-  // Returns whether files i - 1 and i overlap a common file in the next level. Only such neighbours
-  // may be compacted together. The common file is then busy and spans the gap between them, so no
-  // other plan can put a file into that gap in the meantime.
+  // Returns whether files i - 1 and i both overlap the same file in the next level. Neighbouring
+  // files may be compacted together only in that case. The shared file covers the key gap between
+  // the two and is marked busy during the compaction, which stops any other compaction from writing
+  // a file into that gap.
   bool SharesBelow(std::size_t i) const { return spans_[i].first < spans_[i - 1].end; }
-  // Returns the bytes in the next level that the files [i, end) overlap together.
+  // Returns the total size of the next level's files that overlap any of the files [i, end).
   std::uint64_t BytesBelow(std::size_t i, std::size_t end) const {
     const std::size_t first = spans_[i].first;
     return bytes_before_[spans_[end - 1].end] - bytes_before_[first];
   }
-  // Returns the bytes read from the next level per byte of file i. Tombstones lower the cost,
-  // because they free the data that they delete.
+  // Returns the cost of compacting file i, as the bytes read from the next level per byte of the
+  // file. A file with tombstones gets a lower cost, because compacting it also frees the space of
+  // the data that they delete.
   double Cost(std::size_t i) const {
     const FileMetadata& file = *files_[i];
     const double dead = file.entries == 0 ? 0
@@ -166,21 +172,22 @@ class CompactionPicker::Choice {
   Plan OfDeadEntries(int spared_level);
   Plan OfNothing(int level) const;
   Plan OfUnknownEnds() const;
-  // Returns whether the file can be dropped unread. That requires that it holds only tombstones and
-  // expired values, and that no older file overlaps it.
+  // Returns whether the file can be removed without being read. This is the case if it holds only
+  // tombstones and expired values, and no older file overlaps its key range.
   bool IsNothing(int level, const FileMetadata& file) const;
   RangeStep ManualOutOfLevel0(const RangeToCompact& range) const;
   RangeStep RewriteInPlace(int level, const std::vector<FileRef>& files) const;
 
   Plan Make(int input_level, int output_level, std::vector<FileRef> inputs,
             const char* reason) const;
-  // Works like Make, but returns the plan even if its files are busy.
+  // Builds a plan that compacts `inputs` into `output_level`. Unlike Make, it returns the plan even
+  // if a running compaction is using some of its files.
   CompactionPlan Draft(int input_level, int output_level, std::vector<FileRef> inputs,
                        const char* reason) const;
   RangeStep StepOf(CompactionPlan plan) const;
   bool MayMove(const CompactionPlan& plan) const;
-  // Returns whether every snapshot is at least as new as the whole file, so that none of them needs
-  // the file's old versions.
+  // Returns whether every live snapshot is at least as new as the file's newest entry. In that
+  // case, no snapshot needs the overwritten or deleted versions in the file.
   bool HeldByNoSnapshot(const FileMetadata& file) const {
     return file.largest_seqno <= oldest_snapshot_;
   }
@@ -238,8 +245,9 @@ bool CompactionPicker::Choice::MayMove(const CompactionPlan& plan) const {
   if (plan.input_level == plan.output_level) return false;
   if (plan.input_level == 0 && !limits_.move_level0) return false;
   if (plan.output_level == kBottomLevel && !limits_.move_to_bottom) return false;
-  // Rewrite the file instead of moving it if that drops many entries: tombstones at the bottom, or
-  // old versions at any level.
+  // Moving a file keeps all of its entries, so refuse the move if a rewrite would drop many of
+  // them. A rewrite can drop tombstones and expired values if no deeper level overlaps the file,
+  // and it can drop old versions at any level.
   const FileMetadata& file = *plan.inputs.front();
   const std::uint64_t ended = file.EndedBy(now_);
   if (plan.bottommost && file.tombstones + ended > file.entries / 10) return false;
@@ -257,8 +265,9 @@ std::optional<CompactionPlan> CompactionPicker::Choice::MostUrgent(ReadsAsk read
   for (int level = 0; level < kLevels; ++level) order[level] = level;
   std::stable_sort(order.begin(), order.end(),
                    [&](int a, int b) { return shape_.score[a] > shape_.score[b]; });
-  // While level 0 is waiting for busy files of the base level, do not start another compaction of
-  // the base level. Otherwise level 0 could wait forever.
+  // Try the levels in order of urgency. If level 0 is due but its compaction cannot start yet, skip
+  // the level that it is compacted into (`spared`). New compactions of that level would keep its
+  // files busy, and could block level 0 forever.
   int spared = -1;
   for (const int level : order) {
     if (shape_.score[level] < 1 || level == spared) continue;
@@ -272,7 +281,8 @@ std::optional<CompactionPlan> CompactionPicker::Choice::MostUrgent(ReadsAsk read
 }
 
 std::optional<CompactionPlan> CompactionPicker::Choice::WhenIdle() {
-  // Ignore a smaller level 0. It can be compacted in milliseconds once reads ask for that.
+  // Use idle time only if level 0 has many tables and a substantial size. A smaller level 0 takes
+  // only milliseconds to compact, so it can wait until it actually slows down reads.
   const auto are_many = [this](const std::vector<FileRef>& runs) {
     return runs.size() >= kIdleRunsMin && SizeOf(runs) >= limits_.table_size;
   };
@@ -283,8 +293,9 @@ std::optional<CompactionPlan> CompactionPicker::Choice::WhenIdle() {
   return are_many(runs) ? WithinLevel0(std::move(runs), "idle") : std::nullopt;
 }
 
-// Returns a plan to examine a file whose expiry times are unknown. It is called only if the expiry
-// clock is in use, because otherwise no value can have expired.
+// Returns a plan that reads one file to find out when its entries expire, or nullopt if the
+// manifest already records that for every available file. This is called only if the database uses
+// TTLs (tree/expiry_clock.h), because otherwise no value can have expired.
 std::optional<CompactionPlan> CompactionPicker::Choice::OfUnknownEnds() const {
   for (int level = 1; level < kLevels; ++level) {
     for (const FileRef& file : version_.levels[level]) {
@@ -299,9 +310,9 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OfUnknownEnds() const {
 
 std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel0(const char* reason) {
   const std::vector<FileRef>& runs = version_.levels[0];
-  // Only one job at a time may compact level 0. The oldest runs may have gaps between their key
-  // ranges. If a second job moved a newer run into such a gap, that run would overlap the first
-  // job's output.
+  // Allow only one compaction of level 0 at a time. The input tables of a compaction may have gaps
+  // between their key ranges, and its output can span those gaps. If a second compaction moved a
+  // newer table into such a gap, that table would overlap the output of the first.
   if (runs.empty() || IsBusy(busy_, runs)) return std::nullopt;
   std::vector<FileRef> inputs = OverlappingRuns(runs, KeyHull(*runs.back()));
   const std::uint64_t bytes_max = kLevel0BaseSizes * limits_.base_size;
@@ -309,8 +320,8 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel0(const char* 
   return Make(0, shape_.base_level, std::move(inputs), reason);
 }
 
-// Returns a plan that merges `runs` into one run, which takes their place in level 0's order of
-// age.
+// Returns a plan that merges the level 0 tables in `runs` into one table, which stays in level 0.
+// Returns nullopt if `runs` is empty or level 0 is already being compacted.
 std::optional<CompactionPlan> CompactionPicker::Choice::WithinLevel0(std::vector<FileRef> runs,
                                                                      const char* reason) const {
   if (runs.empty() || IsBusy(busy_, version_.levels[0])) return std::nullopt;
@@ -323,7 +334,7 @@ std::optional<CompactionPlan> CompactionPicker::Choice::WithinLevel0(std::vector
 
 std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel(int level) {
   const std::vector<FileRef>& files = version_.levels[level];
-  std::uint64_t idle = 0;  // bytes that no running compaction is already removing
+  std::uint64_t idle = 0;  // total size of the level's files that are not being compacted
   for (const FileRef& file : files) idle += !busy_.contains(file->number) ? file->size : 0;
   const std::uint64_t target = shape_.target_bytes[level];
   if (idle == 0 || idle < target) return std::nullopt;
@@ -351,8 +362,9 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel(int level) {
   }
   if (best == files.size()) return std::nullopt;
 
-  // Add neighbours that overlap a common file in the next level, because compacting them together
-  // costs less per byte. Stop before taking more than the level's excess over its target.
+  // Extend the plan with the following files for as long as each shares an overlapping file in the
+  // next level with its predecessor. The shared file is then rewritten once instead of twice. Stop
+  // before the plan gets too large, or would shrink the level below its target size.
   std::uint64_t bytes = files[best]->size;
   std::size_t end = best + 1;
   while (end < files.size() && overlaps.Free(end) && overlaps.SharesBelow(end)) {
@@ -367,9 +379,9 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel(int level) {
   return Make(level, output_level, std::move(inputs), "level size");
 }
 
-// Returns a plan for level 0 if its tombstones would delete much of the data below. It also checks
-// the range of each run, because one key range may be mostly tombstones even if level 0 as a whole
-// is not.
+// Returns a plan that compacts level 0 if its tombstones would delete much of the data in the level
+// below, and nullopt otherwise. It tests level 0 as a whole first, and then the key range of each
+// table, because the deletions may be concentrated in one range.
 std::optional<CompactionPlan> CompactionPicker::Choice::OfDeadRuns() {
   const std::vector<FileRef>& runs = version_.levels[0];
   if (IsMergeMostlyDead(runs, version_.levels[shape_.base_level])) return OutOfLevel0("tombstones");
@@ -387,9 +399,11 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OfDeadEntries(int spared
   for (int level = 1; level < kLevels; ++level) {
     if (level == spared_level) continue;
     for (const FileRef& file : version_.levels[level]) {
-      // Moving tombstones down a level is useful whatever snapshots exist. In the bottom level, and
-      // for old versions, compact only if entries are certain to be dropped. Otherwise the same
-      // file would be picked again and again.
+      // Above the bottom level, a file that is mostly tombstones is always worth compacting,
+      // because that moves the tombstones towards the data they delete. A file that is mostly
+      // expired values is worth compacting at any level. Other files with many dead entries are
+      // compacted only if no snapshot needs those entries. Otherwise, the compaction would keep the
+      // entries, and its output would be picked again and again.
       const bool tombstones = IsMostlyTombstones(*file);
       const bool ended = IsMostlyEnded(*file, now_);
       const bool due = ended || (tombstones && level < kBottomLevel);
@@ -416,9 +430,10 @@ bool CompactionPicker::Choice::IsNothing(int level, const FileMetadata& file) co
 std::optional<CompactionPlan> CompactionPicker::Choice::OfNothing(int level) const {
   CompactionPlan plan;
   for (const FileRef& file : version_.levels[level]) {
-    // Ignore a file with only a few tombstones. It costs little time or space and goes away in the
-    // next compaction, and a database without writes then stays unchanged. A range tombstone is
-    // worth dropping, because every read near it must check it.
+    // Drop a file only if it has many tombstones, a range tombstone or expired values. A file with
+    // just a few tombstones costs little, and the next compaction removes it anyway. Leaving it
+    // alone also avoids changing the files of a database that receives no writes. Even one range
+    // tombstone is worth dropping, because every read near it must check it.
     const bool worthwhile =
         IsMostlyTombstones(*file) || file->range_tombstones > 0 || file->EndedBy(now_) > 0;
     if (worthwhile && !busy_.contains(file->number) && IsNothing(level, *file)) {
@@ -496,8 +511,8 @@ int CompactionPicker::Choice::NextLevelInUse(int level) const {
   return std::min(next, kBottomLevel);
 }
 
-// Finds the longest sequence of adjacent runs that fits the size limit, and prefers the newest
-// among equally long ones.
+// Uses a sliding window over level 0 to find the longest sequence of consecutive tables that fits
+// the size limit. Among equally long sequences, it chooses the newest.
 std::vector<FileRef> SmallRuns(const Version& version, const CompactionLimits& limits) {
   const std::vector<FileRef>& runs = version.levels[0];
   const std::uint64_t merge =

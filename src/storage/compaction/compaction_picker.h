@@ -12,11 +12,12 @@
 //   3. Compact files that are mostly tombstones, and level 0 if it deletes much of the data below
 //      it. Otherwise, a scan of a queue would have to skip everything ever removed from it. Also
 //      compact files that are mostly expired values, or old versions kept for released snapshots.
-//   4. Compact level 0 if reads have asked for it (ReadsAsk).
+//   4. Compact level 0 if its tables are slowing down reads enough to justify it (ReadsAsk).
 // The least-overlap rule and the key-order cursor come from LevelDB and RocksDB.
 //
 // Thread safety: not thread-safe.
-// Limits: a plan reads about 12 tables' worth of data, or up to four times base_size from level 0.
+// Limits: a plan reads up to about 12 times table_size. A plan for level 0 takes up to four times
+// base_size from that level.
 #pragma once
 
 #include <array>
@@ -43,17 +44,17 @@ struct DeletedRange {
 enum class PlanWork : std::uint8_t {
   kMerge,
   kMove,  // moves one input that overlaps nothing in the output level, without reading it
-  // Removes the inputs without reading them. No reader can see their entries, and they hide
-  // nothing.
+  // Removes the input files without reading them. This is used for files that hold only tombstones
+  // and expired values, when no older data overlaps them.
   kDrop,
   kExamine,  // reads one input to record its expiry times, which are not yet known
 };
 
 struct CompactionPlan {
   int input_level = 0;
-  // Usually deeper than input_level, and all levels between the two are empty. It equals
-  // input_level when files are rewritten in place to drop dead entries, and when small runs of
-  // level 0 are merged into one.
+  // The level that receives the output. It is usually deeper than input_level, and any levels
+  // between the two are empty. It equals input_level when files are rewritten in place to drop dead
+  // entries, and when small level 0 tables are merged into one.
   int output_level = 0;
   std::vector<FileRef> inputs;        // from input_level, in the version's order
   std::vector<FileRef> overlapping;   // from output_level, in key order
@@ -62,12 +63,12 @@ struct CompactionPlan {
   // needs can then be dropped.
   bool bottommost = false;
   PlanWork work = PlanWork::kMerge;
-  // Ranges of the inputs that range tombstones in newer files delete
-  // (background/range_deleted_tables.h). The compaction drops the covered entries and leaves those
-  // tombstones where they are.
+  // Key ranges of the inputs that are deleted by range tombstones in newer files, which are not
+  // part of this compaction (background/range_deleted_tables.h). The compaction drops the entries
+  // in these ranges, but does not copy those tombstones to its output.
   std::vector<DeletedRange> deleted;
-  // The one input is rewritten in place, without the entries that other tables make obsolete
-  // (background/version_finder.h).
+  // If true, the compaction rewrites its single input file in the same level, and drops the entries
+  // that other tables have made obsolete (background/version_finder.h).
   bool drop_obsolete = false;
   double score = 0;
   bool EmptiesLevel0() const { return input_level == 0 && output_level > 0; }
@@ -77,17 +78,19 @@ struct CompactionPlan {
   const char* reason = "";
 };
 
-// The compaction of level 0 that reads are asking for. Reads ask for one when the extra time they
-// have spent on level 0 has reached its cost (tree/read_debt.h).
+// Says which compaction of level 0, if any, is justified by its effect on reads. A compaction is
+// justified once the extra time that reads have spent searching level 0 reaches the estimated cost
+// of that compaction (tree/read_debt.h).
 enum class ReadsAsk : std::uint8_t {
   kNothing,
-  kFewerRuns,  // merge the small runs of level 0 into one
-  kNoRuns,     // compact level 0 into the base level, however few runs it has
+  kFewerRuns,  // merge the small level 0 tables into one table, which stays in level 0
+  kNoRuns,     // compact level 0 into the level below, even if it has only a few tables
 };
 
-// Returns the runs of level 0 that ReadsAsk::kFewerRuns would merge, or an empty list. There are at
-// least two, and they are adjacent in age. Together they are no larger than one table, and small
-// compared with a compaction of level 0 into the base level.
+// Returns the small level 0 tables that are cheap to merge into one (ReadsAsk::kFewerRuns), or an
+// empty list. A non-empty result has at least two tables, which are consecutive in age. Their total
+// size is at most limits.table_size, and is small compared with the data that a compaction of level
+// 0 into the level below would read.
 std::vector<FileRef> SmallRuns(const Version& version, const CompactionLimits& limits);
 
 // Selects the files of one level for a manual compaction.
@@ -95,8 +98,8 @@ struct RangeToCompact {
   int level = 0;
   const std::string_view* from = nullptr;  // both bounds are inclusive; nullptr means no bound
   const std::string_view* to = nullptr;
-  Seqno newest = kMaxSeqno;  // skip level 0 runs that are entirely newer than this
-  std::uint64_t now = 0;     // time on the expiry clock; 0 means that nothing has expired
+  Seqno newest = kMaxSeqno;  // level 0 tables whose seqnos are all greater than this are skipped
+  std::uint64_t now = 0;     // current time for TTL checks, in seconds; 0 if nothing has expired
 };
 struct RangeStep {
   std::optional<CompactionPlan> plan;  // nullopt if nothing is left to do
@@ -116,35 +119,38 @@ class CompactionPicker {
   // plan never includes those files, so it never writes to a key range of a level that a running
   // compaction is writing to.
   //
-  // `oldest_snapshot` is the seqno of the oldest live snapshot, or the visible seqno if there are
-  // no snapshots. Dead entries up to that seqno can be dropped. Pass 0 if it is unknown, and no
-  // file is then rewritten to drop old versions or tombstones in place.
+  // `oldest_snapshot` is the seqno of the oldest live snapshot, or the seqno of the latest visible
+  // write if there are no snapshots. Overwritten and deleted entries up to that seqno can be
+  // dropped. Pass 0 if it is unknown. No file is then rewritten in place to drop old versions or
+  // tombstones.
   //
-  // `reads_ask` selects the compaction to run if nothing else is due. `now` is the time on the
-  // expiry clock, and 0 means that nothing has expired.
+  // `reads_ask` selects the level 0 compaction to run if nothing else is due. `now` is the current
+  // time for TTL checks, in seconds. If it is 0, nothing counts as expired.
   std::optional<CompactionPlan> Pick(const Version& version, const std::set<std::uint64_t>& busy,
                                      Seqno oldest_snapshot = 0,
                                      ReadsAsk reads_ask = ReadsAsk::kNothing,
                                      std::uint64_t now = 0);
 
   // Returns a compaction that an idle database can run to speed up future reads, or nullopt. The
-  // runs of level 0 are compacted into the level below if they overlap no more bytes there than
-  // their own size. Otherwise they are merged into one run, at a cost that does not depend on the
-  // size of the level below.
+  // level 0 tables are compacted into the level below if the data that they overlap there is no
+  // larger than they are. Otherwise, they are merged into one level 0 table, which avoids rewriting
+  // the much larger level below.
   std::optional<CompactionPlan> PickIdle(const Version& version,
                                          const std::set<std::uint64_t>& busy);
 
-  // Returns the next step of a manual compaction from range.level into the next level that holds
-  // data. For the deepest level with data, the step rewrites a file in place if it has dead entries
-  // that can be dropped.
+  // Returns the next step of a manual compaction, which moves the files in `range` from range.level
+  // into the next level that holds data. If no deeper level holds data, the step instead rewrites a
+  // file within its level, provided that the file has deleted, overwritten or expired entries that
+  // can be dropped.
   RangeStep PickRange(const Version& version, const RangeToCompact& range,
                       const std::set<std::uint64_t>& busy, Seqno oldest_snapshot = 0);
 
  private:
-  class Choice;  // makes one decision for one version
+  class Choice;  // holds the inputs and the logic of one call to Pick, PickIdle or PickRange
 
   const CompactionLimits limits_;
-  // For each level, the largest key of the last file that was picked in key order.
+  // For each level, the position of the round-robin selection that the picker occasionally uses.
+  // This is the largest key of the file that it selected last.
   std::array<std::string, kLevels> cursor_;
   std::array<unsigned, kLevels> picks_{};  // number of picks from each level
 };

@@ -1,5 +1,5 @@
-// Presents a list of table files as a TableRun, so that a LevelIterator can iterate over it.
-// Compactions read their inputs this way.
+// Adapts a list of non-overlapping table files to the TableRun concept (level_iterator.h), so that
+// a LevelIterator can iterate over them. Compactions read their inputs this way.
 //
 // Thread safety: not thread-safe.
 // Lifetime: the run owns its list of files. Anything that the opener captures must outlive the run.

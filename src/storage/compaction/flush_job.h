@@ -2,9 +2,11 @@
 //
 // The entries come from an EntryStream, because this layer does not depend on memtables. The flush
 // drops versions that no snapshot can see, and keeps tombstones. compaction_iterator.h says when
-// the caller must take the list of snapshots. A memtable of any size becomes a single file, because
-// each run of level 0 is one file. All of its data was in memory, so if `output` has a cache, all
-// blocks count as warm (sstable/warm_blocks.h).
+// the caller must take the list of snapshots.
+//
+// A memtable of any size becomes a single file, because a sorted run in level 0 must be one file.
+// If `output` has a block cache, the new blocks are kept for that cache as far as they fit
+// (sstable/warm_blocks.h), so that reads of the flushed data can still be served from memory.
 #pragma once
 
 #include <atomic>

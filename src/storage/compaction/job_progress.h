@@ -1,7 +1,7 @@
 // Tracks the progress of a flush or a compaction, so that writers can be throttled to match it.
 //
-// Thread safety: the thread that schedules the job calls Begin and End, and the job calls Take. Any
-// thread may call part.
+// Thread safety: the thread that schedules the job calls Begin() and End(), and the job calls
+// Take(). Any thread may call part().
 #pragma once
 
 #include <algorithm>
@@ -18,8 +18,8 @@ class JobProgress {
   }
   void End() { Begin(0); }
 
-  // Reports that the job has read `entries` entries in total. The value is stored only every 1024
-  // entries, because other threads read the same cache line.
+  // Reports that the job has read `entries` entries in total. The shared counter is updated only
+  // once per 1024 entries, to limit cache line contention with the threads that read it.
   void Take(std::uint64_t entries) {
     if (entries - taken_.load(std::memory_order_relaxed) < 1024) return;
     taken_.store(entries, std::memory_order_relaxed);

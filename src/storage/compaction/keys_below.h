@@ -1,12 +1,14 @@
-// Tells whether the levels below a compaction's output may hold a version of a key. A tombstone can
-// be dropped only if they cannot. The technique is that of LevelDB's IsBaseLevelForKey.
+// Tells whether the levels below a compaction's output may hold a version of a key. The compaction
+// may drop a tombstone only if those levels hold no version of its key. The technique is that of
+// LevelDB's IsBaseLevelForKey.
 //
 // Keys are queried in ascending order, so the class keeps a cursor into each level's files. A query
 // then costs one or two comparisons per level.
 //
-// The answers stay valid for the whole compaction, even though the version becomes outdated. Any
-// data that another compaction moves into deeper levels comes either from levels that this class
-// already covers, or from files of the output level that this compaction does not overlap.
+// The answers stay valid for the whole compaction, even though other compactions move data in the
+// meantime. Data that moves between the deeper levels is already accounted for. Data that moves
+// down from the output level comes from files that this compaction does not overlap, so it cannot
+// contain any of the queried keys.
 //
 // Thread safety: not thread-safe.
 // Lifetime: holds its own references to the files' metadata.
@@ -22,11 +24,12 @@ namespace beachdb {
 
 class KeysBelow {
  public:
-  // Covers the levels deeper than `level`. If `level` is 0, it also covers the runs of level 0 that
-  // are older than `oldest`, the smallest seqno of the compaction's inputs.
+  // Records the files of all levels deeper than `level`, which is the compaction's output level. If
+  // `level` is 0, it also records the level 0 tables that are older than `oldest`, the smallest
+  // seqno of the compaction's inputs.
   KeysBelow(const Version& version, int level, Seqno oldest = 0);
 
-  // Returns false if the covered levels hold no version of `key`.
+  // Returns whether a file below the compaction's output may hold a version of `key`.
   // REQUIRES: successive calls pass keys in ascending order.
   bool MayHold(std::string_view key) {
     for (Level& level : levels_) {
@@ -38,14 +41,14 @@ class KeysBelow {
     return false;
   }
 
-  // Returns false if the covered levels hold no version of any key in [begin, end]. Calls may come
-  // in any order.
+  // Returns whether a file below the compaction's output may hold a version of any key in [begin,
+  // end]. Unlike the single-key overload, this accepts keys in any order.
   bool MayHold(std::string_view begin, std::string_view end) const;
 
  private:
   struct Level {
     std::vector<FileRef> files;
-    std::size_t next = 0;  // first file that does not end before the last queried key
+    std::size_t next = 0;  // index of the first file whose largest key is >= the last queried key
   };
   std::vector<Level> levels_;
 };

@@ -3,8 +3,8 @@
 // virtual calls.
 //
 // A table is opened when the iterator enters it, and released when the iterator leaves it. Other
-// tables are never touched. To apply key bounds, a caller leaves the tables outside them out of the
-// run.
+// tables are never touched. The iterator has no key bounds of its own. To restrict it to a key
+// range, pass only the tables that overlap that range.
 //
 // Thread safety: not thread-safe. The iterator can be moved but not copied.
 // Lifetime: the iterator keeps its current table open. Anything that the run refers to must outlive
@@ -47,9 +47,10 @@ class LevelIterator {
   std::uint64_t trailer() const { return table_iterator_->trailer(); }
   std::string_view value() const { return table_iterator_->value(); }
   bool PrevKeepsValue() const { return table_iterator_->PrevKeepsValue(); }
-  bool from_cache() const { return table_iterator_->from_cache(); }  // see TableIterator
+  // Returns whether the current entry's block came from the block cache.
+  bool from_cache() const { return table_iterator_->from_cache(); }
   const Run& run() const { return run_; }
-  // Returns the cost of the scan so far.
+  // Returns the number of tables, blocks and bytes that the scan has accessed so far.
   ScanCost cost() const {
     ScanCost cost = left_;
     if (table_iterator_.has_value()) cost += table_iterator_->cost();
@@ -66,7 +67,8 @@ class LevelIterator {
   void SeekToLast() {
     if (Enter(run_.size() - 1)) table_iterator_->SeekToLast();
   }
-  // The next five functions are optional steps that prepare a seek (see sstable/table_iterator.h).
+  // Locate, LocateForPrev, Approach, Aim and AimForPrev are optional calls that find and prefetch
+  // the target block before a seek (see sstable/table_iterator.h).
   void Locate(std::string_view key, std::uint64_t trailer) {
     if (Enter(run_.FirstReaching(key))) table_iterator_->Locate(key, trailer);
     located_ = true;
@@ -88,7 +90,8 @@ class LevelIterator {
     if (!std::exchange(located_, false)) Enter(run_.FirstReaching(key));
     if (!table_iterator_.has_value()) return;
     table_iterator_->Seek(key, trailer);
-    // The target may sort after the table's last version of this key.
+    // If the table's largest key is `key`, all of its versions can still sort before the target
+    // trailer. The seek then finds nothing in this table, and continues in the next one.
     if (!table_iterator_->Valid()) EnterNext();
   }
   void SeekForPrev(std::string_view key, std::uint64_t trailer) {
@@ -100,10 +103,11 @@ class LevelIterator {
 
   // Returns whether every entry of the current table is older than `seqno`.
   bool TableIsOlderThan(Seqno seqno) const { return run_.largest_seqno(current_) < seqno; }
-  // Skips forward over entries that are older than `seqno`, without opening the tables in between.
-  // It stops at the first entry at or after `end`, or earlier at the start of a table that has
-  // entries as new as `seqno`. An empty `end` means no upper bound. REQUIRES:
-  // TableIsOlderThan(seqno).
+  // Skips forward over entries that a range tombstone deletes, without opening the tables in
+  // between. `end` is the tombstone's exclusive end, or empty for no upper bound, and `seqno` is
+  // its seqno. The iterator stops at the first entry at or after `end`. It stops earlier, at the
+  // start of a table, if that table has an entry whose seqno is at least `seqno`.
+  // REQUIRES: TableIsOlderThan(seqno).
   void SkipTo(std::string_view end, Seqno seqno) {
     std::size_t i = current_;
     const auto lies_before = [&] { return end.empty() || run_.largest(i) < end; };
@@ -134,7 +138,7 @@ class LevelIterator {
       EnterPrevious();
   }
 
-  // Returns the iterator of the current table. The caller must not move it past that table's ends.
+  // Returns the iterator of the current table. The caller may move it, but only within that table.
   // REQUIRES: Valid().
   TableIterator& table_iterator() { return *table_iterator_; }
 
@@ -187,10 +191,11 @@ class LevelIterator {
   Run run_;
   ScanKind kind_;
   std::size_t current_ = kNoTable;
-  ScanCost left_;         // cost of the tables already left, and the count of tables entered
+  // I/O cost of all tables before the current one, plus the number of tables entered so far.
+  ScanCost left_;
   bool located_ = false;  // whether Locate has entered the table for the next seek
   std::shared_ptr<Table> table_;
-  // Declared after table_, so that it is destroyed first.
+  // This iterator points into table_, so it is declared after table_ to be destroyed first.
   std::optional<TableIterator> table_iterator_;
   Status status_;
 };

@@ -7,15 +7,17 @@ namespace {
 
 using LevelBytes = std::array<std::uint64_t, kLevels>;
 
-// A level is added above a level that exceeds kAddLevelAbove times base_size, and is removed again
-// at kKeepLevelAbove times base_size. The gap keeps a database whose size hovers around one
+// Once the topmost level in use (not counting level 0) exceeds kAddLevelAbove times base_size, a
+// new level is added above it. The new level is given up only when the level below it has shrunk to
+// kKeepLevelAbove times base_size. This hysteresis keeps a database whose size hovers around one
 // threshold from repeatedly creating and draining a level.
 constexpr std::uint64_t kAddLevelAbove = 3;
 constexpr std::uint64_t kKeepLevelAbove = 2;
 
-constexpr std::uint64_t kDeadMin = 2048;  // fewer dead entries are not worth a compaction
-// A file of at least this size is worth rewriting if more than half of its entries are dead values,
-// even if there are fewer than kDeadMin of them.
+// The minimum number of tombstones and obsolete versions that justifies a compaction to drop them.
+constexpr std::uint64_t kDeadMin = 2048;
+// A file of at least this many bytes is worth rewriting if more than half of its entries are
+// overwritten or range-deleted values, even if there are fewer than kDeadMin such entries.
 constexpr std::uint64_t kDeadBytesMin = 32u << 10;
 
 void SetTargets(const LevelBytes& bytes, const CompactionLimits& limits, LevelShape& shape) {
@@ -29,14 +31,15 @@ void SetTargets(const LevelBytes& bytes, const CompactionLimits& limits, LevelSh
     size = std::max(size / static_cast<std::uint64_t>(limits.growth), limits.base_size);
     shape.target_bytes[--level] = size;
   }
-  // Level 0 must never be compacted into a level below older data.
+  // Send level 0's output no deeper than the first level that holds data. Otherwise, newer data
+  // would end up below older data.
   shape.base_level = std::min(level, first);
 }
 
 void SetScores(const Version& version, const LevelBytes& bytes, const CompactionLimits& limits,
                LevelShape& shape) {
-  // A run that is mostly tombstones counts twice, because scans must skip both the tombstones and
-  // the data that they hide.
+  // Level 0's score depends on its number of tables. A table that is mostly tombstones counts
+  // twice, because scans must skip both the tombstones and the data that they hide.
   const auto heavy = std::count_if(version.levels[0].begin(), version.levels[0].end(),
                                    [](const FileRef& file) { return IsMostlyTombstones(*file); });
   const double runs = static_cast<double>(version.levels[0].size()) + static_cast<double>(heavy);
@@ -46,13 +49,15 @@ void SetScores(const Version& version, const LevelBytes& bytes, const Compaction
     if (bytes[level] == 0) continue;
     const double held = static_cast<double>(bytes[level]);
     const double target = static_cast<double>(shape.target_bytes[level]);
-    // A level that is no longer needed has no target, and stays due until it is empty.
+    // A target of 0 means that the level is no longer needed. Give such a level a score above 1, so
+    // that it keeps being compacted until it is empty.
     shape.score[level] = target > 0 ? held / target : 1 + held / base_size;
   }
 }
 
-// Estimates the bytes that compactions must write until no level is due. Each level's excess moves
-// to the next level, and rewrites a proportional share of that level.
+// Returns an estimate of the bytes that compactions must write to bring every level within its
+// target size. It assumes that the bytes by which a level exceeds its target move to the next
+// level, and that this rewrites a proportional share of the next level.
 std::uint64_t Debt(const LevelBytes& bytes, const CompactionLimits& limits,
                    const LevelShape& shape) {
   double debt = 0;

@@ -1,13 +1,13 @@
 // Holds the range tombstones of a flush or a compaction. It tells which entries they hide, and
 // which of the tombstones must be written to the output.
 //
-// Within one stripe (snapshot_stripes.h), only the newest range tombstone over each key matters. It
-// hides all older entries in its stripe, because any reader that can see such an entry can also see
-// the tombstone.
+// The live snapshots divide the seqnos into intervals, called stripes (snapshot_stripes.h). Within
+// one stripe, only the newest range tombstone over each key matters. It hides all older entries in
+// its stripe, because any reader that can see such an entry can also see the tombstone.
 //
-// A fragment of a range tombstone is dropped when it has nothing left to hide. That is the case if
-// it is in the oldest stripe, so that this job drops everything that it covers, and no deeper level
-// overlaps it.
+// A fragment of a range tombstone is dropped when it has nothing left to hide. This requires two
+// conditions. Every snapshot must see the tombstone, so that this job drops all input entries that
+// it covers. In addition, no file in a deeper level may overlap the fragment.
 //
 // Thread safety: not thread-safe.
 // Lifetime: the tombstones passed to the constructor must outlive this object.
@@ -30,22 +30,26 @@ class RangeStripes {
 
   bool empty() const { return covers_.empty(); }
 
-  // Returns whether version `seqno` of `key`, which is in `stripe`, is hidden from every reader. If
-  // keys are queried in ascending order, each call takes one or two comparisons.
+  // Returns whether a range tombstone hides version `seqno` of `key` from every reader. `stripe`
+  // must be SnapshotStripes::Of(seqno). If keys are queried in ascending order, each call takes one
+  // or two comparisons.
   bool Hides(std::size_t stripe, std::string_view key, Seqno seqno) {
     return covers_[stripe].At(key) > seqno;
   }
-  // Returns whether every entry of `file` is hidden from every reader.
+  // Returns whether the range tombstones hide every entry of `file` from every reader.
   bool Hides(const FileMetadata& file) const;
 
-  // Returns the range tombstones to write to the output, in stored order. `below` describes the
-  // levels under the output. If it is nullptr, no fragment is dropped. The results are views that
-  // are valid as long as this object is.
+  // Returns the range tombstones to write to the output, in the order in which tables store them
+  // (StoredBefore). `below` describes the levels under the output, and is used to leave out
+  // fragments that have nothing left to hide. If it is nullptr, all fragments are returned. The
+  // results are valid for the lifetime of this object.
   std::vector<RangeTombstone> Remaining(const KeysBelow* below) const;
 
  private:
   SnapshotStripes stripes_;
-  std::vector<RangeCover> covers_;  // one per stripe; empty if there are no tombstones
+  // The range tombstones, grouped by the interval between snapshots that contains their seqno. The
+  // vector is empty if there are no range tombstones.
+  std::vector<RangeCover> covers_;
 };
 
 }  // namespace beachdb

@@ -1,7 +1,7 @@
-// Divides the seqnos into "stripes" at the live snapshots. The first stripe extends up to and
-// including the oldest snapshot, the second up to the next snapshot, and so on. The last stripe is
-// everything newer than all snapshots. A reader can distinguish two versions only if they are in
-// different stripes.
+// Divides the seqnos into intervals, called "stripes", using the live snapshots as boundaries. The
+// first stripe extends up to and including the oldest snapshot, the second up to the next snapshot,
+// and so on. The last stripe is everything newer than all snapshots. If a key has several versions
+// in one stripe, every reader sees either all of them or none, so only the newest must be kept.
 #pragma once
 
 #include <algorithm>
@@ -19,7 +19,8 @@ class SnapshotStripes {
   explicit SnapshotStripes(std::vector<Seqno> snapshots) : snapshots_(std::move(snapshots)) {}
 
   std::size_t count() const { return snapshots_.size() + 1; }
-  // Returns the stripe that contains `seqno`. The oldest stripe is 0.
+  // Returns the index of the interval between snapshots that contains `seqno`. Index 0 is the
+  // interval up to and including the oldest snapshot.
   std::size_t Of(Seqno seqno) const {
     if (snapshots_.empty() || seqno <= snapshots_.front()) return 0;
     if (seqno > snapshots_.back()) return snapshots_.size();

@@ -42,8 +42,8 @@ TableWriter::~TableWriter() {
   if (kept_) return;
   builder_.reset();
   for (const std::uint64_t number : numbers_) {
-    // Ignore failures. A file that cannot be removed now is an orphan, and the next Open removes
-    // it.
+    // Remove the output file and ignore any failure. If the file stays, the manifest does not list
+    // it, so it is deleted the next time the database is opened.
     // FAILPOINT: sst_discard
     static_cast<void>(Step("sst_discard", [&] { return output_.fs.RemoveFile(PathOf(number)); }));
   }
@@ -56,8 +56,10 @@ Status TableWriter::Add(std::string_view user_key, std::uint64_t trailer, std::s
   }
   const bool passes_grandparent = PassesGrandparent(user_key);
   if (builder_.has_value()) {
-    // At the end of a grandparent file, finish the table once it is three quarters full. Its later
-    // compaction then does not have to read the next grandparent for just a few keys.
+    // Finish the current table if it is full. Also finish it when the keys pass the end of a
+    // grandparent file (a file in the level below the output), if the table is three quarters full
+    // or already overlaps too much grandparent data. The table's own later compaction then does not
+    // have to read the next grandparent file for just a few keys.
     const bool full = !full_after_.empty() && user_key != full_after_;
     const bool fits_grandparents =
         passes_grandparent && (grandparent_bytes_ > kGrandparentTables * cuts_.table_size ||
@@ -78,8 +80,9 @@ Status TableWriter::Add(std::string_view user_key, std::uint64_t trailer, std::s
   return OkStatus();
 }
 
-// Returns whether a grandparent file ends between the previous key and `user_key`. If so, the two
-// keys differ, so the table may be split between them.
+// Returns whether a grandparent file (a file in the level below the output) ends between the
+// previously added key and `user_key`. A true result implies that the two user keys differ, so
+// splitting the output here cannot separate the versions of one key.
 bool TableWriter::PassesGrandparent(std::string_view user_key) {
   const std::vector<FileRef>& files = cuts_.grandparents;
   const std::size_t before = next_grandparent_;
@@ -104,8 +107,8 @@ Status TableWriter::OpenTable() {
   return OkStatus();
 }
 
-// Returns the parts of the range tombstones between ranges_from_ and `bound`, in stored order. An
-// empty `bound` means no upper bound.
+// Returns the range tombstones clipped to the key range [ranges_from_, bound), in the order in
+// which tables store them. An empty `bound` means no upper bound.
 std::vector<RangeTombstone> TableWriter::RangesUpTo(std::string_view bound) const {
   std::vector<RangeTombstone> parts;
   for (RangeTombstone part : ranges_) {
@@ -114,7 +117,8 @@ std::vector<RangeTombstone> TableWriter::RangesUpTo(std::string_view bound) cons
     if (!bound.empty()) part.end = std::min(part.end, bound);
     if (part.begin < part.end) parts.push_back(part);
   }
-  std::sort(parts.begin(), parts.end(), StoredBefore);  // clipping can make begins equal
+  // Sort again, because clipping can give several tombstones the same begin key.
+  std::sort(parts.begin(), parts.end(), StoredBefore);
   return parts;
 }
 

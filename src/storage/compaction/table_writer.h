@@ -30,17 +30,18 @@ struct OutputContext {
   DatabaseId database;
   IoMode io = IoMode::kDirect;
   std::function<std::uint64_t()> new_file_number;  // must be thread-safe
-  // The database's block cache, for warm blocks (sstable/warm_blocks.h). If it is nullptr, none are
-  // kept.
+  // The database's block cache. Jobs use it to cache the new blocks of data that was cached before
+  // the job (sstable/warm_blocks.h). If it is nullptr, no output blocks are cached.
   BlockCache* cache = nullptr;
   JobProgress* progress = nullptr;  // jobs report their progress here; may be nullptr
-  // Soon after this becomes true, jobs remove their output files and return kShutDown.
+  // The shutdown flag. Soon after it becomes true, running jobs remove their output files and
+  // return kShutDown.
   const std::atomic<bool>& stop;
 };
 
 struct JobResult {
-  std::vector<FileMetadata> outputs;  // in key order; the files and their names are durable
-  std::vector<WarmBlocks> warm;       // one for each output
+  std::vector<FileMetadata> outputs;  // the new tables, in key order; already synced to disk
+  std::vector<WarmBlocks> warm;       // for each new table, the blocks to put into the block cache
   std::uint64_t bytes_read = 0;       // total size of the input tables that were read
   std::uint64_t bytes_written = 0;
   std::uint64_t entries_in = 0;
@@ -48,18 +49,18 @@ struct JobResult {
   std::uint64_t tombstones_dropped = 0;  // included in entries_dropped
 };
 
-// Returns the manifest's metadata for a table, given the summary from building it or from reading
-// all of it.
+// Converts a TableSummary into the metadata that the manifest records for table `number`. The
+// summary comes from building the table, or from reading all of it.
 FileMetadata MetadataOf(std::uint64_t number, TableSummary summary);
 
 // The rules for splitting a job's output into files.
 struct TableCuts {
-  // A table is finished at this size. It may be finished somewhat earlier at the end of a
-  // grandparent file.
+  // The size in bytes at which the writer finishes a table and starts the next. A table may be
+  // finished somewhat earlier, so that it ends where one of the `grandparents` ends.
   std::uint64_t table_size = UINT64_MAX;
-  // The files in the level below the output level, in key order. A table is finished early if it
-  // overlaps more than ten times table_size of them, so that its later compaction does not become
-  // huge.
+  // The files in the level below the output level, in key order. A table is finished early once the
+  // files that it overlaps here add up to more than ten times table_size, so that its later
+  // compaction does not become huge.
   std::vector<FileRef> grandparents;
 };
 
@@ -78,30 +79,34 @@ class TableWriter {
   TableWriter(const TableWriter&) = delete;
   TableWriter& operator=(const TableWriter&) = delete;
 
-  // Sets the range tombstones, in stored order. Call it before the first Add. Each table gets the
-  // parts of the ranges that are after the previous table, up to its own last key, and the last
-  // table gets all the rest. The tables therefore stay disjoint, and the gaps between them stay
-  // covered.
+  // Sets the range tombstones to write, which must be sorted by StoredBefore. Call it before the
+  // first Add. The tombstones are split at the table boundaries. Each table gets the parts from the
+  // end of the previous table through its own last key, and the last table gets all the rest. The
+  // tables therefore do not overlap, and keys that fall between two tables are still deleted.
   //
-  // `reach` is the largest key of all input files, or empty if there are none. It keeps the last
-  // table from overlapping its neighbour. A range that was split at an input's last key ends just
-  // after that key, even once the key itself is dropped. Only `reach` then shows that the range
-  // covers nothing beyond that key, where the next table may begin.
+  // `reach` is the largest key of all input files, or empty if there are none. It caps the largest
+  // key that is recorded for the last output table. If an earlier job split a range tombstone at
+  // key K, the first part has the exclusive end "successor of K". A neighbouring table may begin at
+  // exactly that successor, so recording it as the largest key would make the two tables overlap. K
+  // itself may have been dropped by now, so the writer needs `reach` to know that the table ends at
+  // K.
   void SetRanges(std::vector<RangeTombstone> ranges, std::string reach = {}) {
     ranges_ = std::move(ranges);
     reach_ = std::move(reach);
     deleted_ = RangeCover(ranges_);
   }
 
-  // Adds an entry. See TableBuilder::Add for `warm`.
+  // Adds an entry. `warm` is true if the entry came from memory, which makes its new block a
+  // candidate for the block cache (see TableBuilder::Add).
   // REQUIRES: the entry sorts after all earlier entries in internal key order.
   Status Add(std::string_view user_key, std::uint64_t trailer, std::string_view value,
              bool warm = false);
 
-  // Finishes the last table, syncs the directory, and returns the metadata of all tables. Without
-  // entries and ranges, it returns no tables.
+  // Finishes the last table, syncs the directory, and returns the metadata of all tables. The list
+  // is empty if the writer received neither entries nor range tombstones.
   Result<std::vector<FileMetadata>> Finish();
-  // Returns the warm blocks of each table. Call it after Finish.
+  // Returns, for each table, the blocks that were kept to be put into the block cache. Call it
+  // after Finish.
   std::vector<WarmBlocks> TakeWarmBlocks() { return std::move(warm_); }
 
  private:
@@ -118,18 +123,24 @@ class TableWriter {
   const TableJob job_;
   const TableCuts cuts_;
 
-  std::optional<TableBuilder> builder_;  // writes the file numbers_.back()
-  // Once the table is full, this is the user key after which to finish it. Until then it is empty.
+  // The builder of the table that is being written. That table's file number is numbers_.back().
+  std::optional<TableBuilder> builder_;
+  // The user key at which the current table became full, or empty if it is not full yet. The table
+  // is finished once all versions of this key have been added.
   std::string full_after_;
-  std::size_t next_grandparent_ = 0;     // first grandparent that does not end before the last key
-  std::uint64_t grandparent_bytes_ = 0;  // size of the grandparents that this table has passed
+  // The index of the first file in cuts_.grandparents whose largest key is at or after the last key
+  // added.
+  std::size_t next_grandparent_ = 0;
+  // The total size of the files in cuts_.grandparents that end within the current table's key
+  // range.
+  std::uint64_t grandparent_bytes_ = 0;
   unsigned adds_ = 0;
 
   std::vector<RangeTombstone> ranges_;
-  std::string reach_;                // largest key that the ranges may cover; empty if unknown
+  std::string reach_;                // largest key of the job's input files; empty if unknown
   RangeCover deleted_;               // the union of ranges_, for lookups
-  std::uint64_t range_deleted_ = 0;  // entries of the current table that the ranges cover
-  std::string ranges_from_;          // the ranges before this key are in finished tables
+  std::uint64_t range_deleted_ = 0;  // entries of the current table that ranges_ deletes
+  std::string ranges_from_;          // the parts of ranges_ before this key are already written
   std::string last_key_;
 
   std::vector<std::uint64_t> numbers_;  // numbers of all files created

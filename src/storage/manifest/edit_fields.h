@@ -2,8 +2,9 @@
 // of each field are specified in docs/reference/formats/manifest.md, and field_reader.h describes
 // how fields are framed.
 //
-// A build must reject a file that has an even tag which it does not know. The next free even tag is
-// 22. Odd tags mark optional fields, which a build may skip. The next free odd tag is 25.
+// Even tags mark required fields, so a reader must reject a file that has an even tag it does not
+// know. Odd tags mark optional fields, which a reader may skip. When you add a field, the next free
+// even tag is 22 and the next free odd tag is 25.
 #pragma once
 
 #include <cstdint>
@@ -15,11 +16,11 @@
 namespace beachdb {
 
 namespace edit_tag {
-// These tags appear only in the snapshot record.
+// The next three tags appear only in the snapshot record, which is the first record of a MANIFEST.
 inline constexpr std::uint32_t kComparator = 2;
 inline constexpr std::uint32_t kLevelCount = 4;
 inline constexpr std::uint32_t kRecordCount = 6;
-// These tags appear in both snapshot records and edits.
+// The remaining tags appear both in the snapshot record and in edit records.
 inline constexpr std::uint32_t kLogNumber = 8;
 inline constexpr std::uint32_t kNextFileNumber = 10;
 inline constexpr std::uint32_t kLastSeqno = 12;

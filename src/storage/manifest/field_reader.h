@@ -5,9 +5,10 @@
 //   varint32  length    size of the contents in bytes
 //   length    contents
 //
-// Tags never decrease within a payload, so equal changes have equal encodings. A reader that finds
-// an unknown even tag must reject the payload, because ignoring the field would produce a wrong
-// state. It skips a field with an unknown odd tag.
+// The fields of a payload are sorted by tag, so that a given change has only one encoding. Even
+// tags mark required fields. A reader that finds an unknown even tag must reject the payload,
+// because ignoring the field would produce a wrong state. Odd tags mark optional fields, which a
+// reader skips if it does not know them.
 #pragma once
 
 #include <cstdint>
@@ -45,8 +46,9 @@ class FieldReader {
   Status TakeLengthPrefixed(std::string_view what, std::string& value);
   // Returns kCorruption unless the whole field has been consumed.
   Status Finish() const;
-  // Reads a field that consists of one varint and may appear only once. `seen` says whether it has
-  // appeared before, which is an error.
+  // Reads a field that consists of one varint and may appear only once in a payload. The caller
+  // passes `seen` as true if it has already read a field with this tag, and the call then returns
+  // kCorruption.
   Status OnlyVarint(std::string_view what, bool seen, std::uint64_t& value);
 
   // Handles a tag that the caller does not know. Returns OK if the field may be skipped, and

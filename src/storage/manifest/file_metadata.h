@@ -15,8 +15,8 @@ namespace beachdb {
 
 // Describes a table that was built outside the database and ingested unchanged (Db::Ingest).
 struct FileOrigin {
-  FileIdentity identity;  // the identity that its header and checksums use
-  Seqno base_seqno = 0;   // added to every seqno in it, to order it among the writes
+  FileIdentity identity;  // the database ID and file number that the file was built with
+  Seqno base_seqno = 0;   // added to every seqno in the table, to order it after earlier writes
 
   friend bool operator==(const FileOrigin&, const FileOrigin&) = default;
 };
@@ -29,18 +29,21 @@ struct FileMetadata {
   std::uint64_t tombstones = 0;
   std::uint64_t distinct_keys = 0;     // distinct user keys; at most `entries`
   std::uint64_t range_tombstones = 0;  // not included in `entries`
-  // Inclusive bounds on the user keys of all entries and range tombstones. `largest` may be the
-  // exclusive end of a range, which is not a key in the table.
+  // The smallest and largest user keys of the table, including the keys that its range tombstones
+  // cover. Both bounds are inclusive. `largest` may be the exclusive end of a range tombstone, in
+  // which case the table has no entry with that key.
   std::string smallest;
   std::string largest;
-  Seqno smallest_seqno = 0;  // both seqno bounds include the base seqno
+  // The smallest and largest seqnos in the table. For an ingested table, both already include
+  // origin->base_seqno.
+  Seqno smallest_seqno = 0;
   Seqno largest_seqno = 0;
   std::optional<FileOrigin> origin;
   // The number of entries that the table's own range tombstones hide. They were kept because a
   // snapshot needed them when the table was written.
   std::uint64_t range_deleted = 0;
-  // The expiry times of the entries, or nullopt if they are unknown, as in tables from older
-  // versions.
+  // A summary of when the table's entries expire. It is nullopt if that is unknown, as for tables
+  // that older BeachDB releases wrote.
   std::optional<Endings> endings;
 
   // Returns a lower bound on the number of entries that have expired by `now`.
@@ -51,7 +54,9 @@ struct FileMetadata {
   // were kept because a snapshot needed them when the table was written.
   std::uint64_t old_versions() const { return entries - distinct_keys; }
 
-  // Returns the identity that the file's header should have, if the file belongs to `database`.
+  // Returns the database ID and file number that the file's header must contain. For an ingested
+  // table, these are the ones it was built with. For any other table, they are `database` and
+  // `number`.
   FileIdentity IdentityIn(const DatabaseId& database) const {
     return origin.has_value() ? origin->identity : FileIdentity{database, number};
   }

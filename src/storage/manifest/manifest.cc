@@ -18,9 +18,9 @@ namespace beachdb {
 
 namespace {
 
-// File numbers are handed out one at a time, and each one leaves a file. A file whose number is
-// further ahead than this was not created by the database, and is probably named after a date or a
-// time.
+// At startup, the file number counter is advanced past the numbers of existing files. Files whose
+// numbers are at least this far ahead of the counter are ignored. The database assigns numbers one
+// at a time, so it cannot have created such a file, which is probably named after a date or a time.
 constexpr std::uint64_t kNumberLeapMax = std::uint64_t{1} << 32;
 
 // Returns a comma-separated list of the MANIFEST files among `names`, for error messages.
@@ -133,7 +133,8 @@ Status Manifest::GoOn(const Logger& logger) {
 Status Manifest::MakeAppendable() {
   const Status rotated = Rotate();
   if (rotated.ok() || !broken_.ok()) return rotated;
-  // The disk is too full for a new MANIFEST, but we can keep appending to the old one.
+  // The rotation failed without damaging anything. If the old MANIFEST is already open, keep
+  // appending to it.
   if (file_ != nullptr) return OkStatus();
   // Give up if there is no old MANIFEST, or if the failure was not caused by a full disk.
   if (number_ == 0 || rotated.error().code() != Code::kNoSpace) return rotated;
@@ -144,10 +145,11 @@ Status Manifest::MakeAppendable() {
                    " cannot be made durable as it is: " + confirmed.error().message());
 }
 
-// The previous process may have failed to sync the last edit. The kernel then marks its pages
-// clean, so they are readable, but a new sync writes nothing and reports success. Writing the edit
-// again makes the pages dirty, so that the sync really covers them. Each earlier edit was durable
-// before the next one began.
+// Rewrites the last edit in place and then syncs the file. A sync alone is not enough, because the
+// previous process may have had a failed sync of that edit. After a failed sync, the kernel marks
+// the pages clean, so they stay readable but a new sync writes nothing and reports success.
+// Rewriting the edit makes the pages dirty again. Earlier edits need no rewrite, because each was
+// durable before the next one began.
 Status Manifest::Confirm() {
   ASSIGN_OR_RETURN(std::unique_ptr<File> file,
                    fs_.Open(JoinPath(directory_, ManifestName(number_)), OpenMode::kReadWrite));
@@ -159,7 +161,7 @@ Status Manifest::Confirm() {
   // FAILPOINT: manifest_rewrite
   const Status written = Step("manifest_rewrite", [&]() -> Status {
     RETURN_IF_ERROR(file->WriteAt(last_edit_offset_, bytes));
-    // Remove a torn edit, so that new edits are not appended after it.
+    // Truncate any partially written edit, so that new edits directly follow the last valid one.
     return torn_.empty() ? OkStatus() : file->Truncate(end_);
   });
   RETURN_IF_ERROR(written);
@@ -173,7 +175,8 @@ Status Manifest::Confirm() {
 }
 
 void Manifest::SkipFileNumber(std::uint64_t used) {
-  if (used >= kMaxFileNumber) return;  // such numbers are never handed out
+  // NewFileNumber never gets this high, so there is nothing to skip.
+  if (used >= kMaxFileNumber) return;
   std::uint64_t next = next_file_number_.load();
   while (next <= used && !next_file_number_.compare_exchange_weak(next, used + 1)) {
   }
@@ -194,7 +197,8 @@ std::uint64_t Manifest::NewFileNumber() {
       const auto kind = fs_.KindOf(JoinPath(directory_, name));
       return !kind.ok() || *kind == NameKind::kNothing;
     };
-    // Another program may have created a file with this number while the database was open.
+    // Use the number only if no file has it. Another program may have created such a file while the
+    // database was open.
     if (is_free(TableName(number)) && is_free(LogName(number)) && is_free(ManifestName(number))) {
       return number;
     }
@@ -262,9 +266,9 @@ Status Manifest::Append(std::string_view payload) {
   return OkStatus();
 }
 
-// The new MANIFEST begins with a snapshot of the state. Each step is durable before the next
-// begins, so after a crash CURRENT names a complete MANIFEST, either the old or the new one. The
-// other file is an orphan.
+// Writes a new MANIFEST that begins with a snapshot of the state, and then points CURRENT at it.
+// Each step is durable before the next begins, so after a crash CURRENT names a complete MANIFEST,
+// either the old or the new one. The other MANIFEST is left behind unused.
 Status Manifest::Rotate() {
   const std::uint64_t number = NewFileNumber();
   const std::string path = JoinPath(directory_, ManifestName(number));
@@ -290,14 +294,16 @@ Status Manifest::Rotate() {
   if (status.ok()) {
     status = SyncStep("current_directory_sync", [&] { return fs_.SyncDirectory(directory_); });
   }
-  // We no longer know which MANIFEST is live on disk, so both must stay unchanged.
+  // If the rename or the directory sync failed, CURRENT on disk may name either MANIFEST. Reject
+  // all further edits, so that both files keep describing the same state.
   if (!status.ok()) return Break(status.error());
 
   const std::uint64_t old = std::exchange(number_, number);
   file_ = std::move(file);
   end_ = bytes.size();
   rotate_at_ = std::max(kManifestRotateBytes, kManifestRotateSnapshots * end_);
-  // If the removal fails, the old MANIFEST is an orphan, and the next Open removes it.
+  // Remove the old MANIFEST and ignore any failure. If the file stays, it is deleted the next time
+  // the database is opened.
   // FAILPOINT: manifest_remove
   if (old != 0) {
     static_cast<void>(Step("manifest_remove", [&] {
@@ -307,8 +313,9 @@ Status Manifest::Rotate() {
   return OkStatus();
 }
 
-// A temporary file that our own crash left behind is overwritten. If another program's file has the
-// usual name, this returns a different name.
+// Chooses the path of the temporary file that will be renamed to CURRENT. The usual name is used if
+// it is free, or if it holds a leftover from a crash of this database. If another program's file
+// has that name, a different name is chosen so that the file is not overwritten.
 std::string Manifest::NextCurrentPath(std::uint64_t number) const {
   std::string path = JoinPath(directory_, kNextCurrentName);
   const auto kind = fs_.KindOf(path);
@@ -319,8 +326,8 @@ std::string Manifest::NextCurrentPath(std::uint64_t number) const {
   return ours ? path : JoinPath(directory_, OtherNextCurrentName(number));
 }
 
-// Makes the new MANIFEST, and the temporary file that will become CURRENT, durable. CURRENT itself
-// is not changed yet.
+// Writes and syncs the new MANIFEST, and then the temporary file that will be renamed to CURRENT.
+// CURRENT itself is not changed yet.
 Status Manifest::MakeReady(File& file, std::string_view bytes, std::uint64_t number,
                            const std::string& next_current) {
   // FAILPOINT: manifest_snapshot_write
@@ -353,7 +360,8 @@ Error Manifest::Break(const Error& cause) {
   broken_ = Error(Code::kShutDown, JoinPath(directory_, ManifestName(number_)) +
                                        ": no change is accepted after \"" + cause.message() +
                                        "\": reopen the database");
-  // Always report kIoError, because kNoSpace would tell the caller that the edit is not on disk.
+  // Report kIoError whatever the cause was. The edit may have reached the disk, and kNoSpace would
+  // promise the caller that it has not.
   return {Code::kIoError, cause.message()};
 }
 

@@ -52,9 +52,9 @@ class Manifest {
   static Result<std::unique_ptr<Manifest>> Create(FileSystem& fs, Clock& clock,
                                                   const std::string& directory,
                                                   const DatabaseId& database);
-  // Works like Create, but the new MANIFEST holds `state`, whose tables are already in the
-  // directory. Checkpoints use this. The directory sync that makes the MANIFEST's name durable also
-  // covers the tables' names, and happens before CURRENT is created. File numbers up to and
+  // Writes a new MANIFEST that holds `state`, and points CURRENT at it. Checkpoints use this after
+  // putting the tables of `state` into `directory`. The directory is synced before CURRENT is
+  // created, which also makes the tables' directory entries durable. File numbers up to and
   // including `next_file_number` count as used.
   static Status CreateWith(FileSystem& fs, Clock& clock, const std::string& directory,
                            const DatabaseId& database, const ManifestState& state,
@@ -77,27 +77,28 @@ class Manifest {
   // because the previous process may have left edits only in the page cache. It writes a new
   // MANIFEST, or syncs and reuses the current one if the disk is too full for that.
   //
-  // GoOn must succeed before the caller deletes any file because of the recovered state, or
-  // acknowledges any write that builds on it. Apply does the same work if necessary. Returns
-  // kNoSpace if there is not enough space for either method. Nothing has changed then, and the call
-  // can be retried.
+  // GoOn must succeed before the caller deletes any file that the recovered state shows to be
+  // obsolete, or acknowledges any new write. Apply does the same work if GoOn has not been called.
+  // GoOn returns kNoSpace if the disk is too full even to sync the current MANIFEST. In that case
+  // nothing has changed, and the call can be retried.
   Status GoOn(const Logger& logger);
-  // Returns a durable index that is safe to report even if GoOn has not succeeded and never will.
-  // Until GoOn succeeds, it excludes the last edit, which may not have been synced.
+  // Returns the index in the application's own log up to which all writes are durably stored in
+  // tables (VersionEdit::durable_index). After Recover, the last edit may not have been synced yet.
+  // Until GoOn has synced it, this returns the index from before that edit.
   std::uint64_t durable_index() const {
     return file_ != nullptr ? state_.durable_index : durable_index_before_;
   }
-  // Describes the torn bytes that Recover ignored after the last valid record. Returns an empty
-  // string if there were none.
+  // Returns a description of the partially written edit that Recover ignored at the end of the
+  // MANIFEST, or an empty string if there was none.
   const std::string& torn() const { return torn_; }
 
   // Writes and syncs the edit, and then applies it to state(). It sets edit.next_file_number
   // itself.
   Status Apply(VersionEdit edit);
 
-  // Rotates to a new MANIFEST whose header has this incompatible feature bit, unless the bit is
-  // already set. kShutDown means that the manifest accepts no more changes. After any other error,
-  // nothing has changed.
+  // Sets an incompatible feature bit, by switching to a new MANIFEST whose header has that bit.
+  // Does nothing if the bit is already set. If it returns kShutDown, the manifest accepts no more
+  // changes. After any other error, nothing has changed.
   Status AddFeature(std::uint32_t feature);
 
   const ManifestState& state() const { return state_; }
@@ -113,7 +114,8 @@ class Manifest {
  private:
   Manifest(FileSystem& fs, Clock& clock, std::string directory, const DatabaseId& database);
 
-  // Makes file_ ready for appends, by rotating or, on a full disk, by reusing the current MANIFEST.
+  // Makes file_ ready for appends. It normally switches to a new MANIFEST, but reuses the current
+  // one if the disk is too full for that.
   Status MakeAppendable();
   // Switches to a new MANIFEST. After an error, the old MANIFEST is still live and unchanged,
   // unless broken_ is set.
@@ -126,8 +128,8 @@ class Manifest {
   std::string NextCurrentPath(std::uint64_t number) const;
   void SkipNumbersOf(const std::vector<std::string>& names);
   Status Append(std::string_view payload);
-  // Makes the manifest reject all further changes. Returns the error that the failing call should
-  // report.
+  // Puts the manifest into a failed state in which it rejects all further changes. Returns a
+  // kIoError with the message of `cause`, for the caller to return.
   Error Break(const Error& cause);
 
   FileSystem& fs_;
@@ -139,12 +141,16 @@ class Manifest {
   std::atomic<std::uint64_t> next_file_number_{1};
 
   std::uint64_t number_ = 0;  // number of the live MANIFEST; 0 before Create writes one
-  // The live MANIFEST, open for appends. While it is nullptr, the state may not be durable.
+  // The live MANIFEST, open for appends. After Recover, it is nullptr until the recovered state has
+  // been made durable.
   std::unique_ptr<File> file_;
-  std::uint64_t end_ = 0;        // size of the live MANIFEST
-  std::uint64_t rotate_at_ = 0;  // size at which to rotate; 0 means as soon as there is space
+  std::uint64_t end_ = 0;  // size of the live MANIFEST
+  // The file size at which Apply switches to a new MANIFEST. If it is 0, every Apply tries to
+  // switch, because a full disk has prevented that or has made an append fail.
+  std::uint64_t rotate_at_ = 0;
   std::string torn_;
-  // These three fields are copied from the LoadedManifest that Recover read.
+  // These three fields describe the last edit that Recover read, which may not have been synced.
+  // They hold its payload, its offset in the file, and the durable index before it was applied.
   std::string last_edit_;
   std::uint64_t last_edit_offset_ = 0;
   std::uint64_t durable_index_before_ = 0;

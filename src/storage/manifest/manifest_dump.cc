@@ -23,8 +23,8 @@ namespace beachdb {
 
 namespace {
 
-// The offsets of the identity fields in a file header (format/file_header.h). They are used to read
-// the identity from a header whose checksum is wrong.
+// The offsets of the database ID and the file number in a file header (format/file_header.h). The
+// dump reads these fields directly if the header is corrupt and cannot be decoded.
 constexpr std::size_t kDatabaseAt = 24;
 constexpr std::size_t kNumberAt = 40;
 
@@ -47,13 +47,13 @@ class Dumper {
   }
 
  private:
-  // Prints the header and returns its identity, or nullopt if the file is too short or the header
-  // has no usable file number. The identity is taken even from a corrupt header, because the
-  // records are still readable if it is correct.
+  // Prints the file header and returns the database ID and file number in it. Returns nullopt if
+  // the file is too short or the header has no usable file number. The two values are returned even
+  // if the header is corrupt, because the records can still be verified if these fields are intact.
   Result<std::optional<FileIdentity>> DumpHeader();
   Status DumpRecords(const FileIdentity& identity);
-  // Reports why the reader stopped. Returns true if a valid record follows, and leaves the reader
-  // positioned at that record.
+  // Reports why `reader` could not read another record. If a valid record exists further on in the
+  // file, moves the reader to it and returns true.
   Result<bool> DumpStop(RecordReader& reader);
   void DumpRecord(const Record& record, const RecordHeader& header);
   void DumpSnapshot(const Record& record);
@@ -62,7 +62,8 @@ class Dumper {
   void AddUp(const VersionEdit& edit, std::uint64_t offset);
   void DumpVersion(StateBuilder builder) const;
 
-  // Returns whether the current record should be printed as well as checked.
+  // Returns whether to print the current record. Records after the index `at_` are checked but not
+  // printed.
   bool shown() const { return !at_ || records_ <= *at_; }
   void Show(const DumpLine& line) const {
     if (shown()) out_.Tell(line);
@@ -77,9 +78,9 @@ class Dumper {
   DumpReport out_;
 
   StateBuilder builder_;
-  std::uint64_t records_ = 0;     // records read so far
-  std::uint64_t added_up_ = 0;    // records applied to the version
-  std::uint64_t promised_ = 1;    // records that the snapshot says it has
+  std::uint64_t records_ = 0;   // records read so far
+  std::uint64_t added_up_ = 0;  // records applied to the version
+  std::uint64_t promised_ = 1;  // number of records in the snapshot, according to its first record
   std::uint64_t last_index_ = 0;  // index of the last record that was applied
   bool intact_ = true;            // false after a problem; later edits are not applied
 };
@@ -275,7 +276,7 @@ void Dumper::AddUp(const VersionEdit& edit, std::uint64_t offset) {
   if (!added.ok()) {
     Problem(offset, added.error().message());
     intact_ = false;
-    added_up_ = 0;  // the version is unusable, because the edit may be partly applied
+    added_up_ = 0;  // discard the version, because the failed edit may be partly applied
     return;
   }
   ++added_up_;

@@ -35,14 +35,14 @@
 namespace beachdb {
 
 struct ManifestDumpOptions {
-  // Shows the version as it was after the record with this index. Later records are checked but not
-  // shown.
+  // If set, the dump shows the live tables as they were after the record with this index. Later
+  // records are checked but not shown.
   std::optional<std::uint64_t> at;
 };
 
-// Dumps the MANIFEST to `out` and returns the number of problems found. A bad header, record or
-// edit is a problem, and so are bytes after the last record. Returns an error if the file cannot be
-// read, or kInvalidArgument if it has no record `options.at`.
+// Dumps the MANIFEST to `out` and returns the number of problems found. Each bad header, record or
+// edit counts as a problem, as does any data after the last valid record. Returns an error if the
+// file cannot be read, or kInvalidArgument if `options.at` is beyond the last record.
 Result<std::uint64_t> DumpManifest(FileSystem& fs, const std::string& path,
                                    const ManifestDumpOptions& options, const DumpSink& out);
 

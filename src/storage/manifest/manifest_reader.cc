@@ -46,9 +46,9 @@ Status ApplyRecord(const Record& record, std::uint64_t index, StateBuilder& buil
 // Decides whether the bytes after the last valid record are a torn edit or corruption. Returns a
 // description of a torn edit, an empty string if there are no such bytes, or kCorruption.
 //
-// Each edit is synced before the next begins, so no valid record can follow an edit that a crash
-// tore. The snapshot was synced completely before CURRENT named the file, so a crash cannot tear
-// it.
+// A crash can tear only the last edit, because each edit is synced before the next begins. Bad
+// bytes are therefore corruption if a valid record follows them. An incomplete snapshot is always
+// corruption, because the snapshot was synced before CURRENT named the file.
 Result<std::string> JudgeTail(RecordReader& reader, std::uint64_t records,
                               std::uint64_t snapshot_records) {
   const RecordStop stop = reader.stop();

@@ -37,8 +37,8 @@ Status TakeSnapshotField(FieldReader& in, ManifestSnapshot& out) {
 
 std::vector<std::string> EncodeSnapshot(const ManifestState& state, std::uint64_t next_file_number,
                                         std::size_t record_bytes) {
-  // Split the tables into edits of about `record_bytes` each. The first edit also carries the
-  // counters.
+  // Split the list of tables into edits of about `record_bytes` each. The first edit also carries
+  // the log number, next file number, last seqno and durable index.
   std::vector<std::string> parts;
   VersionEdit part;
   part.log_number = state.log_number;

@@ -21,19 +21,19 @@ namespace beachdb {
 
 // The name of the only supported key order, which compares unsigned bytes.
 inline constexpr std::string_view kComparatorName = "bytewise";
-// A snapshot record is finished once it reaches this size. The last table can exceed the size by at
-// most 128 KiB.
+// The size in bytes at which a snapshot's list of tables continues in a new record. The metadata of
+// the last table in a record can take it over this size by at most 128 KiB.
 inline constexpr std::size_t kSnapshotRecordBytes = 1u << 20;
 
 struct ManifestSnapshot {
   std::string comparator{kComparatorName};
   std::uint64_t levels = kLevels;
   std::uint64_t records = 1;  // records in the snapshot, including this one
-  VersionEdit edit;           // the numbers and the tables in this record
+  VersionEdit edit;           // the counters and the tables that this record holds
 };
 
-// Returns the payloads of the snapshot in order: the snapshot record, then any edits. Only tests
-// set `record_bytes`.
+// Encodes `state` and returns the record payloads in order. The first is the snapshot record, and
+// any others are edits that add the tables which did not fit. Only tests set `record_bytes`.
 std::vector<std::string> EncodeSnapshot(const ManifestState& state, std::uint64_t next_file_number,
                                         std::size_t record_bytes = kSnapshotRecordBytes);
 // Decodes a snapshot record. Returns kCorruption, with the field and offset, if it is malformed.

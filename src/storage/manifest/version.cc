@@ -35,7 +35,7 @@ std::vector<FileRef> Version::Overlapping(int level, const std::string_view* fro
   const std::vector<FileRef>& files = levels[level];
   const auto below = [&](const FileRef& f) { return from != nullptr && f->largest < *from; };
   const auto not_above = [&](const FileRef& f) { return to == nullptr || f->smallest <= *to; };
-  if (level == 0) {  // sorted by age, not by key, so check every run
+  if (level == 0) {  // level 0 is sorted by age, not by key, so check every table
     std::vector<FileRef> found;
     std::copy_if(files.begin(), files.end(), std::back_inserter(found),
                  [&](const FileRef& f) { return !below(f) && not_above(f); });

@@ -3,10 +3,9 @@
 //
 // A version has three invariants. CheckVersion checks the first two, on every recovery and in test
 // builds.
-//   1. Level 0 holds flushed runs, newest first. Their seqno ranges are disjoint and descending.
+//   1. Level 0 holds flushed tables, newest first. Their seqno ranges are disjoint and descending.
 //   2. In each deeper level, the files are sorted by key and their user key ranges are disjoint.
-//   All
-//      versions of a key in that level are therefore in one file.
+//      All versions of a key in that level are therefore in one file.
 //   3. For any user key, every version in a shallower level is newer than those in deeper levels.
 #pragma once
 
@@ -45,10 +44,11 @@ using VersionRef = std::shared_ptr<const Version>;
 // Returns whether `a` is listed before `b` in `level`. Level 0 is ordered newest first, and the
 // other levels by key.
 bool ComesBefore(int level, const FileMetadata& a, const FileMetadata& b);
-// Checks invariants 1 and 2 for two adjacent files of a level. Returns kCorruption, naming both
-// files, if they are violated.
+// Checks that two adjacent files of a level are in order and do not overlap. Level 0 files are
+// compared by seqno range, and deeper files by key range. Returns kCorruption, naming both files,
+// if the check fails.
 Status CheckNeighbours(int level, const FileMetadata& first, const FileMetadata& second);
-// Checks invariants 1 and 2 for the whole version.
+// Runs CheckNeighbours on every pair of adjacent files in every level, and returns the first error.
 Status CheckVersion(const Version& version);
 
 }  // namespace beachdb

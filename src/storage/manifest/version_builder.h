@@ -1,9 +1,8 @@
 // Applies a sequence of edits to a version to produce the next version.
 //
-// Each edit is checked. A removed table must be live, and an added table must not be. An added
-// table must also satisfy invariants 1 and 2 of version.h with respect to its two neighbours. Only
-// an addition can violate these invariants, so these checks are enough to validate the whole
-// version.
+// Each edit is checked. A table can be removed only if it is live, and added only if it is not. An
+// added table must also not overlap its two neighbours in the level (see CheckNeighbours). Removing
+// a table cannot create an overlap, so these checks are enough to keep the whole version valid.
 //
 // Thread safety: not thread-safe.
 // Errors: returns kCorruption and names the tables involved. After an error, discard the builder.

@@ -56,8 +56,9 @@ bool HasDeadNote(const FileMetadata& file) {
   return file.range_deleted != 0 || file.endings.has_value();
 }
 
-// Writes the optional field that says how many entries of the i-th added table are dead or will
-// expire. It only guides compaction, and is not needed to read the table correctly.
+// Writes the optional field that says how many entries of the edit's i-th added table are
+// range-deleted or have a TTL. The field only guides compaction, and is not needed to read the
+// table correctly.
 void PutDeadNote(std::string& out, std::size_t i, const FileMetadata& file) {
   if (!HasDeadNote(file)) return;
   std::string contents;
@@ -123,7 +124,8 @@ Status TakeRemoved(FieldReader& in, std::vector<VersionEdit::Removed>& out) {
   return OkStatus();
 }
 
-// Reads the extra values that kAddedWithMore has after those of kAdded.
+// Reads the values that follow the common table metadata in a kAddedWithMore field. They are the
+// number of range tombstones and, for an ingested table, its base seqno and original identity.
 Status TakeMore(FieldReader& in, FileMetadata& file) {
   Seqno base_seqno = 0;
   RETURN_IF_ERROR(in.TakeVarint("range tombstones", file.range_tombstones));

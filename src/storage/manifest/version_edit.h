@@ -17,7 +17,7 @@
 
 namespace beachdb {
 
-// File numbers stay below this limit, so that a counter of them cannot overflow.
+// File numbers stay below this limit, so that the file number counter cannot overflow.
 inline constexpr std::uint64_t kMaxFileNumber = std::uint64_t{1} << 62;
 
 struct VersionEdit {
@@ -32,24 +32,25 @@ struct VersionEdit {
     friend bool operator==(const Removed&, const Removed&) = default;
   };
 
-  // All data of the logs with a smaller number is in tables.
+  // The number of the oldest WAL file that recovery needs. The data of all WAL files with smaller
+  // numbers has been flushed to tables.
   std::optional<std::uint64_t> log_number;
   // Every file number handed out so far is smaller than this.
   std::optional<std::uint64_t> next_file_number;
-  // No seqno in any table is greater than this. The records in the logs continue from it without a
-  // gap.
+  // An upper bound on the seqnos in all tables. The seqnos of the unflushed WAL records continue
+  // from this value without a gap.
   std::optional<Seqno> last_seqno;
-  // The index in the caller's external log (WriteOptions::applied_index) up to which all writes are
-  // in tables.
+  // For an application that keeps its own log, the index in that log (WriteOptions::applied_index)
+  // up to which all writes have been flushed to tables.
   std::optional<std::uint64_t> durable_index;
   std::vector<Added> added;
-  std::vector<Removed> removed;  // takes effect before `added`
+  std::vector<Removed> removed;  // removals are applied before additions
 
   friend bool operator==(const VersionEdit&, const VersionEdit&) = default;
 };
 
-// Sorts the added tables into the order in which they are encoded. Tables that need the longer
-// kAddedWithMore field come last.
+// Sorts edit.added into the order that the encoding requires. Ingested tables and tables with range
+// tombstones come last, because they are encoded with a higher field tag (kAddedWithMore).
 void SortAdded(VersionEdit& edit);
 // Returns the encoded edit. Equal edits have equal encodings, and unset fields take no space.
 // REQUIRES: SortAdded has been called on the edit.

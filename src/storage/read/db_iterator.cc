@@ -11,17 +11,20 @@
 namespace beachdb {
 namespace {
 
-// The number of versions that are skipped one at a time before a seek jumps over the rest.
+// A scan steps over up to this many consecutive invisible entries one at a time. If there are more,
+// it skips the rest with a seek.
 constexpr int kStepsBeforeSeek = 8;
 
-// These constants control the tracking of empty key ranges (see tree/empty_ranges.h). A seek
-// records a new range after passing kNoteNew consecutive tombstones, and extends a known range
-// after kNoteMore. A scan checks whether it is inside a known range every kAskEvery tombstones.
+// These constants control how scans remember key ranges that hold only deleted keys (see
+// tree/empty_ranges.h). A seek reports such a range once it has passed kNoteNew tombstones. If the
+// seek started inside a known range, kNoteMore tombstones are enough to extend that range. After
+// every kAskEvery tombstones, a scan checks whether it is inside a known range that it can skip.
 constexpr std::uint64_t kNoteNew = 128;
 constexpr std::uint64_t kNoteMore = 4;
 constexpr std::uint64_t kAskEvery = 32;
 
-// Trailers that sort before and after all versions of a key.
+// Trailers (packed seqno and kind) for seek targets. With kFirstTrailer, the target sorts before
+// all versions of its user key. With kLastTrailer, it sorts after them.
 constexpr std::uint64_t kFirstTrailer = ~std::uint64_t{0};
 constexpr std::uint64_t kLastTrailer = 0;
 
@@ -69,7 +72,8 @@ DbIterator::DbIterator(EngineContext& context, ReadStateRef state, Seqno snapsho
 
 DbIterator::~DbIterator() {
   PayDebts(0);
-  // Destroy the run iterators first, because they point into data that the read state owns.
+  // Destroy the iterators inside merge_ before releasing state_, because they point into the
+  // memtables and tables that state_ keeps alive.
   merge_ = MergingIterator<RunIterator>({});
   deleted_.reset();
   state_.reset();
@@ -80,8 +84,9 @@ void DbIterator::PayDebts(std::uint64_t seeks) {
   const std::uint64_t steps = std::exchange(steps_, 0);
   std::uint64_t dead = dead_.Droppable() - std::exchange(dead_paid_, dead_.Droppable());
   if (dead > 0) {
-    // Attribute as many dead entries to the active memtable as it could have caused. Each of its
-    // tombstones accounts for itself and for one entry that it hides.
+    // The scan does not know which of the skipped entries were due to the active memtable and which
+    // to tables. Charge the memtable for up to two entries per tombstone that it holds (the
+    // tombstone and one deleted value), and charge level 0 for the rest.
     const std::uint64_t fresh = std::min(dead, 2 * state_->active->tombstones());
     if (fresh > 0) context_.deletion_debt.Charge({.dead = fresh});
     dead -= fresh;
@@ -233,7 +238,8 @@ void DbIterator::FindForward(bool skip_key) {
     }
     if (IsRangeDeleted(key, trailer)) [[unlikely]] {
       if (IsBlind()) return;
-      // The range tombstone also hides all older versions of the key, so skip_key is not needed.
+      // Skip the range-deleted entry. There is no need to set skip_key, because the same range
+      // tombstone also hides all older versions of this key.
       PassRangeDeleted(++range_deleted);
       continue;
     }
@@ -283,8 +289,9 @@ void DbIterator::SeekForward(std::string_view target) {
   const std::uint64_t expired = dead_.expired;
   FindForward(false);
   if (dead_.tombstones < noteworthy || dead_.expired != expired || !status_.ok()) return;
-  // End the empty range at the last tombstone. If the keys form a queue that has been drained, new
-  // keys will be inserted right after it.
+  // The seek passed many tombstones, so report the range that it crossed as empty. End that range
+  // just after the last tombstone, not at the next live key. In a drained queue, new keys are
+  // inserted right after the last tombstone, and they would split a longer range.
   const std::string end = KeySuccessor(done_key_.view());
   empty.Note(target, valid_ ? std::min<std::string_view>(end, key_) : end, snapshot_);
 }
@@ -326,7 +333,8 @@ void DbIterator::Next() {
 void DbIterator::FindLead() {
   std::string_view end = upper_;
   if (deleted_ != nullptr) [[unlikely]] {
-    // The fast path in Next does not check range tombstones, so stop it before the next one.
+    // The fast path in Next does not check range tombstones. Do not use it if one covers the
+    // current key, and otherwise make it stop where the next range tombstone may begin.
     if (deleted_->At(key_) != 0) return;
     const std::string_view clear = deleted_->here().end;
     if (end.empty() || (!clear.empty() && clear < end)) end = clear;
@@ -356,9 +364,9 @@ void DbIterator::CountDead(int seen, int hidden, bool shown) {
   if (!shown) ++(fate_ == Fate::kExpired ? dead_.expired : dead_.tombstones);
 }
 
-// Records the current entry of merge_, which is visible in the snapshot, as the candidate for the
-// current key. A reverse scan sees versions oldest first, so the last call for a key decides.
-// Returns true if the entry is a live value.
+// Takes the current entry of merge_, which must be visible in the snapshot, as the newest version
+// of its key so far. A reverse scan sees versions oldest first, so each call for a key overrides
+// the previous one. Returns true and sets value_ if the entry is a live value.
 bool DbIterator::NoteVersion() {
   const std::uint64_t trailer = merge_.trailer();
   if (deleted_ != nullptr || IsExpiring(TrailerKind(trailer))) [[unlikely]] {
@@ -389,8 +397,9 @@ bool DbIterator::NoteRareVersion(std::uint64_t trailer) {
   return true;
 }
 
-// Tries to skip backward over all entries of the current table that a range tombstone hides.
-// Returns true if it moved merge_.
+// If the current table is entirely older than a range tombstone that covers the current key, skips
+// backward over the deleted entries with a seek and returns true. Otherwise, returns false without
+// moving merge_.
 bool DbIterator::SkippedBack() {
   const Seqno covering = deleted_->At(merge_.user_key());
   if (covering == 0 || !deleted_->status().ok() || !merge_.current().MaySkip(covering)) {
@@ -403,9 +412,9 @@ bool DbIterator::SkippedBack() {
   return true;
 }
 
-// Handles a key with many versions in a reverse scan. It seeks to the newest visible version, and
-// then moves merge_ before all versions of the key. Returns true if the key has a live value.
-// `shown` is the result for the versions seen so far.
+// Avoids stepping through every version of a key in a reverse scan. It seeks to the newest visible
+// version, records it, and then moves merge_ before all versions of the key. Returns true if the
+// key has a live value. `shown` says whether the versions seen so far gave it a live value.
 bool DbIterator::JumpedBack(bool shown) {
   RARE_BRANCH("iterator_jumps_back");
   ++dead_.jumps;
@@ -445,7 +454,8 @@ void DbIterator::FindReverse() {
       merge_.Prev();
       if (!merge_.Valid() || !(done_key_ == merge_.user_key())) [[likely]]
         break;
-      // A newer version follows. Copy the value, because the next step may invalidate it.
+      // merge_ is now at a newer version of the same key, so the loop will step again. Copy the
+      // value found so far, because a second step may release the block that it points into.
       if (shown && value_.data() != value_copy_.data()) CopyValue(value_);
     }
     if (!merge_.Valid() && !merge_.status().ok()) break;

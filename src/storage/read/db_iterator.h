@@ -1,5 +1,5 @@
-// DbIterator implements the public Iterator. It merges all sorted runs of one read state, and
-// returns the newest version of each key that is visible in the snapshot. It skips deleted and
+// DbIterator implements the public Iterator. It merges the memtables and tables of one ReadState,
+// and returns the newest version of each key that is visible in the snapshot. It skips deleted and
 // expired keys, and keys outside the bounds.
 //
 // The position of the merging iterator (merge_) depends on the direction:
@@ -7,8 +7,9 @@
 //   reverse   FindReverse leaves merge_ before all versions of the current key. The key is kept
 //             in done_key_, and the value in value_.
 //
-// Often the next several entries all come from one block of one run, usually the deepest level. The
-// iterator then steps through that block directly and bypasses the merge (see lead_).
+// Often the next several entries all come from the same block of one table, usually in the deepest
+// level. The iterator then steps through that block directly, without comparing keys with the other
+// inputs (see lead_).
 //
 // Range tombstones are looked up once per interval of keys, not once per key (see
 // read/deleted_ranges.h). In the common case there are none, and they cost a single branch. If a
@@ -18,9 +19,9 @@
 // A seek that passes a long sequence of tombstones records that key range as empty, and later
 // forward scans jump over it (see tree/empty_ranges.h).
 //
-// Changing direction performs a seek. Concurrent writers may have inserted entries at positions
-// that the merged runs have already passed, which would confuse a simple step back but cannot
-// affect a seek.
+// Changing direction performs a seek. Simply stepping each input the other way would be wrong,
+// because concurrent writers may have inserted entries into the memtable at positions that the scan
+// has already passed.
 //
 // Thread safety: this class is not thread-safe.
 //
@@ -61,8 +62,9 @@ class DbIterator {
   void Next();
   void Prev();
 
-  // Returns false in a forked child process, where the iterator must not be moved or destroyed. The
-  // caller then calls Refuse, which invalidates the iterator and sets its error.
+  // Returns true in the process that opened the database, and false in a forked child. A child must
+  // not reposition or destroy the iterator. It calls Refuse instead, which makes the iterator
+  // invalid and sets its error.
   bool IsHere() const { return context_.home.IsHere(); }
   void Refuse() {
     valid_ = false;
@@ -75,14 +77,16 @@ class DbIterator {
   Moment expires_at() const;
   Status status() const { return status_; }
 
-  // Returns the work that the iterator has done so far. The caller fills in `records` and `nanos`.
+  // Returns statistics on the work that the iterator has done so far. The caller must fill in the
+  // `records` and `nanos` fields of the result.
   ScanExplanation Explain() const;
 
  private:
   enum class Direction : std::uint8_t { kForward, kReverse };
 
-  // Counts the invisible entries that were skipped one at a time, and the seeks (`jumps`) that
-  // skipped the rest of a long sequence of them.
+  // Counts, by reason, the entries that the scan stepped over without returning them. `older` and
+  // `newer` count overwritten versions and versions newer than the snapshot. `jumps` counts the
+  // seeks that skipped many such entries at once.
   struct Dead {
     std::uint64_t tombstones = 0;
     std::uint64_t older = 0;
@@ -101,8 +105,9 @@ class DbIterator {
   std::vector<RunIterator> OpenRuns(ScanKind kind);
   // Resets the iterator before a seek. Returns false if the bounds contain no keys.
   bool BeginSeek();
-  // Checks a visible entry that is not a plain put. Returns true and sets `*value` if it is a put
-  // with a TTL that has not expired.
+  // Returns true if the entry with this trailer is a put with a TTL that has not expired. In that
+  // case, it sets `*value` to `stored` without the expiry time. Do not call this for a put without
+  // a TTL.
   bool Shows(std::uint64_t trailer, std::string_view stored, std::string_view* value);
   bool IsRangeDeleted(std::string_view key, std::uint64_t trailer) {
     return deleted_ != nullptr && deleted_->At(key) > TrailerSeqno(trailer);
@@ -113,34 +118,37 @@ class DbIterator {
   // Advances past an entry that a range tombstone hides. `in_a_row` is the number of consecutive
   // hidden entries, including this one.
   void PassRangeDeleted(int in_a_row);
-  // Reports the extra work that level 0 tables and deleted entries have caused since the last call,
-  // so that reads can trigger compactions. `seeks` is 1 if a seek is about to start.
+  // Reports the extra work that level 0 tables and deleted entries have caused this scan since the
+  // last call. Enough such work triggers a compaction or a flush (tree/read_debt.h). `seeks` is 1
+  // if a seek is about to start, and 0 otherwise.
   void PayDebts(std::uint64_t seeks);
+  // Moves to the first live key at or after `target`.
   // REQUIRES: `target` is not below the lower bound, and stays valid during the call.
   void SeekForward(std::string_view target);
   void FindForward(bool skip_key);
-  // If done_key_ is in a range that is known to be empty, moves merge_ past that range and returns
-  // true.
+  // If done_key_ is in a key range that is known to hold only deleted keys (tree/empty_ranges.h),
+  // moves merge_ past that range and returns true.
   bool LeftEmptyRange();
-  // Sets lead_ to the number of steps that the current run can take before it reaches the next key
-  // of any other run.
+  // Sets up the fast path of Next. It counts the following entries in the current table block that
+  // come before the next key of every other input, and stores the count in lead_.
   void FindLead();
-  // Returns a view of `target` that stays valid while merge_ moves. It makes a copy if the caller
-  // passed part of key() or value().
+  // Returns a view of the seek target that stays valid while merge_ moves. If `target` points into
+  // the current key() or value(), moving would invalidate it, so it is copied first.
   std::string_view Held(std::string_view target);
   void FindReverse();
-  [[gnu::always_inline]] inline bool NoteVersion();  // runs on every reverse step
+  [[gnu::always_inline]] inline bool NoteVersion();  // inlined, as every reverse step calls it
   [[gnu::cold]] bool NoteRareVersion(std::uint64_t trailer);
   [[gnu::cold]] bool SkippedBack();
   [[gnu::cold]] bool JumpedBack(bool shown);
-  // Updates dead_ after a reverse scan has passed all versions of one key. `seen` versions were
-  // visible in the snapshot, and `hidden` versions were newer. If `shown` is false, the key has no
-  // live value, and fate_ holds the reason.
+  // Adds the skipped versions of one key to the statistics in dead_, after a reverse scan has
+  // passed that key. `seen` is the number of versions that were visible in the snapshot, and
+  // `hidden` is the number that were too new. `shown` is true if the key has a live value.
+  // Otherwise, fate_ says why it has none.
   void CountDead(int seen, int hidden, bool shown);
   void CopyValue(std::string_view value);
   bool BeyondUpper(std::string_view key) const { return !upper_.empty() && key >= upper_; }
   bool BelowLower(std::string_view key) const { return !lower_.empty() && key < lower_; }
-  // Invalidates the iterator when merge_ is exhausted, and takes over merge_'s error, if any.
+  // Marks the iterator as invalid once merge_ has no more entries, and copies the status of merge_.
   void EndOfMerge();
 
   EngineContext& context_;
@@ -152,25 +160,35 @@ class DbIterator {
 
   std::unique_ptr<DeletedRanges> deleted_;  // nullptr if there are no range tombstones
   std::optional<Moment> now_;               // the time for TTL checks; read once per iterator
-  Fate fate_ = Fate::kDeleted;              // reverse only: state of the newest version so far
-  int range_deleted_in_a_row_ = 0;          // reverse only: consecutive range-deleted entries
+  // In a reverse scan, the reason why the newest version of the current key seen so far is not a
+  // live value.
+  Fate fate_ = Fate::kDeleted;
+  // In a reverse scan, the number of range-deleted entries passed since the last live key.
+  int range_deleted_in_a_row_ = 0;
   Dead dead_;
-  std::uint64_t level0_runs_ = 0;  // the number of level 0 tables that are merged
-  std::uint64_t steps_ = 0;        // steps that PayDebts has not reported yet
-  std::uint64_t dead_paid_ = 0;    // the part of dead_.Droppable() that PayDebts has reported
+  std::uint64_t level0_runs_ = 0;  // the number of level 0 tables that this iterator reads
+  std::uint64_t steps_ = 0;        // calls of Next and Prev since the last call of PayDebts
+  std::uint64_t dead_paid_ = 0;    // the value of dead_.Droppable() at the last call of PayDebts
   MergingIterator<RunIterator> merge_;
   Direction direction_ = Direction::kForward;
   bool valid_ = false;
-  std::uint32_t lead_ = 0;           // forward steps that can bypass the merge
-  TableIterator* leader_ = nullptr;  // the iterator that takes those steps
+  // The number of following entries that Next can take directly from one table, without going
+  // through merge_, because no other input has a key before them.
+  std::uint32_t lead_ = 0;
+  // The iterator of the table that Next reads directly while lead_ is greater than 0.
+  TableIterator* leader_ = nullptr;
   std::string_view key_;
-  // In a forward scan, this is the key whose older versions are being skipped. In a reverse scan,
-  // it holds the bytes of key_.
+  // A copy of a user key. In a forward scan, it is the key whose older versions are being skipped.
+  // In a reverse scan, it is the current key, and key_ points to this copy.
   KeyBuffer done_key_;
-  std::string target_;  // holds a seek target that had to be copied or replaced
+  // A buffer for the seek target. It is used if the caller's target points into the current entry,
+  // or if the seek skips ahead over a range of deleted keys.
+  std::string target_;
   std::string_view value_;
-  std::string value_copy_;  // reverse only: a copy of the value if moving merge_ invalidates it
-  Moment ends_;             // reverse only: the value's expiry time, or 0 if it has no TTL
+  // In a reverse scan, a copy of the current value. It is made if moving merge_ would invalidate
+  // the original.
+  std::string value_copy_;
+  Moment ends_;  // In a reverse scan, the expiry time of the current value, or 0 if it has no TTL.
   Status status_;
 };
 

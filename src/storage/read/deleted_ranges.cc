@@ -20,8 +20,8 @@ std::unique_ptr<DeletedRanges> DeletedRanges::Open(const ReadState& state, Seqno
       if (table.range_tombstones() == 0) [[likely]]
         return;
       const EpochGuard guard;
-      // The memtable's first range tombstone may still be being inserted. In that case the set is
-      // null, and no snapshot can see the tombstone yet.
+      // ranges() can still be null while a writer is inserting the memtable's first range
+      // tombstone. It is safe to ignore that tombstone, because no snapshot can see it yet.
       if (const RangeSet* ranges = table.ranges()) made().memory_.push_back({.ranges = *ranges});
     };
     add(*state.active);
@@ -31,7 +31,8 @@ std::unique_ptr<DeletedRanges> DeletedRanges::Open(const ReadState& state, Seqno
     return all;
   for (std::size_t level = 0; level < state.with_ranges.size(); ++level) {
     const std::span<const TableRef> tables(state.with_ranges[level]);
-    // Level 0 tables overlap each other, so each one is a separate run.
+    // Level 0 tables overlap each other, so each one gets its own Run. The tables of a deeper level
+    // share one Run.
     const std::size_t step = level == 0 ? 1 : std::max<std::size_t>(tables.size(), 1);
     for (std::size_t i = 0; i < tables.size(); i += step) {
       made().runs_.push_back({.tables = tables.subspan(i, step), .table = {}, .gap_begin = {}});
@@ -76,7 +77,8 @@ Status DeletedRanges::Ask(Run& run, std::string_view key) const {
   }
   ASSIGN_OR_RETURN(run.table, (*table)->Open());
   run.here = run.table->ranges().Around(key, snapshot_);
-  // Clip the interval to this table, because the neighbouring tables have their own tombstones.
+  // The table's answer says nothing about the range tombstones in the neighbouring tables, so
+  // narrow the interval to exclude their key ranges.
   run.here.begin = std::max(run.here.begin, std::string_view((*table)->file().smallest));
   if (const auto next = std::next(table); next != run.tables.end()) {
     const std::string_view begin = (*next)->file().smallest;

@@ -1,11 +1,12 @@
 // DeletedRanges finds, for any key, the newest range tombstone that covers it and is visible in a
 // snapshot.
 //
-// The tombstones of different runs are not merged in advance. For each run that has range
-// tombstones, the class caches its last answer and the interval of keys for which that answer
-// holds. It queries the run again only when the scan leaves that interval. A step therefore costs
-// one or two comparisons, and construction takes time proportional to the number of runs, not to
-// the number of tombstones. A table is opened only when the scan reaches it.
+// The range tombstones of different sources (memtables, level 0 tables and deeper levels) are not
+// merged in advance. For each source that has range tombstones, the class caches its last answer
+// and the interval of keys for which that answer holds. It queries the source again only when the
+// scan leaves that interval. A scan step therefore costs one or two comparisons, and construction
+// takes time proportional to the number of sources, not to the number of tombstones. A table is
+// opened only when the scan reaches it.
 //
 // Thread safety: this class is not thread-safe.
 //
@@ -45,13 +46,14 @@ class DeletedRanges {
       Find(key);
     return here_.seqno;
   }
-  // Returns the interval of keys for which the last result of At holds. The next call to At may
-  // invalidate its views.
+  // Returns the interval around the last key passed to At in which all keys have the same result.
+  // The next call to At may invalidate the bounds of the interval.
   const RangeStretch& here() const { return here_; }
   const Status& status() const { return status_; }
 
  private:
-  // An interval that contains no key, which forces the next call to look the key up.
+  // An interval that contains no key. Storing it as the cached interval forces the next call to At
+  // to do a full lookup.
   static constexpr RangeStretch kNowhere{.begin = {}, .end = {"\0", 1}, .seqno = 0};
 
   struct Memory {
@@ -63,7 +65,7 @@ class DeletedRanges {
     std::span<const TableRef> tables;  // the tables that have range tombstones, in key order
     RangeStretch here = kNowhere;
     std::shared_ptr<Table> table;  // the table that was queried last
-    std::string gap_begin;         // backs here.begin if the interval starts after a table
+    std::string gap_begin;         // storage for here.begin if the interval starts between tables
   };
 
   explicit DeletedRanges(Seqno snapshot) : snapshot_(snapshot) {}

@@ -19,8 +19,8 @@ namespace beachdb {
 
 class LevelRun {
  public:
-  // Covers the tables [begin, end) of `level`. REQUIRES: in level 0 the range holds a single table,
-  // because those tables overlap.
+  // Creates a view of the tables [begin, end) of `level`.
+  // REQUIRES: for level 0, the range holds a single table, because level 0 tables can overlap.
   LevelRun(const LevelView& level, std::size_t begin, std::size_t end)
       : level_(&level), begin_(begin), end_(end) {}
 

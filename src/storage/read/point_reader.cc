@@ -13,7 +13,8 @@
 namespace beachdb {
 namespace {
 
-// Returns a shared error object, because a server gets this error for every uncached key.
+// Returns the error for a memory_only lookup that would need the disk. The object is created only
+// once, because the server gets this error for every key that is not cached.
 const Error& NotInMemory() {
   static const Error kError(Code::kBusy,
                             "the key is not in memory: look it up without memory_only");
@@ -251,14 +252,15 @@ void PointReader::PrefetchFromMemTable(std::span<const Lookup> lookups) const {
   if (count > 1) state_.active->Prefetch({keys.data(), count});
 }
 
-// Points the lookup's probe at the first table that may hold the key, which is nearly always the
-// table that does. Returns false if the key must be left to SearchTables.
+// Starts a staged search (TableProbe) in the newest table whose filter matches the key, and returns
+// true. That table nearly always holds the key. Returns false if no table matches, or if the lookup
+// needs the general code in SearchTables.
 bool PointReader::AimAtTable(Lookup& lookup) {
   const Candidates& candidates = lookup.candidates;
   for (; lookup.next < candidates.count && !candidates.more; ++lookup.next) {
     Table* table = candidates.slots[lookup.next]->Pinned();
     if (table == nullptr) return false;
-    // A table with a covering range tombstone is left to SearchTable, which handles that case.
+    // TableProbe ignores range tombstones, so if one covers the key, fall back to SearchTable.
     if (table->has_ranges() && table->ranges().Covering(candidates.key, snapshot_) != 0) {
       return false;
     }
@@ -271,8 +273,9 @@ bool PointReader::AimAtTable(Lookup& lookup) {
   return false;
 }
 
-// Reads the uncached blocks of all active probes in one batch, and finishes the probes. Each of
-// these blocks is the one that Get would read first, so no read is wasted.
+// Reads, in one batch, the blocks that `lookups` need and that are not in the block cache, and then
+// searches those blocks. No read is wasted, because each of these blocks is the first that a
+// single-key Get would read too.
 template <typename Answers>
 Status PointReader::ReadMissing(std::span<Lookup> lookups, std::size_t base, Answers& answers) {
   BlockBatch batch(context_.fs, fill_cache_, limit_);
@@ -325,7 +328,9 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
   bool missing = false;
   for (Lookup& lookup : lookups) {
     if (!lookup.aimed || lookup.probe.AskForBlock()) continue;
-    missing = lookup.aimed = !memory_only_;  // with memory_only, SearchTable tries the page cache
+    // The block is not cached. Read it in a batch, unless this is a memory_only lookup. In that
+    // case, abandon the probe, so that SearchTable can look for the block in the page cache.
+    missing = lookup.aimed = !memory_only_;
   }
   if (missing) {
     RETURN_IF_ERROR(ReadMissing(lookups, base, answers));
@@ -335,8 +340,8 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
     }
     for (Lookup& lookup : lookups) FinishProbe(lookup);
   }
-  // Copy or pin all values found so far before searching more tables. That search may pause the
-  // epoch guard, which would invalidate them.
+  // Copy or pin all values found so far before searching more tables. The values point into memory
+  // that only the epoch guard protects, and a further search may pause the guard to do I/O.
   for (std::size_t i = 0; i < lookups.size(); ++i) {
     if (lookups[i].hit.found) answers.Found(base + i, lookups[i].hit);
   }
@@ -356,13 +361,15 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
 template <typename Answers>
 Status PointReader::GetAll(std::size_t count, Answers& answers) {
   static_assert(kStride <= BlockBatch::kBlocksMax);
-  // Read a user-supplied clock now. Calling it later would pause the epoch guard while the probes
-  // still point into unpinned blocks.
+  // If the application supplied the clock for TTLs, read it before starting the lookups. The epoch
+  // guard must be paused while user code runs. Doing that in the middle of a lookup could free
+  // cached blocks that the lookup still points into.
   if (!now_ && context_.expiry.is_callers())
     now_ = Unguarded([this] { return context_.expiry.Now(); });
   std::array<Lookup, kStride> lookups;
   for (std::size_t base = 0; base < count; base += kStride) {
-    // A large lookup takes long, so pause the guard between groups to let retired memory be freed.
+    // Briefly release the epoch guard between groups of keys. Holding it throughout a large lookup
+    // would keep other threads from freeing old memtables and blocks.
     if (base > 0) Unguarded([] {});
     const std::size_t size = std::min(kStride, count - base);
     RETURN_IF_ERROR(GetSome(std::span(lookups).first(size), base, answers));
@@ -379,7 +386,9 @@ Status PointReader::GetMany(std::span<const std::string_view> keys,
 
 void PointReader::LookupMany(std::span<KeyLookup> lookups, ReadState& state) {
   PinnedAnswers answers{lookups, state, context_.pinned_values};
-  if (lookups.size() == 1 && lookups[0].status.ok()) {  // a single key gains nothing from stages
+  // Look up a single key directly. The batched path only helps by overlapping the cache misses of
+  // several keys.
+  if (lookups.size() == 1 && lookups[0].status.ok()) {
     PointHit hit;
     lookups[0].status = Get(lookups[0].key, &hit);
     if (hit.found) answers.Found(0, hit);

@@ -8,16 +8,18 @@
 // The filter cache lines of all candidate tables are prefetched before the memtables are searched,
 // so that their cache misses overlap with each other and with that search.
 //
-// A range tombstone hides the older versions of a key in its own run and in all older runs. The
-// lookup therefore checks each run for a covering range tombstone, and stops if it finds one. For a
-// run without range tombstones, this check costs one memory load.
+// A range tombstone hides the older versions of a key in its own memtable or table, and in all
+// older ones. The lookup therefore checks each memtable and table for a range tombstone that covers
+// the key, and does not search older ones if it finds one. Where there are no range tombstones,
+// this check costs one memory load.
 //
 // When many keys are looked up together, the uncached blocks are read in one batch (see
 // sstable/block_batch.h).
 //
-// A reader is created under an EpochGuard. It pauses the guard before anything that may block:
-// opening a table, reading a block, or calling a user-supplied clock. Before the first pause it
-// takes a reference to the read state, so that state stays valid for as long as the reader exists.
+// A reader is created under an EpochGuard, which keeps the memtables and tables from being freed.
+// The reader pauses the guard before anything that may block: opening a table, reading a block, or
+// calling a user-supplied clock. Before the first pause, it takes a counted reference to the
+// ReadState, which keeps the memtables and tables alive for as long as the reader exists.
 //
 // Thread safety: this class is not thread-safe. Each API call creates its own reader.
 //
@@ -48,9 +50,9 @@ struct PointHit {
   bool found = false;        // true if the key has a live value
   bool in_memtable = false;  // true if `value` points into a memtable, false for a table block
   std::string_view value;
-  // table.trailer is the trailer of the entry or range tombstone that decided the lookup, even if
-  // that was in a memtable. It is 0 if nothing was found. The other fields are set only if the
-  // entry came from a table block.
+  // Details of the entry that the lookup found. table.trailer holds the seqno and kind of that
+  // entry or range tombstone, even if it came from a memtable, and is 0 if nothing was found. The
+  // other fields are set only if the entry came from a table block.
   TableHit table;
 };
 
@@ -78,13 +80,14 @@ class PointReader {
   // read/read_notes.h).
   template <typename Notes>
   Status Get(std::string_view key, PointHit* hit, Notes&& notes);
-  // Looks up all `keys`, and copies the value of keys[i] into values[i]. It processes groups of
-  // keys in stages, so that their cache misses overlap. REQUIRES: both spans have the same size,
-  // and all values are empty.
+  // Looks up all `keys`, and copies the value of keys[i] into values[i]. It interleaves the lookups
+  // of several keys, so that their CPU cache misses overlap.
+  // REQUIRES: both spans have the same size, and all values are empty.
   Status GetMany(std::span<const std::string_view> keys,
                  std::span<std::optional<std::string>> values);
-  // Works like GetMany, but pins the values and stores a separate status for each key. Lookups
-  // whose status is already an error are left unchanged. `state` must be the reader's own state.
+  // Looks up many keys like GetMany, but pins the values instead of copying them, and stores a
+  // separate status for each key. Lookups whose status is already an error are left unchanged.
+  // `state` must be the ReadState that was passed to the constructor.
   void LookupMany(std::span<KeyLookup> lookups, ReadState& state);
   // Makes later lookups return kBusy instead of waiting for the disk.
   void StayInMemory() { memory_only_ = true; }
@@ -113,9 +116,9 @@ class PointReader {
   struct Lookup {
     Candidates candidates;
     TableProbe probe;
-    std::size_t next = 0;  // the candidate being probed; earlier candidates do not hold the key
+    std::size_t next = 0;  // index of the next table in `candidates` to search
     bool decided = false;
-    bool aimed = false;  // true while the probe is in progress
+    bool aimed = false;  // true while `probe` is searching a table
     PointHit hit;
   };
 
@@ -141,13 +144,15 @@ class PointReader {
   template <typename Notes>
   Result<bool> SearchTable(TableSlot& slot, const Candidates& candidates, PointHit* hit,
                            Notes& notes);
-  // Handles a table that has no visible version of the key. Returns true if one of its range
-  // tombstones covers the key, which decides the lookup. `covering` is that tombstone's sequence
-  // number, or 0.
+  // Finishes the search of a table that has no visible version of the key. `covering` is the seqno
+  // of the table's range tombstone that covers the key, or 0 if there is none. If there is one,
+  // this marks `*hit` as deleted and returns true. Otherwise it returns false, and the lookup
+  // continues with older tables.
   template <typename Notes>
   static bool IsRangeDeleted(Finding why, Seqno covering, PointHit* hit, Notes& notes);
-  // These functions run a multi-key lookup. `answers` is a CopiedAnswers or a PinnedAnswers, and
-  // lookups[i] corresponds to its key number base + i.
+  // GetAll looks up `count` keys by calling GetSome for each group of up to kStride keys. `answers`
+  // (a CopiedAnswers or a PinnedAnswers) supplies the keys and receives the results. Within a
+  // group, lookups[i] holds the state for key number base + i.
   template <typename Answers>
   Status GetAll(std::size_t count, Answers& answers);
   template <typename Answers>
@@ -157,7 +162,8 @@ class PointReader {
   template <typename Answers>
   Status ReadMissing(std::span<Lookup> lookups, std::size_t base, Answers& answers);
   void FinishProbe(Lookup& lookup);
-  // Fills in `*hit` from the version that decides the lookup, and checks its TTL if it has one.
+  // Fills in `*hit` from the newest visible version of the key. The key counts as found only if
+  // that version is a put that has not expired.
   void Decide(std::uint64_t trailer, std::string_view stored, PointHit* hit) {
     hit->table.trailer = trailer;
     hit->value = stored;
@@ -172,7 +178,9 @@ class PointReader {
   EngineContext& context_;
   EpochGuard& guard_;
   const ReadState& state_;
-  ReadStateRef held_;          // set when the guard is paused for the first time
+  // A reference that keeps state_ alive while the epoch guard is paused. It is taken at the first
+  // pause.
+  ReadStateRef held_;
   std::optional<Moment> now_;  // the time for TTL checks; read from the clock on first use
   const Seqno snapshot_;
   const bool fill_cache_;

@@ -22,7 +22,8 @@
 
 namespace beachdb {
 
-// Returns the Finding for the entry that decided a lookup. `found` is true if it is a live value.
+// Returns the outcome that Db::Explain reports for the entry at which a lookup stopped. `found` is
+// true if that entry is a live value.
 inline Finding FindingOf(std::uint64_t trailer, bool found) {
   if (found) return Finding::kValue;
   if (TrailerKind(trailer) == Kind::kDeleteRange) return Finding::kRangeDeleted;

@@ -31,7 +31,8 @@ class RunIterator {
   }
 
  public:
-  // The iterators are constructed in place because both kinds are large.
+  // Both constructors build the underlying iterator directly inside the variant, because it is
+  // large and would be expensive to move.
   explicit RunIterator(const MemTable& table)
       : run_(std::in_place_type<MemTable::Iterator>, table) {}
   RunIterator(const LevelRun& run, ScanKind kind)
@@ -60,9 +61,10 @@ class RunIterator {
     return std::get_if<LevelIterator<LevelRun>>(&run_);
   }
   LevelIterator<LevelRun>* disk() { return std::get_if<LevelIterator<LevelRun>>(&run_); }
-  // Returns true if every entry in the current table is older than `seqno`. The caller may then use
-  // SkipTo to move to the first entry at or after `end`, or SkipBackTo to move to the last entry
-  // before `begin`. Both stop early at a table that is not entirely older (see level_iterator.h).
+  // Returns true if every entry in the current table is older than `seqno`, the seqno of a range
+  // tombstone. The caller may then skip the deleted entries with SkipTo, which moves to the first
+  // entry at or after `end`, or with SkipBackTo, which moves to the last entry before `begin`. Both
+  // stop early at a table that has newer entries (see level_iterator.h).
   bool MaySkip(Seqno seqno) const { return disk() != nullptr && disk()->TableIsOlderThan(seqno); }
   void SkipTo(std::string_view end, Seqno seqno) { disk()->SkipTo(end, seqno); }
   void SkipBackTo(std::string_view begin, Seqno seqno) { disk()->SkipBackTo(begin, seqno); }

@@ -13,8 +13,8 @@ namespace {
 
 constexpr std::size_t kEmptyRangesMax = 128;
 constexpr std::size_t kBoundMax = 1024;  // bytes
-// Putting an item back into a queue splits its empty range. A range that is split this often is
-// being refilled, so it is dropped.
+// A put into an empty range splits the range in two. After this many splits, the range is
+// forgotten, because the application is evidently filling it with keys again.
 constexpr int kSplitsMax = 8;
 
 }  // namespace
@@ -56,14 +56,16 @@ void EmptyRanges::Adopt(const MemTable& active, Seqno sealed, Seqno visible) {
   }
   if (!note || note->since < sealed) return;
   if (note->since < visible) EndAtFirstPut(*note, active);
-  // Existing iterators must not use the range, because they may still see an expired put that a
-  // compaction has since dropped.
+  // Make the range valid only for snapshots taken after the next write. An existing iterator may
+  // still see a put in the range, if that put had expired and a compaction dropped it before the
+  // range was reported.
   note->since = visible + 1;
   if (note->begin < note->end) Insert(*std::move(note));
 }
 
-// Shortens `note` so that it ends at the first key that was put after it was reported. This visits
-// at most the entries that the reporting iterator visited, plus those written since.
+// Shortens the reported range `note` so that it ends at the first key that has been put since the
+// snapshot of the reporting iterator. The search is cheap, because it visits only entries that the
+// iterator has also visited or that were written since.
 void EmptyRanges::EndAtFirstPut(Range& note, const MemTable& active) const {
   MemTable::Iterator entry = active.NewIterator();
   std::string known_end;
@@ -81,8 +83,10 @@ void EmptyRanges::EndAtFirstPut(Range& note, const MemTable& active) const {
   }
 }
 
-// The empty range of a queue grows at its end. The newest piece is kept separate, so that the older
-// part remains usable by iterators with slightly older snapshots.
+// Adds `range` to the list. When the keys form a queue, each new range directly follows the
+// previous one. Older adjacent ranges are joined, but the newest is kept separate. A joined range
+// takes the newer `since` of its parts, so joining the newest would make all of it unusable for
+// iterators with slightly older snapshots.
 void EmptyRanges::Insert(Range range) {
   Ranges ranges = *ranges_.load();
   auto first = FirstEndingAfter(ranges, range.begin);

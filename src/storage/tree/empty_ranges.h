@@ -1,19 +1,20 @@
 // Remembers key ranges that hold only deleted keys, so that iterators can skip them.
 //
 // When a database is used as a queue, each scan for the head steps over the tombstones of all items
-// that were taken before. An iterator that has passed many tombstones reports the range, the leader
-// of the next commit group adopts it, and later seeks into the range jump to its end. The ranges
-// exist only in memory, and forgetting one is always safe.
+// that were removed before. An iterator that has passed many tombstones reports their key range.
+// The thread that commits the next group of writes (the leader) validates and stores the range, and
+// later seeks into the range jump to its end. The ranges exist only in memory, and forgetting one
+// is always safe.
 //
 //   Note     An iterator reports that [begin, end) has no live key at its snapshot.
 //   Adopt    The leader accepts the reported range, up to the first key that was put since.
 //   Fill     The leader removes the key of each new put from the range that contains it.
 //   EndOf    An iterator asks how far it may skip.
 //
-// Invariant: no snapshot from a range's `since` up to the visible seqno sees a put in that range.
-// This includes expired puts, because the application's clock may go backwards. The invariant holds
-// because the leader updates the ranges before its writes become visible, and an iterator reads
-// them after it has taken its snapshot.
+// Invariant: a range contains no visible put for any snapshot at or after the range's `since`
+// seqno. An expired put also counts as a put here, because the application's clock may go
+// backwards. The invariant holds because the leader updates the ranges before its writes become
+// visible, and an iterator reads the ranges after it has taken its snapshot.
 //
 // Thread safety: any thread may call any(), Note and EndOf. The other functions require the commit
 // lock.
@@ -40,25 +41,26 @@ class EmptyRanges {
   EmptyRanges(const EmptyRanges&) = delete;
   EmptyRanges& operator=(const EmptyRanges&) = delete;
 
-  // Returns false if there are no ranges and no pending report, so that callers can skip the other
-  // functions.
+  // Returns false if no empty range is stored and none is waiting for Adopt. Callers use this cheap
+  // check to avoid calling the other functions.
   bool any() const { return any_.load(std::memory_order_relaxed); }
 
-  // Reports that [begin, end) has no live key at `snapshot`. This replaces an earlier report that
-  // has not been adopted yet.
+  // Reports that [begin, end) has no live key at `snapshot`. The report takes effect at the next
+  // call to Adopt. Only the latest report is kept until then.
   void Note(std::string_view begin, std::string_view end, Seqno snapshot);
   // If `key` is in a range that is empty at `snapshot`, stores the end of that range in `end` and
   // returns true. `key` may point into `end`.
   bool EndOf(std::string_view key, Seqno snapshot, std::string& end) const;
 
-  // Turns the pending report into a range. `active` must hold all writes with seqnos after
-  // `sealed`, up to `visible`.
+  // Stores the range that was last reported with Note, so that iterators can skip it. The range is
+  // cut off at the first key that has been put since the report. To find that key, `active` must
+  // hold all writes with seqnos in (sealed, visible].
   void Adopt(const MemTable& active, Seqno sealed, Seqno visible);
-  // Removes the keys that `batch` puts from the ranges.
+  // Removes each key that `batch` puts from the empty range that contains it, if there is one.
   // REQUIRES: the batch is valid and not visible yet.
   void Fill(std::string_view batch);
-  // Forgets the ranges that have not been extended after `seqno`. Unused ranges are dropped because
-  // they add a search to every put.
+  // Forgets the ranges that were last stored or extended at or before `seqno`. Old ranges are not
+  // worth keeping, because every put must search the list of ranges.
   void ForgetUpTo(Seqno seqno);
 
  private:
@@ -77,10 +79,12 @@ class EmptyRanges {
   void Publish(Ranges ranges);
 
   std::atomic<bool> any_{false};  // written under mu_
-  // This list is replaced as a whole, and old lists are freed by epoch-based reclamation.
+  // The current list of ranges, which readers access without a lock. Each change publishes a new
+  // list, and the old one is freed by epoch-based reclamation.
   SharedAtomic<const Ranges*> ranges_{new Ranges};
   Mutex mu_;
-  // This is the pending report. Its `since` is the snapshot of the iterator.
+  // The range that an iterator reported with Note and that Adopt has not processed yet. Its `since`
+  // field holds the iterator's snapshot.
   std::optional<Range> note_ GUARDED_BY(mu_);
 };
 

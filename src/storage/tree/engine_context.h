@@ -34,8 +34,8 @@
 
 namespace beachdb {
 
-// Records a histogram of sync latencies, in nanoseconds. It is thread-safe. Taking the lock costs
-// about a thousandth of a sync.
+// Records a histogram of sync latencies, in nanoseconds. A mutex makes it thread-safe. That is
+// cheap enough, because locking takes about a thousandth of the time of a sync.
 class SyncTimes {
  public:
   void Add(std::uint64_t nanos) {
@@ -56,8 +56,8 @@ class SyncTimes {
 // contention. The other counters are updated rarely, or by one thread at a time.
 struct EngineCounters {
   Counter gets, gets_found, blocks_touched, filter_negatives, filter_false_positives;
-  Counter iterators;                         // currently open
-  std::atomic<std::uint64_t> bulk_loads{0};  // currently in progress
+  Counter iterators;                         // number of open iterators
+  std::atomic<std::uint64_t> bulk_loads{0};  // number of bulk loads in progress
 
   std::atomic<std::uint64_t> operations{0}, batches{0}, commit_groups{0};
   std::atomic<std::uint64_t> user_bytes{0}, wal_bytes{0};
@@ -114,8 +114,8 @@ struct EngineContext {
   SnapshotList snapshots;
   PinnedValues pinned_values;
   EngineCounters counters;
-  ReadDebt read_debt;      // the cost that level 0 has added to reads
-  ReadDebt deletion_debt;  // the cost that tombstones in the active memtable have added to scans
+  ReadDebt read_debt;      // extra time that reads have spent because of level 0 tables
+  ReadDebt deletion_debt;  // extra time that scans have spent on the active memtable's tombstones
   EmptyRanges empty_ranges;
   IdleTimer idle{clock};
 };

@@ -11,7 +11,8 @@
 namespace beachdb {
 namespace {
 
-// Every line, and therefore the file, starts with these bytes.
+// Every line of EVENTS.log starts with these bytes. They are used to recognize that an existing
+// file was written by the database.
 constexpr std::string_view kFirstBytes = R"({"time":")";
 
 constinit thread_local bool in_listener = false;  // true inside the listener of any database
@@ -115,7 +116,7 @@ void EventLog::Call(const Listener& listener, const Event& event) const noexcept
   try {
     listener(event);
   } catch (const std::bad_alloc&) {
-    // The listener misses this event.
+    // The listener ran out of memory. Ignore the exception, and do not deliver the event again.
   } catch (const std::exception& thrown) {
     LogListenerException(thrown.what());
   } catch (...) {
@@ -133,7 +134,9 @@ void EventLog::LogListenerException(std::string_view thrown) const noexcept {
 }
 
 void EventLog::TellLocked() noexcept {
-  if (telling_) return;  // The delivering thread checks for new events before it stops.
+  // If another call is already delivering events, it will also deliver the new ones before it
+  // stops.
+  if (telling_) return;
   telling_ = true;
   for (;;) {
     if (writing_ && written_ < EndLocked()) {
@@ -150,7 +153,8 @@ void EventLog::TellLocked() noexcept {
       Call(*listener, *event);
       mu_.Lock();
       called_ = nullptr;
-      // A listener that was set during the call starts from the first event.
+      // Advance to the next event, unless the listener was replaced during the call. SetListener
+      // has then reset heard_, so that the new listener starts from the oldest event in memory.
       if (listener == listener_) ++heard_;
       told_.NotifyAll();
     } else {
@@ -182,7 +186,8 @@ void EventLog::TellSoon() noexcept {
     });
     handed_over_ = true;
   } catch (const std::bad_alloc&) {
-    return;  // The next call delivers the events.
+    // Scheduling ran out of memory. The events stay queued until the next Tell or TellSoon.
+    return;
   }
 }
 
@@ -194,8 +199,8 @@ void EventLog::SetListener(Listener listener) {
     MutexLock lock(mu_);
     listener_.swap(shared);
     heard_ = first_;
-    // Wait until the old listener has returned, because the caller may then destroy the objects
-    // that it uses.
+    // If the old listener is running, wait until it returns. Once SetListener has returned, the
+    // caller may destroy the objects that the old listener uses.
     while (!in_listener && executor_ != nullptr && shared != nullptr && called_ == shared.get()) {
       executor_->Wait(mu_, told_);
     }

@@ -2,8 +2,9 @@
 // EVENTS.log (docs/reference/formats/events.md), and delivered to the listener. When the file gets
 // long, only its newest part is kept.
 //
-// The database does not depend on the file. An event that cannot be written is missing from it, the
-// first such failure is logged, and the next event tries again.
+// The database keeps working if EVENTS.log cannot be written. The affected events are missing from
+// the file, and a warning is logged for the first failure. Writing is attempted again for each new
+// event.
 //
 // The listener is user code. It may be slow, and it may call this database, or another one whose
 // listener calls this one. Recording and delivery are therefore separate steps, and events are
@@ -49,8 +50,8 @@ class EventLog {
   EventLog(FileSystem& fs, Clock& clock, const Logger& logger, std::string path)
       : fs_(fs), clock_(clock), logger_(logger), path_(std::move(path)) {}
 
-  // Starts writing events to the file, beginning with those already recorded. `executor` is used
-  // for waiting and for TellSoon.
+  // Starts writing events to EVENTS.log, beginning with those already recorded. `executor` runs the
+  // deliveries that TellSoon schedules, and is also used to wait for a delivery on another thread.
   // REQUIRES: the directory is locked, and no other thread uses this object yet.
   void OpenFile(Executor& executor) EXCLUDES(mu_);
 
@@ -74,7 +75,8 @@ class EventLog {
   void LogListenerException(std::string_view thrown) const noexcept;
   void TrimLocked() REQUIRES(mu_);
   std::uint64_t EndLocked() const REQUIRES(mu_) { return first_ + events_.size(); }
-  // Only the thread that is delivering events calls these functions.
+  // These three functions access EVENTS.log without a lock. Only the one thread that is currently
+  // delivering events (see telling_) may call them.
   Status OpenAtPath();
   Status Cut();
   Status Append(const Event& event);
@@ -85,15 +87,16 @@ class EventLog {
   const std::string path_;
   Executor* executor_ = nullptr;  // set once, in OpenFile
 
-  // Only the thread that is delivering events uses these fields.
+  // These three fields hold the state of EVENTS.log. They need no lock, because only the one thread
+  // that is currently delivering events (see telling_) uses them.
   std::unique_ptr<File> file_;  // nullptr until the file is opened
   std::uint64_t file_end_ = 0;
   bool failing_ = false;  // true if the latest event could not be written
 
   mutable Mutex mu_;
   CondVar told_;
-  // Events are numbered from 0. This queue holds the latest events, and all that are not yet
-  // written or delivered.
+  // The most recent events, plus any older ones that have not yet been written to the file or
+  // delivered to the listener. Events are numbered from 0 in the order in which they were recorded.
   std::deque<std::shared_ptr<const Event>> events_ GUARDED_BY(mu_);
   std::uint64_t first_ GUARDED_BY(mu_) = 0;    // the number of the first event in events_
   std::uint64_t written_ GUARDED_BY(mu_) = 0;  // the number of the next event to write

@@ -1,21 +1,25 @@
 // Provides the time that decides whether a value with a TTL has expired. This is the wall clock, or
 // the application's clock (Db::SetClock).
 //
-// Compactions remove expired values permanently, so they ignore this clock until it is in use. It
-// comes into use when the application sets it, or when a value with a TTL is written or read. An
-// application whose clock lags the wall clock, such as a replica that takes the time from its log,
-// therefore loses nothing if it sets the clock right after opening.
+// Compactions remove expired values permanently, so they must not use the wrong clock. They
+// therefore treat nothing as expired until this clock is "in use", which happens when the
+// application sets its own clock, or when a value with a TTL is written or read. This protects an
+// application whose clock lags the wall clock, such as a replica that takes the time from its log.
+// It loses no data, provided that it sets its clock right after opening the database.
 //
-// A background task polls the clock while tables hold values that will expire
-// (background/background_space.cc). A reader that finds that the time set by WakeAt has passed
-// triggers compactions at once.
+// While tables hold values that will expire, a background task polls the clock
+// (background/background_space.cc) and passes the next relevant expiry time to WakeAt. If a reader
+// notices first that this time has passed, it triggers the compactions without waiting for the next
+// poll.
 //
-// If the application owns the log, it replays all unflushed writes after a crash, each at its
-// original time. Compactions therefore use the time of the oldest unflushed write (HoldBack), so
-// that a replayed write finds every value that was live when it was first applied.
+// An application that keeps its own log instead of the WAL replays all unflushed writes after a
+// crash, each at its original time. A replayed write must find every value that was live when it
+// was first applied. Compactions therefore remove only values that had expired before the oldest
+// unflushed write (see HoldBack).
 //
-// An exception from the application's clock cannot be reported from a commit group or a compaction.
-// The time is then taken to be 0, at which nothing has expired.
+// If the application's clock throws an exception, the time is taken to be 0, at which nothing has
+// expired. The exception is not passed on, because commits and compactions have no way to report
+// it.
 //
 // Thread safety: thread-safe, except that HoldBack and OnDue must be called during setup.
 #pragma once
@@ -42,7 +46,9 @@ class ExpiryClock {
     MutexLock lock(mu_);
     callers_ = read ? std::make_shared<const Reader>(std::move(read)) : nullptr;
     is_callers_.store(callers_ != nullptr, std::memory_order_relaxed);
-    Use();  // This must come last, or a compaction could use the wall clock in between.
+    // Mark the clock as in use only after installing it. Otherwise, a concurrent compaction could
+    // drop values based on the wall clock.
+    Use();
   }
   // Returns true if Now calls the application's clock function.
   bool is_callers() const { return is_callers_.load(std::memory_order_relaxed); }
@@ -60,27 +66,33 @@ class ExpiryClock {
   }
 
   static constexpr std::uint64_t kNever = ~std::uint64_t{0};
-  // Sets the callback that receives the horizon once the second given to WakeAt has come. It runs
-  // on the thread that calls Now.
+  // Sets the callback that runs when Now finds that the time given to WakeAt has been reached. The
+  // callback runs on the thread that calls Now. Its argument is the time, in seconds, up to which
+  // expired values may be removed.
   // REQUIRES: WakeAt has not been called yet.
   void OnDue(std::function<void(std::uint64_t now)> tell) { tell_ = std::move(tell); }
   void WakeAt(std::uint64_t second) { wake_at_.store(second, std::memory_order_relaxed); }
 
   bool in_use() const { return in_use_.load(std::memory_order_relaxed); }
-  // Marks the clock as in use, because a value with a TTL has been written.
+  // Marks the clock as in use, which allows compactions to remove expired values. Call this when a
+  // value with a TTL is written.
   void Use() { in_use_.store(true, std::memory_order_relaxed); }
-  // Returns the current second, or 0 if the clock has not been used.
+  // Returns the current time in seconds. Returns 0 if the application has neither set a clock nor
+  // written or read a value with a TTL since the database was opened.
   std::uint64_t InUseNow() { return in_use() ? Read().second : 0; }
-  // Returns the second up to which expired values may be removed, or 0 if none may be removed.
+  // Returns the time, in seconds, up to which compactions may remove expired values. Returns 0 if
+  // they may not remove any.
   std::uint64_t Horizon() { return HeldBack(InUseNow()); }
 
-  // Limits the horizon when the application owns the log. Given the current second,
-  // `oldest_replayed` returns the earliest second of any write that would be replayed after a
-  // crash.
+  // Keeps compactions from removing expired values that a replay of the application's own log could
+  // still need. `oldest_replayed` is given the current time. It returns the time of the oldest
+  // write that would be replayed after a crash, which then limits Horizon(). Both times are in
+  // seconds.
   void HoldBack(std::function<std::uint64_t(std::uint64_t now)> oldest_replayed) {
     oldest_replayed_ = std::move(oldest_replayed);
   }
-  // Returns the second to record as the start of a new memtable, or 0 if HoldBack was not called.
+  // Returns the time, in seconds, to record as the start of a new memtable. Only HoldBack's
+  // callback needs that time, so this returns 0 if HoldBack was not called.
   std::uint64_t AtMemTable() { return oldest_replayed_ ? InUseNow() : 0; }
 
  private:
@@ -103,7 +115,7 @@ class ExpiryClock {
   }
 
   Clock& wall_;
-  // empty if the database has its own WAL
+  // The callback that was passed to HoldBack. It is empty if the database has its own WAL.
   std::function<std::uint64_t(std::uint64_t)> oldest_replayed_;
   std::atomic<bool> in_use_{false};
   std::atomic<bool> is_callers_{false};

@@ -1,12 +1,14 @@
 // Reports when the database becomes idle, which means that nothing was written for a tenth of a
 // second. Reads and other load on the machine are ignored.
 //
-// A write does not read the clock. It only resets a count of timer ticks. The timer stops ticking
-// while the database is idle.
+// To keep writes cheap, a write does not read the clock. It only resets a count of timer ticks, and
+// the database is idle once that count reaches kTicks. The timer stops ticking while the database
+// is idle.
 //
-// The timer also delivers reminders, because the executor has only one alarm. A reminder comes a
-// second after every write, and when RemindIn requests one. Only the earliest request is kept, so
-// the receiver must repeat later ones.
+// The executor supports only one alarm, so this timer also runs a second callback, the "reminder",
+// for other periodic work. The reminder runs about a second after a write, and whenever RemindIn
+// requests it. Only the earliest pending request is kept, so the callback must request any later
+// reminders again.
 //
 // Thread safety: thread-safe.
 // Lifetime: the timer must outlive the executor.
@@ -27,13 +29,16 @@ namespace beachdb {
 class IdleTimer {
  public:
   static constexpr std::uint64_t kTickNanos = 50'000'000;
-  static constexpr int kTicks = 3;  // The first tick may come immediately after a write.
+  // The number of ticks without a write after which the database is idle. The first tick may come
+  // immediately after a write, so three ticks guarantee two full intervals.
+  static constexpr int kTicks = 3;
   static constexpr std::uint64_t kReminderNanos = 1'000'000'000;
 
   explicit IdleTimer(Clock& clock) : clock_(clock) {}
 
   // Starts the timer as if a write had just happened. `tell` is called each time the database
-  // becomes idle, and `remind` for each reminder. Neither may block or throw.
+  // becomes idle. `remind` is called about a second after a write, and when RemindIn requests it.
+  // Neither callback may block or throw.
   void Start(Executor& executor, std::function<void()> tell, std::function<void()> remind) {
     MutexLock lock(mu_);
     tell_ = std::move(tell);
@@ -64,13 +69,15 @@ class IdleTimer {
     return clock_.MonotonicNanos() - since;
   }
 
-  // Requests a reminder in `nanos` at the latest. The caller may hold any lock.
+  // Schedules the `remind` callback (see Start) to run within `nanos` nanoseconds. The caller may
+  // hold any lock.
   void RemindIn(std::uint64_t nanos) {
     MutexLock lock(alarm_mu_);
     if (executor_ == nullptr) return;
     const std::uint64_t now = clock_.MonotonicNanos();
     remind_at_ = std::min(remind_at_, now + nanos);
-    // While the timer ticks, the ticks deliver the reminder.
+    // Set an alarm only if the database is idle. Otherwise the timer is still ticking, and Tick
+    // runs the reminder when it is due.
     if (is_idle()) executor_->SetAlarm(remind_at_ - std::min(remind_at_, now), [this] { Ring(); });
   }
 
@@ -98,7 +105,7 @@ class IdleTimer {
     MutexLock lock(mu_);
     if (tell_ && TakeReminder(kNoReminder)) remind_();
   }
-  // Clears the reminder and returns true if it is due at `now`.
+  // If the pending reminder is due at `now`, clears it and returns true.
   bool TakeReminder(std::uint64_t now) {
     MutexLock lock(alarm_mu_);
     if (remind_at_ == kNoReminder || remind_at_ > now) return false;
@@ -107,13 +114,13 @@ class IdleTimer {
   }
 
   Clock& clock_;
-  // ticks since the last write; the timer runs while this is below kTicks
+  // The number of timer ticks since the last write. The timer stops when this reaches kTicks.
   std::atomic<int> ticks_{0};
   std::atomic<std::uint64_t> ticked_at_{0};
   Mutex mu_;
   std::function<void()> tell_ GUARDED_BY(mu_);
   std::function<void()> remind_ GUARDED_BY(mu_);
-  Mutex alarm_mu_;  // Only the executor's lock is taken after this one.
+  Mutex alarm_mu_;  // While this lock is held, no other lock may be taken except the executor's.
   Executor* executor_ GUARDED_BY(alarm_mu_) = nullptr;
   std::uint64_t remind_at_ GUARDED_BY(alarm_mu_) = kNoReminder;
 };

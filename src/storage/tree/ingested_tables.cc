@@ -16,7 +16,8 @@ namespace beachdb {
 namespace {
 
 constexpr std::string_view kLabel = "table ";
-constexpr std::uint64_t kSizeMax = 256u << 20;  // in bytes; a larger file is not read
+// The maximum size of the INGESTED file in bytes. A larger file is not read.
+constexpr std::uint64_t kSizeMax = 256u << 20;
 
 std::string_view TakeWord(std::string_view& words) {
   const std::size_t end = words.find(' ');
@@ -71,7 +72,8 @@ Status IngestedTables::Append(const Notes& tables) {
   }
   ASSIGN_OR_RETURN(const Holder holder, Look());
   if (holder == Holder::kForeign)
-    // Never overwrite a foreign file, even though a crash may then leave an orphan.
+    // Another program's file has the name INGESTED. Leave it alone and skip recording the tables,
+    // even though a crash may then leave a table file that is never cleaned up.
     return OkStatus();
   const bool exists = holder == Holder::kOurs;
   // FAILPOINT: ingest_note
@@ -80,8 +82,8 @@ Status IngestedTables::Append(const Notes& tables) {
   });
   if (!file.ok()) return file.error();
   ASSIGN_OR_RETURN(std::uint64_t end, (*file)->Size());
-  // A crash may have left a torn line. Overwrite it if even the first word of the file is
-  // incomplete, and otherwise start a new line.
+  // A crash may have left an incomplete last line, so begin with a newline. If the file is too
+  // short to hold even its first word, overwrite it instead, so that it still starts with kLabel.
   if (end < kLabel.size()) end = 0;
   if (end > 0) lines.insert(0, 1, '\n');
   RETURN_IF_ERROR((*file)->WriteAt(end, lines));
@@ -101,7 +103,8 @@ IngestedTables::Notes IngestedTables::Read() const {
   if (!contents.ok()) return notes;
   std::string_view rest = *contents;
   while (!rest.empty()) {
-    // Without a newline, npos + 1 wraps to 0 and the line is empty.
+    // Take the next line, including its newline. If no newline is left, npos + 1 wraps to 0, which
+    // gives an empty line and ends the loop.
     const std::string_view line = rest.substr(0, rest.find('\n') + 1);
     if (line.empty()) break;
     if (const auto note = ParseNote(line)) notes.insert_or_assign(note->first, note->second);
@@ -112,7 +115,8 @@ IngestedTables::Notes IngestedTables::Read() const {
 
 void IngestedTables::Reset(const Notes& live, const Logger& logger) {
   MutexLock lock(mu_);
-  // A crash during the rewrite loses nothing, because the next open lists the same live tables.
+  // The file is deleted and then written again. A crash in between is harmless, because the next
+  // open rebuilds the list from the live tables in the manifest.
   const auto holder = Look();
   if (!holder.ok() || *holder == Holder::kForeign) return;
   Status reset;

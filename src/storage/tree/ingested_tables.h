@@ -4,9 +4,10 @@
 //   table 000125 5c3e6f0a-1b2c-4d5e-8f90-a1b2c3d4e5f6 1 <CRC-32C of the line, 8 hex digits>\n
 //
 // An ingested table keeps its original header, so its contents do not show that it belongs to this
-// database. The manifest shows this while the table is live, but a crash can leave the file before
-// it is added to the manifest or after it is removed. Without this list, recovery could not
-// distinguish such an orphan from a user's file, and could never delete it.
+// database. While the table is live, the manifest shows that. However, a crash can leave the table
+// file in the directory before it is added to the manifest, or after it is removed from it. Without
+// this list, recovery could not distinguish such a leftover from a user's file, and could never
+// delete it.
 //
 // Thread safety: thread-safe. Errors come from the file system.
 #pragma once
@@ -25,7 +26,9 @@ namespace beachdb {
 
 class IngestedTables {
  public:
-  using Notes = std::map<std::uint64_t, FileIdentity>;  // keyed by the file number in this database
+  // Maps the file number of each ingested table in this database to the database ID and file number
+  // in the table's own header.
+  using Notes = std::map<std::uint64_t, FileIdentity>;
 
   IngestedTables(FileSystem& fs, const std::string& directory);
 

@@ -121,8 +121,9 @@ Status LsmTree::InstallEdit(VersionEdit edit) {
   const VersionRef before = manifest_->state().version;
   RETURN_IF_ERROR(manifest_->Apply(std::move(edit)));
   const VersionRef after = manifest_->state().version;
-  // Mark the removed tables while the old read state still holds their slots. Their files are then
-  // deleted when its last reader finishes.
+  // Mark the removed tables as obsolete before publishing the new ReadState, while the old one
+  // still keeps their TableSlots alive. Each file is then deleted when its last reader releases the
+  // slot.
   MarkObsolete(*before, *after);
   ReadState* replaced = nullptr;
   {

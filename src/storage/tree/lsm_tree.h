@@ -7,9 +7,9 @@
 // Invariants:
 //   1. The active memtable has newer seqnos than every waiting memtable, and those have newer
 //      seqnos than every table in level 0.
-//   2. Memtables are flushed oldest first. The manifest's log_number is that of the oldest
-//      unflushed memtable. For a memtable without a WAL file, this is the lowest number that its
-//      file may get.
+//   2. Memtables are flushed oldest first. The manifest's log_number is the WAL file number of the
+//      oldest unflushed memtable. If that memtable has no WAL file yet, it is the lowest number
+//      that the file may get.
 //   3. An edit is durable in the manifest before readers or recovery can see the tables that it
 //      adds, and before the tables that it removes may be deleted.
 //   4. Memtables and tables stay alive while a reader refers to them (ReadState, TableSlot).
@@ -51,15 +51,17 @@ inline bool MayBeInstalled(const Error& refused) {
 // Holds a memtable together with its WAL file and other metadata.
 struct MemTableRun {
   MemTableRef table;
-  // This is the WAL file of the memtable. It is nullptr before the first write, for a recovered
-  // memtable, and if the application owns the log.
+  // The WAL file of the memtable. It is nullptr until the first write. It stays nullptr for a
+  // recovered memtable, and if the application keeps its own log instead of the WAL.
   std::shared_ptr<LogWriter> log;
-  std::uint64_t log_number = 0;     // No WAL file with a lower number holds data of this memtable.
-  std::vector<std::uint64_t> logs;  // its own WAL file, or the files it was recovered from
-  // The last seqno and the highest applied index are set when the memtable is sealed.
+  std::uint64_t log_number = 0;     // a lower bound on the numbers of this memtable's WAL files
+  std::vector<std::uint64_t> logs;  // numbers of the WAL files that hold this memtable's data
+  // The seqno of the memtable's last write, and the highest WriteOptions::applied_index of its
+  // writes. Both are set when the memtable becomes immutable.
   Seqno last_seqno = 0;
   std::uint64_t applied_index = 0;
-  std::uint64_t began_at = 0;  // the second at which it became active (ExpiryClock::AtMemTable)
+  // The time in seconds at which the memtable became active (ExpiryClock::AtMemTable).
+  std::uint64_t began_at = 0;
 };
 
 class LsmTree {
@@ -67,15 +69,16 @@ class LsmTree {
   LsmTree(std::unique_ptr<Manifest> manifest, TableCache& tables);
   ~LsmTree();  // REQUIRES: no reader is using the tree.
 
-  // Installs the first memtables and publishes the first read state. `recovered` holds the
-  // memtables that recovery could not flush, oldest first. `active` has no WAL file yet. Before
-  // this call, only the manifest may be used.
+  // Installs the first memtables and makes the tree readable. `recovered` holds the memtables that
+  // recovery could not flush, oldest first. `active` receives new writes, and has no WAL file yet.
+  // Until Start is called, only the functions that access the manifest may be used.
   void Start(std::vector<MemTableRun> recovered, MemTableRef active, std::uint64_t log_number);
 
-  // Returns the newest read state.
-  // REQUIRES: the caller holds an EpochGuard for as long as it uses the state without a reference.
+  // Returns the current set of memtables and tables, without taking a reference to it.
+  // REQUIRES: the caller holds an EpochGuard for as long as it uses the pointer, unless it takes a
+  // reference with ReadState::Take.
   ReadState* Current() const { return state_.load(std::memory_order_acquire); }
-  // Returns a counted reference to the newest read state.
+  // Returns the current set of memtables and tables, which stays valid while the reference exists.
   ReadStateRef TakeCurrent() const;
 
   // Returns the active memtable. The caller must hold the commit lock.
@@ -85,20 +88,22 @@ class LsmTree {
   // REQUIRES: the memtable is empty and has no WAL file.
   void GiveLog(std::shared_ptr<LogWriter> log);
 
-  // Seals the active memtable with the given last seqno and applied index, and makes `fresh` the
-  // active memtable, without a WAL file. `now` is the result of ExpiryClock::AtMemTable.
+  // Makes the active memtable immutable and queues it for flushing, recording `last_seqno` and
+  // `applied_index` with it. `fresh` becomes the active memtable, and has no WAL file yet. `now` is
+  // its start time, from ExpiryClock::AtMemTable.
   void Switch(Seqno last_seqno, std::uint64_t applied_index, MemTableRef fresh, std::uint64_t now);
 
   // Returns the oldest memtable that is waiting to be flushed. Its `table` is nullptr if there is
   // none.
   MemTableRun OldestWaiting() const;
   std::size_t waiting() const { return waiting_count_.load(std::memory_order_acquire); }
-  // These functions count the memtables that were sealed and flushed since Start. The n-th sealed
-  // memtable is stored in tables once flushed() reaches n.
+  // sealed() returns the number of memtables that have become immutable since Start, and flushed()
+  // returns the number that have been flushed. Memtables are flushed in order, so the n-th
+  // immutable memtable is stored in tables once flushed() reaches n.
   std::uint64_t sealed() const { return sealed_.load(std::memory_order_acquire); }
   std::uint64_t flushed() const { return flushed_.load(std::memory_order_acquire); }
-  // Returns the second at which the oldest unflushed memtable became active, or `now` if all writes
-  // up to `visible` are flushed.
+  // Returns the time, in seconds, at which the oldest unflushed memtable became active. Returns
+  // `now` if all writes up to the seqno `visible` are flushed.
   std::uint64_t OldestBeganAt(Seqno visible, std::uint64_t now) const;
   // Returns the memory usage of all memtables, in bytes.
   std::uint64_t MemTableBytes() const;
@@ -120,7 +125,8 @@ class LsmTree {
   Status SettleManifest(const Logger& logger);
   // Records an incompatible feature in the manifest (Manifest::AddFeature).
   Status AddFeature(std::uint32_t feature);
-  // Returns the applied index up to which all batches are in tables that survive a power failure.
+  // Returns the highest WriteOptions::applied_index up to which all batches have been flushed to
+  // tables, and so survive a power failure.
   std::uint64_t durable_index() const { return durable_index_.load(std::memory_order_acquire); }
   // Calls `look` with the number of the current manifest file, and returns its result. The file is
   // not changed or replaced during the call.
@@ -131,11 +137,11 @@ class LsmTree {
   }
 
  private:
-  // Publishes a new read state that is built from the current fields. Returns the previous state,
-  // which the caller must pass to RetireState.
+  // Builds a ReadState from the current memtables and version, and makes it visible to readers.
+  // Returns the previous ReadState, which the caller must pass to RetireState.
   [[nodiscard]] ReadState* PublishLocked() REQUIRES(mu_);
-  // Releases the tree's reference to a replaced state. This may free memory and delete files, so
-  // mu_ must not be held.
+  // Releases the tree's reference to a replaced ReadState, once no EpochGuard can still see it.
+  // This may free memory and delete files, so mu_ must not be held.
   static void RetireState(ReadState* state);
   void MarkObsolete(const Version& before, const Version& after);
 
@@ -144,8 +150,8 @@ class LsmTree {
   const std::unique_ptr<Manifest> manifest_;
 
   mutable Mutex mu_;
-  // Only the commit leader writes this field, under mu_, so the leader may read it without the
-  // lock.
+  // The memtable that receives new writes. Only the thread that holds the commit lock changes this
+  // field, and it does so under mu_. That thread may therefore read the field without mu_.
   MemTableRun active_;
   std::deque<MemTableRun> waiting_ GUARDED_BY(mu_);  // oldest first
   ManifestState durable_ GUARDED_BY(mu_);            // a copy of the manifest's state

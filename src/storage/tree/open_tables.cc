@@ -46,10 +46,11 @@ std::size_t OpenTables::CloseUnused(std::size_t count) {
 std::shared_ptr<OpenTables::Permit> OpenTables::Take(std::size_t files_max) {
   const std::size_t most = files_max / 2;
   const std::size_t now = count();
-  // Close a few more tables than needed, because each search for idle tables visits all of them.
+  // At the limit, close idle tables to make room. Close a few more than needed, because finding
+  // idle tables scans all tables and should not be repeated for every open.
   if (now >= most && CloseUnused(now - most + most / 16 + 1) == 0) return nullptr;
-  // Allow some excess, because a closed table keeps its file open while an iterator is still using
-  // it.
+  // Allow the count to exceed the limit by half. A table that was just closed above still counts
+  // until its last reader has released it.
   return count() < most + most / 2 ? std::make_shared<Permit>(*this) : nullptr;
 }
 
@@ -59,8 +60,8 @@ std::shared_ptr<OpenTables::Permit> OpenTables::TakeForGood(std::size_t files_ma
 
 bool OpenTables::CloseUnusedFiles() {
   constexpr std::size_t kAtOnce = 16;
-  // While this thread holds an EpochGuard, closed tables cannot be freed, so closing them would
-  // release no descriptors.
+  // Do nothing if this thread holds an EpochGuard. The guard would keep the closed tables from
+  // being destroyed, so closing them would not release any file descriptors.
   if (UnderEpochGuard() || OfProcess().CloseUnused(kAtOnce) == 0) return false;
   DrainRetiredWithin(std::chrono::milliseconds(100));
   return true;

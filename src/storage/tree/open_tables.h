@@ -7,8 +7,8 @@
 // (io/descriptors.h).
 //
 // Thread safety: thread-safe.
-// Lock order: the lock of a TableSlot that is opening its table, then mu_, then the lock of a
-// TableCache.
+// Lock order: TableSlot::mu_ (held while a table is being opened), then OpenTables::mu_, then
+// TableCache::mu_.
 #pragma once
 
 #include <atomic>
@@ -27,7 +27,8 @@ class OpenTables {
   static OpenTables& OfProcess();
   OpenTables();  // Only OfProcess may call this.
 
-  // Counts one open table against the limit. It must live as long as the file is open.
+  // Counts one open table against the limit for as long as the permit exists. Keep the permit until
+  // the table's file is closed.
   class Permit {
    public:
     explicit Permit(OpenTables& all) : all_(all) {
@@ -53,8 +54,8 @@ class OpenTables {
   // descriptor limit of the process. Returns nullptr if the limit is reached and all open tables
   // are in use.
   std::shared_ptr<Permit> Take(std::size_t files_max) EXCLUDES(mu_);
-  // Returns a permit for a table that cannot be closed when idle. Such tables may take only half of
-  // the permits, beyond which this returns nullptr. It never closes other tables.
+  // Returns a permit for a table that will stay open even when it is idle. Returns nullptr if half
+  // of the limit on open tables is already used. Unlike Take, it never closes other tables.
   std::shared_ptr<Permit> TakeForGood(std::size_t files_max);
 
  private:

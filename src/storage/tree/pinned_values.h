@@ -1,8 +1,9 @@
 // Creates and counts the values that Db::GetPinned returns. Each value keeps alive the memtables or
-// the block that stores it. Close uses the count to fail while a pinned value exists.
+// the block that stores it. Db::Close checks the count, and fails while any pinned value exists.
 //
-// A PinnedValue can store only one pointer, to the read state or block. That object in turn stores
-// a pointer to this one.
+// A PinnedValue has room for only one owner pointer, which points to the ReadState or the cached
+// block. To find the counter when a value is released, the ReadState or block stores a pointer back
+// to this PinnedValues object.
 //
 // Thread safety: thread-safe.
 // Lifetime: this object outlives the values (see invariant 2 of Engine).
@@ -44,7 +45,9 @@ class PinnedValues {
       BlockRef::ReleaseLeaked(block);
     });
   }
-  // Decrements the count only after the memory is released. Does nothing in a forked child.
+  // Calls `unpin` to release a value's memory, and then decrements the count. This order keeps the
+  // database from closing while the memory is still being released. In a forked child process, the
+  // function does nothing.
   template <typename Unpin>
   void Release(Unpin unpin) {
     if (!home_.IsHere()) [[unlikely]]

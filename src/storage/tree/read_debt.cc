@@ -25,12 +25,14 @@ MergePrices PricesOfMerges(const Version& version, int base_level, const Compact
   const std::uint64_t above = SizeOf(runs);
   const std::uint64_t bytes = above + SizeOf(base);
   const std::uint64_t entries = EntriesOf(runs) + EntriesOf(base);
-  // Double the size, because most of this data is cached while it is being read, and the compaction
-  // must also cache the new tables. The small runs count as one run, because they can cheaply be
-  // compacted into one.
+  // Estimate the cost of compacting all of level 0 at twice its actual size. Data that is being
+  // read is mostly cached, so the compaction has the extra work of caching the new tables. When
+  // counting the level 0 tables, treat all small ones as one, because they can cheaply be merged
+  // into one.
   prices.all = MergePrices::Of(2 * entries, 2 * bytes, compressed);
   prices.runs = runs.size() - (small.empty() ? 0 : small.size() - 1);
-  // A large run from an idle compaction counts as the number of normal runs that its size equals.
+  // A compaction during idle time can merge level 0 into one large table. Count such a table as the
+  // number of normal-sized level 0 tables that would hold the same data.
   prices.runs = std::max<std::size_t>(
       prices.runs, above * static_cast<std::uint64_t>(limits.level0_files) / limits.base_size);
   prices.share = static_cast<double>(above) / static_cast<double>(bytes);
@@ -38,9 +40,10 @@ MergePrices PricesOfMerges(const Version& version, int base_level, const Compact
 }
 
 void ReadDebt::SetPrices(const MergePrices& prices) {
-  // The cost constants apply to runs that are large relative to the base level. Small runs stay in
-  // the CPU caches and rarely hold the next key, so they cost as little as a quarter. They do not
-  // justify rewriting the base level as early.
+  // Scale the cost that Charge adds per level 0 table. Its constants assume that level 0 is large
+  // relative to the level below. A small level 0 stays in the CPU caches and rarely holds the next
+  // key, so it costs reads as little as a quarter of that. The lower weight delays the compaction
+  // accordingly.
   constexpr double kLarge = 0.125;
   constexpr std::size_t kManyRuns = 4;
   const double weight = std::clamp(prices.share / kLarge, 0.25, 1.0);
@@ -67,14 +70,15 @@ ReadsAsk ReadDebt::Asks() const {
                        ? Presses()
                        : owed >= price_.load(std::memory_order_relaxed);
   if (due) return ReadsAsk::kNoRuns;
-  // Avoid an underflow, because the two values are not updated atomically together.
+  // Clamp small_since_ to `owed` so that the subtraction below cannot underflow. Another thread may
+  // have changed either value since `owed` was read.
   const std::uint64_t since = std::min(owed, small_since_.load(std::memory_order_relaxed));
   return owed - since >= small_price_.load(std::memory_order_relaxed) ? ReadsAsk::kFewerRuns
                                                                       : ReadsAsk::kNothing;
 }
 
 bool ReadDebt::Presses() const {
-  constexpr std::uint64_t kNoticeable = 16;  // a sixteenth of the price
+  constexpr std::uint64_t kNoticeable = 16;  // the threshold is 1/16 of the compaction's cost
   return std::max(Owed(), before_.load(std::memory_order_relaxed)) >=
          price_.load(std::memory_order_relaxed) / kNoticeable;
 }

@@ -4,23 +4,27 @@
 // Each run (table) in level 0 adds a table search to every seek, merging work to every iterator
 // step, and a filter check to every get. Scans must also step over the entries that its tombstones
 // hide. Writes trigger a compaction only when there are many runs, so a database that is only read
-// would bear these costs forever. Reads therefore add up their extra cost, and a compaction is due
-// when the sum reaches its estimated cost, or "price". The total is then at most twice the optimum
-// (the ski rental problem; Karlin et al. 1988). With four or more runs, a sixteenth of the price is
-// enough, because further writes would soon trigger the compaction anyway.
+// would bear these costs forever.
+//
+// Reads therefore add up their extra cost, and a compaction is due when the sum reaches the
+// estimated cost of that compaction, called its "price". With this rule, reads and compactions
+// together cost at most twice as much as with perfect foresight (the ski rental problem; Karlin et
+// al. 1988). With four or more runs, the compaction is already due at a sixteenth of its price,
+// because further writes would soon trigger it anyway.
 //
 //   Charge      Adds the cost of some reads to the debt.
 //   SetPrices   Updates the prices after the tree has changed.
 //   Forgive     Clears the debt that a finished compaction has dealt with.
 //
-// Small runs can be compacted with each other cheaply, long before a compaction into the base level
-// is due. That has its own price, and clears only the share of the debt of the runs that it
-// removes.
+// Small level 0 tables can be merged with each other cheaply, long before a compaction into the
+// next level is due. Such a merge has its own, lower price. It clears only part of the debt, in
+// proportion to the number of tables that it eliminates.
 //
-// Tombstones in the active memtable also slow scans, and no compaction can drop them there. Forward
-// scans skip long sequences of them (empty_ranges.h), but short sequences and reverse scans are not
-// helped. A second ReadDebt tracks this cost. When it is due, the next write seals the memtable
-// even if it is not full (write/write_path_room.cc).
+// Tombstones in the active memtable also slow down scans, and compactions cannot remove them until
+// the memtable is flushed. Forward scans skip long sequences of tombstones (empty_ranges.h), but
+// that does not help with short sequences or reverse scans. A second ReadDebt object tracks this
+// cost. Once it is high enough, the next write starts a flush of the memtable even if it is not
+// full (write/write_path_room.cc).
 //
 // All amounts are in nanoseconds of CPU time. They are computed from constants that were measured
 // once (see decision 12 in docs/internals/decisions), so no clock is read.
@@ -39,32 +43,35 @@
 
 namespace beachdb {
 
-// Describes the work that reads have done since they last called Charge.
+// Describes the work that a reader has done since its last call to ReadDebt::Charge.
 struct ReadWork {
-  std::uint64_t runs = 0;  // the level 0 runs that each get and seek searched
+  std::uint64_t runs = 0;  // number of level 0 tables that each get and seek had to consider
   std::uint64_t gets = 0;
-  std::uint64_t seeks = 0;  // A seek includes the iterator steps that directly follow it.
-  std::uint64_t steps = 0;  // iterator steps, some of which switch to level 0 and back
+  std::uint64_t seeks = 0;  // number of seeks; the cost of one covers the first steps after it
+  std::uint64_t steps = 0;  // number of calls to Next and Prev
   std::uint64_t dead = 0;   // skipped entries that a compaction would drop
 };
 
+// The estimated costs of the possible compactions of level 0, in nanoseconds of CPU time.
 struct MergePrices {
   static constexpr std::uint64_t kNever = ~std::uint64_t{0};
-  // Returns the price of compacting tables with this many entries and bytes. `compressed` says
-  // whether the output is compressed.
+  // Returns the estimated CPU time, in nanoseconds, of compacting tables with this many entries and
+  // bytes. `compressed` says whether the output is compressed.
   static constexpr std::uint64_t Of(std::uint64_t entries, std::uint64_t bytes, bool compressed) {
     constexpr std::uint64_t kJob = 10'000'000;  // the fixed cost of any compaction
     return kJob + entries * 70 + (compressed ? bytes * 2 : bytes / 2);
   }
 
-  // This is the price of compacting level 0 into the base level, or kNever if level 0 is empty.
+  // The estimated cost of compacting level 0 into the level below, or kNever if level 0 is empty.
   std::uint64_t all = kNever;
-  // This is the price of compacting the small runs with each other, or kNever if there are none.
+  // The estimated cost of merging the small level 0 tables into one, or kNever if there are no such
+  // tables to merge.
   std::uint64_t small = kNever;
   std::size_t runs = 1;
-  double share = 1;  // level 0's fraction of the bytes to be compacted
+  double share = 1;  // size of level 0 divided by the combined size of level 0 and the level below
 };
-// Returns the prices for `version`. `compressed` says whether the base level is compressed.
+// Returns the estimated costs of compacting level 0 of `version`. `base_level` is the level that
+// level 0 is compacted into, and `compressed` says whether that level is compressed.
 MergePrices PricesOfMerges(const Version& version, int base_level, const CompactionLimits& limits,
                            bool compressed);
 
@@ -86,35 +93,39 @@ class ReadDebt {
     if ((paid ^ (paid - nanos)) >= kLookEvery && Asks() != ReadsAsk::kNothing) tell_();
   }
   void SetPrices(const MergePrices& prices);
-  // Clears the whole debt. Call this after level 0 is compacted into the base level, or after the
-  // memtable is sealed.
+  // Resets the accumulated extra read time to zero. Call this once its cause is gone, which is
+  // after level 0 has been compacted into the level below, or after the active memtable has been
+  // replaced.
   void Forgive();
-  // Clears the share of the debt that belongs to `gone` removed runs, when `left` runs remain.
-  // Compacting the remaining runs could not save that cost.
+  // Reduces the accumulated extra read time after a compaction has eliminated `gone` level 0 tables
+  // and `left` tables remain. It subtracts the share gone / (gone + left), because that share was
+  // caused by tables that no longer exist and does not justify compacting the rest.
   // REQUIRES: gone > 0.
   void Forgive(std::size_t gone, std::size_t left);
 
-  // Returns the kind of compaction that the current debt justifies.
+  // Returns the level 0 compaction, if any, that the accumulated extra read time justifies.
   ReadsAsk Asks() const;
-  // Returns true if the debt is at least a sixteenth of the price, or was so before the last
-  // compaction. Readers then benefit from an early compaction.
+  // Returns true if level 0 slows down reads enough that an early compaction is worthwhile. The
+  // threshold is an accumulated extra read time of a sixteenth of the compaction's cost. The time
+  // that had accumulated before the last reset is tested too, as a sign that reads are ongoing.
   bool Presses() const;
 
  private:
   static constexpr std::uint64_t kFullWeight = 1024;
-  // Each thread checks whether a compaction is due after it has charged about this many
-  // nanoseconds.
+  // Charge checks whether a compaction is due only after the calling thread has added about this
+  // many nanoseconds since its previous check.
   static constexpr std::uint64_t kLookEvery = 1u << 20;
 
   std::uint64_t Owed() const { return paid_.Sum() - forgiven_.load(std::memory_order_relaxed); }
 
   Counter paid_;
   std::atomic<std::uint64_t> forgiven_{0};
-  std::atomic<std::uint64_t> before_{0};  // the debt when it was last cleared in full
+  std::atomic<std::uint64_t> before_{0};  // the value of Owed() just before its last full reset
   std::atomic<std::uint64_t> price_{MergePrices::kNever};
   std::atomic<std::uint64_t> small_price_{MergePrices::kNever};
-  std::atomic<std::uint64_t> small_since_{0};       // the debt after runs were last removed
-  std::atomic<std::uint64_t> weight_{kFullWeight};  // scales the cost of one run
+  std::atomic<std::uint64_t> small_since_{0};  // the value of Owed() after level 0 last shrank
+  // Scales the read cost of each level 0 table. kFullWeight stands for a factor of 1.
+  std::atomic<std::uint64_t> weight_{kFullWeight};
   std::atomic<std::uint64_t> share_{kFullWeight};
   std::atomic<bool> many_runs_{false};
   std::function<void()> tell_;

@@ -5,9 +5,10 @@
 // use it under an EpochGuard, while iterators and pinned values hold references. The last reference
 // frees it.
 //
-// A reader loads the read state and then the visible seqno, and starts over if the state was
-// replaced in between. Its state therefore holds every write up to its seqno, and no compaction has
-// dropped anything from it that this seqno can see.
+// To get a consistent view, a reader first loads the ReadState and then the seqno of the latest
+// visible write. It starts over if the ReadState was replaced in between. This guarantees that the
+// state holds every write up to that seqno, and that no compaction has dropped a version that is
+// visible at that seqno.
 #pragma once
 
 #include <array>
@@ -60,8 +61,8 @@ class LevelView {
   std::size_t FirstReaching(std::string_view key, std::uint64_t head, std::size_t begin,
                             std::size_t end) const;
   // Begins returns true if the smallest key of table i is at most `key`. Reaches returns true if
-  // its largest key is at least `key`. `head` is the 8 bytes of `key` after prefix_. Full keys are
-  // compared only if the heads are equal.
+  // the largest key of table i is at least `key`. `head` holds the 8 bytes of `key` that follow
+  // prefix_, as an integer. The full keys are compared only if those 8 bytes are equal.
   bool Begins(std::size_t i, std::string_view key, std::uint64_t head) const {
     return smallest_[i] < head || (smallest_[i] == head && tables_[i]->file().smallest <= key);
   }
@@ -70,8 +71,9 @@ class LevelView {
   }
 
   std::vector<TableRef> tables_;
-  // Searches compare integers instead of strings. prefix_ is the common prefix of the smallest and
-  // largest keys of all tables, and the two vectors hold the next 8 bytes of each of these keys.
+  // These three fields let searches compare integers instead of strings. prefix_ is the prefix that
+  // the smallest and largest keys of all tables have in common. For each table, smallest_ and
+  // largest_ hold the 8 bytes that follow this prefix in its smallest and largest key.
   std::string prefix_;
   std::vector<std::uint64_t> smallest_;
   std::vector<std::uint64_t> largest_;
@@ -82,7 +84,7 @@ struct ReadState {
   std::vector<MemTableRef> waiting;  // sealed but not yet flushed; newest first
   VersionRef version;
   std::array<LevelView, kLevels> levels;
-  // These are the tables that have range tombstones, in the same order as in `levels`.
+  // For each level, the tables that have range tombstones, in the same order as in `levels`.
   std::array<std::vector<TableRef>, kLevels> with_ranges;
   bool has_ranges = false;  // true if any table has range tombstones
 
@@ -94,8 +96,8 @@ struct ReadState {
   // Returns a counted reference, for a scan, check or backup that uses the state after its
   // EpochGuard ends.
   std::shared_ptr<ReadState> Take() const { return references_->Take(); }
-  // Adds a reference for a pinned value, which can store only a raw pointer. `keeper` is the
-  // PinnedValues object that counts such values.
+  // Adds a reference on behalf of a PinnedValue, which has room only for a raw pointer and not for
+  // a shared_ptr. `keeper` is the PinnedValues object that counts the database's pinned values.
   void Ref(void* keeper) {
     keeper_.store(keeper, std::memory_order_relaxed);
     pins_.fetch_add(1, std::memory_order_relaxed);
@@ -108,13 +110,14 @@ struct ReadState {
   // REQUIRES: new readers can no longer find this state.
   void ReleaseTreeRef() {
     const auto last = std::exchange(references_, nullptr);
-  }  // This may destroy the state.
+  }  // If `last` held the final reference, its destructor deletes this object.
 
  private:
   ~ReadState() = default;
-  // Each pinned value counts as one, and all references from Take together count as one. The
-  // constructor holds a further count until it returns. If it runs out of memory, the destruction
-  // of references_ therefore does not delete the partly constructed object.
+  // The reference count of this object. Each pinned value adds one, and all shared_ptrs from Take
+  // together add one. The count starts one higher, and the constructor removes that extra reference
+  // when it succeeds. If the constructor throws instead, the extra reference keeps the destructor
+  // of references_ from deleting the partly constructed object.
   std::atomic<std::uint32_t> pins_{2};
   std::atomic<void*> keeper_{nullptr};
   std::unique_ptr<SpreadPointer<ReadState>> references_ =

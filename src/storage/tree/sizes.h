@@ -14,7 +14,8 @@ namespace beachdb {
 inline constexpr std::size_t kMemTableMin = 64u << 10;
 
 // Returns the size in bytes at which a memtable is full. This is half of the write buffer, so that
-// memory is freed and the disk is used twice as often.
+// flushes are smaller and twice as frequent. Memory is then freed sooner, and disk writes are
+// spread more evenly.
 inline std::size_t MemTableBytes(const Options& options) {
   return std::max(options.write_buffer / 2, kMemTableMin);
 }
@@ -26,17 +27,19 @@ inline std::uint64_t LogCapacity(const Options& options) {
   return kLogDataStart + full + full / 2 + std::min<std::uint64_t>(full, 1u << 20);
 }
 
-// Returns a generous estimate of the space that the flush of a memtable of `bytes` needs. An entry
-// is smaller in a table than in a memtable, so only the index, the framing of blocks, and a
-// constant for the footer, the manifest edit and a later table of deletions are added.
+// Returns a generous estimate of the disk space needed to flush a memtable of `bytes` bytes. The
+// entries themselves take less space in a table than in a memtable. The estimate adds space for the
+// index and for the framing of each block. A constant covers the table's footer, the manifest edit,
+// and one more small table for deletions that follow.
 inline std::uint64_t FlushBytes(const Options& options, std::uint64_t bytes) {
   constexpr std::uint64_t kBlockFraming = 96;
   constexpr std::uint64_t kConstant = 32u << 10;
   return bytes + bytes / 8 + bytes / options.block_size * kBlockFraming + kConstant;
 }
 
-// Returns the size to which the reserve shrinks after an unusually large batch is flushed. It
-// covers the active memtable and two waiting ones, so a steady load never resizes the file.
+// Returns the size to which the disk space reserve (space_reserve.h) shrinks back after an
+// unusually large batch has been flushed. This is enough to flush the active memtable and two
+// immutable ones, so a steady load never has to resize the reserve file.
 inline std::uint64_t ReserveKept(const Options& options) {
   return std::max(LogCapacity(options), 3 * FlushBytes(options, MemTableBytes(options) / 8 * 9));
 }
@@ -46,8 +49,8 @@ inline CompactionLimits CompactionLimitsOf(const Options& options) {
   limits.table_size = options.table_size;
   limits.move_level0 = options.compression == Compression::kNone;
   limits.move_to_bottom = options.compression == options.bottom_compression;
-  // Make the base level as large as level 0 is when its compaction is triggered. Each byte is then
-  // compacted into the base level about once.
+  // Make the level below level 0 as large as level 0 is when its compaction is triggered. A
+  // compaction of level 0 then rewrites only about one existing byte for each new byte.
   limits.base_size = std::max<std::uint64_t>(
       options.table_size,
       std::uint64_t{MemTableBytes(options)} * static_cast<std::uint64_t>(limits.level0_files));

@@ -1,12 +1,12 @@
-// Tracks the live snapshots, and the visible seqno up to which readers see commits.
+// Tracks the live snapshots and the "visible seqno", which is the seqno of the latest write that
+// readers can see.
 //
-// The two must be read together, because a flush or compaction may drop a version only if no
-// current or future snapshot can see it. New snapshots are taken under the lock at the visible
-// seqno, which only grows. A version is therefore hidden forever if, at one moment under the lock,
-// it is hidden from all live snapshots and from the visible seqno.
+// A flush or compaction may drop a version only if no current or future snapshot can see it, so it
+// must read the snapshots and the visible seqno together, under one lock. New snapshots are taken
+// under the same lock at the visible seqno, which only grows. If neither a live snapshot nor a read
+// at the visible seqno can see an overwritten version, no future snapshot can see it either.
 //
-// Thread safety: thread-safe. A reader of the newest state only calls visible(), which takes no
-// lock.
+// Thread safety: thread-safe. A read without a snapshot calls only visible(), which takes no lock.
 #pragma once
 
 #include <atomic>
@@ -37,8 +37,8 @@ class SnapshotList {
     live_.erase(live_.find(seqno));
   }
 
-  // Returns the seqnos of the live snapshots in ascending order. Among the visible versions of a
-  // key that are newer than the last snapshot, only the newest must be kept.
+  // Returns the seqnos of the live snapshots in ascending order. A flush or compaction must keep
+  // the version of each key that each of these snapshots sees, and the newest version.
   std::vector<Seqno> Live() const {
     MutexLock lock(mu_);
     return {live_.begin(), live_.end()};

@@ -8,8 +8,9 @@
 
 namespace beachdb {
 
-// Returns true if a file with the name of the reserve exists but was not created by the database. A
-// real reserve is never written, so it starts with zeros.
+// Returns true if a file exists at the path of the reserve file but was not created by the
+// database. The database never writes data to its reserve file, so a file that does not start with
+// zeros belongs to another program.
 bool SpaceReserve::IsForeignFile() const {
   const auto kind = fs_.KindOf(path_);
   if (!kind.ok() || *kind == NameKind::kNothing) return false;
@@ -75,12 +76,14 @@ Status SpaceReserve::Regain(std::uint64_t bytes) {
 
 void SpaceReserve::Refill() {
   MutexLock lock(mu_);
-  static_cast<void>(Grow(0));  // The next write reports any lack of space.
+  // Ignore a failure. If the disk is still full, the next write reports that.
+  static_cast<void>(Grow(0));
 }
 
 Status SpaceReserve::Grow(std::uint64_t bytes) {
   const std::uint64_t wanted = std::max(bytes, minimum_.load(std::memory_order_relaxed));
-  // If a foreign file has the name, there is no reserve, and writes continue as if it were held.
+  // Grow the file if it is too small. If another program's file is at the reserve's path, leave it
+  // alone and report success, so that writes continue without a reserve.
   if (size_ < wanted && (size_ > 0 || !IsForeignFile())) {
     ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                      fs_.Open(path_, size_ == 0 ? OpenMode::kReplace : OpenMode::kReadWrite));
@@ -108,7 +111,8 @@ void SpaceReserve::Trim() {
   Shrink(0);
 }
 
-// Errors are ignored, because a file that is too large only wastes space.
+// Shrinks the reserve file to `bytes`, but not below its minimum size. Errors are ignored, because
+// a file that is too large only wastes space.
 void SpaceReserve::Shrink(std::uint64_t bytes) {
   const std::uint64_t least = std::max(bytes, minimum_.load(std::memory_order_relaxed));
   if (size_ <= least) return;
@@ -118,7 +122,8 @@ void SpaceReserve::Shrink(std::uint64_t bytes) {
 }
 
 void SpaceReserve::Remove() {
-  // If the removal fails, the file only wastes space. The next reserve reuses it.
+  // If the removal fails, keep size_ unchanged, so that the file is reused when the reserve is next
+  // needed.
   if (const Status removed = fs_.RemoveFile(path_); !removed.ok()) return;
   size_ = 0;
 }

@@ -2,15 +2,15 @@
 // allocated but never written.
 //
 // On a full disk, only deletions can free space, but they need some space first: for the WAL, for
-// the flush of their memtable, and for rewriting a table without the deleted data. Other writes are
-// therefore accepted only while the reserve is held. A flush or a deletion that finds the disk full
-// gives the reserve up (GiveUp). The write path restores it when there is enough space again
-// (Regain).
+// the flush of their memtable, and for rewriting a table without the deleted data. Writes other
+// than deletions are therefore accepted only while the reserve is in place ("held"). When a flush
+// or a deletion finds the disk full, it deletes the reserve file and uses that space (GiveUp). The
+// write path restores the reserve when there is enough space again (Regain).
 //
-// The size of the file is the largest of three amounts: the tables that all unflushed memtables
-// will become, the active WAL file (write/write_path.h), and a share of a large database
-// (MinimumReserve in background/reserve_manager.cc). A database with very little data has no
-// reserve.
+// The size of the file is the largest of three amounts: the space needed to flush all memtables,
+// the size of the active WAL file (write/write_path.h), and a minimum that grows with the size of
+// the database (MinimumReserve in background/reserve_manager.cc). A database with very little data
+// has no reserve.
 //
 // Thread safety: thread-safe.
 // Lifetime: the file remains when the database is closed.
@@ -38,29 +38,33 @@ class SpaceReserve {
   void Open() EXCLUDES(mu_);
 
   bool held() const { return held_.load(std::memory_order_acquire); }
-  // Grows the reserve to at least `bytes`, and to at least its minimum size. Returns kNoSpace while
-  // the reserve is given up, because the free space then belongs to the flush or deletion that
-  // needed it.
+  // Grows the reserve file to at least `bytes`, and to at least its minimum size. Between GiveUp
+  // and the next successful Regain, it returns kNoSpace without trying, because the freed space is
+  // meant for the flush or deletion that found the disk full.
   Status Hold(std::uint64_t bytes) EXCLUDES(mu_);
-  // Grows a reserve that was given up to at least `bytes`, and marks it as held. Returns kNoSpace
-  // if it does not fit.
+  // Restores the reserve after GiveUp, with a size of at least `bytes`, so that held() is true
+  // again. Returns kNoSpace if the disk does not have enough free space.
   // REQUIRES: no flush still needs the space.
   Status Regain(std::uint64_t bytes) EXCLUDES(mu_);
-  // Records that a memtable may become a table of `bytes`, which every later Hold and Regain
-  // covers. Memtables are numbered from 0 in the order of LsmTree::sealed.
+  // Records that flushing memtable number `memtable` may need `bytes` of disk space. Later calls to
+  // Hold and Regain make the reserve large enough for that flush. Memtables are numbered from 0 in
+  // the order in which they become immutable (LsmTree::sealed).
   void NoteTable(std::uint64_t memtable, std::uint64_t bytes) EXCLUDES(mu_);
-  // Calls NoteTable and Hold as one step. After an error, the size that was recorded earlier
-  // remains.
+  // Records that flushing memtable number `memtable` may need `bytes` of disk space, and grows the
+  // reserve to match. If the reserve cannot grow, this returns the error and keeps the previous
+  // estimate for that memtable.
   Status HoldTable(std::uint64_t memtable, std::uint64_t bytes) EXCLUDES(mu_);
-  // Forgets the first `flushed` memtables. Shrinks the file if it is larger than both `keep` bytes
-  // and its required size.
+  // Stops reserving space for the first `flushed` memtables, which have been flushed. The file
+  // shrinks to the size that is still required, but not below `keep` bytes.
   void ReleaseTables(std::uint64_t flushed, std::uint64_t keep) EXCLUDES(mu_);
-  // Tries to grow the file to its minimum size before other files take the space. This does not
-  // mark the reserve as held, because only the write path knows how much space its WAL file needs.
+  // After GiveUp, tries to grow the reserve file back to its minimum size before other files take
+  // the space. held() stays false until the write path calls Regain, because only the write path
+  // knows how much space its WAL file needs.
   void Refill() EXCLUDES(mu_);
   void SetMinimum(std::uint64_t bytes) { minimum_.store(bytes, std::memory_order_relaxed); }
 
-  // Marks the reserve as given up and removes its file. Returns true if a file was removed.
+  // Deletes the reserve file to free its disk space, and makes held() false. Returns true if a file
+  // was deleted.
   bool GiveUp() EXCLUDES(mu_);
   // Shrinks the file to its minimum size. Close calls this, because no memtables remain to be
   // flushed.
@@ -80,7 +84,7 @@ class SpaceReserve {
   std::atomic<std::uint64_t> minimum_{0};
   Mutex mu_;
   std::uint64_t size_ GUARDED_BY(mu_) = 0;  // the file size; 0 if there is no file
-  // the expected table size of each memtable
+  // Maps the number of each unflushed memtable to the disk space that its flush may need, in bytes.
   std::map<std::uint64_t, std::uint64_t> tables_ GUARDED_BY(mu_);
 };
 

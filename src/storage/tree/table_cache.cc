@@ -42,8 +42,9 @@ Result<std::shared_ptr<Table>> TableSlot::Open() {
     cache_.memory_.fetch_add(opened->memory_usage(), std::memory_order_relaxed);
     cache_.open_.fetch_add(1, std::memory_order_relaxed);
   }
-  // Close tables only after releasing mu_, because this table may be the only one that can be
-  // closed.
+  // If the open tables exceed their memory limit, close idle ones. This must happen after mu_ is
+  // released, because CloseIfIdle skips a locked slot, and this table may be the only one that can
+  // be closed.
   if (cache_.memory_usage() > cache_.memory_max_) {
     const std::size_t goal = cache_.memory_max_ - cache_.memory_max_ / 16;
     cache_.CloseIdleWhile([&](std::size_t) { return cache_.memory_usage() > goal; });
@@ -59,13 +60,14 @@ void TableSlot::Fetch() {
 
 bool TableSlot::CloseIfIdle() {
   if (used_.exchange(false, std::memory_order_relaxed)) return false;
-  // Allocate first, so that running out of memory changes nothing.
+  // Allocate before modifying the slot, so that the slot is unchanged if the allocation throws.
   auto closing = std::make_unique<std::shared_ptr<SharedTable>>();
   if (!mu_.TryLock()) return false;
   if (table_ != nullptr) *closing = UnpinLocked();
   mu_.Unlock();
   if (*closing == nullptr) return false;
-  // Do not hand this to a background thread, or tables could be opened faster than they are closed.
+  // Destroy the table as soon as its readers have finished, instead of on a background thread as
+  // CloseLater does. Otherwise, tables could be opened faster than that thread closes them.
   Retire(closing.release(),
          [](void* table) { delete static_cast<std::shared_ptr<SharedTable>*>(table); });
   return true;
@@ -151,7 +153,8 @@ void TableCache::NoteFallback(const File& file) {
 void TableCache::Forget(const TableSlot& slot) {
   MutexLock lock(mu_);
   const auto it = slots_.find(slot.file().number);
-  // The entry may already refer to a newer slot for the same file.
+  // Erase the map entry only if its slot is gone. SlotOf may already have created a new slot for
+  // the same file.
   if (it != slots_.end() && it->second.expired()) slots_.erase(it);
 }
 
@@ -159,8 +162,9 @@ std::size_t TableCache::CloseIdle(std::size_t count) {
   return CloseIdleWhile([&](std::size_t closed) { return closed < count; });
 }
 
-// This uses the CLOCK algorithm. The hand clears the `used_` flag of each table that it passes, and
-// closes the table if the flag was already clear.
+// Chooses the tables to close with the CLOCK algorithm. It visits the tables in a circle, starting
+// after the one closed last. It clears the `used_` flag of each table, and closes the table if the
+// flag was already clear.
 template <typename More>
 std::size_t TableCache::CloseIdleWhile(More more) {
   std::size_t closed = 0;

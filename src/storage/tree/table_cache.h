@@ -2,9 +2,9 @@
 // open while the open tables fit in their share of the memory budget and of the file descriptors
 // (tree/open_tables.h).
 //
-// A TableSlot represents one table file for as long as a read state, iterator or compaction refers
-// to it. After the table is removed from the tree (MarkObsolete), releasing the last reference
-// deletes the file.
+// A TableSlot represents one table file for as long as a ReadState, an iterator or a compaction
+// refers to it. After the table is removed from the tree (MarkObsolete), releasing the last
+// reference deletes the file.
 //
 // Thread safety: thread-safe. Point reads call TableSlot::Pinned under an EpochGuard, which costs
 // one atomic load. Iterators and jobs take a counted reference with TableSlot::Open.
@@ -47,7 +47,8 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
   // REQUIRES: the caller holds an EpochGuard for as long as it uses the pointer.
   Table* Pinned() {
     Table* table = pinned_.load(std::memory_order_acquire);
-    // Write the flag only if it changes, so that readers do not contend for the cache line.
+    // Mark the table as recently used. Skip the store if the flag is already set, so that readers
+    // do not contend for its cache line.
     if (table != nullptr && !used_.load(std::memory_order_relaxed)) {
       used_.store(true, std::memory_order_relaxed);
     }
@@ -61,12 +62,15 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
   // first call has an effect.
   void Fetch();
 
-  // Records how much of the table range deletes hide (background/range_deleted_tables.h).
+  // Records how much of this table's data has been deleted by range deletes
+  // (background/range_deleted_tables.h).
   struct RangeDeleteStats {
-    std::atomic<std::uint64_t> deleted_bytes{0};  // an estimate of the hidden bytes
-    // true if the estimate includes deletes from before the slot existed
+    std::atomic<std::uint64_t> deleted_bytes{0};  // estimated size of the deleted data
+    // True if deleted_bytes also accounts for the range deletes that were issued before this
+    // TableSlot was created.
     std::atomic<bool> known{false};
-    // A rewrite has already removed the data that range deletes up to this seqno cover.
+    // The seqno up to which range deletes have already been applied to this table. The compaction
+    // that wrote the table dropped the data that they cover.
     std::atomic<Seqno> purged_seqno{0};
   };
   RangeDeleteStats& range_delete_stats() { return range_delete_stats_; }
@@ -78,13 +82,13 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
  private:
   friend class TableCache;
   using SharedTable = SpreadPointer<Table>;
-  // Closes the table once its current readers have finished, and returns true. Returns false if the
-  // table is not open, was used since the previous call, or is being opened by another thread. It
-  // never waits.
+  // Closes the table if it has not been used since the previous call, and returns true. Current
+  // readers may finish first, but this function does not wait for them. It returns false if the
+  // table was used, is not open, or is being opened by another thread.
   bool CloseIfIdle();
   void CloseLater(std::shared_ptr<SharedTable> unpinned);
-  // Removes the table from the slot and returns it. Readers that hold an EpochGuard may still be
-  // using it.
+  // Detaches the open table from this slot and returns it. The caller must not destroy the table
+  // immediately, because readers that hold an EpochGuard may still be using it.
   std::shared_ptr<SharedTable> UnpinLocked() REQUIRES(mu_);
 
   TableCache& cache_;
@@ -93,8 +97,9 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
   std::atomic<bool> used_{false};
   std::atomic<bool> fetched_{false};
   RangeDeleteStats range_delete_stats_;
-  // These pointers give readers under an EpochGuard lock-free access to the table and its reference
-  // counts. They are nullptr while the table is closed.
+  // Copies of the pointers in table_, which readers under an EpochGuard load without a lock.
+  // pinned_ points to the table, and shared_ to the object that hands out counted references to it.
+  // Both are nullptr while the table is closed.
   std::atomic<Table*> pinned_{nullptr};
   std::atomic<const SharedTable*> shared_{nullptr};
   Mutex mu_;

@@ -9,7 +9,8 @@ namespace beachdb {
 
 void TableFetcher::Schedule(std::weak_ptr<Table> table) {
   executor_.Schedule(Lane::kFetch, [this, table = std::move(table)] {
-    // If memory runs out, skip the prefetch. The page cache would have no memory either.
+    // If an allocation fails, skip the prefetch. A machine that is out of memory has no room in the
+    // page cache either.
     static_cast<void>(CatchOutOfMemory("the fetch of a table", [&] {
       has_free_memory_.store(FetchedTablesStayCached());
       if (has_free_memory()) Fetch(table);

@@ -1,14 +1,15 @@
 // Asks the kernel to read whole tables into the page cache, on a background thread.
 //
-// If a table was written with direct I/O, or long ago, readers would have to load it block by block
-// even though the machine has free memory. Only the kernel knows how much memory is available,
-// especially in a container. Before each prefetch, the fetcher therefore checks one of the tables
-// that it fetched earlier, in rotation. While that table is mostly evicted, nothing more is
-// fetched.
+// A table that was written with direct I/O, or long ago, is not in the page cache. Without
+// prefetching, readers would load it block by block even if the machine has free memory. Only the
+// kernel knows how much memory is available, especially in a container. Before each prefetch, the
+// fetcher therefore checks whether one of the tables that it fetched earlier is still cached,
+// taking those tables in rotation. If the kernel has evicted most of that table, memory is short
+// and the prefetch is skipped.
 //
 // Thread safety: thread-safe.
-// Lifetime: the fetcher must outlive the executor. It holds a table open only while it reads one
-// piece, so closing a table never waits longer than that.
+// Lifetime: the fetcher must outlive the executor. It holds a reference to a table only while it
+// reads one 4 MiB piece, so it delays the closing of a table by at most one such read.
 // Errors: all errors are ignored, because a later read will report them.
 #pragma once
 
@@ -24,7 +25,8 @@ namespace beachdb {
 
 class TableFetcher {
  public:
-  // Smaller tables are not prefetched, because a few normal reads load them anyway.
+  // The minimum size of a table to prefetch, in bytes. A few normal reads load a smaller table
+  // anyway.
   static constexpr std::uint64_t kBytesMin = 1u << 20;
 
   explicit TableFetcher(Executor& executor) : executor_(executor) {}
@@ -39,7 +41,8 @@ class TableFetcher {
 
   Executor& executor_;
   std::atomic<bool> has_free_memory_{true};
-  // Only tasks on Lane::kFetch use this queue. Its first table is checked next.
+  // The tables that were prefetched earlier. The one at the front is the next to be checked for
+  // eviction. No lock is needed, because only tasks on Lane::kFetch use this queue.
   std::deque<std::weak_ptr<Table>> fetched_;
 };
 
