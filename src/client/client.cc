@@ -24,12 +24,13 @@ Status WriteBuilt(Client& client, const BatchBuilder& built, Durability durabili
   return built.status().ok() ? client.Write(built.batch(), durability) : built.status();
 }
 
-// Returns the outcome of a batch that was sent as MULTI, BEACH.WRITE and EXEC. An error from MULTI
-// does not prove that the batch was not applied. An earlier request's error is therefore returned
-// only after success and an unknown outcome have been ruled out.
+// Returns the outcome of a batch that was sent as the three requests MULTI, BEACH.WRITE and EXEC.
+// The batch may have been applied even if MULTI failed. The function therefore first checks for
+// success, then for an unknown outcome, and only then returns the first error.
 Status OutcomeOfTransaction(const Answer& multi, const Answer& write, const Answer& exec) {
   if (!exec.items.empty()) return exec.items.back().status;
-  // If MULTI was refused, the batch ran outside a transaction.
+  // BEACH.WRITE answers OK instead of QUEUED if the server refused the MULTI. The batch was then
+  // applied on its own, outside a transaction.
   if (write.bytes == "OK") return OkStatus();
   if (Client::IsUnknown(write.status)) return write.status;
   if (write.status.ok() && Client::IsUnknown(exec.status)) return exec.status;
@@ -102,8 +103,9 @@ Status Client::Commit(const WriteBatch& batch, Durability durability) {
   RETURN_IF_ERROR(link_->Connect());
   if (std::exchange(watching_on_, std::nullopt).value_or(link_->connection()) !=
       link_->connection()) {
-    // Keys that were watched on the new connection must not affect the next transaction. If UNWATCH
-    // gets no answer, the connection is closed, which also ends the watch.
+    // The connection on which the keys were watched is lost, so the commit fails. Send UNWATCH, so
+    // that keys watched since the reconnect do not affect the next transaction. Its result can be
+    // ignored, because a failure closes the connection, which also ends the watch.
     const Words unwatch = {"UNWATCH"};
     link_->Exchange({&unwatch, 1});
     return Error(Code::kConflict, "the connection on which keys were watched is lost");
@@ -140,7 +142,8 @@ ClientScan::ClientScan(ClientScan&& other) noexcept
 ClientScan::~ClientScan() {
   if (id_.empty() || link_.connection() != connection_) return;
   const Client::Words close = {"BEACH.CLOSE", id_};
-  // A failure needs no handling, because the server closes the scan with the connection.
+  // The result of BEACH.CLOSE is ignored. If the connection fails, the server closes the scan
+  // anyway.
   link_.Exchange({&close, 1});
 }
 

@@ -15,24 +15,26 @@ namespace {
 
 constexpr std::uint64_t kMs = 1'000'000;  // one millisecond, in nanoseconds
 constexpr std::uint64_t kConnectMsMax = 10'000;
-// The client waits this much longer than the deadline, so that the server's own timeout error can
-// arrive.
+// The client waits this much longer than a request's deadline before it gives up, so that the
+// server's own timeout error has time to arrive.
 constexpr std::uint64_t kGraceMs = 1000;
-// At most this many bytes of a reply from another kind of server are awaited and quoted in errors.
+// If the peer is not a beachd and replies with text, the client reads up to this many bytes of that
+// text and quotes them in its error.
 constexpr std::size_t kTextLineMax = 100;
 
-// When beachd has too many clients, it sends this RESP line before it knows the client's protocol.
-// A native client receives no other RESP from beachd.
+// The error that beachd sends when it has too many clients. It is encoded in RESP, because the
+// server sends it before it knows the client's protocol. It is the only RESP reply that a native
+// client can receive from beachd.
 constexpr std::string_view kTooManyClients = "-ERR max number of clients reached";
 
-// Returns the first frames to send on a new connection. They are designed to fail quickly and
-// safely if the peer is Redis.
+// Returns the first frames to send on a new connection. They are designed to fail quickly, and
+// without running any command, if the peer turns out to be Redis.
 //
-// Redis treats the frames as an inline command, and searches for the line ending only up to the
-// first zero byte. The first header therefore starts with BE AC 01 01 0A. The second 01 is the flag
-// "buffered", which has no effect on ECHO, and 0A is the payload length of 10, which Redis reads as
-// a line ending. Redis answers that line with an error at once, and never parses the rest, which
-// includes the password.
+// Redis treats unknown bytes as an inline command, and looks for its line ending only up to the
+// first zero byte. The first frame must therefore contain a newline before any zero byte, so its
+// header is made to start with BE AC 01 01 0A. The second 01 is the flag "buffered", which has no
+// effect on ECHO. The 0A is the payload length of 10, which is also the newline character. Redis
+// answers that line with an error at once, and never parses the rest, which includes the password.
 std::string Greeting(const ClientOptions& options) {
   std::string bytes;
   std::uint32_t id = 0;
@@ -91,7 +93,8 @@ Status ClientLink::Connect() {
 Status ClientLink::Greet() {
   std::vector<Answer> answers;
   const Status done = Transfer(Greeting(options_), options_.password.empty() ? 2 : 3, answers);
-  // Skip the answer to ECHO, because the server refuses it if a login is required.
+  // Check the answers to AUTH and SELECT. The first answer, to ECHO, is ignored, because a server
+  // that requires a login refuses ECHO.
   for (std::size_t i = 1; i < answers.size(); ++i) {
     const Status& status = answers[i].status;
     if (Client::IsUnknown(status)) return Error(Code::kBusy, status.error().message());
@@ -117,7 +120,8 @@ Status ClientLink::Transfer(std::string_view unsent, std::size_t count,
     const bool is_text = !greeted_ && (rest.starts_with('-') || rest.starts_with('H'));
     if (is_text && (rest.find('\n') != std::string_view::npos || rest.size() > kTextLineMax))
       return NotAFrame(rest);
-    // If the peer is sending text, keep reading until the line is complete.
+    // If the peer is sending text instead of a frame, decode an empty string. That reports an
+    // incomplete frame, so the loop keeps reading until the line of text is complete.
     ASSIGN_OR_RETURN(const auto frame, protocol::DecodeFrame(is_text ? "" : rest, UINT32_MAX));
     if (!frame) {
       received.erase(0, std::exchange(at, 0));
@@ -126,7 +130,8 @@ Status ClientLink::Transfer(std::string_view unsent, std::size_t count,
     }
     at += frame->size();
     ASSIGN_OR_RETURN(Answer answer, protocol::DecodeAnswer(frame->payload));
-    // An error with ID 0 is a protocol error. The server has run none of the remaining requests.
+    // An error reply with request ID 0 means that the server could not parse a frame. It has run
+    // none of the remaining requests, so they all get this error.
     if (frame->head.id == 0 && !answer.status.ok()) {
       answers.resize(count, answer);
       return answer.status;

@@ -46,8 +46,8 @@ class ClientLink {
   const ClientOptions options_;
   net::Network& network_;
   std::optional<net::BlockingStream> stream_;
-  // Until the greeting succeeds, the peer may be another kind of server that never replies, so a
-  // timeout always applies.
+  // True once the peer has answered the first requests and is known to be a beachd. Until then a
+  // timeout always applies, because another kind of server might never reply.
   bool greeted_ = false;
   std::uint64_t connections_ = 0;
 };

@@ -1,4 +1,4 @@
-// Decodes a reply that Reply (reply.h) has encoded as a native value.
+// Decodes a reply of the native protocol. The class Reply in reply.h is the matching encoder.
 #pragma once
 
 #include <string_view>

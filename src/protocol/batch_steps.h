@@ -17,9 +17,10 @@ struct BatchStep {
   std::uint64_t expires_at_ms = 0;  // 0 if the key does not expire
 };
 
-// Calls `visit` for each step, starting with the preconditions, and stops at its first error.
-// Returns kInvalidArgument if `bytes` is not a valid batch, or has a precondition on a sequence
-// number. Such a number would refer to a database other than the server's.
+// Calls `visit` for each step of the batch, starting with the preconditions, and stops at the first
+// error that `visit` returns. Returns kInvalidArgument if `bytes` is not a valid batch. A
+// precondition on a sequence number is also rejected, because the client can only have taken that
+// number from a database other than the server's.
 Status VisitBatch(std::string_view bytes, const std::function<Status(const BatchStep&)>& visit);
 
 }  // namespace beachdb::protocol

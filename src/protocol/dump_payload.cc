@@ -16,10 +16,12 @@ namespace {
 
 constexpr std::uint16_t kRdbVersion = 6;  // Redis 2.6 and later can read this version.
 constexpr std::size_t kDumpFooterSize = 10;
-constexpr std::size_t kLzfExpansionMax = 88;  // Three bytes of LZF expand to at most 264.
+// The highest compression ratio of LZF: 3 compressed bytes expand to at most 264.
+constexpr std::size_t kLzfExpansionMax = 88;
 
-// Returns the CRC-64 that Redis uses. ISA-L inverts the CRC before and after its computation and
-// Redis does not, so both inversions are cancelled here.
+// Returns the CRC-64 that Redis uses. The ISA-L library inverts the bits of the CRC before and
+// after its computation, but Redis does not. Passing UINT64_MAX and inverting the result cancels
+// both inversions.
 std::uint64_t DumpChecksum(std::string_view bytes) {
   return ~crc64_jones_refl(UINT64_MAX, reinterpret_cast<const unsigned char*>(bytes.data()),
                            bytes.size());

@@ -79,8 +79,8 @@ Reply& Reply::Integer(std::int64_t number) {
 bool Reply::Reserve(std::size_t bytes) {
   overflowed_ = overflowed_ || out_.size() + bytes > end_max_;
   if (overflowed_) return false;
-  // Also reserve space for the header and the line ending. Otherwise appending them after a large
-  // string would double the buffer.
+  // Reserve a few extra bytes for the value's header and line ending. Otherwise appending the line
+  // ending after a large string could double the buffer's capacity.
   constexpr std::size_t kFraming = 64;
   const std::size_t needed = out_.size() + bytes + kFraming;
   if (needed <= out_.capacity()) return true;
@@ -117,8 +117,8 @@ Reply& Reply::Failure(const Error& error) {
     PutLengthPrefixed(out_, message);
     return *this;
   }
-  // Replace line breaks. The message may quote a client's input, which could otherwise inject a
-  // fake reply.
+  // Replace line breaks in the error message with spaces. The message may quote a client's input,
+  // and a line break would end the RESP error early and make the rest look like another reply.
   std::replace_if(
       message.begin(), message.end(), [](char c) { return c == '\r' || c == '\n'; }, ' ');
   return Raw("-").Raw(message).Raw("\r\n");

@@ -36,7 +36,8 @@ enum class Tag : std::uint8_t { kNull = 1, kInteger, kBytes, kWord, kError, kArr
 // has no known prefix. Clients use the prefix to decide how to handle an error.
 std::string_view ErrorWord(std::string_view message);
 
-// Charges the growth of a reply's buffer to a memory limit.
+// An interface through which a Reply asks for permission before it grows its buffer, so that the
+// server can limit the memory of replies.
 class ReplyMemory {
  public:
   virtual ~ReplyMemory() = default;
@@ -50,14 +51,14 @@ class Reply {
   // is omitted, and overflowed() then returns true.
   Reply(std::string& out, Dialect dialect, std::size_t bytes_max = UINT32_MAX)
       : Reply(out, out.size(), dialect, bytes_max, nullptr) {}
-  // Continues the reply that starts at offset `begin`. The reply also overflows if `memory` refuses
-  // an allocation.
+  // Continues a reply that starts at offset `begin` of `out`. Strings are omitted, and overflowed()
+  // returns true, if the reply would exceed `bytes_max` or if `memory` refuses an allocation.
   Reply(std::string& out, std::size_t begin, Dialect dialect, std::size_t bytes_max,
         ReplyMemory* memory)
       : out_(out), dialect_(dialect), end_max_(begin + bytes_max), memory_(memory), frame_(begin) {}
 
-  // Call Begin before and End after each complete reply. They add the frame in the native protocol,
-  // and write nothing in the other dialects.
+  // Call Begin before and End after each complete reply. In the native protocol they write the
+  // frame header. In the other dialects they write nothing.
   void Begin();
   void End(std::uint32_t id);
 
@@ -71,14 +72,15 @@ class Reply {
   Reply& Text(std::string_view text);
   Reply& Null();
   Reply& NullArray();
-  // Writes an error. If the message has no prefix (see ErrorWord), one is chosen by the error's
-  // code.
+  // Writes an error reply. If the message does not start with an error prefix such as "ERR" or
+  // "TRYAGAIN" (see ErrorWord), a prefix is chosen from the error's code.
   Reply& Failure(const Error& error);
   // Array, Map and Push start a collection. The caller then writes `count` values, or `count` pairs
   // of values for a map.
   Reply& Array(std::size_t count) { return Head('*', Tag::kArray, count); }
   Reply& Map(std::size_t count);
-  Reply& Push(std::size_t count);  // an out-of-band message, such as a published one
+  // Starts an out-of-band message with `count` values, such as a pub/sub message.
+  Reply& Push(std::size_t count);
   Reply& Raw(std::string_view written);
 
   std::size_t mark() const { return out_.size(); }
@@ -92,7 +94,8 @@ class Reply {
 
  private:
   bool native() const { return !IsResp(dialect_); }
-  // Grows the buffer for a string of `bytes` bytes. Returns false if the reply overflows.
+  // Grows the buffer for a string of `bytes` bytes. Returns false if the reply would exceed its
+  // size or memory limit.
   bool Reserve(std::size_t bytes);
   Reply& Head(char sign, Tag tag, std::size_t count);
   Reply& NumberLine(char sign, std::int64_t number);

@@ -12,15 +12,15 @@ namespace beachdb::protocol {
 using Arguments = std::span<const std::string_view>;
 
 struct Request {
-  // The command's name, followed by its arguments. An empty line has no arguments and gets no
-  // reply.
+  // The command's name, followed by its arguments. The vector is empty if the client sent an empty
+  // line, which gets no reply.
   std::vector<std::string_view> args;
   // Only the native protocol sets the next four fields.
   std::uint32_t id = 0;
-  std::uint32_t deadline_ms = 0;  // 0 selects the connection's default
-  bool buffered = false;          // The reply may be sent before the WAL is synced.
-  bool unordered = false;         // Later requests need not wait for this one.
-  bool too_large = false;         // set if parsing failed because of the size limit
+  std::uint32_t deadline_ms = 0;  // the request's timeout; 0 for the connection's default
+  bool buffered = false;          // If true, the reply may be sent before the WAL is synced.
+  bool unordered = false;         // If true, later requests need not wait for this one.
+  bool too_large = false;         // true if parsing failed because the request is too large
 };
 
 inline constexpr std::size_t kArgumentsMax = 1u << 20;

@@ -12,7 +12,7 @@
 namespace beachdb::protocol {
 namespace {
 
-constexpr std::size_t kLineMax = 64u << 10;  // bytes
+constexpr std::size_t kLineMax = 64u << 10;  // the maximum length of a line, in bytes
 
 Error ProtocolError(const std::string& why) {
   return {Code::kInvalidArgument, "ERR Protocol error: " + why};

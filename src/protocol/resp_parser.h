@@ -6,9 +6,9 @@
 // The parser keeps its position between calls, so a request that arrives in many pieces is not
 // parsed repeatedly. A line is limited to 64 KiB, and a request to kArgumentsMax arguments.
 //
-// Errors have the code kInvalidArgument, and use the wording of Redis where it has one. After an
-// error the start of the next request is unknown, so the caller must close the connection. The
-// parser is not thread-safe.
+// Errors have the code kInvalidArgument, and use the same text as Redis if Redis has an equivalent
+// error. After an error the start of the next request is unknown, so the caller must close the
+// connection. The parser is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -42,8 +42,9 @@ class RespParser {
   // Returns the line that starts at at_, without its line ending, and sets `next` to the offset
   // after it. Returns nullopt if the line is incomplete.
   std::optional<std::string_view> Line(std::string_view in, std::size_t& next) const;
-  // Parses a complete argument of 1 to 9999 bytes in one pass, which is the common case. Returns
-  // false and changes nothing in every other case.
+  // The fast path for the common case. If the next argument has 1 to 9999 bytes and has arrived
+  // completely, parses it in one pass and returns true. Otherwise it changes nothing and returns
+  // false.
   bool TakeShortArgument(std::string_view in);
   Result<std::size_t> ParseInline(std::string_view line, Request& request);
   std::size_t Finish(std::string_view bytes, Request& request);

@@ -11,7 +11,9 @@
 namespace beachdb::protocol {
 namespace {
 
-constexpr std::size_t kFloatTextMax = 5120;  // The largest long double has 4,933 digits.
+// The maximum length of a floating-point number as text. It is enough for the largest long double,
+// which has 4,933 digits.
+constexpr std::size_t kFloatTextMax = 5120;
 
 char LowerOf(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; }
 
@@ -88,8 +90,9 @@ std::string Lower(std::string_view word) {
   return lower;
 }
 
-// After a mismatch, the most recent star consumes one more byte and the match resumes. Earlier
-// stars never need to backtrack, because the most recent star can consume anything that they could.
+// Matches from left to right. After a mismatch, it lets the most recent '*' of the pattern consume
+// one more byte of the text, and resumes after that '*'. It never needs to return to an earlier
+// '*', because the most recent one can consume any text that an earlier one could.
 std::optional<bool> GlobMatcher::Advance(std::uint64_t& steps, std::uint64_t steps_max) {
   while (!text_.empty()) {
     if (steps++ >= steps_max) return std::nullopt;

@@ -36,8 +36,8 @@ class GlobMatcher {
  private:
   std::string_view pattern_;
   std::string_view text_;
-  // The position to backtrack to after a mismatch: the pattern after the most recent star, and the
-  // text that this star has not consumed.
+  // The position to backtrack to after a mismatch. after_star_ is the part of the pattern after the
+  // most recent '*', and left_by_star_ is the text that this '*' has not consumed yet.
   std::string_view after_star_;
   std::string_view left_by_star_;
 };

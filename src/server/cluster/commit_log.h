@@ -1,6 +1,7 @@
 // The interface through which the server commits writes, makes reads linearizable, and gets the
-// time that it uses for TTLs. The sequencer proposes one batch per turn. Results arrive
-// asynchronously, so that a replicated log can implement this interface.
+// time that it uses for TTLs. The sequencer proposes one batch of writes in each of its rounds,
+// which are called turns. Results arrive asynchronously, so that a replicated log can implement
+// this interface.
 //
 // Thread safety: only the sequencer's thread calls BeginTurn, Propose, TakeResult and NoteIdle. The
 // functions for barriers and time are thread-safe.
@@ -40,11 +41,12 @@ class CommitLog {
 
   // Returns the maximum number of proposals that may be pending at once.
   virtual std::size_t depth() const = 0;
-  // Starts a turn. Returns the time, in milliseconds since 1970, that all commands of the turn use
-  // as the current time.
+  // Starts a round (turn) of the sequencer. Returns the time, in milliseconds since 1970, that all
+  // commands of that round use as the current time.
   virtual std::uint64_t BeginTurn() = 0;
-  // Proposes the turn's batch. An empty batch must be proposed too, because the turn's reads are
-  // valid only if its proposal commits.
+  // Proposes the batch of writes that the sequencer has built since BeginTurn. The sequencer must
+  // propose even an empty batch, because the values that its commands have read are confirmed only
+  // when the proposal commits.
   virtual void Propose(const WriteBatch& batch) = 0;
   // Returns the result of the oldest pending proposal, or nullopt if it is undecided. If that
   // proposal did not commit, the same result applies to all later proposals.

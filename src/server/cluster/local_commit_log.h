@@ -1,13 +1,13 @@
 // The commit log of a single node. Every proposal commits immediately, and becomes durable through
 // the engine's WAL when the sequencer applies it.
 //
-// The time that this log reports follows the system clock, with three exceptions:
-//   - While a turn is evaluated, the time does not advance. Otherwise a compaction could remove a
-//     key that the turn still considers unexpired.
-//   - While a turn waits for its sync, the time lags by up to kLagMsMax. Otherwise a reader could
-//     see a key expire although that turn extends its TTL.
-//   - After the system clock was set back, the time advances with the monotonic clock, 1% slower,
-//     until the system clock has caught up. An expired key therefore stays expired.
+// The time that this log reports for TTLs follows the system clock, with three exceptions:
+//  - While the sequencer runs a batch of commands, the time does not advance. Otherwise a
+//    compaction could remove a key that those commands still consider unexpired.
+//  - While a batch waits for its sync, the time lags by up to kLagMsMax. Otherwise a reader could
+//    see a key expire although that batch extends its TTL.
+//  - If the system clock is set back, the time keeps advancing, 1% slower than the monotonic
+//    clock, until the system clock has caught up. An expired key therefore stays expired.
 #pragma once
 
 #include <algorithm>
@@ -53,12 +53,16 @@ class LocalCommitLog : public CommitLog {
 
  private:
   static constexpr std::uint64_t kLagMsMax = 100;
-  // This bit of latest_ms_ is set while a turn is evaluated.
+  // This bit is set in latest_ms_ while the sequencer runs a batch of commands. It keeps the
+  // reported time from advancing.
   static constexpr std::uint64_t kFrozen = std::uint64_t{1} << 63;
 
-  // Returns the system time in milliseconds. If the system clock was set back, returns a time that
-  // has continued from the earlier value instead. The system clock is read before the monotonic
-  // clock, so that a delay between the two readings cannot increase offset_ms_.
+  // Returns the system time in milliseconds. If the system clock was set back, it instead returns a
+  // time that keeps advancing from the value before the jump.
+  //
+  // offset_ms_ tracks the largest difference seen between the system clock and the monotonic clock.
+  // The system clock is read first, so that a delay between the two readings cannot inflate that
+  // difference.
   std::uint64_t SteadyMs() {
     const auto wall = static_cast<std::int64_t>(clock_.WallMicros() / 1000);
     const auto slow = static_cast<std::int64_t>(clock_.MonotonicNanos() / 1'010'000);
@@ -69,8 +73,8 @@ class LocalCommitLog : public CommitLog {
     return static_cast<std::uint64_t>(std::max(wall, slow + offset));
   }
 
-  // Advances the reported time to `now`, unless it is frozen or already later. Returns the reported
-  // time.
+  // Advances the reported time to `now` and returns the reported time. The time stays unchanged if
+  // it is already later than `now`, or if the kFrozen bit is set.
   std::uint64_t Advance(std::uint64_t now) {
     std::uint64_t latest = latest_ms_.load();
     while (latest < now) {

@@ -33,7 +33,8 @@ Status ServedDb::Serve(const std::string& folder, const std::function<Status()>&
   ASSIGN_OR_RETURN(Db opened, Db::Open(path, options));
   RETURN_IF_ERROR(prepare_(opened));
   RETURN_IF_ERROR(before());
-  // `db` is declared before the lock, so the old database is released after the mutex is unlocked.
+  // The swap below leaves the old database in `db`. Because `db` is declared before the lock, the
+  // old database is released only after the mutex has been unlocked.
   auto db = std::make_shared<Db>(std::move(opened));
   MutexLock lock(mu_);
   db_.swap(db);

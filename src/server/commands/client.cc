@@ -80,8 +80,9 @@ Result<ClientFilter::Type> ClientTypeAt(const Call& call, std::size_t i) {
   return InvalidArgument("Unknown client type '" + EscapeBytes(call.args[i]) + "'");
 }
 
-// Adds the ID that `options` has just consumed to the filter, and consumes and adds all integers
-// that follow it.
+// Parses the list of client IDs after the keyword ID, and adds them to the filter. The caller has
+// already consumed the first ID, which is options.value(). The list ends at the first argument that
+// is not an integer.
 Status TakeClientIds(const Call& call, OptionParser& options, ClientFilter& filter) {
   for (;; options.Skip()) {
     const std::optional<std::int64_t> id = protocol::ParseInteger(options.value());
@@ -233,7 +234,8 @@ Status RunClientCommand(Call& call) {
       return call.ReplyValue(own.name.empty() ? Found() : Value{own.name});
     return Call::Replied(call.reply.Text(ClientLine(own, call.service.clock.MonotonicNanos())));
   }
-  // The remaining subcommands all take ON or OFF.
+  // The remaining CLIENT subcommands (NO-EVICT, NO-TOUCH and MAINT_NOTIFICATIONS) all take ON or
+  // OFF.
   if (!call.Is(2, "on") && !call.Is(2, "off")) return SyntaxError();
   if (subcommand == "maint_notifications") return call.ReplyOk();
   return SetOwnField(call, subcommand == "no-evict" ? &ClientInfo::no_evict : &ClientInfo::no_touch,

@@ -143,7 +143,9 @@ void WriteCommandInfo(const CommandDescription& command, protocol::Reply& reply)
   WriteFlagWords(FlagsOf(command), reply.Array(10).Bytes(command.name).Integer(command.arity));
   reply.Integer(fixed.first).Integer(fixed.last).Integer(fixed.step);
   WriteFlagWords(CategoriesOf(command), reply);
-  reply.Array(0);  // The list of command tips is empty, because only cluster clients use it.
+  // This field lists the command's "tips". It is left empty, because only Redis Cluster clients use
+  // tips.
+  reply.Array(0);
   if (keys.first == 0) {
     reply.Array(0);
   } else if (command.second_key_flags.empty()) {

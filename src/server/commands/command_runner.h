@@ -16,22 +16,24 @@
 
 namespace beachdb::service {
 
-// Commands run on the calling thread and may wait for the disk, so a reactor must not use a runner.
-// To see all acknowledged writes, the caller must first wait for a read barrier
-// (CommitLog::RequestBarrier). A runner is not thread-safe.
+// A CommandRunner runs commands on the calling thread and may wait for the disk, so an event loop
+// thread must not use one. To see all acknowledged writes, the caller must first wait for a read
+// barrier (CommitLog::RequestBarrier). The class is not thread-safe.
 class CommandRunner {
  public:
-  // Switches `session`, which must outlive the runner, to Dialect::kUnframed. `deadline` is a time
-  // on the monotonic clock, and applies to all commands together.
+  // `session` must outlive the runner. The constructor switches it to Dialect::kUnframed, the reply
+  // encoding that the runner decodes. All commands of the runner must finish by `deadline`, which
+  // is a time on the monotonic clock.
   CommandRunner(Service& service, Session& session, std::uint64_t deadline);
 
   // Runs one command and returns its reply. `args` starts with the command's name and must not be
   // empty. An error reply is returned as an error. Only reads, scans and SELECT can run; other
   // commands return kNotSupported.
   //
-  // The reply stays charged to client-memory until the runner is destroyed.
+  // The reply's memory counts against the client-memory limit until the runner is destroyed.
   Result<Answer> Run(std::vector<std::string_view> args);
-  // Works like Run, for a pipeline to which the session has already admitted exactly one command.
+  // Runs the single command that the caller has already added to `pipeline` with Session::Admit,
+  // and returns its reply as Run does.
   Result<Answer> RunAdmitted(Pipeline& pipeline);
 
  private:

@@ -64,7 +64,9 @@ Status Hello(Call& call) {
     if (name) info.name = *name;
   });
 
-  std::string greeting;  // The reply must be encoded in the newly chosen protocol version.
+  // HELLO may have changed the protocol version, and call.reply still uses the old one. Encode the
+  // reply in a separate buffer with the new version.
+  std::string greeting;
   protocol::Reply reply(greeting, session.dialect);
   reply.Map(7).Bytes("server").Bytes("beachdb").Bytes("version").Bytes(kRedisVersion);
   reply.Bytes("proto").Integer(resp).Bytes("id").Integer(session.id());

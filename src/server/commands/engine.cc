@@ -17,8 +17,9 @@ namespace {
 
 constexpr std::int64_t kFilePieceMax = 1 << 20;  // the most bytes that one BEACH.FILES returns
 
-// Checks that argument i is the last argument and a valid key, and returns the key in its stored
-// form. This is for commands whose key has no fixed position that the command table could declare.
+// Checks that argument i is the last argument and a valid key, and returns the key with its
+// database prefix. The server normally does this for the key positions listed in the command table,
+// but some commands have their key at a position that varies.
 Result<std::string> KeyAt(const Call& call, std::size_t i) {
   if (i + 1 != call.args.size()) return SyntaxError();
   RETURN_IF_ERROR(CheckKey(call.command.database, call.args[i]));

@@ -21,8 +21,9 @@ Error InvalidTime(const Call& call) {
       fmt::format("invalid expire time in '{}' command", call.command.spec->name));
 }
 
-// Works like ParseExpiry, but also accepts zero and negative numbers. A time at or before the Unix
-// epoch is returned as 1, because 0 means that a key never expires.
+// Parses argument i as a time, and returns the absolute expiry time in milliseconds. Unlike
+// ParseExpiry, it accepts zero and negative numbers. A time at or before the Unix epoch is returned
+// as 1, because 0 means that a key never expires.
 Result<std::uint64_t> ParseAnyExpiry(const Call& call, std::size_t i, TimeForm form) {
   ASSIGN_OR_RETURN(std::int64_t expiry_ms, call.Integer(i));
   if (__builtin_mul_overflow(expiry_ms, form.unit_ms, &expiry_ms) ||

@@ -23,7 +23,8 @@ struct ExpiryOption {
   TimeForm form;
   std::size_t index;  // the argument that holds the time
 };
-// Consumes and returns the next option if it is EX, PX, EXAT or PXAT. The four belong to `group`.
+// Consumes and returns the next option if it is EX, PX, EXAT or PXAT. These options are added to
+// `group`, which makes them mutually exclusive with each other and with the group's other options.
 std::optional<ExpiryOption> TakeExpiryOption(OptionParser& options, OptionParser::Group& group);
 // Parses argument i, and returns the expiry time in milliseconds on the server's clock. Returns an
 // error if the argument is not a positive integer, or if the time overflows.

@@ -15,9 +15,9 @@
 namespace beachdb::service {
 namespace {
 
-// Returns the Keyspace section. Some clients send INFO on every new connection, so only a limited
-// number of keys is counted. A read error is reported as a line, because INFO must still work on a
-// damaged disk.
+// Returns the Keyspace section of INFO. Some clients send INFO on every new connection, so it must
+// be cheap, and only a limited number of keys is counted. A read error appears as a line in the
+// section instead of failing the command, because INFO must still work on a damaged disk.
 std::string KeyspaceLines(const Call& call) {
   std::string lines;
   for (int database = 0; database < kDatabases && call.user().May(Right::kRead, ""); ++database) {
@@ -85,8 +85,8 @@ std::string MetricLines(const ExportedMetric& metric, const StatsBaseline& basel
   return lines;
 }
 
-// Returns the Persistence section. The WAL is reported in the fields for Redis's append-only file,
-// and the SSTables in the fields for its RDB snapshot.
+// Returns the Persistence section of INFO, using Redis's field names. The aof_* fields describe the
+// WAL, and the rdb_* fields describe the SSTables.
 std::string PersistenceLines(const Service& service, const Stats& stats) {
   const bool tables_work = stats.background_error.empty() && service.health.halted().ok();
   return fmt::format(

@@ -1,6 +1,6 @@
 // The base class for commands that iterate over many keys. A scan reads from one snapshot, and runs
-// in slices of limited work so that other clients are served in between. It closes its iterator
-// after each slice, so a suspended scan keeps no values in memory.
+// in time slices so that other clients are served in between. It closes its iterator after each
+// slice, so a suspended scan keeps no values in memory.
 #pragma once
 
 #include <cstddef>
@@ -20,8 +20,8 @@ class KeyScan : public Task {
     for (; next_range_ < ranges_.size(); ++next_range_) {
       KeyRange& rest = ranges_[next_range_];
       KeyIterator keys(db(), snapshot(), database_, rest, order_, call.work());
-      // Always visit the first key of a slice, even if the seek used up the slice's work. Otherwise
-      // the scan might never advance.
+      // Visit at least one key before yielding to other connections. Otherwise the scan would never
+      // advance if the initial seek always used up its time slice.
       for (bool first = true; keys.Valid() && !call.reply_unwanted(); keys.Next(), first = false) {
         ASSIGN_OR_RETURN(const Step step,
                          !first && call.ShouldYield() ? Step::kYield : Visit(call, keys));
@@ -46,7 +46,7 @@ class KeyScan : public Task {
   enum class Step : std::uint8_t {
     kNext,   // Continue with the next key.
     kStop,   // End the scan. Finish receives the current key as `next`.
-    kYield,  // End the slice. The next slice visits the current key again.
+    kYield,  // Pause the scan. It visits the current key again when it resumes.
   };
 
   // If `shared_snapshot` is null, the scan takes its own snapshot. Otherwise that snapshot must

@@ -96,8 +96,9 @@ Status Dump(Call& call) {
   return call.ReplyValue(Value{*payload});
 }
 
-// Consumes and checks an IDLETIME or FREQ option, and returns a syntax error for any other option.
-// The server never evicts keys, so the value is not used.
+// Consumes and validates RESTORE's IDLETIME or FREQ option, and returns a syntax error for any
+// other option. Redis uses these values to choose keys to evict. BeachDB never evicts keys, so it
+// ignores them.
 Status TakeEvictionHint(const Call& call, OptionParser& options, OptionParser::Group& group) {
   const bool is_frequency = options.TakeValue("freq", &group);
   if (!is_frequency && !options.TakeValue("idletime", &group)) return SyntaxError();

@@ -1,5 +1,6 @@
 // Implements publish/subscribe among the clients of one server. A message is delivered only after
-// its turn has committed, so a subscriber that receives it can read every write that preceded it.
+// the batch that contains its PUBLISH has committed, so a subscriber that receives it can read
+// every write that preceded it.
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -52,7 +53,8 @@ Status Subscribe(Call& call) {
   for (const Subscription& subscription : named) {
     const Status added = call.session().Subscribe(subscription);
     if (!added.ok())
-      // The earlier subscriptions of this command stay in effect.
+      // Write the error as the reply instead of returning it. Returning it would discard the
+      // confirmations of this command's earlier subscriptions, which stay in effect.
       return Call::Replied(call.reply.Failure(added.error()));
     Confirm(call, &subscription);
   }
@@ -78,9 +80,9 @@ Status Unsubscribe(Call& call) {
 Status Publish(Call& call) {
   RETURN_IF_ERROR(CheckChannel(call.args[1]));
   RETURN_IF_ERROR(call.user().Check(Right::kWrite, call.args[1]));
-  // Refuse to publish if deliveries are backed up and memory is exhausted. A publisher normally
-  // waits for its delivery, so a backlog only builds up from publishers whose deadlines have
-  // passed.
+  // Refuse to publish if many messages still await delivery and the memory budget is exhausted.
+  // This is rare, because a publisher normally waits until its message is delivered. A backlog
+  // builds up only when publishers time out and send more messages.
   constexpr std::uint64_t kBroadcastsPendingMax = 16;
   if (call.service.broadcasts_pending > kBroadcastsPendingMax && call.service.memory.left() == 0)
     return call.service.memory.Refusal();
@@ -89,8 +91,9 @@ Status Publish(Call& call) {
       call.service.channels.AudiencesOf(call.args[1], call.work(), call.work_max());
   std::uint64_t receivers = 0;
   for (const auto& audience : audiences) receivers += audience->connections.size();
-  // Charge the search for subscribers twice, because the commit repeats it. A long message is
-  // shared among the receivers, so only the bytes that are copied count.
+  // Count the cost of finding the subscribers a second time, because the search is repeated after
+  // the commit. Also count the bytes that are copied for each receiver. A long message is shared
+  // instead of copied, so its size is capped here.
   const std::uint64_t copied =
       call.args[1].size() + std::min(call.args[2].size(), Message::kCopiedBytesMax);
   RETURN_IF_ERROR(call.Spend(call.work() - before + receivers * (kDeliveryWork + copied)));

@@ -115,8 +115,9 @@ class ReadPage final : public KeyScan {
     scan_->exhausted = !next;
     return EndPage(call);
   }
-  // Sends the records that were read before the error, if there are any. The request for the next
-  // page then runs into the error again and reports it.
+  // Handles a read error in the middle of a page. If some records were read before the error, it
+  // sends them as a shorter page. The client's request for the next page then hits the same error
+  // and reports it.
   Status OnReadError(Call& call, const Status& error) override {
     return last_.empty() ? error : EndPage(call);
   }

@@ -17,7 +17,8 @@
 namespace beachdb::service {
 namespace {
 
-// The maximum length of a pattern in bytes. Matching can take this many steps per byte of a key.
+// The maximum length of a pattern, in bytes. It bounds the cost of matching, which in the worst
+// case is the pattern's length times the key's length.
 constexpr std::size_t kPatternMax = 4096;
 
 // Returns the parts of `wanted` that the user may read, sorted and disjoint.
@@ -118,8 +119,8 @@ Status Scan(Call& call) {
   return MatchKeys::Start(call, pattern, *from, count);
 }
 
-// Implements DBSIZE. Counting stops after a million keys, or once it has read at least 10,000 keys
-// and 256 MiB. The reply is an estimate in those cases.
+// Implements DBSIZE by counting keys. It stops early and replies with an estimate in two cases:
+// after a million keys, or once it has read both 10,000 keys and 256 MiB.
 class CountKeys final : public KeyScan {
  public:
   explicit CountKeys(Call& call)
@@ -175,7 +176,8 @@ Status RandomKey(Call& call) {
     const auto depth = static_cast<std::size_t>(
         std::mismatch(first.begin(), first.end(), last.key().begin(), last.key().end()).first -
         first.begin());
-    // Skip a key that equals the common prefix, because it belongs to no branch.
+    // The loop below picks a random group of keys by the byte that follows their common prefix. A
+    // key that equals the prefix has no such byte, so skip it.
     if (first.size() == depth) branch.Next();
     for (std::uint64_t seen = 0; branch.Valid() && call.work() < work_end;) {
       const KeyRange child = KeyRange::OfPrefix(branch.key().substr(0, depth + 1));

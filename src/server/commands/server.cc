@@ -21,8 +21,8 @@
 namespace beachdb::service {
 namespace {
 
-// Returns the Redis options that tools commonly query, with values that describe beachd truthfully.
-// Clients can read these options but not change them.
+// Returns the Redis configuration options that tools commonly query with CONFIG GET. Each has the
+// value that best describes how beachd behaves. Clients can read these options but not change them.
 std::map<std::string, std::string> RedisOptions(const Service& service) {
   const std::uint64_t largest_value =
       std::min<std::uint64_t>(service.settings.max_value_size, service.settings.max_request_size);
@@ -49,7 +49,8 @@ std::map<std::string, std::string> RedisOptions(const Service& service) {
 }
 
 Status ConfigGet(Call& call) {
-  // Limit the patterns, because each is matched against every option on a reactor thread.
+  // Limit the total size of the patterns. Each pattern is matched against every option on the event
+  // loop thread, so long patterns would delay other connections.
   constexpr std::size_t kPatternBytesMax = 2048;
   std::vector<std::string> patterns;
   std::size_t bytes = 0;
@@ -62,8 +63,8 @@ Status ConfigGet(Call& call) {
   }
   std::map<std::string, std::string> options = RedisOptions(call.service);
   for (const Setting& setting : AllSettings()) {
-    // Only admins see the options of beachd. The options that are only changed by a reload hold
-    // secrets or the paths of secrets, so they are never shown.
+    // Show beachd's own options only to admins. Never show the options of kind kByReload, because
+    // they hold secrets or the paths of secret files.
     if (!call.user().admin || setting.changes == Setting::Changes::kByReload) continue;
     options[setting.name] = setting.Get(call.service.settings);
   }
@@ -133,8 +134,8 @@ Status Time(Call& call) {
                            .Bytes(std::to_string(micros % 1'000'000)));
 }
 
-// Runs SAVE and BGSAVE by syncing the WAL. Only BUFFERED writes are affected, because all other
-// writes are already durable.
+// Runs SAVE and BGSAVE by syncing the WAL. This matters only for writes that clients sent in
+// BUFFERED mode, because all other writes are synced before they are acknowledged.
 Status Save(Call& call) {
   if (call.args.size() > (call.Is(1, "schedule") ? 2 : 1)) return SyntaxError();
   call.reply.Word(call.command.spec->name == "save" ? "OK" : "Background saving started");

@@ -1,5 +1,6 @@
-// A glob matcher that can pause when a command has used up its slice of work. Matching one name can
-// take (pattern length * name length) steps, which may be too much for a single slice.
+// A glob matcher that can pause in the middle of a match, so that the thread can serve other
+// connections. Matching one name can take (pattern length * name length) steps, which may be too
+// long to run without a pause.
 #pragma once
 
 #include <cstdint>

@@ -101,7 +101,8 @@ Status SetBit(Call& call) {
   const auto byte = static_cast<char>((ByteAt(value.bytes, offset / 8) & ~mask) |
                                       (call.args[3] == "1" ? mask : 0));
   call.reply.Integer(BitAt(value.bytes, offset));
-  // Skip the write if nothing changes, because it would abort transactions that watch the key.
+  // If the bit already has the requested value, skip the write. An unnecessary write would abort
+  // other clients' transactions that WATCH the key.
   if (offset / 8 < value.bytes.size() && value.bytes[offset / 8] == byte) return OkStatus();
   return Overwrite(call, value, offset / 8, {&byte, 1});
 }
@@ -121,7 +122,8 @@ Status BitCount(Call& call) {
   const std::size_t args = call.args.size();
   if (args == 3 || args > 5) return SyntaxError();
   if (args == 5 && !call.Is(4, "bit") && !call.Is(4, "byte")) {
-    // Redis reports an invalid number before an invalid unit.
+    // The unit is invalid, but check the range arguments first. If both are invalid, Redis reports
+    // the range.
     RETURN_IF_ERROR(ParseIndexRange(call, 0));
     return SyntaxError();
   }

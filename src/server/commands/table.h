@@ -10,7 +10,7 @@ namespace beachdb::service {
 // Returns the table of every command that beachd implements.
 const CommandTable& BuiltinCommands();
 
-// Each of these functions returns the table rows that one source file of this folder defines.
+// Each function below returns the commands that one source file of this folder implements.
 std::span<const CommandSpec> StringCommands();
 std::span<const CommandSpec> SubstringCommands();
 std::span<const CommandSpec> KeyCommands();

@@ -16,7 +16,7 @@ Status SayOk(Call& call) { return call.ReplyOk(); }
 
 Status WatchKey(Call& call, std::size_t i) {
   ASSIGN_OR_RETURN(const Found value, call.Get(i));
-  // This accounts for adding the key to the watch table.
+  // Count the cost of adding the key to the table of watched keys against the command's work limit.
   RETURN_IF_ERROR(call.Spend(4 * kEntryWork));
   Watch& watch = *call.command.watch;
   if (value && value->expires_at_ms != 0)

@@ -74,8 +74,8 @@ void WarnOfUnknownVariables(std::vector<std::string>& warnings) {
     const std::string_view name =
         std::string_view(*entry).substr(0, std::string_view(*entry).find('='));
     if (!name.starts_with(kPrefix) || name == "BEACHD_CONFIG") continue;
-    // Kubernetes sets such variables for any service whose name begins with beachd, so they are not
-    // mistakes.
+    // Do not warn about variables such as BEACHD_SERVICE_HOST or BEACHD_PORT_6379_TCP. Kubernetes
+    // sets them automatically for any service whose name begins with "beachd".
     if (name.find("_SERVICE_") != std::string_view::npos ||
         name.find("_PORT_") != std::string_view::npos ||
         std::string_view(*entry).find("=tcp://") != std::string_view::npos)
@@ -142,8 +142,9 @@ Result<std::vector<service::User>> ReadUsers(const std::string& path) {
       RETURN_IF_ERROR(SetUserField(user, field.str(), value).WithContext(LocationOf(path, value)));
     }
   }
-  // Reject a file without users. A server without users treats every client as an admin, and a
-  // reload may happen while an editor has truncated the file.
+  // Reject a users file that lists no users, because a server without users treats every client as
+  // an admin. The file can be empty by accident, for example if it is reloaded while an editor is
+  // rewriting it.
   if (users.empty()) return InvalidArgument(path + " names no user");
   return users;
 }

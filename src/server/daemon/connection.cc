@@ -23,15 +23,16 @@ using service::Route;
 constexpr int kPipelinesPerIteration = 4;
 constexpr std::size_t kInFlightMax = 128;  // the limit of concurrent unordered requests
 constexpr std::uint64_t kLinger = kSecond;
-// During shutdown, a client's requests get TRYAGAIN before its connection is closed. This lasts
-// until the client has been silent for kStopSilence, and at most for kStopRefusing. Replies that
-// are still unsent after kStopSending are discarded.
+// The timeouts below control how a connection closes during shutdown. The server answers new
+// requests with TRYAGAIN, until the client has been silent for kStopSilence or until kStopRefusing
+// has passed. Replies that are still unsent after kStopSending are discarded.
 constexpr std::uint64_t kStopSilence = 100 * kMillisecond;
 constexpr std::uint64_t kStopRefusing = kSecond;
 constexpr std::uint64_t kStopSending = 5 * kSecond;
 
-// Removes the first `used` bytes, but only once they fill half of the buffer. This keeps the
-// amortized cost of moving the remaining bytes constant per byte.
+// Erases the `used` bytes at the front of the buffer, but only once they make up half of it.
+// Erasing moves the remaining bytes, and waiting keeps the amortized cost of that constant per
+// byte.
 void Consume(std::string& buffer, std::size_t& used) {
   if (2 * used < buffer.size()) return;
   buffer.erase(0, std::exchange(used, 0));
@@ -65,7 +66,7 @@ Connection::~Connection() {
   for (const InFlight& submitted : in_flight_) submitted.pipeline->Abandon();
 }
 
-// ---- in -----------------------------------------------------------------------------------------
+// ---- receiving requests -------------------------------------------------------------------------
 
 void Connection::Receive() {
   if (!interest_.read || gone()) return;
@@ -165,15 +166,16 @@ bool Connection::FillPipeline() {
   return !pipeline_->done();
 }
 
-// ---- through ------------------------------------------------------------------------------------
+// ---- running commands ---------------------------------------------------------------------------
 
 bool Connection::awaits_workers() const {
   return !in_flight_.empty() &&
          (!in_flight_.back().pipeline->unordered || in_flight_.size() >= kInFlightMax);
 }
 
-// Returns how many bytes of unsent replies the connection may hold. The window shrinks as
-// client-memory fills up, so that clients that do not read their replies cannot use all of it.
+// Returns how many bytes of unsent replies the connection may hold. This limit shrinks as the
+// server's memory budget for clients (client-memory) fills up, so that clients that do not read
+// their replies cannot use all of it.
 std::size_t Connection::Window() {
   if (!session_.logged_in()) return Budget::kSmall;
   return std::clamp<std::size_t>((service_.memory.left() + session_.memory()->used) / 4,
@@ -273,10 +275,10 @@ void Connection::RefuseFrom(const Pipeline& pipeline, std::size_t from, const Er
   }
 }
 
-// ---- out ----------------------------------------------------------------------------------------
+// ---- sending replies ----------------------------------------------------------------------------
 
-// A slow subscriber must not block publishers, so it is disconnected when its unsent messages
-// exceed its window.
+// Queues a pub/sub message for this connection. A slow subscriber must not block publishers, so it
+// is disconnected when its unsent messages exceed the limit that Window returns.
 void Connection::DeliverMessage(const service::Subscription& subscription,
                                 const std::shared_ptr<const service::Message>& message) {
   if (unsent() > Window()) Send();
@@ -306,7 +308,8 @@ void Connection::DeliverMessage(const service::Subscription& subscription,
 
 void Connection::Send() {
   if (peer_lost_) std::exchange(out_, {});
-  // Limit the bytes per iteration, so that a fast reader cannot starve other connections.
+  // Limit the bytes sent per event loop iteration, so that a client that reads a large reply
+  // quickly cannot starve other connections.
   for (std::size_t total = 0; unsent() > 0 && !gone() && total < service::kSliceWork;) {
     const std::string_view bytes = out_.front();
     const Result<std::size_t> taken = stream_->Write(bytes);
@@ -338,8 +341,9 @@ bool Connection::Flush(net::Poller& poller) {
                     needs_input_ && in_flight_.empty() && unsent() == 0 ? unparsed() : 0);
   sending_.Update(loop_.now, unsent());
   if (!shaking_hands_ && session_.logged_in()) logged_out_since_.reset();
-  // Many clients send a whole pipeline before they read any reply. To avoid a deadlock with such a
-  // client, allow more buffered input while replies are waiting.
+  // Keep reading more input than usual while replies are waiting to be sent. Many clients send all
+  // their pipelined requests before they read any reply. If the server stopped reading, it and such
+  // a client would wait for each other forever.
   const bool wants_input =
       needs_input_ ||
       unparsed() < (unsent() > 0 ? Window() : std::min(Window(), Pipeline::kBytesMax));
@@ -356,7 +360,7 @@ void Connection::Account() {
   session_.activity().NoteBuffers(unparsed(), in_.capacity(), unsent(), charge_.bytes());
 }
 
-// ---- time ---------------------------------------------------------------------------------------
+// ---- timeouts -----------------------------------------------------------------------------------
 
 std::uint64_t Connection::due() const {
   std::uint64_t due =
@@ -429,7 +433,8 @@ bool Connection::Sweep() {
   }
   if (idle && unparsed() == 0 && silence > kSecond) {
     pipeline_.reset();
-    std::exchange(parser_, {});  // Plain assignment would keep the parser's buffers allocated.
+    // Free the idle parser's buffers. Assigning `{}` instead would keep their capacity.
+    std::exchange(parser_, {});
     in_.shrink_to_fit();
     out_.ReleaseSpareMemory();
     Account();

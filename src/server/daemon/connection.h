@@ -5,9 +5,9 @@
 // Commands run in order. While a worker thread has one of the connection's pipelines, later
 // requests wait, unless that pipeline is marked as unordered.
 //
-// The connection applies backpressure in two steps. It stops running requests when the unsent
-// replies reach its window (see Window), and it stops reading the socket when enough requests are
-// waiting.
+// The connection applies backpressure in two steps. It stops running requests when its unsent
+// replies reach a size limit (see Window), and it stops reading from the socket when enough
+// requests are waiting.
 //
 // A connection goes through these phases:
 //
@@ -41,8 +41,9 @@ namespace beachdb::server {
 struct LoopState {
   std::uint64_t now = 0;
   std::optional<std::uint64_t> stopping_since;
-  std::optional<std::uint64_t> barrier;  // the read barrier that all reads of this iteration share
-  std::size_t answered = 0;              // the number of pipelines that the reactor ran itself
+  // The read barrier (see CommitLog::RequestBarrier) that all reads of this iteration share.
+  std::optional<std::uint64_t> barrier;
+  std::size_t answered = 0;  // the number of pipelines that the reactor ran itself
   std::vector<service::PipelineRef> outgoing;
   protocol::Request request;
   std::vector<char> bytes = std::vector<char>(256u << 10);
@@ -65,8 +66,9 @@ class Connection {
   void Drop() { phase_ = Phase::kGone; }
 
   enum class Wants : std::uint8_t { kNothing, kAnotherIteration, kBarrier };
-  // Runs up to a fixed number of pipelines, or adds them to LoopState::outgoing for the worker
-  // threads. Returns whether the connection has more work, or is waiting for a read barrier.
+  // Runs a limited number of the connection's pipelines, or adds them to LoopState::outgoing if
+  // they need a worker thread. The result says whether the connection needs another event loop
+  // iteration, is waiting for a read barrier, or needs nothing.
   Wants Serve();
   // Sends queued replies, and tells the poller which events to wait for. Returns true if the
   // connection was paused by backpressure and can now be served again.
@@ -74,14 +76,15 @@ class Connection {
   // Enforces deadlines and timeouts, and frees the buffers of an idle connection. Returns true if
   // the reactor must serve and flush the connection.
   bool Sweep();
-  // Returns the earliest deadline of the pending requests, or kForEver if there is none.
+  // Returns the earliest deadline of the pending requests, or kForever if there is none.
   std::uint64_t due() const;
 
   bool gone() const { return phase_ == Phase::kGone; }
   bool shaking_hands() const { return shaking_hands_; }
   std::uint64_t id() const { return session_.id(); }
 
-  // The reactor sets this if it will serve the connection in the current iteration.
+  // True if the reactor has scheduled this connection to be served in the current event loop
+  // iteration.
   bool scheduled = false;
 
  private:
@@ -97,7 +100,8 @@ class Connection {
   // Parses buffered requests into pipeline_. Returns false if there is no request to run.
   bool FillPipeline();
   Result<std::size_t> Parse();
-  // Charges and allocates the buffer for the next part of a large request.
+  // Grows the input buffer for the next part of a large request. Returns an error if the memory
+  // budget does not allow it.
   Status GrowInput();
   // Handles a broken connection. All replies are discarded from now on, but the writes that were
   // already received still run.
@@ -106,8 +110,9 @@ class Connection {
   // first wait for its read barrier.
   bool Dispatch();
   void Submit();
-  // Replies with an error to every command from index `from` on. Writes and maintenance commands
-  // get `unknown`, because they may have been applied. All other commands get `why`.
+  // Replies with an error to every command of the pipeline from index `from` on. Writes and
+  // maintenance commands get the error `unknown`, because they may have been applied. All other
+  // commands get the error `why`.
   void RefuseFrom(const service::Pipeline& pipeline, std::size_t from, const Error& why,
                   const Error& unknown);
   bool AnswerTimedOut();
@@ -153,7 +158,8 @@ class Connection {
   std::optional<std::uint64_t> logged_out_since_;
   std::uint64_t lingering_since_ = 0;
   std::uint64_t received_at_;
-  // The last time at which sending made progress, or started after the queue had been empty.
+  // The time from which a send timeout is measured. It is updated when the socket accepts bytes,
+  // and when sending starts after the reply queue was empty.
   std::uint64_t sent_at_;
 };
 

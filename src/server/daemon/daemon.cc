@@ -34,7 +34,8 @@ class Daemon {
 
   Status Run(const Access& access) {
     for (const std::string& warning : ConfigWarnings(settings_)) logger().Warning(warning);
-    // HTTP starts first, so that health probes are answered during a long recovery.
+    // Start the HTTP server before opening the database, so that health probes are answered during
+    // a long recovery.
     server_.ReplaceAccess(access);
     ASSIGN_OR_RETURN(auto http_listeners,
                      ListenOn(net::PosixNetwork(), settings_, settings_.http_port));
@@ -82,7 +83,8 @@ class Daemon {
   }
 
   // Reloads the configuration after SIGHUP. A value that was set with CONFIG SET is kept, unless
-  // the same option has also changed in the file. After an error, nothing has changed.
+  // the same option has also changed in the file. If the reload fails, the old configuration stays
+  // in effect.
   Status Reload() {
     using enum service::Setting::Changes;
     ASSIGN_OR_RETURN(service::Settings next, LoadSettings(invocation_));
@@ -98,12 +100,14 @@ class Daemon {
       RETURN_IF_ERROR(setting.Set(next, setting.Get(loaded_)));
     }
     ASSIGN_OR_RETURN(const Access access, LoadAccess(next));
-    // Removing all users would turn every connected client into an admin.
+    // Refuse a reload that removes all users. That would turn authentication off, and every
+    // connected client would become an admin.
     if (access.users.empty() && server_.service().users.WithoutPassword("") == nullptr) {
       return service::InvalidArgument("removing all passwords and users needs a restart");
     }
-    // Nothing below can fail, so the reload is applied completely. The HTTP server shares the TLS
-    // context, so it also gets the new certificates.
+    // Apply the new configuration. None of the following steps can fail, so a reload is never
+    // applied partially. ReplaceAccess also gives the HTTP server the new certificates, because
+    // both servers share one TLS context.
     server_.ReplaceAccess(access);
     for (const service::Setting* setting : changed)
       settings_.*setting->number = next.*setting->number;
@@ -113,8 +117,9 @@ class Daemon {
   }
 
   const Invocation& invocation_;
-  service::Settings loaded_;    // as last loaded from flags, environment and file
-  service::Settings settings_;  // in effect, including the changes by CONFIG SET
+  // The settings as last loaded from the flags, the environment and the file.
+  service::Settings loaded_;
+  service::Settings settings_;  // The settings in effect, including changes made with CONFIG SET.
   LogWriter log_writer_{settings_, STDERR_FILENO};
   LocalCommitLog log_{SystemClock()};
   Server server_{settings_,

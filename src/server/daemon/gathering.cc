@@ -10,9 +10,10 @@ namespace beachdb::server {
 namespace {
 
 constexpr std::size_t kEnoughWork = 512;
-// Readers keep sending requests whether or not writes are held. Once an iteration has answered
-// kManyReaders pipelines, a short gap between requests does not mean that the server is idle, so
-// the reactor waits kIdleWaitAmongReaders before it releases the writes.
+// Held writes are normally released as soon as the event loop is idle. But when many clients are
+// reading, a short gap between requests does not mean that the server is idle. So once one
+// iteration has answered kManyReaders pipelines, the reactor releases the writes only after it has
+// been idle for kIdleWaitAmongReaders.
 constexpr std::size_t kManyReaders = 4;
 constexpr std::uint64_t kIdleWaitAmongReaders = 20'000;  // nanoseconds
 

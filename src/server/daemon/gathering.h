@@ -1,6 +1,6 @@
-// Holds back durable writes on a busy reactor for a moment, so that more of them share one WAL
-// sync. A sync costs as much CPU time as several requests, and it interrupts the reactor several
-// times.
+// Briefly holds back durable writes on a busy reactor (event loop thread), so that more of them
+// share one WAL sync. This saves CPU time, because a sync costs as much as several requests and
+// interrupts the reactor several times.
 //
 // The held writes are released to the sequencer as soon as one of these conditions is true:
 //
@@ -38,8 +38,9 @@ class Gathering {
   std::vector<service::PipelineRef> held_;
   std::uint64_t latest_writer_ = 0;  // the ID of the connection that wrote last
   std::uint64_t released_at_ = 0;
-  // These two fields are reset at each release.
-  std::size_t work_ = 0;  // held commands plus served connections
+  // work_ and many_readers_ are reset each time the held writes are released.
+  // The number of commands held plus the number of connections served since the last release.
+  std::size_t work_ = 0;
   bool many_readers_ = false;
 };
 

@@ -112,8 +112,9 @@ void HttpConnection::NoteLogin(unsigned status) {
   const HttpRequest& request = job_->request;
   if (request.authorization.empty() || IsPublicPath(request.path)) return;
   if (status == 401 && ++failed_logins_ >= kHttpFailedLoginsMax) keep_alive_ = false;
-  // Only 200 and 404 prove that the credentials are valid. Other statuses can be returned before
-  // the password is checked.
+  // Remember the credentials if the response proves that they are valid, so that the next request
+  // can skip the password check. Only 200 and 404 prove that, because other statuses can be
+  // returned before the password is checked.
   verified_authorization_ = status == 200 || status == 404 ? request.authorization : "";
 }
 
@@ -143,7 +144,8 @@ void HttpConnection::Send() {
   std::string().swap(response_.body);
   response_.charge.reset();
   has_unparsed_input_ = keep_alive_ && !input_.empty();
-  // Closing a socket with unread input resets it, which could destroy the response in transit.
+  // If the connection is to be closed, shut down only the sending side for now. Closing a socket
+  // that has unread input resets it, and the client could lose the response.
   if (!keep_alive_) stream_->EndWriting();
   Enter(keep_alive_ ? Phase::kReading : Phase::kLingering);
 }

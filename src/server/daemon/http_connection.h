@@ -56,11 +56,12 @@ class HttpConnection {
   const std::string peer_;
   service::Charge charge_;
   Phase phase_ = Phase::kReading;
-  std::uint64_t active_at_;  // when the phase began, or when the client last accepted bytes
+  // When the current phase began, or when the client last accepted bytes of the response.
+  std::uint64_t active_at_;
   net::Interest interest_;
 
   std::string input_;
-  bool has_unparsed_input_ = false;  // The input may hold a pipelined request.
+  bool has_unparsed_input_ = false;  // True if input_ may already hold the next request.
   HttpParser parser_;
   HttpJobRef job_;
   bool keep_alive_ = false;
@@ -69,7 +70,7 @@ class HttpConnection {
 
   std::string head_;
   HttpResponse response_;
-  std::size_t sent_ = 0;  // bytes of the head and the body together
+  std::size_t sent_ = 0;  // bytes of the response sent so far, counting headers and body
 };
 
 }  // namespace beachdb::server

@@ -32,7 +32,8 @@ void JsonBody::Record(std::string_view key, std::string_view value, std::uint64_
 
 template <typename Emit>
 Status JsonBody::Encode(Emit emit) const {
-  // The size is a multiple of 3, so that only the last Base64 piece is padded.
+  // Values are encoded in pieces of this size. Base64 encodes 3 bytes at a time, so a multiple of 3
+  // ensures that only the last piece ends with padding.
   constexpr std::size_t kPieceBytes = 3 * 4096;
   for (const Part& part : parts_) {
     RETURN_IF_ERROR(emit(part.json));

@@ -1,6 +1,6 @@
-// Builds the JSON response to a key or range request. The body is measured and charged to
-// client-memory before it is allocated, because escaping can make it six times as large as the
-// stored bytes.
+// Builds the JSON response to a key or range request. JSON escaping can make the body six times as
+// large as the stored bytes, so its size is computed and checked against the client-memory limit
+// before it is allocated.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@ class JsonBody {
   void Raw(std::string json) { parts_.push_back({std::move(json)}); }
   // Appends a field in the format of JsonObject::Bytes. The bytes must stay valid until Finish.
   void Bytes(std::string_view name, std::string_view bytes);
-  // Appends a record as an object. An `expires_at_ms` of 0 is left out.
+  // Appends a record as a JSON object. The expiry time is omitted if `expires_at_ms` is 0.
   void Record(std::string_view key, std::string_view value, std::uint64_t expires_at_ms);
 
   // Encodes the body and returns the response. Returns an error if the body exceeds
@@ -31,7 +31,7 @@ class JsonBody {
  private:
   struct Part {
     std::string json;
-    std::string_view bytes = {};  // encoded after `json`
+    std::string_view bytes = {};  // raw bytes that are escaped and written after `json`
     bool base64 = false;
   };
 

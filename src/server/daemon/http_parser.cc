@@ -97,7 +97,8 @@ Result<std::optional<HttpParser::Parsed>> HttpParser::Parse(std::string& input) 
   if (message_ == nullptr) {
     message_ = std::make_unique<Message>();
     message_->eager(true);
-    // Beast's own limit is set higher than ours, so that the size check below reports the error.
+    // Set the header limit of Boost.Beast higher than our own limit, so that an oversized request
+    // fails our size check below and gets our error message.
     message_->header_limit(2 * kRequestBytesMax);
   }
   boost::beast::error_code failure;

@@ -54,7 +54,7 @@ class HttpPool {
  private:
   struct ClientQueue {
     std::string host;
-    std::deque<HttpJobRef> jobs;  // never empty
+    std::deque<HttpJobRef> jobs;  // the client's queued jobs; never empty
   };
 
   // Waits for the next job and returns it. Returns nullptr when the pool is being destroyed.

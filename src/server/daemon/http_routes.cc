@@ -57,9 +57,10 @@ class HttpReader {
 
   Result<HttpResponse> Key(const std::string& key) {
     RETURN_IF_ERROR(Begin({"db"}));
-    // Admitting a GET makes the session check the key and the user's permissions, and add the
-    // database prefix. The lookup then goes directly to the engine, because no command returns a
-    // value together with its expiry time.
+    // Pass a GET command to the session, so that it validates the key, checks the user's
+    // permissions and adds the database prefix. Then read the key directly from the engine instead
+    // of running the GET, because the response also needs the expiry time, which GET does not
+    // return.
     service::Pipeline pipeline(session_.id(), service_.memory);
     session_.Admit({{"GET", key}}, pipeline);
     if (pipeline.lookups() == 0)
@@ -157,7 +158,8 @@ bool IsPublicPath(std::string_view path) {
 std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
                                                 const HttpRequest& request) {
   const std::string& path = request.path;
-  // HAProxy's health check uses OPTIONS by default.
+  // Allow OPTIONS on the paths that need no login, because HAProxy's health check uses that method
+  // by default.
   if (request.method != "GET" && request.method != "HEAD" &&
       (request.method != "OPTIONS" || !IsPublicPath(path)))
     return HttpError(405, "the HTTP interface is read-only: use GET or HEAD");

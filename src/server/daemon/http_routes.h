@@ -16,14 +16,16 @@ namespace beachdb::server {
 
 struct HttpRequest {
   std::string method;
-  std::string path;  // percent-decoded, like the query
+  std::string path;  // the URL path, percent-decoded; `query` is decoded too
   std::map<std::string, std::string> query = {};
-  std::string host = {};  // This field and the next two hold the request headers of the same names.
+  // `host`, `origin` and `authorization` hold the request headers of the same names.
+  std::string host = {};
   std::string origin = {};
   std::string authorization = {};
   std::string certified_name = {};
   std::string peer = "http";  // the client's address
-  // The deadline on the monotonic clock. If it is 0, the option `deadline` applies from now.
+  // The request's deadline on the monotonic clock. If it is 0, the deadline is the current time
+  // plus the server option `deadline`.
   std::uint64_t deadline = 0;
 };
 
@@ -31,14 +33,15 @@ struct HttpResponse {
   unsigned status = 200;
   std::string body;
   const char* type = "application/json";
-  // Set if the body's memory is already charged to client-memory.
+  // Accounts for the body's memory in the client-memory budget. Null if that memory has not been
+  // accounted for yet.
   std::shared_ptr<service::Charge> charge = {};
 };
 
 // Returns the response to any request. It may wait for a password hash and for the disk.
 HttpResponse Respond(service::Service& service, const HttpRequest& request);
-// Returns the response if it needs neither a login nor the database, and nullopt otherwise. Never
-// blocks.
+// Returns the response to a request that needs neither a login nor the database, such as a health
+// probe. Returns nullopt for any other request. Never blocks.
 std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
                                                 const HttpRequest& request);
 // Returns a 401 response if the login fails, and nullopt if it succeeds. May block to hash the

@@ -11,7 +11,8 @@
 namespace beachdb::server {
 namespace {
 
-// A listener's poller tag is this value plus the listener's index.
+// The poller identifies each socket by a numeric tag. The tag of a listening socket is this value
+// plus the listener's index.
 constexpr std::uint64_t kHttpListenerTag = std::uint64_t{1} << 63;
 constexpr std::size_t kHttpReadThreads = 2;
 
@@ -72,8 +73,9 @@ Status HttpServer::WatchListeners(net::Interest interest) {
   return OkStatus();
 }
 
-// Accepts only one connection per iteration. Otherwise a burst of new connections could evict one
-// whose request has not been read yet.
+// Accepts only one connection per event loop iteration. At the connection limit, each new
+// connection evicts an old one, so accepting a burst at once could evict a connection before its
+// request has been read.
 void HttpServer::Accept(net::Listener& listener) {
   Result<std::unique_ptr<net::Stream>> stream = listener.Accept();
   if (!stream.ok()) {
@@ -108,7 +110,8 @@ void HttpServer::Advance(std::uint64_t id) {
 void HttpServer::Settle(std::uint64_t id) {
   HttpConnection& connection = connections_.at(id);
   sweep_at_ = std::min(sweep_at_, connection.due());
-  // A connection that waits for a pool is not watched, so it cannot fail here.
+  // Destroy the connection if it has closed or cannot be watched. A connection whose request is
+  // still in a thread pool is kept until that request has been answered.
   if (!connection.Watch(*poller_, id) && connection.job() == nullptr) connections_.erase(id);
 }
 
@@ -129,8 +132,8 @@ void HttpServer::Dispatch(std::uint64_t id, HttpConnection& connection, const Ht
   (needs_hash ? *password_pool_ : PoolFor(request)).Add(job);
 }
 
-// Returns whether the job may be queued in a pool. At most half of the connections may wait for a
-// pool, and one client may use at most half of those slots.
+// Returns whether the job may be queued in a thread pool. At most half of the maximum number of
+// connections may be waiting for a pool, and a single client may take at most half of those places.
 bool HttpServer::CanQueue(const HttpJob& job) const {
   const std::uint64_t slots = service_.HttpConnectionsMax() / 2;
   if (waiting_jobs_ < slots / 2) return true;
@@ -152,7 +155,8 @@ void HttpServer::AnswerFinishedJobs() {
     // Skip a job whose request has already timed out.
     if (found == connections_.end() || found->second.job() != job) continue;
     --waiting_jobs_;
-    // A reload may have revoked the certificate while the request was queued.
+    // Check the client's certificate again, because a reload of the configuration may have revoked
+    // it while the request was queued.
     const Status trusted = found->second.CheckPeer();
     found->second.Answer(trusted.ok() ? std::move(job->response)
                                       : CertificateRefusal(trusted.error()));
@@ -187,8 +191,8 @@ HttpPool& HttpServer::PoolFor(const HttpRequest& request) {
   return request.path.starts_with("/v1/") ? *read_pool_ : *monitor_pool_;
 }
 
-// Checks new credentials, and then passes the job to its pool. The Users class caches a correct
-// password, so the second login in Respond does not repeat the slow hash.
+// Verifies the credentials of a request, and then passes the job to the pool that will answer it.
+// That pool logs in again, but cheaply, because the Users class caches a correct password.
 void HttpServer::CheckPassword(const HttpJobRef& job) {
   if (std::optional<HttpResponse> refusal = RefuseLogin(service_, job->request))
     return Finish(job, *std::move(refusal));

@@ -5,8 +5,9 @@
 //                 +- password pool, for new credentials -+- /metrics, /status -> response
 //                                                        +- /v1/... -----------> response
 //
-// At the connection limit, a new connection replaces the one that has been inactive the longest.
-// At most half of the connections may wait for a pool, so there is always one to replace.
+// At the connection limit, a new connection replaces the one that has been inactive the longest. A
+// connection that is waiting for a pool is never replaced. At most half of the connections may be
+// waiting, so there is always one that can be.
 //
 // Call Start, NoteDatabaseOpen and Stop from one thread.
 #pragma once
@@ -44,7 +45,7 @@ class HttpServer {
   void Stop();
 
  private:
-  // These methods run on the event thread.
+  // The following methods run on the event thread.
   void Run();
   void Accept(net::Listener& listener);
   void CloseLeastActive();
@@ -54,11 +55,11 @@ class HttpServer {
   bool CanQueue(const HttpJob& job) const;
   void AnswerFinishedJobs() EXCLUDES(mu_);
   void Sweep(std::uint64_t now);
-  // Updates the poller and the time of the next sweep after a connection has changed. Destroys the
-  // connection if it has closed.
+  // Call this after a connection's state has changed. It updates the events that the poller waits
+  // for and the time of the next check for timeouts. It destroys the connection if it has closed.
   void Settle(std::uint64_t id);
 
-  // These methods run on the threads of the pools.
+  // The following methods run on the threads of the pools.
   void CheckPassword(const HttpJobRef& job);
   void RunJob(const HttpJobRef& job);
   void Finish(const HttpJobRef& job, HttpResponse response) EXCLUDES(mu_);
@@ -72,14 +73,14 @@ class HttpServer {
   std::optional<HttpPool> password_pool_, monitor_pool_, read_pool_;
   std::unique_ptr<net::Thread> thread_;
 
-  // Only the event thread uses these fields while it is running.
+  // While the event thread is running, no other thread uses the following fields.
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   std::optional<net::TlsContext> tls_;
   std::map<std::uint64_t, HttpConnection> connections_;
   std::uint64_t last_id_ = 0;
   std::uint64_t waiting_jobs_ = 0;
   std::uint64_t sweep_at_ = 0;
-  bool accepts_paused_ = false;  // set after an accept error, until the next sweep
+  bool accepts_paused_ = false;  // True from an accept error until the next periodic check (Sweep).
 
   Mutex mu_;
   std::vector<HttpJobRef> finished_ GUARDED_BY(mu_);

@@ -61,8 +61,8 @@ struct LogWriter::Queue {
   CondVar changed;
   std::deque<std::string> lines GUARDED_BY(mu);
   std::size_t bytes GUARDED_BY(mu) = 0;
-  std::uint64_t dropped GUARDED_BY(mu) = 0;  // lines whose loss has not been reported
-  bool json GUARDED_BY(mu) = false;          // the format of the latest line
+  std::uint64_t dropped GUARDED_BY(mu) = 0;  // the number of dropped lines not yet reported
+  bool json GUARDED_BY(mu) = false;          // whether the latest line was in JSON format
   bool closing GUARDED_BY(mu) = false;
   bool drained GUARDED_BY(mu) = false;
 };

@@ -36,15 +36,17 @@ void PrepareProcess() {
   for (int stream = 0; stream <= STDERR_FILENO; ++stream) {
     if (::fcntl(stream, F_GETFD) < 0) ::open("/dev/null", O_RDWR);
   }
-  // Failing to raise the limit is not an error. The server then admits fewer clients (see
-  // Service::ConnectionsMax).
+  // Raise the limit of open files to its maximum. A failure is ignored, because the server then
+  // simply accepts fewer connections (see Service::ConnectionsMax).
   if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0) {
     files.rlim_cur = files.rlim_max;
     ::setrlimit(RLIMIT_NOFILE, &files);
   }
-  // By default glibc raises both thresholds after the first large free, up to 32 and 64 MiB, and
-  // malloc_trim never shrinks the top of a thread's arena. With fixed thresholds, large values go
-  // back to the system at once, while the 256 KiB buffers of pipelines stay in the arenas.
+  // Fix glibc's mmap and trim thresholds, so that freed memory goes back to the operating system.
+  // By default, glibc raises them to as much as 32 and 64 MiB after the first large free, and
+  // malloc_trim never releases the free space at the top of a thread's arena. With the values
+  // below, the memory of a large value is returned at once, while the 256 KiB request buffers stay
+  // in the arenas for reuse.
   ::mallopt(M_MMAP_THRESHOLD, 1 << 20);
   ::mallopt(M_TRIM_THRESHOLD, 2 << 20);
   for (const int signal : {SIGPIPE, SIGXFSZ}) std::signal(signal, SIG_IGN);

@@ -25,8 +25,8 @@ service::ProcessUsage UsageOfProcess();
 // is not set.
 Status NotifySupervisor(std::string_view state);
 
-// Returns the allocator's free pages to the system if the process holds clearly more memory than
-// the `accounted` bytes.
+// Returns the allocator's free pages to the operating system if the process's resident memory
+// exceeds `accounted`, the number of bytes known to be in use, by more than 16 MiB.
 void ReleaseFreeMemory(std::uint64_t accounted);
 
 // Reads and returns one line of standard input. On a terminal, shows the prompt and hides the

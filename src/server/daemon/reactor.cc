@@ -68,11 +68,12 @@ void Reactor::Stop(std::function<void()> then) {
   });
 }
 
-// ---- a turn -------------------------------------------------------------------------------------
+// ---- the event loop -----------------------------------------------------------------------------
 
 void Reactor::Run() {
-  // Keep running until the connections of all reactors are closed, because a publisher on another
-  // reactor waits for this one to deliver its message.
+  // During shutdown, keep running until the connections of all reactors are closed, not only those
+  // of this one. A client on another reactor may still publish a message, and its reply waits until
+  // every reactor has handled that message.
   while (!loop_.stopping_since || !connections_.empty() || service_.metrics.connections > 0) {
     const std::span<const net::Poller::Ready> ready = Wait();
     loop_.now = service_.clock.MonotonicNanos();
@@ -211,8 +212,9 @@ void Reactor::Accept(net::Listener& listener) {
   for (int i = 0; i < kAcceptsPerIteration; ++i) {
     Result<std::unique_ptr<net::Stream>> stream = listener.Accept();
     if (!stream.ok()) {
-      // Stop watching the listeners until the next sweep. The pending connection keeps its listener
-      // ready, so this thread would otherwise spin.
+      // After an accept error, stop polling the listening sockets until the next periodic check
+      // (Sweep). The connection that could not be accepted keeps its socket ready, so this thread
+      // would otherwise spin.
       service_.logger.Warning(stream.error().message() +
                               "; accepting new connections is paused briefly");
       accepts_paused_ = WatchListeners({}).ok();

@@ -82,7 +82,7 @@ class Reactor {
   const Submit complete_;
   std::vector<std::unique_ptr<net::Listener>> listeners_;
   AcceptHandler on_accept_;
-  bool accepts_paused_ = false;  // set after an accept error, until the next sweep
+  bool accepts_paused_ = false;  // True from an accept error until the next periodic check (Sweep).
 
   LoopState loop_;
   Gathering gathering_{service_.settings};
@@ -94,7 +94,8 @@ class Reactor {
   std::uint64_t sweep_at_ = 0;
   Inbox taken_inbox_;
   std::deque<std::shared_ptr<service::Broadcast>> broadcasts_;
-  // These indexes record how far the delivery of the first broadcast has progressed.
+  // next_delivery_ and next_subscriber_ record how far the delivery of broadcasts_.front() has
+  // progressed.
   std::size_t next_delivery_ = 0;
   std::size_t next_subscriber_ = 0;
 

@@ -30,7 +30,7 @@ class ReplyQueue {
     bytes.clear();
   }
   // Appends a shared buffer without copying it. The buffer does not count towards memory_usage(),
-  // because its owner has already charged it.
+  // because its owner already accounts for it in the memory budget.
   void Share(std::shared_ptr<const std::string> bytes) {
     Seal();
     Push(std::move(bytes), 0);
@@ -79,7 +79,8 @@ class ReplyQueue {
 
   std::list<Segment> sealed_;
   std::string tail_;
-  // The number of bytes already sent from the first segment, or from the tail if there is none.
+  // The number of bytes already sent from the first buffer in sealed_, or from tail_ if sealed_ is
+  // empty.
   std::size_t sent_ = 0;
   std::size_t sealed_size_ = 0;
   std::size_t sealed_memory_ = 0;

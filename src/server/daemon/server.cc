@@ -33,8 +33,8 @@ Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& netwo
     const Code code = listener.ok() ? Code{} : listener.error().code();
     if (code == Code::kNotSupported && host == "::1" && !listeners.empty())
       continue;  // This machine has no IPv6.
-    // The address may become available later. Return an I/O error, whose exit code lets a
-    // supervisor restart the server.
+    // This machine does not have the address at the moment, but may get it later. Report an I/O
+    // error, because its exit code tells a supervisor such as systemd to restart the server.
     if (code == Code::kNotSupported) return Error(Code::kIoError, listener.error().message());
     if (code == Code::kBusy) {
       const char* option = &port == &settings.http_port ? "--http-port" : "--port";
@@ -54,8 +54,8 @@ Server::Server(service::Settings& settings, ServerContext context)
 
 Server::~Server() { StopThreads(); }
 
-// The listeners are opened before the database. If the port is in use, no database is created, and
-// clients that connect during recovery wait instead of being refused.
+// Opens the listening sockets before the database. That way, no database is created if the port is
+// in use, and clients that connect during recovery wait instead of being refused.
 Status Server::Start(const Access& access) {
   service::Settings& settings = service_.settings;
   net::Network& network = context_.network;
@@ -102,8 +102,8 @@ Status Server::StartWorkers() {
 }
 
 void Server::ReplaceAccess(const Access& access) {
-  // Replace the CAs before the users, so that a revoked certificate never gains the permissions of
-  // a new user.
+  // Replace the trusted certificate authorities before the users. In the opposite order, a
+  // certificate that is about to be revoked could briefly log in as a newly added user.
   if (MutexLock lock(mu_); tls_ && access.tls) {
     tls_->Replace(*access.tls);
   } else {
@@ -133,7 +133,8 @@ Status Server::Stop(const std::function<void()>& before_closing) {
   StopThreads();
   before_closing();
   const std::shared_ptr<Db> db = service_.db.Current();
-  // Sync explicitly, because Close flushes nothing on a full disk.
+  // Sync the WAL explicitly. Close normally makes all writes durable by flushing the memtables, but
+  // it cannot flush when the disk is full.
   const Status synced = db->SyncWal();
   RETURN_IF_ERROR(db->Close());
   return synced;
@@ -144,7 +145,8 @@ void Server::OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream
   if (MutexLock lock(mu_); listener.address().path.empty()) tls = tls_;
   if (service_.metrics.connections >= service_.ConnectionsMax()) {
     service_.metrics.connections_refused.Add();
-    // This error is sent on a best-effort basis. The connection is closed in any case.
+    // Try to tell the client why it is refused. A failure to send is ignored, because the
+    // connection is closed in any case.
     if (!tls) static_cast<void>(stream->Write("-ERR max number of clients reached\r\n"));
     return;
   }

@@ -1,5 +1,6 @@
-// The server on the main port, with its reactors, worker threads and database. It does not include
-// the HTTP server or the handling of signals, and it also runs in the simulation.
+// The server on the main port, with its reactors (event loop threads), worker threads and database.
+// It does not include the HTTP server or the handling of signals. The simulation tests run this
+// same class on a simulated network and disk.
 //
 //   socket -> reactor -+- a read that is served from memory ---------------> reply
 //                      +- a read that needs the disk, or a scan -> a pool -> reply
@@ -28,7 +29,8 @@
 
 namespace beachdb::server {
 
-// The dependencies of a server, which the simulation replaces. They must outlive the server.
+// The dependencies of a server, which tests can replace with simulated ones. They must outlive the
+// server.
 struct ServerContext {
   Environment& environment;
   net::Network& network;
@@ -89,7 +91,8 @@ class Server final : private service::Host {
   Mutex mu_;
   std::optional<net::TlsContext> tls_ GUARDED_BY(mu_);
   std::vector<std::unique_ptr<Reactor>> reactors_;
-  // Indexed by Route. kSession has no entry, because its commands run on the reactors.
+  // The worker threads for each kind of command, indexed by Route. Route::kSession has no entry,
+  // because its commands run on the reactors.
   std::array<std::optional<Workers>, service::kRoutes - 1> workers_;
   std::optional<Workers> unbounded_workers_;
   std::vector<std::unique_ptr<net::Thread>> threads_;  // the threads of the reactors

@@ -11,8 +11,9 @@ namespace beachdb::server {
 class StallTimer {
  public:
   void Moved(std::size_t bytes) { moved_ += bytes; }
-  // Restarts the timer if there was enough progress. `waiting` is the number of buffered bytes that
-  // depend on the client, or 0 if the server is not waiting for the client.
+  // Restarts the timer if the client has transferred at least an eighth of `waiting`. `waiting` is
+  // the number of bytes that the server is buffering until the client sends or reads more, or 0 if
+  // the server is not waiting for the client.
   void Update(std::uint64_t now, std::size_t waiting) {
     if (!running_ || 8 * moved_ >= waiting) {
       since_ = now;

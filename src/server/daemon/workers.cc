@@ -58,7 +58,7 @@ void Workers::Wake() {
 
 void Workers::WakeSome(std::size_t count) {
   for (MutexLock lock(mu_); count > 0 && !sleepers_.empty(); --count) {
-    // The thread that went to sleep last has the warmest CPU caches.
+    // Wake the thread that went to sleep last, because its CPU caches are the warmest.
     CondVar* const sleeper = sleepers_.back();
     sleepers_.pop_back();
     const MutexUnlock unlock(mu_);

@@ -28,12 +28,12 @@ class Workers {
       : service_(service), network_(network), complete_(std::move(complete)) {}
   ~Workers();  // Waits for the pipelines that are already running.
 
-  // Start the threads. Call exactly one of these two methods.
+  // StartSequencer and StartPool start the threads. Call exactly one of them.
   Status StartSequencer();
   Status StartPool(const char* name, std::size_t threads);
 
-  // Makes this pool forward a pipeline to `pool` when its next command turns out to be of
-  // `work_class`. `pool` must outlive this object.
+  // Makes this pool hand a pipeline over to `pool` if the pipeline's next command turns out to
+  // belong to the cost class `work_class`. `pool` must outlive this object.
   // REQUIRES: no thread has started.
   void ForwardTo(service::WorkClass work_class, Workers& pool) {
     forwarded_class_ = work_class;
@@ -51,7 +51,7 @@ class Workers {
   // Returns false if the thread must exit.
   bool Take(service::FairQueue& taken, std::size_t most, IfNone if_none, CondVar& wakeup)
       EXCLUDES(mu_);
-  // If `taken` holds a pipeline of short reads, adds more such pipelines from the queue, so that
+  // If `taken` holds a pipeline of cheap reads, adds more such pipelines from the queue, so that
   // their disk reads can be issued together.
   void TakeMoreReads(std::vector<service::PipelineRef>& taken) EXCLUDES(mu_);
   void WakeSome(std::size_t count) EXCLUDES(mu_);
@@ -75,7 +75,8 @@ class Workers {
   std::vector<CondVar*> sleepers_ GUARDED_BY(mu_);
   bool wake_requested_ GUARDED_BY(mu_) = false;
   bool stopping_ GUARDED_BY(mu_) = false;
-  std::deque<CondVar> wakeups_;  // one per thread, so that exactly one thread can be woken
+  // One condition variable per thread, so that exactly one thread can be woken.
+  std::deque<CondVar> wakeups_;
   std::vector<std::unique_ptr<net::Thread>> threads_;
 };
 

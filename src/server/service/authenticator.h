@@ -18,21 +18,23 @@ class Authenticator {
   Authenticator(Service& service, std::uint64_t connection)
       : service_(service), connection_(connection) {}
 
-  // Brings user() up to date after a reload of the users or a call of one of the three functions
-  // below, and stores the user's name in the client registry. Returns false if there was nothing
-  // to update.
+  // Brings user() up to date after the server has reloaded its users, or after a call of
+  // SetCertifiedName, LogIn or LogOut. It also stores the user's name in the registry of
+  // connections. Returns false if there was nothing to update.
   bool Refresh() {
     if (!login_.Refresh(service_.users)) return false;
     PublishUserName();
     return true;
   }
 
-  // Sets the name from the client's TLS certificate. A user with that name needs no password.
+  // Records the name in the client's TLS certificate. If a user with that name exists, the client
+  // is logged in as that user without a password.
   void SetCertifiedName(std::string name);
   // Logs in as `user`, which is the result of VerifyPassword. Returns WRONGPASS, and keeps the
   // current user, if `user` is nullptr.
   Status LogIn(UserRef user);
-  // Forgets a login by password. The client's certificate, if it has one, still applies.
+  // Cancels a login that was made with a password. If the client has a TLS certificate, it falls
+  // back to the user that the certificate names.
   void LogOut();
 
   const Login& login() const { return login_; }

@@ -1,11 +1,12 @@
-// The pub/sub messages of one committed turn, while they are delivered to subscribers. All reactors
-// share one Broadcast, and each reactor delivers to its own connections.
+// Holds the pub/sub messages of one committed batch of writes while they are delivered to
+// subscribers. All reactors (the event loop threads) share one Broadcast, and each reactor delivers
+// the messages to its own connections.
 //
 // The publishers get their replies only after every reactor has finished. A publisher therefore
 // cannot send faster than its messages are delivered, and a client that publishes to itself
 // receives the message before the reply.
 //
-// Thread safety: `deliveries` is read-only. The reactor that finishes last takes `publishers`.
+// Thread safety: `deliveries` is read-only. Only the reactor that finishes last uses `publishers`.
 #pragma once
 
 #include <atomic>

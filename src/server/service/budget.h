@@ -54,18 +54,19 @@ class Budget {
   Relaxed refusals_;
 };
 
-// The number of bytes that one connection has charged to the budget.
+// The number of bytes of memory that are accounted to one connection, in total and as retained
+// memory (memory that the connection keeps while it is idle).
 struct ConnectionMemory {
   Relaxed used;
   Relaxed retained;
 };
 
-// The bytes that one buffer or data structure has charged to the budget. The destructor releases
-// them.
+// Accounts for the memory of one buffer or data structure in the server's memory budget. The
+// destructor returns the bytes to the budget.
 class Charge {
  public:
-  // Watches, subscriptions, open scans and queued transactions use retained memory. All other
-  // memory is transient.
+  // Retained memory is memory that a connection can keep while it is idle: its watched keys,
+  // subscriptions, open scans and queued transaction. All other memory is transient.
   enum class Kind : std::uint8_t { kTransient, kRetained };
 
   // REQUIRES: `owner` is not null if `kind` is kRetained.
@@ -87,8 +88,9 @@ class Charge {
     budget_.retained_.Add(change);
     owner_->retained.Add(change);
   }
-  // Sets the charge to `bytes` if the limits allow that, and returns whether they did. A failure is
-  // not counted as a refusal, so the caller can try again with a smaller size.
+  // Sets the charge to `bytes` and returns true, or changes nothing and returns false if that would
+  // exceed a memory limit. A failure is not counted in the metrics, so the caller can try again
+  // with a smaller size.
   bool TrySet(std::size_t bytes) {
     const std::size_t before = bytes_;
     Set(bytes);
@@ -96,9 +98,10 @@ class Charge {
     Set(before);
     return false;
   }
-  // Charges `more` bytes before they are allocated, or counts a refusal and returns TRYAGAIN.
+  // Adds `more` bytes to the charge. Call it before allocating them. If a memory limit would be
+  // exceeded, it counts a refused request in the metrics and returns TRYAGAIN.
   Status Grow(std::size_t more) { return TrySet(bytes_ + more) ? OkStatus() : Refusal(); }
-  // Counts a refusal and returns its TRYAGAIN error.
+  // Counts a request that was refused for lack of memory, and returns the TRYAGAIN error for it.
   Error Refusal() { return budget_.Refusal(); }
   Kind kind() const { return kind_; }
   std::size_t bytes() const { return bytes_; }

@@ -11,7 +11,8 @@
 namespace beachdb::service {
 namespace {
 
-// The task behind Call::ForEachKey. It remembers its position between slices.
+// Implements Call::ForEachKey. The task stores the index of the next key, so that it can pause to
+// let other connections run and continue later.
 class EachKey final : public Task {
  public:
   using Visit = Result<bool> (*)(Call&, std::size_t);
@@ -53,8 +54,8 @@ Call::Call(Evaluator& evaluator, Pipeline& its_pipeline, std::size_t index, std:
 
 Status Call::Run() {
   if (command.spec == nullptr) return Replied(reply.Raw(args[0]));
-  // A pipeline stores a command's arguments contiguously, so one subtraction gives their total
-  // size.
+  // The command's arguments are stored back to back in one buffer, so their total size is the
+  // distance from the start of the first to the end of the last.
   const auto arg_bytes = static_cast<std::uint64_t>(args.back().end() - args.front().begin());
   RETURN_IF_ERROR(Spend(kEntryWork + arg_bytes + args.size() * sizeof(std::string_view)));
   Status done = command.spec->run(*this);
@@ -69,8 +70,8 @@ void Call::Undo() {
 
 void Call::Fail(const Error& error) {
   service.metrics.Of(*command.spec).failed.Add();
-  // An EXEC may already follow this failed WATCH in the pipeline. Mark the watch as broken, so that
-  // the EXEC aborts instead of running without protection.
+  // If the failed command is a WATCH, the client may already have sent the EXEC that relies on it.
+  // Mark the watch as broken, so that the EXEC aborts instead of running with unwatched keys.
   if (command.watch != nullptr) command.watch->broken = true;
   Undo();
   reply.Failure(error);
@@ -83,8 +84,9 @@ Status Call::RunMember(std::size_t i) {
   const std::uint64_t loaded_before = evaluator_.bytes_loaded_;
   const std::uint64_t began = service.clock.MonotonicNanos();
   const Status done = member.Run();
-  // Charge at least half a unit per elapsed nanosecond, to cover work that the command did not
-  // count. Skip this if the command read from disk, because waiting for the disk is not work.
+  // A command may use CPU time that it does not report as work units, so count at least one unit
+  // for every two nanoseconds that it ran. Skip this if the command read from disk, because the
+  // elapsed time then includes waiting.
   if (evaluator_.bytes_loaded_ == loaded_before)
     work() = std::max(work(), work_before + (service.clock.MonotonicNanos() - began) / 2);
   if (done.ok()) return done;
@@ -95,8 +97,9 @@ Status Call::RunMember(std::size_t i) {
 }
 
 Status Call::RunInSlices(std::unique_ptr<Task> task) {
-  // In a worker pool, a scan or a long command yields after each slice, so it needs no work limit.
-  // In all other cases the command's work budget applies.
+  // Remove the work limit for a scan or a long command that runs in a worker pool. Such a command
+  // pauses regularly to let other connections run, so it cannot hog the thread. Every other command
+  // keeps its limit.
   const bool in_pool = !in_turn() && evaluator_.place_.session == nullptr;
   if (in_pool && (pipeline.route == Route::kScan || pipeline.work_class != WorkClass::kShort))
     evaluator_.command_work_end_ = UINT64_MAX;
@@ -228,8 +231,9 @@ Status Call::Write(Change change) {
   const std::size_t size = change.key.size() + change.value.size();
   RETURN_IF_ERROR(
       Spend(size + (change.what == Change::What::kDeleteRange ? kRangeDeleteWork : kEntryWork)));
-  // kChangeBytes covers the Change object, its index entries, and the overhead of its copy in the
-  // batch or in a pub/sub message.
+  // kChangeBytes estimates the memory that one write needs in addition to its key and value: the
+  // Change object, its index entries, and the overhead of its copy in the WriteBatch or in a
+  // pub/sub message.
   constexpr std::size_t kChangeBytes = 192;
   RETURN_IF_ERROR(writes().Reserve(size + kChangeBytes));
   for (std::string_view* bytes : {&change.value, &change.key}) {

@@ -1,8 +1,8 @@
 // The interface that a command handler uses to read its arguments, read and write keys, and write
 // its reply. A Call represents one execution of one command.
 //
-// All keys, including those in `args`, are in their stored form (keyspace.h). Only the two most
-// recently read values remain valid. Copy a value to keep it longer.
+// All keys, including those in `args`, already carry the prefix of their logical database (see
+// keyspace.h). Only the two most recently read values remain valid. Copy a value to keep it longer.
 //
 // A command may be undone and run again. A handler must therefore use AfterCommit or OnRollback for
 // any side effect outside the database.
@@ -37,29 +37,37 @@ class Call {
   // fail. Any other error becomes the reply of that queued command.
   Status RunMember(std::size_t i);
 
-  // Adds `units` of work (work.h) to the command, or returns an error if that exceeds its budget.
-  // Lookups, writes, arguments and replies are counted automatically.
+  // Adds `units` to the amount of work that the command has done (see work.h). Returns an error if
+  // the command would exceed its work limit. Handlers need not report lookups, writes, arguments
+  // and replies, which are counted automatically.
   Status Spend(std::uint64_t units) { return evaluator_.Spend(units); }
   std::uint64_t& work() const { return evaluator_.work_; }
   std::uint64_t work_max() const { return evaluator_.command_work_end_; }
-  // Runs the task. In a worker pool the task may be suspended after a slice and resumed later, so
-  // the handler must return this function's result immediately.
+  // Runs the task. In a worker pool, the task may be suspended so that other connections can run,
+  // and resumed later. The handler is not resumed, so it must return this function's result
+  // immediately.
   Status RunInSlices(std::unique_ptr<Task> task);
   // Returns whether the running Task should return now, so that the thread can serve other
   // connections.
   bool ShouldYield();
-  // Returns OK if the command is running as WorkClass::kUnbounded. Otherwise it returns an error
-  // that the handler must pass on, and the command is then run again in the pool for unbounded
-  // work.
+  // Call this before an operation whose cost cannot be limited. Returns OK if the command is
+  // already running in the thread pool for such operations (WorkClass::kUnbounded). Otherwise it
+  // returns an error that the handler must return, and the server then runs the command again in
+  // that pool.
   Status RequireUnboundedPool();
-  // Charges `bytes` of memory and of work, and returns an empty string for the handler to fill. The
-  // string stays valid until the turn ends, so Put does not need to copy the newest buffer. Outside
-  // a turn, it stays valid until the next NewBuffer or the end of the Call.
+  // Returns an empty string in which the handler can build a value of `bytes` bytes, and counts
+  // those bytes against the limits on memory and work.
+  //
+  // On the sequencer's thread, the string stays valid until the current batch of writes is
+  // finished, so Put can use the most recent buffer without copying it. On other threads, the
+  // string stays valid until the next NewBuffer or the end of the Call.
   Result<std::string*> NewBuffer(std::size_t bytes);
 
-  // Runs `effect` after the command's turn has committed. Outside a turn, runs it immediately.
+  // Runs `effect` after the batch that contains the command has committed. If the command is not
+  // running on the sequencer's thread, there is no batch, and `effect` runs immediately.
   void AfterCommit(std::function<void()> effect) const;
-  // Registers `undo` to run if the command is undone. Does nothing outside a turn.
+  // Registers `undo` to run if the command is rolled back. Does nothing unless the command is
+  // running on the sequencer's thread.
   void OnRollback(std::function<void()> undo) const;
   std::size_t index() const { return index_; }  // the command's position in its pipeline
   bool in_turn() const { return evaluator_.place_.writes != nullptr; }
@@ -76,18 +84,21 @@ class Call {
     return Is(1, lower) && args.size() - 2 >= min && args.size() - 2 <= max;
   }
   Error NoSubcommand() const;
-  // Returns NOPERM, naming the subcommand in argument 1, unless the user is an admin.
+  // Returns OK if the user is an admin. Otherwise it returns a NOPERM error that names the
+  // subcommand in argument 1.
   Status CheckAdmin() const;
 
   // Returns the value of the key in argument i, or nullopt if the key does not exist.
   Result<Found> Get(std::size_t i);
-  // Works like Get, for a stored key that is not one of the command's arguments.
+  // Returns the value of `key`, or nullopt if it does not exist. Use it for a key that is not one
+  // of the command's arguments. The key must include its database prefix.
   Result<Found> Find(std::string_view key);
   // Returns whether the key in argument i exists. Unlike Get, it does not count the size of the
-  // value as work.
+  // value against the command's work limit.
   Result<bool> Exists(std::size_t i);
-  // Calls `visit` with the index of each argument after the command name, yielding between slices.
-  // Then calls `finish` with the number of visits that returned true.
+  // Calls `visit` with the index of each argument after the command name, and may pause between
+  // calls to let other connections run. It then calls `finish` with the number of visits that
+  // returned true.
   Status ForEachKey(Result<bool> (*visit)(Call&, std::size_t),
                     Status (*finish)(Call&, std::int64_t));
   // Counts a keyspace hit or miss. Get does this automatically for commands of Route::kRead. A
@@ -95,8 +106,9 @@ class Call {
   void CountRead(const Found& value) {
     ++(value ? evaluator_.key_reads_.hits : evaluator_.key_reads_.misses);
   }
-  // Put, Delete, DeleteRange and Write add a change to the turn's write set. A Put whose value has
-  // already expired deletes the key. REQUIRES: the command has Route::kWrite.
+  // Put, Delete, DeleteRange and Write add a change to the batch that the sequencer is building. A
+  // Put whose expiry time has already passed deletes the key. REQUIRES: the command has
+  // Route::kWrite.
   Status Put(std::string_view key, Value value);
   Status Delete(std::string_view key) { return Write({Change::What::kDelete, key}); }
   Status DeleteRange(int database, const KeyRange& range);
@@ -141,8 +153,10 @@ class Call {
     Charge charge;
     std::string bytes;
   };
-  std::unique_ptr<Buffer> buffer_;  // the result of NewBuffer outside a turn
-  // WriteSet::bytes() when this command, or its transaction, started.
+  // Owns the string that NewBuffer returned, if the command is not running on the sequencer's
+  // thread.
+  std::unique_ptr<Buffer> buffer_;
+  // The value of WriteSet::bytes() when this command, or its transaction, started.
   std::size_t write_set_bytes_at_start_ = 0;
 };
 

@@ -28,8 +28,8 @@ struct Subscription {
 
 // A published message. All subscribers that receive it share one object.
 struct Message {
-  // A text of up to this size is copied into each subscriber's output buffer. A longer text is sent
-  // directly from this object.
+  // A message of up to this many bytes is copied into each subscriber's output buffer. A longer
+  // message is sent directly from the shared Message object.
   static constexpr std::size_t kCopiedBytesMax = 4096;
 
   Message(Budget& budget, std::string_view its_channel, std::string_view its_text)
@@ -54,23 +54,25 @@ class Channels {
   void Add(const Subscription& subscription, std::uint64_t connection) EXCLUDES(mu_);
   void Remove(const Subscription& subscription, std::uint64_t connection) EXCLUDES(mu_);
   // Returns the subscribers of the channel and of all patterns that match it, and adds the cost of
-  // the search to `work`. Once `work` exceeds `work_max`, the search stops and the result is
-  // incomplete.
+  // the search to `work`. If `work` exceeds `work_max`, the search stops early and returns only the
+  // subscribers found so far.
   Audiences AudiencesOf(std::string_view channel, std::uint64_t& work, std::uint64_t work_max)
       EXCLUDES(mu_);
   // Returns the number of connections that have exactly this subscription.
   std::size_t CountOf(const Subscription& subscription) const EXCLUDES(mu_);
-  // Returns the first subscription that sorts at or after `first`, or nullopt if there is none. A
-  // caller iterates with repeated calls, so that it does not block publishers by holding the lock.
+  // Returns the first subscription that sorts at or after `first`, or nullopt if there is none. To
+  // list all subscriptions, call it repeatedly. The lock is released between calls, so a long
+  // listing does not block publishers.
   std::optional<Subscription> From(const Subscription& first) const EXCLUDES(mu_);
-  // Returns the number of distinct patterns that have a subscriber, or the number of such channels
-  // if `patterns` is false.
+  // If `patterns` is true, returns the number of distinct patterns that have a subscriber.
+  // Otherwise it returns the number of distinct channels that have one.
   std::size_t CountDistinct(bool patterns) const EXCLUDES(mu_);
 
  private:
   struct Subscribers {
     std::set<std::uint64_t> all;
-    // A cached copy of `all`. It is built when a message needs it, and dropped when `all` changes.
+    // A cached, immutable copy of the subscriber IDs in `all`. It is built when a message is
+    // published, and dropped when `all` changes.
     std::shared_ptr<const Audience> audience;
   };
 

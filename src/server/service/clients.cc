@@ -10,7 +10,8 @@ namespace beachdb::service {
 
 void ClientActivity::NoteCommand(const CommandTable& table, const CommandSpec* spec,
                                  Arguments args) {
-  // A command whose first argument is a key has no subcommands, so GET and SET skip the search.
+  // Look up the subcommand only if the first argument is not a key. A command that starts with a
+  // key has no subcommands, so frequent commands such as GET and SET avoid the search.
   const SubcommandDoc* const subcommand =
       spec != nullptr && spec->keys.first != 1 && args.size() > 1 ? FindSubcommand(*spec, args[1])
                                                                   : nullptr;

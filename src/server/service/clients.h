@@ -55,8 +55,10 @@ struct ClientActivity {
     if (field != value) field = value;
   }
 
-  Relaxed command_;     // 1 + the index in the command table; 0 if there is none
-  Relaxed subcommand_;  // 1 + the index in AllSubcommands(); 0 if there is none
+  // The latest command, as 1 + its index in the command table, or 0 if there is none.
+  Relaxed command_;
+  // The latest subcommand, as 1 + its index in AllSubcommands(), or 0 if there is none.
+  Relaxed subcommand_;
 };
 
 // The properties of a connection that CLIENT INFO and CLIENT LIST report.

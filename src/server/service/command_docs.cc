@@ -9,8 +9,9 @@ namespace beachdb::service {
 namespace {
 
 constexpr unsigned kFastRead = kDocReads | kDocFast, kFastWrite = kDocWrites | kDocFast;
-// These are the flags of Redis's key specifications. RO means read-only, RW read-write, OW
-// overwrite and RM remove. The other words say what the command does with the value.
+// These strings are the flags that COMMAND INFO reports for a command's keys, as Redis defines
+// them. RO means read-only, RW read-write, OW overwrite and RM remove. The lower-case words say
+// what the command does with the value.
 constexpr std::string_view kReadsValue = "RO access", kInspectsKey = "RO",
                            kReplacesValue = "OW update", kCreatesKey = "OW insert",
                            kEditsValue = "RW update", kExchangesValue = "RW access update",
@@ -135,7 +136,8 @@ constexpr CommandDoc kCommandDocs[] = {
 };
 
 constexpr const char* kHelpSummary = "Lists the subcommands.";
-// The rows of one command must be adjacent, because SubcommandsOf returns them as one span.
+// The table of all subcommands. The rows of one command must be adjacent, because SubcommandsOf
+// returns them as one span.
 constexpr SubcommandDoc kSubcommandDocs[] = {
     {"client", "id", 2, 0, "", "Returns the ID of this connection."},
     {"client", "info", 2, 0, "", "Describes this connection."},

@@ -12,12 +12,13 @@
 
 namespace beachdb::service {
 
-// These flags have the meaning that COMMAND INFO gives them in Redis.
+// The flags that describe a command. They have the same meaning as in Redis's COMMAND INFO.
 enum DocFlag : std::uint8_t {
   kDocReads = 1,   // The command only reads keys, so a proxy may send it to a replica.
   kDocWrites = 2,  // The command may change keys.
   kDocFast = 4,
-  // The subcommand requires an admin. A top-level command uses CommandFlag::kAdmin instead.
+  // Only admins may run the subcommand. To restrict a top-level command, use CommandFlag::kAdmin
+  // instead.
   kDocAdmin = 8,
   kDocDangerous = 16,
   kDocPubsub = 32,
@@ -30,18 +31,21 @@ struct CommandDoc {
   const char* summary;
   // The flags of the command's key specification in COMMAND INFO, separated by spaces.
   std::string_view key_flags = {};
-  // The flags of the second key, if they differ from those of the first key (as in RENAME).
+  // The COMMAND INFO flags of the command's second key. Set this only if they differ from the flags
+  // of the first key, as they do for RENAME.
   std::string_view second_key_flags = {};
 };
 
 struct SubcommandDoc {
   std::string_view command;
   std::string_view name;
-  int arity;  // as CommandSpec::arity; includes the names of the command and the subcommand
+  // The number of arguments, including the names of the command and the subcommand. A value of -n
+  // means at least n.
+  int arity;
   unsigned flags;
   const char* syntax;
   const char* summary;
-  // The flags of the key specification, or empty if the subcommand takes no key.
+  // The flags that COMMAND INFO reports for the subcommand's key, or empty if it takes no key.
   std::string_view key_flags = {};
 };
 

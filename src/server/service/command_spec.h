@@ -17,21 +17,23 @@ namespace beachdb::service {
 using protocol::Arguments;
 class Call;
 
-// Determines which thread runs a command.
+// A command's route determines which thread runs it.
 enum class Route : std::uint8_t {
-  // Runs on the reactor, or in a worker pool if it must read from disk. After a write in the same
-  // pipeline, it runs in the sequencer's turn.
+  // The command runs on the connection's event loop thread (its reactor), or in a worker pool if it
+  // must read from disk. If it follows a write in the same pipeline, it runs on the sequencer's
+  // thread together with that write.
   kRead,
-  // Runs in a turn of the sequencer.
+  // The command runs on the sequencer, the single thread that executes and commits all writes.
   kWrite,
-  // Reads many keys, and runs in a worker pool.
+  // The command reads many keys, and runs in a worker pool.
   kScan,
-  // May take minutes. It runs in a separate pool and has no default deadline.
+  // The command may take minutes. It runs in a separate pool and has no default deadline.
   kMaintenance,
-  // Has its password verified in a worker pool, and then runs like kSession.
+  // The command carries a password, which a worker pool verifies first. The command then runs like
+  // a kSession command.
   kPassword,
-  // Changes the state of its connection. It runs on the reactor after all earlier commands have
-  // been answered.
+  // The command changes the state of its connection. It runs on the connection's event loop thread
+  // after all earlier commands have been answered.
   kSession,
 };
 inline constexpr std::size_t kRoutes = 6;
@@ -39,7 +41,8 @@ inline constexpr std::size_t kRoutes = 6;
 // Returns whether commands of this route may share a pipeline with later commands, and may be
 // queued in a transaction. A command of any other route ends its pipeline.
 constexpr bool IsBatchable(Route route) { return route == Route::kRead || route == Route::kWrite; }
-// Returns whether a command of route `next` may be appended to a pipeline of route `pipeline`.
+// Returns whether a command of route `next` may be appended to a pipeline whose route is
+// `pipeline`. A read may join any such pipeline, but a write may only join a pipeline of writes.
 // REQUIRES: IsBatchable(pipeline).
 constexpr bool CanJoin(Route next, Route pipeline) {
   return next == Route::kRead || next == pipeline;
@@ -48,8 +51,9 @@ constexpr bool CanJoin(Route next, Route pipeline) {
 constexpr bool ChangesSession(Route route) {
   return route == Route::kPassword || route == Route::kSession;
 }
-// Returns whether commands of this route first run with the work budget of a short command
-// (work.h). Commands of the other routes cannot be undone and run again with a larger budget.
+// Returns whether commands of this route are first tried with a small work limit, and are undone
+// and run again with a larger limit if they exceed it (see work.h). Commands of the other routes
+// cannot be undone, so they get the larger limit at once.
 constexpr bool StartsAsShortWork(Route route) {
   return IsBatchable(route) || route == Route::kScan;
 }
@@ -71,26 +75,25 @@ enum class Special : std::uint8_t {
 
 enum CommandFlag : std::uint16_t {
   kNoFlags = 0,
-  kBlind = 1,         // It writes without reading its keys.
-  kAdmin = 2,         // Only admins may run it.
-  kReadsAllKeys = 4,  // It requires read access to all keys.
-  kOnlyReads = 8,     // It runs on the sequencer, but does not write.
+  kBlind = 1,         // The command writes its keys without reading them.
+  kAdmin = 2,         // Only admins may run the command.
+  kReadsAllKeys = 4,  // The user needs read access to all keys.
+  kOnlyReads = 8,     // The command runs on the sequencer, but does not write.
   kBeforeLogin = 16,
-  kInMulti = 32,       // It may be queued in a transaction, regardless of its route.
-  kSubscribed = 64,    // It is allowed on a RESP2 connection that has subscriptions.
-  kNotQueued = 128,    // It runs immediately between MULTI and EXEC, and is not queued.
-  kKeepsSource = 256,  // It writes, but only reads its first key.
+  kInMulti = 32,       // The command may be queued in a transaction, whatever its route.
+  kSubscribed = 64,    // The command is allowed on a RESP2 connection that has subscriptions.
+  kNotQueued = 128,    // Between MULTI and EXEC, the command runs at once instead of being queued.
+  kKeepsSource = 256,  // The command writes, but needs only read access to its first key.
 };
 
 // Describes which arguments are keys. They are the arguments at first, first + step, and so on, up
 // to and including last.
 struct KeySpec {
-  // As the value of `last`, this means that the keys continue to the last argument.
+  // Set `last` to kToTheEnd if the keys continue to the command's last argument.
   static constexpr int kToTheEnd = -1;
-  // As the value of `last`, this means that the argument before the first key gives the number of
-  // keys.
+  // Set `last` to kCounted if the argument before the first key gives the number of keys.
   static constexpr int kCounted = -2;
-  int first = 0;  // 0 if the command has no keys
+  int first = 0;  // the index of the first key; 0 if the command has no keys
   int last = 0;
   int step = 1;
 };
@@ -114,8 +117,8 @@ struct CommandSpec {
   Status CheckArity(Arguments args) const;
   // Returns the index after the last key argument, or 0 if the command has no keys.
   std::size_t KeysEnd(Arguments args) const;
-  // Returns whether the command's keys should be looked up in advance. This is false for blind
-  // writes, such as a SET without conditions.
+  // Returns whether the server should prefetch the values of the command's keys. Returns false for
+  // a write that does not read the old value, such as a SET without conditions.
   bool LooksUp(Arguments args) const;
 };
 

@@ -24,8 +24,8 @@ namespace beachdb::service {
 // by the whole server.
 //
 // When the table is full, the oldest cursors are evicted. Cursors that a client has already used
-// are evicted first, but only while they are more than half of the entries, because a client that
-// lost a reply repeats its call with the same cursor.
+// are evicted first, as long as they make up more than half of the entries. They are not removed
+// right after use, because a client that lost a reply repeats its call with the same cursor.
 class ScanCursors {
  public:
   // Cursor numbers start at a random value, so that a cursor from before a restart is rejected as
@@ -49,7 +49,7 @@ class ScanCursors {
 
   Mutex mu_;
   std::uint64_t last_ GUARDED_BY(mu_);
-  Entries unused_ GUARDED_BY(mu_);  // oldest first
+  Entries unused_ GUARDED_BY(mu_);  // cursors that no client has used yet, oldest first
   Entries used_ GUARDED_BY(mu_);
   std::unordered_map<std::uint64_t, Entries::iterator> by_cursor_ GUARDED_BY(mu_);
   Charge charge_ GUARDED_BY(mu_);
@@ -88,7 +88,7 @@ class OpenScans {
  private:
   Mutex mu_;
   std::int64_t last_ GUARDED_BY(mu_) = 0;
-  // The pointer is null while the scan is taken out.
+  // The open scans, by number. An entry is null between TakeOut and PutBack.
   std::map<std::int64_t, std::unique_ptr<Scan>> scans_ GUARDED_BY(mu_);
 };
 

@@ -28,8 +28,8 @@ Status Evaluator::ExceedBudget() {
 }
 
 bool Evaluator::Allows(std::size_t reply_bytes, std::size_t capacity) {
-  // SUBSCRIBE and similar commands have already changed their session and cannot be undone, so the
-  // memory for their replies is never refused.
+  // Never refuse memory for the reply of SUBSCRIBE or a similar command. Such a command has already
+  // changed the connection's subscriptions and cannot be undone, so it must not fail now.
   const CommandSpec* const spec = pipeline_->commands()[pipeline_->next].spec;
   const bool subscribes =
       spec != nullptr && spec->route == Route::kSession && spec->has(kSubscribed);
@@ -66,8 +66,9 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
     std::swap(held_[0], held_[1]);
     LookUp(key, planned, kLookaheadBytes);
   }
-  // A lookup fails with kBusy if it needs the disk on a reactor, or if it would load more bytes
-  // than its limit allows.
+  // The engine refuses a lookup with kBusy in two cases: the key is not in memory and this is an
+  // event loop thread, which must not wait for the disk; or the lookup would load more bytes than
+  // its limit allows.
   const auto was_refused = [&] {
     const Status& status = held_[0][planned - held_from_].status;
     return !status.ok() && status.error().code() == Code::kBusy;
@@ -75,8 +76,8 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
   if (was_refused() && place_.session != nullptr) {
     needs_disk_ = true;
   } else if (was_refused()) {
-    // Other keys of the same batch may have used up the limit on loaded bytes, so look this key up
-    // again on its own.
+    // Keys are looked up in batches that share one limit on loaded bytes. Other keys may have used
+    // up that limit, so look this key up again on its own.
     const bool is_short = pipeline_->work_class == WorkClass::kShort;
     if (is_held) std::swap(held_[0], held_[1]);
     LookUp(key, planned, is_short ? kShortCommandWork : UINT64_MAX);
@@ -87,8 +88,8 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
   return lookup.value ? Found({lookup.value->view(), lookup.expires_at_ms}) : Found();
 }
 
-// The session authorized these commands when it admitted them. This check is needed when a reload
-// has changed the user's rights since then.
+// Checks the user's permissions for the pipeline's next command again. They were already checked
+// when the request arrived, but the users may have been reloaded since then.
 Status Evaluator::CheckRights(const Pipeline& pipeline) const {
   const User* const user = pipeline.login.user.get();
   for (std::size_t i = pipeline.next; i < pipeline.After(pipeline.next); ++i) {
@@ -145,7 +146,7 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   }
   unfinished_.reset();
   if (needs_disk_ || needs_ > pipeline.work_class) {
-    key_reads_ = reads_before;  // The command will run again and count its reads then.
+    key_reads_ = reads_before;  // The command will run again, so discard its hit and miss counts.
     call.Undo();
     out.resize(begin);
     pipeline.work_class = needs_;
@@ -198,8 +199,9 @@ bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& ou
   } else if (is_long || (pipeline.lookups() > kLookahead &&
                          std::any_of(pipeline.commands().begin(), pipeline.commands().end(),
                                      has_several_keys))) {
-    // A long command, or a multi-key command whose keys may span several batches of lookups, needs
-    // a snapshot to see one consistent state.
+    // Take a snapshot for a long command, and for a multi-key command whose keys may be looked up
+    // in more than one batch. Otherwise the command's reads could see different states of the
+    // database.
     snapshot_ = db_->GetSnapshot();
   }
   BeginSlice();

@@ -1,17 +1,18 @@
-// Runs the commands of pipelines against the database. Reactors, worker pools and the sequencer all
-// use it, and it is the only place that enforces the work budget (work.h).
+// Runs client commands against the database. The event loop threads, the worker pools and the
+// sequencer all use an Evaluator. It is the only place that limits how much work a command may do
+// (see work.h).
 //
-// A command first runs with the small budget of a short command. If it exceeds that budget, it is
-// undone and marked as long, and the caller queues it again so that other connections go first. A
-// long command runs in slices if it is a Task and is not part of a turn. Any other long command
-// runs to completion, or fails when it exceeds LongCommandWork.
+// Every command first runs with a small work limit. If it exceeds that limit, it is undone and
+// marked as long, and the caller queues it again so that other connections go first. A long command
+// that is implemented as a Task runs in time slices, except on the sequencer's thread. Any other
+// long command runs to completion, or fails when it exceeds LongCommandWork.
 //
-// Keys are looked up in advance, in batches of kLookahead keys that may span commands and
-// pipelines, so that their cache misses overlap. One batch loads at most kLookaheadBytes, so large
-// values are read one at a time.
+// Keys are looked up in advance, in batches of kLookahead keys, so that their cache misses overlap.
+// A batch may span commands and pipelines. It loads at most kLookaheadBytes, so large values are
+// read one at a time.
 //
-// Thread safety: none. Lifetime: an Evaluator is used for one slice or one turn, because it pins
-// the values that it has read. The pipelines must outlive it.
+// Thread safety: none. Lifetime: an Evaluator pins the values that it has read, so it is kept only
+// for one time slice or one round of the sequencer. The pipelines must outlive it.
 #pragma once
 
 #include <array>
@@ -40,8 +41,8 @@ struct Value {
 };
 using Found = std::optional<Value>;
 
-// The part of a command that can be suspended and resumed, so that it runs in slices. See
-// Call::RunInSlices.
+// The resumable part of a long command. The server runs a Task in time slices, and serves other
+// connections in between. See Call::RunInSlices.
 class Task {
  public:
   virtual ~Task() = default;
@@ -50,7 +51,7 @@ class Task {
   virtual Result<bool> Run(Call& call) = 0;
 };
 
-// The state that a suspended command needs to continue in its next slice.
+// The state that a paused command needs in order to continue in its next time slice.
 struct Suspension {
   std::shared_ptr<Db> db;
   std::optional<Snapshot> snapshot;
@@ -66,13 +67,16 @@ class Evaluator final : private protocol::ReplyMemory {
   // keeps in flight.
   static constexpr std::size_t kLookahead = 16;
 
-  // Describes the thread that runs the commands, which determines the state that they may use. A
-  // worker pool has neither a session nor a write set.
+  // Describes where the commands run, which determines the state that they may use. An event loop
+  // thread provides the session, the sequencer provides the write set, and a worker pool provides
+  // neither.
   struct Place {
-    Session* session = nullptr;  // Set on a reactor, which must not wait for the disk.
+    // Set only on an event loop thread, which must not wait for the disk.
+    Session* session = nullptr;
     WriteSet* writes = nullptr;  // Set on the sequencer's thread.
-    // The number of pipelines that are waiting for this worker pool. A task yields only if it is
-    // above 0, or if this pointer is null.
+    // Points to the number of pipelines that are waiting for this worker pool. While that number is
+    // 0, a long task keeps running instead of yielding. If the pointer is null, the task yields
+    // after every time slice.
     const Relaxed* waiting = nullptr;
   };
 
@@ -82,16 +86,18 @@ class Evaluator final : private protocol::ReplyMemory {
   Evaluator& operator=(const Evaluator&) = delete;
   ~Evaluator() override { service_.metrics.Add(key_reads_); }
 
-  // Appends the keys that the pipeline will look up to the plan, which is the list of keys to look
-  // up in advance. Returns the position of the pipeline's first key in the plan. Pass it to Run as
-  // `planned`.
+  // Adds the keys that the pipeline will read to the list of keys to prefetch. Returns the position
+  // of the pipeline's first key in that list, which the caller must pass to Run as `planned`.
   std::size_t Plan(const Pipeline& pipeline);
   // Runs the pipeline's next command and appends its reply to `out`. Returns false if the command
-  // has not finished, which has one of three causes: it needs to read from disk but runs on a
-  // reactor, it needs a higher work_class, or it was suspended at the end of a slice.
+  // has not finished, for one of three reasons:
+  //  - It must read from disk, but this is an event loop thread.
+  //  - It exceeded its work limit, and must run again with a higher work_class.
+  //  - It was suspended at the end of its time slice.
   bool Run(Pipeline& pipeline, std::size_t planned, std::string& out);
-  // Runs the pipeline's commands for at most one slice. Returns false if a command did not finish
-  // (see Run). REQUIRES: this is the only planned pipeline, or all planned pipelines together have
+  // Runs the pipeline's commands for at most one time slice. Returns false if a command did not
+  // finish (see Run).
+  // REQUIRES: Plan was called only for this pipeline, or all pipelines passed to Plan together have
   // at most kLookahead keys.
   bool RunSome(Pipeline& pipeline, std::size_t planned, std::string& out);
   bool RunSome(Pipeline& pipeline, std::string& out) {
@@ -130,14 +136,15 @@ class Evaluator final : private protocol::ReplyMemory {
   const Place place_;
   std::uint64_t now_ms_;
   std::vector<std::string_view> plan_;
-  // Set if a command's keys may need more than one batch of lookups, so that all batches see the
-  // same state.
+  // The snapshot that lookups read from. It is set if a command's keys may need more than one batch
+  // of lookups, so that all batches see the same state of the database.
   std::optional<Snapshot> snapshot_;
-  // The results of the two latest batches of lookups, the newer one first. They pin the values.
-  // held_from_ is the position in plan_ at which the newer batch starts.
+  // The results of the two latest batches of lookups, the newer one first. Holding them keeps the
+  // returned values in memory. held_from_ is the index in plan_ of the newer batch's first key.
   std::array<std::vector<KeyLookup>, 2> held_;
   std::size_t held_from_ = kUnplanned;
-  // The destructor adds these counts to the metrics, which saves an atomic addition per command.
+  // Keyspace hits and misses. They are collected here and added to the shared metrics in the
+  // destructor, which avoids an atomic addition per command.
   KeyReads key_reads_;
   std::uint64_t work_ = 0;
   std::uint64_t slice_work_end_ = kSliceWork;

@@ -1,5 +1,6 @@
-// A queue of pipelines that are waiting for a thread. Short work is served in FIFO order. Long work
-// is queued separately and is served round-robin by connection.
+// A queue of pipelines that are waiting for a thread. Pipelines with cheap (short) commands are
+// served in FIFO order. Pipelines with expensive (long) commands wait in a separate queue, which is
+// served round-robin by connection.
 //
 // Thread safety: none.
 #pragma once
@@ -30,8 +31,8 @@ class FairQueue {
     short_.pop_front();
     return first;
   }
-  // Removes and returns a long pipeline of the next connection in round-robin order. REQUIRES:
-  // has_long().
+  // Removes and returns a pipeline from the queue of expensive commands, choosing the connections
+  // in round-robin order. REQUIRES: has_long().
   PipelineRef PopLong() {
     auto next = long_.upper_bound(latest_long_);
     if (next == long_.end()) next = long_.begin();

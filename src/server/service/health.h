@@ -28,8 +28,8 @@ class Health {
   void NoteClockLead(std::uint64_t lead_ms) EXCLUDES(mu_);
   void BeginStopping() { stopping_.store(true); }
 
-  // Returns whether a load balancer should send clients to this server. It returns true if the disk
-  // is full, because reads and deletes still work.
+  // Returns whether a load balancer should send clients to this server. A full disk does not make
+  // the server unready, because reads and deletes still work.
   bool ready() const { return !stopping_.load() && halted().ok(); }
   // Returns false if the database is read-only or the latest write failed.
   bool writes_work() const EXCLUDES(mu_) {

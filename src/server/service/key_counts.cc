@@ -14,8 +14,8 @@ namespace {
 constexpr std::uint64_t kQuickCountWork = 256u << 10;
 constexpr std::uint64_t kThoroughCountWork = 192u << 20;
 
-// Counts the keys of the database until that has cost `work_max`. The result is marked as inexact
-// if keys remain.
+// Counts the keys of a logical database, and stops early once it has spent `work_max` units of
+// work. If it stops early, the result is marked as inexact.
 Result<KeyCount> CountWithin(const Db& db, int database, std::uint64_t work_max,
                              std::uint64_t now_ms, std::uint64_t& work) {
   const std::uint64_t work_end = work + work_max;
@@ -28,9 +28,9 @@ Result<KeyCount> CountWithin(const Db& db, int database, std::uint64_t work_max,
   return count;
 }
 
-// Estimates the fraction of stored puts that are still visible, by sampling the first entries of a
-// few tables. The estimate ignores puts that are hidden by tombstones, because the caller subtracts
-// those itself.
+// Estimates the fraction of stored values that are still live, rather than overwritten, expired or
+// covered by a range delete. It samples the first entries of a few SSTables. Values hidden by
+// tombstones are left out of the estimate, because the caller subtracts those itself.
 Result<double> LiveFraction(const Db& db, const KeyRange& stored,
                             const std::vector<const TableStats*>& tables) {
   constexpr std::size_t kSamplesMax = 8;
@@ -122,8 +122,8 @@ Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock&
   const bool thorough = effort == Effort::kThorough && !counting_.exchange(true);
   if (!thorough && cached) return cached->count;
   if (thorough) {
-    // Only one thread at a time runs a thorough count, and its result is cached for all clients, so
-    // the work is not charged to this command.
+    // Do not count this scan against the command's work limit. Its result is cached for all
+    // clients, and only one thread at a time runs such a scan.
     std::uint64_t shared_work = 0;
     count = CountWithin(db, database, kThoroughCountWork, now_ms, shared_work);
     counting_ = false;

@@ -87,8 +87,8 @@ void KeyIterator::Next() {
 }
 
 void KeyIterator::Seek(std::string_view key) {
-  // If two parts remain, the current one holds only the empty key of database 0, which is before
-  // `key`.
+  // The iterator has two parts only while it is at the empty key of database 0, which is stored
+  // apart from the other keys. `key` sorts after the empty key, so drop that part.
   if (parts_.size() > 1) parts_.pop_back();
   parts_.back().Seek(StoredKey(database_, key));
   work_ += kSeekWork;

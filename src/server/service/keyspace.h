@@ -47,9 +47,9 @@ struct KeyRange {
   }
 };
 
-// Returns the ranges of stored keys that hold the given range of client keys, in the order of the
-// client keys. No returned range is empty. There are two ranges if `range` includes both the empty
-// key and other keys of database 0.
+// Translates a range of client keys into the ranges of engine keys that store them, in the order of
+// the client keys. No returned range is empty. The result has two ranges if `range` includes both
+// the empty key and other keys of database 0, because the empty key is stored separately.
 std::vector<KeyRange> StoredRanges(int database, const KeyRange& range);
 
 // Iterates over a range of client keys in one database at a snapshot, and adds the cost of each
@@ -61,8 +61,8 @@ class KeyIterator {
 
   bool Valid() const { return !parts_.empty() && parts_.back().Valid(); }
   void Next();
-  // Moves forward to the first key at or after `key`. REQUIRES: the iterator is valid and its order
-  // is forward, and `key` is after key().
+  // Moves forward to the first key at or after `key`. REQUIRES: the iterator is valid, it iterates
+  // in ascending order, and `key` sorts after the current key.
   void Seek(std::string_view key);
   std::string_view key() const { return ClientKey(parts_.back().key()); }
   const Iterator& at() const { return parts_.back(); }
@@ -74,7 +74,9 @@ class KeyIterator {
   int database_;
   ScanOrder order_;
   std::uint64_t& work_;
-  std::vector<Iterator> parts_;  // one per remaining stored range; the current one is last
+  // One engine iterator for each key range that is still to be read. The last element is the one in
+  // use.
+  std::vector<Iterator> parts_;
 };
 
 }  // namespace beachdb::service

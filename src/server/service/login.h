@@ -17,9 +17,9 @@ namespace beachdb::service {
 // own copy and refresh it themselves, so a reload of the users also applies to commands that are
 // already queued. Thread safety: none.
 struct Login {
-  // Applies the latest reload of the users. The user gets the new rights, or is logged out if the
-  // password has changed or the user was removed. Returns false if the login was already up to
-  // date.
+  // Updates this login after the server has reloaded its users. The user gets the new permissions,
+  // or is logged out if the password has changed or the user was removed. Returns false if the
+  // login was already up to date.
   bool Refresh(const Users& users) {
     if (generation == users.generation()) return false;
     Resolve(users);

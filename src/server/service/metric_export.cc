@@ -12,8 +12,8 @@
 namespace beachdb::service {
 namespace {
 
-// The values of the label "route", in the order of the enum Route. They are released, so "walk"
-// (kScan) and "chore" (kMaintenance) must keep these names.
+// The values of the Prometheus label "route", in the order of the enum Route. Users' dashboards
+// depend on these values, so "walk" (for kScan) and "chore" (for kMaintenance) must not be renamed.
 constexpr const char* kRouteNames[kRoutes] = {"read",  "write",    "walk",
                                               "chore", "password", "session"};
 
@@ -60,8 +60,8 @@ void AddLatencies(const Metrics& metrics, Exposition& out) {
   }
 }
 
-// Returns the counters of a command after passing each through `adjust(name, value)`, where `name`
-// is the counter's key in the StatsBaseline.
+// Returns a command's counters after passing each one through `adjust(name, value)`. `name` is the
+// key under which StatsBaseline stores the counter's value at the last CONFIG RESETSTAT.
 template <typename Adjust>
 CommandCounts AdjustedCommandCounts(const Metrics& metrics, const CommandSpec& spec,
                                     Adjust adjust) {
@@ -234,8 +234,8 @@ CommandCounts CommandCountsSinceReset(const Metrics& metrics, const CommandSpec&
 
 void ResetInfoCounters(Service& service) {
   StatsBaseline::Counters counters;
-  // An empty Stats is enough here, because RESETSTAT resets none of the engine's metrics.
-  // Collecting the real statistics would block the reactor for too long.
+  // Pass an empty Stats object instead of the engine's statistics. CONFIG RESETSTAT resets none of
+  // the engine's metrics, and collecting them would block the event loop for too long.
   for (const ExportedMetric& metric : CollectMetrics(service, Stats())) {
     if (metric.is_reset_by_resetstat())
       counters[metric.name] = static_cast<std::uint64_t>(metric.value);

@@ -16,7 +16,8 @@ namespace beachdb::service {
 // One metric without labels, and its current value.
 struct ExportedMetric {
   const char* section;  // the section of INFO that shows the metric
-  // The field name in INFO and /status. If Redis has the same field, this is the name in Redis.
+  // The metric's field name in INFO and /status. If Redis has an equivalent field, the same name is
+  // used.
   const char* name;
   // The name in /metrics, without the prefix "beachd_". The name of a counter ends in "_total".
   const char* prometheus_name;

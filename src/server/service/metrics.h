@@ -38,8 +38,8 @@ struct CommandMetrics {
   Relaxed nanos;
 };
 
-// The keyspace hits and misses of keys that were read for a client. A lookup that a write command
-// makes only for its own use is not counted.
+// Counts keyspace hits and misses, for keys whose values were read on behalf of a client. A lookup
+// that a write command makes only for its own use is not counted.
 struct KeyReads {
   std::uint64_t hits = 0;
   std::uint64_t misses = 0;
@@ -49,7 +49,8 @@ struct Metrics {
   explicit Metrics(const CommandTable& its_table) : table(its_table) {}
 
   CommandMetrics& Of(const CommandSpec& spec) { return commands[table.IndexOf(spec)]; }
-  // Updates changes_since_sync after a turn has committed. Only the sequencer calls this function.
+  // Updates the number of changes that are not yet synced, after a batch of writes has committed.
+  // Only the sequencer calls this function.
   void NoteCommitted(std::uint64_t changes, bool synced) {
     changes_since_sync = synced ? 0 : changes_since_sync + changes;
   }

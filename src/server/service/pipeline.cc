@@ -47,11 +47,13 @@ std::size_t Pipeline::MemoryWith(std::size_t command_capacity, std::size_t arg_c
          arg_capacity * (sizeof(std::string_view) + sizeof lookups_[0]);
 }
 
-// This tries a spare capacity of 1/2, 1/4, ... of the size, and takes the first that the budget
-// allows. Buffers with more spare capacity than that are shrunk, so that unused space in one buffer
-// cannot keep another from growing. The smallest step is still a fixed fraction of the size, which
-// keeps the cost of copying amortised. Only the new capacities are charged, because the old buffers
-// are freed before this function returns.
+// Grows the buffers by less than the usual doubling. It tries to leave spare capacity of 1/2 of the
+// size, then 1/4, and so on, and uses the first amount that fits the memory budget. The spare
+// capacity is always a fraction of the size, which keeps the cost of copying amortised.
+//
+// A buffer that has more spare capacity than that is shrunk, so that its unused space cannot keep
+// another buffer from growing. Only the new capacities count against the budget, because the old
+// buffers are freed before this function returns.
 Status Pipeline::ReserveTightly(std::size_t commands, std::size_t args, std::size_t bytes) {
   constexpr std::size_t kDivisorMax = 1024;
   for (std::size_t divisor = 2; divisor <= kDivisorMax; divisor *= 2) {
@@ -83,12 +85,15 @@ Status Pipeline::Reserve(std::size_t commands, std::size_t args, std::size_t byt
   const std::size_t allocated = new_capacity(bytes_, bytes) + command_capacity * sizeof(Command) +
                                 arg_capacity * (sizeof(std::string_view) + sizeof lookups_[0]);
   if (allocated == 0) return OkStatus();
-  // A small request in an empty pipeline is never refused. It skips the check, because the buffers
-  // that Clear has kept are still charged and could make the check fail.
+  // A small request in an empty pipeline must never be refused, so it skips the check of the memory
+  // budget. The check could fail even then, because an empty pipeline keeps its old buffers for
+  // reuse and they still count against the budget.
   const bool is_small =
       commands_.empty() && bytes + args * sizeof(std::string_view) <= Budget::kSmall;
   if (!is_small && !charge_.TrySet(charge_.bytes() + allocated)) {
-    // A transaction cannot be split as other pipelines can, so it tries to grow by less.
+    // The memory budget does not allow doubling the buffers. An ordinary pipeline can continue in a
+    // new pipeline, but a queued transaction must stay in one piece, so try a smaller increase for
+    // it.
     if (charge_.kind() == Charge::Kind::kRetained) return ReserveTightly(commands, args, bytes);
     return charge_.Refusal();
   }
@@ -183,8 +188,8 @@ bool Pipeline::Take() {
 
 void Pipeline::Refuse(std::size_t i, const Error& why, std::string& out) const {
   const Command& command = commands_[i];
-  // An EXEC may already have been sent after this refused WATCH. Mark the watch as broken, so that
-  // the EXEC aborts instead of running without protection.
+  // If the refused command is a WATCH, the client may already have sent the EXEC that relies on it.
+  // Mark the watch as broken, so that the EXEC aborts instead of running with unwatched keys.
   if (command.watch != nullptr) command.watch->broken = true;
   // A refused BEACH.NEXT may already have advanced its scan past a page that the client will never
   // get. Close the scan, so that the client cannot continue and silently miss those keys.

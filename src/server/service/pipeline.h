@@ -1,6 +1,7 @@
-// A batch of consecutive commands from one connection that run on the same route, together with a
-// buffer for their replies. It is the unit of work that a reactor submits to the sequencer or to a
-// worker pool. A pipeline is submitted again if some of its commands are left when it comes back.
+// A Pipeline is a batch of consecutive commands from one connection that run on the same thread,
+// together with a buffer for their replies. It is the unit of work that a reactor (an event loop
+// thread) submits to the sequencer or to a worker pool. If a pipeline comes back with commands that
+// have not run yet, the reactor submits it again.
 //
 //   State       Meaning                                   Transitions
 //   kWaiting    It is in a queue.                         Take (by a worker), Abandon
@@ -36,19 +37,20 @@ struct Suspension;
 struct Watch;
 
 struct Command {
-  // Null if the session has already answered the request. The only argument is then the encoded
-  // reply.
+  // The command's entry in the command table. It is null if the session has already answered the
+  // request, and the command's only argument is then the encoded reply.
   const CommandSpec* spec = nullptr;
   std::uint32_t id = 0;  // the request ID in the native protocol
   std::uint8_t database = 0;
   // If true, the reply does not wait for the write to be synced.
   bool buffered = false;
-  // If true, the command's keys are looked up in advance (see Evaluator).
+  // If true, the values of the command's keys are prefetched before it runs (see Evaluator).
   bool looks_up = false;
   // For EXEC, the number of commands after it that belong to its transaction.
   std::uint32_t members = 0;
   std::shared_ptr<Watch> watch = {};  // set only for WATCH and EXEC
-  // The positions of the command's arguments and lookups in the pipeline's arrays.
+  // The next three fields locate the command's arguments and prefetched keys in the arrays of its
+  // Pipeline.
   std::uint32_t first_arg = 0;
   std::uint32_t arg_count = 0;
   std::uint32_t first_lookup = 0;
@@ -56,10 +58,11 @@ struct Command {
 
 class Pipeline {
  public:
-  // A pipeline accepts no more commands once it reaches one of these limits, so that one connection
-  // cannot take up a whole turn.
+  // A pipeline accepts no more commands once it reaches kCommandsMax or kBytesMax, so that a single
+  // connection cannot fill a whole batch of the sequencer.
   static constexpr std::size_t kCommandsMax = 1024;
-  // This limit also applies to the replies that one submission produces.
+  // The size limit of a pipeline's requests. A thread also stops running the pipeline, and returns
+  // it to its connection, once the replies reach this size.
   static constexpr std::size_t kBytesMax = 256u << 10;
 
   Pipeline(std::uint64_t connection_id, Budget& budget,
@@ -67,17 +70,18 @@ class Pipeline {
            Charge::Kind kind = Charge::Kind::kTransient)
       : connection(connection_id), charge_(budget, std::move(owner), kind) {}
 
-  // Reserve and ReserveFor charge and allocate the memory that Add and AddAllOf need. They return
-  // TRYAGAIN if the budget does not allow it. ReserveFor includes space for an EXEC.
+  // Reserve allocates the memory that Add needs, and ReserveFor allocates the memory that AddAllOf
+  // needs plus space for an EXEC command. Both return TRYAGAIN if the memory budget does not allow
+  // it.
   Status Reserve(Arguments args);
   Status ReserveFor(const Pipeline& other);
-  // Appends a command. Copies its arguments, and converts its keys to their stored form
-  // (keyspace.h).
+  // Appends a command. Copies its arguments, and adds the prefix of the logical database to its
+  // keys (see keyspace.h).
   void Add(Command command, Arguments args);
   void AddAllOf(const Pipeline& other);
   // Removes all commands and replies. Keeps the buffers for reuse, unless they are large.
   void Clear();
-  void Account();  // Updates the charge to the memory that the pipeline currently uses.
+  void Account();  // Reports the pipeline's current memory usage to the memory budget.
   Charge& charge() { return charge_; }
 
   const std::vector<Command>& commands() const { return commands_; }
@@ -101,7 +105,8 @@ class Pipeline {
 
   // Marks the pipeline as waiting. The reactor calls this before it submits the pipeline.
   void Send() { state_.store(State::kWaiting); }
-  // Marks a taken pipeline as waiting again. Returns false if it was abandoned.
+  // Marks the pipeline as waiting again, after a worker has claimed it with Take. Returns false if
+  // the reactor has abandoned the pipeline in the meantime.
   bool Requeue();
   // Claims a waiting pipeline for the calling worker. Returns false if it was abandoned.
   bool Take();
@@ -114,7 +119,7 @@ class Pipeline {
   // request that the session has already answered keeps its own reply.
   void Refuse(std::size_t i, const Error& why, std::string& out) const;
 
-  // The session sets these fields when it adds the first command.
+  // The session sets the following fields when it adds the pipeline's first command.
   const std::uint64_t connection;
   protocol::Dialect dialect = protocol::Dialect::kResp2;
   Login login;
@@ -123,16 +128,19 @@ class Pipeline {
   Route route = Route::kRead;
   // If true, the client accepts this pipeline's reply out of order.
   bool unordered = false;
-  bool closed = false;        // If true, no more commands may be added.
-  std::uint64_t timeout = 0;  // for each submission, in nanoseconds
+  bool closed = false;  // If true, no more commands may be added.
+  // How long the connection waits for a worker each time it submits the pipeline, in nanoseconds.
+  std::uint64_t timeout = 0;
 
-  // These fields hold the progress and the results of running the commands.
+  // The following fields hold the progress and the results of running the commands.
   std::size_t next = 0;  // the index of the first command that has no reply yet
   std::string replies;
-  WorkClass work_class = WorkClass::kShort;  // the work class of command `next`
-  // Set while command `next` is suspended between two slices.
+  // How expensive the command at index `next` is known to be.
+  WorkClass work_class = WorkClass::kShort;
+  // The saved state of the command at index `next` while it is paused between two time slices. Null
+  // at all other times.
   std::shared_ptr<Suspension> suspension;
-  // True if the user's rights may have changed since the commands were admitted.
+  // True if the user's permissions may have changed since the commands were first checked.
   bool rights_changed = false;
   struct Selection {
     std::size_t command;
@@ -141,15 +149,16 @@ class Pipeline {
   std::optional<Selection> selected;  // the latest SELECT inside a committed transaction
   // For Route::kPassword, the user whose password was verified, or null if verification failed.
   UserRef verified;
-  // Timestamps in monotonic nanoseconds, and the slowest command, for the latency metrics and the
-  // slow log.
+  // The data for the latency metrics and the slow log: the pipeline's timestamps, in monotonic
+  // nanoseconds, and its slowest command.
   struct Timing {
     std::uint64_t sent = 0;
     std::uint64_t taken = 0;
     std::uint64_t run = 0;  // when the latest command finished
     std::size_t slowest = 0;
     std::uint64_t slowest_nanos = 0;
-    std::string explanation = {};  // a lookup trace of the slowest command, if it was slow
+    // If the slowest command was slow, a trace of how the engine looks up its key.
+    std::string explanation = {};
   } timing;
 
  private:
@@ -158,7 +167,7 @@ class Pipeline {
   void Append(Command command, Arguments args, Keys keys);
   // Moves bytes_ to a buffer of this capacity, and points args_ at the new buffer.
   void SetByteCapacity(std::size_t capacity);
-  // Grows bytes_ if it cannot take `bytes` more.
+  // Grows the argument buffer bytes_ if it has no space for another `bytes` bytes.
   void EnsureByteCapacity(std::size_t bytes);
   // Returns the memory that the pipeline uses if its buffers have these capacities.
   std::size_t MemoryWith(std::size_t command_capacity, std::size_t arg_capacity,
@@ -166,13 +175,15 @@ class Pipeline {
   // Reserves space for this many more commands, arguments and bytes, by doubling the buffers that
   // are too small. Returns TRYAGAIN if the budget does not allow it.
   Status Reserve(std::size_t commands, std::size_t args, std::size_t bytes);
-  // Works like Reserve, but with less spare capacity. It is used when doubling was refused.
+  // Reserves space for this many more commands, arguments and bytes, with as little spare capacity
+  // as the memory budget requires. Reserve calls it if the budget does not allow doubling the
+  // buffers.
   Status ReserveTightly(std::size_t commands, std::size_t args, std::size_t bytes);
 
   std::vector<Command> commands_;
   std::vector<char> bytes_;
   std::vector<std::string_view> args_;
-  std::vector<std::uint32_t> lookups_;  // indexes into args_
+  std::vector<std::uint32_t> lookups_;  // the indexes in args_ of the keys to prefetch
   SharedAtomic<State> state_{State::kTaken};
   Charge charge_;
 };

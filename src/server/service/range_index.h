@@ -54,8 +54,9 @@ class RangeIndex {
     Number before = {};
   };
 
-  // Each entry gives the latest range that covers the keys from this entry's key up to, but not
-  // including, the next entry's key.
+  // Divides the key space into intervals. Each entry starts an interval that ends before the next
+  // entry's key. The entry's value is the number of the latest range delete that covers the
+  // interval, or nullopt if none does.
   std::map<std::string_view, Number> starts_;
   std::vector<Edit> undo_;
 };

@@ -23,7 +23,7 @@ class Rates {
     double bytes_sent = 0;
   };
 
-  // Stores the sample, unless the previous sample is less than 250 ms older.
+  // Stores the sample if at least 250 ms have passed since the previous stored sample.
   void Add(const Sample& sample) EXCLUDES(mu_);
   // Returns the average rates between an earlier sample and `now`. It uses the newest sample that
   // is at least one second old, or the oldest sample if none is that old.

@@ -68,8 +68,9 @@ void Sequencer::Begin(FairQueue& waiting) {
 void Sequencer::RunSlice(Evaluator& evaluator, Proposal& proposal, PipelineRef taken,
                          std::size_t planned, FairQueue& waiting) {
   Pipeline& pipeline = *taken;
-  // Keep the pipeline alive until the turn ends, even if none of its commands runs, because the
-  // evaluator's plan points to its keys.
+  // Take fails if the connection no longer waits for this pipeline. Its commands are then skipped,
+  // but it must stay alive until this batch is finished, because the evaluator's list of keys to
+  // prefetch points into it.
   if (!pipeline.Take()) return proposal.skipped.push_back(std::move(taken));
   pipeline.timing.taken = pipeline.timing.run = service_.clock.MonotonicNanos();
   evaluator.BeginSlice();
@@ -108,7 +109,9 @@ std::optional<Sequencer::Effect> Sequencer::RunNext(Evaluator& evaluator, Propos
     syncs = syncs || change.what == Change::What::kSync;
   }
   if (!stores) {
-    // A durable write that changed nothing must still make earlier writes durable (invariant 4).
+    // The command changed nothing. If it is a durable write, such as a DEL of a missing key, its
+    // reply still depends on earlier writes, so those must be synced first (invariant 4 in
+    // sequencer.h).
     const CommandSpec* const spec = pipeline.commands()[index].spec;
     if (spec == nullptr || !spec->writes() || !syncs) return Effect::kNone;
     if (proposal.may_write != MayWrite::kNothing) proposal.sync = true;
@@ -119,7 +122,8 @@ std::optional<Sequencer::Effect> Sequencer::RunNext(Evaluator& evaluator, Propos
     proposal.puts = proposal.puts || puts;
     return Effect::kWrote;
   }
-  // The turn is not allowed to make this write, so undo the command and reply with an error.
+  // An earlier failure, such as a full disk, has restricted what this batch may write, and the
+  // command breaks that restriction. Undo the command and reply with an error.
   proposal.writes.Rewind(mark);
   pipeline.replies.resize(replied);
   pipeline.Refuse(index, RefusalFor(proposal.failure.error()), pipeline.replies);
@@ -129,7 +133,9 @@ std::optional<Sequencer::Effect> Sequencer::RunNext(Evaluator& evaluator, Propos
 
 void Sequencer::Propose(Proposal& proposal) {
   const Status built = proposal.writes.WriteTo(proposal.batch);
-  CHECK(built.ok());  // The server's size limits are below those of a WriteBatch.
+  // Building the batch cannot fail, because the server's size limits are lower than those of a
+  // WriteBatch.
+  CHECK(built.ok());
   service_.log.Propose(proposal.batch);
 }
 
@@ -141,21 +147,24 @@ ProposalResult Sequencer::Apply(const Proposal& proposal, std::uint64_t index) {
   if (write.result.ok() && proposal.sync && proposal.batch.empty() && unsynced_)
     write.result = db->SyncWal();
   if (write.result.ok()) unsynced_ = !proposal.sync && (unsynced_ || !proposal.batch.empty());
-  // A successful batch without puts is not reported, because deletes can succeed on a full disk.
+  // Report the result to the health monitor, unless the batch succeeded and had no puts. Deletes
+  // can succeed on a full disk, so their success does not show that writes work again.
   if (proposal.puts || !write.result.ok()) service_.health.NoteWrite(write.result);
   if (write.result.ok()) return {};
-  // Only a single node gets here, with one pending proposal. A replica could not undo a batch that
-  // its log has already committed.
+  // The database failed to apply the batch. The code below handles this only for a server without
+  // replication, which has one pending proposal at a time. With replication, the batch would
+  // already be committed in the replicated log and could not be undone.
   CHECK(proposals_.size() == 1);
   if (const Code code = write.result.error().code(); code == Code::kNoSpace || code == Code::kBusy)
     return {.outcome = ProposalOutcome::kReplaced, .why = write.result};
-  // The engine recovers from a failed WAL append, but not from a failed sync. Another sync shows
-  // which of the two happened.
+  // Find out whether the write failed while appending to the WAL or while syncing it, by syncing
+  // again. The engine recovers from a failed append. After a failed sync it returns kShutDown, and
+  // the server must become read-only.
   if (const Status probe = db->SyncWal(); !probe.ok() && probe.error().code() == Code::kShutDown) {
     service_.health.Halt(probe.error());
   }
-  // The WAL may contain the failed batch, so even a write that changes nothing needs a successful
-  // sync before it is acknowledged.
+  // The WAL may contain the failed batch, so record that there may be unsynced data. From now on,
+  // even a write that changes nothing must wait for a successful sync before it is acknowledged.
   unsynced_ = true;
   return {.outcome = ProposalOutcome::kUnknown, .why = write.result};
 }
@@ -213,8 +222,8 @@ bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {
         service_.metrics.writes_unknown.Add();
       }
       if (*effect != Effect::kUnknown && !gives_up) {
-        // Use the budget of a long command, so that the command finishes here and keeps its
-        // position in the turn.
+        // Run the command with the large work limit of a long command. With the small limit it
+        // could be deferred to a later batch, which would change the order of the commands.
         pipeline.work_class = WorkClass::kLong;
         *effect = *RunNext(evaluator, proposal, pipeline, planned);
         continue;
@@ -235,8 +244,9 @@ void Sequencer::Publish(Proposal& proposal) {
   std::shared_ptr<Broadcast> broadcast;
   for (const Change& change : proposal.writes.changes()) {
     if (change.what != Change::What::kPublish) continue;
-    // Look up the subscribers only now, after the commit. A client that subscribed during the turn
-    // and then read the old values must still get the message.
+    // Look up the subscribers after the commit, not when PUBLISH ran. A client may have subscribed
+    // in between and read values from before this batch, and that client must still get the
+    // message.
     std::uint64_t work = 0;
     Audiences audiences = service_.channels.AudiencesOf(change.key, work, UINT64_MAX);
     if (audiences.empty()) continue;

@@ -47,36 +47,37 @@ namespace beachdb::service {
 class Sequencer {
  public:
   static constexpr std::size_t kTurnCommandsMax = 4096;
-  // A turn runs short commands until it has done this much work. It then runs long commands within
-  // the same limit, but always at least one if any is waiting, so that they do not starve.
+  // The work limit of one turn (one batch of commands). The sequencer first runs cheap commands and
+  // then expensive ones, until it reaches this limit. If expensive commands are waiting, it always
+  // runs at least one, so that they do not starve.
   static constexpr std::uint64_t kTurnWorkMax = 2 * kSliceWork;
 
   explicit Sequencer(Service& service) : service_(service) {}
 
-  // Begins a turn with pipelines from `waiting` if the commit log accepts another proposal, and
-  // finishes the oldest turn if its proposal has a result. Appends the pipelines of a finished turn
-  // to `answered`; they may still have commands left to run. Returns false if there was nothing to
-  // do.
+  // Advances the sequencer by one step, and returns false if there was nothing to do. If the commit
+  // log can accept another proposal, it runs pipelines from `waiting` and proposes their writes as
+  // one batch. If the oldest proposal has a result, it finishes that batch and appends its
+  // pipelines to `answered`. Those pipelines may still have commands left to run.
   bool Step(FairQueue& waiting, std::vector<PipelineRef>& answered);
 
  private:
   enum class MayWrite : std::uint8_t { kAll, kDeletions, kNothing };
-  // The commands of one pipeline that ran in a turn. Their indexes are [from, to).
+  // The commands of one pipeline that ran as part of a batch. Their indexes are [from, to).
   struct PipelineSlice {
     PipelineRef pipeline;
     std::size_t from = 0;
     std::size_t to = 0;
     bool publishes = false;
   };
-  // Records whether a command wrote in its turn. kUnknown means that its writes may or may not have
-  // been applied.
+  // Records whether a command added writes to the batch. kUnknown means that it did, but that the
+  // writes may or may not have been applied.
   enum class Effect : std::uint8_t { kNone, kWrote, kUnknown };
   struct Proposal {
     explicit Proposal(Service& service) : writes(service.watches, service.memory) {}
     WriteSet writes;
     std::vector<PipelineSlice> slices;
-    // Pipelines of which no command ran. They are kept alive because the evaluator's plan points to
-    // their keys.
+    // The pipelines that were taken from the queue for this batch but ran no command. They are kept
+    // alive because the evaluator's list of keys to prefetch points into them.
     std::vector<PipelineRef> skipped;
     std::vector<Effect> effects;  // one for each command in `slices`, in order
     WriteBatch batch;
@@ -89,8 +90,9 @@ class Sequencer {
   void Begin(FairQueue& waiting);
   void RunSlice(Evaluator& evaluator, Proposal& proposal, PipelineRef taken, std::size_t planned,
                 FairQueue& waiting);
-  // Runs the pipeline's next command and returns its effect. Returns nullopt if the command
-  // exceeded the budget of a short command and was undone.
+  // Runs the pipeline's next command and returns whether it wrote (see Effect). Returns nullopt if
+  // the command turned out to be expensive and was undone, so that it can run again with a larger
+  // work limit.
   std::optional<Effect> RunNext(Evaluator& evaluator, Proposal& proposal, Pipeline& pipeline,
                                 std::size_t planned);
   void Propose(Proposal& proposal);
@@ -98,11 +100,11 @@ class Sequencer {
   // Writes a committed batch to the database. If that fails, the result tells whether the batch may
   // have been applied.
   ProposalResult Apply(const Proposal& proposal, std::uint64_t index);
-  // Evaluates a failed turn again and proposes it again. Returns false if the turn is given up
-  // instead, in which case all its commands have error replies.
+  // Runs the commands of a failed proposal again, and proposes the new batch. Returns false if no
+  // retry is left, in which case every command gets an error reply.
   bool Redo(Proposal& proposal, const ProposalResult& result);
-  // Passes the turn's pub/sub messages to the reactors. The publishers' pipelines go with the
-  // messages, and are answered after the delivery.
+  // Passes the pub/sub messages of a committed batch to the reactors for delivery. The publishers'
+  // pipelines are passed along, so that the publishers get their replies only after the delivery.
   void Publish(Proposal& proposal);
   static void Complete(Proposal& proposal, std::vector<PipelineRef>& answered);
 

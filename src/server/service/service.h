@@ -53,8 +53,8 @@ struct Service {
   Service(const CommandTable& its_commands, Settings& its_settings, Environment& its_environment,
           CommitLog& its_log, Host& its_host, const Logger::Sink& sink);
 
-  // These functions return the connection limits of the main port and of the HTTP port. Together
-  // the limits leave a quarter of the process's file descriptors for the storage engine.
+  // Return the maximum number of connections on the main port and on the HTTP port. The two limits
+  // are chosen so that a quarter of the process's file descriptors remain for the storage engine.
   std::uint64_t ConnectionsMax() const;
   std::uint64_t HttpConnectionsMax() const;
 

@@ -32,12 +32,12 @@ Error NoSuchCommand(Arguments args) {
                                      EscapeBytes(args[0]), shown));
 }
 
-// Returns the memory that is charged for a subscription.
+// Returns the number of bytes that a subscription counts against the memory budget.
 std::size_t BytesOf(const Subscription& subscription) { return 2 * subscription.name.size() + 384; }
 
-// Limits the pattern bytes after the first '*', summed over a connection's patterns. Matching may
-// compare each of those bytes with every byte of a channel name, and it runs on the sequencer's
-// thread, where it delays all writes.
+// Limits the total length of a connection's subscription patterns, counting only the bytes after
+// each pattern's first '*'. Matching may compare each of those bytes with every byte of a channel
+// name. It runs on the sequencer's thread, so slow matching would delay all writes.
 constexpr std::size_t kWildcardBytesMax = 4096;
 std::size_t WildcardBytesOf(const Subscription& subscription) {
   const std::size_t star = subscription.name.find('*');
@@ -55,8 +55,8 @@ Session::Session(Service& service, std::uint64_t id, std::string address)
                         .address = std::move(address),
                         .since = service_.clock.MonotonicNanos(),
                         .activity = activity_});
-  // Store the user's name in the client registry now, so that CLIENT KILL USER finds this
-  // connection.
+  // CurrentUser stores the user's name in the registry of connections as a side effect. Call it
+  // now, so that CLIENT KILL USER can find this connection before it has sent a command.
   CurrentUser();
 }
 
@@ -126,8 +126,8 @@ Status Session::Check(const CommandSpec* spec, Arguments args) {
   return OkStatus();
 }
 
-// Returns whether the session answers the command itself, at admission. Such commands do not access
-// keys, so they need not wait for earlier writes.
+// Returns whether the session answers the command immediately, instead of passing it on to be run.
+// Such commands do not access keys, so they need not wait for earlier writes.
 bool Session::IsAnsweredHere(const CommandSpec& spec) const {
   if (transaction_.active()) return !spec.has(kNotQueued) || spec.is(Special::kDiscard);
   return spec.is(Special::kMulti) || spec.is(Special::kUnwatch) || spec.is(Special::kSelect) ||
@@ -195,8 +195,9 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   if (!Fit(pipeline, route, request)) return false;
   if (allowed.ok()) allowed = ReserveMemory(*spec, args, pipeline);
   if (!allowed.ok() && !answered_here) {
-    // Memory was refused. Let the request try again in an empty pipeline, where a small request is
-    // always accepted.
+    // The memory budget has no space for this request. If the pipeline already has commands, return
+    // false, so that the caller runs them and then retries with an empty pipeline. An empty
+    // pipeline always accepts a small request.
     if (!pipeline.commands().empty()) return false;
     pipeline.route = Route::kRead;
     if (spec->is(Special::kWatch)) transaction_.CurrentWatch()->broken = true;
@@ -243,7 +244,7 @@ void Session::AnswerHere(const CommandSpec& spec, Arguments args, std::size_t in
   } else if (spec.is(Special::kMulti)) {
     transaction_.Begin(authenticator_.user());
     reply.Ok();
-  } else {  // DISCARD or UNWATCH
+  } else {  // The command is DISCARD or UNWATCH.
     transaction_.Reset();
     reply.Ok();
   }

@@ -1,6 +1,7 @@
 // The state of one client connection, such as its protocol, database, user, transaction and
-// subscriptions. The session also admits the connection's requests into pipelines, after checking
-// that the command exists, has the right number of arguments, and is allowed by the user's ACL.
+// subscriptions. The session also groups the connection's requests into batches called pipelines.
+// It first checks that each command exists, has the right number of arguments, and is allowed by
+// the user's ACL.
 //
 // Consecutive reads share a pipeline. A pipeline that starts with a write accepts both reads and
 // writes, so `SET a 1, GET a, SET a 2, GET a` in one packet returns 1 and 2 and needs only one
@@ -35,19 +36,20 @@ class Session {
   // false, without adding it, if the request cannot join this pipeline. The caller must then offer
   // it again with an empty pipeline.
   bool Admit(const protocol::Request& request, Pipeline& pipeline);
-  // Updates the session, the latency metrics and the slow log after the pipeline has come back with
-  // replies.
+  // Updates the session, the latency metrics and the slow log after commands of the pipeline have
+  // run and produced replies.
   void NoteAnswered(Pipeline& pipeline, std::uint64_t now);
   // Records in the latency metrics and the slow log that a submitted pipeline has missed its
   // deadline. `from` is the index of its first command without a reply.
   void NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t sent, std::uint64_t now);
-  // Returns whether the session still has the subscription and its user may read the message's
-  // channel.
+  // Returns whether `message` should be delivered to this connection. The connection must still
+  // have the subscription, and its user must be allowed to read the message's channel.
   bool Wants(const Subscription& subscription, const Message& message);
   // Closes the scans that have not been used for longer than the option scan-timeout.
   void CloseUnusedScans(std::uint64_t now);
 
-  // Sets the name from the client's TLS certificate. A user with that name needs no password.
+  // Records the name in the client's TLS certificate. If a user with that name exists, the client
+  // is logged in as that user without a password.
   void SetCertifiedName(std::string name);
   // Logs in as `user`, which is the result of VerifyPassword. Returns WRONGPASS if `user` is
   // nullptr, and sets `closing` after too many failures.
@@ -83,12 +85,14 @@ class Session {
   // Returns the database that the next command uses, which a queued SELECT may have changed.
   std::uint8_t NextDatabase() const { return transaction_.selected_database().value_or(database_); }
   void SetDatabase(std::uint8_t database);
-  // Returns whether the command must wait while database_undecided_ is set.
+  // Returns whether the command needs to know which logical database is selected. Such a command
+  // must wait until an earlier transaction that contains a SELECT has finished (see
+  // database_undecided_).
   bool DependsOnDatabase(const CommandSpec* spec, Arguments args) const;
   Status ReserveMemory(const CommandSpec& spec, Arguments args, Pipeline& pipeline);
   bool IsAnsweredHere(const CommandSpec& spec) const;
-  // Returns whether a request of this route can join the pipeline. If the pipeline is empty,
-  // configures it for the request and returns true.
+  // Returns whether the request, which runs on `route`, can be appended to the pipeline. An empty
+  // pipeline accepts any request, and takes its route and timeout from that request.
   bool Fit(Pipeline& pipeline, Route route, const protocol::Request& request);
   void Reject(const CommandSpec* spec, const Error& why, protocol::Reply& reply);
   void AnswerHere(const CommandSpec& spec, Arguments args, std::size_t index,
@@ -101,18 +105,20 @@ class Session {
   const CommandSpec* latest_spec_ = nullptr;  // caches the latest lookup in the command table
   const std::shared_ptr<ConnectionMemory> memory_ = std::make_shared<ConnectionMemory>();
   std::uint8_t database_ = 0;
-  // True if the current pipeline contains a transaction with a SELECT. The database of later
-  // commands then depends on whether that transaction commits.
+  // True if it is not yet known which logical database later commands will use. This happens when
+  // the current pipeline contains a transaction with a SELECT, which takes effect only if the
+  // transaction commits.
   bool database_undecided_ = false;
-  // The index in the current pipeline of the latest SELECT outside a transaction. That SELECT
-  // overrides those of earlier transactions.
+  // The index in the current pipeline of the latest SELECT outside a transaction. If a transaction
+  // earlier in the pipeline also contains a SELECT, this later one takes precedence.
   std::size_t selected_at_ = 0;
 
   Authenticator authenticator_{service_, id_};
   TransactionState transaction_{service_, memory_};
   std::shared_ptr<OpenScans> scans_;
   std::set<Subscription> subscriptions_;
-  std::size_t wildcard_bytes_ = 0;  // the sum of WildcardBytesOf over subscriptions_
+  // The total number of bytes after the first '*' in the patterns of subscriptions_.
+  std::size_t wildcard_bytes_ = 0;
   Charge subscriptions_charge_;
 };
 

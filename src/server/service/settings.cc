@@ -142,8 +142,8 @@ struct Unit {
   std::string_view name;
   std::uint64_t factor;
 };
-// The parser accepts all of these units. A value is printed with the first unit that divides it
-// evenly, so the order matters.
+// The units of sizes and durations. The parser accepts all of them. Their order matters for
+// printing, which uses the first unit that divides the value evenly.
 constexpr Unit kSizeUnits[] = {
     {"tb", kTiB},  {"gb", kGiB},  {"mb", kMiB},  {"kb", kKiB},  {"", 1},     {"b", 1},
     {"tib", kTiB}, {"gib", kGiB}, {"mib", kMiB}, {"kib", kKiB}, {"g", kGiB}, {"m", kMiB},
@@ -178,8 +178,9 @@ std::string FormatSettingValue(const Setting& setting, std::uint64_t number) {
   return "0";
 }
 
-// Parses the lower-case text of a numeric option's value, and returns nullopt if it is malformed. A
-// choice yields the index of its word. The caller checks the option's minimum and maximum.
+// Parses the lower-case text of a numeric option's value, and returns nullopt if it is malformed.
+// For an option that takes one of several words, it returns the word's index. The caller checks the
+// option's minimum and maximum.
 std::optional<std::uint64_t> ParseSettingValue(const Setting& setting, std::string_view text) {
   if (setting.is_switch() && (text == "true" || text == "1")) return 1;
   if (setting.is_switch() && (text == "false" || text == "0")) return 0;
@@ -213,8 +214,8 @@ std::string DescribeAcceptedValues(const Setting& setting) {
                      FormatSettingValue(setting, setting.max));
 }
 
-// Maps the names of Redis options, and other names that users are likely to try, to the advice that
-// the error "no such option" includes.
+// Hints for the error "no such option". Each entry maps a name that users are likely to try, such
+// as a Redis option, to advice on what to use instead.
 constexpr std::pair<std::string_view, std::string_view> kOptionHints[] = {
     {"requirepass", "use password-hash, with the output of beachd --hash-password"},
     {"password", "use password-hash, with the output of beachd --hash-password"},

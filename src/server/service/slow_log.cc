@@ -22,8 +22,8 @@ void SlowLog::Add(const Pipeline& pipeline, std::size_t i, std::string why, Clie
                   std::uint64_t nanos, std::int64_t second) {
   constexpr std::size_t kKept = 128, kArgsShown = 32, kBytesShown = 128;
   const Command& command = pipeline.commands()[i];
-  // Do not log AUTH and HELLO. Password hashing is slow by design, and their arguments contain the
-  // password.
+  // Keep AUTH and HELLO out of the slow log. Their arguments contain the password, and they are
+  // expected to be slow because they hash it.
   if (command.spec == nullptr || command.spec->route == Route::kPassword) return;
   SlowRequest slow{.second = second,
                    .micros = static_cast<std::int64_t>(nanos / 1000),

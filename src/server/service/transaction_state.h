@@ -1,8 +1,8 @@
 // The transaction state of one connection: the commands queued since MULTI, and the watched keys.
 //
-// Nothing runs while it is queued. EXEC copies the queued commands into the connection's pipeline,
-// and the sequencer then runs them together in one turn. As in Redis, an error while queueing makes
-// the later EXEC fail with EXECABORT.
+// Queued commands do not run until EXEC. EXEC copies them into the connection's pipeline, and the
+// sequencer then runs them together and commits them in one batch. As in Redis, an error while
+// queueing makes the later EXEC fail with EXECABORT.
 //
 // Thread safety: none. Only the thread that owns the session uses it.
 #pragma once
@@ -41,13 +41,14 @@ class TransactionState {
   void Begin(UserRef user);
   // Discards the queued commands and stops watching all keys.
   void Reset();
-  // Makes an active transaction fail at EXEC if `user` differs from the user who began it, even if
-  // only in its rights.
+  // Tells the transaction that the connection's user is now `user`. If that is not the user who
+  // sent MULTI, or if the user's permissions have changed, the transaction will fail at EXEC.
   void NoteUser(const UserRef& user);
-  // Returns the connection's watch, and creates it if there is none.
+  // Returns the Watch object that holds the connection's watched keys, and creates it if there is
+  // none.
   const std::shared_ptr<Watch>& CurrentWatch();
 
-  // All remaining functions require active().
+  // The functions below may be called only between MULTI and EXEC, while active() is true.
 
   // Returns an error if the command is not allowed in a transaction, if it would make the
   // transaction larger than max-request-size, or if it is the EXEC of a failed transaction.
@@ -62,8 +63,8 @@ class TransactionState {
   void Fail();
   // Reserves the memory that AddExec needs in `pipeline`, or returns TRYAGAIN.
   Status ReserveExec(Pipeline& pipeline) const { return pipeline.ReserveFor(queue_->commands); }
-  // Ends the transaction. Appends `exec` to `pipeline`, followed by the queued commands, and hands
-  // the watch over to `exec`.
+  // Ends the transaction by appending `exec` to `pipeline`, followed by the queued commands. The
+  // connection's watched keys move to `exec`, which checks them when it runs.
   void AddExec(Command exec, Arguments args, Pipeline& pipeline);
 
  private:
@@ -71,15 +72,16 @@ class TransactionState {
     CommandQueue(Budget& budget, const std::shared_ptr<ConnectionMemory>& memory, UserRef its_user)
         : commands(0, budget, memory, Charge::Kind::kRetained), user(std::move(its_user)) {}
     Pipeline commands;
-    UserRef user;                          // the user who sent MULTI
-    std::optional<std::uint8_t> database;  // set by the latest queued SELECT
+    UserRef user;  // the user who sent MULTI
+    // The logical database that the latest queued SELECT chose.
+    std::optional<std::uint8_t> database;
     bool failed = false;
   };
 
   Service& service_;
   const std::shared_ptr<ConnectionMemory> memory_;
   std::unique_ptr<CommandQueue> queue_;  // null outside a transaction
-  std::shared_ptr<Watch> watch_;         // null before the first WATCH
+  std::shared_ptr<Watch> watch_;         // the watched keys; null before the first WATCH
 };
 
 }  // namespace beachdb::service

@@ -31,8 +31,8 @@ struct User {
   std::vector<std::string> writes;
   bool admin = false;  // An admin may run every command on every key.
 
-  // Check returns NOPERM unless the user has the right for the key, or for the whole range. May
-  // returns the same decision as a bool.
+  // Check() returns a NOPERM error unless the user has the permission `right` for the key, or for
+  // the whole range. May() makes the same check and returns a bool.
   Status Check(Right right, std::string_view key) const;
   Status Check(Right right, const KeyRange& range) const;
   bool May(Right right, std::string_view key) const;
@@ -41,9 +41,9 @@ struct User {
 using UserRef = std::shared_ptr<const User>;
 
 inline constexpr int kPasswordCost = 14;  // A hash at this cost takes 16 MiB and about 50 ms.
-// Returns the hash of `password` with a new random salt, in the format above.
+// Returns the hash of `password` with a new random salt, in the format "scrypt:COST:SALT:HASH".
 Result<std::string> HashPassword(std::string_view password, int cost = kPasswordCost);
-// Returns kInvalidArgument if `hash` is not in the format above.
+// Returns kInvalidArgument if `hash` is not in the format "scrypt:COST:SALT:HASH".
 Status CheckPasswordHash(std::string_view hash);
 
 class Users {
@@ -59,9 +59,9 @@ class Users {
   // TLS certificate, or "default" if authentication is off. Returns nullptr if the connection must
   // log in first.
   UserRef WithoutPassword(std::string_view certified_name) const EXCLUDES(mu_);
-  // Returns the user if the password is correct, and nullptr otherwise. This computes a slow hash,
-  // unless the same password was verified before. Many clients that reconnect at once therefore
-  // cost only one slow hash.
+  // Returns the user if the password is correct, and nullptr otherwise. The first check of a
+  // password computes a slow hash. A correct password is then cached, so that many clients can
+  // reconnect at once without repeating the slow hash.
   UserRef Verify(std::string_view name, std::string_view password) EXCLUDES(mu_);
 
  private:
@@ -69,7 +69,8 @@ class Users {
   mutable Mutex mu_;
   std::map<std::string, UserRef, std::less<>> users_ GUARDED_BY(mu_);
   UserRef anonymous_ GUARDED_BY(mu_);
-  // Maps a stored password hash to a fast hash of the password that was verified against it.
+  // The cache of correct passwords. It maps a user's stored (slow) password hash to a fast hash of
+  // the password that matched it.
   std::map<std::string, std::string> verified_ GUARDED_BY(mu_);
 };
 

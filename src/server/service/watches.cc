@@ -6,8 +6,10 @@ namespace beachdb::service {
 
 std::shared_ptr<Watch> Watches::Begin(Budget& budget,
                                       const std::shared_ptr<ConnectionMemory>& owner) {
-  // A turn's undo log may still need the Watch after the watch has ended. The returned pointer
-  // therefore has its own reference count, and its deleter only ends the watch.
+  // The Watch object must be able to outlive the watch, because the sequencer may still need it to
+  // undo a failed batch. The returned pointer therefore has a separate reference count. When its
+  // last copy is destroyed, the deleter stops watching the keys, but other references keep the
+  // object alive.
   auto object = std::make_shared<Watch>(budget, owner);
   open_.Add();
   return {object.get(), [this, object](Watch* watch) { End(*watch); }};

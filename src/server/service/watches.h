@@ -1,8 +1,8 @@
 // Implements WATCH. The sequencer marks a watch as touched when it writes one of the watched keys.
 // This needs no snapshot, so an idle client does not keep old versions on disk.
 //
-// A key is removed from the table when it is written. Later writes to that key therefore do not
-// visit the watches that are already marked.
+// When a watched key is written, it is removed from the table of watched keys. Later writes to that
+// key therefore do not spend time on watches that are already marked.
 //
 // Thread safety: only the sequencer calls Add, Touch and Undo. Any thread may begin or end a watch.
 #pragma once
@@ -36,7 +36,7 @@ struct Watch : std::enable_shared_from_this<Watch> {
   // Set, by any thread, if a WATCH command failed. EXEC then aborts.
   std::atomic<bool> broken{false};
   Charge charge;
-  // The mutex of Watches guards the following two fields.
+  // The fields `keys` and `ended` are guarded by Watches::mu_.
   std::set<std::string, std::less<>> keys;
   bool ended = false;
 };
@@ -49,7 +49,8 @@ class Watches {
     std::shared_ptr<Watch> watch;
     std::string_view key;
     KeyState state;
-    bool added;  // true if the key was added, false if it was touched
+    // True if the key was added to the watch, and false if a write to the key marked the watch.
+    bool added;
   };
   using Log = std::vector<Step>;
 
@@ -59,8 +60,9 @@ class Watches {
   // Adds `key` to the watch, and records the change in `log`. `state` tells whether the key
   // currently exists. Returns TRYAGAIN if the memory budget does not allow it.
   Status Add(Watch& watch, std::string_view key, KeyState state, Log& log) EXCLUDES(mu_);
-  // Touch marks the watches on one key, or the watches on the existing keys in [from, to). It
-  // records its changes in `log`.
+  // Reports a write, and marks the affected watches so that their EXEC aborts. The first overload
+  // handles a write to one key. The second handles a range delete of [from, to), which affects only
+  // watched keys that exist. Both record their changes in `log`.
   void Touch(std::string_view key, Log& log) EXCLUDES(mu_);
   void Touch(std::string_view from, std::string_view to, Log& log) EXCLUDES(mu_);
   void Undo(const Step& step) EXCLUDES(mu_);

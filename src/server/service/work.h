@@ -14,21 +14,23 @@
 
 namespace beachdb::service {
 
-// The fixed cost of one command, lookup, change or visited entry. Its bytes are counted in
-// addition.
+// The fixed cost, in work units, of one command, lookup, write or scanned entry. Each of its bytes
+// costs one more unit.
 inline constexpr std::uint64_t kEntryWork = 128;
 inline constexpr std::uint64_t kRangeDeleteWork = 64 * kEntryWork;
 inline constexpr std::uint64_t kGlobStepWork = 4;
 // The cost of sending one message to one subscriber.
 inline constexpr std::uint64_t kDeliveryWork = 32;
 
-// The budget of a short command. A command that needs more is undone and runs again as long work.
+// The work limit for the first attempt to run a command. A command that needs more is undone, and
+// runs again later with a larger limit (WorkClass::kLong).
 inline constexpr std::uint64_t kShortCommandWork = 1u << 20;
-// The length of a slice. After this much work or time, a thread switches to another connection.
+// The length of a time slice. After this much work or time, a thread switches to another
+// connection.
 inline constexpr std::uint64_t kSliceWork = 2u << 20;
 inline constexpr std::uint64_t kSliceNanos = 10 * kMillisecond;
 
-// Returns the work limit for a long command or transaction that cannot run in slices.
+// Returns the work limit for an expensive command or transaction that cannot be paused and resumed.
 inline std::uint64_t LongCommandWork(const Settings& settings) {
   return std::max<std::uint64_t>(4 * settings.max_request_size, 64u << 20);
 }
@@ -37,7 +39,7 @@ inline std::uint64_t LongCommandWork(const Settings& settings) {
 enum class WorkClass : std::uint8_t {
   kShort,
   kLong,
-  // The command makes an engine call that can be neither limited nor split into slices.
+  // The command calls an engine function whose cost has no limit and that cannot be paused.
   kUnbounded,
 };
 

@@ -66,9 +66,9 @@ void WriteSet::Rewind(Mark mark) {
   }
 }
 
-// The batch is applied atomically, so a change can be left out if the index shows that a later
-// change overwrites it. A counter that is incremented many times in a turn thus enters the batch at
-// most twice.
+// Skips each change that the index shows to be overwritten by a later change. This is safe because
+// the batch is applied atomically, so no reader could see the overwritten value. For example, a
+// counter that is incremented many times appears in the batch at most twice.
 Status WriteSet::WriteTo(WriteBatch& batch) const {
   std::vector<bool> replaced(changes_.size());
   for (const std::size_t i : replaced_) {

@@ -1,12 +1,12 @@
-// The writes of one turn of the sequencer that are not in the database yet. Later commands read
-// them as an overlay on the database. At the end of the turn they become one batch, which the
-// engine applies atomically.
+// Collects the writes of one round (turn) of the sequencer, before they reach the database. Later
+// commands read them as an overlay on the database. At the end of the round they become one batch,
+// which the engine applies atomically.
 //
 // The writes are kept as a list of changes, so a failed command is undone by truncating the list.
-// The index for lookups is built lazily on the first read, so blind writes do not pay for it.
+// The index for lookups is built on the first read, so commands that only write do not pay for it.
 //
 // Thread safety: only the sequencer uses a WriteSet. Lifetime: the key and value of a change must
-// outlive the WriteSet. Use Keep to copy bytes that would not.
+// outlive the WriteSet. If they might not, copy them with Keep.
 #pragma once
 
 #include <cstddef>
@@ -30,7 +30,7 @@ struct Change {
     kPut,
     kDelete,
     kDeleteRange,  // Deletes the keys in [key, value).
-    kPublish,      // Publishes `value` on the channel `key` after the turn has committed.
+    kPublish,      // Publishes `value` on the channel `key` after the commit.
     kSync,         // Makes all earlier writes durable.
   };
   What what = What::kPut;
@@ -56,8 +56,9 @@ class WriteSet {
 
   WriteSet(Watches& watches, Budget& budget) : watches_(watches), charge_(budget) {}
 
-  // Charges `bytes` of memory that the turn is about to allocate, or returns TRYAGAIN. The first
-  // kFreeBytes of a turn are not charged, and so are never refused.
+  // Counts `bytes` that the caller is about to allocate against the memory budget, or returns
+  // TRYAGAIN if they do not fit. The first kFreeBytes of each WriteSet are not counted, and so are
+  // never refused.
   Status Reserve(std::size_t bytes);
   void AddHook(Hook hook) { hooks_.push_back(std::move(hook)); }
   void RunCommitHooks();
@@ -69,12 +70,13 @@ class WriteSet {
   bool IsNewestBuffer(std::string_view bytes) const {
     return !kept_.empty() && kept_.front().data() == bytes.data();
   }
-  // Appends a change, and marks the watches on the keys that it writes.
+  // Appends a change. If clients watch (WATCH) a key that it writes, their transactions will abort.
   void Add(const Change& change);
   // Returns a copy of `bytes` that lives as long as the WriteSet.
   std::string_view Keep(std::string_view bytes) { return kept_.emplace_front(bytes); }
-  // Returns the latest put, delete or range delete that affects `key`, in this write set or in one
-  // below it. Returns nullptr if there is none, and the caller must then read the database.
+  // Returns the latest put, delete or range delete that affects `key`. It searches this write set
+  // and then the earlier uncommitted ones (see `below`). Returns nullptr if there is none, and the
+  // caller must then read the database.
   const Change* Find(std::string_view key);
 
   Mark mark() const { return {changes_.size(), watch_log_.size(), hooks_.size()}; }
@@ -88,7 +90,7 @@ class WriteSet {
   // Appends the puts, deletes and range deletes to `batch`.
   Status WriteTo(WriteBatch& batch) const;
 
-  // The write set of the previous turn while that turn is pending, and null otherwise.
+  // The write set of the previous batch while that batch is not yet committed, and null otherwise.
   WriteSet* below = nullptr;
 
  private:
@@ -104,8 +106,8 @@ class WriteSet {
   std::vector<Change> changes_;
   std::size_t bytes_ = 0;
   std::forward_list<std::string> kept_;
-  // The index. It covers the first replaced_.size() changes. latest_ maps each key to the position
-  // of its latest put or delete.
+  // The index for Find. It maps each key to the position in changes_ of its latest put or delete.
+  // The index is built lazily, and covers only the first replaced_.size() changes.
   std::unordered_map<std::string_view, std::size_t> latest_;
   // For each indexed change, the position of the previous put or delete of the same key, or kNone.
   std::vector<std::size_t> replaced_;

@@ -118,7 +118,8 @@ Outcome VerifyBackups(const Common& common, const BackupArguments& arguments, Co
 }
 
 Outcome RestoreBackup(const Common& common, const BackupArguments& arguments, Console& console) {
-  // Resolve "newest" to an ID first, because another backup may be added during the restore.
+  // ID 0 means the newest backup. Look up its real ID before restoring, because another backup may
+  // be added during the restore.
   std::uint64_t id = arguments.id;
   if (id == 0) {
     ASSIGN_OR_RETURN(const BackupList list, beachdb::ListBackups(arguments.repository));

@@ -110,7 +110,8 @@ void Declare(CLI::App& app, CommandLine& line, const char* version) {
   CLI::Option* directory = app.add_option("--db", line.common.directory,
                                           "directory of the database (REQUIRED, or --connect)")
                                ->option_text("DIR");
-  // A repl session already has a database, so it does not get these options.
+  // `version` is null for a command typed in the repl. Such a command uses the session's database,
+  // so the options below are added only for the real command line.
   if (version != nullptr) {
     app.set_version_flag("--version", std::string("beach ") + version);
     AddManFlag(app, "read, write and inspect a BeachDB database", std::string("beach ") + version);
@@ -154,7 +155,7 @@ bool TakesNextWord(const CLI::App* at, const std::string& word) {
   return false;
 }
 
-// Returns the command that the user probably meant by a Redis command or a misspelling.
+// Suggests a `beach` command for an unknown word, which may be a Redis command or a misspelling.
 std::string_view NearestCommand(std::string_view word, const std::vector<std::string>& commands) {
   if (word == "set") return "put";
   if (word == "del") return "delete";
@@ -163,8 +164,9 @@ std::string_view NearestCommand(std::string_view word, const std::vector<std::st
   return NearestWord(word, commands);
 }
 
-// Stores the command that `words` name in `path`, for example "backup create". Throws if a word in
-// the position of a command is unknown, because CLI11 would only report a missing command.
+// Finds the command name in `words`, for example "backup create", and stores it in `path`. Throws
+// an error that names the word if the command is unknown. Without this check, CLI11 would only
+// report that a command is missing.
 void FindCommand(const CLI::App& app, const std::vector<std::string>& words, std::string& path) {
   const CLI::App* at = &app;
   for (std::size_t i = 0; i < words.size() && words[i] != "--"; ++i) {
@@ -178,7 +180,7 @@ void FindCommand(const CLI::App& app, const std::vector<std::string>& words, std
       known.push_back(below->get_name());
       if (below->get_name() == words[i]) found = below;
     }
-    if (known.empty()) break;  // The remaining words are arguments.
+    if (known.empty()) break;  // Without subcommands, the remaining words are arguments.
     if (found == nullptr) {
       const std::string_view nearest =
           at == &app ? NearestCommand(words[i], known) : NearestWord(words[i], known);
@@ -192,7 +194,8 @@ void FindCommand(const CLI::App& app, const std::vector<std::string>& words, std
   }
 }
 
-// Rejects arguments that cannot work in a repl session: another database, or standard input.
+// Rejects arguments that cannot work in a repl session. A command there cannot use a different
+// database or read from standard input.
 Status CheckInSession(const Common& session, const CommandLine& line) {
   if (line.common.directory != session.directory) {
     return Error(Code::kInvalidArgument,
@@ -212,7 +215,7 @@ ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string
   std::string command;
   try {
     FindCommand(app, words, command);
-    // CLI11 expects reverse order.
+    // CLI11 expects the arguments in reverse order.
     app.parse(std::vector<std::string>(words.rbegin(), words.rend()));
     if (session == nullptr && !line.common.server.empty()) {
       const auto is_db = [](const std::string& word) {
@@ -222,12 +225,13 @@ ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string
         throw CLI::ExcludesError("--connect", "--db");
       line.common.directory = line.common.server;
     }
-    // An empty --connect, as from an unset shell variable, falls back to --db.
+    // --select is valid only with a server. An empty --connect value, for example from an unset
+    // shell variable, counts as no server, and --db is used instead.
     if (session == nullptr && line.common.server.empty() && app.count("--select") > 0) {
       throw CLI::RequiresError("--select", "--connect");
     }
     if (line.needs_database && line.common.directory.empty()) throw CLI::RequiredError("--db");
-  } catch (const CLI::Success& asked) {  // --help, --version, --man
+  } catch (const CLI::Success& asked) {  // CLI11 throws this for --help, --version and --man.
     return PrintAsked(app, asked, console);
   } catch (const CLI::ParseError& e) {
     return Fail("beach",

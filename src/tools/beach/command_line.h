@@ -23,7 +23,8 @@ int RunBeach(int argc, char** argv, const char* version);
 ExitCode RunInSession(const Common& session, const std::vector<std::string>& words,
                       Console& console);
 
-// Calls `look` with a parser that has all commands and options of `beach` declared.
+// Builds a CLI11 parser with all commands and options of `beach`, and passes it to `look` for
+// inspection.
 void DescribeBeach(const std::function<void(const CLI::App& app)>& look);
 
 }  // namespace beachdb::tools

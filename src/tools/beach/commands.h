@@ -20,8 +20,8 @@
 
 namespace beachdb::tools {
 
-struct KeptDatabase;  // database.h
-class Remote;         // remote.h
+struct KeptDatabase;  // defined in database.h
+class Remote;         // defined in remote.h
 
 // The global options, which every command receives.
 struct Common {
@@ -31,7 +31,8 @@ struct Common {
   bool read_only = false;        // reject commands that write
   std::uint64_t wait = 0;        // seconds to wait for another process to close the database
   KeptDatabase* kept = nullptr;  // the repl's open database; nullptr outside the repl
-  // The address from --connect. If it is set, `directory` holds the same text for use in messages.
+  // The server address from --connect. If it is set, `directory` also holds this address, so that
+  // messages can name the database in the same way in both cases.
   std::string server;
   ClientOptions client;
   Remote* remote = nullptr;  // the connection to `server`, or nullptr
@@ -39,7 +40,7 @@ struct Common {
 
 struct PutArguments {
   std::string key;
-  std::optional<std::string> value;  // unset if `from_file` is used
+  std::optional<std::string> value;  // unset if the value is read from `from_file`
   std::string from_file;             // the file that holds the value; "-" is standard input
   bool if_absent = false;
   std::optional<std::string> if_equals;
@@ -57,16 +58,16 @@ struct DeleteArguments {
 };
 
 struct DeleteRangeArguments {
-  std::string from;    // inclusive
-  std::string to;      // exclusive
-  std::string prefix;  // an alternative to `from` and `to`
+  std::string from;    // the first key to delete (inclusive)
+  std::string to;      // the end of the range (exclusive)
+  std::string prefix;  // if set, deletes all keys with this prefix instead
 };
 
 enum class ScanFormat : std::uint8_t { kText, kHex, kTsv, kJsonl, kCsv };
 
 struct ScanArguments {
-  std::string from;  // inclusive; empty for no lower bound
-  std::string to;    // exclusive; empty for no upper bound
+  std::string from;  // the inclusive lower bound; empty for none
+  std::string to;    // the exclusive upper bound; empty for none
   std::string prefix;
   bool reverse = false;
   std::uint64_t limit = 0;  // the maximum number of records; 0 for no limit
@@ -74,9 +75,9 @@ struct ScanArguments {
 };
 
 struct DiffArguments {
-  std::string first;  // the directories of the two databases
+  std::string first;  // the directory of the first database to compare
   std::string second;
-  ScanArguments scan;  // `scan.limit` counts the keys that differ
+  ScanArguments scan;  // the range to compare; its limit applies to differing keys
   bool count = false;  // print only the number of differences
 };
 
@@ -90,9 +91,9 @@ struct LoadArguments {
 enum class ExportFormat : std::uint8_t { kTsv, kJsonl, kCsv, kBatches };
 
 struct ExportArguments {
-  std::string file = "-";  // "-" is standard output
+  std::string file = "-";  // the output file; "-" is standard output
   ExportFormat format = ExportFormat::kTsv;
-  std::string from;  // the bounds are those of ScanArguments
+  std::string from;  // `from`, `to` and `prefix` select the keys to export, as in ScanArguments.
   std::string to;
   std::string prefix;
 };
@@ -125,7 +126,8 @@ struct CheckpointArguments {
 
 struct BackupArguments {
   std::string repository;
-  std::uint64_t id = 0;    // 0 restores the newest backup, or verifies all backups
+  // The ID of the backup. With 0, restore uses the newest backup and verify checks all backups.
+  std::uint64_t id = 0;
   std::string directory;   // the target of a restore
   std::uint64_t keep = 0;  // the number of backups that prune keeps
 };
@@ -149,8 +151,8 @@ struct CompletionArguments {
 };
 
 struct CompactArguments {
-  std::string from;  // inclusive; empty for no lower bound
-  std::string to;    // inclusive; empty for no upper bound
+  std::string from;  // the inclusive lower bound; empty for none
+  std::string to;    // the inclusive upper bound; empty for none
 };
 
 using Outcome = Result<ExitCode>;

@@ -62,8 +62,8 @@ std::string Joined(const std::vector<std::string>& words) {
   return fmt::format("{}", fmt::join(words, " "));
 }
 
-// Calls `visit` for every option that takes a value, with a shell pattern that matches "COMMAND
-// OPTION". The pattern of a global option matches under any command.
+// Calls `visit` for every option that takes a value. It also passes a shell pattern that matches
+// the text "COMMAND OPTION". For a global option, the pattern matches with any command.
 template <typename Visit>
 void VisitValues(const CommandModel& program, Visit visit) {
   for (const Place& place : PlacesOf(program)) {
@@ -77,8 +77,8 @@ void VisitValues(const CommandModel& program, Visit visit) {
   }
 }
 
-// Returns the `case` statement with which the bash and zsh scripts find the current command and
-// skip option values.
+// Returns a shell `case` statement for the bash and zsh completion scripts. They run it on each
+// typed word to determine the current command, skipping the values of options.
 std::string FindPath(const CommandModel& program, std::string_view indent) {
   std::string values;
   VisitValues(program, [&](const std::string& pattern, const OptionModel&) {
@@ -272,7 +272,8 @@ std::vector<std::string> CompletionsOf(const std::vector<std::string>& words,
       candidates = option.choices;
     }
   }
-  // Offer options and subcommands here. The caller completes keys.
+  // If no option value is being completed, offer the command's options and subcommands. Database
+  // keys are completed by the caller.
   if (candidates.empty() && (word.starts_with('-') || !command->commands.empty())) {
     candidates = WordsAt(program, *command);
   }

@@ -20,8 +20,8 @@ enum class IfMissing : std::uint8_t {
 // The database handles that the repl keeps open between commands.
 struct KeptDatabase {
   std::optional<Db> db;  // opened for writing by the first command that writes
-  // A read-only view that is used until `db` is opened. It is reopened after a short time, so that
-  // the session sees the writes of other processes.
+  // A read-only handle that serves reads until `db` is opened. It is reopened after a short time,
+  // so that the session sees the writes of other processes.
   std::optional<Db> view;
   std::chrono::steady_clock::time_point viewed;
 };

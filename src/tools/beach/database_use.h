@@ -1,5 +1,5 @@
-// Gives commands one interface to a database that the command opened, a database that the repl
-// keeps open, or the database of a server. The methods behave like those of Db.
+// Gives the `beach` commands one interface to their database, whether the command opened it, the
+// repl keeps it open, or it is on a server. The methods behave like those of Db.
 #pragma once
 
 #include <cstdint>

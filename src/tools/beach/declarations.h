@@ -13,8 +13,8 @@ class App;
 
 namespace beachdb::tools {
 
-// The parsed arguments of all commands. The CLI::App points into this object, so it must live as
-// long as the App.
+// The parsed arguments of all commands. The parser (CLI::App) holds pointers into this object, so
+// the object must live as long as the parser.
 struct CommandLine {
   Common common;
   PutArguments put;
@@ -40,7 +40,8 @@ struct CommandLine {
   DumpArguments dump;
   CompletionArguments completion;
   bool needs_database = true;
-  std::function<Outcome(Console&)> run;  // set by the callback of the chosen command
+  // Runs the chosen command. The parser sets this when it recognizes the command.
+  std::function<Outcome(Console&)> run;
 };
 
 CLI::App* AddCommand(CLI::App& app, const char* name, const char* what, const char* examples);
@@ -49,16 +50,16 @@ void AddPlain(CLI::App& app, CommandLine& line, const char* name, const char* wh
               const char* examples, Outcome (*run)(const Common&, Console&));
 // Adds the options --from, --to and --prefix.
 void AddBounds(CLI::App& command, std::string& from, std::string& to, std::string& prefix);
-// Adds the options of AddBounds, plus --reverse and --limit.
+// Adds the options --from, --to, --prefix, --reverse and --limit.
 void AddRange(CLI::App& command, ScanArguments& scan);
 
-// Adds put, get, delete, delete-range, scan, count and diff.
+// Adds the commands put, get, delete, delete-range, scan, count and diff.
 void AddRecordCommands(CLI::App& app, CommandLine& line);
-// Adds export and load.
+// Adds the commands export and load.
 void AddTransferCommands(CLI::App& app, CommandLine& line);
-// Adds explain, history, stats, tree, events, why and dump.
+// Adds the commands explain, history, stats, tree, events, why and dump.
 void AddInsideCommands(CLI::App& app, CommandLine& line);
-// Adds compact, flush, checkpoint, backup, verify and salvage.
+// Adds the commands compact, flush, checkpoint, backup, verify and salvage.
 void AddFileCommands(CLI::App& app, CommandLine& line);
 
 }  // namespace beachdb::tools

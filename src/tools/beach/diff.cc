@@ -1,4 +1,5 @@
-// Implements `beach diff`. It scans both databases in step and holds one record of each in memory.
+// Implements `beach diff`. It scans both databases side by side in key order, and holds only one
+// record of each in memory.
 #include <cstdint>
 #include <ctime>
 #include <optional>
@@ -19,7 +20,7 @@ namespace beachdb::tools {
 namespace {
 
 struct Differences {
-  std::uint64_t only_first = 0;  // all three fields count keys
+  std::uint64_t only_first = 0;  // the number of keys that only the first database has
   std::uint64_t only_second = 0;
   std::uint64_t other_values = 0;
 
@@ -43,9 +44,10 @@ Result<std::string> ToLine(ScanFormat format, char side, const Records& at) {
   return line;
 }
 
-// Returns a negative number if the next key is only in `first`, 0 if it is in both, and a positive
-// number if it is only in `second`. Fails if either iterator failed, because its remaining keys
-// would otherwise be reported as missing.
+// Compares the current keys of the two iterators. Returns a negative number if the smaller key is
+// only in `first`, 0 if both have the same key, and a positive number if the smaller key is only in
+// `second`. Returns an error if either iterator failed, because its remaining keys would otherwise
+// be reported as missing.
 Result<int> WhoIsNext(const Records& first, const Records& second) {
   if (!first.Valid()) RETURN_IF_ERROR(first.status());
   if (!second.Valid()) RETURN_IF_ERROR(second.status());
@@ -63,7 +65,8 @@ Result<Differences> Compare(Records& first, Records& second, const DiffArguments
     console.Write("\n");
     return OkStatus();
   };
-  // Show progress only if it cannot mix with the differences on the same terminal.
+  // Show a progress line only if no differences are printed to the terminal, because the two would
+  // garble each other.
   std::optional<Progress> progress;
   if (arguments.count || !console.out_is_terminal()) progress.emplace(console, "comparing", "keys");
   std::uint64_t keys = 0;

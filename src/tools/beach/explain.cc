@@ -20,9 +20,12 @@ void Print(const Common& common, const std::string& text, const std::string& jso
   }
 }
 
-// Returns advice to compact if the trace shows that this would speed up the scan, or else "".
+// Returns advice to run a compaction if the trace shows that it would speed up the scan. Otherwise
+// returns an empty string.
 std::string Conclusion(const ScanExplanation& scan) {
-  constexpr std::uint64_t kManyRuns = 4;  // Every level 0 run adds work to each step of the scan.
+  // Advise a compaction from this many sorted runs in level 0, because a scan must merge all of
+  // them at every step.
+  constexpr std::uint64_t kManyRuns = 4;
   constexpr std::uint64_t kManyDead = 1000;
   const auto runs = static_cast<std::uint64_t>(
       std::count_if(scan.runs.begin(), scan.runs.end(),

@@ -126,7 +126,8 @@ Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId
       case ExportFormat::kTsv: {
         const std::string line = ToTsvLine(it.key(), it.value());
         if (exported.records == 0) {
-          // A first record that looks like a header needs a real header above it.
+          // If the first record looks like a header line, write a real header above it. Otherwise
+          // `beach load` would take the record for the header and skip it.
           RETURN_IF_ERROR(
               out.Write(TsvHeaderColumns(line) ? "Key\tValue\n" : ByteOrderMarkFor(line)));
         }
@@ -158,7 +159,8 @@ Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId
   return exported;
 }
 
-// Names the other databases of the server that hold keys, because an export covers only one.
+// Prints a note that lists the server's other logical databases that hold keys. An export covers
+// only one database, so the user might otherwise miss them.
 Status NoteOtherDatabases(const Common& common) {
   constexpr int kServerDatabases = 16;
   const std::string own = std::to_string(common.client.database);

@@ -26,7 +26,7 @@
 namespace beachdb::tools {
 namespace {
 
-// A batch is committed as soon as it reaches either of these limits.
+// A batch is committed as soon as it reaches kBatchRecords records or kBatchBytes bytes.
 constexpr std::uint32_t kBatchRecords = 1000;
 constexpr std::size_t kBatchBytes = 1u << 20;
 
@@ -62,7 +62,8 @@ class AckLog {
   std::string path_;
 };
 
-// Writes the batch to a server. The empty key, which a batch cannot hold, is sent with SET.
+// Writes the batch to a server. A WriteBatch cannot hold the empty key, so the input uses the
+// placeholder kStoredEmptyKey for it. Records with that key are sent separately with SET.
 Status WriteToServer(Remote& server, const WriteBatch& batch) {
   if (batch.bytes().find(kStoredEmptyKey) == std::string_view::npos)
     return server.client().Write(batch);
@@ -142,7 +143,8 @@ class Loader {
 
   std::uint64_t committed() const { return committed_; }
 
-  // Tells the user why the database may hold fewer or other records than the input.
+  // Prints notes about records that were not stored exactly as they appear in the input, for
+  // example because a key was repeated.
   void SayNotes() {
     for (const std::string& note : input_.Notes()) Say("beach", note);
     const std::uint64_t repeats = keys_.Count();
@@ -162,8 +164,8 @@ class Loader {
 
  private:
   Status Take() {
-    // A batch from an export stream may already have the maximum batch size, so commit the pending
-    // records first.
+    // If the next piece of input is large, commit the pending records first. A batch from an export
+    // file may already have the maximum size, so it might not fit together with them.
     if (input_.size() > kBatchBytes) RETURN_IF_ERROR(Commit());
     RETURN_IF_ERROR(input_.AddTo(batch_));
     Advance(read_);
@@ -218,8 +220,11 @@ void NoteQuotes(const WriteBatch& batch) {
 }
 
 // Validates the input before the database is opened, so that a rejected file changes nothing and
-// creates no database. Only the first line or batch is checked for a pipe, which can be read only
-// once, and for --resume, which stores the records before an error and later continues from there.
+// creates no database.
+//
+// In two cases, only the first line or batch is checked. A pipe can be read only once. With
+// --resume, the load should store the records before an error, so that it can later continue from
+// there.
 Status CheckBefore(LoadInput& input, const LoadArguments& arguments, const Console& console) {
   const bool whole = input.is_file() && !arguments.resume;
   Progress progress(console, "checking ", "records");
@@ -253,9 +258,10 @@ Status CheckBefore(LoadInput& input, const LoadArguments& arguments, const Conso
   return whole ? input.Rewind() : OkStatus();
 }
 
-// Returns the position file for --resume. The directory of a server is not accessible, so that file
-// is stored in the working directory. Its name identifies the server and the database number, so
-// that a load into another target does not skip records.
+// Returns the file in which --resume saves its progress. It is normally in the database directory.
+// When loading into a server, that directory is not accessible, so the file is in the working
+// directory. Its name then identifies the server and the database number, so that a load into a
+// different database does not pick it up and skip records.
 LoadPositionFile PositionFileOf(const Common& common) {
   if (common.remote == nullptr) return LoadPositionFile(common.directory);
   return LoadPositionFile(

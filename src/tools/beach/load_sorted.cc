@@ -44,8 +44,8 @@ Status CheckFirst(LoadInput& input) {
   return OkStatus();
 }
 
-// Provides the interface of BulkLoad for a server. A server accepts writes only through its log, so
-// all records are sent in one batch.
+// Replaces BulkLoad when the database is on a server. A server does not accept table files from a
+// client, so all records are sent in one batch, which keeps the load atomic.
 class LoadInOneBatch {
  public:
   explicit LoadInOneBatch(DatabaseUse& db) : db_(db) {}

@@ -10,8 +10,8 @@
 
 namespace beachdb::tools {
 
-// Holds the decoded bounds of a scan. The options that OptionsOf returns point into `bytes`, so
-// `bytes` must outlive them.
+// Owns the decoded key bounds of a scan. The IteratorOptions that OptionsOf returns point into this
+// object, so it must outlive them.
 struct Bounds {
   std::string from;
   std::string to;

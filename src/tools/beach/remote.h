@@ -23,8 +23,8 @@ class Remote {
   Client& client() { return client_; }
   Result<Answer> Ask(const Client::Words& words);
   Result<std::string> AskText(const Client::Words& words);
-  // Returns a read-only view of the server's database directory. It uses only the last component of
-  // each path.
+  // Returns a read-only file system that shows the server's database directory. It ignores the
+  // directory part of a path and uses only the file name.
   FileSystem& files() { return *files_; }
 
  private:

@@ -45,8 +45,8 @@ class Session {
     common_.kept = &kept_;
   }
 
-  // Runs commands until the session ends. Returns the exit code of the first failed command, or
-  // kExitDone if the input is a terminal.
+  // Runs commands until the session ends. If the commands come from a file or a pipe, returns the
+  // exit code of the first one that failed. An interactive session always returns kExitDone.
   Outcome Run() {
     ASSIGN_OR_RETURN(Prompt prompt,
                      Prompt::Open(console_, "beach> ", HistoryFile(),
@@ -75,7 +75,8 @@ class Session {
     }
     if (words.front() == "help") return RunInSession(common_, {"--help"}, console_);
     const ExitCode code = RunInSession(common_, words, console_);
-    // A failed sync leaves the database read-only. Close it, so that the next command reopens it.
+    // After an I/O error, close the database so that the next command reopens it. The error may
+    // have been a failed sync, which leaves the database read-only until it is reopened.
     if (code == kExitIo) kept_ = KeptDatabase();
     return code;
   }

@@ -14,7 +14,8 @@
 namespace beachdb::tools {
 namespace {
 
-// Copies the counters that were derived from the writer's events into `stats`.
+// Copies the flush and compaction counters of the process that has the database open into `stats`.
+// The counters were reconstructed from that process's entries in the event log.
 void AddWork(const WriterWork& work, Stats& stats) {
   stats.flushes = work.flushes;
   for (LevelStats& level : stats.levels) {
@@ -27,9 +28,9 @@ void AddWork(const WriterWork& work, Stats& stats) {
   }
 }
 
-// Returns the statistics as JSON for a database that another process has open. It includes only
-// values that follow from the files and events, because the counters of this process say nothing
-// about the writer.
+// Returns the statistics as JSON for a database that another process has open for writing. It
+// includes only values that can be derived from the database files and the event log, because the
+// other process's in-memory counters are not accessible.
 std::string JsonBeside(const RunningWriter& writer, const Stats& stats) {
   using Json = nlohmann::ordered_json;
   constexpr std::array<std::string_view, 8> kOfTheFiles = {"levels",
@@ -114,7 +115,8 @@ Outcome PrintStats(const Common& common, Console& console) {
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
   Stats stats = db.local().GetStats();
   RETURN_IF_ERROR(db.Close());
-  // A repl session that opened the database for writing has the full statistics itself.
+  // If this repl session has the database open for writing, `stats` is already complete, and there
+  // is no other writing process to look for.
   const bool is_own = common.kept != nullptr && common.kept->db;
   std::optional<RunningWriter> writer;
   if (!is_own) {

@@ -33,7 +33,7 @@ NamedContent ContentByName(std::string_view name) {
   return content;
 }
 
-// These functions map the values of --format to formats, for export and for load.
+// Returns the values that `beach export --format` accepts, each with its format.
 Choices<ExportFormat> ExportFormats() {
   return {{"tsv", ExportFormat::kTsv},
           {"jsonl", ExportFormat::kJsonl},

@@ -153,7 +153,8 @@ Outcome Why(const Common& common, const WhyArguments& arguments, Console& consol
   std::optional<TableProperties> properties;
   if (exists) {
     auto read = ReadTableProperties(FilesOf(common), path);
-    // A concurrent writer may have just removed the file. In that case, report only its events.
+    // Tolerate an I/O error, because the process that has the database open may have just deleted
+    // the table file. In that case, only the file's events are reported.
     if (!read.ok() && read.error().code() != Code::kIoError) return read.error();
     if (read.ok()) properties = *std::move(read);
   }

@@ -29,7 +29,7 @@ OptionModel DescribeOption(const CLI::Option& option) {
   if (option.get_items_expected_max() > 0) {
     const std::string& text = option.get_option_text();
     model.value = !text.empty() ? text : option.get_type_name();
-    // CLI11 appends the name of the validator after a colon.
+    // Remove the ":validator" suffix that CLI11 appends to the name of the value's type.
     model.value = model.value.substr(0, model.value.find(':'));
     model.choices = ChoicesIn(text);
   }
@@ -44,7 +44,8 @@ CommandModel DescribeCommand(const CLI::App& app) {
   model.about = app.get_description();
   model.footer = app.get_footer();
   for (const CLI::Option* option : app.get_options()) {
-    if (option->get_group().empty()) continue;  // Options without a group are hidden.
+    // Skip hidden options, which CLI11 marks with an empty group name.
+    if (option->get_group().empty()) continue;
     if (option->nonpositional()) {
       model.options.push_back(DescribeOption(*option));
     } else {

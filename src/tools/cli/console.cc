@@ -18,10 +18,10 @@ namespace {
 
 constexpr std::size_t kBufferBytes = 64u << 10;
 
-// Reserves file descriptors 0 to 2, and returns false if that fails. If a standard stream is closed
-// (`beach scan >&-`), the next opened file gets its number, and output could overwrite a table
-// file. Each closed stream is therefore opened on /dev/null in the wrong direction, so that using
-// it still fails.
+// Makes sure that file descriptors 0 to 2 are open, and returns false if that fails. If a standard
+// stream is closed (`beach scan >&-`), the next file to be opened gets its number, and output could
+// overwrite a table file. Each closed stream is therefore opened on /dev/null. Standard input is
+// opened write-only and the others read-only, so that using them still fails.
 bool KeepStandardStreams() {
   for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; ++fd) {
     if (::fcntl(fd, F_GETFD) >= 0) continue;
@@ -41,7 +41,9 @@ Console::Console()
                     "a standard stream is closed, and /dev/null could not be opened in its place");
     closed_ = true;
   }
-  ::signal(SIGPIPE, SIG_IGN);  // write() reports a closed pipe as EPIPE instead.
+  // Ignore SIGPIPE, so that writing to a closed pipe fails with EPIPE instead of killing the
+  // process.
+  ::signal(SIGPIPE, SIG_IGN);
   winsize size{};
   if (out_is_terminal_ && ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0) {
     width_ = size.ws_col;

@@ -9,11 +9,12 @@ namespace beachdb::tools {
 
 enum ExitCode : int {
   kExitDone = 0,
-  kExitNotFound = 1,    // a missing key, a failed check, a difference, or a corrupt file in a dump
-  kExitUsage = 2,       // an invalid command line or input file, or a missing database
-  kExitCorruption = 3,  // the database files are corrupt
-  kExitIo = 4,          // an I/O error, or a full disk
-  kExitBusy = 5,        // another process has the database open
+  // A key is missing, a check failed, the databases differ, or a dumped file is corrupt.
+  kExitNotFound = 1,
+  kExitUsage = 2,         // an invalid command line or input file, or a missing database
+  kExitCorruption = 3,    // the database files are corrupt
+  kExitIo = 4,            // an I/O error, or a full disk
+  kExitBusy = 5,          // another process has the database open
   kExitNotSupported = 6,  // the files were written by a newer version
 };
 

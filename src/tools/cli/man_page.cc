@@ -73,7 +73,8 @@ class Page {
  public:
   void Section(std::string_view name) { Line(fmt::format(".SH {}", name)); }
   void Line(std::string_view line) {
-    // A heading already starts a paragraph, so .PP would be redundant.
+    // Skip a paragraph break (.PP) directly after a heading, because a heading already starts a
+    // paragraph.
     if (line == ".PP" && behind_heading_) return;
     behind_heading_ = line.starts_with(".SH ") || line.starts_with(".SS ");
     text_ += std::string(line) + "\n";
@@ -155,7 +156,7 @@ void AddCommand(Page& page, const std::string& path, const CommandModel& command
   std::copy_if(command.options.begin(), command.options.end(), std::back_inserter(own),
                [&](const OptionModel& option) {
                  return std::none_of(common.begin(), common.end(), [&](const OptionModel& known) {
-                   // Skip options that the program also has, such as --help.
+                   // Skip global options such as --help, which are listed only once.
                    return known.names == option.names;
                  });
                });

@@ -106,10 +106,11 @@ CLI::Option* AddWord(CLI::App& app, const std::string& name, std::vector<std::st
 }
 
 std::string_view NearestWord(std::string_view word, const std::vector<std::string>& known) {
-  constexpr std::size_t kLongest = 40;  // No known word is close to a longer input.
+  // Input longer than this is too long to be a misspelling of any known word.
+  constexpr std::size_t kLongest = 40;
   if (word.size() > kLongest) return {};
   std::string_view nearest;
-  // Only an edit distance below this limit counts as a typo.
+  // The edit distance to beat. It starts at the limit below which a word counts as a typo.
   std::size_t least = std::min<std::size_t>(3, (word.size() + 2) / 2);
   for (const std::string& candidate : known) {
     const std::size_t distance = Distance(word, candidate);

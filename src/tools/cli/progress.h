@@ -13,16 +13,17 @@ namespace beachdb::tools {
 
 class Progress {
  public:
-  // `what` is the label of the line, and `unit` names the items that are counted. With the unit
-  // kBytes, counts are shown as sizes, such as "1.5 GiB".
+  // In the constructor, `what` is the label of the progress line, and `unit` names the items that
+  // are counted. Pass kBytes as the unit to show counts as sizes, such as "1.5 GiB".
   static constexpr const char* kBytes = "bytes";
   Progress(const Console& console, std::string what, std::string unit);
   ~Progress();  // erases the progress line
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
 
-  // Shows `count` items and a bar for `part` of `whole`. The bar is omitted if `whole` is 0. The
-  // line is redrawn at most ten times per second, so frequent calls are cheap.
+  // Shows that `count` items are done, with a bar that is filled to the fraction `part` / `whole`.
+  // The bar is omitted if `whole` is 0. The line is redrawn at most ten times per second, so
+  // frequent calls are cheap.
   void Show(std::uint64_t count, std::uint64_t part, std::uint64_t whole);
 
  private:

@@ -14,7 +14,7 @@
 namespace beachdb::tools {
 namespace {
 
-constexpr int kHistoryMax = 1000;  // lines
+constexpr int kHistoryMax = 1000;  // the maximum number of lines in the history
 
 // Returns the completion function of the active Prompt. It is global because libedit passes no
 // context to its callback.
@@ -76,7 +76,8 @@ Result<Prompt> Prompt::Open(const Console& console, std::string name, std::strin
   Completer() = std::move(complete);
   ::rl_initialize();
   ::rl_attempted_completion_function = Attempt;
-  ::rl_completion_append_character = 0;  // ToMatches appends the space.
+  // Keep libedit from appending a space to a completion, because ToMatches already does that.
+  ::rl_completion_append_character = 0;
   ::using_history();
   ::stifle_history(kHistoryMax);
   // If the history file is missing or unreadable, start with an empty history.
@@ -88,7 +89,8 @@ Prompt::~Prompt() {
   if (!active_) return;
   Completer() = nullptr;
   if (history_.empty()) return;
-  const mode_t before = ::umask(0077);  // The history may contain private data.
+  // Make the history file readable only by its owner, because it may contain private data.
+  const mode_t before = ::umask(0077);
   static_cast<void>(::write_history(history_.c_str()));
   ::umask(before);
 }

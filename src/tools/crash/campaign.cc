@@ -10,23 +10,26 @@
 namespace beachdb::tools::crash {
 namespace {
 
-// Some failpoints are reached only after another failure. A Prelude names the failpoints that cause
-// that failure, starting with the cycle `from`.
+// Some failpoints are in error-handling code, so they are reached only after another failure. A
+// Prelude lists the extra `failpoints` that cause that failure when `point` is tested. They are
+// armed from the test cycle with index `from` onwards.
 struct Prelude {
   std::string_view point;
   std::string_view failpoints;
   std::size_t from = 0;
 };
 constexpr Prelude kPreludes[] = {
-    // When the disk is full, the engine rolls back a MANIFEST edit.
+    // The engine rolls back a MANIFEST edit only if appending it fails, so simulate a full disk.
     {"manifest_append_undo", "manifest_append=error:enospc:1:1", 0},
     {"manifest_append_undo_sync", "manifest_append=error:enospc:1:1", 0},
-    // When the disk is full, opening the database cannot write a new MANIFEST.
+    // These failpoints are reached only if the database cannot write a new MANIFEST while it opens,
+    // so simulate a full disk.
     {"manifest_rewrite", "manifest_snapshot_write=error:enospc:1", 1},
     {"manifest_recover_sync", "manifest_snapshot_write=error:enospc:1", 1},
     {"current_recover_directory_sync", "manifest_snapshot_write=error:enospc:1", 1},
     {"manifest_discard", "manifest_snapshot_write=error:enospc:1", 1},
-    // A failed job removes its partial files.
+    // These failpoints are in the code that removes the partial files of a failed job, so make the
+    // job fail.
     {"sst_discard", "sst_write_error=error:enospc:1", 0},
     {"publish_discard", "sst_publish_error=error:enospc:1", 0},
     {"recovery_discard", "sst_write_error=error:enospc:1:1", 2},
@@ -50,8 +53,9 @@ class Planner {
  public:
   explicit Planner(const CampaignOptions& options) : options_(options), random_(options.seed) {}
 
-  // Returns a scenario of four cycles that starts with an empty directory. The failpoint is armed
-  // in the first three: one closes normally, one is killed and leaves WAL files, and one recovers
+  // Returns a scenario that tests one failpoint. It starts with an empty directory, and opens and
+  // writes to the database in four cycles. The failpoint is armed in the first three: the first
+  // closes the database normally, the second is killed and leaves WAL files, and the third recovers
   // them. The fourth cycle runs without failpoints.
   Scenario ForPoint(const std::string& point, const std::string& order) {
     Scenario scenario = Begin(point + "=" + order, point);
@@ -79,8 +83,9 @@ class Planner {
     return scenario;
   }
 
-  // Returns a scenario that crashes at a later pass of the failpoint. That pass may never happen,
-  // so the scenario does not require a hit.
+  // Returns a scenario that crashes not the first time that the failpoint is reached, but a random
+  // later time. The workload may not reach it that often, so the scenario passes even if the crash
+  // never happens.
   Scenario ForLaterPass(const std::string& point) {
     Scenario scenario = ForPoint(point, fmt::format("crash:{}", 2 + random_.Uniform(12)));
     scenario.point.clear();
@@ -131,7 +136,8 @@ class Planner {
     const WorkloadShape shape{.threads = scenario.threads,
                               .ops = options_.ops != 0 ? options_.ops : 200};
     cycle.ops = MakeOps(shape, next_op_, random_);
-    // The random workload rarely or never includes some operations, so add them where needed.
+    // Some failpoints need an operation that the random workload rarely or never includes, such as
+    // a checkpoint or a backup. Add that operation to the cycle.
     const auto end_with = [&](OpKind kind) {
       cycle.ops.back().kind = kind;
       cycle.ops.back().changes.clear();
@@ -141,7 +147,8 @@ class Planner {
       end_with(OpKind::kBackup);
     }
     if (scenario.point.starts_with("ingest_") || scenario.point.starts_with("table_file_")) {
-      // Pick an operation with an even ID, which the worker ingests with IngestMode::kMove.
+      // Turn one of the last two operations into an ingestion. Choose the one with an even ID,
+      // because the worker uses IngestMode::kMove for even IDs.
       Op& op = cycle.ops[cycle.ops.size() - 1 - (next_op_ + cycle.ops.size() - 1) % 2];
       op.kind = OpKind::kIngest;
       op.sync = true;

@@ -32,7 +32,8 @@ Result<Child> Child::Start(const std::string& program, const std::string& failpo
   const pid_t pid = fork();
   if (pid < 0) return SystemError("fork");
   if (pid == 0) {
-    // Calling setenv is safe here, because the parent has only one thread.
+    // This is the child process. Calling setenv between fork and exec is safe only because the
+    // parent has a single thread.
     dup2(to[0], STDIN_FILENO);
     dup2(from[1], STDOUT_FILENO);
     dup2(errors, STDERR_FILENO);

@@ -128,7 +128,8 @@ void PrintSummary(const Tally& tally, std::uint64_t seed, double seconds) {
       CrashPoints().size(), tally.failed_at.size(), FaultPoints().size(), seconds);
 }
 
-// Runs one scenario. If it fails, this writes the artifact and returns false.
+// Runs one scenario. If it fails, saves the scenario and its result to a JSON file for `crash
+// replay`, and returns false.
 Result<bool> LiveOne(const Workshop& workshop, const Scenario& scenario, const Arguments& arguments,
                      Tally& tally) {
   ASSIGN_OR_RETURN(ScenarioResult result, RunScenario(workshop, scenario));
@@ -166,7 +167,8 @@ Result<ExitCode> RunCampaign(const Arguments& arguments) {
     for (const Scenario& scenario : scenarios) {
       ASSIGN_OR_RETURN(good, LiveOne(workshop, scenario, arguments, tally));
       progress.Show(tally.scenarios, tally.scenarios - before, scenarios.size());
-      // The first round always runs to its end, so that every failpoint is tested.
+      // The time limit does not apply to the first round of scenarios, so that every failpoint is
+      // tested at least once.
       const bool time_is_up = round.seed != arguments.campaign.seed &&
                               seconds() >= static_cast<double>(arguments.seconds);
       if (!good || time_is_up) break;
@@ -174,7 +176,7 @@ Result<ExitCode> RunCampaign(const Arguments& arguments) {
     ++round.seed;
   } while (good && seconds() < static_cast<double>(arguments.seconds));
   PrintSummary(tally, arguments.campaign.seed, seconds());
-  if (!good) return kExitNotFound;  // Keep the files for debugging.
+  if (!good) return kExitNotFound;  // After a failure, keep the files for debugging.
   std::error_code ignored;
   std::filesystem::remove_all(workshop.directory, ignored);
   return kExitDone;
@@ -268,13 +270,13 @@ int RunCrash(int argc, char** argv, const char* version) {
                      "internal: run a worker that reads its workload from standard input");
   try {
     app.parse(argc, argv);
-  } catch (const CLI::Success& e) {  // --help, --version
+  } catch (const CLI::Success& e) {  // CLI11 throws this for --help and --version.
     return app.exit(e);
   } catch (const CLI::ParseError& e) {
     return Fail("crash",
                 Error(Code::kInvalidArgument, fmt::format("{}; see crash --help", e.what())));
   }
-  // Writing to the pipe of a dead worker must not kill the controller.
+  // Ignore SIGPIPE, so that writing to the pipe of a dead worker does not kill this process.
   std::signal(SIGPIPE, SIG_IGN);
   if (app.got_subcommand("worker")) return RunWorker();
   const auto outcome = app.got_subcommand("run") ? RunCampaign(arguments) : Replay(arguments);

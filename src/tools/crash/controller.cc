@@ -25,7 +25,7 @@ namespace {
 
 using nlohmann::json;
 
-// milliseconds without output after which a worker counts as hung
+// A worker that prints nothing for this many milliseconds is considered hung.
 constexpr std::uint64_t kSilenceMax = 60'000;
 
 std::string Line(const json& value) { return value.dump() + "\n"; }
@@ -35,7 +35,7 @@ class Run {
   Run(const Workshop& workshop, const Scenario& scenario)
       : workshop_(workshop),
         scenario_(scenario),
-        // Neither directory exists yet, so that creating them is tested, too.
+        // Neither "new" nor "new/db" exists yet, so the test also covers their creation.
         database_(workshop.directory + "/new/db"),
         copy_(workshop.directory + "/copy"),
         errors_(workshop.directory + "/workers.stderr") {}
@@ -57,7 +57,8 @@ class Run {
   }
 
  private:
-  // These steps return a description of the failure, or "" if there is none.
+  // The following functions return a description of the failure that they found, or "" if there is
+  // none.
   Result<std::string> LiveCycle(const Cycle& cycle, CycleResult& result);
   std::string Listen(const Cycle& cycle, Child& worker, CycleResult& result);
   std::string JudgeEnd(int status, bool killed, CycleResult& result);
@@ -88,7 +89,8 @@ Result<std::string> Run::LiveCycle(const Cycle& cycle, CycleResult& result) {
                              {"threads", scenario_.threads},
                              {"close", cycle.ending == Ending::kClose}});
   for (const Op& op : cycle.ops) orders += Line(ToJson(op));
-  // If the worker has already died, Listen will see the end of its output.
+  // Ignore a failure to send. It means that the worker has already died, which Listen detects when
+  // the worker's output ends.
   static_cast<void>(worker.Send(orders + "{\"go\":true}\n"));
   const auto kill_soon = [&] {
     SystemClock().SleepNanos(cycle.delay_micros * 1000);
@@ -101,7 +103,8 @@ Result<std::string> Run::LiveCycle(const Cycle& cycle, CycleResult& result) {
   return JudgeEnd(worker.Wait(), killed_, result);
 }
 
-// Records the worker's events until its output ends, and kills it when the cycle specifies.
+// Records the worker's events until its output ends. If the cycle calls for a kill, it kills the
+// worker at the specified point.
 std::string Run::Listen(const Cycle& cycle, Child& worker, CycleResult& result) {
   std::uint64_t answers = 0;
   std::string line;
@@ -144,7 +147,8 @@ std::string Run::JudgeEnd(int status, bool killed, CycleResult& result) {
     if (armed.find("=crash") == std::string::npos)
       return "the worker was killed by another process";
     result.end = "died at a failpoint";
-    // The crash came from the scenario's own failpoint only if that one was armed in this cycle.
+    // Count the crash as a hit of the failpoint under test only if that failpoint was armed in this
+    // cycle. Otherwise a different failpoint caused the crash.
     if (!scenario_.point.empty() && armed.find(scenario_.point + "=crash") != std::string::npos) {
       result_.point_hit = true;
     }
@@ -176,8 +180,8 @@ std::vector<Fate> Run::FatesOf(const Cycle& cycle, const CycleResult& result) {
   return fates;
 }
 
-// Checks a copy of the database. The original stays as the crash left it, so that the next worker
-// recovers it with its own failpoints armed.
+// Verifies the contents of the database after a cycle. It opens a copy, so that the original stays
+// as the crash left it and the next worker has to recover it with its own failpoints armed.
 Result<std::string> Run::Check(const Cycle& cycle, CycleResult& result) {
   std::error_code failed;
   std::filesystem::remove_all(copy_, failed);
@@ -206,7 +210,8 @@ Result<std::string> Run::Check(const Cycle& cycle, CycleResult& result) {
   return oracle_.Judge(cycle.ops, FatesOf(cycle, result), found).value_or("");
 }
 
-// Collects the records that the checking process reports into `found`.
+// Reads the output of the process that checks the database, and stores the records that it reports
+// in `found`.
 std::string Run::Gather(Child& worker, State& found) {
   std::string line;
   std::string last;
@@ -230,7 +235,7 @@ std::string Run::Gather(Child& worker, State& found) {
 
 // Returns the end of the workers' stderr, which may hold a failed CHECK or a sanitizer report.
 std::string Run::LastWords() const {
-  constexpr std::size_t kShown = 4000;  // bytes
+  constexpr std::size_t kShown = 4000;  // the maximum number of bytes to return
   std::ifstream in(errors_);
   std::ostringstream text;
   text << in.rdbuf();

@@ -1,5 +1,6 @@
-// Runs a crash scenario. It starts a worker for each cycle, kills it as the scenario specifies, and
-// then checks the database with the Oracle.
+// Runs a crash scenario. For each cycle, it starts a worker process that writes to the database and
+// kills it as the scenario specifies. It then checks that the database holds the expected data,
+// using the Oracle class.
 //
 // After each cycle, a new process opens a copy of the database and reports all its records. Forward
 // scans, reverse scans and lookups must agree, Verify must find no problem, and the Oracle must

@@ -23,7 +23,7 @@ void Apply(const Op& op, State& state) {
 }
 
 std::string Shown(const State& state, const std::string& key) {
-  constexpr std::size_t kShown = 40;  // bytes
+  constexpr std::size_t kShown = 40;  // the maximum number of bytes of the value to show
   const auto it = state.find(key);
   if (it == state.end()) return "nothing";
   return fmt::format("\"{}\" ({} bytes)", EscapeBytes(it->second.substr(0, kShown)),
@@ -43,7 +43,8 @@ std::vector<std::string> Differences(const State& want, const State& found) {
   return {keys.begin(), keys.end()};
 }
 
-// The acknowledged and uncertain operations of one thread, in order.
+// The operations of one thread that were started, in order. Each is either acknowledged or
+// uncertain (it may or may not have been applied).
 struct ThreadOps {
   std::vector<std::pair<const Op*, Fate>> ops;
   std::size_t uncertain = 0;
@@ -62,8 +63,9 @@ State Outcome(State state, const ThreadOps& thread, unsigned choice) {
   return state;
 }
 
-// Describes a violation. It finds the subset of uncertain operations whose result is closest to
-// `found`, and reports the first key that differs.
+// Returns a message that explains why `found` is not a valid state. It tries every subset of the
+// unacknowledged operations, picks the one whose result is closest to `found`, and reports the
+// first key that differs.
 std::string Explain(std::uint32_t number, const State& base, const ThreadOps& thread,
                     const State& found) {
   std::vector<std::string> nearest;

@@ -29,15 +29,15 @@ enum class Fate : std::uint8_t {
   kAcknowledged,
 };
 
-// The maximum number of uncertain operations per thread. The Oracle tries every subset of them, so
-// a worker stops a thread that reaches this limit.
+// The maximum number of failed or unacknowledged operations per thread. The Oracle must try every
+// subset of them, which takes exponential time, so a worker stops a thread that reaches this limit.
 inline constexpr std::size_t kUncertainMax = 8;
 
 class Oracle {
  public:
-  // Checks `found`, the contents of the database after `ops`. `fates[i]` is the outcome of
-  // `ops[i]`. Returns a description of the violation, or nullopt if there is none. In that case,
-  // `found` becomes the starting state for the next call. Each thread may have at most
+  // Checks that `found` is a valid state of the database after `ops`, where `fates[i]` is the
+  // outcome of `ops[i]`. Returns a description of the violation, or nullopt if the state is valid.
+  // A valid state becomes the starting state for the next call. Each thread may have at most
   // kUncertainMax uncertain operations.
   std::optional<std::string> Judge(const std::vector<Op>& ops, const std::vector<Fate>& fates,
                                    const State& found);
@@ -45,7 +45,7 @@ class Oracle {
   const State& state() const { return state_; }
 
  private:
-  State state_;  // the contents that the last successful Judge accepted
+  State state_;  // the database contents that Judge last accepted as valid
 };
 
 }  // namespace beachdb::tools::crash

@@ -20,9 +20,9 @@ namespace beachdb::tools::crash {
 
 // The database options of one cycle.
 struct Settings {
-  std::uint64_t write_buffer = 64u << 10;  // bytes
-  std::uint64_t table_size = 64u << 10;    // bytes
-  std::uint64_t block_size = 1024;         // bytes
+  std::uint64_t write_buffer = 64u << 10;  // the write buffer size, in bytes
+  std::uint64_t table_size = 64u << 10;    // the target size of a table file, in bytes
+  std::uint64_t block_size = 1024;         // the size of a data block, in bytes
   std::uint64_t compaction_threads = 1;
   bool radix_tree = true;
   bool compressed = true;
@@ -43,7 +43,7 @@ struct Cycle {
   Settings settings;
   std::string failpoints;  // the value of BEACHDB_FAILPOINTS for the worker
   Ending ending = Ending::kClose;
-  std::uint64_t answers = 0;       // used by kKillAtAck
+  std::uint64_t answers = 0;       // for kKillAtAck, the operations to wait for before the kill
   std::uint64_t delay_micros = 0;  // the delay before the kill, for kKillAtAck and kKillAtStart
   std::vector<Op> ops;
 
@@ -62,17 +62,19 @@ struct Scenario {
 
 // One event that a worker reported. The protocol is described in worker.h.
 struct Event {
-  std::string kind;      // ready, start, ack, fail, open_failed, done, closed, close_failed
+  std::string kind;  // One of ready, start, ack, fail, open_failed, done, closed and close_failed.
   std::uint64_t op = 0;  // the operation ID, for start, ack and fail
   std::string message;   // the error message, if any
-  std::map<std::string, std::uint64_t> hits;  // hits per failpoint, for done and open_failed
+  // How often each failpoint was hit. Set only in the events done and open_failed.
+  std::map<std::string, std::uint64_t> hits;
 
   bool operator==(const Event&) const = default;
 };
 
 struct CycleResult {
   std::vector<Event> events;
-  std::string end;            // "killed by the harness", "died at a failpoint" or "exit 0"
+  // How the worker ended: "killed by the harness", "died at a failpoint" or "exit 0".
+  std::string end;
   std::uint64_t entries = 0;  // the number of records found after the cycle
 
   bool operator==(const CycleResult&) const = default;

@@ -59,7 +59,8 @@ void Say(const json& event) {
   while (!rest.empty()) {
     const ssize_t written = write(STDOUT_FILENO, rest.data(), rest.size());
     if (written < 0 && errno == EINTR) continue;
-    if (written < 0) _exit(kExitIo);  // The controller has exited.
+    // A write error means that the controller process has exited, so exit too.
+    if (written < 0) _exit(kExitIo);
     rest.remove_prefix(static_cast<std::size_t>(written));
   }
 }
@@ -163,7 +164,8 @@ int Write(const Orders& orders) {
   for (std::thread& thread : threads) thread.join();
   if (!orders.head.at("close").get<bool>()) {
     Say(Event{.kind = "done", .op = 0, .message = {}, .hits = Hits()});
-    // Wait to be killed. The end of the input means that the controller has exited instead.
+    // Block on standard input until the controller kills this process. If the input ends first, the
+    // controller has exited, so exit too.
     while (std::cin.get() != std::char_traits<char>::eof()) {
     }
     _exit(kExitDone);

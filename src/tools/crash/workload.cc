@@ -28,7 +28,8 @@ constexpr std::pair<OpKind, std::string_view> kKindNames[] = {
     {OpKind::kBackup, "backup"},
 };
 
-// Throws, as the JSON library does, so that callers handle all parse errors in one place.
+// Reports invalid input by throwing an exception. The JSON library also throws, so callers can
+// handle all parse errors in one place.
 [[noreturn]] void Refuse(const std::string& what) { throw std::invalid_argument(what); }
 
 class Maker {

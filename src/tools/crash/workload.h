@@ -28,7 +28,7 @@ enum class OpKind : std::uint8_t {
   kCheckpoint,
   kLoad,    // a bulk load of puts in key order
   kIngest,  // the ingestion of an external table file
-  kBackup,  // see backups.h
+  kBackup,  // a backup followed by a restore (see backups.h)
 };
 
 struct Change {
@@ -43,8 +43,8 @@ struct Op {
   std::uint32_t thread = 0;
   OpKind kind = OpKind::kPut;
   bool sync = false;
-  // A put or delete has one change. A batch, load or ingestion has any number, and other operations
-  // have none.
+  // The keys that the operation writes. A put or delete has one change. A batch, load or ingestion
+  // has any number, and other operations have none.
   std::vector<Change> changes;
 
   bool operator==(const Op&) const = default;
@@ -52,14 +52,15 @@ struct Op {
 
 struct WorkloadShape {
   std::uint32_t threads = 1;
-  std::uint64_t ops = 200;            // the total for all threads of one worker
-  std::uint64_t keys = 100;           // per thread
-  std::uint64_t value_max = 300;      // bytes
+  std::uint64_t ops = 200;            // the number of operations, for all threads together
+  std::uint64_t keys = 100;           // the number of distinct keys per thread
+  std::uint64_t value_max = 300;      // the maximum size of a normal value, in bytes
   std::uint64_t large_one_in = 150;   // one in this many values has `large_value` bytes; 0 for none
-  std::uint64_t large_value = 40000;  // bytes
+  std::uint64_t large_value = 40000;  // the size of a large value, in bytes
 };
 
-// Returns random operations with IDs from `first_id`. Each thread runs its own in this order.
+// Returns random operations whose IDs start at `first_id`. Each thread runs the operations that are
+// assigned to it in the returned order.
 std::vector<Op> MakeOps(const WorkloadShape& shape, std::uint64_t first_id, Random& random);
 
 // Returns the thread that owns a key, or nullopt if no thread writes such a key.

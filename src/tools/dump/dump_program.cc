@@ -22,7 +22,8 @@ namespace {
 constexpr const char* kExitCodes =
     "\n\nExit codes: 0 intact; 1 corrupt; 2 invalid command line, or no such file; 4 I/O error.";
 
-// The default number of bytes to show of a key or value. The JSON limit fits the longest key.
+// The default number of bytes to show of a key or value, in text and in JSON output. The JSON limit
+// is large enough that no key is truncated.
 constexpr std::size_t kTextLimit = 64;
 constexpr std::size_t kJsonLimit = 64u << 10;
 
@@ -38,8 +39,9 @@ Status CheckIsFile(const std::string& path) {
                            S_ISDIR(info.st_mode) ? "directory" : "special file"));
 }
 
-// Returns the arguments for CLI11. It rewrites "-entries" to "--entries", because CLI11 would read
-// the former as seven short flags.
+// Returns the command-line arguments in the form that CLI11 expects. A long option with a single
+// dash, such as "-entries", gets a second dash, because CLI11 would otherwise read it as a series
+// of short flags.
 std::vector<std::string> Arguments(CLI::App& app, int argc, char** argv) {
   std::vector<std::string> arguments(argv + 1, argv + argc);
   for (std::string& argument : arguments) {

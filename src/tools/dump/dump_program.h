@@ -58,7 +58,7 @@ ExitCode DumpFiles(const std::string& program, const DumpFunction& dump, const D
 // Parses the command line and calls DumpFiles. Returns kExitUsage for an invalid command line.
 int RunDumpProgram(const DumpProgram& program, int argc, char** argv, const char* version);
 
-// These are the entry points of the three programs. They are defined in dump_programs.cc.
+// The entry points of wal_dump, manifest_dump and sst_dump. They are defined in dump_programs.cc.
 int RunWalDump(int argc, char** argv, const char* version);
 int RunManifestDump(int argc, char** argv, const char* version);
 int RunSstDump(int argc, char** argv, const char* version);

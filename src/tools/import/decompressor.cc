@@ -23,7 +23,8 @@ Error Damaged(std::string_view why) {
 
 }  // namespace
 
-// Only the context of the format in use is set. The others are nullptr.
+// Holds the state of the decompression library. Only the member for the format in use is set, and
+// the others are nullptr.
 struct Decompressor::Contexts {
   std::unique_ptr<inflate_state> gzip;
   ZSTD_DCtx* zstd = nullptr;
@@ -63,8 +64,8 @@ Decompressor::~Decompressor() = default;
 Decompressor::Decompressor(Decompressor&&) noexcept = default;
 
 Result<std::size_t> Decompressor::Expand(std::string_view& in, std::span<char> out) {
-  // The library may still hold output that did not fit last time, so call it even without new
-  // input.
+  // The decompression library may still hold output that did not fit into the previous call's
+  // buffer, so call it even without new input.
   while (!in.empty() || !complete_) {
     const std::size_t before = in.size();
     const auto written = kind_ == FileKind::kGzip   ? ExpandGzip(in, out)
@@ -78,7 +79,8 @@ Result<std::size_t> Decompressor::Expand(std::string_view& in, std::span<char> o
 Result<std::size_t> Decompressor::ExpandGzip(std::string_view& in, std::span<char> out) {
   inflate_state& state = *contexts_->gzip;
   if (complete_ && state.block_state == ISAL_BLOCK_FINISH) {
-    isal_inflate_reset(&state);  // Another gzip stream follows.
+    // One gzip stream has ended and another follows, so reset the decoder.
+    isal_inflate_reset(&state);
     state.crc_flag = ISAL_GZIP;
   }
   constexpr std::size_t kMax = std::numeric_limits<std::uint32_t>::max();

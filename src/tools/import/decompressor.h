@@ -29,7 +29,8 @@ class Decompressor {
   // Consumes bytes from the front of `in`, and returns the number of bytes written to `out`.
   // Returns 0 if it needs more input.
   Result<std::size_t> Expand(std::string_view& in, std::span<char> out);
-  // Returns whether the input may end here, which is true between streams.
+  // Returns true if the decompressor is not in the middle of a compressed stream. If the input ends
+  // while this is false, the file is truncated.
   bool complete() const { return complete_; }
 
  private:

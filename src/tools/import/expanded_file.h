@@ -2,8 +2,9 @@
 // magic bytes, and other files are read unchanged.
 //
 // Thread safety: none.
-// Errors: as for InputFile. In addition, kInvalidArgument if the compressed data is corrupt or
-// truncated, or if the file has a known but unsupported type. That message says how to convert it.
+// Errors: those of InputFile, and kInvalidArgument if the compressed data is corrupt or truncated.
+// A file of a known but unsupported type also gives kInvalidArgument, with a message that says how
+// to convert the file.
 #pragma once
 
 #include <cstddef>
@@ -32,7 +33,7 @@ class ExpandedFile {
 
   const std::string& name() const { return file_.name(); }
   bool is_file() const { return file_.is_file(); }
-  // These two counts refer to the file on disk, before decompression.
+  // bytes_read() and total_bytes() count the bytes of the file on disk, before decompression.
   std::uint64_t bytes_read() const { return file_.bytes_read(); }
   std::uint64_t total_bytes() const { return file_.total_bytes(); }
 

@@ -8,7 +8,7 @@ namespace {
 using std::string_view_literals::operator""sv;
 
 struct Mark {
-  std::string_view bytes;  // '?' matches any byte
+  std::string_view bytes;  // the magic bytes at the start of the file; '?' matches any byte
   KnownKind means;
 };
 

@@ -1,8 +1,8 @@
 // Detects compressed files and unsupported file types by their magic bytes.
 //
-// Keys can hold any bytes, so a TSV file could start with such a signature by chance. The
-// signatures are therefore as long as possible, and an export puts a byte order mark before a first
-// line that would match one (see text_input.h).
+// Keys can hold any bytes, so a TSV file could start with such magic bytes by chance. To make that
+// unlikely, the longest possible signature of each type is checked. If the first line of an export
+// would still match one, the export writes a byte order mark before it (see text_input.h).
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@ enum class FileKind : std::uint8_t {
 
 struct KnownKind {
   FileKind kind = FileKind::kPlain;
-  std::string_view what;    // for example "is compressed by xz"
+  std::string_view what;    // describes the file, for example "is compressed by xz"
   std::string_view remedy;  // how to convert the file, for the error message
 };
 

@@ -29,12 +29,13 @@ class InputFile {
   // Restarts from the beginning of the input. Requires is_file().
   Status Rewind();
 
-  const std::string& name() const { return name_; }  // for messages
+  // Returns the name of the input, for error messages.
+  const std::string& name() const { return name_; }
   std::uint64_t bytes_read() const { return bytes_read_; }
   // Returns the size of the input, or 0 if it is unknown, as for a pipe.
   std::uint64_t total_bytes() const { return total_bytes_; }
-  // Returns whether the input is a regular file, which can be read twice. Redirected standard input
-  // can be one.
+  // Returns whether the input is a regular file, which can be read twice. This includes standard
+  // input if it is redirected from a file.
   bool is_file() const { return is_file_; }
 
  private:

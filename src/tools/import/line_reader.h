@@ -18,8 +18,8 @@ namespace beachdb::tools {
 
 struct LineLimits {
   std::size_t bytes = 256u << 20;
-  // An optional check that is called with the start of a line once the line exceeds 256 KiB. It can
-  // reject a file of the wrong format before one endless line fills the memory.
+  // An optional function that inspects the start of a line once the line exceeds 256 KiB. It can
+  // reject a file of the wrong format early, before a huge line is read into memory.
   Status (*look)(std::string_view beginning) = nullptr;
 };
 
@@ -37,10 +37,12 @@ class LineReader {
   // Restarts from the beginning of the input. Requires is_file().
   Status Rewind();
 
-  const std::string& name() const { return input_.file().name(); }  // for messages
+  // Returns the name of the input, for error messages.
+  const std::string& name() const { return input_.file().name(); }
   // Returns the number of the line that was read last, counted from 1.
   std::uint64_t line_number() const { return line_number_; }
-  // These two counts refer to the file before decompression. The total is 0 for a pipe.
+  // bytes_read() and total_bytes() count the bytes of the file before decompression. The total is 0
+  // for a pipe.
   std::uint64_t bytes_read() const { return input_.file().bytes_read(); }
   std::uint64_t total_bytes() const { return input_.file().total_bytes(); }
   bool is_file() const { return input_.file().is_file(); }

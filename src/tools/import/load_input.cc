@@ -42,8 +42,9 @@ Status CheckTogether(const LoadSource& source) {
   return OkStatus();
 }
 
-// These two checks look at the start of a very long line. They reject a binary file early, because
-// it has no tab after a plausible key (TSV) or no opening brace (JSON).
+// LookForTab and LookForBrace inspect the start of a very long line, so that a binary file is
+// rejected before the whole line is read. A TSV line must have a tab within the maximum key length,
+// and a JSON line must start with a brace.
 Status LookForTab(std::string_view beginning) {
   if (beginning.substr(0, 2 * kMaxKeySize + 1).find('\t') != std::string_view::npos) return {};
   return Error(Code::kInvalidArgument,
@@ -71,7 +72,8 @@ std::string_view WithoutReturn(std::string_view line) {
   return line;
 }
 
-// Returns KEY<tab>VALUE for a TSV line below a header. Empty columns at the end are ignored.
+// Extracts the key and value columns from a line of a TSV file that has a header, and returns them
+// as KEY<tab>VALUE. Empty columns at the end of the line are ignored.
 Result<std::string> KeyAndValueOf(std::string_view line, const CsvColumns& columns) {
   std::vector<std::string_view> fields;
   for (std::size_t begin = 0; begin <= line.size();) {
@@ -181,7 +183,8 @@ Result<bool> LoadInput::NextLine() {
 std::optional<CsvColumns> TsvHeaderColumns(std::string_view line) {
   line = line.substr(0, line.find_last_not_of('\t') + 1);
   const auto found = ColumnsByName(line, "key", "value", "\t");
-  // The exact line key<tab>value stays a record, because `put key value` is a common first step.
+  // Treat the exact line "key<tab>value" as a record, not a header. New users often try `beach put
+  // key value` first, and an export of that database must load again.
   if (!found.ok() || line == "key\tvalue") return std::nullopt;
   return *found;
 }
@@ -263,7 +266,8 @@ Status LoadInput::AddTo(WriteBatch& batch) {
 
 Status LoadInput::AddRowTo(WriteBatch& batch) {
   const std::vector<std::string>& fields = row_.fields();
-  // Spreadsheets may write extra empty columns at the end of a row. Ignore them.
+  // Check for fields beyond the expected number of columns. Empty ones are allowed, because
+  // spreadsheets may write them at the end of a row.
   const auto past =
       fields.begin() + static_cast<std::ptrdiff_t>(std::min(columns_->count, fields.size()));
   const bool more =
@@ -348,8 +352,9 @@ Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
       Note("a row with an empty key was skipped");
       return OkStatus();
     }
-    // An export from a server can hold the empty key, but only as its first record. Anywhere else,
-    // an empty key is a missing cell.
+    // Accept an empty key only in the first record of a file that may be an export from a server.
+    // Servers allow the empty key, and it sorts first. Anywhere else, an empty key is treated as a
+    // missing cell.
     const bool may_be_export = source_.into_server || source_.format == LoadFormat::kJsonl;
     if (!may_be_export || first_line_ != first_record_line_ || !source_.key.empty()) {
       return Error(
@@ -361,7 +366,7 @@ Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
     key = kStoredEmptyKey;
   }
   if (record.expires_at_ms) return batch.PutExpiringMs(key, record.value, *record.expires_at_ms);
-  // 0 means that the value never expires.
+  // An expiry time of 0 means that the value never expires.
   const std::uint64_t second = record.expires_at.value_or(0);
   if (second == 0) return batch.Put(key, record.value);
   constexpr std::uint64_t kLooksLikeMilliseconds = 1'000'000'000'000;
@@ -374,7 +379,8 @@ Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
 }
 
 bool LoadInput::MayBeTruncatedExport() const {
-  // A full disk or an interrupted copy leaves whole blocks, so a smaller file is not truncated.
+  // A file that was cut off by a full disk or an interrupted copy consists of whole disk blocks. A
+  // file smaller than one block is therefore assumed to be complete.
   constexpr std::uint64_t kBlockBytes = 4096;
   return !is_file() || (keys_ascend_ && std::max(total_bytes(), text_bytes_) >= kBlockBytes);
 }
@@ -386,12 +392,14 @@ Status LoadInput::AddLineTo(WriteBatch& batch) {
     ASSIGN_OR_RETURN(selected, KeyAndValueOf(line, *columns_));
     line = selected;
   }
-  // A spreadsheet may leave empty columns after the value.
+  // Strip trailing tabs, because a spreadsheet may write empty columns after the value.
   while (source_.format == LoadFormat::kTsv && line.ends_with('\t') &&
          line.find('\t') + 1 < line.size()) {
     line.remove_suffix(1);
   }
-  // A truncated JSON line fails to parse, but a truncated TSV line looks like a shorter value.
+  // Reject a last TSV line without a newline if the file may have been truncated, because the line
+  // would load as a shorter value. JSON needs no such check, because a truncated line fails to
+  // parse.
   if (!line_.ended && source_.format == LoadFormat::kTsv && MayBeTruncatedExport()) {
     return Error(Code::kInvalidArgument,
                  "expected a newline at the end of the last line, found the end of the input: "

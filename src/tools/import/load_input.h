@@ -27,8 +27,8 @@ namespace beachdb::tools {
 
 enum class LoadFormat : std::uint8_t { kTsv, kJsonl, kCsv, kBatches };
 
-// A batch cannot hold the empty key, which a server allows. This key represents it, as it does in
-// the files of a server.
+// The placeholder for the empty key. A server allows the empty key, but a WriteBatch cannot hold
+// it. The server stores the empty key under these same bytes in its database.
 inline constexpr std::string_view kStoredEmptyKey(
     "\xff\xff"
     "d\0",
@@ -41,12 +41,12 @@ Result<LoadFormat> GuessFormat(const std::string& path);
 struct LoadSource {
   std::string path;  // "-" is standard input
   LoadFormat format = LoadFormat::kTsv;
-  bool hex = false;  // for TSV: keys and values are hex-encoded
+  bool hex = false;  // if true, TSV keys and values are hex-encoded
   // The CSV columns or JSON fields to load. They default to "key" and "value" if empty.
   std::string key;
   std::string value;
-  bool no_header = false;  // for CSV and TSV: the first line is a record
-  std::string separator;   // for CSV; detected from the first line if empty
+  bool no_header = false;  // if true, the first CSV or TSV line is a record, not a header
+  std::string separator;   // the CSV separator; if empty, it is detected from the first line
   bool skip_empty_keys = false;
   bool into_server = false;
 };
@@ -56,20 +56,24 @@ class LoadInput {
   // Opens the input. Fails with kInvalidArgument if the options in `source` conflict.
   static Result<LoadInput> Open(const LoadSource& source);
 
-  // Moves to the next unit, and returns false at the end. The record is parsed later, by AddTo.
+  // Moves to the next line, row or batch of the input, and returns false at the end. The records
+  // are parsed later, by AddTo.
   Result<bool> Next();
-  // Makes the next call of Next return the current unit again. Next must have returned true.
+  // Makes the next call of Next stay on the current line, row or batch instead of advancing. The
+  // previous call of Next must have returned true.
   void Stay() { stays_ = true; }
-  // Appends the records of the current unit to the batch. A blank line or a header adds nothing. On
-  // an error, the batch is unchanged.
+  // Appends the records of the current line, row or batch of the input to `batch`. A blank line or
+  // a header adds nothing. On an error, `batch` is unchanged.
   Status AddTo(WriteBatch& batch);
-  // Returns a message for each way in which records may not be stored as the user expects.
+  // Returns warnings about input that may have been loaded differently than the user expects, such
+  // as rows that were skipped. There is one message for each kind of problem.
   std::vector<std::string> Notes() const;
   // Restarts from the beginning of the input. Requires is_file().
   Status Rewind();
 
-  // These methods describe the current unit. size() returns its length in the input, including the
-  // newline. Extend() adds its bytes to a running CRC-32C, and records() counts its records.
+  // size(), Extend() and records() describe the current line, row or batch. size() returns its
+  // length in the input, including the newline. Extend() adds its bytes to a running CRC-32C, and
+  // records() counts its records.
   std::uint64_t size() const { return size_; }
   std::uint32_t Extend(std::uint32_t checksum) const;
   std::uint32_t records() const;
@@ -96,11 +100,13 @@ class LoadInput {
   Status AddRowTo(WriteBatch& batch);
   Status AddRecordTo(WriteBatch& batch, const TextRecord& record);
   std::string CellText(std::string_view cell);
-  // Returns whether a missing final newline is more likely a truncation than the habit of an
-  // editor. That is the case for a pipe, and for a large file that is sorted like an export.
+  // Decides how to interpret a missing newline at the end of the input. Returns true if the input
+  // was probably truncated, and false if a text editor probably omitted the newline. Truncation is
+  // assumed for a pipe, and for a large file whose keys are sorted like an export.
   bool MayBeTruncatedExport() const;
   void NoteTsvLine(std::string_view line);
-  // Records that the text, a string literal, applies to the current unit.
+  // Records a warning about the current line or row, which Notes returns later. `text` must be a
+  // string literal.
   void Note(std::string_view text);
 
   struct Occurrences {
@@ -116,25 +122,26 @@ class LoadInput {
   std::unique_ptr<ExpandedFile> file_;   // set for the batches format
   std::optional<ExportReader> batches_;  // reads from file_
   std::uint64_t size_ = 0;
-  bool blank_ = false;  // the current unit holds no record
+  bool blank_ = false;  // true if the current line or row holds no record
   bool stays_ = false;
 
-  // The state for text formats.
+  // The following fields are used only for the text formats.
   LineReader::Line line_{};
-  std::uint64_t first_line_ = 0;  // the line number where the current unit starts
-  bool may_be_header_ = true;     // all lines so far were blank
+  std::uint64_t first_line_ = 0;  // the number of the first line of the current record
+  bool may_be_header_ = true;     // true while all lines so far have been blank
   std::uint64_t text_bytes_ = 0;  // the size of the lines so far, after decompression
   bool keys_ascend_ = true;
-  std::string last_key_;  // updated only while the keys ascend
+  std::string last_key_;  // the previous key; updated only while the keys are in ascending order
 
-  // The state for tables. TSV with a header uses only `columns_`.
+  // The following fields are used for CSV. TSV with a header uses only `columns_`.
   std::optional<CsvColumns> columns_;  // set once the header or first row has been read
   bool has_export_header_ = false;
   CsvRecord row_{','};
   std::string row_text_;  // all lines of the current row
 };
 
-// Returns the columns that a first line of TSV names, or nullopt if `load` reads it as a record.
+// If the first line of a TSV file is a header, returns the positions of the key and value columns.
+// Returns nullopt if `beach load` treats the line as a record.
 std::optional<CsvColumns> TsvHeaderColumns(std::string_view line);
 
 }  // namespace beachdb::tools

@@ -16,7 +16,9 @@ namespace beachdb::tools {
 namespace {
 
 constexpr std::string_view kBegin = "beachdb-load 1 ";
-constexpr std::size_t kLineSize = 15 + 3 * 21 + 9 + 9;  // bytes
+// The length of the line in bytes: the prefix, three counters and two checksums, each with its
+// separator.
+constexpr std::size_t kLineSize = 15 + 3 * 21 + 9 + 9;
 
 template <typename T>
 bool TakeNumber(std::string_view& text, std::size_t digits, int base, T& number) {
@@ -47,7 +49,8 @@ std::optional<LoadPosition> DecodeLoadPosition(std::string_view line) {
       !TakeNumber(rest, 8, 16, position.checksum)) {
     return std::nullopt;
   }
-  // Encoding the position again verifies the checksum and every other byte of the line.
+  // Validate the line by encoding the parsed position again and comparing the two. This verifies
+  // the line's checksum and its exact format.
   return line == EncodeLoadPosition(position) ? std::optional(position) : std::nullopt;
 }
 

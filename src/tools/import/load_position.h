@@ -26,9 +26,9 @@ inline constexpr std::string_view kLoadPositionName = "LOAD.position";
 
 struct LoadPosition {
   std::uint64_t offset = 0;    // the number of input bytes that have been loaded
-  std::uint64_t lines = 0;     // the number of text lines in those bytes
-  std::uint64_t records = 0;   // the number of records in those bytes
-  std::uint32_t checksum = 0;  // the CRC-32C of those bytes, to detect a changed input
+  std::uint64_t lines = 0;     // the number of text lines in the loaded input
+  std::uint64_t records = 0;   // the number of records in the loaded input
+  std::uint32_t checksum = 0;  // the CRC-32C of the loaded input, to detect changes
 
   friend bool operator==(const LoadPosition&, const LoadPosition&) = default;
 };

@@ -93,7 +93,7 @@ std::string_view OfJson(std::string_view line) {
 }  // namespace
 
 std::string RemedyFor(LoadFormat format, std::string_view line) {
-  constexpr std::size_t kLooked = 64u << 10;  // bytes
+  constexpr std::size_t kLooked = 64u << 10;  // Only this many bytes of the line are inspected.
   line = line.substr(0, kLooked);
   while (line.ends_with('\r') || line.ends_with(' ')) line.remove_suffix(1);
   std::string_view remedy;

@@ -18,7 +18,8 @@ namespace beachdb::tools {
 
 class RepeatedKeys {
  public:
-  // The count is exact for at least `capacity` / 2 distinct keys.
+  // `capacity` is the maximum number of hashes to keep. The count is exact as long as the input has
+  // at most `capacity` / 2 distinct keys.
   explicit RepeatedKeys(std::size_t capacity = 8u << 20) : capacity_(capacity) {}
 
   void Add(std::string_view key) {
@@ -53,7 +54,9 @@ class RepeatedKeys {
   std::vector<std::uint64_t> hashes_;
   std::uint64_t stride_ = 1;  // one key in this many is in the sample
   std::uint64_t repeats_ = 0;
-  bool ascending_ = true;  // ascending keys cannot repeat
+  // True while all keys have arrived in strictly ascending order, which proves that none has
+  // repeated.
+  bool ascending_ = true;
   std::string last_key_;
 };
 

@@ -30,8 +30,9 @@ std::uint32_t UnitAt(std::string_view bytes, std::size_t at, ByteOrder order) {
   return order == ByteOrder::kLow ? first | second << 8 : first << 8 | second;
 }
 
-// Returns whether the first line of `bytes` is UTF-16 text. Other data rarely passes this test,
-// because its newline has no adjacent zero byte, or because it contains control characters.
+// Returns whether the first line of `bytes` looks like UTF-16 text in this byte order. The line
+// must contain no control characters, and its newline byte must be paired with a zero byte. Other
+// data rarely meets both conditions.
 bool IsUtf16Line(std::string_view bytes, ByteOrder order) {
   const std::size_t newline = bytes.find('\n');
   bool has_latin = false;
@@ -55,7 +56,8 @@ std::optional<ByteOrder> UnmarkedUtf16(std::string_view bytes) {
 bool HasFirstLine(std::string_view bytes) {
   const std::size_t newline = bytes.find('\n');
   if (newline == std::string_view::npos) return false;
-  // In little-endian UTF-16, a zero byte follows the '\n' and must be read, too.
+  // In little-endian UTF-16, a newline is '\n' followed by a zero byte, so the line is complete
+  // only once that extra byte has been read.
   const bool may_be_low =
       bytes.starts_with(kUtf16LowMark) || (bytes.size() > 1 && bytes[1] == '\0');
   return !may_be_low || newline + 1 < bytes.size();

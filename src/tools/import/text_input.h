@@ -52,7 +52,7 @@ class TextInput {
   std::string input_;             // bytes read from the file but not yet converted
   std::string text_;              // converted text
   std::size_t taken_ = 0;         // the number of bytes of text_ already returned
-  std::uint64_t translated_ = 0;  // the input offset of input_, for error messages
+  std::uint64_t translated_ = 0;  // the file offset at which input_ starts, for error messages
 };
 
 // Returns the prefix that a file starting with `line` needs so that TextInput reads it unchanged.

@@ -19,7 +19,7 @@ namespace beachdb::tools {
 namespace {
 
 constexpr std::uint64_t kLineMax = 4096;  // the maximum size of CURRENT and IDENTITY, in bytes
-// Table::Open needs a block cache, but this one is discarded immediately.
+// The size of a temporary block cache, which exists only because Table::Open requires one.
 constexpr std::size_t kCacheBytes = 4u << 20;
 
 Result<ClosedDatabase> ReadOnce(FileSystem& fs, const std::string& directory) {

@@ -27,8 +27,8 @@ struct ClosedDatabase {
   ManifestState state;
   std::uint64_t logs = 0;  // the number of WAL files that may hold unflushed writes
 
-  // Reads the current MANIFEST. Fails like FindDatabase, or with a kCorruption error that names the
-  // file and the offset.
+  // Reads the current MANIFEST. Returns the errors of FindDatabase if the directory holds no
+  // database. If a file is corrupt, returns a kCorruption error that names the file and the offset.
   static Result<ClosedDatabase> Read(FileSystem& fs, const std::string& directory);
 
   // Returns the levels and tables as Db::GetStats would. Runtime counters are 0.

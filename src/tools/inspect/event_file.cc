@@ -19,7 +19,8 @@ namespace {
 
 using Json = nlohmann::json;
 
-// The number of bytes per read. Longer lines are skipped.
+// The event log is read in pieces of this many bytes. A line that is longer than one piece is
+// skipped.
 constexpr std::uint64_t kPiece = 1u << 20;
 constexpr std::size_t kFilesShown = 8;  // the maximum number of file names in one list
 
@@ -97,7 +98,8 @@ Result<std::uint64_t> EventFile::Read(
   if (!exists) return std::uint64_t{0};
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs_.Open(path_, OpenMode::kRead));
   ASSIGN_OR_RETURN(const std::uint64_t size, file->Size());
-  if (size < offset_) offset_ = 0;  // The file was truncated or replaced.
+  // If the file has shrunk, it was truncated or replaced, so read it from the start.
+  if (size < offset_) offset_ = 0;
   std::uint64_t events = 0;
   std::string piece;
   for (;;) {
@@ -107,7 +109,8 @@ Result<std::uint64_t> EventFile::Read(
     const std::size_t end = piece.rfind('\n');
     if (end == std::string::npos) {
       if (got < kPiece) return events;
-      offset_ += got;  // The engine never writes such a long line, so skip it.
+      // The piece contains no newline. The engine never writes such a long line, so skip it.
+      offset_ += got;
       continue;
     }
     for (std::size_t at = 0; at <= end;) {
@@ -140,7 +143,8 @@ std::string EventText(const nlohmann::json& event) {
     story += (story.empty() ? "" : ", ") + Duration(EventNumber(event, "micros"));
   }
   std::string text = fmt::format("{}  {:<10}  {}", EventWord(event, "time"), kind, story);
-  // The file is not trusted, so keep the event on one line and escape control characters.
+  // The event log may contain arbitrary bytes, so keep the event on one line and escape control
+  // characters.
   std::replace(text.begin(), text.end(), '\n', ' ');
   text.erase(text.find_last_not_of(' ') + 1);
   return ForTerminal(text);

@@ -33,8 +33,8 @@ class EventFile {
   std::uint64_t offset_ = 0;  // the offset after the last complete line that was read
 };
 
-// These functions return a field of an event. They return 0 or "" if the field is missing or has
-// another type, because the file is not trusted.
+// EventNumber and EventWord return a numeric or string field of an event. The event log may be
+// damaged, so they return 0 or "" if the field is missing or has another type.
 std::uint64_t EventNumber(const nlohmann::json& event, const char* name);
 std::string EventWord(const nlohmann::json& event, const char* name);
 

@@ -36,8 +36,8 @@ std::optional<std::string> HolderOf(const std::string& directory) {
   return EscapeBytes(text.substr(0, text.find('\n')), sizeof line);
 }
 
-// Sums up the events since the current writer took the lock. Timestamps are ISO 8601 in UTC, so
-// they can be compared as strings.
+// Accumulates statistics from the events that were logged since the writing process locked the
+// database. Timestamps are ISO 8601 in UTC, so they can be compared as strings.
 class Account {
  public:
   explicit Account(std::string since) : since_(std::move(since)) {}
@@ -46,7 +46,9 @@ class Account {
     if (EventWord(event, "time").substr(0, since_.size()) < since_) return;
     const std::string kind = EventWord(event, "event");
     const std::string detail = EventWord(event, "detail");
-    // Start over, because earlier events in the same second may come from the previous writer.
+    // A "close" or "recovery" event means that all events so far came from the previous process, so
+    // discard them. They can get past the check above because the lock's timestamp has a resolution
+    // of one second.
     if (kind == "close" || kind == "recovery") *this = Account(since_);
     heard_ = true;
     if (kind == "open") {
@@ -57,7 +59,7 @@ class Account {
       ++work_.long_stalls;
       work_.stall_micros_max = std::max(work_.stall_micros_max, EventNumber(event, "micros"));
       work_.stall_reason = detail;
-    } else if (kind == "failure") {  // `detail` looks like "flush: no space: ...".
+    } else if (kind == "failure") {  // `detail` is like "flush: no space: ...".
       failing_[detail.substr(0, detail.find(':'))] = detail;
     } else if (kind == "repair") {  // `detail` names the job, such as "flush".
       failing_.erase(detail);
@@ -87,20 +89,22 @@ class Account {
     if (kind == "move") ++into.trivial_moves;
   }
 
-  std::string since_;  // the time of the lock, truncated to seconds
+  std::string since_;  // when the database was locked, truncated to seconds
   bool heard_ = false;
-  bool complete_ = false;  // true if the writer's "open" event was seen
+  bool complete_ = false;  // true if the writing process's "open" event was seen
   WriterWork work_;
   std::map<std::string, std::string> failing_;  // the error of each kind of job that is failing
   std::string read_only_;
 };
 
-// Returns the timestamp at the end of the lock holder's description, such as "2026-01-02T03:04:05".
+// Returns the time at which a process locked the database, such as "2026-01-02T03:04:05". `holder`
+// is the description of that process from the lock file, which ends with the time.
 std::string SinceOf(const std::string& holder) {
   constexpr std::string_view kSince = " since ";
   constexpr std::size_t kToTheSecond = 19;
   const std::size_t since = holder.rfind(kSince);
-  // Without a timestamp, no event can be attributed to the holder. "~" sorts after every time.
+  // If the description has no timestamp, it is unknown which events belong to that process. Return
+  // "~", which sorts after every timestamp, so that all events are ignored.
   return since == std::string::npos ? "~" : holder.substr(since + kSince.size(), kToTheSecond);
 }
 

@@ -23,21 +23,26 @@ struct LevelWork {
   std::uint64_t entries_dropped = 0;
 };
 
-// The work since the database was opened. The fields correspond to those of Stats.
+// The flushes, compactions and write stalls since the database was opened. The fields correspond to
+// those of Stats.
 struct WriterWork {
   std::array<LevelWork, kLevels> levels{};
   std::uint64_t flushes = 0;
-  std::uint64_t long_stalls = 0;  // write stalls of 10 ms or more; shorter ones are not logged
+  // The number of write stalls of 10 ms or more. Shorter stalls are not logged.
+  std::uint64_t long_stalls = 0;
   std::uint64_t stall_micros_max = 0;
   std::string stall_reason;
 };
 
 struct RunningWriter {
-  std::string who;  // "pid 4711 (server) on tidepool since 2026-01-02T03:04:05Z"
-  // The current background error. It is empty if there is none, and nullopt if the writer has
-  // logged no events.
+  // Describes the process, for example "pid 4711 (server) on tidepool since 2026-01-02T03:04:05Z".
+  std::string who;
+  // The writing process's current background error. It is an empty string if there is no error, and
+  // nullopt if that is unknown because the process has logged no events.
   std::optional<std::string> background_error;
-  std::optional<WriterWork> work;  // nullopt if the event log lacks the writer's "open" event
+  // The process's flush and compaction counters, or nullopt if the event log lacks its "open"
+  // event.
+  std::optional<WriterWork> work;
 
   // Returns the writer, or nullopt if no process has the database open for writing.
   static Result<std::optional<RunningWriter>> Of(const std::string& directory);

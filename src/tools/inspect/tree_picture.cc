@@ -15,7 +15,8 @@
 namespace beachdb::tools {
 namespace {
 
-constexpr std::size_t kFilesDrawn = 6;  // per level; further files are only counted
+// The maximum number of lines for the files of one level. Files that do not fit are only counted.
+constexpr std::size_t kFilesDrawn = 6;
 constexpr std::size_t kBarCells = 20;
 constexpr std::size_t kNarrowest = 50;
 constexpr std::string_view kIndent = "    ";
@@ -82,7 +83,8 @@ class Painter {
     if (stats_.pending_compaction_bytes > 0) {
       Line("compactions still have to write about " + FormatBytes(stats_.pending_compaction_bytes));
     }
-    // The budget is 0 if the statistics come from the files instead of an open database.
+    // Show memory usage only for an open database. The memory budget is 0 if the statistics were
+    // read from the files of a closed one.
     if (stats_.memory_budget > 0)
       Line(fmt::format("memtables {}, block cache {}, of a budget of {}",
                        FormatBytes(stats_.memtable_bytes), FormatBytes(stats_.block_cache_bytes),
@@ -119,7 +121,8 @@ class Painter {
       text += ", " + Counted(level.range_tombstones, "range tombstone");
     }
     out_ += '\n';
-    // Truncate only the text, because the colour codes of the bar take up no columns.
+    // Truncate the text beside the bar rather than the whole line, because the bar contains colour
+    // codes that add bytes but take up no columns.
     const std::size_t beside = kIndent.size() + kBarCells + 4;
     const std::size_t room = line_max_ == std::string::npos ? line_max_ : line_max_ - beside;
     out_ += fmt::format("{:<4}{}  {}\n", fmt::format("L{}", level.level), Bar(level),

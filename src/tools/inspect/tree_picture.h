@@ -20,12 +20,12 @@ enum class Ink : std::uint8_t {
 };
 
 enum class LongLines : std::uint8_t {
-  kCut,    // truncate lines to the width, which counts as at least 50 columns
+  kCut,    // truncate lines to the given width, but to no fewer than 50 columns
   kWhole,  // never truncate lines or keys
 };
 
 struct PictureOptions {
-  std::size_t width = 80;  // columns
+  std::size_t width = 80;  // the width of the output, in columns
   Ink ink = Ink::kPlain;
   LongLines long_lines = LongLines::kCut;
 };

@@ -98,7 +98,8 @@ class TolerantReader {
     }
   }
 
-  // Adds the entries of a record. Its first seqno shows whether records before it were lost.
+  // Adds the entries of a WAL record. If its first sequence number is higher than expected, the
+  // records before it were lost, and that loss is reported.
   void Take(const LogRecord& record) {
     const bool gap = source_.has_manifest ? record.first_seqno > next_
                                           : positioned_ && record.first_seqno > next_ && hole_;
@@ -108,7 +109,8 @@ class TolerantReader {
                            record.first_seqno - 1));
     }
     if (hole_ && gap) hole_->entries = record.first_seqno - next_;
-    // No seqno is missing, so an earlier recovery had already discarded the skipped bytes.
+    // Some bytes before this record were unreadable, but no sequence number is missing. An earlier
+    // recovery must have discarded those bytes already, so do not report them as lost.
     if (hole_ && !gap && positioned_) hole_.reset();
     CloseHole();
     AddBatch(record.first_seqno, record.batch, contents_);
@@ -116,7 +118,9 @@ class TolerantReader {
     positioned_ = true;
   }
 
-  // Starts or extends a range of unreadable bytes. The next valid record shows how much was lost.
+  // Records that the bytes [begin, end) of the current WAL file are unreadable, or extends the
+  // unreadable range that is already open. The number of lost entries is known only once the next
+  // valid record is read.
   void OpenHole(std::uint64_t begin, std::uint64_t end, std::string reason) {
     if (hole_ && hole_->file == name_) {
       hole_->end = end;
@@ -148,7 +152,7 @@ class TolerantReader {
   SalvageReport& report_;
   LogContents contents_;
   std::string name_;          // the name of the current WAL file
-  std::optional<Loss> hole_;  // the unreadable range before the next record
+  std::optional<Loss> hole_;  // the unreadable bytes since the last valid record, if any
   Seqno next_;                // the expected first seqno of the next record
   bool positioned_ = false;   // true once a record has set next_
 };

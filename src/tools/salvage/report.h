@@ -1,4 +1,5 @@
-// The report that a salvage returns. SRC is the corrupt database, and DST is the new one.
+// The report that `beach salvage SRC DST` produces. SRC is the corrupt database, and DST is the new
+// one.
 #pragma once
 
 #include <cstdint>
@@ -11,11 +12,11 @@ namespace beachdb::tools {
 // A byte range of a source file that could not be read.
 struct Loss {
   std::string file;         // the file name without its directory
-  std::uint64_t begin = 0;  // the offsets of the lost byte range
+  std::uint64_t begin = 0;  // the lost bytes are at the offsets [begin, end)
   std::uint64_t end = 0;
   std::string reason;  // what was expected, and what was found
-  // Inclusive bounds of the lost keys. Each is the nearest readable key or the boundary key of the
-  // table, and is nullopt if unknown.
+  // `from` and `to` are inclusive bounds on the keys that were lost. Each is the nearest readable
+  // key, or else the table's smallest or largest key. A bound is nullopt if it is unknown.
   std::optional<std::string> from;
   std::optional<std::string> to;
   // the number of lost entries, including old versions and tombstones
@@ -24,15 +25,16 @@ struct Loss {
 
 struct SalvageReport {
   std::vector<Loss> losses;        // sorted by file name, then by offset
-  std::vector<std::string> notes;  // workarounds that did not lose data
-  // The reasons why deleted keys or overwritten values may reappear. Empty if they cannot.
+  std::vector<std::string> notes;  // problems that were worked around without data loss
+  // The reasons why deleted keys or overwritten values may reappear in the new database. The list
+  // is empty if that cannot happen.
   std::vector<std::string> may_reappear;
 
   std::uint64_t tables = 0;  // table files that were read, completely or in part
   std::uint64_t logs = 0;
   std::uint64_t blocks = 0;
   std::uint64_t entries = 0;  // entries read, including old versions and tombstones
-  std::uint64_t keys = 0;     // keys written to DST
+  std::uint64_t keys = 0;     // keys written to the new database
 
   bool complete() const { return losses.empty(); }
 };

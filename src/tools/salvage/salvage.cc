@@ -47,8 +47,8 @@ class Input {
   std::optional<TableCursor> cursor_;
 };
 
-// Writes records to DST in batches. The batches are not synced, because an interrupted salvage is
-// discarded anyway.
+// Writes records to the new database in batches. The batches are not synced, because the result of
+// an interrupted salvage is discarded anyway.
 class Destination {
  public:
   explicit Destination(Db& db) : db_(db) {}
@@ -110,7 +110,8 @@ class Merge {
     if (kind == Kind::kDelete || (deleted != 0 && deleted >= TrailerSeqno(input.trailer()))) {
       return OkStatus();
     }
-    // A stored expiry time of 0 is in the past, but PutExpiring would treat it as "never".
+    // Skip a value whose stored expiry time is 0. It expired long ago, but PutExpiring would
+    // interpret 0 as "never expires".
     if (IsExpiring(kind) && ExpiresAt(input.value()) == 0) return OkStatus();
     return out.Put(input.key(), kind, input.value());
   }
@@ -239,8 +240,9 @@ Result<SalvageReport> Salvage(const SalvageOptions& options) {
 
   std::vector<Input> inputs;
   inputs.emplace_back(logs.entries);
-  // Add newer tables first. Of two equal entries, the one in the newer table is a compaction's
-  // output.
+  // Add newer tables first, because the earlier input wins if two entries have the same key and
+  // seqno. In that case the entry in the newer table was written by a compaction and supersedes the
+  // other.
   for (auto table = tables.rbegin(); table != tables.rend(); ++table) {
     inputs.emplace_back(TableCursor(fs, *table));
   }

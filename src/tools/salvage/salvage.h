@@ -20,9 +20,9 @@ struct SalvageOptions {
   std::function<void(std::uint64_t done, std::uint64_t whole)> progress;
 };
 
-// Runs the salvage and returns its report. Fails with kInvalidArgument if SRC holds no database, or
-// if DST or DST.unfinished already exists, and with kBusy if a process has SRC open. After an
-// error, there is no usable DST.
+// Runs the salvage and returns its report. Fails with kInvalidArgument if the source holds no
+// database, or if the destination or DESTINATION.unfinished already exists. Fails with kBusy if a
+// process has the source open. After an error, there is no usable destination database.
 Result<SalvageReport> Salvage(const SalvageOptions& options);
 
 }  // namespace beachdb::tools

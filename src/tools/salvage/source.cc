@@ -66,7 +66,8 @@ class Looker {
   void Note(std::string text) { report_.notes.push_back(std::move(text)); }
   std::string PathOf(std::string_view name) const { return JoinPath(source_.directory, name); }
 
-  // Reads the database ID from IDENTITY. If that fails, it uses the ID that most file headers have.
+  // Reads the database ID from the file IDENTITY. If that fails, it uses the ID that appears most
+  // often in the headers of the other files.
   Status FindIdentity() {
     const auto line = fs_.ReadFile(PathOf(kIdentityName), kTextFileMax);
     const auto id = line.ok() ? DecodeIdentity(*line) : Result<DatabaseId>(line.error());
@@ -148,8 +149,9 @@ class Looker {
     return true;
   }
 
-  // Adds the table files that the MANIFEST does not list. Its last edit is incomplete or corrupt,
-  // and a table that this edit added may hold the only copy of some data.
+  // Adds the table files that the MANIFEST does not list. This is needed when the MANIFEST's last
+  // edit is incomplete or corrupt, because a table that this edit added may hold the only copy of
+  // some data.
   void AddUnnamed(std::uint64_t manifest, const LoadedManifest& loaded,
                   std::map<std::uint64_t, FileRef>& live) {
     Note(

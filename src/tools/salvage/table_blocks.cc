@@ -20,12 +20,13 @@
 namespace beachdb::tools {
 namespace {
 
-// Limits the bytes that the search after corrupt blocks may checksum, in addition to 8 times the
-// file size. The limit is needed because values can contain any number of false block trailers.
+// After a corrupt block, the salvage searches for the next intact one by computing checksums at
+// likely positions. It checksums at most this many bytes plus 8 times the file size. Without a
+// limit, values that happen to look like block trailers could make the search very slow.
 constexpr std::uint64_t kSearchBudget = 64u << 20;
 
-// Limits how far the search looks for the end of a block, and therefore its memory. A larger block
-// can be found only through the index.
+// The maximum number of bytes that are read while searching for the end of one block, which also
+// bounds the search's memory. A larger block can be found only through the table's index.
 constexpr std::uint64_t kWindowMax = 256u << 20;
 
 // Finds the blocks of a table without using its index.
@@ -45,7 +46,8 @@ class BlockFinder {
     constexpr std::uint64_t kWindow = 1u << 20;
     std::string window;
     for (std::uint64_t base = bad; base + kBlockTrailerSize < size_; base += kWindow) {
-      // Read a little more, because a trailer that starts in the window may end after it.
+      // Read slightly past the end of this window of the file, because a block trailer that starts
+      // inside the window may end after it.
       window.resize(std::min(kWindow + kBlockTrailerSize - 1, size_ - base));
       RETURN_IF_ERROR(ReadExactly(file_, base, window));
       for (std::size_t i = 0; i + kBlockTrailerSize <= window.size() && i < kWindow; ++i) {
@@ -125,8 +127,9 @@ class Finder {
                               footer.filter.size != 0 ? footer.filter.offset : footer.index.offset);
   }
 
-  // Returns the identity in the file header, or `own` if the header is corrupt. The two differ for
-  // an ingested table, which keeps its original identity.
+  // Returns the identity (database ID and file number) in the table's header. If the header is
+  // corrupt, returns `own`, the identity that the file would have if this database had written it.
+  // The two differ for an ingested table, which keeps its original identity.
   FileIdentity ClaimedIdentity(const FileIdentity& own) const {
     std::string bytes(kFileHeaderSize, '\0');
     if (!ReadExactly(file_, 0, bytes).ok()) return own;
@@ -160,7 +163,8 @@ class Finder {
     found_.baseless = properties->job.origin == TableOrigin::kIngest;
   }
 
-  // Adds the block if it is readable, and otherwise records a loss.
+  // Adds a data block to the list of readable blocks. If it cannot be read, records its bytes as
+  // lost instead.
   void Take(const BlockHandle& handle) {
     const auto raw = ReadDataBlock(file_, found_.seed, handle, buffer_);
     if (!raw.ok()) return Lose(handle.offset, handle.end(), raw.error().message());
@@ -174,7 +178,8 @@ class Finder {
     found_.blocks.push_back(handle);
   }
 
-  // Records a loss. Adjacent byte ranges are combined into one loss.
+  // Records that the bytes [begin, end) of the table are unreadable. Adjacent byte ranges are
+  // combined into one loss.
   void Lose(std::uint64_t begin, std::uint64_t end, const std::string& reason) {
     if (closed_ < found_.losses.size() && found_.losses.back().end == begin) {
       found_.losses.back().end = end;
@@ -204,7 +209,7 @@ class Finder {
       if (block->handle.size == 0) {
         return Lose(at, size_, fmt::format("no whole block from here on; and {}", why.message()));
       }
-      if (block->type != BlockType::kData) {  // The data blocks end here.
+      if (block->type != BlockType::kData) {  // This is the first block after the data blocks.
         seen_all_ = true;
         return SearchRanges(finder, block->handle.end());
       }
@@ -227,7 +232,8 @@ class Finder {
   void CountLost() {
     if (!promised_ || found_.entries > *promised_) return;
     const std::uint64_t lost = *promised_ - found_.entries;
-    // If no entry is missing, the unreadable bytes held no data, unless they held range tombstones.
+    // If all expected entries were found, the unreadable bytes held no records, so do not report
+    // them as lost. The exception is if some range tombstones are missing.
     if (lost == 0) {
       const bool ranges_lost =
           recorded_ != nullptr && recorded_->range_tombstones != found_.ranges.size();
@@ -245,13 +251,16 @@ class Finder {
   const std::string name_;
   TableBlocks found_;
   std::string buffer_;
-  // The key bounds for the next loss. `from_` is the last key read, or the table's smallest key.
+  // The key bounds to report for the next unreadable part of the table. `from_` is the last key
+  // that was read, or the table's smallest key. `largest_` is the table's largest key.
   std::optional<std::string> from_;
   std::optional<std::string> largest_;
-  // the number of entries according to the MANIFEST or the properties
+  // The expected number of entries, according to the MANIFEST or the table's properties.
   std::optional<std::uint64_t> promised_;
-  bool seen_all_ = false;   // true once the search has passed the last data block
-  std::size_t closed_ = 0;  // losses before this index have their final upper key bound
+  bool seen_all_ = false;  // true once the search has passed the last data block
+  // The number of entries of found_.losses whose upper key bound is final. The later entries get
+  // their bound from the next readable block.
+  std::size_t closed_ = 0;
 };
 
 }  // namespace

@@ -35,13 +35,15 @@ struct TableBlocks {
   std::string path;
   std::uint32_t seed = 0;  // the checksum seed, from IdentityChecksum
   Seqno base_seqno = 0;    // added to every seqno in the table
-  // True if the table was ingested, and no MANIFEST records its base seqno.
+  // True if the table was ingested but no MANIFEST records its base_seqno, so the age of its
+  // entries relative to other data is unknown.
   bool baseless = false;
   std::vector<SalvagedRange> ranges;
   std::vector<BlockHandle> blocks;  // the intact blocks, in file order, which is also key order
   std::uint64_t entries = 0;        // the number of entries in `blocks`
   std::vector<Loss> losses;
-  std::optional<std::uint64_t> lost_entries;  // the total for all losses; nullopt if unknown
+  // The total number of entries in all unreadable parts, or nullopt if it is unknown.
+  std::optional<std::uint64_t> lost_entries;
 };
 
 // Reads, verifies and decompresses a data block. The returned view points into `buffer`.

@@ -24,7 +24,8 @@ class TableCursor {
   // Moves to the next entry, and returns false at the end. Fails with kIoError or kCorruption if a
   // block that was readable earlier can no longer be read.
   Result<bool> Next();
-  // These accessors require that Next returned true. Their results are valid until the next call.
+  // key(), trailer() and value() may be called only after Next has returned true. Their results are
+  // valid until the next call of Next.
   const std::string& key() const { return key_; }
   std::uint64_t trailer() const { return entry_.trailer + (blocks_->base_seqno << 8); }
   std::string_view value() const { return entry_.value; }
