@@ -40,10 +40,12 @@ struct BackupInfo {
   std::uint64_t created_micros = 0;  // creation time, in microseconds since 1970 (UTC)
   std::string database;              // the UUID of the database, from its IDENTITY file
   std::uint64_t last_seqno = 0;      // the sequence number of the last write in the backup
-  std::uint64_t durable_index = 0;   // Db::DurableIndex at the time of the backup
-  std::uint64_t files = 0;           // the number of tables, plus one manifest
-  std::uint64_t bytes = 0;           // the total size of the files, which a restore has to write
-  std::uint64_t new_files = 0;       // files that were not in the repository before this backup
+  // The value of Db::DurableIndex() when the backup was made. It is the position in the caller's
+  // external log up to which all batches were stored in synced tables.
+  std::uint64_t durable_index = 0;
+  std::uint64_t files = 0;      // the number of files in the backup: its tables and one manifest
+  std::uint64_t bytes = 0;      // the total size of the files, which a restore has to write
+  std::uint64_t new_files = 0;  // the number of files that this backup added to the repository
   std::uint64_t new_bytes = 0;
 
   // Returns the fields as one JSON object.
@@ -52,8 +54,9 @@ struct BackupInfo {
 
 // The result of ListBackups.
 struct BackupList {
-  std::vector<BackupInfo> backups;    // oldest first
-  std::vector<std::string> problems;  // one message for each backup record that cannot be read
+  std::vector<BackupInfo> backups;  // oldest first
+  // One error message for each backup whose description in the repository cannot be read.
+  std::vector<std::string> problems;
 
   // Returns the fields as one JSON object.
   std::string ToJson() const;
@@ -66,8 +69,8 @@ struct BackupVerifyReport {
   std::uint64_t bytes = 0;
   // The number of files that no backup needs. The next CreateBackup or PruneBackups removes them.
   std::uint64_t unused_files = 0;
-  // One message per problem, with the file, the expected and actual values, and the affected
-  // backups. The list is empty if all checked backups are intact.
+  // One message for each problem that was found. A message names the file, the expected and actual
+  // values, and the backups that are affected. The list is empty if all checked backups are intact.
   std::vector<std::string> problems;
 
   // Returns the fields as one JSON object, with an additional field "ok" that is true if there are
@@ -97,7 +100,8 @@ struct BackupProgress {
 struct BackupOptions {
   // An optional progress callback. It is called on the calling thread, about once per MiB.
   std::function<void(const BackupProgress&)> progress = {};
-  // This field is for BeachDB's own tests. See Options::environment.
+  // BeachDB's own tests use this field to simulate the file system. Applications should leave it as
+  // nullptr.
   Environment* environment = nullptr;
 };
 

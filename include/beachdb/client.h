@@ -41,7 +41,7 @@ class ClientLink;
 struct ClientOptions {
   std::string user = "default";
   std::string password = {};  // if empty, the client does not authenticate
-  int database = 0;           // the number of the logical database, from 0 to 15
+  int database = 0;           // the logical database to use, from 0 to 15, as in Redis's SELECT
   // The timeout of a request, in milliseconds. If it is 0, the server's own limit applies, and
   // long-running commands such as compactions and backups have no timeout.
   std::uint32_t deadline_ms = 30'000;
@@ -58,11 +58,13 @@ struct ClientOptions {
   std::string tls_cert = {};
   std::string tls_key = {};
 
-  net::Network* network = nullptr;  // This field is for BeachDB's own tests. Leave it as nullptr.
+  // BeachDB's own tests use this field to simulate the network. Applications should leave it as
+  // nullptr.
+  net::Network* network = nullptr;
 };
 
-// The server's reply to a request. It is an error, an integer, a byte string or a list. If it is
-// none of these, the reply is null.
+// The server's reply to a request. A reply is an error (`status`), an integer, a byte string or a
+// list (`items`). If none of these fields is set, the server replied with null.
 struct Answer {
   Status status;
   std::optional<std::int64_t> integer;
@@ -81,8 +83,8 @@ class ClientScan {
   ClientScan(ClientScan&& other) noexcept;
   ~ClientScan();
 
-  // These methods work like those of Iterator. If the connection is lost, the scan becomes invalid
-  // and status() returns an error.
+  // The methods below work like the Iterator methods with the same names. If the connection is
+  // lost, the scan becomes invalid and status() returns an error.
   bool Valid() const { return at_ < page_.size(); }
   void Next();
   std::string_view key() const;
@@ -96,7 +98,8 @@ class ClientScan {
   void Fetch();
 
   ClientLink& link_;
-  std::string id_;  // the server's id for this scan; empty after the server has closed it
+  // The ID that the server assigned to this scan. It is empty once the server has closed the scan.
+  std::string id_;
   std::uint64_t connection_;
   std::size_t page_size_ = 64;
   std::vector<Answer> page_;
@@ -166,7 +169,8 @@ class Client {
   explicit Client(std::unique_ptr<ClientLink> link);
 
   std::unique_ptr<ClientLink> link_;
-  // the number of the connection on which Watch was called
+  // Identifies the connection on which Watch was called, so that Commit can detect that the client
+  // has reconnected since. It is empty if no keys are watched.
   std::optional<std::uint64_t> watching_on_;
 };
 

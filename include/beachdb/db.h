@@ -66,8 +66,9 @@ class PinnedValue {
  public:
   using Release = void (*)(void* owner);
 
-  // Only the engine calls this constructor. The destructor calls `release(owner)` to unpin the
-  // memory. `release` is nullptr if there is nothing to unpin.
+  // Wraps a value whose memory the storage engine has pinned. Applications do not call this
+  // constructor. The destructor calls `release(owner)` to unpin the memory. `release` is nullptr if
+  // there is nothing to unpin.
   PinnedValue(std::string_view view, void* owner, Release release)
       : view_(view), owner_(owner), release_(release) {}
   PinnedValue(PinnedValue&& other) noexcept
@@ -83,8 +84,8 @@ class PinnedValue {
   PinnedValue(const PinnedValue&) = delete;
   PinnedValue& operator=(const PinnedValue&) = delete;
 
-// GCC 12 wrongly warns about uninitialized members when an empty std::optional<PinnedValue> is
-// destroyed.
+// The pragmas below silence a false warning. GCC 12 reports uninitialized members when an empty
+// std::optional<PinnedValue> is destroyed.
 #if defined(__GNUC__) && !defined(__clang__)
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
@@ -107,9 +108,9 @@ class PinnedValue {
 
 // The input and the result of one batch in a call to Db::WriteMany.
 struct BatchWrite {
-  const WriteBatch* batch = nullptr;  // not modified, so it can be reused after the call
-  WriteOptions options = {};          // durability and applied index of this batch
-  Status result = {};                 // set by WriteMany
+  const WriteBatch* batch = nullptr;  // the batch to write; not modified, so it can be reused
+  WriteOptions options = {};          // the write options that apply to this batch
+  Status result = {};                 // the outcome of this batch, set by WriteMany
 };
 
 // The input and the result of one key in a call to Db::LookupMany. The caller sets `key`, and the
@@ -124,7 +125,8 @@ struct KeyLookup {
 // Selects how thoroughly Db::Verify checks the database.
 enum class VerifyDepth : std::uint8_t {
   kFiles,  // Checks each file on its own, and compares it with its entry in the manifest.
-  // Also checks that the tables are consistent with each other. This reads every table twice.
+  // Does the checks of kFiles, and also checks that the tables are consistent with each other. This
+  // depth reads every table twice.
   kTree,
 };
 
@@ -143,8 +145,8 @@ struct VerifyReport {
   std::uint64_t blocks = 0;
   std::uint64_t entries = 0;
 
-  // One message per problem, with the file, the offset, and the expected and actual values. The
-  // list is empty if the database is intact.
+  // One message for each problem that was found. A message names the file, the offset, and the
+  // expected and actual values. The list is empty if the database is intact.
   std::vector<std::string> problems;
 };
 
@@ -235,9 +237,9 @@ class Db {
   // occurs before the batch reaches the WAL, such as running out of file descriptors, is reported
   // as kBusy, and the batch may be retried.
   //
-  // A failed batch does not affect the others, with one exception. If it has an applied index and
-  // its error is neither kConflict nor kInvalidArgument, every later batch that has an applied
-  // index also fails.
+  // A failed batch normally does not affect the others. The exception concerns batches that have an
+  // applied index (see WriteOptions). If such a batch fails, all later batches that have an applied
+  // index fail too. The errors kConflict and kInvalidArgument do not have this effect.
   void WriteMany(std::span<BatchWrite> writes);
 
   // Returns a copy of the value of `key`, or an empty optional if the key does not exist or has
@@ -272,13 +274,13 @@ class Db {
   // key. With LookupOptions::memory_only, it never waits for the disk.
   void LookupMany(std::span<KeyLookup> lookups, const LookupOptions& options = {}) const;
 
-  // Runs LookupMany with a limit on its cost. Returns that cost, which is the number of bytes read
-  // from files plus the number of bytes decompressed. A key gets the status kBusy if loading its
-  // block would raise the cost above `load_bytes_max`.
+  // Works like LookupMany, but limits the cost of the call, and returns the actual cost. The cost
+  // is the number of bytes read from files plus the number of bytes decompressed. A key gets the
+  // status kBusy if loading its block would raise the cost above `load_bytes_max`.
   //
-  // Expiry times are compared with `now_ms`, or with the database's clock if `now_ms` is 0. A value
-  // that has expired according to the database's clock may already have been removed, even if
-  // `now_ms` is earlier.
+  // `now_ms` is the current time that decides whether a value has expired, or 0 to use the
+  // database's clock. An earlier `now_ms` cannot always bring a value back, because compaction may
+  // already have removed a value that has expired by the database's clock.
   std::uint64_t LookupBounded(std::span<KeyLookup> lookups, const LookupOptions& options,
                               std::uint64_t load_bytes_max, std::uint64_t now_ms) const;
 
@@ -287,7 +289,7 @@ class Db {
   // reported by Iterator::status().
   Iterator NewIterator(const ScanOptions& options = {}) const;
 
-  // This overload accepts IteratorOptions, or a braced list of the fields of IteratorOptions.
+  // Works like NewIterator above, but accepts an IteratorOptions or a braced list of its fields.
   template <typename Values = IteratorOptions>
   Iterator NewIterator(const Values& options) const {
     return NewIterator(ScanOptions(options));
@@ -323,8 +325,8 @@ class Db {
   // default, which is the system time in seconds since 1970.
   //
   // Reads use the new clock immediately, including reads from snapshots. An iterator reads the
-  // clock only once. Compactions remove expired values permanently, but only after the clock has
-  // first been used, which means that it was set, or that a value with a TTL was written or read.
+  // clock only once. Compactions remove expired values permanently. They start doing so only after
+  // the application has set a clock, or has written or read a value with a TTL.
   //
   // Replicas that must agree with each other should set a clock immediately after Open, derive its
   // time from the replicated log, and advance it only between two writes.
@@ -378,9 +380,9 @@ class Db {
   // Returns the highest WriteOptions::applied_index of any committed batch, or 0 if there is none.
   std::uint64_t AppliedIndex() const;
 
-  // Returns the highest applied index for which that batch and all earlier batches are stored in
-  // synced tables. A caller that keeps its own log (LogOwner::kCaller) may discard the log entries
-  // up to this index.
+  // Returns the highest applied index (see WriteOptions::applied_index) up to which all batches are
+  // stored in synced tables. A caller that keeps its own log (LogOwner::kCaller) may discard the
+  // log entries up to this index.
   std::uint64_t DurableIndex() const;
 
   // Returns the current statistics (see stats.h). They are all zero if the database is closed.

@@ -25,34 +25,39 @@ enum class EventKind : std::uint8_t {
   kFlush,       // A memtable was written to tables. `inputs` holds the numbers of its WAL files.
   kCompaction,  // Tables were compacted. `inputs` holds their file numbers.
   kMove,        // Tables moved down a level without being rewritten. `outputs` equals `inputs`.
-  kIngest,      // Tables (`outputs`) were ingested. `output_level` is the deepest level used.
-  kLog,         // A WAL file was assigned to a memtable. `outputs` holds its file number.
-  kStall,       // A write was stalled for 10 ms or more. `detail` holds the reason.
-  kFailure,     // Background work failed and will be retried. `detail` holds the error.
-  kRepair,      // Background work succeeded again after a failure.
-  kReadOnly,    // The database is read-only until it is reopened. `detail` holds the cause.
+  // External tables were added to the database. `outputs` holds their file numbers, and
+  // `output_level` is the deepest level that received one of them.
+  kIngest,
+  kLog,       // A memtable started to use a new WAL file. `outputs` holds the file's number.
+  kStall,     // A write was stalled for 10 ms or more. `detail` holds the reason.
+  kFailure,   // Background work failed and will be retried. `detail` holds the error.
+  kRepair,    // Background work succeeded again after a failure.
+  kReadOnly,  // The database is read-only until it is reopened. `detail` holds the cause.
   kClose,
 };
 
 // Returns the name of `kind`, such as "create", "open", "recovery" or "flush".
 std::string_view EventKindName(EventKind kind);
 
-// One event. Fields that do not apply to its kind are 0 or empty, or -1 for the levels.
+// Describes one event. A field that does not apply to the event's kind is 0 or empty, except that
+// input_level and output_level are -1.
 struct Event {
   EventKind kind = EventKind::kOpen;
   std::uint64_t wall_micros = 0;  // when the activity finished, in microseconds since 1970 (UTC)
   std::uint64_t micros = 0;       // how long the activity took, in microseconds
-  // The number of the flush or compaction job. It is unique until the database is reopened, and is
-  // also stored in the properties of the tables that the job wrote.
+  // Identifies the flush or compaction job that the event describes. Job numbers are unique until
+  // the database is reopened. The number is also stored in the properties of each table that the
+  // job wrote.
   std::uint64_t job = 0;
   int input_level = -1;
   int output_level = -1;
-  std::vector<std::uint64_t> inputs;   // file numbers of the inputs
-  std::vector<std::uint64_t> outputs;  // file numbers of the outputs
+  std::vector<std::uint64_t> inputs;   // the numbers of the files that the activity read
+  std::vector<std::uint64_t> outputs;  // the numbers of the files that the activity produced
   std::uint64_t bytes_read = 0;
   std::uint64_t bytes_written = 0;
-  std::uint64_t entries = 0;             // the number of input entries
-  std::uint64_t shadowed = 0;            // input entries dropped because no reader can see them
+  std::uint64_t entries = 0;  // the number of entries that the job read
+  // The number of entries that the job dropped because newer writes hide them from every reader.
+  std::uint64_t shadowed = 0;
   std::uint64_t tombstones_dropped = 0;  // tombstones dropped because they no longer hide anything
   std::string detail;
 

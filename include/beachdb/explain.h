@@ -17,14 +17,18 @@ namespace beachdb {
 
 // The outcome of looking for a key in one memtable or table.
 enum class Finding : std::uint8_t {
-  kNotAsked,      // It was not searched, because newer data had already decided the result.
-  kRange,         // The key is outside the table's key range.
-  kFilter,        // The Bloom filter showed that the key is not present.
-  kAbsent,        // It was searched, but holds no version that is visible to the read.
-  kValue,         // The newest visible version is a value.
-  kTombstone,     // The newest visible version is a tombstone.
+  // The memtable or table was not searched, because newer data had already decided the result of
+  // the get.
+  kNotAsked,
+  kRange,   // The key is outside the table's key range.
+  kFilter,  // The Bloom filter showed that the key is not present.
+  // The memtable or table was searched, but holds no version of the key that is visible to the
+  // read.
+  kAbsent,
+  kValue,         // The newest version of the key that the read can see is a value.
+  kTombstone,     // The newest version of the key that the read can see is a tombstone.
   kRangeDeleted,  // A range delete covers the key, and is newer than any version of the key.
-  kExpired,       // The newest visible version is a value that has expired.
+  kExpired,       // The newest version of the key that the read can see has expired.
 };
 
 // Returns the name of `finding`. In the order of the enumerators, the names are "not asked", "out
@@ -32,16 +36,19 @@ enum class Finding : std::uint8_t {
 // "expired".
 std::string FindingName(Finding finding);
 
-// The step of a get that looked at one memtable.
+// Records what a get found in one memtable, and how long the search took.
 struct ExplainedMemTable {
-  bool active = false;  // false if the memtable is full and waiting to be flushed
+  // True for the memtable that receives new writes. False for a full memtable that is waiting to be
+  // flushed.
+  bool active = false;
   std::uint64_t entries = 0;
   std::uint64_t bytes = 0;
   Finding finding = Finding::kNotAsked;
   std::uint64_t nanos = 0;
 };
 
-// The search in the data block that, according to the table's index, may hold the key.
+// Records how a get searched one data block. This is the block that may hold the key according to
+// the table's index.
 struct ExplainedBlock {
   std::uint32_t number = 0;  // the block's position in the table, counted from 0
   std::uint32_t blocks = 0;  // the number of data blocks in the table
@@ -49,11 +56,13 @@ struct ExplainedBlock {
   std::uint64_t bytes = 0;   // the block's size in the file
   bool cached = false;       // true on a block cache hit; false if the block was read from the file
   std::uint32_t entries = 0;   // the number of entries in the block
-  std::uint32_t compared = 0;  // the number of key prefixes that the search compared
-  std::uint32_t newer = 0;     // versions of the key that were skipped as newer than the snapshot
+  std::uint32_t compared = 0;  // how many key prefixes the search compared in this block
+  // The number of versions of the key that the get skipped because they are newer than its
+  // snapshot.
+  std::uint32_t newer = 0;
 };
 
-// The step of a get that looked at one table.
+// Records what a get found in one table, and how long the search took.
 struct ExplainedTable {
   std::uint64_t number = 0;
   std::string smallest_key;
@@ -64,23 +73,28 @@ struct ExplainedTable {
   std::uint64_t nanos = 0;
 };
 
-// The steps of a get in one level of the LSM tree.
+// Records which tables a get considered in one level of the LSM tree.
 struct ExplainedLevel {
   int level = 0;
   std::uint64_t files = 0;
-  // For level 0, this lists every table, newest first. For a deeper level, it holds the one table
-  // whose key range contains the key, if there is one.
+  // The tables that the get considered. For level 0, these are all tables of the level, newest
+  // first. For a deeper level, it is the one table whose key range contains the key, if there is
+  // one.
   std::vector<ExplainedTable> tables;
 };
 
 // The trace of one get, returned by Db::Explain.
 struct GetExplanation {
   std::string key;
-  std::uint64_t snapshot = 0;                // the sequence number at which the key was read
-  std::vector<ExplainedMemTable> memtables;  // newest first
-  std::vector<ExplainedLevel> levels;        // only the levels that contain tables
-  Finding answer = Finding::kAbsent;         // kValue, or the reason why there is no value
-  // The sequence number of the version that decided the result, or 0 if no version was found.
+  std::uint64_t snapshot = 0;  // the sequence number at which the key was read
+  // The result of the search in each memtable, newest memtable first.
+  std::vector<ExplainedMemTable> memtables;
+  // The result of the search in each level. Levels without tables are omitted.
+  std::vector<ExplainedLevel> levels;
+  // The overall result of the get. It is kValue if a value was found, and otherwise gives the
+  // reason why not.
+  Finding answer = Finding::kAbsent;
+  // The sequence number of the value or tombstone that the get found, or 0 if it found none.
   std::uint64_t seqno = 0;
   std::optional<std::string> value;
   std::uint64_t nanos = 0;  // the duration of the whole get, in nanoseconds
@@ -95,13 +109,14 @@ struct GetExplanation {
 
 // The work that a scan did in one sorted run: a memtable, a level 0 table, or a deeper level.
 struct ExplainedRun {
-  int level = -1;  // -1 for a memtable
+  int level = -1;  // the level of the run, or -1 if the run is a memtable
   bool active = false;
   std::uint64_t files = 0;         // the number of tables that overlap the scan's bounds
-  std::uint64_t files_opened = 0;  // how many times the scan moved into a table
+  std::uint64_t files_opened = 0;  // the number of times that the scan entered one of the tables
   std::uint64_t blocks_cached = 0;
   std::uint64_t blocks_read = 0;
-  std::uint64_t reads = 0;       // file reads; with read-ahead, one read covers several blocks
+  // The number of file reads. With read-ahead, one read covers several blocks.
+  std::uint64_t reads = 0;
   std::uint64_t bytes_read = 0;  // the total size of the file reads
 };
 
@@ -113,13 +128,16 @@ struct ScanExplanation {
   std::vector<ExplainedRun> runs;
   std::uint64_t files_outside = 0;  // tables skipped because they are outside the bounds
   std::uint64_t records = 0;        // the number of records that the scan returned
-  // The next five fields count the invisible entries that the scan had to skip one at a time.
+  // The next five fields count the entries that the scan read and then skipped because they are not
+  // visible to it. There is one field for each reason.
   std::uint64_t tombstones = 0;
   std::uint64_t older_versions = 0;
-  std::uint64_t newer_versions = 0;  // versions newer than the snapshot
-  std::uint64_t range_deleted = 0;   // entries covered by a range delete
+  std::uint64_t newer_versions = 0;  // skipped versions that are newer than the snapshot
+  std::uint64_t range_deleted = 0;   // skipped entries that a range delete covers
   std::uint64_t expired = 0;
-  std::uint64_t jumps = 0;  // seeks made to skip the rest of a long sequence of invisible entries
+  // The number of times that the scan used a seek to skip a long sequence of invisible entries,
+  // instead of stepping over them one at a time.
+  std::uint64_t jumps = 0;
   std::uint64_t nanos = 0;
 
   // These methods return the trace as a human-readable tree and as one JSON object.
@@ -145,7 +163,7 @@ struct KeyVersion {
   VersionKind kind = VersionKind::kPut;
   std::uint64_t value_bytes = 0;
   std::uint64_t expires_at = 0;  // for kPutExpiring, the expiry time in seconds, rounded up
-  int level = -1;                // -1 if the version is in a memtable
+  int level = -1;                // the level of the table that holds the version; -1 for a memtable
   std::uint64_t table = 0;       // the table's file number; 0 if the version is in a memtable
 
   // Returns one JSON object with the fields seqno, kind, value_bytes and place. It also has

@@ -32,8 +32,8 @@ class Iterator {
   Iterator& operator=(Iterator&&) noexcept;
   ~Iterator();
 
-  // Each of these methods moves to a key within the iterator's bounds, or makes the iterator
-  // invalid if there is no such key. `target` may point into the current key() or value().
+  // The seek methods, Next and Prev move the iterator to a key within its bounds. If there is no
+  // such key, the iterator becomes invalid. `target` may point into the current key() or value().
   void SeekToFirst();
   void SeekToLast();
   void Seek(std::string_view target);         // moves to the first key >= target

@@ -38,8 +38,8 @@
 
 namespace beachdb {
 
-// The integer types that can be key parts. It excludes bool and char, because the caller may have
-// meant a char as a string.
+// Matches the integer types that can be parts of a key. bool is not allowed. Neither is char,
+// because a caller who passes a char may have meant a one-character string.
 template <typename T>
 concept KeyNumber = std::integral<T> && !std::same_as<T, bool> && !std::same_as<T, char>;
 
@@ -54,7 +54,8 @@ class KeyWriter {
     int size = 0;
     for (std::uint64_t left = negative ? 0 - bits : bits; left != 0; left >>= 8) ++size;
     key_.push_back(static_cast<char>(kZero + (negative ? -size : size)));
-    // For a negative number, bits - 1 is the inverted magnitude, so larger magnitudes sort first.
+    // For a negative number, store its absolute value with all bits inverted, which equals `bits -
+    // 1`. The inversion makes -5 sort before -3.
     const std::uint64_t stored = negative ? bits - 1 : bits;
     while (size-- > 0) key_.push_back(static_cast<char>(stored >> (8 * size)));
   }
@@ -74,8 +75,8 @@ class KeyWriter {
 
  private:
   friend class KeyReader;
-  // The first byte of each part is one of these type tags.
-  // 0x18 + n starts a positive n-byte integer; 0x18 - n a negative one
+  // Each encoded part starts with a tag byte that gives its type. The tag is kZero + n for a
+  // positive integer of n bytes, kZero - n for a negative one, and kString for a string.
   static constexpr int kZero = 0x18;
   static constexpr char kString = '\x30';
 
@@ -93,7 +94,8 @@ class KeyReader {
   template <KeyNumber Number>
   Status Read(Number& number) {
     if (!IsNumber()) return Wrong("a number", Found());
-    const int size = Byte(at_) - KeyWriter::kZero;  // negative if the number is negative
+    // The number of bytes after the tag byte, negated if the encoded integer is negative.
+    const int size = Byte(at_) - KeyWriter::kZero;
     const std::size_t end = at_ + 1 + static_cast<std::size_t>(size < 0 ? -size : size);
     if (end > key_.size()) return Wrong("a number", "one that is cut short");
     std::uint64_t magnitude = 0;
@@ -137,7 +139,8 @@ class KeyReader {
   // Returns true if all parts have been read.
   bool AtEnd() const { return at_ == key_.size(); }
 
-  // These methods return true if there is a next part and it has the given type.
+  // IsNumber and IsString return true if the next part is an integer or a string, respectively.
+  // Both return false at the end of the key.
   bool IsNumber() const {
     return !AtEnd() && Byte(at_) >= KeyWriter::kZero - 8 && Byte(at_) <= KeyWriter::kZero + 8;
   }

@@ -16,8 +16,9 @@ class Snapshot;
 // Selects which failures a write survives once it has been acknowledged.
 enum class Durability : std::uint8_t {
   kSync,  // The write is synced to stable storage, so it survives a power failure.
-  // The write is handed to the kernel, so it survives a crash of the process. A power failure may
-  // lose the most recent writes, but never an earlier write while keeping a later one.
+  // The write is handed to the kernel without a sync, so it survives a crash of the process. A
+  // power failure may lose the most recent writes. If it loses one write, it also loses all later
+  // ones.
   kBuffered,
 };
 
@@ -28,10 +29,11 @@ enum class Compression : std::uint8_t { kNone = 0, kLz4 = 1, kZstd = 2 };
 enum class LogOwner : std::uint8_t {
   kDatabase,  // The database writes its own write-ahead log (WAL).
   // The caller keeps an external log, such as a Raft log. The database writes no WAL and ignores
-  // Durability. After a crash, it holds exactly the batches up to Db::DurableIndex(). The caller
-  // then applies the later batches again, and each has the same outcome as the first time: it is
-  // written, or it fails with kConflict. If a batch fails with any other error, it was not applied,
-  // and the caller must apply it successfully before the next batch.
+  // WriteOptions::durability. After a crash, the database holds exactly the batches up to
+  // Db::DurableIndex(), and the caller replays the later batches from its log. Each replayed batch
+  // has the same outcome as the first time: it is written, or it fails with kConflict. Any other
+  // error means that the batch was not applied. The caller must then retry that batch before it
+  // goes on to the next one.
   kCaller,
 };
 
@@ -88,19 +90,21 @@ struct Options {
 
   // If true, tables that are unlikely to be read soon are written with direct I/O (O_DIRECT), if
   // the file system supports it. This keeps compactions from evicting pages that readers need from
-  // the page cache. Unless `direct_reads` is also set, some tables are still written through the
-  // page cache: those in the upper levels (see docs/operations/tuning.md), and those written while
-  // readers are active or the database is idle.
+  // the page cache.
+  //
+  // Some tables are still written through the page cache: tables in the upper levels (see
+  // docs/operations/tuning.md), and tables written while readers are active or the database is
+  // idle. Setting `direct_reads` as well removes these exceptions.
   bool direct_writes = true;
 
   // If true, tables are read with direct I/O (O_DIRECT), bypassing the page cache. Use this when
   // the data is much larger than memory, so that hot blocks are not cached twice. All memory used
   // for reads then counts against memory_budget, except for a buffer of up to 512 KiB per thread.
   //
-  // The drawback is that every block cache miss reads from the disk, and that scans and compactions
-  // get no read-ahead from the kernel, only their own. MultiGet requests all of its blocks at once.
-  // If the file system does not support direct I/O, the database uses buffered reads and logs this
-  // once.
+  // The drawback is that every block cache miss reads from the disk. The kernel also does no
+  // read-ahead, so scans and compactions rely on the database's own read-ahead. MultiGet requests
+  // all of its blocks at once. If the file system does not support direct I/O, the database uses
+  // buffered reads and logs one message about it.
   bool direct_reads = false;
 
   // Selects whether the database writes its own WAL. See LogOwner.
@@ -147,8 +151,8 @@ struct LookupOptions {
   const Snapshot* snapshot = nullptr;  // see ReadOptions::snapshot
   bool fill_cache = true;              // see ReadOptions::fill_cache
 
-  // If true, a key that would require a disk read gets the status kBusy instead. Data in the
-  // kernel's page cache counts as being in memory.
+  // If true, the lookup never reads from the disk. A key that would require a disk read gets the
+  // status kBusy instead. Data in the kernel's page cache counts as being in memory.
   bool memory_only = false;
 };
 
@@ -157,9 +161,9 @@ struct LookupOptions {
 //
 //   auto it = db.NewIterator({.snapshot = &snapshot, .prefix = "tide/"});
 struct ScanOptions {
-  // A bool that rejects implicit conversions from other types. Without it, a braced list of
-  // IteratorOptions fields could be mistaken for ScanOptions, because a string literal converts to
-  // bool.
+  // Flag is a bool that can be initialized only from a real bool. It keeps overload resolution from
+  // mistaking a braced list of IteratorOptions fields for a ScanOptions. With a plain bool that
+  // could happen, because a string literal converts implicitly to bool.
   class Flag {
    public:
     constexpr Flag(std::same_as<bool> auto value) : value_(value) {}  // NOLINT(*-explicit-*)
@@ -173,7 +177,7 @@ struct ScanOptions {
   Flag fill_cache = true;              // see ReadOptions::fill_cache
   std::string_view lower = {};         // inclusive lower bound
   std::string_view upper = {};         // exclusive upper bound
-  std::string_view prefix = {};        // only keys that start with this prefix
+  std::string_view prefix = {};        // if not empty, only keys with this prefix are returned
 };
 
 // An alternative to ScanOptions that extends ReadOptions with the bounds. It is convenient when you
@@ -191,8 +195,9 @@ struct IteratorOptions : ReadOptions {
 // The size limits of keys, values and batches. A call that exceeds one of them returns
 // kInvalidArgument.
 inline constexpr std::size_t kMinKeySize = 1;
-inline constexpr std::size_t kMaxKeySize = 64u << 10;                   // bytes
-inline constexpr std::size_t kMaxValueSize = 1u << 30;                  // bytes
-inline constexpr std::size_t kMaxBatchSize = (1u << 30) + (64u << 20);  // bytes, after encoding
+inline constexpr std::size_t kMaxKeySize = 64u << 10;   // bytes
+inline constexpr std::size_t kMaxValueSize = 1u << 30;  // bytes
+// in bytes, of the encoded batch
+inline constexpr std::size_t kMaxBatchSize = (1u << 30) + (64u << 20);
 
 }  // namespace beachdb

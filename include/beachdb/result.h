@@ -63,7 +63,9 @@ class [[nodiscard]] Result {
   Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}  // NOLINT(*-explicit-*)
 
   bool ok() const { return state_.index() == 0; }
-  explicit operator bool() const = delete;  // would be ambiguous for Result<bool>; use ok()
+  // Call ok() instead. A conversion to bool is forbidden because, for Result<bool>, it could mean
+  // either the success of the call or the returned value.
+  explicit operator bool() const = delete;
 
   // These accessors return the value. REQUIRES: ok().
   T& value() & { return *Checked(std::get_if<0>(&state_)); }

@@ -15,10 +15,11 @@ struct LevelStats {
   std::uint64_t bytes = 0;         // the total size of the level's tables on disk
   std::uint64_t target_bytes = 0;  // the size above which the level is compacted; 0 if unlimited
   std::uint64_t entries = 0;
-  std::uint64_t tombstones = 0;        // included in `entries`
-  std::uint64_t range_tombstones = 0;  // not included in `entries`
-  double score = 0;                    // above 1 if the level needs compaction
-  // The remaining fields count the work done since Open.
+  std::uint64_t tombstones = 0;  // the number of tombstones; they are also counted in `entries`
+  std::uint64_t range_tombstones = 0;  // the number of range deletes; not counted in `entries`
+  // How urgently the level needs compaction. A score of 1 or more means that it is due.
+  double score = 0;
+  // The remaining fields count the compaction and flush work done for this level since Open.
   std::uint64_t bytes_read = 0;     // bytes read by compactions into this level
   std::uint64_t bytes_written = 0;  // bytes written to this level by flushes and compactions
   std::uint64_t compactions = 0;
@@ -43,9 +44,11 @@ struct TableStats {
 
 struct Stats {
   std::vector<LevelStats> levels;
-  std::vector<TableStats> tables;  // ordered by level, then by key (in level 0, newest first)
+  // The statistics of each live table, sorted by level. Level 0 lists its tables newest first, and
+  // deeper levels list them in key order.
+  std::vector<TableStats> tables;
 
-  // The current state of the database.
+  // The fields in this group describe the current state of the database.
   std::uint64_t last_seqno = 0;
   std::uint64_t applied_index = 0;
   std::uint64_t durable_index = 0;
@@ -55,13 +58,15 @@ struct Stats {
   std::uint64_t block_cache_bytes = 0;
   std::uint64_t memory_budget = 0;
   std::uint64_t snapshots = 0;
-  std::uint64_t oldest_snapshot_seqno = 0;  // 0 if there are no snapshots
+  // The sequence number of the oldest snapshot, or 0 if there are no snapshots.
+  std::uint64_t oldest_snapshot_seqno = 0;
   std::uint64_t iterators = 0;
   std::uint64_t pending_compaction_bytes = 0;
-  std::string background_error;  // the current error of background work; empty if there is none
+  // The error that is currently making background work fail, or an empty string if there is none.
+  std::string background_error;
 
   // Counters of the work done since Open.
-  std::uint64_t puts = 0;  // operations written, including deletes
+  std::uint64_t puts = 0;  // the number of write operations, including deletes
   std::uint64_t gets = 0;  // point lookups, including those that check the preconditions of batches
   std::uint64_t gets_found = 0;
   std::uint64_t batches = 0;  // batches written; rejected batches are not counted
@@ -69,7 +74,8 @@ struct Stats {
   std::uint64_t user_bytes_written = 0;  // the encoded size of the written batches
   std::uint64_t wal_bytes = 0;
   std::uint64_t wal_syncs = 0;
-  // median WAL sync latency; percentiles are accurate to 1/16
+  // The median, the 99th percentile and the maximum of the WAL sync latency, in microseconds. The
+  // percentiles have a relative error of at most 1/16.
   std::uint64_t wal_sync_micros_p50 = 0;
   std::uint64_t wal_sync_micros_p99 = 0;
   std::uint64_t wal_sync_micros_max = 0;
@@ -85,9 +91,9 @@ struct Stats {
   std::string stall_reason;  // the cause of the most recent write stall; empty if there was none
 
   // Amplification factors, measured since Open.
-  double write_amplification = 0;  // table bytes written / user bytes written
+  double write_amplification = 0;  // bytes written to tables, divided by user_bytes_written
   double read_amplification = 0;   // blocks accessed per get, whether cached or not
-  double space_amplification = 0;  // table bytes / bytes of the deepest level
+  double space_amplification = 0;  // total size of all tables, divided by the deepest level's size
 
   // Returns a human-readable summary, with one row per level followed by the main counters.
   std::string ToString() const;

@@ -30,8 +30,9 @@ namespace beachdb {
 
 class TableFile;
 
-// These fields have the same meaning as the fields of Options with the same names. The file keeps
-// these settings when it is ingested, whatever the database's options are.
+// Options for TableFileBuilder::Create. Each field has the same meaning as the field of Options
+// with the same name. An ingested file keeps the settings that it was built with, even if the
+// database uses different ones.
 struct TableFileOptions {
   std::size_t block_size = 4096;
   int filter_bits_per_key = 10;

@@ -103,9 +103,10 @@ class WriteBatch {
   static constexpr std::size_t kMillisecondTtl = ~(~std::size_t{0} >> 1);
 
   std::string rep_;
-  // The offset in rep_ at which the preconditions end; they are stored before all other operations.
-  // The top bit (kMillisecondTtl) is set if the batch has a put with a TTL in milliseconds. Both
-  // share one word because the size of this class is part of the ABI.
+  // Packs two values into one word, because adding a field would change the size of this class and
+  // break the ABI. The top bit (kMillisecondTtl) is set if the batch has a put with a TTL in
+  // milliseconds. The other bits hold the offset in rep_ at which the preconditions end.
+  // Preconditions are stored before all other operations.
   std::size_t notes_;
 };
 

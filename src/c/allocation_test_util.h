@@ -11,16 +11,18 @@ namespace beachdb {
 
 inline constexpr int kAllSucceed = -1;
 
-// Returns this thread's countdown of allocations that succeed before one fails. After that failure,
-// all allocations succeed again.
+// Returns a reference to the number of allocations that will still succeed on this thread before
+// one fails. After that failure, all allocations succeed again.
 int& AllocationsLeft();
 
 // Lets the next `n` allocations of this thread succeed, and makes the one after them fail.
 void FailAllocation(int n);
-// Returns true if the scheduled failure has happened. Otherwise it cancels the failure.
+// Returns true if the allocation failure that FailAllocation scheduled has happened. If it has not
+// happened yet, cancels it and returns false.
 bool AllocationFailed();
 
-// These functions work like the two above, but count the allocations of all other threads together.
+// These two functions work like FailAllocation and AllocationFailed, but they count and fail the
+// allocations of all threads other than the caller.
 void FailAllocationElsewhere(int n);
 bool AllocationFailedElsewhere();
 

@@ -79,7 +79,8 @@ beachdb_error_t* beachdb_batch_append(beachdb_batch_t* batch, const beachdb_batc
   return Guarded([&] { return batch->batch.Append(other->batch); });
 }
 
-// This needs no guard, because shrinking a string does not allocate.
+// Unlike the functions above, this one is not wrapped in Guarded to catch exceptions. Clearing a
+// batch only shrinks a string, which cannot throw.
 void beachdb_batch_clear(beachdb_batch_t* batch) { batch->batch.Clear(); }
 
 uint32_t beachdb_batch_count(const beachdb_batch_t* batch) { return batch->batch.count(); }

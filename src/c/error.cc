@@ -8,9 +8,10 @@
 namespace beachdb {
 namespace {
 
-constexpr std::size_t kSeparatorSize = 2;  // ": "
+// the length of ": " between the code's name and the message
+constexpr std::size_t kSeparatorSize = 2;
 
-// This error is static, so that it can be returned when no memory is available.
+// The out-of-memory error is a static object, so returning it needs no allocation.
 constinit beachdb_error_t out_of_memory = {
     BEACHDB_OUT_OF_MEMORY, "an allocation failed: free memory, then retry",
     "out of memory: an allocation failed: free memory, then retry", nullptr};
@@ -93,5 +94,6 @@ const char* beachdb_code_name(int code) {
   if (code == BEACHDB_OUT_OF_MEMORY) return "out of memory";
   if (code == BEACHDB_INTERNAL) return "internal error";
   if (code < BEACHDB_INVALID_ARGUMENT || code > BEACHDB_SHUT_DOWN) return "unknown error";
-  return CodeName(static_cast<Code>(code)).data();  // a string literal, so it is NUL-terminated
+  // CodeName returns a view of a string literal, so the pointer is a NUL-terminated C string.
+  return CodeName(static_cast<Code>(code)).data();
 }

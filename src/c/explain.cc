@@ -1,5 +1,5 @@
-// The C functions for explanations and events. Their results are nested structures that would be
-// awkward in C, so they are returned as JSON or as text.
+// The C functions that return read traces (see beachdb/explain.h) and events. Both are nested
+// structures that would be awkward in C, so they are returned as JSON or as text.
 #include <string>
 
 #include "base/try.h"
@@ -15,8 +15,9 @@ using beachdb::View;
 
 namespace {
 
-// Stores the explanation in each format whose pointer is not nullptr. If an allocation fails,
-// neither string is returned.
+// Stores `explanation` as text in `*text` and as JSON in `*json`. Either pointer may be nullptr to
+// skip that format. If an allocation fails, the function throws and the caller receives neither
+// string.
 template <typename Explanation>
 void Tell(const Explanation& explanation, char** text, char** json) {
   if (text != nullptr) *text = CopyText(explanation.ToString());

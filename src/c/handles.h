@@ -19,13 +19,13 @@ struct beachdb_t {
 
 struct beachdb_error_t {
   int code;
-  const char* message;            // points into `text`, after the name of the code
+  const char* message;            // the message alone; points into `text`, after the code's name
   const char* text;               // the name of the code, ": ", and the message
   std::unique_ptr<char[]> bytes;  // owns `text`; nullptr if the strings are static
 };
 
-// Enumerations are stored as the int that the caller passed, and are validated when the options are
-// used.
+// The options handle. Enum options are stored as the plain int that the C caller passed. ToOptions
+// checks their range when the database is opened.
 struct beachdb_options_t {
   beachdb::Options options;  // all options except those stored in the fields below
   int compression = static_cast<int>(options.compression);
@@ -62,7 +62,7 @@ struct beachdb_snapshot_t {
 
 struct beachdb_iterator_t {
   beachdb::Iterator iterator;
-  // True if an allocation failed during a move. The iterator then stays invalid.
+  // True if an allocation failed during a seek, next or prev. The iterator then stays invalid.
   bool out_of_memory = false;
 };
 
@@ -75,7 +75,9 @@ struct beachdb_values_t {
 };
 
 struct beachdb_lookups_t {
-  std::vector<beachdb::KeyLookup> lookups;  // the `key` fields are dangling; do not use them
+  // The result for each key. Do not use the `key` fields, because they point to the caller's
+  // memory, which may have been freed.
+  std::vector<beachdb::KeyLookup> lookups;
 };
 
 struct beachdb_bulk_load_t {
@@ -121,7 +123,8 @@ Result<WriteOptions> ToWriteOptions(const beachdb_write_options_t* handle);
 inline ReadOptions ToReadOptions(const beachdb_read_options_t* handle) {
   return handle == nullptr ? ReadOptions() : handle->options;
 }
-// Converts an iterator options handle. The bounds in the result point into the handle.
+// Converts an iterator options handle to the C++ options. The bounds in the result point into the
+// handle, so they are valid only while the handle exists.
 IteratorOptions ToIteratorOptions(const beachdb_iterator_options_t* handle);
 
 }  // namespace beachdb

@@ -12,14 +12,15 @@ using beachdb::View;
 
 namespace {
 
-// Applies `move` to the iterator. An exception can leave the merged iterators in an inconsistent
-// state, so after one the iterator is marked as failed and never moves again.
+// Calls `move`, which does a seek, Next or Prev on the C++ iterator. An exception can leave that
+// iterator in an inconsistent state. If one is thrown, the handle is therefore marked as failed,
+// and later calls do nothing.
 template <typename Move>
 void Moved(beachdb_iterator_t* iterator, Move&& move) noexcept {
   if (iterator->out_of_memory) return;
   try {
     move(iterator->iterator);
-  } catch (...) {  // std::bad_alloc is the only exception that a move throws
+  } catch (...) {  // std::bad_alloc is the only exception that moving an iterator can throw
     iterator->out_of_memory = true;
   }
 }

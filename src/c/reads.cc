@@ -38,7 +38,8 @@ beachdb_error_t* beachdb_get(const beachdb_t* db, const beachdb_read_options_t* 
                      db->db.GetPinned(View(key, key_size), ToReadOptions(options)));
     if (!found.has_value()) return OkStatus();
     const std::string_view view = found->view();
-    // Allocate one extra byte, because malloc(0) may return NULL, which would mean a missing key.
+    // Allocate one extra byte for the sake of empty values. malloc(0) may return NULL, and the C
+    // API uses NULL to mean that the key does not exist.
     auto* copy = static_cast<char*>(std::malloc(view.size() + 1));
     if (copy == nullptr) throw std::bad_alloc();
     if (!view.empty()) std::memcpy(copy, view.data(), view.size());
