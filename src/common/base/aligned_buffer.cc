@@ -7,7 +7,7 @@
 namespace beachdb {
 namespace {
 
-constexpr std::size_t kFromSystem = 128u << 10;  // buffers of this size or more are mapped
+constexpr std::size_t kFromSystem = 128u << 10;  // buffers of this size or more use mmap
 constexpr std::size_t kInHugePages = 4u << 20;   // buffers of this size or more use huge pages
 constexpr std::align_val_t kAlign{AlignedBuffer::kAlignment};
 

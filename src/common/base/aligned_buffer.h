@@ -1,8 +1,8 @@
 // A page-aligned buffer for direct I/O.
 //
-// Large buffers are mapped directly from the operating system and bypass malloc. Otherwise
-// long-lived allocations would fragment malloc's per-thread arenas, which would retain the buffer
-// memory of every thread that ever ran a compaction.
+// Large buffers come directly from mmap instead of malloc. malloc keeps a separate arena per
+// thread, and long-lived allocations fragment these arenas so that freed memory is not returned.
+// Every thread that ever ran a compaction would then keep the memory of its buffers.
 //
 // This class is movable and not thread-safe. The constructor throws std::bad_alloc if it fails.
 #pragma once
@@ -32,7 +32,8 @@ class AlignedBuffer {
   ~AlignedBuffer();
 
   char* data() const { return data_; }
-  std::size_t size() const { return size_; }  // a multiple of kAlignment
+  // Returns the size of the buffer in bytes, which is a multiple of kAlignment.
+  std::size_t size() const { return size_; }
 
  private:
   char* data_ = nullptr;

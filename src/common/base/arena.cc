@@ -33,14 +33,17 @@ Arena::~Arena() {
 
 char* Arena::AllocateSlow(std::size_t bytes, std::size_t align) {
   CHECK(align <= kPage && (align & (align - 1)) == 0);
-  // Prefer a pooled huge page, which is already resident, to small chunks that need new memory.
+  // If the pool has a free 2 MiB page, switch to that chunk size now. The page is already in
+  // memory, so reusing it is cheaper than mapping new memory for several small chunks.
   if (chunk_size_ < kChunkMax && pool_ != nullptr && pool_->HasKept()) chunk_size_ = kChunkMax;
-  // Starting a new chunk abandons the rest of the current one. Limit that waste to a quarter of a
-  // chunk, by growing the chunk size or by giving the request its own chunk.
+  // Starting a new chunk wastes the unused end of the current one, which can be almost as large as
+  // the request. To limit that waste to a quarter of a chunk, grow the chunk size until the request
+  // fits in a quarter. A request that is still too large gets a separate chunk.
   while (bytes > chunk_size_ / 4 && chunk_size_ < kChunkMax) chunk_size_ *= 2;
   if (bytes > chunk_size_ / 4) {
     CountUsed(bytes);
-    return NewChunk(CheckedRoundUp(bytes, kPage));  // the current chunk stays in use
+    // This chunk serves only this request. Later requests continue in the current chunk.
+    return NewChunk(CheckedRoundUp(bytes, kPage));
   }
   next_ = NewChunk(chunk_size_);
   end_ = next_ + chunk_size_;
@@ -49,7 +52,8 @@ char* Arena::AllocateSlow(std::size_t bytes, std::size_t align) {
 }
 
 char* Arena::NewChunk(std::size_t size) {
-  // Grow the vector first, so that the chunk does not leak if push_back throws.
+  // Add the vector entry before allocating the chunk. In the opposite order, the chunk would leak
+  // if push_back threw.
   chunks_.push_back({nullptr, size});
   char* data = IsPooled(size)      ? pool_->Take()
                : size >= kHugePage ? MapHugePages(size)

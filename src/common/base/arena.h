@@ -49,8 +49,9 @@ class Arena {
     return Take(padding, bytes);
   }
 
-  // Returns the total size of the chunks, which is charged to the memory budget. The first chunks
-  // are small, so a nearly empty memtable costs little.
+  // Returns the total size of the chunks, in bytes. This amount counts against the database's
+  // memory budget. The first chunks are small, so a nearly empty memtable uses little of that
+  // budget.
   std::size_t MemoryUsage() const { return usage_.load(std::memory_order_relaxed); }
   // Returns the number of bytes allocated, including padding. This number decides when a memtable
   // is full.
@@ -78,7 +79,9 @@ class Arena {
   char* NewChunk(std::size_t size);
 
   PagePool* const pool_;
-  char nothing_ = 0;  // gives an empty arena an address to return for 0 bytes
+  // A placeholder that next_ points to until the first chunk exists, so that Allocate(0) does not
+  // return nullptr.
+  char nothing_ = 0;
   char* next_ = &nothing_;
   char* end_ = &nothing_;
   std::size_t chunk_size_ = 16u << 10;  // size of the next chunk

@@ -31,8 +31,9 @@ char* StoreVarint(char* p, T v) {
   return p;
 }
 
-// Decodes a varint, which stores 7 bits per byte with the lowest bits first. Rejects a value that
-// does not fit in T, and a trailing zero byte, which would be a longer encoding of the same number.
+// Decodes a varint, which stores 7 bits per byte with the lowest bits first. Returns false if the
+// value does not fit in T. Also returns false if a varint of several bytes ends in a zero byte,
+// because that is not the shortest encoding of the number.
 template <typename T>
 bool GetVarint(std::string_view& in, T& v) {
   constexpr int kBits = 8 * sizeof(T);

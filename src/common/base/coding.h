@@ -32,8 +32,8 @@ void PutFixed16(std::string& out, std::uint16_t v);
 void PutFixed32(std::string& out, std::uint32_t v);
 void PutFixed64(std::string& out, std::uint64_t v);
 
-// Write a varint at `p` and return a pointer just past it. `p` must have space for 5 bytes
-// (StoreVarint32) or 10 bytes (StoreVarint64).
+// These functions write a varint at `p` and return a pointer just past it. `p` must have space for
+// 5 bytes (StoreVarint32) or 10 bytes (StoreVarint64).
 char* StoreVarint32(char* p, std::uint32_t v);
 char* StoreVarint64(char* p, std::uint64_t v);
 int VarintLength(std::uint64_t v);
@@ -50,8 +50,9 @@ bool GetVarint32(std::string_view& in, std::uint32_t& v);
 bool GetVarint64(std::string_view& in, std::uint64_t& v);
 bool GetLengthPrefixed(std::string_view& in, std::string_view& bytes);
 
-// Return the first 4 or 8 bytes of `key` as an integer that sorts like those bytes. Shorter keys
-// are padded with zeros, so keys with equal results still need a full comparison.
+// KeyHead32 and KeyHead64 return the first 4 or 8 bytes of `key` as a big-endian integer, so that
+// comparing two results compares those bytes. A shorter key is padded with zeros. Equal results do
+// not imply equal keys, so the caller must then compare the keys in full.
 inline std::uint32_t KeyHead32(std::string_view key) {
   if (key.size() >= 4) [[likely]]
     return __builtin_bswap32(LoadFixed32(key.data()));

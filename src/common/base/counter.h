@@ -1,6 +1,7 @@
-// A thread-safe counter that avoids cache line contention. Each of the first 16 threads has its own
-// padded cell, so an addition is a plain load and store. Any further threads share one more cell,
-// which they update atomically. Sum adds up all cells.
+// A thread-safe counter that avoids cache line contention by keeping several partial counts, called
+// cells. Each of the first 16 threads has its own cell in its own cache line, so it can add with a
+// plain load and store. All further threads share one more cell, which they update atomically. Sum
+// returns the total of all cells.
 #pragma once
 
 #include <algorithm>
@@ -15,8 +16,9 @@ namespace beachdb {
 
 class Counter {
  public:
-  // Adds `n` and returns the new value of the calling thread's cell. A thread that sees this
-  // addition in Sum also sees the caller's earlier writes.
+  // Adds `n` to the counter. Returns the calling thread's partial count, not the total. The
+  // addition has release ordering: a thread whose call to Sum includes it also sees the caller's
+  // earlier writes.
   std::uint64_t Add(std::uint64_t n) {
     const std::size_t number = ThreadNumber();
     std::atomic<std::uint64_t>& value = cells_[std::min(number, kOwnCells)].value;

@@ -15,8 +15,9 @@ namespace beachdb::crc32c {
 #if defined(__SSE4_2__)
 namespace {
 
-// From this input size on, ISA-L is faster than a loop over the CPU's CRC instruction. ISA-L
-// processes several parts of a long input in parallel, but has a startup cost of 13 ns.
+// Inputs of at least this many bytes use the ISA-L library, and shorter ones use a loop over the
+// CPU's CRC instruction. ISA-L is faster for long inputs because it processes several parts in
+// parallel, but each call has a startup cost of 13 ns.
 constexpr std::size_t kLong = 256;
 
 // Computes the CRC with SSE 4.2 instructions. Like ISA-L's crc32_iscsi, it inverts neither the
@@ -42,9 +43,10 @@ std::uint32_t Extend(std::uint32_t crc, std::string_view data) {
 #if defined(__SSE4_2__)
   if (data.size() < kLong) return ~ExtendShort(~crc, data);
 #endif
-  // ISA-L takes the length as an int, so long inputs are split. It does not invert the initial and
-  // final values as standard CRC-32C does. It takes a non-const pointer but does not write through
-  // it.
+  // The loop below adapts to three quirks of ISA-L's crc32_iscsi. The function takes the length as
+  // an int, so long inputs are split. It does not invert the initial and final CRC as standard
+  // CRC-32C requires, so that is done here. It takes a non-const pointer but does not write through
+  // it, so the const_cast is safe.
   constexpr std::size_t kPieceMax = 1u << 30;
   crc = ~crc;
   while (!data.empty()) {

@@ -23,43 +23,52 @@ namespace {
 struct Retired {
   void* object;
   void (*free)(void*);
-  std::uint64_t tag;  // the epoch in which it was retired
+  std::uint64_t tag;  // the global epoch number at the time when the object was retired
 };
 
-// Retire yields the CPU when kPendingMany objects are pending, and sleeps at kPendingTooMany.
+// Limits on the number of objects that are retired but not yet freed. To slow its callers down,
+// Retire yields the CPU once there are kPendingMany such objects, and sleeps at kPendingTooMany.
 constexpr std::uint64_t kPendingMany = 1024;
 constexpr std::uint64_t kPendingTooMany = 16 * kPendingMany;
 
-// The state shared by the threads that retire and collect objects. Creating a guard does not
-// normally access it.
+// The process-wide state of epoch-based reclamation. It holds the list of per-thread slots and the
+// objects that wait to be freed. Readers normally do not access it when they create an EpochGuard.
 //
 // Invariants:
-//   1. `shared.epoch` changes only under `mu`. An object's tag is therefore never older than an
-//      epoch that a reader could have seen before the object was unlinked.
+//   1. `shared.epoch` changes only under `mu`, and Retire tags each object with the epoch under
+//      `mu` too. A reader that can still see an object therefore never has a later epoch than the
+//      object's tag.
 //   2. `waiting` is sorted by tag. Objects are freed in that order, by one thread at a time.
 struct Domain {
   Domain() { waiting.reserve(kPendingMany); }
 
-  std::atomic<Slot*> slots{nullptr};  // head of the slot list, which only grows
+  // The head of the linked list of all threads' slots. Slots are added but never removed.
+  std::atomic<Slot*> slots{nullptr};
   Mutex mu;
-  // Capacity is reserved in advance, so that Retire rarely allocates.
+  // The retired objects that wait to be freed, oldest first. The constructor reserves capacity, so
+  // that Retire rarely allocates.
   std::vector<Retired> waiting GUARDED_BY(mu);
   std::uint64_t retired GUARDED_BY(mu) = 0;  // total number of objects retired
-  // The value of `retired` after the latest Retire call made by a `free` function.
+  // The value that `retired` had after the most recent nested Retire call, meaning a call from
+  // inside the `free` function of another object. DrainRetired uses it to find out whether freeing
+  // objects has retired new ones.
   std::uint64_t retired_by_free GUARDED_BY(mu) = 0;
   std::size_t gathered_objects GUARDED_BY(mu) = 0;
   std::size_t gathered_bytes GUARDED_BY(mu) = 0;
-  std::atomic<std::uint64_t> pending{0};  // retired and not yet freed
+  std::atomic<std::uint64_t> pending{0};  // the number of objects that wait to be freed
   std::atomic<std::uint64_t> freed{0};    // total number of objects freed
-  // The number of unanswered Collect calls. The thread that raises it from 0 does the collection.
+  // The number of Collect calls that have not been served yet. The thread that raises the count
+  // from 0 frees objects on behalf of all these callers.
   std::atomic<std::uint32_t> requests{0};
 };
 
 constinit thread_local bool collecting = false;
 
-// Applies backpressure to Retire. Many threads can retire objects faster than the single collector
-// frees them, which would exhaust memory. This function only yields or sleeps briefly. It cannot
-// wait for the collector, because the caller may hold a guard that delays the collection.
+// Slows down a caller of Retire if many objects (`pending`) are waiting to be freed. Only one
+// thread frees objects at a time, so many threads could otherwise retire them faster than that and
+// exhaust memory. The function only yields or sleeps briefly. Waiting for the backlog to shrink
+// could deadlock, because the caller's own EpochGuard may be what keeps the objects from being
+// freed.
 void GiveWay(std::uint64_t pending) {
   if (pending < kPendingMany || collecting) return;
   if (pending < kPendingTooMany) {
@@ -69,43 +78,49 @@ void GiveWay(std::uint64_t pending) {
   }
 }
 
-// Returns the process's Domain. It is never destroyed, because threads may still end guards while
-// the process exits.
+// Returns the process-wide reclamation state. It is never destroyed, because other threads may
+// still use it to end their EpochGuards while the process exits.
 Domain& TheDomain() {
   static constinit PerProcess<Domain> domain;
   return domain.Get();
 }
 
-// Resets the epoch state in a forked child. The slots of the parent's threads would otherwise block
-// reclamation forever. The objects that the parent retired are never freed in the child.
+// Resets the epoch state in a forked child. The parent's other threads do not exist in the child,
+// so their guards would never end and no object could ever be freed. The objects that the parent
+// retired are never freed in the child.
 void ForgetParent() {
   this_slot = nullptr;
   collecting = false;
   shared.awaited.store(0, std::memory_order_relaxed);
 }
 
-// Releases the thread's slot when the thread exits.
+// A thread-local object whose destructor frees the thread's epoch slot for reuse when the thread
+// exits.
 struct SlotOwner {
   SlotOwner() = default;
   SlotOwner(const SlotOwner&) = delete;
   SlotOwner& operator=(const SlotOwner&) = delete;
   ~SlotOwner() {
     Slot* const slot = std::exchange(this_slot, nullptr);
-    if (slot == nullptr) return;  // this thread has not used a guard since the process was forked
+    // The slot is null in a forked child, unless this thread has created an EpochGuard since the
+    // fork.
+    if (slot == nullptr) return;
     CHECK(slot->depth == 0);
     slot->owned.store(false, std::memory_order_release);
   }
 };
 
-// Returns the oldest epoch in which an active guard began, or UINT64_MAX if there is no guard. A
-// guard that this scan misses begins after everything that preceded the call, so it cannot reach an
-// object that was unlinked before the call.
+// Scans the slots of all threads, and returns the oldest epoch in which an active EpochGuard began,
+// or UINT64_MAX if there is no guard. The scan may miss a guard that begins concurrently. That is
+// safe, because such a guard sees all writes made before this call, and so cannot reach an object
+// that was already unlinked.
 std::uint64_t OldestGuard(const Domain& domain) {
   std::uint64_t oldest = UINT64_MAX;
   Slot* slot = domain.slots.load(std::memory_order_seq_cst);
   for (; slot != nullptr; slot = slot->next) {
-    // Use a read-modify-write, which is ordered with the guard's exchange. Either it comes later
-    // and sees the guard, or it comes earlier and the guard sees all of this thread's writes.
+    // Read the slot with fetch_add(0) rather than a load, which orders this access with the
+    // exchange that starts a guard. If the exchange comes first, this thread sees the guard. If it
+    // comes second, the guard's thread sees all earlier writes of this thread.
     const std::uint64_t epoch = slot->epoch.fetch_add(0, std::memory_order_seq_cst);
     if (epoch != 0) oldest = std::min(oldest, epoch);
   }
@@ -119,11 +134,13 @@ void CollectOnce(Domain& domain) {
     if (domain.waiting.empty()) return;
     now = shared.epoch.load(std::memory_order_relaxed);
   }
-  // Set `awaited` before reading the slots. A guard that ends from now on is then either seen as
-  // ended, or sees `awaited` and calls Collect itself.
+  // Ask all older guards to call Collect when they end, by setting `awaited` before the slots are
+  // scanned. This order ensures that no guard is overlooked. A guard that ends concurrently is
+  // either seen as ended by the scan, or sees `awaited` and calls Collect itself.
   shared.awaited.store(now - 1, std::memory_order_seq_cst);
   const std::uint64_t limit = std::min(now, OldestGuard(domain));
-  // A fixed-size array avoids allocating when memory may be low.
+  // Free the objects in batches, using an array on the stack. A vector would have to allocate, and
+  // memory may be low.
   std::array<Retired, kRetireGatherObjects> unseen;
   std::size_t count = 0;
   do {
@@ -137,7 +154,8 @@ void CollectOnce(Domain& domain) {
       }
       domain.waiting.erase(domain.waiting.begin(),
                            domain.waiting.begin() + static_cast<std::ptrdiff_t>(count));
-      // Only the guards that delay the oldest object need to call Collect when they end.
+      // If the oldest remaining object is still blocked by guards, publish its epoch in `awaited`.
+      // Those guards then call Collect when they end, and newer guards skip that work.
       const bool delayed = !domain.waiting.empty() && domain.waiting.front().tag < now;
       shared.awaited.store(delayed ? domain.waiting.front().tag : 0, std::memory_order_seq_cst);
     }
@@ -173,16 +191,20 @@ Slot* AcquireSlot() {
     while (!domain.slots.compare_exchange_weak(slot->next, slot, std::memory_order_seq_cst)) {
     }
   }
-  // Create the owner only now, because allocating the slot may have thrown.
+  // SlotOwner releases the slot when the thread exits. Create it only after the slot has been
+  // obtained, because the allocation above can throw.
   thread_local const SlotOwner owner;
   this_slot = slot;
   return slot;
 }
 
-// Only one thread collects at a time. A thread that finds a collection in progress increments
-// `requests` and returns, and the collecting thread then runs another round. As a result, no caller
-// blocks, `free` may call Retire, and no request is lost. If a `free` function throws because
-// memory is exhausted, the process terminates, since a partly freed object cannot be recovered.
+// Frees the retired objects that no guard can still see. Only one thread does this at a time. A
+// thread that finds a collection in progress increments `requests` and returns, and the collecting
+// thread then runs another round for it. As a result, no caller blocks, no request is lost, and an
+// object's `free` function may call Retire.
+//
+// If a `free` function throws because memory is exhausted, the process terminates, since a partly
+// freed object cannot be recovered.
 void Collect() noexcept {
   Domain& domain = TheDomain();
   if (domain.requests.fetch_add(1, std::memory_order_acq_rel) != 0) return;
@@ -208,7 +230,8 @@ void Retire(void* object, void (*free)(void*), std::size_t bytes) {
     domain.retired += 1;
     if (collecting) domain.retired_by_free = domain.retired;
     domain.gathered_objects += 1;
-    domain.gathered_bytes += std::min(bytes, kRetireGatherBytes);  // capped to prevent overflow
+    // Cap the object's size at the threshold, so that the sum cannot overflow.
+    domain.gathered_bytes += std::min(bytes, kRetireGatherBytes);
     if (domain.gathered_objects < kRetireGatherObjects &&
         domain.gathered_bytes < kRetireGatherBytes) {
       return;
@@ -222,8 +245,9 @@ namespace {
 
 using Deadline = std::chrono::steady_clock::time_point;
 
-// Collects until `target` objects have been freed in total, or until the deadline. Polling is
-// acceptable because guards last only microseconds.
+// Calls Collect repeatedly until the total number of freed objects reaches `target`, or until the
+// deadline `until`. Polling is acceptable because the guards that block the objects last only
+// microseconds.
 void AwaitFreed(epoch_internal::Domain& domain, std::uint64_t target,
                 Deadline until = Deadline::max()) {
   for (int round = 0;; ++round) {
@@ -256,7 +280,8 @@ void DrainRetired() {
     }
     AwaitFreed(domain, target);
     MutexLock lock(domain.mu);
-    // Repeat if a `free` function retired objects that come after the first `target` objects.
+    // Freeing an object can retire further objects. Run another round if that has added objects
+    // which this round did not wait for.
     more = domain.retired_by_free > target;
   }
 }

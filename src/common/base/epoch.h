@@ -1,7 +1,9 @@
-// Epoch-based memory reclamation (Fraser 2004). A reader creates an EpochGuard, which costs one
-// uncontended store to a per-thread slot. An object that has been unlinked and passed to Retire is
-// freed only after all guards that might still see it have ended. One guard thus protects the read
-// state, the tables and the cached blocks that a read uses, without locks or reference counts.
+// Epoch-based memory reclamation (Fraser 2004), which lets readers use shared objects without locks
+// or reference counts. A reader creates an EpochGuard, which costs one uncontended store to a
+// per-thread slot. A writer first makes an object unreachable, and then "retires" it by passing it
+// to Retire. The object is freed only after all guards that might still see it have ended. One
+// guard protects everything that a database read uses: the list of memtables and tables, the tables
+// themselves, and the cached blocks.
 //
 // A global epoch number increases over time. A guard records the current epoch in its thread's
 // slot, and a retired object is tagged with the epoch of its retirement. The object is freed once
@@ -26,29 +28,30 @@ namespace beachdb {
 
 namespace epoch_internal {
 
-// Each thread that uses guards owns one slot. Slots are never freed. When a thread exits, a later
-// thread reuses its slot.
+// The per-thread record that tells other threads whether this thread holds an EpochGuard, and since
+// which epoch. Slots are never freed. When a thread exits, a later thread reuses its slot.
 struct alignas(64) Slot {
-  // epoch in which the outermost guard began; 0 if there is none
+  // The epoch in which the thread's outermost EpochGuard began, or 0 if the thread has no guard.
   std::atomic<std::uint64_t> epoch{0};
   std::uint32_t depth = 0;  // number of nested guards; accessed only by the owning thread
   std::atomic<bool> owned{true};
-  Slot* next = nullptr;  // set before the slot is published
+  Slot* next = nullptr;  // the next slot in the list; set before other threads can see this slot
 };
 
 struct alignas(64) Shared {
   std::atomic<std::uint64_t> epoch{1};
-  // A guard that began in this epoch or earlier is delaying a retired object, and must call Collect
-  // when it ends.
+  // An EpochGuard that began in this epoch or earlier keeps the oldest retired object from being
+  // freed, so it must call Collect when it ends. The value is 0 if no object is blocked.
   std::atomic<std::uint64_t> awaited{0};
 };
 
 inline constinit Shared shared;
 inline constinit thread_local Slot* this_slot = nullptr;
 
-// Assigns a slot to the calling thread, which must not have one yet, and returns it.
+// Assigns an epoch slot to the calling thread and returns it. The thread must not have a slot yet.
 Slot* AcquireSlot();
-void Collect() noexcept;  // Frees the retired objects that no guard can still see.
+// Frees every object that was passed to Retire and that no active EpochGuard can still see.
+void Collect() noexcept;
 
 }  // namespace epoch_internal
 
@@ -82,15 +85,18 @@ class EpochGuard {
     }
   }
 
-  // Publishes `epoch` in the thread's slot. It uses an exchange as a full barrier, because the
-  // store must be visible to the collector before this thread performs any later load.
+  // Stores `epoch` in the thread's slot. The store must be visible to the thread that frees objects
+  // before this thread loads any shared pointer. An exchange is used because it acts as the full
+  // memory barrier that this requires.
   void Announce(std::uint64_t epoch) { slot_->epoch.exchange(epoch, std::memory_order_seq_cst); }
 
   epoch_internal::Slot* slot_;
 };
 
-// Suspends a guard for a scope, around an operation that may block. Pointers that were obtained
-// under the guard become invalid, unless a counted reference keeps their objects alive.
+// Ends an EpochGuard temporarily, and restarts it at the end of the scope. Use it around an
+// operation that may block, so that other threads can free memory in the meantime. Pointers that
+// were obtained under the guard become invalid, unless a counted reference keeps their objects
+// alive.
 class EpochPause {
  public:
   explicit EpochPause(EpochGuard& guard) : guard_(guard) { guard_.End(); }
@@ -102,14 +108,14 @@ class EpochPause {
   EpochGuard& guard_;
 };
 
-// Retire schedules `free(object)` to run after all guards that exist now have ended. The call
-// happens on some thread that later retires an object, ends a guard or calls DrainRetired. `free`
-// must not block, but may call Retire.
+// Retire schedules `free(object)` to run after all EpochGuards that exist now have ended. `free`
+// runs on whichever thread later retires an object, ends a guard or calls DrainRetired. It must not
+// block, but may call Retire.
 //
-// By default, an object is freed as soon as the last guard that might see it ends. However, each
-// collection reads every slot, which causes a cache miss for every reader. A caller that retires
-// many small objects should therefore pass the object's size in `bytes`. Collection is then
-// deferred until 64 objects or 256 KiB have accumulated.
+// By default, an object is freed as soon as the last guard that might see it ends. However,
+// checking for guards reads the slot of every thread, which causes a cache miss for every reader. A
+// caller that retires many small objects should therefore pass the object's size in `bytes`. The
+// check is then deferred until 64 objects or 256 KiB have accumulated.
 //
 // When thousands of objects are pending, Retire yields or sleeps briefly. This backpressure keeps
 // many threads from retiring objects faster than one thread can free them.
@@ -119,17 +125,19 @@ inline constexpr std::size_t kRetireGatherBytes = 256u << 10;
 inline constexpr std::size_t kRetireGatherObjects = 64;
 void Retire(void* object, void (*free)(void*), std::size_t bytes = kRetireGatherBytes);
 
-// Frees all objects that were retired before the call, and all objects that their `free` functions
-// retire. Waits for the guards that delay them. Closing a database calls this function, so that
-// none of its objects outlives it. It must not be called under a guard or from a `free` function.
+// Frees all objects that were passed to Retire before this call, and all objects that their `free`
+// functions retire in turn. It blocks until the EpochGuards that might see these objects have
+// ended. Closing a database calls this function, so that none of the database's objects outlives
+// it. Do not call it while holding a guard or from a `free` function.
 void DrainRetired();
-// Works like DrainRetired, but waits only for the objects that were retired before the call, and
-// for at most `longest`.
+// Works like DrainRetired, with two differences. It gives up after the time `longest`, and it does
+// not wait for objects that are retired during the call.
 void DrainRetiredWithin(std::chrono::milliseconds longest);
-// Returns whether the calling thread holds a guard or is running a `free` function.
+// Returns true if the calling thread holds an EpochGuard, or is running the `free` function of an
+// object that was passed to Retire.
 bool UnderEpochGuard();
 
-// Returns the number of objects that have been retired but not yet freed.
+// Returns the number of objects that have been passed to Retire but not yet freed.
 std::uint64_t RetiredCount();
 
 }  // namespace beachdb

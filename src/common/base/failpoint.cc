@@ -16,13 +16,15 @@
 namespace beachdb {
 namespace {
 
-// The state of one failpoint. It is armed under Registry::mu, and Pass reads it without the lock.
+// The configuration and the counters of one failpoint. Arming the failpoint changes them under
+// Registry::mu. They are atomic because Pass reads them without that lock.
 struct Slot {
   std::atomic<FailpointAction> action{FailpointAction::kNone};
   std::atomic<Code> code{Code::kIoError};
   std::atomic<std::uint64_t> after{0};
   std::atomic<std::uint64_t> times{0};
-  std::atomic<std::uint64_t> passes{0};  // since the failpoint was armed or counting began
+  // The number of times that the failpoint was reached since it was armed or since counting began.
+  std::atomic<std::uint64_t> passes{0};
   std::atomic<std::uint64_t> hits{0};
 };
 
@@ -33,7 +35,8 @@ struct Registry {
 };
 
 Registry& TheRegistry() {
-  // Never destroyed, because threads may still pass failpoints while the process exits.
+  // The registry is never destroyed, because other threads may still reach failpoints while the
+  // process exits.
   static auto* registry = new Registry;
   return *registry;
 }
@@ -85,7 +88,8 @@ Result<std::uint64_t> ParseNumber(std::string_view text) {
   return number;
 }
 
-// Parses the action after the "=", such as "crash:3", "error:enospc:1" or "skip".
+// Parses the ACTION part of a NAME=ACTION failpoint specification, such as "crash:3",
+// "error:enospc:1" or "skip".
 Result<FailpointOrder> ParseOrder(std::string_view text) {
   const std::vector<std::string_view> parts = Split(text, ':');
   FailpointOrder order;
@@ -152,7 +156,8 @@ void ArmSlot(Registry& registry, Failpoint point, const FailpointOrder& order)
 namespace failpoint_detail {
 
 void Die() {
-  // Use SIGKILL rather than abort or _exit, so that no more code runs, as in a kill by the kernel.
+  // Simulate the crash with SIGKILL rather than abort or _exit. No more code runs in the process,
+  // exactly as if the kernel had killed it.
   kill(getpid(), SIGKILL);
   for (;;) pause();
 }

@@ -52,7 +52,8 @@ class Failpoint {
   constexpr explicit Failpoint(std::size_t index) : index_(index) {}
   static consteval std::size_t IndexOf(std::string_view name) {
     std::size_t index = 0;
-    // An unknown name runs past the end of the list, which is a compile-time error.
+    // If the name is not in the list, this loop reads past the end of the array. In a consteval
+    // function that is a compile error, so a misspelled name cannot compile.
     while (kFailpoints[index].name != name) ++index;
     return index;
   }
@@ -67,33 +68,37 @@ struct FailpointOrder {
 
   FailpointAction action = FailpointAction::kNone;
   Code code = Code::kIoError;     // the error code for kError
-  std::uint64_t after = 0;        // number of passes to let through first
-  std::uint64_t times = kAlways;  // number of passes that then trigger the action
+  std::uint64_t after = 0;        // how often the failpoint is reached before it triggers
+  std::uint64_t times = kAlways;  // how often the failpoint triggers after that
 };
 
-// Arms one failpoint. Returns kInvalidArgument if the name is unknown or if the failpoint's kind
-// does not support the action.
+// Arms the failpoint `name`, so that it performs the action in `order` when it is reached. Returns
+// kInvalidArgument if the name is unknown, or if this kind of failpoint does not support the
+// action.
 Status ArmFailpoint(std::string_view name, const FailpointOrder& order);
 // Arms the failpoints in `specification`, which has the syntax of BEACHDB_FAILPOINTS. If it returns
 // an error, it has armed none of them.
 Status ArmFailpoints(std::string_view specification);
-// Arms the failpoints in BEACHDB_FAILPOINTS. Only the first call in a process does so, and later
-// calls return the same result.
+// Arms the failpoints that the environment variable BEACHDB_FAILPOINTS specifies. Only the first
+// call in a process reads the variable, and later calls return the same result.
 Status ArmFailpointsFromEnvironment();
-// Disarms all failpoints and stops counting.
+// Disarms all failpoints, and stops the counting that CountFailpoints started.
 void DisarmFailpoints();
 
-// Resets the counters of all failpoints and counts passes until DisarmFailpoints is called. Passes
-// are also counted while any failpoint is armed.
+// Resets the counters of all failpoints, and starts counting how often each failpoint is reached.
+// Counting continues until DisarmFailpoints is called. It is also active whenever any failpoint is
+// armed.
 void CountFailpoints();
 std::uint64_t FailpointPasses(Failpoint point);
-// Returns how many passes have triggered the failpoint's action.
+// Returns how many times the failpoint has triggered its action, such as returning an error.
 std::uint64_t FailpointHits(Failpoint point);
 
 namespace failpoint_detail {
-// The number of armed failpoints, plus one while counting is enabled.
+// The number of armed failpoints, plus one while CountFailpoints is in effect. When it is 0, every
+// failpoint skips all further work.
 inline constinit std::atomic<std::uint32_t> live{0};
-// Counts a pass and returns the action to take. Kills the process if the action is kCrash.
+// Records that `point` was reached, and returns the action that the caller must simulate. If the
+// action is kCrash, it kills the process instead of returning.
 FailpointAction Pass(Failpoint point);
 [[noreturn]] void Die();
 Error InjectedError(Failpoint point);

@@ -1,9 +1,10 @@
-// The list of all failpoints. `beach failpoints` prints it, docs/internals/failpoints.md documents
-// it, and tests/failpoints compares it with the marks in the source files. The place in the source
-// where a failpoint is checked is called its site.
+// The list of all failpoints. `beach failpoints` prints this list, and docs/internals/failpoints.md
+// documents it. tests/failpoints checks that it agrees with the source files.
 //
+// Each failpoint appears in exactly one place in the source, which is called its site.
 // A site carries the mark `// FAILPOINT: <name>` and calls one function of base/failpoint.h, by the
-// kind of the failpoint (see FailpointKind). Each failpoint has exactly one site.
+// following rule: a failpoint of kind kCrash calls CrashPoint, kError calls ErrorPoint, kStep calls
+// Step, and kSync calls SyncStep.
 #pragma once
 
 #include <cstddef>
@@ -14,27 +15,31 @@
 namespace beachdb {
 
 enum class FailpointKind : std::uint8_t {
-  kCrash,  // Used with CrashPoint. The process can be killed here, between two steps.
-  kError,  // Used with ErrorPoint. An error can be injected here.
-  // Used with Step, around a write, or the creation, renaming or removal of a file. The step can be
-  // made to fail, and the process can be killed before or after it.
+  // A point between two steps at which a test can kill the process. The code calls CrashPoint.
+  kCrash,
+  kError,  // A point at which a test can inject an error. The code calls ErrorPoint.
+  // A file operation (a write, or the creation, renaming or removal of a file) that the code runs
+  // through Step. A test can make the operation fail, or kill the process before or after it.
   kStep,
-  // Used with SyncStep, around a sync or another step whose order matters for recovery. It works
-  // like kStep, but the step can also be skipped silently, which the power-cut tests must detect.
+  // A sync, or another operation whose order matters for recovery, that the code runs through
+  // SyncStep. It supports the same actions as kStep. A test can also skip the operation silently,
+  // to check that the power-cut tests notice that it is missing.
   kSync,
 };
 
 struct FailpointInfo {
   std::string_view name;
   FailpointKind kind;
-  std::string_view file;  // the file that contains the site, relative to src/
-  // Describes the state at a crash point, the action of a step, or the guarantee of a sync.
+  std::string_view file;  // the source file that contains the failpoint, relative to src/
+  // A one-line description of the failpoint. For a crash point, it gives the state of the files at
+  // that moment. For a step, it says what the step does. For a sync, it says what the sync
+  // guarantees.
   std::string_view meaning;
 };
 
 // clang-format off
 inline constexpr FailpointInfo kFailpoints[] = {
-    // Creating a database.
+    // Failpoints in the creation of a database.
     {"create_directory", FailpointKind::kStep, "storage/background/database_directory.cc",
      "the database directory is created"},
     {"identity_sync", FailpointKind::kSync, "storage/background/recovery.cc",
@@ -42,7 +47,7 @@ inline constexpr FailpointInfo kFailpoints[] = {
     {"create_parent_sync", FailpointKind::kSync, "storage/background/database_directory.cc",
      "the database directory itself survives a power cut"},
 
-    // The WAL.
+    // Failpoints in the write-ahead log (WAL).
     {"wal_allocate", FailpointKind::kStep, "storage/wal/log_writer.cc",
      "space is allocated for a new log, and its start is filled with zeros"},
     {"wal_recycle_rename", FailpointKind::kStep, "storage/wal/log_writer.cc",
@@ -72,7 +77,7 @@ inline constexpr FailpointInfo kFailpoints[] = {
     {"wal_remove", FailpointKind::kStep, "storage/wal/log_files.cc",
      "an obsolete log is removed"},
 
-    // Flush.
+    // Failpoints in the flush of a memtable.
     {"memtable_after_switch", FailpointKind::kCrash, "storage/write/write_path_room.cc",
      "an empty memtable has replaced the full one, which is not yet flushed"},
     {"flush_after_file_sync", FailpointKind::kCrash, "storage/background/background.cc",
@@ -82,7 +87,7 @@ inline constexpr FailpointInfo kFailpoints[] = {
     {"flush_after_publish", FailpointKind::kCrash, "storage/background/background.cc",
      "the manifest lists a flushed table, but its log is not yet removed"},
 
-    // Tables.
+    // Failpoints in the writing and removal of table files.
     {"sst_create", FailpointKind::kStep, "storage/compaction/table_writer.cc",
      "an empty table file is created"},
     {"sst_write_error", FailpointKind::kError, "storage/sstable/table_file_writer.cc",
@@ -100,7 +105,7 @@ inline constexpr FailpointInfo kFailpoints[] = {
     {"sst_remove", FailpointKind::kStep, "storage/engine/engine.cc",
      "a table that no version and no reader needs is removed"},
 
-    // Compaction.
+    // Failpoints in compactions.
     {"compaction_after_file_sync", FailpointKind::kCrash, "storage/background/background_compactions.cc",
      "a compaction's output is durable, but the manifest does not list it yet"},
     {"compaction_publish_error", FailpointKind::kError, "storage/background/background_compactions.cc",
@@ -108,7 +113,7 @@ inline constexpr FailpointInfo kFailpoints[] = {
     {"compaction_after_publish", FailpointKind::kCrash, "storage/background/background_compactions.cc",
      "the manifest lists a compaction's output, but its inputs are not yet removed"},
 
-    // The manifest and CURRENT.
+    // Failpoints in updates of the MANIFEST and CURRENT files.
     {"manifest_create", FailpointKind::kStep, "storage/manifest/manifest.cc",
      "an empty MANIFEST is created"},
     {"manifest_snapshot_write", FailpointKind::kStep, "storage/manifest/manifest.cc",
@@ -136,7 +141,7 @@ inline constexpr FailpointInfo kFailpoints[] = {
     {"manifest_append_sync", FailpointKind::kSync, "storage/manifest/manifest.cc",
      "an edit is durable before it takes effect"},
 
-    // Recovery.
+    // Failpoints in crash recovery.
     {"manifest_rewrite", FailpointKind::kStep, "storage/manifest/manifest.cc",
      "on a full disk, the last edit is rewritten in case an earlier sync of it failed"},
     {"manifest_recover_sync", FailpointKind::kSync, "storage/manifest/manifest.cc",
@@ -156,13 +161,13 @@ inline constexpr FailpointInfo kFailpoints[] = {
     {"recovery_remove_orphan", FailpointKind::kStep, "storage/background/recovery.cc",
      "a database file that is no longer referenced is removed"},
 
-    // Checkpoints.
+    // Failpoints in the creation of a checkpoint.
     {"checkpoint_link", FailpointKind::kStep, "storage/engine/checkpoint.cc",
      "a table is hard-linked into the checkpoint"},
     {"checkpoint_discard", FailpointKind::kStep, "storage/engine/checkpoint.cc",
      "a hard link is removed from a checkpoint that failed"},
 
-    // Building and ingesting external tables.
+    // Failpoints in the building and ingestion of external table files.
     {"table_file_directory_sync", FailpointKind::kSync, "storage/write/table_file.cc",
      "a finished table file survives a power cut"},
     {"table_file_discard", FailpointKind::kStep, "storage/write/table_file.cc",
@@ -189,7 +194,7 @@ inline constexpr FailpointInfo kFailpoints[] = {
      "the manifest lists the ingested tables, but the call has not returned yet"},
     {"ingest_remove_source", FailpointKind::kStep, "storage/engine/engine.cc",
      "the source file of a table that was ingested by moving is removed"},
-    // Backups.
+    // Failpoints in backups and restores.
     {"backup_repository_sync", FailpointKind::kSync, "storage/backup/repository.cc",
      "the repository's marker file is durable before it is renamed into place"},
     {"backup_repository_rename", FailpointKind::kStep, "storage/backup/repository.cc",
@@ -233,7 +238,7 @@ inline constexpr FailpointInfo kFailpoints[] = {
     {"restore_end", FailpointKind::kStep, "storage/backup/restore_backup.cc",
      "the marker file is removed after the restore is complete"},
 
-    // Closing.
+    // Failpoints in the closing of a database.
     {"close_after_flush", FailpointKind::kCrash, "storage/engine/engine.cc",
      "all data is flushed to tables, but the logs are not yet removed"},
 };

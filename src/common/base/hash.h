@@ -9,7 +9,8 @@
 
 namespace beachdb {
 
-// Returns the 64-bit hash of `bytes`. Bloom filters on disk depend on it, so it must never change.
+// Returns the 64-bit hash of `bytes`. The hash function must never change, because the Bloom
+// filters in existing table files were built with it.
 inline std::uint64_t Hash64(std::string_view bytes) {
   return XXH3_64bits(bytes.data(), bytes.size());
 }

@@ -13,12 +13,15 @@ namespace beachdb {
 namespace home_process_internal {
 namespace {
 
-// The last generation number assigned. A child inherits it and continues counting from there.
+// The most recently assigned generation number, which is what distinguishes a process from the
+// processes that it was forked from. A child inherits this counter and increments it, so its number
+// differs from those of all its ancestors.
 constinit std::atomic<std::uint32_t> last_number{0};
 
 void EmptyInChildren() {
-  // This fails before Linux 4.14, and if the page is not private anonymous memory. The fork handler
-  // covers those cases.
+  // Ask the kernel to zero `page` in every forked child. The call fails before Linux 4.14, and if
+  // the page is not private anonymous memory. For those cases, the fork handler below zeroes the
+  // number too.
   ::madvise(&page, sizeof page, MADV_WIPEONFORK);
   ForgetInChildren([] { page.running.store(0, std::memory_order_relaxed); });
 }

@@ -5,7 +5,8 @@
 // these must do nothing in the child, especially in its destructor. Such an object keeps a
 // HomeProcess and checks IsHere first.
 //
-// Each process stores its own generation number in a page that the kernel zeroes in every child
+// To tell processes apart, each one is assigned a generation number that differs from those of its
+// ancestors. The number is stored in a page that the kernel zeroes in every child
 // (MADV_WIPEONFORK), however the child is created. If the kernel does not support that, a fork
 // handler zeroes the number.
 //
@@ -26,7 +27,8 @@ namespace beachdb {
 namespace home_process_internal {
 
 inline constexpr std::size_t kPageBytes = 4096;
-// Holds the generation number of this process, or 0 if none has been assigned yet.
+// Holds the generation number, which distinguishes this process from the one that it was forked
+// from. It is 0 until a number is assigned, and is reset to 0 in a forked child.
 struct alignas(kPageBytes) Page {
   std::atomic<std::uint32_t> running{0};
 };
@@ -44,30 +46,34 @@ class HomeProcess {
   bool IsHere() const {
     return home_process_internal::page.running.load(std::memory_order_relaxed) == number_;
   }
-  // Returns the error which explains that `what` cannot be used in a forked child. REQUIRES:
-  // !IsHere().
+  // Returns a kShutDown error which says that the object named `what` belongs to the parent process
+  // and cannot be used in this forked child. REQUIRES: !IsHere().
   Error Refusal(std::string_view what) const;
 
  private:
-  std::uint32_t number_;  // generation of the creating process; unique among its ancestors
+  // The generation number of the process that created this object. A forked child has a different
+  // number.
+  std::uint32_t number_;
   int pid_;
 };
 
-// Releases an object that was inherited from the parent process without destroying it. The memory
-// stays reachable, so that leak checkers do not report it.
+// Deliberately leaks an object that a forked child inherited from its parent, so that its
+// destructor never runs. The memory stays reachable, so that leak checkers do not report it.
 template <typename T>
 void LetBe(std::unique_ptr<T> object) noexcept {
   home_process_internal::KeepReachable(object.release());
 }
 
-// Destroys `object` if its IsHere method returns true. Otherwise passes it to LetBe.
+// Destroys `object` if this process created it. In a forked child, leaks the object instead (see
+// LetBe), because its destructor could affect the parent's files. T must have an IsHere method.
 template <typename T>
 void DestroyAtHome(std::unique_ptr<T> object) noexcept {
   if (object != nullptr && !object->IsHere()) LetBe(std::move(object));
 }
 
-// Registers `forget` to run first in every child that fork(2) creates from now on. It is meant for
-// resetting thread-local state. REQUIRES: `forget` does nothing but store to memory.
+// Registers `forget` as a fork handler, which runs in every later child as soon as fork(2) has
+// created it. It is meant for resetting thread-local state. REQUIRES: `forget` only writes to
+// memory.
 void ForgetInChildren(void (*forget)());
 
 }  // namespace beachdb

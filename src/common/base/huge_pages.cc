@@ -13,12 +13,14 @@
 namespace beachdb {
 namespace {
 
-// Each new address range is as large as all earlier ranges together, within these bounds in bytes.
+// The minimum and maximum size, in bytes, of an address range reserved for huge pages. Within these
+// limits, each new range is as large as all earlier ranges together.
 constexpr std::size_t kRangeMin = 32u << 20;
 constexpr std::size_t kRangeMax = 1u << 30;
 
-// Allocates huge pages from reserved address ranges. Pages are made accessible in order from the
-// start of a range, so each range needs only two mappings: the accessible part and the rest.
+// Allocates huge pages from large address ranges, which it first reserves as inaccessible memory.
+// It makes the pages of a range accessible one by one from the start. The kernel therefore needs
+// only two mappings per range, one for the accessible part and one for the rest.
 class HugePages {
  public:
   char* Take() {
@@ -35,11 +37,13 @@ class HugePages {
   }
 
   void GiveBack(char* page) {
-    // MADV_DONTNEED fails if the program has locked its memory. The page then stays resident and
-    // must be zeroed explicitly.
+    // Return the page's memory to the kernel, which also zeroes it for its next use. MADV_DONTNEED
+    // fails if the program has locked its memory (mlock). The page then stays resident and must be
+    // zeroed explicitly.
     if (::madvise(page, kHugePage, MADV_DONTNEED) != 0) std::memset(page, 0, kHugePage);
     MutexLock lock(mu_);
-    free_.push_back(page);  // does not allocate, because Reserve made space for every page
+    // This push_back cannot throw, because Reserve gave the vector enough capacity for every page.
+    free_.push_back(page);
   }
 
  private:
@@ -84,7 +88,8 @@ char* MapPages(std::size_t size) {
   return p == MAP_FAILED ? nullptr : static_cast<char*>(p);
 }
 
-// Maps one extra huge page, and then unmaps the parts before and after the aligned range.
+// mmap does not align to huge pages, so this function maps one huge page more than `size`. It then
+// unmaps the parts before and after the aligned range.
 char* MapHugePages(std::size_t size) {
   char* mapped = MapPages(size + kHugePage);
   if (mapped == nullptr) return nullptr;
@@ -96,8 +101,10 @@ char* MapHugePages(std::size_t size) {
   return aligned;
 }
 
-// The kernel merges adjacent mappings, so unmapping a piece can split one mapping in two. That
-// fails at the mapping limit. In that case, free the memory and leave the addresses mapped.
+// Unmaps the pages, or at least frees their memory. munmap can fail when the process has reached
+// its limit on mappings, because the kernel merges adjacent mappings, and removing a piece can
+// split one mapping in two. In that case, the memory is freed with MADV_DONTNEED and the addresses
+// stay mapped.
 void UnmapPages(char* pages, std::size_t size) {
   if (::munmap(pages, size) != 0) ::madvise(pages, size, MADV_DONTNEED);
 }

@@ -38,7 +38,8 @@ class JsonObject {
   JsonObject& Add(std::string_view name, std::string_view bytes);
   JsonObject& Add(std::string_view name, const std::vector<std::uint64_t>& numbers);
   JsonObject& Bytes(std::string_view name, std::string_view bytes);
-  // Adds `bytes` as base64 in a field named NAME_base64, even if they are valid UTF-8.
+  // Adds a field that holds `bytes` in base64, even if they are valid UTF-8. The field's name is
+  // `name` followed by "_base64".
   JsonObject& Base64(std::string_view name, std::string_view bytes);
   // Adds a field whose value is already encoded as JSON.
   JsonObject& Raw(std::string_view name, std::string_view json);
@@ -52,7 +53,8 @@ class JsonObject {
   std::string text_;
 };
 
-// Returns `bytes` as a JSON string for people to read, escaped in the same way as by Add.
+// Returns `bytes` as a quoted JSON string for people to read. Printable text is kept, every other
+// byte is written as \xNN, and every backslash is doubled.
 std::string JsonText(std::string_view bytes);
 // Returns `text` as a JSON string that decodes to exactly `text`. REQUIRES: IsUtf8(text).
 std::string JsonQuote(std::string_view text);

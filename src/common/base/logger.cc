@@ -16,8 +16,9 @@ namespace {
 //
 //   [2026-01-02 03:04:05.006] [beachdb] [warning] text
 //
-// One fwrite keeps concurrent lines apart. The sink has no mutex of its own, because a mutex could
-// stay locked in a child process after fork, whereas the C library resets the lock of stderr.
+// Each line is written with a single fwrite, so lines from different threads do not interleave. The
+// function deliberately relies on the lock of stderr instead of its own mutex. A mutex could stay
+// locked forever in a forked child, whereas the C library resets the lock of stderr there.
 void LogToStderr(LogLevel level, std::string_view text) {
   if (level < LogLevel::kWarning) return;
   const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -41,7 +42,7 @@ void Logger::Log(LogLevel level, std::string_view line) const noexcept {
   try {
     sink_(level, line);
   } catch (...) {
-    return;  // the line is lost
+    return;  // Drop the line if the callback throws, because logging must not fail the caller.
   }
 }
 

@@ -1,5 +1,6 @@
-// Passes the engine's log lines to the sink in Options::log. An exception from the sink is
-// swallowed, so that logging can never fail the operation that logs.
+// Passes the engine's log lines to the application's callback (Options::log), which is called the
+// sink here. An exception from the sink is caught and ignored, so that logging can never make an
+// operation fail.
 //
 // Thread safety: all methods are thread-safe.
 #pragma once

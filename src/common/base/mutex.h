@@ -27,8 +27,9 @@ namespace beachdb {
 
 class CondVar;
 
-// Lets the simulation intercept mutex and condition variable operations, so that it can switch to
-// another simulated thread instead of blocking (see sim/sim_scheduler.h).
+// An interface through which the deterministic test scheduler (sim/sim_scheduler.h) intercepts
+// mutex and condition variable operations. The scheduler can then switch to another simulated
+// thread instead of blocking.
 class BlockingHook {
  public:
   virtual void Lock(std::mutex& mu) = 0;  // returns once the calling thread holds `mu`
@@ -38,7 +39,8 @@ class BlockingHook {
  protected:
   ~BlockingHook() = default;
 };
-// The calling thread's hook, or nullptr outside the simulation.
+// Points to the test scheduler if the calling thread is a simulated thread. It is nullptr on all
+// other threads.
 inline constinit thread_local BlockingHook* blocking_hook = nullptr;
 
 class CAPABILITY("mutex") Mutex {
@@ -81,8 +83,9 @@ class SCOPED_CAPABILITY MutexLock {
 class SCOPED_CAPABILITY MutexUnlock {
  public:
   explicit MutexUnlock(Mutex& mu) RELEASE(mu) : mu_(mu) { mu_.Unlock(); }
-  // On the destructor of a scoped capability, RELEASE tells clang that the constructor's effect is
-  // undone, which here means that the mutex is held again.
+  // The destructor locks the mutex again, although it is annotated with RELEASE. On the destructor
+  // of a scoped class, clang reads RELEASE as "undoes the constructor", and this constructor
+  // unlocks.
   ~MutexUnlock() RELEASE() { mu_.Lock(); }
   MutexUnlock(const MutexUnlock&) = delete;
   MutexUnlock& operator=(const MutexUnlock&) = delete;
@@ -91,8 +94,9 @@ class SCOPED_CAPABILITY MutexUnlock {
   Mutex& mu_;
 };
 
-// A condition variable. Callers must wait through Executor::Wait (io/executor.h), so that the
-// simulation can run other tasks in the meantime. Only the real executor calls Wait directly.
+// A condition variable. Do not call Wait directly. Call Executor::Wait (io/executor.h) instead, so
+// that simulation tests can run other tasks during the wait. Only the executor that uses real
+// threads calls Wait itself.
 class CondVar {
  public:
   void Wait(Mutex& mu) REQUIRES(mu) {

@@ -27,7 +27,9 @@ class PerProcess {
  private:
   struct Instance {
     HomeProcess home;
-    Instance* of_parent = nullptr;  // keeps the parent's instance reachable for leak checkers
+    // In a forked child, this points to the instance inherited from the parent. It exists only so
+    // that leak checkers do not report that instance.
+    Instance* of_parent = nullptr;
     T object{kArguments...};
   };
 

@@ -12,7 +12,8 @@ class Random {
   std::uint64_t Next();
   // Returns a uniformly distributed number in [0, n). REQUIRES: n > 0.
   std::uint64_t Uniform(std::uint64_t n) {
-    // The high half of the 128-bit product is in the range, with no division (Lemire 2019).
+    // Multiply a random 64-bit number by `n` and keep the high 64 bits of the product. The result
+    // is in [0, n), and no division is needed (Lemire 2019).
     __extension__ using Wide = unsigned __int128;
     return static_cast<std::uint64_t>((static_cast<Wide>(Next()) * n) >> 64);
   }

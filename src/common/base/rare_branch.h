@@ -3,12 +3,12 @@
 //   if (order == 0) {
 //     RARE_BRANCH("merge_same_key");
 //
-// In builds with invariants, each mark records that it was reached. In other builds, the macro does
-// nothing. If BEACHDB_RARE_BRANCHES names a file, a process appends the names of the marks that it
-// reached to that file when it exits. scripts/check-rare-branches then reports the marks that no
-// process of a test run reached.
+// In test builds (BEACHDB_INVARIANTS), each RARE_BRANCH records that it was reached. In other
+// builds, the macro does nothing. If the environment variable BEACHDB_RARE_BRANCHES names a file, a
+// process appends the names of the branches that it reached to that file when it exits.
+// scripts/check-rare-branches then reports the branches that no process of a test run reached.
 //
-// The marks are thread-safe. The idea comes from FoundationDB's code probes ("TEST" macros).
+// The macro is thread-safe. The idea comes from FoundationDB's code probes ("TEST" macros).
 #pragma once
 
 #include <atomic>
@@ -30,10 +30,11 @@ class RareBranch {
 
   const char* const name_;
   std::atomic<bool> reached_{false};
-  RareBranch* next_ = nullptr;  // links all marks that have been constructed
+  RareBranch* next_ = nullptr;  // the next entry in the linked list of all RareBranch objects
 };
 
-// Appends the names of the marks that were reached to the file named by BEACHDB_RARE_BRANCHES.
+// Appends the name of every RARE_BRANCH that this process has reached to a file. The environment
+// variable BEACHDB_RARE_BRANCHES gives the file's path.
 void WriteRareBranches();
 
 }  // namespace beachdb

@@ -1,7 +1,7 @@
 // SharedAtomic is an atomic variable for lock-free code whose correctness depends on the order of
-// its accesses. The simulation may switch threads before each access, which exposes ordering bugs
-// without any annotations in the calling code. In builds without invariants, SharedAtomic is an
-// alias of std::atomic.
+// its accesses. In simulation tests, the scheduler may switch threads before each access to a
+// SharedAtomic. This exposes ordering bugs without any annotations in the calling code. In
+// production builds (without BEACHDB_INVARIANTS), SharedAtomic is an alias of std::atomic.
 //
 // Like loom and PCT (Burckhardt et al. 2010), the simulation makes its scheduling choices at the
 // accesses that other threads can observe.
@@ -14,13 +14,13 @@
 
 namespace beachdb {
 
-// Lets the simulation intercept lock-free synchronization between threads (see
-// sim/sim_scheduler.h).
+// An interface through which the deterministic test scheduler (sim/sim_scheduler.h) intercepts
+// atomic accesses, spin loops and futex calls, so that it can switch threads there.
 class MeetingHook {
  public:
   // Marks a point at which the scheduler may switch to another thread.
   virtual void Point() = 0;
-  // Yields to other threads. The caller is spinning until another thread makes progress.
+  // Lets other simulated threads run. Call it from a spin loop that waits for another thread.
   virtual void GiveWay() = 0;
   // Simulates a futex wait. If `word` still holds `value`, sleeps until Woken is called for `word`.
   virtual void Sleep(const std::atomic<std::uint32_t>& word, std::uint32_t value) = 0;
@@ -29,10 +29,12 @@ class MeetingHook {
  protected:
   ~MeetingHook() = default;
 };
-// The calling thread's hook, or nullptr outside the simulation.
+// Points to the test scheduler if the calling thread is a simulated thread. It is nullptr on all
+// other threads.
 inline constinit thread_local MeetingHook* meeting_hook = nullptr;
 
-// Lets the simulation switch to another thread. Does nothing outside the simulation.
+// In a simulation test, lets the scheduler switch to another thread at this point. Otherwise does
+// nothing.
 inline void SwitchPoint() {
   if constexpr (kInvariants) {
     if (meeting_hook != nullptr) [[unlikely]]

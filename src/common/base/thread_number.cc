@@ -10,14 +10,15 @@
 namespace beachdb::thread_number_internal {
 namespace {
 
-// Uses std::mutex rather than base/mutex.h, because the simulation's scheduler must not intercept
-// thread startup and exit.
+// Records which thread numbers are in use. It uses std::mutex instead of our Mutex, because the
+// test scheduler intercepts Mutex, and it must not do so while a thread starts or exits.
 struct Pool {
   std::mutex mu;
   std::vector<bool> taken;  // guarded by mu
 };
 
-// Returns the pool, which is never destroyed because threads may exit after main returns.
+// Returns the process-wide pool of thread numbers. The pool is never destroyed, because threads
+// that exit after main has returned still give their numbers back to it.
 Pool& ThePool() {
   static constinit PerProcess<Pool> pool;
   return pool.Get();
@@ -25,7 +26,9 @@ Pool& ThePool() {
 
 struct Owner {
   ~Owner() {
-    if (mine == kNone) return;  // this thread has not taken a number since the process was forked
+    // A fork resets the thread's number. There is nothing to release unless the thread has taken a
+    // new number in the child.
+    if (mine == kNone) return;
     Pool& pool = ThePool();
     const std::lock_guard lock(pool.mu);
     pool.taken[mine] = false;
@@ -48,7 +51,8 @@ std::uint32_t Take() {
     } else {
       *free = true;
     }
-    mine = number;  // assigned last, because push_back may throw
+    // Record the number last, so that the thread stays unnumbered if push_back throws.
+    mine = number;
   }
   thread_local const Owner owner;
   return mine;

@@ -19,7 +19,9 @@ std::size_t Utf8Length(std::string_view bytes) {
   const std::uint32_t first = CodeUnit(bytes[0]);
   if (first < 0x80) return 1;
   std::size_t length = 0;
-  std::uint32_t low = 0x80;  // `low` and `high` bound the second byte
+  // The second byte must be in [low, high]. Some first bytes narrow this range, to exclude overlong
+  // forms, surrogates and code points above U+10FFFF.
+  std::uint32_t low = 0x80;
   std::uint32_t high = 0xbf;
   if (first >= 0xc2 && first <= 0xdf) {
     length = 2;

@@ -12,7 +12,8 @@ namespace beachdb {
 
 thread_local ReadBuffer::Memory ReadBuffer::spare;
 
-// If the thread's buffer is already in use, as in a nested read, this allocates another one.
+// Takes the calling thread's spare buffer. Allocates a new buffer if the thread has no spare,
+// either because this is its first read or because another ReadBuffer is using it.
 ReadBuffer::ReadBuffer() : memory_(std::move(spare)) {
   if (memory_ != nullptr) return;
   memory_.reset(static_cast<char*>(::operator new(kReadBufferSize, kAlignment)));
@@ -27,7 +28,8 @@ Result<std::size_t> ReadUnaligned(File& file, std::uint64_t offset, std::span<ch
   std::size_t done = 0;
   while (done < out.size()) {
     const std::uint64_t from = offset + done;
-    // End each piece on an alignment boundary, so that only the first piece starts unaligned.
+    // Limit the size of this read so that it ends on an alignment boundary. Every later read of the
+    // loop then starts at an aligned offset.
     const std::size_t room = kReadBufferSize - from % file.alignment();
     const CoveringRange range(file, from, std::min(out.size() - done, room));
     ASSIGN_OR_RETURN(const std::size_t got, file.ReadAt(range.begin, {buffer.data(), range.size}));

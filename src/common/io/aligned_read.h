@@ -68,8 +68,8 @@ struct CoveringRange {
 Result<std::size_t> ReadUnaligned(File& file, std::uint64_t offset, std::span<char> out);
 // Works like ReadUnaligned, but returns kCorruption if the file ends before `out` is full.
 Status ReadExactly(File& file, std::uint64_t offset, std::span<char> out);
-// Checks the result `got` of a read of `size` bytes at `offset`. Returns the read's error if it
-// failed, and kCorruption if it was short.
+// Checks that a read of `size` bytes at `offset` returned all of them. `got` is the result of that
+// read. Returns the read's error if it failed, and kCorruption if it returned too few bytes.
 Status CheckComplete(std::uint64_t offset, std::size_t size, const Result<std::size_t>& got);
 
 }  // namespace beachdb

@@ -10,7 +10,8 @@
 
 namespace beachdb {
 
-// Returns false if the write fails, for example because the reader has closed the pipe.
+// Writes all of `bytes` to `descriptor`, waiting if necessary. Returns false if the write fails,
+// for example because the reader has closed the pipe.
 inline bool WriteBlocking(int descriptor, std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t written = ::write(descriptor, bytes.data(), bytes.size());

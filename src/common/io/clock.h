@@ -1,4 +1,5 @@
-// The clock interface. The order and durability of writes never depend on the time.
+// The interface through which the engine reads the time and sleeps. The order and the durability of
+// writes never depend on this clock.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +10,8 @@ class Clock {
  public:
   virtual ~Clock() = default;
   virtual std::uint64_t MonotonicNanos() = 0;
-  virtual std::uint64_t WallMicros() = 0;  // time since 1970, UTC; may jump
+  // Returns the microseconds since 1970 (UTC). The result can jump when the system time is changed.
+  virtual std::uint64_t WallMicros() = 0;
   virtual void SleepNanos(std::uint64_t nanos) = 0;
 };
 

@@ -1,9 +1,9 @@
 // All file descriptors must be created through WithDescriptor. It ensures that a new descriptor is
 // not 0, 1 or 2 (see io/stream_guard.h), and it handles the limit on open files.
 //
-// That limit is shared by all databases in the process and by the application. The descriptors of
-// tables that are not being read can be closed. When a call fails with EMFILE or ENFILE,
-// WithDescriptor therefore closes unused files and tries again.
+// The limit on open files is shared by all databases in the process and by the application. When a
+// call fails with EMFILE or ENFILE, WithDescriptor closes the table files that are not currently
+// being read, and tries again.
 //
 // WithDescriptor is thread-safe.
 #pragma once
@@ -18,11 +18,13 @@ namespace beachdb {
 // A callback that closes unused files and returns whether it closed any. It must not wait for a
 // lock, because any thread that opens a file may call it while holding locks.
 using CloseUnusedFiles = bool (*)();
-// The process-wide callback, shared by all databases. tree/open_tables.h installs it.
+// The callback that closes unused files when the process runs out of file descriptors. All
+// databases share it, and tree/open_tables.h installs it.
 inline constinit std::atomic<CloseUnusedFiles> close_unused_files{nullptr};
 
-// Calls `open`, which returns a new descriptor, or a negative number with errno set. Returns the
-// result of the last attempt.
+// Calls `open` to create a file descriptor, and returns its result. `open` must return the new
+// descriptor, or a negative number with errno set. If the process has too many open files, this
+// function closes unused ones and calls `open` again.
 template <typename Open>
 int WithDescriptor(Open open) {
   for (;;) {

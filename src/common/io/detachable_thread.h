@@ -1,5 +1,6 @@
-// An operating system thread that its owner can abandon, for work that may block forever. The
-// simulation does not control it. REQUIRES: Join or Detach is called before the destructor.
+// An operating system thread for work that may block forever. Its owner can detach it instead of
+// waiting for it. It is a real thread even in simulation tests. REQUIRES: Join or Detach is called
+// before the destructor.
 #pragma once
 
 #include <pthread.h>

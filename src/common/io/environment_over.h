@@ -15,7 +15,8 @@ template <typename Files>
 class EnvironmentOver : public Environment {
  public:
   explicit EnvironmentOver(Environment& base) : EnvironmentOver(base, base.file_system()) {}
-  // Constructs the file system from `below` instead of from the base environment's file system.
+  // Builds the replacement file system on top of `below`, instead of on top of the file system of
+  // `base`.
   template <typename Below>
   EnvironmentOver(Environment& base, Below&& below)
       : base_(base), files_(std::forward<Below>(below)) {}

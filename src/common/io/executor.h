@@ -17,23 +17,31 @@
 namespace beachdb {
 
 enum class Lane : std::uint8_t {
-  kLog,      // one thread; prepares the next WAL file, and must not queue behind other work
-  kFlush,    // one thread; flushes memtables
-  kRemove,   // one thread; closes and deletes tables, which takes milliseconds but blocks no one
-  kCompact,  // a configurable number of threads; runs compactions
-  kLoad,     // kLoadThreads threads; builds the tables of bulk loads
-  kFetch,    // one thread; reads tables into the page cache, and mostly waits for I/O
+  // Prepares the next WAL file. It has its own thread, so that this never waits for other work.
+  kLog,
+  kFlush,  // Flushes memtables, on one thread.
+  // Closes and deletes obsolete tables, on one thread. A deletion can take milliseconds, but no
+  // other work waits for it.
+  kRemove,
+  kCompact,  // Runs compactions, on a configurable number of threads.
+  kLoad,     // Builds the tables of bulk loads, on kLoadThreads threads.
+  kFetch,    // Reads tables into the page cache, on one thread that mostly waits for I/O.
 };
 inline constexpr std::size_t kLanes = 6;
-// With two threads, one can compute while the other waits for the device. The thread that calls the
-// bulk load also builds tables. A load reached 57% of the device's throughput with one extra
-// thread, 64% with two and 67% with three.
+// The number of background threads that build tables for a bulk load, in addition to the caller's
+// thread. With two, one can compute while the other waits for the device. In a measurement, a load
+// reached 57% of the device's throughput with one background thread, 64% with two and 67% with
+// three.
 inline constexpr int kLoadThreads = 2;
 
 // Tells the executor how long a wait is expected to take.
 enum class WaitFor : std::uint8_t {
-  kProcessor,  // another thread needs a few microseconds of CPU, so yield before sleeping
-  kDevice,     // the wait takes longer than going to sleep and waking up
+  // The caller waits for a few microseconds of CPU work by another thread. The executor yields the
+  // CPU a few times before it puts the caller to sleep.
+  kProcessor,
+  // The caller waits for I/O, which takes longer than going to sleep and waking up. The executor
+  // puts the caller to sleep without yielding first.
+  kDevice,
 };
 
 class Executor {
@@ -41,13 +49,13 @@ class Executor {
   // Waits until every scheduled task has run.
   virtual ~Executor() = default;
 
-  // Queues `task` to run once on a thread of `lane`. The tasks of one lane start in the order in
-  // which they were scheduled.
+  // Queues `task` to run once on a thread of `lane`. Each lane is a separate task queue with its
+  // own threads, and its tasks start in the order in which they were scheduled.
   virtual void Schedule(Lane lane, std::function<void()> task) = 0;
 
-  // Runs `ring` on Lane::kLog after `nanos` nanoseconds. Setting another alarm or destroying the
-  // executor cancels the alarm. The default does nothing, for environments in which time does not
-  // pass.
+  // Sets a timer that runs the callback `ring` on Lane::kLog after `nanos` nanoseconds. Setting
+  // another timer or destroying the executor cancels it. The default implementation does nothing,
+  // which suits test environments in which time does not pass.
   virtual void SetAlarm(std::uint64_t /*nanos*/, const std::function<void()>& /*ring*/) {}
 
   // Releases `mu`, waits for a NotifyAll on `cv` or a spurious wake-up, and locks `mu` again.
@@ -64,13 +72,13 @@ class Executor {
   virtual bool Yield() = 0;
 };
 
-// Returns an executor that uses real threads, with at most `compaction_threads` for Lane::kCompact.
-// It starts the kLog thread immediately, and returns an error if it cannot. Other threads start
-// when there is work for them.
+// Returns an executor that uses real threads, of which at most `compaction_threads` run
+// compactions. It starts the thread that prepares WAL files (Lane::kLog) immediately, and returns
+// an error if it cannot. Other threads start when there is work for them.
 //
-// If the system refuses more threads, for example at a container's task limit, the kLog thread also
-// runs the tasks of the lanes that have no thread. The database keeps working, but writers may
-// stall while a flush or a new WAL file waits for a compaction.
+// The system may refuse to create more threads, for example at a container's task limit. The kLog
+// thread then also runs the tasks of every lane that has no thread. The database keeps working, but
+// a flush or a new WAL file may have to wait for a compaction, which can stall writers.
 Result<std::unique_ptr<Executor>> MakeThreadExecutor(int compaction_threads);
 
 }  // namespace beachdb

@@ -10,8 +10,9 @@
 
 namespace beachdb {
 
-// This is a quarter of Linux's default limit per process (vm.max_map_count). Reaching that limit
-// would make malloc fail for the whole program.
+// The maximum number of FileMapping objects in a process. It is a quarter of Linux's default limit
+// on mappings (vm.max_map_count), because reaching that limit would make malloc fail for the whole
+// program.
 inline constexpr int kMappingsMax = 16 << 10;
 
 class FileMapping {

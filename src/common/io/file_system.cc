@@ -10,7 +10,8 @@ Status File::WriteZeros(std::uint64_t offset, std::uint64_t size) {
 }
 
 Result<std::shared_ptr<FileSystem>> FileSystem::Enter(const std::string& /*directory*/) {
-  return std::shared_ptr<FileSystem>(std::shared_ptr<void>(), this);  // a non-owning pointer
+  // Return a shared_ptr that points to this object but does not own it.
+  return std::shared_ptr<FileSystem>(std::shared_ptr<void>(), this);
 }
 
 Result<NameKind> FileSystem::KindOf(const std::string& path) {

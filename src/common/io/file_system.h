@@ -33,17 +33,20 @@ namespace beachdb {
 class Failpoint;  // base/failpoint.h
 
 enum class OpenMode : std::uint8_t {
-  kRead,       // the file must exist
-  kReadWrite,  // the file must exist
-  kCreate,     // the file must not exist
+  kRead,       // opens an existing file for reading
+  kReadWrite,  // opens an existing file for reading and writing
+  kCreate,     // creates a new file, and fails if the file already exists
   kReplace,    // creates the file, or truncates it if it exists
 };
 
 enum class IoMode : std::uint8_t {
   kBuffered,  // uses the page cache
-  kDirect,    // bypasses the page cache if supported; File::alignment() is 1 if it does not
-  // Reads through a memory mapping and keeps no file descriptor open. It is read-only, and is
-  // slower for data that is not in the page cache. It falls back to kBuffered if mapping fails.
+  // Uses direct I/O, which bypasses the page cache. If the file system does not support that, the
+  // file uses buffered I/O and File::alignment() returns 1.
+  kDirect,
+  // Reads through a memory mapping and keeps no file descriptor open. This mode is read-only, and
+  // is slower for data that is not in the page cache. If the mapping fails, the file uses kBuffered
+  // instead.
   kMapped,
 };
 
@@ -60,9 +63,10 @@ class File {
   // Writes all of `data` at `offset`, and extends the file if necessary. After an error, any part
   // of the data may have been written.
   [[nodiscard]] virtual Status WriteAt(std::uint64_t offset, std::string_view data) = 0;
-  // Writes `size` zeros at `offset`, to prepare the range for small synced writes. Those syncs are
-  // slower if the page cache holds the zeros in large folios, so an implementation may write the
-  // zeros in small pieces. The default makes one call to WriteAt.
+  // Writes `size` zeros at `offset`, to prepare the range for later small writes that are each
+  // synced. One large write can make the page cache use large folios (groups of pages), which slows
+  // down those later writes and syncs. An implementation may therefore write the zeros in small
+  // pieces. The default implementation makes one call to WriteAt.
   [[nodiscard]] virtual Status WriteZeros(std::uint64_t offset, std::uint64_t size);
   // Starts writing [offset, offset + size) to the device, so that a later Sync has less to do. It
   // makes nothing durable. An error means that the write to the device has failed.
@@ -87,17 +91,21 @@ class File {
   // REQUIRES: the file is open for writing, has at least `size` allocated bytes, and has no
   // mapping.
   [[nodiscard]] virtual Result<std::span<char>> Map(std::uint64_t size) = 0;
-  // Returns the end of the unwritten range that starts at `offset`. All bytes in that range are
-  // zero, because they were allocated but never written. The default returns `offset`, which skips
-  // nothing. The cost depends on how much of the file after `offset` is in the page cache, so call
-  // this only after reading zeros. REQUIRES: `offset` is within the file.
+  // Lets a reader skip space that was allocated but never written, and therefore holds only zeros.
+  // Returns the end of the unwritten range that starts at `offset`. The default implementation
+  // returns `offset`, which skips nothing.
+  //
+  // The call can be slow if much of the file after `offset` is in the page cache, so use it only
+  // after a read has returned zeros. REQUIRES: `offset` is within the file.
   virtual std::uint64_t SkipUnwritten(std::uint64_t offset) { return offset; }
-  // Tries to fill `out` from `offset` with neither device I/O nor a system call. Returns false if
-  // it cannot, and the caller then uses ReadAt. The caller must verify the data by its checksum. On
-  // a mismatch, it must read again with ReadAt before reporting an error.
+  // Tries to copy the data at `offset` from the page cache into `out`, without a system call.
+  // Returns false if it cannot, and the caller then uses ReadAt. The caller must verify the
+  // checksum of the data. If the checksum is wrong, the caller must read the range again with
+  // ReadAt before it reports corruption.
   // REQUIRES: the file is complete and is no longer modified.
   virtual bool ReadCached(std::uint64_t /*offset*/, std::span<char> /*out*/) { return false; }
-  // Works like ReadCached, but may use a system call that does not wait for the device.
+  // Tries to fill `out` from `offset` without waiting for the disk, and returns whether it
+  // succeeded. Unlike ReadCached, it may make a system call.
   virtual bool ReadWithoutWaiting(std::uint64_t offset, std::span<char> out) {
     return ReadCached(offset, out);
   }
@@ -141,14 +149,15 @@ class FileSystem {
  public:
   virtual ~FileSystem() = default;
 
-  // Returns a view of this file system that is pinned to `directory`. In the view, a path that
-  // starts with `directory` always refers to the directory that has this name now. That remains
-  // true if the directory is renamed, or if a symbolic link or the working directory changes. Other
-  // paths are resolved as usual. An empty `directory` pins all relative paths to the current
-  // working directory. Returns kInvalidArgument if `directory` is not a directory.
+  // Returns a FileSystem, called a view, that holds `directory` open. In the view, a path that
+  // starts with `directory` always refers to that same directory. That remains true if the
+  // directory is renamed, or if a symbolic link or the working directory changes. Other paths are
+  // resolved as usual. If `directory` is empty, the view resolves all relative paths in the
+  // directory that is now the working directory. Returns kInvalidArgument if `directory` is not a
+  // directory.
   //
-  // The default returns this file system itself, which is right if paths never change their
-  // meaning.
+  // The default implementation returns this file system itself. That is correct for a file system
+  // in which a path always refers to the same directory.
   //
   // A view supports Enter too, and may be destroyed before the files and views that were opened
   // through it. The original file system must outlive all of them.
@@ -174,26 +183,29 @@ class FileSystem {
   [[nodiscard]] virtual Status CreateDirectory(const std::string& path) = 0;
   // Removes an empty directory. The default returns kNotSupported.
   [[nodiscard]] virtual Status RemoveDirectory(const std::string& path);
-  // Makes the changes to a directory's entries durable. It also succeeds on a file system that
-  // cannot sync directories, where durability then depends on that file system.
+  // Makes the changes to a directory's entries durable. Some file systems cannot sync directories.
+  // The call then succeeds anyway, and the changes are only as durable as that file system makes
+  // them.
   [[nodiscard]] virtual Status SyncDirectory(const std::string& path) = 0;
   [[nodiscard]] virtual Status Rename(const std::string& from, const std::string& to) = 0;
   [[nodiscard]] virtual Status RemoveFile(const std::string& path) = 0;
   // Creates `to` as a hard link to `from`. If `from` is a symbolic link, it links to the target.
   // Returns kNotSupported if `to` is on another file system or if hard links are not available.
   [[nodiscard]] virtual Status Link(const std::string& from, const std::string& to) = 0;
-  // Works like Link, but resolves `to` in `there`, which is this file system or another view of it
-  // (see Enter). The default calls Link, for file systems that have no separate views.
+  // Creates a hard link like Link, but resolves the path `to` through the FileSystem `there`.
+  // `there` must be this file system, or another one that Enter created from the same original. The
+  // default implementation calls Link, which is enough if Enter returns the file system itself.
   [[nodiscard]] virtual Status LinkInto(FileSystem& there, const std::string& from,
                                         const std::string& to);
-  // Locks `path`, which is created if it is missing, and writes a description of this process into
-  // it. The lock excludes other processes and other callers in this process, and is released when
-  // its holder dies. Returns kBusy, with a message that names the holder, if the lock is taken.
+  // Locks the file `path`, creating it if necessary, and writes a description of this process into
+  // it. The lock excludes other processes and other callers in this process. It is released
+  // automatically if the process dies. If the file is already locked, returns kBusy with a message
+  // that names the process that holds the lock.
   [[nodiscard]] virtual Result<std::unique_ptr<FileLock>> Lock(const std::string& path) = 0;
-  // Takes a second lock on the directory that contains `path`, which still protects the directory
-  // if the first lock file is deleted. `path` must be an existing file, and is not modified.
-  // Returns kBusy if the lock is taken. Returns nullptr if the file system has no such lock, as the
-  // default does.
+  // Takes a second lock on the directory that contains `path`. This lock still keeps other
+  // processes out if someone deletes the lock file that Lock uses. `path` must be an existing file,
+  // and is not modified. Returns kBusy if the second lock is already held. Returns nullptr if the
+  // file system does not support such a lock, which is what the default implementation does.
   [[nodiscard]] virtual Result<std::unique_ptr<FileLock>> LockBeside(const std::string& path);
   // Returns the free space in bytes on the file system that contains `path`, or UINT64_MAX if it is
   // unknown.
@@ -209,8 +221,8 @@ class FileSystem {
   [[nodiscard]] Result<std::string> ReadFile(const std::string& path, std::uint64_t limit);
   // Creates or replaces `path` and syncs its data. The caller must still sync the directory.
   [[nodiscard]] Status WriteFileSynced(const std::string& path, std::string_view contents);
-  // Works like the overload above, but runs the sync through the failpoint `sync`. The engine uses
-  // this overload.
+  // Works like WriteFileSynced above, but lets tests inject a crash or an error into the sync,
+  // through the failpoint `sync`. The engine uses this overload.
   [[nodiscard]] Status WriteFileSynced(const std::string& path, std::string_view contents,
                                        Failpoint sync);
 };

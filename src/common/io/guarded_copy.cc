@@ -11,8 +11,9 @@
 
 namespace beachdb::guarded_copy_internal {
 
-// The copy routine has no stack frame, so the signal handler can leave it from any instruction by
-// jumping to kFailed.
+// Copy is the assembly routine defined below. If it raises SIGBUS, the signal handler makes it
+// continue at the label kFailed, which returns false. That jump is safe from any instruction,
+// because the routine has no stack frame.
 [[gnu::visibility("hidden")]] bool Copy(char* to, const char* from,
                                         std::size_t size) asm("beachdb_copy");
 [[gnu::visibility("hidden")]] extern const char kBegin[] asm("beachdb_copy_begin");
@@ -90,7 +91,7 @@ beachdb_copy_failed:
 namespace beachdb {
 namespace {
 
-struct sigaction before;  // the previous SIGBUS action
+struct sigaction before;  // the SIGBUS action that was in place before we installed our handler
 
 bool HasHandler(const struct sigaction& action) {
   return action.sa_handler != SIG_DFL && action.sa_handler != SIG_IGN;
@@ -99,7 +100,8 @@ bool HasHandler(const struct sigaction& action) {
 // Returns whether the signal was sent asynchronously, rather than caused by a failed memory access.
 bool IsSent(const siginfo_t& info) { return info.si_code <= 0 || info.si_code == BUS_MCEERR_AO; }
 
-// Handles the signal as it would have been handled without our handler.
+// Forwards a SIGBUS that our copy routine did not cause to the previous handler or action, so that
+// the application behaves as if our handler had not been installed.
 void PassOn(int signal, siginfo_t* info, void* context) {
   if (before.sa_handler == SIG_IGN && IsSent(*info)) return;
   if (!HasHandler(before) || (before.sa_flags & SA_RESETHAND) != 0) {
@@ -108,8 +110,12 @@ void PassOn(int signal, siginfo_t* info, void* context) {
     ::sigaction(signal, &none, nullptr);
   }
   if (!HasHandler(before)) {
-    if (IsSent(*info)) ::raise(signal);  // delivered when this handler returns
-    return;  // a faulting access is retried, and now takes the default action
+    // If the signal came from kill or similar, raise it again. It is delivered, with the default
+    // action, when this handler returns.
+    if (IsSent(*info)) ::raise(signal);
+    // If a memory access caused the signal, returning repeats the access. It faults again, and the
+    // default action now ends the process.
+    return;
   }
   if ((before.sa_flags & SA_SIGINFO) == 0) return before.sa_handler(signal);
   before.sa_sigaction(signal, info, context);
@@ -130,7 +136,8 @@ bool HandleBusErrors() {
   if (::sigaction(SIGBUS, nullptr, &before) != 0) return false;
   struct sigaction action {};
   action.sa_sigaction = OnBusError;
-  // Keep the previous action's mask and flags, so that the application sees the same behaviour.
+  // Copy the signal mask and flags of the previous SIGBUS handler, so that it runs under the same
+  // conditions when we forward a signal to it.
   action.sa_mask = before.sa_mask;
   action.sa_flags = SA_SIGINFO | SA_ONSTACK |
                     (HasHandler(before) ? before.sa_flags & (SA_RESTART | SA_NODEFER) : SA_RESTART);
@@ -149,7 +156,9 @@ bool IsHeard() {
          (now.sa_flags & SA_SIGINFO) != 0 && now.sa_sigaction == OnBusError;
 }
 
-// The number of TSC ticks between calls to IsHeard, which is 13 to 33 microseconds.
+// How often each thread rechecks (with IsHeard) that our SIGBUS handler is still effective. The
+// unit is ticks of the CPU's time stamp counter, and the value corresponds to 13 to 33
+// microseconds.
 constexpr std::uint64_t kTicksBetweenLooks = 1u << 16;
 
 struct Look {

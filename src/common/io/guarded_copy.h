@@ -10,11 +10,11 @@
 // the handler makes that routine return false. Any other SIGBUS, from the application's own
 // accesses or from kill(2), goes to the previous handler or takes its previous action.
 //
-// The handler does not run if the thread blocks SIGBUS, or if the application has installed its own
-// handler since. In those cases GuardedCopy copies nothing and returns false. Checking for them
-// takes system calls, so each thread checks on its first copy and then at most about every 20
-// microseconds. A thread that blocks SIGBUS and hits a bad page before the next check is not
-// protected.
+// Our handler does not run if the thread blocks SIGBUS, or if the application has since installed
+// its own handler. In those cases GuardedCopy copies nothing and returns false. Detecting these
+// cases takes system calls, so each thread checks on its first copy and then at most about every 20
+// microseconds. This leaves a short window: if a thread blocks SIGBUS and accesses a bad page
+// before the next check, the process is killed.
 //
 // Both functions are thread-safe. GuardedCopy is implemented only for x86-64, and always returns
 // false on other architectures.

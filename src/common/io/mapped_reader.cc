@@ -15,18 +15,21 @@
 namespace beachdb {
 namespace {
 
-// Look costs up to 50 ns per page, so it runs once per N copies, where N is the number of pages in
-// the file but at least this minimum.
+// The minimum number of calls to Copy between two refreshes of the bitmap of cached pages. A
+// refresh (Look) costs up to 50 ns per page of the file. To spread that cost, the interval equals
+// the number of pages in the file if that is larger.
 constexpr std::size_t kLookEveryMin = 1024;
-// A copy of uncached pages counts as this many copies. It makes the caller use a system call, which
-// loads the pages and so makes the cached-page bitmap out of date.
+// A call to Copy that finds an uncached page counts as this many calls toward the next refresh of
+// the bitmap of cached pages. After such a call, the caller reads the page with a system call. That
+// loads it into the page cache, so the bitmap becomes out of date sooner.
 constexpr std::int64_t kRefusal = 16;
 constexpr std::size_t kPagesInWord = 64;
 
 const int kPageBits = std::countr_zero(static_cast<std::size_t>(::sysconf(_SC_PAGESIZE)));
 
-// Returns whether mincore gives true answers for this file. To a user who neither owns the file nor
-// may write it, mincore reports every page as cached.
+// Returns true if mincore(2) reports accurately which pages of this file are cached. It does so
+// only if the user owns the file or may write to it. For other users, it reports every page as
+// cached.
 bool IsToldWhatIsCached(int fd) {
   struct stat info {};
   return (::fstat(fd, &info) == 0 && info.st_uid == ::geteuid()) ||
@@ -83,7 +86,8 @@ bool MappedReader::Copy(std::uint64_t offset, std::span<char> out) {
                     std::memory_order_relaxed);
   if (!cached) return false;
   const char* from = file.data() + offset;
-  // The last byte is usually in the next page, so prefetching it overlaps that page's TLB miss.
+  // Prefetch the last byte, which is usually in the next page. The TLB miss for that page is then
+  // handled while the first page is being copied.
   __builtin_prefetch(from + out.size() - 1);
   return GuardedCopy(out.data(), from, out.size());
 }

@@ -1,11 +1,12 @@
 // Reads the parts of a file that are in the page cache, without a system call.
 //
-// For a cached block, much of the cost of read(2) is the system call itself. In a virtual machine
-// it is 1 of 2 microseconds, while the copy takes 0.3. This class therefore copies from a mapping
-// of the file, and avoids the two drawbacks of mappings:
+// For a cached block, much of the cost of read(2) is the system call itself. In a virtual machine,
+// such a read takes 2 microseconds, of which the system call takes 1 and the copy only 0.3. This
+// class therefore copies from a mapping of the file, and avoids the two drawbacks of mappings:
 //   - Page faults read uncached data from the device one page at a time. So the class reads only
 //     cached pages, and asks the kernel (mincore) which pages are cached every few thousand reads.
-//     The kernel tells only users who own the file or may write it, so others get no mapping.
+//     The kernel answers accurately only if the user owns the file or may write to it, so the
+//     class is not used for other files.
 //   - A page that the disk cannot read would raise SIGBUS. Here the copy fails instead
 //     (io/guarded_copy.h), and the caller falls back to read(2), which reports the error.
 //
@@ -43,9 +44,11 @@ class MappedReader {
 
   const std::unique_ptr<FileMapping> file_;
   const std::size_t pages_;
-  std::vector<std::atomic<std::uint64_t>> cached_;  // one bit per page, as of the last call to Look
-  // Counts down the calls to Copy until the next Look. Concurrent updates may be lost, which is
-  // harmless.
+  // A bitmap with one bit per page of the file. A bit is set if the page was in the page cache at
+  // the last call to Look.
+  std::vector<std::atomic<std::uint64_t>> cached_;
+  // The number of calls to Copy that remain until the bitmap `cached_` is refreshed. Concurrent
+  // decrements may be lost, which only delays the refresh.
   std::atomic<std::int64_t> until_look_{0};
 };
 

@@ -32,7 +32,8 @@ std::string Where(const char* call, const std::string& path, std::uint64_t offse
 }
 
 constexpr ::off_t kPageSize = 4096;
-constexpr ::off_t kReadAheadMax = 64 << 20;  // in bytes; far above any usual readahead setting
+// An upper bound, in bytes, on how far the kernel reads ahead. It is far above any usual setting.
+constexpr ::off_t kReadAheadMax = 64 << 20;
 
 // Repeats `call` while it fails with EINTR, and returns its final result.
 template <typename F>
@@ -58,9 +59,9 @@ int OpenFlags(OpenMode mode) {
   CHECK(false && "impossible OpenMode");
 }
 
-// Returns whether kDirectAlignment is sufficient for direct I/O on `fd`. Kernels before 6.1 and
-// many file systems do not report their requirement. The function then returns true, and
-// RetryBuffered handles a later failure.
+// Returns true if kDirectAlignment satisfies the alignment that direct I/O requires on `fd`.
+// Kernels before 6.1 and many file systems do not report their requirement, and the function then
+// assumes true. If that turns out to be wrong, RetryBuffered switches the file to buffered I/O.
 bool TakesDirectAlignment([[maybe_unused]] int fd) {
 #ifdef STATX_DIOALIGN
   struct statx info {};
@@ -81,10 +82,10 @@ bool DropDirect(int fd) {
   return flags >= 0 && ::fcntl(fd, F_SETFL, flags & ~O_DIRECT) == 0;
 }
 
-// Works like Retry, for a read or write. A direct I/O call can fail because the device needs a
-// larger alignment than the file system reported. In that case, this function switches the
-// descriptor to buffered I/O permanently and repeats the call. The caller keeps aligning its
-// requests, which is harmless.
+// Runs the read or write `call` and returns its result, retrying after EINTR. A direct I/O call can
+// also fail because the device needs a larger alignment than the file system reported. In that
+// case, this function switches the descriptor to buffered I/O permanently and repeats the call. The
+// caller keeps aligning its requests, which is harmless.
 template <typename F>
 auto RetryBuffered(int fd, std::size_t alignment, F call) {
   const auto result = Retry(call);
@@ -119,7 +120,8 @@ Result<std::unique_ptr<File>> PosixFile::Open(const PosixPath& path, OpenMode mo
     if (fd >= 0) alignment = kDirectAlignment;
   }
   if (fd < 0) {
-    // A file system may reject O_DIRECT after it has created the file, so retry without O_EXCL.
+    // Open the file with buffered I/O. If an attempt with O_DIRECT has just failed, it may still
+    // have created the file, so O_EXCL must be dropped.
     const int again = io == IoMode::kDirect ? flags & ~O_EXCL : flags;
     fd = OpenDescriptor(path, again);
     if (fd < 0) return PosixError("open " + path.whole, errno);
@@ -212,9 +214,9 @@ Status PosixFile::WriteZeros(std::uint64_t offset, std::uint64_t size) {
   return WriteZeroPieces(offset, size);
 }
 
-// Writes one page per system call. The kernel may cache the data of one large write in a single
-// folio, and ext4 then iterates over all blocks of that folio on every later write to it, however
-// small.
+// Writes the zeros with one system call per page. The kernel may cache the data of one large write
+// in a single large folio (a group of pages). ext4 then iterates over all blocks of that folio on
+// every later write to it, which makes small writes slow.
 Status PosixFile::WriteZeroPieces(std::uint64_t offset, std::uint64_t size) {
   alignas(kZeroPiece) static constexpr std::array<char, kZeroPiece> kZeros{};
   const std::uint64_t end = offset + size;
@@ -226,31 +228,35 @@ Status PosixFile::WriteZeroPieces(std::uint64_t offset, std::uint64_t size) {
   return OkStatus();
 }
 
-// This does not use the SYNC_FILE_RANGE_WAIT flags, because they would consume device errors that
+// Starts the writeback without waiting for it. The SYNC_FILE_RANGE_WAIT flags are deliberately not
+// used. The kernel reports each write error only once, so waiting here could hide an error that
 // Sync must report.
 Status PosixFile::StartWriteback(std::uint64_t offset, std::uint64_t size) {
   if (alignment_ != 1) return OkStatus();
   const int failed = ::sync_file_range(fd_, static_cast<off_t>(offset), static_cast<off_t>(size),
                                        SYNC_FILE_RANGE_WRITE);
   const int error = failed != 0 ? errno : 0;
-  // Any other error means that sync_file_range is not supported here.
+  // Report only I/O errors and a full disk. Any other error means that the file system does not
+  // support sync_file_range, which is harmless because the call is only an optimization.
   if (error != EIO && error != ENOSPC && error != EDQUOT) return OkStatus();
   return PosixError(Where("sync_file_range", path(), offset, size), error);
 }
 
 Status PosixFile::Sync() {
-  // Never retry, not even after EINTR. A second sync does not report the data that a failed sync
-  // has lost.
+  // Never retry fdatasync, not even after EINTR. A failed sync may have discarded the unwritten
+  // data, and a second sync would then report success anyway.
   if (::fdatasync(fd_) != 0) return PosixError("fdatasync " + path(), errno);
   return OkStatus();
 }
 
-// Linux has no fdatasync for a range of a file. msync on a mapping of that range has the same
-// effect.
+// Linux has no fdatasync for a range of a file, so this method maps the range and calls msync,
+// which has the same effect.
 Status PosixFile::SyncRange(std::uint64_t offset, std::uint64_t size) {
   void* p = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, fd_, static_cast<off_t>(offset));
-  if (p == MAP_FAILED) return Sync();            // the file system does not support mmap
-  const int failed = ::msync(p, size, MS_SYNC);  // never retried, for the reason given in Sync
+  // If the file system does not support mmap, sync the whole file instead.
+  if (p == MAP_FAILED) return Sync();
+  // Never retry msync, because a second call could report success although the first one lost data.
+  const int failed = ::msync(p, size, MS_SYNC);
   const int error = errno;
   ::munmap(p, size);
   if (failed != 0) return PosixError(Where("msync", path(), offset, size), error);
@@ -266,8 +272,8 @@ Status PosixFile::Allocate(std::uint64_t size) {
   if (errno != EOPNOTSUPP && errno != ENOSYS && errno != EPERM) {
     return PosixError("fallocate " + path() + " to " + std::to_string(size) + " bytes", errno);
   }
-  // fallocate is not available, so write zeros instead. They start at the end of the file, which
-  // may be unaligned, so this needs buffered I/O.
+  // fallocate is not available, so allocate the space by appending zeros. The current end of the
+  // file may be unaligned, so switch from direct to buffered I/O first.
   ASSIGN_OR_RETURN(const std::uint64_t now, Size());
   if (now >= size) return OkStatus();
   if (alignment_ != 1) DropDirect(fd_);
@@ -302,8 +308,9 @@ Result<std::span<char>> PosixFile::Map(std::uint64_t size) {
   return mapping_;
 }
 
-// If the file system does not track unwritten blocks, or the call fails, nothing is skipped and the
-// caller reads the bytes.
+// Uses lseek with SEEK_DATA to find the next byte that has been written. If the file system does
+// not track unwritten blocks, or if the call fails, the method returns `offset`, so the caller
+// skips nothing.
 std::uint64_t PosixFile::SkipUnwritten(std::uint64_t offset) {
   // SEEK_DATA treats every cached page as data, and readahead may have cached unwritten pages. Drop
   // the cached pages first. Dirty pages stay in the cache, so no written data is skipped.
@@ -311,7 +318,8 @@ std::uint64_t PosixFile::SkipUnwritten(std::uint64_t offset) {
   ::posix_fadvise(fd_, from / kPageSize * kPageSize, kReadAheadMax, POSIX_FADV_DONTNEED);
   const ::off_t data = ::lseek(fd_, from, SEEK_DATA);
   if (data >= 0) return static_cast<std::uint64_t>(data);
-  if (errno != ENXIO) return offset;  // ENXIO means that the rest of the file is unwritten
+  // ENXIO means that the rest of the file is unwritten. After any other error, skip nothing.
+  if (errno != ENXIO) return offset;
   const Result<std::uint64_t> size = Size();
   return size.ok() ? *size : offset;
 }
@@ -331,8 +339,8 @@ bool PosixFile::ReadWithoutWaiting(std::uint64_t offset, std::span<char> out) {
   if (alignment_ != 1) return false;
   const iovec into{out.data(), out.size()};
   const ssize_t got = ::preadv2(fd_, &into, 1, static_cast<off_t>(offset), RWF_NOWAIT);
-  if (got < 0 && errno != EAGAIN)
-    return ReadCached(offset, out);  // some file systems, such as tmpfs, do not support RWF_NOWAIT
+  // Some file systems, such as tmpfs, do not support RWF_NOWAIT. Try the memory mapping instead.
+  if (got < 0 && errno != EAGAIN) return ReadCached(offset, out);
   return got == static_cast<ssize_t>(out.size());
 }
 
@@ -341,11 +349,13 @@ void PosixFile::Prefetch(std::uint64_t offset, std::uint64_t size) {
   ::posix_fadvise(fd_, static_cast<off_t>(offset), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
 }
 
-// posix_fadvise loads normal pages. Populating a mapping lets the kernel use huge pages if the file
-// system supports them, which takes a tenth of the CPU time and also makes later reads cheaper.
+// Loads the range into the page cache by mapping it and populating the mapping. Unlike
+// posix_fadvise, this lets the kernel use huge pages if the file system supports them. That takes a
+// tenth of the CPU time and also makes later reads cheaper.
 void PosixFile::Fetch(std::uint64_t offset, std::uint64_t size) {
   if (alignment_ != 1) return;
-  // This is MADV_POPULATE_READ (Linux 5.14), which returns an error instead of raising SIGBUS.
+  // The value of MADV_POPULATE_READ, which Linux has had since 5.14. That advice loads the pages of
+  // a mapping, and reports an unreadable page as an error instead of raising SIGBUS.
   constexpr int kPopulateRead = 22;
   void* p = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, fd_, static_cast<off_t>(offset));
   if (p == MAP_FAILED) return Prefetch(offset, size);

@@ -50,8 +50,9 @@ std::string HolderOf(int fd) {
   return EscapeBytes(line.substr(0, line.find('\n')), 200);
 }
 
-// Returns whether the file looks like a BeachDB lock file, so that it may be overwritten. A file of
-// another program can be locked too, but its contents are left unchanged.
+// Returns true if we may overwrite the file with a description of this process. That is the case if
+// the file is empty, holds only zeros, or starts with "pid " as our lock files do. Any other file
+// may belong to another program, so it is locked but its contents are left unchanged.
 bool TakesNames(int fd) {
   constexpr std::string_view kBegin = "pid ";
   char front[kBegin.size()] = {};
@@ -81,7 +82,8 @@ Result<std::unique_ptr<FileLock>> PosixFileLock::Acquire(const PosixPath& path) 
   }
   std::unique_ptr<FileLock> lock(new PosixFileLock(fd));
   if (!TakesNames(fd)) return lock;
-  // Ignore write errors. The lock is already held, and a database must open even on a full disk.
+  // Write a description of this process into the lock file, and ignore errors. The lock works
+  // without the description, and a database must open even on a full disk.
   const std::string contents = WhoWeAre();
   [[maybe_unused]] const int emptied = ::ftruncate(fd, 0);
   [[maybe_unused]] const ssize_t written = ::pwrite(fd, contents.data(), contents.size(), 0);
@@ -92,8 +94,8 @@ PosixFileLock::PosixFileLock(int fd) : fd_(fd) { KeepPrivate(fd); }
 
 PosixFileLock::~PosixFileLock() {
   if (!home_.IsHere()) return;
-  // Empty the file, so that it does not name a holder after the lock is released. The lock is
-  // released even if this fails.
+  // Empty the lock file, so that it no longer names this process as the owner of the lock. The lock
+  // is released even if the truncation fails.
   [[maybe_unused]] const int ignored = TakesNames(fd_) ? ::ftruncate(fd_, 0) : 0;
   UnlockAndClose(fd_);
 }

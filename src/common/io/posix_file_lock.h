@@ -1,10 +1,11 @@
 // Locks a database directory with an open file description lock (F_OFD_SETLK, see fcntl(2)) on a
-// lock file. The kernel releases the lock when its holder exits for any reason, so a leftover file
-// does not block a later open. A second attempt from the same process fails too. Forked children do
-// not inherit the lock (see io/private_descriptors.h).
+// lock file. The kernel releases the lock when the process exits for any reason, so a leftover file
+// does not block a later open. A second attempt to lock the file fails even within the same
+// process. Forked children do not inherit the lock (see io/private_descriptors.h).
 //
-// The file contains a description of the holder. It is only for people and for error messages, and
-// does not determine who holds the lock. docs/reference/formats/lock.md specifies the format.
+// The file contains a description of the process that holds the lock. The description is only for
+// people and for error messages, and has no effect on locking. docs/reference/formats/lock.md
+// specifies the format.
 #pragma once
 
 #include <memory>
@@ -15,8 +16,9 @@
 
 namespace beachdb {
 
-// Releases the lock on `fd` and closes it. The unlock is explicit, because a child that was created
-// without fork(2) may still have a copy of the descriptor, which would keep the lock held.
+// Releases the lock on `fd` and closes it. Closing alone is not enough, because the lock stays held
+// while any copy of the descriptor is open. A child process that was created without calling
+// fork(2), and so ran no fork handlers, may have such a copy.
 void UnlockAndClose(int fd);
 
 class PosixFileLock final : public FileLock {

@@ -70,7 +70,8 @@ class RealFileSystem final : public FileSystem {
   Result<std::shared_ptr<FileSystem>> Enter(const std::string& directory) override {
     const std::string named = directory.empty() ? "." : directory;
     const PosixPath path = At(named);
-    // O_PATH works even if the user may access the directory's files but may not list it.
+    // Open the directory with O_PATH, which needs no permission to list it. Permission to access
+    // the files in it is enough.
     const int fd = OpenDescriptor(path, O_PATH | O_DIRECTORY);
     if (fd >= 0) return std::shared_ptr<FileSystem>(new RealFileSystem(fd, directory));
     const int error_number = errno;
@@ -220,8 +221,8 @@ class RealFileSystem final : public FileSystem {
       if (IsMissingCall(errno)) return kUnknown;
       return PosixError("statvfs " + path, errno);
     }
-    // A file system reports 0 for the fields that it does not know, and 0 blocks if it has no size
-    // limit.
+    // Treat a total size of 0 blocks as unknown free space. A file system reports 0 if it does not
+    // know its size or has no size limit.
     if (info.f_blocks == 0) return kUnknown;
     const std::uint64_t block = info.f_frsize != 0 ? info.f_frsize : info.f_bsize;
     return static_cast<std::uint64_t>(info.f_bavail) * block;
@@ -255,8 +256,8 @@ class RealFileSystem final : public FileSystem {
     return PosixError("mkdir " + path, error_number);
   }
 
-  // The descriptor of the directory that `prefix_` refers to, or -1 if this object is not a view
-  // made by Enter.
+  // If Enter created this object, this is the open descriptor of the entered directory, whose path
+  // is `prefix_`. Otherwise it is -1.
   const int entered_ = -1;
   const std::string prefix_;
 };

@@ -38,8 +38,9 @@ PosixPath::PosixPath(int entered, std::string_view prefix, const std::string& na
 int OpenDescriptor(const PosixPath& path, int flags) {
   const int fd = OpenOnce(path, flags | O_CLOEXEC | O_NONBLOCK);
   if (fd >= 0 || errno != EWOULDBLOCK) return fd;
-  // Another process, such as a file server, holds a lease on the file and has been asked to release
-  // it. If this is a regular file, wait for the release with a blocking open.
+  // EWOULDBLOCK means that another process, such as a file server, holds a lease on the file (see
+  // fcntl(2)). The kernel has now asked that process to release it. If this is a regular file, open
+  // it again without O_NONBLOCK, which waits for the release.
   struct stat info {};
   if (::fstatat(path.directory, path.path, &info, 0) != 0 || !S_ISREG(info.st_mode)) {
     errno = EWOULDBLOCK;

@@ -13,8 +13,9 @@ namespace beachdb {
 struct PosixPath {
   // Resolves `name` in the usual way, relative to the working directory.
   PosixPath(const std::string& name) : path(name.c_str()), whole(name) {}  // NOLINT(*-explicit-*)
-  // If `name` is in the directory `prefix`, resolves the rest of it relative to the open directory
-  // `entered`. Otherwise resolves `name` in the usual way.
+  // `entered` is an open descriptor of the directory whose path is `prefix`. If `name` is inside
+  // that directory, the part after `prefix` is resolved relative to the descriptor. Any other name
+  // is resolved in the usual way.
   PosixPath(int entered, std::string_view prefix, const std::string& name);
 
   int directory = AT_FDCWD;

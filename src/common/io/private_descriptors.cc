@@ -15,9 +15,12 @@ namespace beachdb {
 namespace {
 
 constexpr std::size_t kWordBits = 64;
-constexpr std::size_t kWords = (1u << 20) / kWordBits;  // the kernel's usual limit, fs.nr_open
+// The size of the descriptor bitmap, in 64-bit words. It covers 2^20 descriptors, which is the
+// kernel's usual limit (fs.nr_open).
+constexpr std::size_t kWords = (1u << 20) / kWordBits;
 
-// One bit per descriptor. The unused part of the array is never touched, so it uses no memory.
+// A bitmap of the descriptors that must be closed in a forked child, indexed by descriptor number.
+// The unused part of the array is never touched, so it uses no physical memory.
 constinit std::array<std::atomic<std::uint64_t>, kWords> ours{};
 constinit std::atomic<std::size_t> words_used{0};
 
@@ -47,7 +50,8 @@ void KeepPrivate(int fd) {
   ours[word].fetch_or(BitOf(fd));
 }
 
-// Clear the bit before closing, because another thread may reuse the number right after the close.
+// Unregisters `fd` and closes it. It must be unregistered first, because another thread may get the
+// same descriptor number immediately after the close.
 void ClosePrivate(int fd) {
   if (WordOf(fd) < kWords) ours[WordOf(fd)].fetch_and(~BitOf(fd));
   ::close(fd);

@@ -23,8 +23,9 @@ ReadRing* ReadRing::OfThread() {
   return ring.open_ ? &ring : nullptr;
 }
 
-// With these flags, the kernel processes completions when this thread asks for them, instead of
-// interrupting the thread. Kernels before 6.1 reject the flags, so Open retries without them.
+// Creates the io_uring instance. The setup flags make the kernel process completions only when this
+// thread asks for them, instead of interrupting the thread. Kernels before 6.1 reject these flags,
+// so the setup is retried without them.
 void ReadRing::Open() {
   constexpr unsigned kFlags = IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN;
   home_ = HomeProcess();
@@ -32,8 +33,9 @@ void ReadRing::Open() {
   const StreamGuard guard;
   open_ = io_uring_queue_init(kDepth, &ring_, kFlags) == 0 ||
           io_uring_queue_init(kDepth, &ring_, 0) == 0;
-  // Do not map the queues into children. A child that accesses them anyway then crashes instead of
-  // mixing its reads with the parent's.
+  // Keep the ring's queues, which are shared memory, from being mapped in forked children. If a
+  // child used the ring by mistake, it would then crash instead of mixing its reads with the
+  // parent's.
   if (open_ && io_uring_ring_dontfork(&ring_) != 0) Close();
 }
 
@@ -46,7 +48,9 @@ void ReadRing::Run(std::span<Read> reads) {
   CHECK(open_ && reads.size() <= kDepth);
   for (Read& read : reads) {
     io_uring_sqe* entry = io_uring_get_sqe(&ring_);
-    CHECK(entry != nullptr);  // all kDepth entries are free when Run starts
+    // The submission queue cannot be full. It is empty when Run starts, and there are at most
+    // kDepth reads.
+    CHECK(entry != nullptr);
     const std::size_t size = std::min(read.out.size(), kLargestRead);
     io_uring_prep_read(entry, read.fd, read.out.data(), static_cast<unsigned>(size), read.offset);
     io_uring_sqe_set_data(entry, &read);
@@ -54,8 +58,8 @@ void ReadRing::Run(std::span<Read> reads) {
   const auto wanted = static_cast<unsigned>(reads.size());
   const int started = io_uring_submit_and_wait(&ring_, wanted);
   for (int i = 0; i < started; ++i) WaitForOne();
-  // Close the ring if the kernel did not accept every entry, because the next call would submit the
-  // leftover entries.
+  // Close the ring if the kernel did not accept all of the reads. The remaining reads are still in
+  // the submission queue, and the next call would submit them by mistake.
   if (started != static_cast<int>(wanted)) Close();
 }
 
@@ -65,7 +69,8 @@ void ReadRing::WaitForOne() {
   do {
     result = io_uring_wait_cqe(&ring_, &completion);
   } while (result == -EINTR);
-  // The kernel may still write to the caller's buffer, so it is not safe to return after a failure.
+  // Abort if waiting has failed. The read may still be in progress, so after a return the kernel
+  // could write to a buffer that the caller has freed.
   CHECK(result == 0);
   auto* read = static_cast<Read*>(io_uring_cqe_get_data(completion));
   if (completion->res > 0) read->done = static_cast<std::size_t>(completion->res);

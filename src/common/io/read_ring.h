@@ -31,8 +31,9 @@ class ReadRing {
   };
 
   // Returns the calling thread's ring, which is created on first use. Returns nullptr if the ring
-  // has failed or could not be created, because the kernel is too old, io_uring is forbidden or no
-  // descriptor is available. The thread does not try again after that.
+  // has failed or cannot be created. Creation fails if the kernel is too old, if io_uring is
+  // forbidden, or if no file descriptor is available. After a failure, the thread never tries to
+  // create a ring again.
   static ReadRing* OfThread();
 
   ~ReadRing() { Close(); }

@@ -57,7 +57,8 @@ Result<std::unique_ptr<FileLock>> LockDirectoryBeside(const PosixPath& path) {
     return std::unique_ptr<FileLock>();
   }
   const int fd = OpenDescriptor(path, O_RDWR);
-  // The file or its file system is not writable, so rely on the first lock alone.
+  // If the file cannot be opened for writing, skip this second lock. The LOCK file alone then
+  // protects the directory.
   if (fd < 0) return std::unique_ptr<FileLock>();
   struct flock range = RangeOf(directory);
   if (::fcntl(fd, F_OFD_SETLK, &range) == 0) {

@@ -8,8 +8,9 @@
 namespace beachdb {
 namespace {
 
-// Returns whether `stream` is open. Another guard's placeholder counts as closed, because it is
-// about to be closed.
+// Returns whether the standard stream `stream` (0, 1 or 2) is open. Another StreamGuard may have
+// temporarily filled that number with an O_PATH descriptor. The stream then counts as closed,
+// because that descriptor will be closed shortly.
 bool IsOpen(int stream) {
   const int flags = ::fcntl(stream, F_GETFL);
   return flags >= 0 && (flags & O_PATH) == 0;
@@ -33,7 +34,8 @@ StreamGuard::StreamGuard() {
 }
 
 StreamGuard::~StreamGuard() {
-  const int error = errno;  // preserve the errno of the guarded call
+  // Preserve errno, because the caller may still need it from its open call.
+  const int error = errno;
   while (count_ > 0) ::close(held_[--count_]);
   errno = error;
 }

@@ -31,16 +31,18 @@ class StreamGuard {
  private:
   static constexpr std::size_t kStreams = 3;
 
-  // Only one guard may hold placeholders at a time. Otherwise one guard could release a number just
-  // as another thread opens a file.
+  // Holds a process-wide mutex while this guard occupies the free descriptor numbers below 3.
+  // Without the mutex, one guard could release such a number just as another thread opens a file,
+  // and the file would get that number.
   std::unique_lock<std::mutex> alone_;
   std::array<int, kStreams> held_{};
   std::size_t count_ = 0;
 };
 
-// If `fd` is 0, 1 or 2, moves it to a higher number. Returns the resulting descriptor. This covers
-// a race that StreamGuard cannot prevent. The C library may briefly open a file with a stream's
-// number, and close it just before our open.
+// If `fd` is 0, 1 or 2, moves it to a higher number. Returns the resulting descriptor. This handles
+// a race that StreamGuard cannot prevent. The C library may briefly use one of these numbers for a
+// file of its own, so that the guard sees it as taken, and then close the file just before our
+// open.
 int AboveStreams(int fd);
 
 }  // namespace beachdb

@@ -27,11 +27,13 @@ namespace beachdb {
 
 namespace {
 
-// Returns the amount to add to the nice value of a lane's threads. WAL preparation and fetches keep
-// normal priority, because user operations wait for them. So do compactions, because reads may come
-// to depend on any compaction and a thread cannot raise its priority again. Flushes can have a
-// lower priority, because writers that outpace them are delayed, which frees the CPU for the
-// flushes.
+// Returns the amount to add to the nice value of the threads that run the tasks of `lane`.
+//
+// The threads that prepare WAL files or load tables into the page cache keep normal priority,
+// because user operations wait for them. Compaction threads keep it too, because read performance
+// may come to depend on any compaction, and a thread cannot raise its priority again after lowering
+// it. Flushes can run at a lower priority. If they fall behind, writers are delayed, which frees
+// the CPU for the flushes.
 int NiceOf(Lane lane) {
   switch (lane) {
     case Lane::kLog:
@@ -63,7 +65,8 @@ void CpuRelax() {
 #endif
 }
 
-// Returns the maximum number of threads for any lane other than kCompact.
+// Returns the maximum number of threads for `lane`. It is not used for Lane::kCompact, whose number
+// of threads is configurable.
 int ThreadsOf(Lane lane) { return lane == Lane::kLoad ? kLoadThreads : 1; }
 
 const char* NameOf(Lane lane) {
@@ -105,8 +108,9 @@ class WithoutSignals {
   sigset_t before_{};
 };
 
-// Each lane has its own threads, which start when there is work for them. The kLog thread starts
-// first. It also runs, one at a time, the tasks of any lane for which no thread could be started.
+// The Executor that uses real threads. Each lane (task queue) has its own threads, which start when
+// there is work for them. The thread of Lane::kLog always exists. If no thread can be started for
+// another lane, the kLog thread runs that lane's tasks too, one at a time.
 class ThreadExecutor final : public Executor {
  public:
   explicit ThreadExecutor(int compaction_threads) : compaction_threads_(compaction_threads) {
@@ -126,7 +130,7 @@ class ThreadExecutor final : public Executor {
     for (std::thread& thread : threads) thread.join();
   }
 
-  // Starts the kLog thread. It must be called before any other method.
+  // Starts the thread of Lane::kLog, which must always exist. Call this method before any other.
   Status Start() {
     MutexLock lock(mu_);
     const int error = StartThread(Lane::kLog);
@@ -140,7 +144,8 @@ class ThreadExecutor final : public Executor {
     LaneQueue& queue = QueueOf(lane);
     queue.tasks.push_back(std::move(task));
     ++unfinished_;
-    // If the new thread cannot be started, an existing thread runs the task.
+    // Start another thread if there are more queued tasks than idle threads. A failure can be
+    // ignored, because an existing thread then runs the task.
     if (queue.tasks.size() > queue.idle && !stopping_) StartThread(lane);
     (queue.threads > 0 ? queue : QueueOf(Lane::kLog)).changed.NotifyAll();
   }
@@ -201,16 +206,19 @@ class ThreadExecutor final : public Executor {
     } catch (const std::bad_alloc&) {
       return ENOMEM;
     }
-    std::string name = NameOf(lane);  // short enough not to allocate
+    // Thread names fit in std::string's inline buffer, so building the name cannot throw.
+    std::string name = NameOf(lane);
     if (name.back() == '-') name += std::to_string(count);
-    const StreamGuard guard;  // pthread_setname_np opens a file to name another thread
+    // pthread_setname_np opens a file in /proc. The guard keeps that file from getting descriptor
+    // 0, 1 or 2.
+    const StreamGuard guard;
     ::pthread_setname_np(threads_.back().native_handle(), name.c_str());
     ++count;
     return 0;
   }
 
   // Returns the queue from which a thread of `lane` should take its next task, or nullptr if there
-  // is no work for it.
+  // is no work for it. The kLog thread also serves the queues that have no thread of their own.
   LaneQueue* FindWork(Lane lane) REQUIRES(mu_) {
     if (!QueueOf(lane).tasks.empty()) return &QueueOf(lane);
     if (lane != Lane::kLog) return nullptr;
@@ -257,7 +265,8 @@ class ThreadExecutor final : public Executor {
       {
         MutexUnlock unlock(mu_);
         task();
-        task = nullptr;  // destroy the task's captures before counting it as finished
+        // Destroy the objects that the task has captured before the task counts as finished.
+        task = nullptr;
       }
       if (--unfinished_ == 0 && stopping_) WakeThreads();
     }
@@ -265,13 +274,15 @@ class ThreadExecutor final : public Executor {
 
   WordSleepers sleepers_;
 
-  // The number of times to yield before sleeping. Sleeping threads must be woken for every commit
-  // group, and wake up after the next group has started. Yielding keeps them runnable and gives the
-  // CPU to the thread that they wait for. The value was chosen by measuring 0 to 500.
+  // The number of times that WaitWhile yields the CPU before it sleeps. A writer that sleeps during
+  // a group commit must be woken up, and by the time it runs, the next group has already started.
+  // Yielding keeps the writer runnable, and gives the CPU to the thread that it is waiting for. The
+  // value was chosen by benchmarking values from 0 to 500.
   static constexpr int kYields = 20;
 
-  // Spin for about 2 microseconds, which is enough for a nearly finished commit to complete. Never
-  // spin on a single core, where spinning only delays the thread being waited for.
+  // The number of iterations for which WaitWhile spins before it yields or sleeps. They take about
+  // 2 microseconds, which is enough for a nearly finished commit to complete. It is 0 on a single
+  // core, where spinning would only delay the thread that is being waited for.
   const int spins_ = std::thread::hardware_concurrency() > 1 ? 50 : 0;
 
   const int compaction_threads_;
@@ -279,7 +290,8 @@ class ThreadExecutor final : public Executor {
   std::array<LaneQueue, kLanes> lanes_ GUARDED_BY(mu_);
   std::size_t unfinished_ GUARDED_BY(mu_) = 0;  // queued and running tasks in all lanes
   bool stopping_ GUARDED_BY(mu_) = false;
-  std::function<void()> alarm_ GUARDED_BY(mu_);  // empty if no alarm is set
+  // The callback of the timer that SetAlarm has set, or an empty function if no timer is set.
+  std::function<void()> alarm_ GUARDED_BY(mu_);
   std::chrono::steady_clock::time_point alarm_at_ GUARDED_BY(mu_);
   std::vector<std::thread> threads_ GUARDED_BY(mu_);
 };

@@ -9,8 +9,8 @@
 namespace beachdb {
 namespace {
 
-// The kernel compares the word again under its own lock, so a change between the caller's check and
-// the sleep is not missed.
+// Sleeps on a futex if `word` still holds `value`. The kernel repeats that comparison under its own
+// lock, so the thread cannot miss a change that happens just before it goes to sleep.
 void Sleep(const std::atomic<std::uint32_t>& word, std::uint32_t value) {
   if (meeting_hook != nullptr) return meeting_hook->Sleep(word, value);
   ::syscall(SYS_futex, &word, FUTEX_WAIT_PRIVATE, value, nullptr, nullptr, 0);
@@ -31,8 +31,9 @@ void WordSleepers::SleepWhile(const std::atomic<std::uint32_t>& word, std::uint3
   sleepers.fetch_sub(1, std::memory_order_relaxed);
 }
 
-// The read-modify-write orders the caller's store to `word` before the read of the count. Either
-// this function sees the waiter in the count, or the waiter sees the new value of `word`.
+// Skips the futex system call if no thread is waiting. The waiter count is read with fetch_add(0),
+// which orders the read after the caller's store to `word`. So no wake-up is lost: either this
+// function sees the waiter in the count, or the waiter sees the new value of `word`.
 void WordSleepers::WakeAll(const std::atomic<std::uint32_t>& word) {
   if (SleepersOf(word).fetch_add(0, std::memory_order_seq_cst) == 0) return;
   Wake(word);

@@ -37,8 +37,9 @@ Status BlockingStream::Exchange(std::string_view& unsent, std::string& received,
   for (const std::size_t had = received.size(); received.size() == had;) {
     if (!unsent.empty()) {
       const Result<std::size_t> taken = stream_->Write(unsent);
-      // The peer may have sent an error message before it closed the connection, so try to read
-      // that.
+      // If the write failed, try to read before reporting the failure. The peer may have sent an
+      // error message and then closed the connection, and that message is more useful to the
+      // caller.
       if (!taken.ok())
         return Poll(received).ok() && received.size() > had ? OkStatus() : taken.error();
       unsent.remove_prefix(*taken);

@@ -25,8 +25,9 @@ namespace beachdb::net {
 // One end of a non-blocking connection.
 class Stream {
  public:
-  // The minimum buffer size for Read. A smaller buffer could leave part of a TLS record inside
-  // OpenSSL, and the poller would not report those bytes.
+  // The minimum size of the buffer passed to Read. With a smaller buffer, part of a decrypted TLS
+  // record could remain inside OpenSSL. The poller sees only the socket, so it would never report
+  // those bytes as readable.
   static constexpr std::size_t kReadMin = 16u << 10;
 
   virtual ~Stream() = default;  // Closes the connection and removes it from its poller.
@@ -43,13 +44,16 @@ class Stream {
   virtual std::string peer() const = 0;
   // Returns the address of this end, or an empty string if it has none.
   virtual std::string local() const { return {}; }
-  // Returns true until the TLS handshake is complete. During that time Read advances the handshake,
-  // which is expensive, and the caller must not call Write.
+  // Returns true while the TLS handshake is in progress. During that time, each call to Read
+  // continues the handshake and may use much CPU time, and the caller must not call Write.
   virtual bool shaking_hands() const { return false; }
-  // Returns true if the handshake is waiting to send. Call Read when the descriptor is writable.
+  // Returns true if the TLS handshake has data to send and is waiting for the socket to become
+  // writable. The caller must then call Read, which continues the handshake, once the socket is
+  // writable.
   virtual bool handshake_wants_to_write() const { return false; }
-  // Returns an error with the reason if the server's current CAs do not trust the client's
-  // certificate. The check is cheap, except for the first call after the CAs have been replaced.
+  // Checks the client's TLS certificate against the certificate authorities (CAs) that the server
+  // currently trusts. Returns an error with the reason if the certificate is not trusted. The
+  // result is cached, so only the first call after the CAs have been replaced is expensive.
   virtual Status CheckPeer() { return OkStatus(); }
   // Returns the common name in the peer's certificate, or an empty string if the peer has no
   // verified certificate.
@@ -62,7 +66,9 @@ class Listener {
   // Returns the next pending connection, or nullptr if there is none.
   virtual Result<std::unique_ptr<Stream>> Accept() = 0;
   virtual int descriptor() const = 0;
-  virtual const Address& address() const = 0;  // includes the assigned port if 0 was requested
+  // Returns the address that this listener is bound to. If port 0 was requested, it has the port
+  // that the system assigned.
+  virtual const Address& address() const = 0;
 };
 
 struct Interest {
@@ -81,8 +87,8 @@ class Poller {
   };
 
   virtual ~Poller() = default;
-  // Sets the events to wait for on a descriptor, replacing any earlier setting. Wait reports the
-  // descriptor by its `tag`.
+  // Sets the events to wait for on `descriptor`, replacing any earlier setting. When the descriptor
+  // is ready, Wait identifies it by returning `tag`.
   virtual Status Watch(int descriptor, std::uint64_t tag, Interest interest) = 0;
   // Waits until a descriptor is ready, Wake is called or `nanos` have passed, and may also return
   // earlier. Returns the ready descriptors, which stay valid until the next call.

@@ -1,5 +1,5 @@
-// Implements Network with Linux sockets and level-triggered epoll. A typical request then needs
-// only one read and one write call.
+// Implements Network with Linux sockets and level-triggered epoll. Level triggering avoids having
+// to read until EAGAIN, so a typical request needs only one read call and one write call.
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -29,7 +29,9 @@
 namespace beachdb::net {
 namespace {
 
-constexpr int kBacklog = 65535;         // The kernel caps this at net.core.somaxconn.
+// The length of the queue of connections that wait to be accepted. The kernel caps it at
+// net.core.somaxconn.
+constexpr int kBacklog = 65535;
 constexpr int kKeepAliveSeconds = 300;  // idle time before the first TCP keepalive probe
 
 class OwnedDescriptor {
@@ -191,7 +193,8 @@ class PosixListener final : public Listener {
 class Epoll final : public Poller {
  public:
   Status Open() {
-    // The eventfd is edge-triggered, so every write causes a wakeup and it never has to be read.
+    // Register the eventfd that Wake writes to. It is edge-triggered, so every write causes a
+    // wake-up, and its counter never has to be read and reset.
     epoll_event event{.events = EPOLLIN | EPOLLET, .data = {.u64 = kWakeTag}};
     if (epoll_.get() < 0 || wake_.get() < 0 ||
         ::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, wake_.get(), &event) != 0) {
@@ -207,8 +210,8 @@ class Epoll final : public Poller {
     const auto control = [&](int op) {
       return ::epoll_ctl(epoll_.get(), op, descriptor, &event) == 0;
     };
-    // Remove a descriptor that has no events of interest. Otherwise epoll would still report a
-    // hang-up on it in every call.
+    // If the caller wants neither read nor write events, remove the descriptor from epoll. epoll
+    // always reports hang-ups, so a closed connection would otherwise wake every call to Wait.
     const bool done = event.events == 0 ? control(EPOLL_CTL_DEL) || errno == ENOENT
                                         : control(EPOLL_CTL_MOD) || control(EPOLL_CTL_ADD);
     return done ? OkStatus() : PosixError("watching a socket", errno);
@@ -236,8 +239,9 @@ class Epoll final : public Poller {
   void Wake() override { ::eventfd_write(wake_.get(), 1); }
 
  private:
-  // Wait returns only a few events at a time. The first replies are then sent early, and their
-  // clients can proceed while the server reads the other requests.
+  // The maximum number of events that one call to Wait returns. It is small, so that the server
+  // sends the first replies early. Those clients can then proceed while the server reads the
+  // remaining requests.
   static constexpr int kEventsMax = 16;
   static constexpr std::uint64_t kWakeTag = UINT64_MAX;
 

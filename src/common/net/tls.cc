@@ -18,8 +18,9 @@ class TlsCredentials {
  public:
   explicit TlsCredentials(std::shared_ptr<SSL_CTX> context) : context_(std::move(context)) {}
 
-  // Returns a number that changes with each Set. Read it before calling Get, so that a concurrent
-  // Set is noticed later.
+  // Returns a version number that increases whenever Set replaces the context. Read the number
+  // before calling Get. If Set runs between the two calls, the saved number is then out of date,
+  // and the next check notices the change.
   std::uint64_t generation() const { return generation_.load(); }
   std::shared_ptr<SSL_CTX> Get() const EXCLUDES(mu_) {
     MutexLock lock(mu_);
@@ -58,7 +59,8 @@ Result<std::shared_ptr<SSL_CTX>> MakeContext(const SSL_METHOD* method, const Tls
   SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                                 SSL_MODE_RELEASE_BUFFERS);
-  // Every listed CA is a trust anchor, including an intermediate one.
+  // Trust every certificate in the CA file directly, even an intermediate CA whose root is not in
+  // the file.
   X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
   // Disable session resumption, so that the certificate is verified on every connection.
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
@@ -86,7 +88,9 @@ bool IsIpAddress(const std::string& host) {
   return host.find(':') != std::string::npos || ::inet_pton(AF_INET, host.c_str(), &number) == 1;
 }
 
-// Verifies the client of a finished handshake against the CAs of `context`.
+// Verifies the certificate that the client sent in the completed handshake of `ssl`. Returns an
+// error unless the certificate authorities of `context` trust it, or `context` requires no
+// certificate and the client sent none.
 Status VerifyClient(const SSL* ssl, const SSL_CTX* context) {
   X509* const certificate = SSL_get0_peer_certificate(ssl);
   if (certificate == nullptr) {
@@ -131,7 +135,8 @@ class TlsStream final : public Stream {
   ~TlsStream() override { SendCloseNotify(); }
 
   SSL* ssl() const { return ssl_.get(); }
-  // Lets the handshake succeed with any certificate or none. CheckPeer verifies the client later.
+  // Lets the handshake succeed even if the client sends an untrusted certificate or no certificate.
+  // CheckPeer verifies the client afterwards.
   void AdmitUntrustedClient() {
     if (SSL_get_verify_mode(ssl()) == SSL_VERIFY_NONE) return;
     SSL_set_verify(ssl(), SSL_VERIFY_PEER, [](int, X509_STORE_CTX*) { return 1; });
@@ -185,7 +190,9 @@ class TlsStream final : public Stream {
     const int size =
         ASN1_STRING_to_UTF8(&utf8, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)));
     if (size < 0) {
-      ERR_clear_error();  // A name that cannot be converted to UTF-8 matches no user.
+      // The name cannot be converted to UTF-8, so it cannot match any user. Discard OpenSSL's error
+      // and return no name.
+      ERR_clear_error();
       return {};
     }
     std::string name(utf8, utf8 + size);
@@ -200,7 +207,8 @@ class TlsStream final : public Stream {
     if (ssl_ == nullptr || broken_ || SSL_is_init_finished(ssl()) == 0 ||
         (SSL_get_shutdown(ssl()) & SSL_SENT_SHUTDOWN) != 0)
       return;
-    // Ignore a failure, because the peer still sees the socket close.
+    // Send the TLS close_notify alert. A failure can be ignored, because the peer also learns of
+    // the close from the socket.
     if (SSL_shutdown(ssl()) < 0) ERR_clear_error();
   }
 
@@ -231,9 +239,10 @@ class TlsStream final : public Stream {
     return *bytes > 0 ? 1 : 0;
   }
 
-  // Reads from the underlying stream, and fails at once if the first byte does not start a TLS
-  // record. OpenSSL would mistake a frame of the native protocol for an SSL 2 greeting, and wait
-  // for the rest.
+  // Reads from the underlying unencrypted stream on behalf of OpenSSL. Fails at once if the first
+  // byte of the connection does not start a TLS record. Without this check, OpenSSL would mistake a
+  // plaintext request in BeachDB's native protocol for an SSL 2 hello message, and wait for the
+  // rest of that message.
   Result<std::size_t> ReadPlain(std::span<char> out) {
     constexpr char kAlert = 21, kHandshake = 22;
     ASSIGN_OR_RETURN(const std::size_t got, plain_->Read(out));
@@ -257,10 +266,12 @@ class TlsStream final : public Stream {
   std::unique_ptr<Stream> plain_;
   std::unique_ptr<SSL, decltype(&SSL_free)> ssl_{nullptr, SSL_free};
   std::shared_ptr<TlsCredentials> credentials_;
-  // The generation of the credentials for which peer_verdict_ was computed.
+  // The version of the certificate authorities (see TlsCredentials::generation) against which the
+  // peer was last verified. peer_verdict_ holds the result.
   std::uint64_t checked_generation_ = kUnchecked;
   Status peer_verdict_;
-  bool broken_ = false;  // OpenSSL forbids SSL_shutdown after a fatal error.
+  // True after a fatal TLS error, after which OpenSSL forbids calling SSL_shutdown.
+  bool broken_ = false;
   bool has_read_ = false;
   Status failure_;  // the most recent error of the underlying stream
 };
@@ -298,7 +309,8 @@ Result<std::unique_ptr<Stream>> TlsContext::Connect(std::unique_ptr<Stream> plai
   if (host.empty() || SSL_set1_host(stream->ssl(), host.c_str()) != 1) {
     return Error(Code::kInvalidArgument, "TLS needs a host name or an IP address");
   }
-  // RFC 6066 allows only DNS names as the server name. The macro for this call has a C cast.
+  // Send the host as the server name (SNI), unless it is an IP address, which RFC 6066 forbids.
+  // SSL_ctrl is called directly because OpenSSL's macro for this call contains a C-style cast.
   std::string name = host;
   if (!IsIpAddress(host) && SSL_ctrl(stream->ssl(), SSL_CTRL_SET_TLSEXT_HOSTNAME,
                                      TLSEXT_NAMETYPE_host_name, name.data()) != 1) {

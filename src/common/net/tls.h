@@ -17,17 +17,21 @@ namespace beachdb::net {
 
 // The paths of the PEM files for one side of a TLS connection.
 struct TlsFiles {
-  std::string certificate;  // includes its chain; optional for a client
+  // The file with this side's certificate and its chain. It is optional for a client.
+  std::string certificate;
   std::string key;
-  // The CAs that may sign the peer's certificate. If the path is empty, a server does not request
-  // client certificates, and a client uses the system's trust store.
+  // The file with the certificate authorities (CAs) that may sign the peer's certificate. If the
+  // path is empty, a server does not request client certificates, and a client uses the system's
+  // trust store.
   std::string authority;
 };
 
 // Selects how a server that requires client certificates treats a client without a trusted one.
 enum class UntrustedClient : std::uint8_t {
-  kRefuse,  // The handshake fails.
-  kAdmit,   // The handshake succeeds, and Stream::CheckPeer returns the reason.
+  kRefuse,  // The TLS handshake with an untrusted client fails.
+  // The TLS handshake succeeds, but Stream::CheckPeer then returns an error that says why the
+  // client is not trusted.
+  kAdmit,
 };
 
 class TlsCredentials;

@@ -18,18 +18,26 @@ namespace beachdb {
 
 // The complete contents of a disk. Hard links to the same file share one SparseBytes pointer.
 struct DiskImage {
-  std::map<std::string, std::shared_ptr<const SparseBytes>> files;  // keyed by absolute path
-  std::set<std::string> directories;                                // "/" always exists implicitly
+  // The contents of each file, keyed by its absolute path.
+  std::map<std::string, std::shared_ptr<const SparseBytes>> files;
+  // The absolute paths of all directories, except for "/", which always exists.
+  std::set<std::string> directories;
 };
 
 enum class DiskOp : std::uint8_t {
-  kMark,      // changes nothing; marks a point in time for a test
-  kWrite,     // a write call, or stores through a mapping that were detected at the next call
-  kResize,    // a truncation or an allocation
-  kSyncData,  // a file sync starts; its kSyncEnd makes the writes before this event durable
+  kMark,  // changes nothing; marks a point in time for a test
+  // A write to a file. Writes through a memory mapping are recorded when the next call to the disk
+  // detects them.
+  kWrite,
+  kResize,  // a truncation or an allocation
+  // The start of a file sync. The writes before this event become durable at the matching kSyncEnd
+  // event.
+  kSyncData,
   kSyncNames,
   kSyncEnd,
-  kDropDirty,  // a sync failed; later syncs will not write the data that was unsynced
+  // A failed sync. The kernel drops the file's unsynced writes, so later syncs do not make them
+  // durable.
+  kDropDirty,
   kCreate,
   kMakeDirectory,
   kLink,
@@ -43,11 +51,13 @@ struct DiskEvent {
   static constexpr std::uint32_t kNoFile = UINT32_MAX;
 
   DiskOp op = DiskOp::kMark;
-  // The file's number, for kCreate, kWrite, kResize, kSyncData, kDropDirty and kLink.
+  // The number that identifies the file, like an inode number. It is set for kCreate, kWrite,
+  // kResize, kSyncData, kDropDirty and kLink.
   std::uint32_t file = kNoFile;
-  std::uint64_t offset = 0;  // for kWrite and kSyncData
-  // For kWrite, the number of bytes. For kSyncData, the number of bytes, or 0 for the whole file.
-  // For kResize, the new file size. For kSyncEnd, the index of the event that started the sync.
+  std::uint64_t offset = 0;  // the start of the byte range, for kWrite and kSyncData
+  // The meaning of `size` depends on the operation. For kWrite, it is the number of bytes written.
+  // For kSyncData, it is the number of bytes synced, or 0 for the whole file. For kResize, it is
+  // the new file size. For kSyncEnd, it is the journal index of the event that started the sync.
   std::uint64_t size = 0;
   std::string data;    // the bytes of a kWrite; empty if they are all zero
   std::string path;    // the path that the file was opened with, or that the operation names

@@ -11,7 +11,8 @@ namespace beachdb {
 namespace {
 
 std::string_view LastComponent(std::string_view path) {
-  // without a slash, npos + 1 is 0, which gives the whole path
+  // If the path has no slash, rfind returns npos, and npos + 1 wraps to 0. The whole path is then
+  // returned.
   return path.substr(path.rfind('/') + 1);
 }
 
@@ -52,7 +53,8 @@ std::string FileCall::ToString() const {
   return text;
 }
 
-// A File that lets the FaultFileSystem count and fail each call before forwarding it.
+// Wraps a File. Before it forwards a call, it lets the FaultFileSystem count the call and inject an
+// error.
 class FaultFile final : public File {
  public:
   FaultFile(FaultFileSystem& fs, std::unique_ptr<File> base)
@@ -139,7 +141,7 @@ class FaultFile final : public File {
 
   struct Growth {
     std::uint64_t wanted;   // number of bytes by which the file would grow
-    std::uint64_t granted;  // how many of those bytes fit in the free space
+    std::uint64_t granted;  // the part of that growth that fits in the free space, in bytes
     std::uint64_t Lacking() const { return wanted - granted; }
   };
   Result<Growth> GrowTo(std::uint64_t end) {

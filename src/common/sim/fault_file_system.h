@@ -17,10 +17,10 @@
 // that a write can store its first `partial_bytes` bytes. Faults are checked in the order of
 // injection, and the first one that applies is used.
 //
-// There are two limitations. First, stores through File::Map bypass this class, so neither a fault
-// nor Freeze stops them. Inject a kMap fault to prevent mappings. Second, unsynced data is never
-// lost. Everything written before a Freeze is there when the directory is reopened, as after a
-// process crash and unlike after a power cut.
+// There are two limitations. First, writes through a memory mapping (File::Map) bypass this class,
+// so they continue despite a fault or a call to Freeze. Inject a kMap fault to prevent mappings.
+// Second, unsynced data is never lost. Everything written before a Freeze is there when the
+// directory is reopened, so Freeze simulates a process crash but not a power cut.
 //
 // This class is thread-safe. It must outlive its files and locks, and `base` must outlive it.
 #pragma once
@@ -42,15 +42,15 @@
 namespace beachdb {
 
 enum class FileOp : std::uint8_t {
-  // Methods of File.
+  // The operations from here to kMap are methods of File.
   kRead,
   kWrite,
   kSync,
   kAllocate,
   kTruncate,
-  kSize,  // File::Size and FileSystem::FileSize
+  kSize,  // covers both File::Size and FileSystem::FileSize
   kMap,
-  // Methods of FileSystem.
+  // The remaining operations are methods of FileSystem.
   kOpen,
   kList,
   kExists,
@@ -72,10 +72,12 @@ struct FileCall {
   FileOp op;
   std::string path;
   std::string target;        // the new path, for kRename and kLink
-  std::uint64_t offset = 0;  // for kRead, kWrite and a kSync of a range
-  // the length of that range; the new size for kAllocate, kTruncate and kMap
+  std::uint64_t offset = 0;  // the start of the byte range, for kRead, kWrite and a partial kSync
+  // For kRead, kWrite and a partial kSync, this is the length of the byte range. For kAllocate,
+  // kTruncate and kMap, it is the requested size.
   std::uint64_t size = 0;
-  // true for an injected failure, but not for an error of the wrapped file system
+  // True if FaultFileSystem made the call fail. An error from the wrapped file system does not set
+  // it.
   bool failed = false;
 
   // Returns a description without directory names, such as "write 000007.sst 4096+8192" or "rename
@@ -88,12 +90,13 @@ struct Fault {
   static constexpr std::uint64_t kAlways = std::numeric_limits<std::uint64_t>::max();
 
   std::vector<FileOp> ops;  // the operations to match; empty matches all
-  // A substring to match in the last component of the path, or of either path for Rename and Link.
-  // An empty string matches every file.
+  // The fault applies only to files whose name (the last component of the path) contains this
+  // string. For Rename and Link, either the old or the new name may match. An empty string matches
+  // every file.
   std::string name;
   std::uint64_t skip = 0;         // number of matching calls to let through first
-  std::uint64_t times = kAlways;  // number of matching calls that then fail
-  Code code = Code::kIoError;     // use kNoSpace to simulate a full disk
+  std::uint64_t times = kAlways;  // number of matching calls that fail after the skipped ones
+  Code code = Code::kIoError;     // the error code to return; kNoSpace simulates a full disk
   std::size_t partial_bytes = 0;  // number of bytes that a failing write still stores
   // If true, a failing read returns `partial_bytes` bytes and no error, as if the file ended there.
   bool short_read = false;
@@ -109,15 +112,17 @@ class FaultFileSystem final : public FileSystem {
   // Inject adds a fault and returns an ID that can be passed to Remove.
   using FaultId = std::uint64_t;
   FaultId Inject(Fault fault) EXCLUDES(mu_);
-  // Sets the `then` callback for faults that are injected later and have none of their own.
+  // Sets a default callback that runs after each injected failure. It applies to faults that are
+  // injected from now on and do not set Fault::then themselves.
   void ByDefault(std::function<void(const FileCall&)> then) EXCLUDES(mu_);
   void Remove(FaultId id) EXCLUDES(mu_);
-  // Removes all faults, the freeze and the space limit.
+  // Restores normal operation. It removes all injected faults, and undoes Freeze and LimitSpace.
   void Heal() EXCLUDES(mu_);
 
-  // Make every call that changes a file or directory fail with kIoError, either immediately or
-  // after `changes` more such calls. Reads still succeed. The wrapped file system is then in the
-  // state that a process crash would leave.
+  // Freeze and FreezeAfter simulate a process crash. They make every call that modifies a file or
+  // directory fail with kIoError, so the wrapped file system stays as the crash would leave it.
+  // Reads still succeed. Freeze takes effect immediately, and FreezeAfter allows `changes` more
+  // modifying calls first.
   void Freeze() EXCLUDES(mu_) { FreezeAfter(0); }
   void FreezeAfter(std::uint64_t changes) EXCLUDES(mu_);
   bool frozen() const EXCLUDES(mu_);
@@ -128,12 +133,15 @@ class FaultFileSystem final : public FileSystem {
   void LimitSpace(std::uint64_t bytes) EXCLUDES(mu_);
   void AddSpace(std::uint64_t bytes) EXCLUDES(mu_);  // REQUIRES: a space limit is set
 
-  // Returns the number of calls of type `op`. The counts and the recording include failed calls.
+  // Returns the number of calls of type `op` so far. Failed calls are counted too, and they also
+  // appear in the list that StopRecording returns.
   std::uint64_t Count(FileOp op) const EXCLUDES(mu_);
-  std::uint64_t ChangeCount() const EXCLUDES(mu_);  // calls that change a file or a directory
-  std::uint64_t FaultCount() const EXCLUDES(mu_);  // calls failed by a fault, freeze or space limit
-  // StartRecording clears the recording and starts it. StopRecording stops it and returns the
-  // recorded calls in order.
+  // Returns the number of calls so far that tried to modify a file or a directory.
+  std::uint64_t ChangeCount() const EXCLUDES(mu_);
+  // Returns the number of calls that failed because of an injected fault, Freeze or LimitSpace.
+  std::uint64_t FaultCount() const EXCLUDES(mu_);
+  // StartRecording begins a new log of all file system calls, and discards any earlier log.
+  // StopRecording ends the log and returns the calls in order.
   void StartRecording() EXCLUDES(mu_);
   std::vector<FileCall> StopRecording() EXCLUDES(mu_);
 
@@ -158,8 +166,8 @@ class FaultFileSystem final : public FileSystem {
  private:
   friend class FaultFile;
 
-  // Constructs a view for Enter. The original file system counts, records and fails the view's
-  // calls.
+  // Constructs the object that Enter returns. It forwards calls to `entered`, but shares the
+  // faults, the counters and the call log of `origin`.
   FaultFileSystem(FaultFileSystem& origin, std::shared_ptr<FileSystem> entered)
       : entered_(std::move(entered)), base_(*entered_), origin_(origin.origin_) {}
 
@@ -169,25 +177,29 @@ class FaultFileSystem final : public FileSystem {
     Fault fault;
   };
 
-  // Counts and records `call`, and returns OK or the error to inject. If a Fault caused the error
-  // and `fault` is not null, copies that Fault to `*fault`.
+  // Counts and logs `call`, and decides whether it should fail. Returns OK if the call may proceed,
+  // and otherwise the error to inject. If an injected Fault caused the error and `fault` is not
+  // null, that Fault is copied to `*fault`.
   Status Admit(FileCall call, Effect effect, Fault* fault = nullptr) EXCLUDES(mu_);
   Status Judge(const FileCall& call, Effect effect, Fault* hit) REQUIRES(mu_);
 
-  // Uses up to `bytes` of the remaining free space and returns the amount granted. Grants all of it
-  // if there is no space limit.
+  // Takes up to `bytes` from the simulated free space, and returns the number of bytes taken.
+  // Returns `bytes` if no space limit is set.
   std::uint64_t TakeSpace(std::uint64_t bytes) EXCLUDES(mu_);
   void GiveSpace(std::uint64_t bytes) EXCLUDES(mu_);
   Error NoSpaceError(const FileCall& call) EXCLUDES(mu_);
 
-  const std::shared_ptr<FileSystem> entered_;  // nullptr unless this object is a view
+  // Owns the wrapped file system if Enter created this object. It is nullptr otherwise.
+  const std::shared_ptr<FileSystem> entered_;
   FileSystem& base_;
   FaultFileSystem& origin_;
   mutable Mutex mu_;
   std::vector<Active> faults_ GUARDED_BY(mu_);
   FaultId next_id_ GUARDED_BY(mu_) = 1;
   std::function<void(const FileCall&)> then_ GUARDED_BY(mu_);  // the default for Fault::then
-  std::optional<std::uint64_t> changes_left_ GUARDED_BY(mu_);  // changes allowed before the freeze
+  // The number of modifying calls that may still succeed before all of them fail (see FreezeAfter).
+  // It is empty if there is no such limit.
+  std::optional<std::uint64_t> changes_left_ GUARDED_BY(mu_);
   std::optional<std::uint64_t> space_left_ GUARDED_BY(mu_);
   std::array<std::uint64_t, kFileOpCount> counts_ GUARDED_BY(mu_){};
   std::uint64_t change_count_ GUARDED_BY(mu_) = 0;

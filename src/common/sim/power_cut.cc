@@ -13,7 +13,8 @@ constexpr std::uint64_t kPageSize = 4096;
 
 bool IsSync(DiskOp op) { return op == DiskOp::kSyncData || op == DiskOp::kSyncNames; }
 
-// A byte range of a file. Touched returns the range that `event` changes in a file of `size` bytes.
+// A byte range of a file. The function Touched below returns the range that a write or a resize
+// modifies, given the file's previous size.
 struct Range {
   std::uint64_t begin;
   std::uint64_t end;
@@ -24,14 +25,16 @@ Range Touched(const DiskEvent& event, std::uint64_t size) {
   return {std::min(event.size, size), std::max(event.size, size)};
 }
 
-// Returns whether `sync` makes `change` durable. A size change is metadata, which every sync of the
-// file writes.
+// Returns true if the sync event `sync` makes the write or resize `change` durable. A sync of a
+// byte range covers only the writes in that range. It covers every resize, because any sync writes
+// the file's metadata.
 bool Covers(const DiskEvent& sync, const DiskEvent& change) {
   if (sync.size == 0 || change.op == DiskOp::kResize) return true;
   const std::uint64_t end = sync.offset + sync.size;
   const std::uint64_t change_end = change.offset + change.size;
   if (change_end <= sync.offset || end <= change.offset) return false;
-  // a partly covered write is not supported
+  // The write overlaps the synced range, so it must be entirely inside it. The simulation does not
+  // support syncing part of a write.
   CHECK(sync.offset <= change.offset && change_end <= end);
   return true;
 }
@@ -45,9 +48,10 @@ void ApplyPart(SparseBytes& bytes, const DiskEvent& event, std::uint64_t begin, 
   }
 }
 
-// Returns the smallest range within [begin, end) that contains all bytes whose value the event
-// changes. The device writes whole sectors, so a byte that is rewritten with its old value behaves
-// like a byte that is not written.
+// Returns the smallest range within [begin, end) that contains all bytes to which the write `event`
+// gives a new value. Only those bytes can be damaged by a torn write. The device always writes
+// whole sectors, so it cannot tell a byte that is rewritten with its old value from a byte that is
+// not written at all.
 Range Changed(const SparseBytes& bytes, const DiskEvent& event, std::uint64_t begin,
               std::uint64_t end) {
   std::string before(end - begin, '\0');
@@ -113,8 +117,9 @@ void DiskHistory::Apply(std::size_t index) {
       files_[event.file].pending.push_back({index, false});
       return;
     case DiskOp::kDropDirty:
-      // Only writes are dropped. Size changes are in the file system's own journal, which cannot
-      // lose an entry unless the whole file system fails.
+      // A failed sync drops the pending writes, but not the pending size changes. A real file
+      // system records size changes in its own journal, and loses them only if the whole file
+      // system fails.
       for (Pending& pending : files_[event.file].pending) {
         pending.dropped = At(pending.event).op == DiskOp::kWrite;
       }
@@ -157,10 +162,13 @@ void DiskHistory::EndSync(const DiskEvent& begin, std::size_t begun_at) {
     }
     const DiskEvent& event = At(pending.event);
     Range fresh = Touched(event, file.durable.size());
-    // A truncation also removes any dropped write beyond the new end of the file.
+    // If the event is a truncation, treat everything beyond the new end of the file as changed. The
+    // code below then also discards the writes there that an earlier failed sync left behind.
     if (event.op == DiskOp::kResize && event.size <= file.durable.size()) fresh.end = UINT64_MAX;
     ApplyData(file.durable, event);
-    // Forget the dropped writes that this change overlaps, so that they cannot reappear.
+    // A write whose sync failed stays in the pending list, because it may have reached the disk.
+    // Remove such writes if the change that just became durable overlaps them, so that a simulated
+    // power cut cannot bring their old data back.
     std::erase_if(later, [&](const Pending& old) {
       const Range range = Touched(At(old.event), file.durable.size());
       return old.dropped && range.begin < fresh.end && fresh.begin < range.end;
@@ -208,7 +216,8 @@ DiskImage DiskHistory::Cut(const CutPolicy& policy, std::uint64_t seed) const {
   DiskImage image;
   std::map<std::uint32_t, std::shared_ptr<const SparseBytes>> completed;
   for (const auto& [path, number] : names) {
-    // The map lists each directory before its contents. Skip entries whose directory was lost.
+    // Skip a file or directory if its parent directory did not survive the power cut. The parent
+    // has already been processed, because the map is sorted by path.
     const std::string parent = ParentDirectory(path);
     if (parent != "/" && !image.directories.contains(parent)) continue;
     if (number == kDirectory) {
@@ -246,7 +255,8 @@ SparseBytes DiskHistory::Complete(const FileState& file, DataFate fate, Random& 
     case DataFate::kTornNoise:
       return CompleteTorn(file, fate, random);
     case DataFate::kReordered: {
-      // Always keep the last write, so that every lost write is followed by one that survived.
+      // Keep each unsynced write with probability 1/2, but always keep the last one. Every lost
+      // write is then followed by a write that survived, as if the disk had reordered them.
       for (std::size_t i = 0; i < file.pending.size(); ++i) {
         const bool last = i + 1 == file.pending.size();
         if (last || random.OneIn(2)) ApplyData(bytes, At(file.pending[i].event));
@@ -262,9 +272,9 @@ SparseBytes DiskHistory::CompleteBySector(const FileState& file, std::uint64_t s
   SparseBytes bytes = file.durable;
   const std::size_t count = file.pending.size();
   const std::uint64_t salt = random.Next();
-  // Returns how many of the pending writes have reached the sector `index`. Half of the sectors get
-  // either all or none of them, because these extremes would otherwise be rare when many writes are
-  // pending.
+  // Chooses at random how many of the unsynced writes had reached sector `index` when the power
+  // failed. For half of the sectors, the answer is forced to be all or none. With many unsynced
+  // writes, a uniform choice would rarely produce these two cases.
   const auto moment = [&](std::uint64_t index) -> std::size_t {
     Random mixed(salt ^ (index * 0x9e3779b97f4a7c15u));
     if (mixed.OneIn(2)) return mixed.OneIn(2) ? count : 0;
@@ -272,7 +282,7 @@ SparseBytes DiskHistory::CompleteBySector(const FileState& file, std::uint64_t s
   };
   std::uint64_t final_size = bytes.size();
   const std::size_t size_moment = moment(UINT64_MAX);
-  std::uint64_t shown_size = bytes.size();  // the size with all changes so far applied
+  std::uint64_t shown_size = bytes.size();  // the file size after the changes processed so far
   for (std::size_t i = 0; i < count; ++i) {
     const DiskEvent& event = At(file.pending[i].event);
     const Range range = Touched(event, shown_size);
@@ -310,7 +320,9 @@ SparseBytes DiskHistory::CompleteTorn(const FileState& file, DataFate fate, Rand
     case DataFate::kTornNoise:
       bytes.Write(torn.begin, Noise(torn.end - torn.begin, random));
       break;
-    default:  // kTornOld leaves new bytes up to `cut` and old bytes after it
+    // For kTornOld, the sector has the new bytes up to the offset `cut`, and keeps its old bytes
+    // after that.
+    default:
       ApplyPart(bytes, event, sector_begin, cut);
       break;
   }
@@ -321,7 +333,9 @@ DiskHistory::Names DiskHistory::CompleteNames(NameFate fate, Random& random) con
   Names names = names_;
   const std::size_t prefix =
       fate == NameFate::kPrefix ? random.Uniform(pending_names_.size() + 1) : 0;
-  std::set<std::string> lost;  // names with a lost change; their later changes are lost too
+  // The paths for which a directory change has been lost. All later changes to these paths are lost
+  // too.
+  std::set<std::string> lost;
   for (std::size_t i = 0; i < pending_names_.size(); ++i) {
     const DiskEvent& event = At(pending_names_[i]);
     bool kept = fate == NameFate::kKept || (fate == NameFate::kPrefix && i < prefix) ||

@@ -35,26 +35,35 @@ enum class DataFate : std::uint8_t {
   kLost,       // no unsynced data survives
   kKept,       // all unsynced data survives
   kSomeFiles,  // each file keeps either all or none of its unsynced data
-  kSectors,    // each 512-byte sector independently has its contents of some moment
-  kPages,      // like kSectors, but for 4 KiB pages
-  kTornOld,    // a prefix of the writes survives, and the next is torn, leaving old bytes
-  kTornZeros,  // like kTornOld, but the changed bytes of the torn sector become zeros
-  kTornNoise,  // like kTornOld, but the changed bytes of the torn sector become random
-  kReordered,  // the last write survives, and each earlier write may be lost
+  // Each 512-byte sector keeps its unsynced writes up to a random point, which is chosen separately
+  // for each sector.
+  kSectors,
+  // Each 4 KiB page keeps its unsynced writes up to a random point, like the sectors of kSectors.
+  kPages,
+  // The unsynced writes survive up to a random one, which is only partly written (torn). The rest
+  // of its range keeps the old bytes.
+  kTornOld,
+  // Works like kTornOld, but in the sector where the write is torn, the bytes that it would have
+  // changed become zeros.
+  kTornZeros,
+  // Works like kTornOld, but in the sector where the write is torn, the bytes that it would have
+  // changed become random.
+  kTornNoise,
+  kReordered,  // the last unsynced write survives, and each earlier one may be lost
 };
 
 enum class NameFate : std::uint8_t {
   kLost,
   kKept,
-  kPrefix,  // a random prefix of the directory changes survives
-  kSubset,  // a random subset of the directory changes survives
+  kPrefix,  // the unsynced directory changes survive up to a random point
+  kSubset,  // a random subset of the unsynced directory changes survives
 };
 
 struct CutPolicy {
   DataFate data = DataFate::kLost;
   NameFate names = NameFate::kLost;
 
-  std::string ToString() const;  // such as "sectors/prefix"
+  std::string ToString() const;  // Returns the names of the two settings, such as "sectors/prefix".
 };
 
 class DiskHistory {
@@ -65,7 +74,8 @@ class DiskHistory {
   // backwards.
   void AdvanceTo(std::size_t event);
   std::size_t position() const { return position_; }
-  // Returns whether no change is pending, in which case every policy produces the same disk.
+  // Returns true if all changes replayed so far are durable. A power cut at this point then leaves
+  // the same disk contents with every CutPolicy.
   bool settled() const;
 
   DiskImage Cut(const CutPolicy& policy, std::uint64_t seed) const;
@@ -75,14 +85,15 @@ class DiskHistory {
  private:
   struct Pending {
     std::size_t event;
-    // set by a failed sync; the write may have reached the disk, but is never retried
+    // True if a sync of this write has failed. The write may have reached the disk, but later syncs
+    // do not write it again.
     bool dropped;
   };
   struct FileState {
     SparseBytes durable;
     std::vector<Pending> pending;
   };
-  // maps a path to its file number, or to kDirectory
+  // Maps each path to the number of its file, or to kDirectory if the path is a directory.
   using Names = std::map<std::string, std::uint32_t>;
   static constexpr std::uint32_t kDirectory = DiskEvent::kNoFile;
 
@@ -101,7 +112,7 @@ class DiskHistory {
   std::size_t position_ = 0;
   std::map<std::uint32_t, FileState> files_;
   Names names_;
-  // journal indexes of unsynced directory changes, in order
+  // The journal indexes of the directory changes that have not been synced yet, oldest first.
   std::vector<std::size_t> pending_names_;
 };
 

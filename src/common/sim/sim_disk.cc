@@ -63,7 +63,9 @@ class SimDisk::Inode {
  private:
   const std::uint32_t number_;
   SparseBytes bytes_;
-  std::span<char> mapping_;  // shared by all users of the file, and kept until it is destroyed
+  // The file's memory mapping, or empty if it has none. All open handles share it, and it stays
+  // mapped until the Inode is destroyed.
+  std::span<char> mapping_;
 };
 
 class SimFile final : public File {
@@ -227,7 +229,8 @@ void SimDisk::DropDirty(const std::string& path, Dropped how) {
   if (how == Dropped::kStays) return;
   DiskHistory history(journal_);
   history.AdvanceTo(journal_.events.size());
-  // Keep the current file size, because a failed sync does not revert metadata.
+  // Revert the file's contents to the last durable state, but keep its current size. A failed sync
+  // loses data, not metadata.
   const std::uint64_t size = inode->bytes().size();
   std::string bytes = history.Durable(inode->number()).ToString();
   bytes.resize(size, '\0');

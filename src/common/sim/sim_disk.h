@@ -47,11 +47,13 @@ class SimDisk final : public FileSystem {
   explicit SimDisk(const DiskImage& image);
   ~SimDisk() override;
 
-  // Adds a marker event to the journal and returns its index. A power cut at that index or an
-  // earlier one happens before the marker.
+  // Adds a marker event to the journal and returns its index. A test can use the index to tell
+  // whether a simulated power cut comes before this moment, which it does if its index is less than
+  // or equal to the marker's.
   std::uint64_t Mark() EXCLUDES(mu_);
   std::uint64_t event_count() const EXCLUDES(mu_);
-  // Returns the journal. The disk must not be used afterwards.
+  // Returns the journal of all operations so far. The journal is moved out, so the disk must not be
+  // used afterwards.
   DiskJournal TakeJournal() EXCLUDES(mu_);
 
   // Simulates a power cut and a restart now. REQUIRES: no file is open and no lock is held.
@@ -91,13 +93,13 @@ class SimDisk final : public FileSystem {
   InodeRef Find(const std::string& path) const REQUIRES(mu_);
   bool IsDirectory(const std::string& path) const REQUIRES(mu_);
   Status CheckParent(const std::string& operation, const std::string& path) const REQUIRES(mu_);
-  // Appends `event` to the journal, after any stores through mappings that preceded it. Returns the
-  // event's index.
+  // Appends `event` to the journal and returns its index. It first records any new writes through
+  // memory mappings, so that the journal has them in the right order.
   std::uint64_t Note(DiskEvent event) REQUIRES(mu_);
   void NoticeMappedStores() REQUIRES(mu_);
   void NoticeMappedStores(Inode& inode) REQUIRES(mu_);
 
-  // These methods implement SimFile.
+  // The following methods implement the operations of SimFile, the File type of this disk.
   std::size_t Read(Inode& inode, std::uint64_t offset, std::span<char> out) EXCLUDES(mu_);
   void Write(Inode& inode, const std::string& path, std::uint64_t offset, std::string_view data)
       EXCLUDES(mu_);

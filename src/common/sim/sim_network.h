@@ -23,11 +23,11 @@ namespace beachdb {
 
 class SimNetwork final : public net::Network {
  public:
-  // REQUIRES: `world` uses Threads::kInterleaved.
+  // Creates a network for the simulation `world`, which must use Threads::kInterleaved.
   explicit SimNetwork(SimWorld& world) : world_(world), random_(world.Seed()) {}
 
-  // Makes each later write break its connection with probability 1/`writes`, which loses the bytes
-  // in flight. Pass 0 to turn this off.
+  // Makes each later write reset its connection with a probability of 1 in `writes`. Bytes that the
+  // peer has not read yet are then lost. Pass 0 to turn these failures off.
   void BreakOneIn(std::uint64_t writes) { break_one_in_ = writes; }
   // Makes the next `times` connection accepts fail, as if the process had run out of file
   // descriptors.
@@ -46,10 +46,11 @@ class SimNetwork final : public net::Network {
   class SimListener;
   class SimPoller;
 
-  // Returns a new descriptor number. Pollers call `ready` to learn whether it is readable or
-  // writable.
+  // Allocates a simulated file descriptor and returns its number. Pollers call `ready` to learn
+  // whether the descriptor is readable or writable.
   int Register(std::function<net::Interest()> ready);
-  // Returns how many of `bytes` available bytes one read or write transfers. The choice is random.
+  // Chooses at random how many bytes one read or write transfers, given that `bytes` bytes could be
+  // transferred. This simulates short reads and writes.
   std::size_t SomeOf(std::size_t bytes);
 
   SimWorld& world_;

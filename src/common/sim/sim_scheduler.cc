@@ -18,12 +18,14 @@ namespace {
 thread_local SimScheduler* current = nullptr;
 
 constexpr std::uint64_t kSwitchOneIn[] = {1, 2, 3, 8, 32};
-// Point is called many times per I/O operation, so it switches less often than Yield. The last
-// value almost disables these switches.
+// Each run picks one of these values, N, and then switches threads at about one in N lock or atomic
+// accesses (see Point). Such accesses are much more frequent than I/O calls, so the values are
+// larger than those of kSwitchOneIn. The last value practically disables these switches.
 constexpr std::uint64_t kPointSwitchOneIn[] = {4, 16, 64, 256, 1u << 30};
 constexpr std::uint64_t kSpuriousOneIn = 64;
 constexpr std::uint64_t kTurns[] = {1, 1, 8, 64};
-constexpr std::uint64_t kNewTurnsOneIn = 512;  // redraw the weights about once per 512 switches
+// The threads get new random scheduling weights about once in this many scheduling decisions.
+constexpr std::uint64_t kNewTurnsOneIn = 512;
 
 }  // namespace
 
@@ -42,8 +44,9 @@ void SimScheduler::Enter() {
   meeting_hook = this;
 }
 
-// Blocks until `self` receives the baton. The acquire and release orderings make each holder's
-// writes visible to the next holder.
+// Blocks until the scheduler lets the thread `self` run, which it signals by setting `self.baton`.
+// The acquire here pairs with the release in GiveBaton, so the thread sees all writes of the thread
+// that ran before it.
 void SimScheduler::AwaitBaton(Thread& self) {
   while (self.baton.exchange(0, std::memory_order_acquire) == 0) {
     ::syscall(SYS_futex, &self.baton, FUTEX_WAIT_PRIVATE, 0, nullptr, nullptr, 0);
@@ -89,7 +92,8 @@ SimScheduler::ThreadId SimScheduler::Spawn(std::string name, std::function<void(
     AwaitBaton(self);
     Enter();
     run();
-    run = nullptr;  // destroy the function's captures before marking the thread as done
+    // Destroy the objects that the function has captured before marking the thread as done.
+    run = nullptr;
     self.done = true;
     current = nullptr;
     blocking_hook = nullptr;
@@ -111,7 +115,8 @@ void SimScheduler::WaitUntil(const char* what, Condition reached) {
 
 void SimScheduler::Wait(Mutex& mu, CondVar& cv) {
   const bool spurious = random_.OneIn(kSpuriousOneIn);
-  // Unlock is not a switch point, so no notification can arrive before this thread is waiting.
+  // Unlocking never switches threads. No other thread can therefore notify `cv` between the unlock
+  // and the start of the wait.
   mu.Unlock();
   Thread& self = *threads_[running_];
   Block("a condition variable", spurious ? nullptr : &cv,
@@ -135,8 +140,8 @@ void SimScheduler::Point() {
   if (!StoodStill() && random_.OneIn(point_switch_one_in_)) PassBaton();
 }
 
-// The caller may be waiting for a thread that StandStillAt has paused, so resume such threads
-// first.
+// Lets other threads run while the caller spins. Threads that StandStillAt has paused are resumed
+// first, because the caller may be waiting for one of them.
 void SimScheduler::GiveWay() {
   EndStandstills();
   PassBaton();
@@ -174,7 +179,8 @@ void SimScheduler::Lock(std::mutex& mu) {
 void SimScheduler::Unlocked(std::mutex& mu) { Wake(&mu); }
 void SimScheduler::Notified(const CondVar& cv) { Wake(&cv); }
 
-// As with a real futex, no other thread can run between the check and the sleep.
+// Simulates a futex wait. As with a real futex, no other thread can run between the comparison of
+// `word` and the start of the sleep.
 void SimScheduler::Sleep(const std::atomic<std::uint32_t>& word, std::uint32_t value) {
   if (word.load() != value) return;
   Thread& self = *threads_[running_];
@@ -234,7 +240,8 @@ std::size_t SimScheduler::PickNext() {
 }
 
 void SimScheduler::PassBaton() {
-  // Take this reference now, because other threads may reallocate threads_ after the switch.
+  // Look up the calling thread before the switch. Once another thread runs, it may spawn threads
+  // and so reallocate threads_.
   Thread& self = *threads_[running_];
   const std::size_t next = PickNext();
   if (next == running_) return;

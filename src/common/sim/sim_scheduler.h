@@ -25,8 +25,9 @@
 // which change from time to time. This lets a flush fall behind the writers, or a writer stall in
 // the middle of a commit.
 //
-// To test one thread against everything that the others can do between two of its steps, a test can
-// use StandStillAt to pause that thread at each switch point, instead of searching for a seed.
+// Instead of searching for a seed that triggers a race, a test can use StandStillAt. It pauses one
+// thread at a chosen switch point and lets all other threads run as far as they can. Repeating this
+// for each switch point tests every gap between two steps of that thread.
 //
 // Only the scheduler's own threads may call its methods. It supports tens of threads, and a switch
 // costs about 5 microseconds. The baton design follows PCT (Burckhardt et al. 2010) and loom.
@@ -73,13 +74,16 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   // Sleeps until the simulated time `nanos`, or until the optional condition `sooner` is true.
   void SleepUntil(std::uint64_t nanos, const Condition& sooner = nullptr);
 
-  // Pauses the thread named `thread` at its `chance`-th switch point from now, counting from 1,
-  // until no other thread is runnable. A later call replaces the request.
+  // Arranges to pause the thread named `thread` at a chosen switch point, which is a place where
+  // the scheduler may switch threads (an I/O call, a lock or an atomic access). `chance` selects
+  // the switch point: 1 is the thread's next one, 2 the one after that, and so on. The thread stays
+  // paused until no other thread can run. A later call replaces the request.
   void StandStillAt(std::string thread, std::uint64_t chance);
   // Returns how many times StandStillAt has paused a thread.
   std::uint64_t standstills() const { return standstills_; }
 
-  // Marks a switch point. Does nothing on a thread that does not belong to a scheduler.
+  // Lets the scheduler switch to another simulated thread at this point, at random. Does nothing if
+  // the calling thread is not a simulated thread.
   static void Yield();
 
   // Returns the simulated time in nanoseconds since the start. Time advances by a small step on
@@ -92,14 +96,19 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
 
   struct Thread {
     std::string name;
-    std::thread thread;                   // unused for the first thread
-    std::atomic<std::uint32_t> baton{0};  // set to 1 to pass the baton to this thread
+    // The operating system thread. It is not set for the first simulated thread, which runs on the
+    // caller of Run.
+    std::thread thread;
+    std::atomic<std::uint32_t> baton{0};  // a futex word that is set to 1 when this thread may run
     std::uint64_t turns = 1;              // scheduling weight, relative to the other threads
-    const char* waits_for = "";           // describes the current wait; "" if not blocked
-    Condition reached;                    // if blocked, the condition that unblocks the thread
-    const void* object = nullptr;         // the mutex, condition variable or futex being waited for
-    std::uint64_t wakes_at = 0;           // wake-up time; 0 if the thread is not sleeping
-    bool still = false;                   // paused by StandStillAt until no other thread can run
+    // What the thread is blocked on, as text for deadlock reports. It is "" if the thread is not
+    // blocked.
+    const char* waits_for = "";
+    Condition reached;             // if blocked, the condition that unblocks the thread
+    const void* object = nullptr;  // the mutex, condition variable or futex being waited for
+    std::uint64_t wakes_at = 0;    // wake-up time; 0 if the thread is not sleeping
+    // True while StandStillAt keeps the thread paused, which lasts until no other thread can run.
+    bool still = false;
     bool done = false;
   };
 
@@ -118,11 +127,13 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   void GiveBaton(std::size_t next);
   std::uint64_t DrawTurns();
   bool CanGoOn(const Thread& thread) const;
-  // Pauses the running thread if StandStillAt selected this switch point. Returns whether it did.
+  // Pauses the running thread if it has reached the point at which StandStillAt asked to pause it.
+  // Returns true if the thread was paused.
   bool StoodStill();
   // Resumes all threads that StandStillAt has paused. Returns whether there were any.
   bool EndStandstills();
-  // Passes the baton to a runnable thread, and returns when the calling thread has it again.
+  // Picks a runnable thread and lets it run. Returns when the scheduler picks the calling thread
+  // again.
   void PassBaton();
   std::size_t PickNext();
   void Block(const char* what, const void* object, Condition reached);
@@ -131,18 +142,25 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
 
   const std::uint64_t seed_;
   Random random_;
-  const std::uint64_t switch_one_in_;        // Yield switches once in this many calls
-  const std::uint64_t point_switch_one_in_;  // Point switches once in this many calls
+  // On average, one in this many calls to Yield (I/O operations) lets the scheduler switch threads.
+  const std::uint64_t switch_one_in_;
+  // On average, one in this many calls to Point (locks and atomic accesses) lets the scheduler
+  // switch threads.
+  const std::uint64_t point_switch_one_in_;
   const bool some_are_slow_;
   std::uint64_t now_ = 0;
   std::uint64_t switches_ = 0;
-  std::string stops_;           // name of the thread that StandStillAt will pause
-  std::uint64_t stops_in_ = 0;  // switch points left until that pause; 0 if none is requested
+  std::string stops_;  // name of the thread that StandStillAt will pause
+  // The number of points at which the thread `stops_` could be switched out before StandStillAt
+  // pauses it. It is 0 if no pause is requested.
+  std::uint64_t stops_in_ = 0;
   std::uint64_t standstills_ = 0;
 
   std::vector<std::unique_ptr<Thread>> threads_;
   std::size_t running_ = 0;
-  std::vector<std::size_t> ready_;  // scratch space for PickNext
+  // The indexes of the runnable threads. Only PickNext uses it, and it is a member so that its
+  // memory is reused.
+  std::vector<std::size_t> ready_;
 };
 
 }  // namespace beachdb

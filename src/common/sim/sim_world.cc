@@ -13,15 +13,18 @@
 namespace beachdb {
 namespace {
 
-constexpr std::uint64_t kWallStartMicros = 1'700'000'000'000'000;  // in November 2023
+// The wall-clock time at which every simulation starts, in microseconds since 1970. It is in
+// November 2023.
+constexpr std::uint64_t kWallStartMicros = 1'700'000'000'000'000;
 
 struct SimAlarm {
   std::uint64_t at = 0;
-  std::function<void()> ring;  // empty if no alarm is set
+  std::function<void()> ring;  // the timer's callback; empty if no timer is set
 };
 
-// Runs each lane on simulated threads. A thread starts only when it is first needed, because most
-// simulated databases do not live long enough to run a compaction.
+// An Executor that runs background tasks on simulated threads, with separate threads for each lane
+// (task queue). A thread starts only when it is first needed, because many are never needed. For
+// example, most simulated databases do not live long enough to run a compaction.
 class InterleavedExecutor final : public Executor {
  public:
   InterleavedExecutor(SimScheduler& scheduler, int compaction_threads) : scheduler_(scheduler) {
@@ -45,8 +48,8 @@ class InterleavedExecutor final : public Executor {
   InterleavedExecutor(const InterleavedExecutor&) = delete;
   InterleavedExecutor& operator=(const InterleavedExecutor&) = delete;
 
-  // Schedule contains no switch point, because the engine may call it in the middle of any
-  // operation.
+  // Queues the task without ever switching to another simulated thread. The engine may call this
+  // method in the middle of any operation, and does not expect a switch there.
   void Schedule(Lane which, std::function<void()> task) override {
     LaneState& lane = lanes_[static_cast<std::size_t>(which)];
     ++unfinished_;
@@ -63,7 +66,8 @@ class InterleavedExecutor final : public Executor {
   }
 
   void Wait(Mutex& mu, CondVar& cv) override REQUIRES(mu) { scheduler_.Wait(mu, cv); }
-  // Uses WordSleepers like the real executor, so that the simulation tests that code too.
+  // Waits through the same futex wrapper (WordSleepers) as the real executor, so that the
+  // simulation tests the wrapper too.
   void WaitWhile(std::atomic<std::uint32_t>& word, std::uint32_t value, WaitFor) override {
     sleepers_.SleepWhile(word, value);
   }
@@ -91,7 +95,8 @@ class InterleavedExecutor final : public Executor {
       std::function<void()> task = std::move(lane.tasks.front());
       lane.tasks.pop_front();
       task();
-      task = nullptr;  // destroy the task's captures before counting it as finished
+      // Destroy the objects that the task has captured before the task counts as finished.
+      task = nullptr;
       --unfinished_;
     }
   }
@@ -139,8 +144,9 @@ class SimWorld::SimClock final : public Clock {
   std::uint64_t now_ = 0;
 };
 
-// Runs tasks on the stack of the thread that waits. A lane whose tasks are already running further
-// down that stack starts no more tasks than it would have threads in the real executor.
+// An Executor without threads. Whenever the caller would block, it runs queued tasks directly on
+// the caller's stack. A task can itself wait, so tasks can be nested. The number of nested tasks of
+// one lane (task queue) is limited to the number of threads that the lane has in the real executor.
 class SimWorld::InlineExecutor final : public Executor {
  public:
   InlineExecutor(SimWorld& world, int compaction_threads) : world_(world) {
@@ -161,8 +167,8 @@ class SimWorld::InlineExecutor final : public Executor {
   void SetAlarm(std::uint64_t nanos, const std::function<void()>& ring) override {
     alarm_ = {world_.clock().MonotonicNanos() + nanos, ring};
   }
-  // Advances the clock to the alarm and schedules its task. Returns false if no alarm is due by
-  // `deadline`.
+  // Advances the simulated clock to the time set by SetAlarm, schedules the timer's callback and
+  // returns true. Returns false if no timer is due by `deadline`.
   bool AwaitAlarm(std::uint64_t deadline) {
     if (!alarm_.ring || alarm_.at > deadline) return false;
     world_.clock().SleepNanos(alarm_.at - std::min(alarm_.at, world_.clock().MonotonicNanos()));

@@ -28,8 +28,9 @@ class SimWorld final : public Environment {
     // Background tasks run on the threads of a SimScheduler and are interleaved with the test's own
     // threads, which are started with Run and scheduler().
     kInterleaved,
-    // Uses no threads, which is cheaper. One thread uses the database, and background tasks run on
-    // that thread when it waits, when it calls RunTasks, and when the executor is destroyed.
+    // No background threads are used, which is cheaper. A single thread uses the database and also
+    // runs the background tasks. It runs them whenever it would block, when it calls RunTasks, and
+    // when the executor is destroyed.
     kInline,
   };
 
@@ -39,12 +40,14 @@ class SimWorld final : public Environment {
   // Runs `body` as the first simulated thread, and returns when all threads have finished. With
   // kInline, it simply calls `body`.
   void Run(const std::function<void()>& body);
-  // REQUIRES: the world uses Threads::kInterleaved.
+  // Returns the thread scheduler. REQUIRES: this SimWorld was created with Threads::kInterleaved.
   SimScheduler& scheduler() { return *scheduler_; }
-  // With kInline, runs scheduled tasks until none is left. With kInterleaved, does nothing.
+  // Runs the queued background tasks until none is left, if the mode is Threads::kInline. With
+  // Threads::kInterleaved, the tasks have their own threads and this method does nothing.
   void RunTasks();
-  // Lets one second of simulated time pass, so that the databases do the work that idleness
-  // triggers. With kInline, this is the only place where alarms fire.
+  // Lets one second of simulated time pass, so that the databases do the background work that they
+  // start when they are idle. With Threads::kInline, timers (see Executor::SetAlarm) fire only
+  // during this call.
   void Pause();
 
   FileSystem& file_system() override { return fs_; }
@@ -61,7 +64,8 @@ class SimWorld final : public Environment {
   Random random_;
   std::optional<SimScheduler> scheduler_;
   std::unique_ptr<Clock> clock_;
-  std::vector<InlineExecutor*> inline_executors_;  // the inline executors that currently exist
+  // The executors that MakeExecutor has created in Threads::kInline mode and that still exist.
+  std::vector<InlineExecutor*> inline_executors_;
 };
 
 }  // namespace beachdb

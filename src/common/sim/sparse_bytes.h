@@ -31,7 +31,7 @@ class SparseBytes {
   std::size_t Read(std::uint64_t offset, std::span<char> out) const;
   std::string ToString() const;
 
-  // Both methods extend the file if necessary.
+  // Write and WriteZeros overwrite the bytes at `offset`, and extend the file if necessary.
   void Write(std::uint64_t offset, std::string_view data);
   void WriteZeros(std::uint64_t offset, std::uint64_t size);
 
@@ -44,7 +44,8 @@ class SparseBytes {
   char* MutablePage(std::uint64_t index);
 
   std::uint64_t size_ = 0;
-  std::vector<std::shared_ptr<Page>> pages_;  // null and missing pages read as zeros
+  // The pages of the file. A page that is nullptr or beyond the end of the vector reads as zeros.
+  std::vector<std::shared_ptr<Page>> pages_;
 };
 
 // Returns whether every byte of `data` is zero.

@@ -19,9 +19,9 @@ std::vector<std::string> FieldsOf(std::string_view line, char separator) {
   return record.fields();
 }
 
-// Returns whether a spreadsheet would evaluate `field` as a formula, ignoring any leading
-// apostrophes. Fields that already start with apostrophes then get one more, which keeps the
-// escaping reversible.
+// Returns true if a spreadsheet would evaluate `field` as a formula. The writer escapes such a
+// field by adding an apostrophe in front. Leading apostrophes are ignored in this test, so a field
+// like '=1 is escaped too. Otherwise the reader could not tell it from an escaped =1.
 bool IsComputed(std::string_view field) {
   constexpr std::string_view kSigns = "=+-@\t\r";
   const std::size_t first = field.find_first_not_of('\'');
@@ -173,8 +173,8 @@ Result<CsvColumns> FirstTwoColumns(std::string_view line, std::string_view separ
   for (const char separator : separators) {
     const std::vector<std::string> fields = FieldsOf(line, separator);
     most = std::max(most, fields.size());
-    // If only one field ends in a quote, this separator has split a quoted field, so it is the
-    // wrong one.
+    // Skip this separator unless it splits the line into exactly two fields. Also skip it if only
+    // one of the fields ends in a quote, which suggests that it has cut a quoted field in two.
     if (fields.size() != 2 || fields[0].ends_with('"') != fields[1].ends_with('"')) continue;
     if (found) {
       return Error(Code::kInvalidArgument,

@@ -39,8 +39,9 @@ class CsvRecord {
   const std::vector<std::string>& fields() const { return fields_; }
   // Returns whether all fields are empty. Spreadsheets often export such rows.
   bool blank() const;
-  // Returns whether text follows the closing quote of a field. The opening quote was then probably
-  // meant literally, and the field may wrongly include other rows.
+  // Returns true if some field has text after its closing quote. In that case, the opening quote
+  // was probably meant as an ordinary character, and the parser may have wrongly read the following
+  // rows into the field.
   bool has_stray_quote() const { return stray_quote_; }
 
  private:
@@ -62,10 +63,10 @@ struct CsvColumns {
   bool whole_row = false;  // if true, the value is the text of the whole row
 };
 
-// Finds the separator and the columns named `key` and `value` in a header line. If `value` is
-// empty, the value is the column named "value", or the whole row if there is no such column.
-// Returns kInvalidArgument, with the column names that were found, if a name is missing or appears
-// twice.
+// Finds the separator and the key and value columns in the header line of a CSV file. `key` and
+// `value` are the names of those columns. If `value` is empty, the column named "value" is used. If
+// there is no such column either, the whole row becomes the value. Returns kInvalidArgument if a
+// name is missing or appears twice, with a message that lists the columns of the header.
 Result<CsvColumns> ColumnsByName(std::string_view header, std::string_view key,
                                  std::string_view value,
                                  std::string_view separators = kCsvSeparators);
@@ -73,8 +74,8 @@ Result<CsvColumns> ColumnsByName(std::string_view header, std::string_view key,
 // unless exactly one separator splits the line into two columns.
 Result<CsvColumns> FirstTwoColumns(std::string_view line,
                                    std::string_view separators = kCsvSeparators);
-// Finds the columns of a table without a header by their numbers, which start at 1. If `value` is
-// empty, the value is the whole row.
+// Finds the separator and the key and value columns of a CSV file that has no header. `key` and
+// `value` are column numbers, counted from 1. If `value` is empty, the whole row becomes the value.
 Result<CsvColumns> ColumnsByNumber(std::string_view line, std::string_view key,
                                    std::string_view value, std::string_view separators);
 

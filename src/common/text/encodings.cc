@@ -31,7 +31,8 @@ std::optional<std::string> HexDecode(std::string_view text) {
 }
 
 std::string FromWindows1252(std::string_view bytes) {
-  // The code points of the bytes 0x80 to 0x9f. Every other byte equals its code point.
+  // The Unicode code points of the Windows-1252 bytes 0x80 to 0x9f. For every other byte, the code
+  // point equals the byte's value.
   constexpr unsigned kPoints[] = {0x20ac, 0x0081, 0x201a, 0x0192, 0x201e, 0x2026, 0x2020, 0x2021,
                                   0x02c6, 0x2030, 0x0160, 0x2039, 0x0152, 0x008d, 0x017d, 0x008f,
                                   0x0090, 0x2018, 0x2019, 0x201c, 0x201d, 0x2022, 0x2013, 0x2014,

@@ -16,8 +16,9 @@
 namespace beachdb {
 namespace {
 
-// A value whose JSON text would exceed this size is written as base64 instead, which grows by only
-// a third.
+// The maximum size, in bytes, of a value written as a JSON string. A larger value is written as
+// base64 instead. Base64 adds only a third to the size, whereas JSON escapes can multiply it by
+// six.
 constexpr std::size_t kJsonTextMax = 255u << 20;
 
 Error Expected(std::string_view what, std::string_view found) {
@@ -28,8 +29,9 @@ Error ExpectedOnce(const std::string& field) {
   return Expected("each field once", fmt::format("two of \"{}\"", EscapeBytes(field)));
 }
 
-// Estimates the length of `bytes` as a JSON string, in which one byte can take up to six
-// characters. Returns the plain size for a value that is too short to reach kJsonTextMax.
+// Estimates the length of `bytes` as a JSON string, for comparison with kJsonTextMax. Escaping
+// turns one byte into at most six characters. If the value is too short to reach the limit even
+// then, the function skips the scan and returns the unescaped size.
 std::size_t LengthInJson(std::string_view bytes) {
   if (bytes.size() <= kJsonTextMax / 6) return bytes.size();
   std::size_t length = bytes.size();
@@ -40,8 +42,9 @@ std::size_t LengthInJson(std::string_view bytes) {
   return length;
 }
 
-// Returns the value of the field `name` exactly as it is written, so that no number is rounded.
-// REQUIRES: `line` is a valid JSON object that has the field.
+// Returns the original JSON text of the value of the field `name`. Using the original text avoids
+// the rounding that parsing and printing a number could cause. REQUIRES: `line` is a valid JSON
+// object that has the field.
 std::string JsonTextOf(std::string_view line, const std::string& name) {
   int depth = 0;
   std::size_t begin = line.find('{') + 1;  // start of the current name or value
@@ -68,9 +71,9 @@ std::string JsonTextOf(std::string_view line, const std::string& name) {
   return std::string(line.substr(begin, line.find_last_not_of(" \t\r\n", i - 1) + 1 - begin));
 }
 
-// Returns the bytes of the field `name`, or the decoded bytes of the field `name`_base64. Exactly
-// one of the two must be present. A "value" field that is not a string is returned as its JSON
-// text.
+// Extracts the key or the value of a record from a JSON object. The object must have either a field
+// `name` with plain text, or a field with the suffix "_base64", which is decoded. If a plain
+// "value" field is not a string, its JSON text is returned.
 Result<std::string> TakeField(std::string_view line, const nlohmann::json& object,
                               const std::string& name) {
   const auto plain = object.find(name);
@@ -92,8 +95,8 @@ Result<std::string> TakeField(std::string_view line, const nlohmann::json& objec
   return std::move(*bytes);
 }
 
-// The result of parsing one line of JSON. `object` is marked as discarded if the line is not valid
-// JSON.
+// The result of parsing one line of JSON. If the line is not valid JSON, object.is_discarded() is
+// true.
 struct ParsedObject {
   nlohmann::json object;
   std::string twice;  // the name of a duplicated top-level field; empty if there is none

@@ -23,15 +23,17 @@
 
 namespace beachdb {
 
-// The maximum line length. It allows two characters for each byte of the largest key and value,
-// plus the syntax around them.
+// The maximum length of the text line for one record, in bytes. Escaping can double the size of the
+// largest key and value, and 64 more bytes cover the surrounding syntax.
 inline constexpr std::size_t kRecordLineMax = 2 * (kMaxKeySize + kMaxValueSize) + 64;
 
 struct TextRecord {
   std::string key;
   std::string value;
   std::optional<std::uint64_t> expires_at;
-  std::optional<std::uint64_t> expires_at_ms = {};  // takes precedence over expires_at
+  // The expiry time in milliseconds. If it is set, it is used instead of expires_at, which is in
+  // seconds.
+  std::optional<std::uint64_t> expires_at_ms = {};
 };
 
 std::string TsvEscape(std::string_view bytes);
@@ -41,20 +43,25 @@ Result<std::string> TsvUnescape(std::string_view text);
 std::string ToTsvLine(std::string_view key, std::string_view value);
 Result<TextRecord> ParseTsvLine(std::string_view line);
 
-// Returns the record as a JSON line, without a trailing newline. `expires_at` is 0 if the value
-// does not expire. `expires_at_ms` should be the result of MillisecondEnd.
+// Returns the record as a JSON line, without a trailing newline. `expires_at` is the expiry time in
+// seconds, or 0 if the value does not expire. `expires_at_ms` is the exact expiry time if that is
+// not a whole second, and 0 otherwise. Use MillisecondEnd to compute it.
 std::string ToJsonLine(std::string_view key, std::string_view value, std::uint64_t expires_at,
                        std::uint64_t expires_at_ms = 0);
-// Returns `expires_at_ms` if whole seconds cannot represent it, and 0 otherwise.
+// Returns the `expires_at_ms` argument for ToJsonLine. It is the given time if that has a fraction
+// of a second. It is 0 if the time in whole seconds is enough, or if the given time is UINT64_MAX.
 inline std::uint64_t MillisecondEnd(std::uint64_t expires_at_ms) {
   return expires_at_ms % 1000 != 0 && expires_at_ms != UINT64_MAX ? expires_at_ms : 0;
 }
 Result<TextRecord> ParseJsonLine(std::string_view line);
 
-// Names the fields that hold the key and the value in a JSON object from another program.
+// Names the fields from which to take the key and the value, when importing JSON objects that
+// another program has written.
 struct JsonFields {
   std::string key;
-  std::string value;  // if empty, the value is the original text of the whole object
+  // The name of the field that holds the value. If it is empty, the original text of the whole
+  // object becomes the value.
+  std::string value;
 };
 Result<TextRecord> ParseJsonObject(std::string_view line, const JsonFields& fields);
 
