@@ -19,10 +19,11 @@
 namespace beachdb {
 namespace {
 
-// When a flush fails on a full disk, running compactions may be taking the space that it needs. A
-// caller that waits for the flush then allows this many more attempts, which take about a second,
-// before it returns the error. It does not wait for the compactions themselves, because they may
-// take much longer or may still be waiting for a thread.
+// The number of extra flush attempts that a caller waits for if a flush fails on a full disk while
+// compactions are running. Those compactions may be using the space that the flush needs. The extra
+// attempts take about a second in total, after which the caller returns the error. The caller does
+// not wait for the compactions to finish, because they may take much longer or may not have started
+// yet.
 constexpr std::uint64_t kAttemptsDuringCompaction = 10;
 // The flush rate that is assumed until a flush has been timed, in bytes per second.
 constexpr std::uint64_t kFlushRateGuess = 64u << 20;
@@ -74,15 +75,15 @@ void Background::PrepareLog(std::shared_ptr<LogWriter> current) {
   MutexLock lock(mu_);
   if (stop_.load() || log_preparations_ > 1) return;
   executor_.Schedule(Lane::kLog, [this, current = std::move(current)] {
-    // A failure here is harmless. If the WAL file is not ready, the writer that needs it creates it
-    // and reports any error.
+    // Failing to create the next WAL file in advance is harmless. If the file is not ready, the
+    // writer that needs the file creates it and reports any error.
     Status prepared = CatchOutOfMemory("the preparation of a log", [&]() -> Status {
       const SpaceGate::Inside inside = reserve_.EnterJob();
       const auto hold = [this](std::uint64_t bytes) { return context_.reserve.Hold(bytes); };
       if (current != nullptr) RETURN_IF_ERROR(current->PrewriteAhead(hold));
-      // Create the next WAL file only if the disk reserve (preallocated emergency space) is intact.
-      // Otherwise the disk is nearly full, and the free space is needed for flushes, including
-      // those of a recovery after a crash.
+      // Create the next WAL file only if the disk space that is set aside for emergencies is still
+      // reserved. If that space has been released, the disk is nearly full. The remaining free
+      // space is then needed for flushes, including the flushes during crash recovery.
       return context_.reserve.held() ? logs_->Prepare() : OkStatus();
     });
     health_.RecordLogPreparation(std::move(prepared));
@@ -107,9 +108,9 @@ void Background::FlushTask() {
     static_cast<void>(health_.Survive([&] { return FlushAll(); }));
     context_.events.TellSoon();
     MutexLock lock(mu_);
-    // Check for sealed memtables again while holding the lock. A writer may have sealed one after
-    // FlushAll returned. That writer saw flush_scheduled_ set, so it relies on this task for the
-    // flush.
+    // With the lock held, check once more whether a memtable is waiting to be flushed. A writer may
+    // have queued a memtable after FlushAll returned. That writer saw flush_scheduled_ set and did
+    // not schedule a new task, so this task must do the flush.
     if (tree_.waiting() > 0 && !stop_.load() && !poisoned()) continue;
     flush_scheduled_ = false;
     progress_.NotifyAll();
@@ -155,14 +156,15 @@ Status Background::FlushOldest(const MemTableRun& run) {
   JobResult written;
   std::uint64_t job = 0;
   if (!run.table->empty()) {
-    CHECK(run.last_seqno <= context_.snapshots.visible());  // See invariant 1 in background.h.
+    // Every write in the memtable must already be visible to readers (invariant 1 in background.h).
+    CHECK(run.last_seqno <= context_.snapshots.visible());
     const std::uint64_t bytes = run.table->BytesUsed();
     auto entries = run.table->NewIterator();
     std::vector<RangeTombstone> ranges;
     run.table->AppendRanges(ranges);
-    // Flushing values with a TTL normally marks the expiry clock as in use, which lets compactions
-    // remove expired values. Skip that for a memtable that was recovered from the WAL, because the
-    // application may not have installed its own clock yet.
+    // If the memtable holds values with a TTL, allow compactions to start removing expired values.
+    // Do not allow this for a memtable that was recovered from the WAL. The application may not
+    // have installed its own clock yet, so values could be removed too early.
     const bool recovered = logs_ != nullptr && run.log == nullptr;
     if (run.table->has_expiring() && !recovered) context_.expiry.Use();
     const TableOptions table{.block_size = context_.options.block_size,
@@ -293,9 +295,9 @@ WriteDelay Background::Delay(double memtables) const {
   }
   pressure.compact_bytes_per_second = compact_rate_.load(std::memory_order_relaxed);
   const WriteLimits limits;
-  // ReadDebt::Presses, which says whether level 0 is slowing reads down, is expensive because it
-  // sums a counter over all threads. Call it only if level 0 has enough tables for the answer to
-  // matter.
+  // Check whether level 0 is slowing reads down (ReadDebt::Presses) only if level 0 has enough
+  // tables for the answer to affect the write delay. The check is expensive, because it adds up the
+  // counters of all threads.
   pressure.read_pressure =
       pressure.level0_runs > limits.level0_slow_with_readers && context_.read_debt.Presses();
   return DelayFor(pressure, limits);

@@ -59,24 +59,26 @@ class Background {
   void UseIdleTime();
   // Returns true if UseIdleTime would compact level 0.
   bool HasIdleCompaction();
-  // Starts a background search for dead space, which is space taken by deleted, overwritten or
-  // expired values. The idle timer calls this function at the times that were requested with
-  // IdleTimer::RemindIn.
+  // Starts a background search for disk space that is taken up by deleted, overwritten or expired
+  // values. The idle timer calls this function when a time requested with IdleTimer::RemindIn
+  // arrives.
   void CheckSpace();
   // Records that the amount of deleted, overwritten or expired data may have changed, and asks the
   // idle timer to call CheckSpace within a second.
   void NoteSpaceChanged();
-  // Returns true if the latest search for deleted, overwritten and expired values found that
-  // flushing the active memtable would let compactions free more space.
+  // Returns true if the active memtable should be flushed early so that compactions can free more
+  // disk space. The background search for deleted, overwritten and expired values makes that
+  // decision.
   bool WantsFlush() const { return flush_wanted_at_.load() == tree_.sealed(); }
-  // Schedules a task that creates the next WAL file and writes zeros ahead of the end of `current`,
-  // which makes later syncs faster. `current` may be nullptr.
+  // Schedules a task that creates the next WAL file in advance. The task also fills the space after
+  // the last record of the WAL file `current` with zeros, which makes later syncs faster. `current`
+  // may be nullptr.
   void PrepareLog(std::shared_ptr<LogWriter> current);
 
-  // Tells a function that waits for a flush what to do if the latest flush attempt has already
-  // failed. With kLastAttempt, which writes use, the function returns that error at once. With
-  // kNewAttempt, which explicit flushes use, it waits for a new attempt and returns that attempt's
-  // result.
+  // Selects what happens when a caller starts waiting for a flush and the latest flush attempt has
+  // already failed. With kLastAttempt, the caller gets the error of that attempt at once. With
+  // kNewAttempt, the caller waits for a new attempt and gets its result. Writes use kLastAttempt,
+  // and explicit flushes use kNewAttempt.
   enum class RetryPolicy : std::uint8_t { kLastAttempt, kNewAttempt };
   // Waits until fewer than `count` sealed memtables are waiting to be flushed. Returns an error if
   // a flush fails, or if the database is read-only or closing.
@@ -95,9 +97,9 @@ class Background {
   // snapshot still needed.
   void NoteReleased(Seqno snapshot);
 
-  // Adds ingested tables to the tree, and returns an error if the manifest edit fails. Each table
-  // is placed as deep as possible, but above the first level that holds a table with an overlapping
-  // key range. `last_seqno` is the largest seqno in the tables.
+  // Adds ingested tables to the LSM tree, and returns an error if the manifest edit fails. Each
+  // table goes into the deepest level that is still above all existing tables with overlapping
+  // keys. `last_seqno` is the largest seqno in the ingested tables.
   // REQUIRES: all memtables are empty, and no flush runs during the call.
   Status InstallTables(const std::vector<FileMetadata>& tables, Seqno last_seqno);
 
@@ -131,11 +133,11 @@ class Background {
   Status AwaitFlushWork(RetryPolicy retry, Condition reached);
   void ScheduleFlushLocked() REQUIRES(mu_);
   void ScheduleCompactionsLocked() REQUIRES(mu_);
-  // Runs one compaction on a compaction thread. The caller has already added its input tables to
-  // busy_. If the compaction fails, this function sleeps for the retry interval before it schedules
-  // more work.
+  // Runs one compaction on a compaction thread. The caller has already added the compaction's input
+  // tables to busy_. If the compaction fails, this function sleeps for the retry interval before
+  // scheduling more work.
   void CompactTask(const CompactionPlan& plan);
-  // Runs a step that needs mu_, and makes the database read-only if it runs out of memory.
+  // Runs `step` with mu_ held. If `step` runs out of memory, the database becomes read-only.
   template <typename Step>
   void SurviveLocked(Step step) REQUIRES(mu_) {
     try {
@@ -166,11 +168,12 @@ class Background {
   void MarkBusyLocked(const CompactionPlan& plan) REQUIRES(mu_);
   void ClearBusyLocked(const CompactionPlan& plan) REQUIRES(mu_);
 
-  // Describes the levels and the key range that a compaction reads. The compaction writes no tables
-  // outside them.
+  // Describes the levels and the key range that a compaction reads. All output tables of the
+  // compaction stay within those levels and that key range.
   struct Extent {
-    // The file number of the first input table, or 0 if the extent is unset. This number identifies
-    // the compaction, because a table is an input of at most one running compaction.
+    // The file number of the compaction's first input table, or 0 if this Extent describes no
+    // compaction. The number identifies the compaction, because two running compactions never share
+    // an input table.
     std::uint64_t first_input = 0;
     int input_level = 0;
     int output_level = 0;
@@ -185,27 +188,26 @@ class Background {
                                                         Extent& awaited) REQUIRES(mu_);
   bool IsAwaitedLocked(const CompactionPlan& plan) const REQUIRES(mu_);
 
-  // Records on each output table of a rewrite that the keys covered by the range deletes in
-  // `plan.deleted` have been removed. The record is stored in the tables' cache entries, which are
-  // returned. The caller must keep them alive until the tables are installed.
+  // Marks each table in `outputs` as already free of the keys that the range deletes in
+  // `plan.deleted` cover. The marks are stored in the tables' cache entries (TableSlot). Returns
+  // those entries, which the caller must keep alive until the tables are added to the tree.
   std::vector<TableRef> MarkRangesPurged(const CompactionPlan& plan,
                                          const std::vector<FileMetadata>& outputs);
-  // Runs the sweep, which frees the space of range-deleted data. The sweep drops each table whose
-  // keys are all deleted, and queues each table that is at least half deleted for a rewrite (see
-  // range_deleted_tables.h).
+  // Frees the disk space of data that range deletes have removed. This task drops each table whose
+  // keys are all deleted. If at least half of a table is deleted, the task queues the table to be
+  // rewritten (see range_deleted_tables.h).
   void SweepTask();
   Status Sweep();
   int LevelForLocked(const Version& version, const FileMetadata& table) const REQUIRES(mu_);
-  // Recomputes the values that depend on the set of tables: the compaction backlog that slows
-  // writes (see Delay), the amount of disk space kept in reserve, and the estimated cost of
-  // compacting level 0.
+  // Recomputes three values after the set of tables has changed: the compaction backlog (used by
+  // Delay), the disk space to keep in reserve, and the estimated cost of compacting level 0.
   void NoteShape();
   // Finds the tables that will become worth compacting later, when a snapshot is released or when
   // values expire. Arranges for Kick to be called at that time.
   void NoteDeadTables(const Version& version);
-  // Stores `horizon`, the time in seconds up to which expired values may be removed, for the
-  // compaction picker. Returns the next second at which half of a table's entries will have
-  // expired.
+  // Stores `horizon` in now_, where the compaction picker reads it. `horizon` is a time in seconds,
+  // and values that expired at or before that time may be removed. Returns the next time, in
+  // seconds, at which half of the entries of some table will have expired.
   std::uint64_t NoteExpiries(const Version& version, std::uint64_t horizon);
 
   // The following functions reclaim the space of deleted, overwritten and expired values. They are
@@ -229,9 +231,9 @@ class Background {
   static void Smooth(std::atomic<std::uint64_t>& rate, std::uint64_t bytes, std::uint64_t nanos);
   std::uint64_t ReadsSinceFlush();
   std::uint64_t BlockLookups() const;
-  // Returns true if the tables of a job that writes `bytes` to `level` are likely to be read soon.
-  // Such a job writes through the page cache instead of using direct I/O, so that those reads find
-  // the data in memory.
+  // Returns true if the output tables of a job are likely to be read soon. `bytes` and `level` are
+  // the size and the destination of that output. If the result is true, the job writes through the
+  // page cache instead of using direct I/O, so that later reads find the data in memory.
   bool IsReadSoon(int level, std::uint64_t bytes) const;
   void ScheduleFetchLocked() REQUIRES(mu_);
   void FetchTask(const std::vector<FileRef>& files);
@@ -245,11 +247,11 @@ class Background {
 
   SharedAtomic<bool> stop_{false};
   std::atomic<std::uint64_t> next_job_{1};
-  // The total numbers of gets and of block cache lookups when the latest flush started. Only the
-  // flush thread uses these two fields.
+  // The values of the database's get counter and block cache lookup counter at the start of the
+  // latest flush. Only the flush thread uses these two fields.
   std::uint64_t gets_at_flush_ = 0;
   std::uint64_t lookups_at_flush_ = 0;
-  // The total number of block cache lookups when the flush before the latest one started.
+  // The value of the block cache lookup counter at the start of the second most recent flush.
   std::atomic<std::uint64_t> lookups_before_flush_{0};
 
   // The following fields measure the backlog of flushes and compactions. Delay reads them without a
@@ -258,8 +260,8 @@ class Background {
   std::atomic<std::uint64_t> debt_bytes_{0};
   std::atomic<std::uint64_t> flush_rate_{0};  // moving average, in bytes per second
   JobProgress flush_;
-  // The progress of the latest compaction from level 0 to a deeper level, and the number of level 0
-  // tables that it reads.
+  // level0_merge_ tracks the progress of the latest compaction from level 0 into a deeper level.
+  // level0_merge_runs_ is the number of level 0 tables that this compaction reads.
   JobProgress level0_merge_;
   std::atomic<int> level0_merge_runs_{0};
   // The moving average of the bytes per second that compactions move to a deeper level.
@@ -283,29 +285,29 @@ class Background {
   int installing_ GUARDED_BY(mu_) = 0;
   // The number of running compactions, including manual compactions and SweepTask.
   int compactions_running_ GUARDED_BY(mu_) = 0;
-  // True while no new compaction may be scheduled. It is set when a flush fails on a full disk,
-  // because the output files of running compactions may be taking the space that the flush needs.
-  // It is cleared when a flush succeeds, or when a flush fails even though no compaction was
-  // running.
+  // True while no new compaction may be scheduled. The flag is set when a flush fails on a full
+  // disk, because the output files of compactions may be using the space that the flush needs. The
+  // flag is cleared when a flush succeeds. It is also cleared if a flush fails while no compaction
+  // is running, because compactions are then not the cause.
   bool compactions_paused_ GUARDED_BY(mu_) = false;
 
   // True if level 0 may be compacted early because writes have paused. UseIdleTime sets this flag.
-  // Such an optional compaction is not worth a retry, so a failed compaction clears the flag until
-  // writes pause again.
+  // A failed compaction clears the flag until the next pause in writes, because an early compaction
+  // is optional and not worth retrying.
   bool idle_compactions_ GUARDED_BY(mu_) = false;
   bool fetching_ GUARDED_BY(mu_) = false;
   // The version whose tables were last prefetched into the page cache.
   std::weak_ptr<const Version> fetched_ GUARDED_BY(mu_);
 
-  // True if SweepTask must run, for example because the set of tables has changed and some table
-  // holds range tombstones.
+  // True if SweepTask must look for tables that range deletes have made obsolete. For example, the
+  // flag is set when the set of tables changes and some table holds range tombstones.
   bool sweep_due_ GUARDED_BY(mu_) = false;
   bool sweeping_ GUARDED_BY(mu_) = false;
   // The tables that SweepTask last selected for a rewrite because at least half of their data is
   // range-deleted.
   std::vector<RangeDeletedTable> range_deleted_ GUARDED_BY(mu_);
-  // The seqno of the newest snapshot that kept SweepTask from reclaiming a range-deleted table in
-  // its latest run, or 0 if there was no such snapshot.
+  // The seqno of the newest snapshot that still needs range-deleted data, and therefore prevented
+  // the latest SweepTask from freeing a table. The value is 0 if no snapshot prevented that.
   std::atomic<Seqno> sweep_awaits_{0};
 
   // surveyor_ estimates how much of each table is deleted, overwritten or expired, and survey_
@@ -315,38 +317,45 @@ class Background {
     Activity activity = Activity::kWriting;
     Seqno seqno = 0;
     std::uint64_t due = ExpiryClock::kNever;
-    std::uint64_t ended_at = 0;  // when the survey ended, in monotonic nanoseconds
-    std::uint64_t nanos = 0;     // the duration of the survey
+    // When the search for dead data ended, in nanoseconds on the monotonic clock.
+    std::uint64_t ended_at = 0;
+    std::uint64_t nanos = 0;  // how long the search for dead data took
     Status status;
-    std::uint64_t polled_at = 0;  // when the expiry clock was last polled, in its own seconds
+    // The time that the TTL clock showed when it was last read, in seconds.
+    std::uint64_t polled_at = 0;
     std::uint64_t poll_seconds = 1;
   } survey_;
   static constexpr std::uint64_t kNoFlushWanted = ~std::uint64_t{0};
-  // The value of LsmTree::sealed when SpaceTask asked for the active memtable to be flushed. The
-  // request lapses when that memtable is sealed, because the count then changes.
+  // Records a request to flush the active memtable early. The field holds the number of sealed
+  // (immutable) memtables, LsmTree::sealed, at the time of the request. Sealing the active memtable
+  // increases that number, which ends the request.
   std::atomic<std::uint64_t> flush_wanted_at_{kNoFlushWanted};
   std::atomic<Seqno> survey_awaits_{0};
-  // The next three flags record events since the latest survey of dead space began: the amount of
-  // dead data may have changed, the rewrite of a table failed, and writes paused.
+  // These flags record what has happened since the latest search for deleted, overwritten and
+  // expired data began. space_changed_ means that the amount of such data may have changed.
+  // rewrite_failed_ means that rewriting a table failed, and paused_ means that writes paused.
   std::atomic<bool> space_changed_{true};
   std::atomic<bool> rewrite_failed_{false};
   std::atomic<bool> paused_{false};
   bool checking_space_ GUARDED_BY(mu_) = false;
-  // The tables that are waiting to be rewritten because much of their data is dead.
+  // The tables that are waiting to be rewritten because much of their data is deleted, overwritten
+  // or expired.
   std::vector<SparseTable> sparse_ GUARDED_BY(mu_);
 
-  // When no snapshot is older than this seqno any more, a table that consists mostly of tombstones
-  // and old versions can be rewritten without them. The value is kMaxSeqno if no table is waiting
-  // for a snapshot to be released.
+  // A table that consists mostly of tombstones and old versions cannot be cleaned up while
+  // snapshots still need those entries. One such table can be cleaned up once all snapshots older
+  // than this seqno are released. The value is kMaxSeqno if no table is waiting for a snapshot to
+  // be released.
   std::atomic<Seqno> rewritable_at_{kMaxSeqno};
-  // The time in seconds up to which compactions may remove expired values. This is a cached result
-  // of ExpiryClock::Horizon, which may run user code and so cannot be called while mu_ is held.
+  // Compactions may remove values that expired at or before this time, in seconds. The field caches
+  // the result of ExpiryClock::Horizon. That function may run user code, so it cannot be called
+  // while mu_ is held.
   std::atomic<std::uint64_t> now_{0};
   bool flush_scheduled_ GUARDED_BY(mu_) = false;
   std::uint64_t flushes_begun_ GUARDED_BY(mu_) = 0;  // counts flush attempts, even failed ones
   std::uint64_t flushes_ended_ GUARDED_BY(mu_) = 0;
-  // The number of memtables that have been flushed. A flush counts only after its event has been
-  // recorded.
+  // The number of memtables that have been flushed. The count is incremented only after the flush
+  // has been recorded in the event log.
   std::uint64_t flushed_ GUARDED_BY(mu_) = 0;
   int log_preparations_ GUARDED_BY(mu_) = 0;
 };

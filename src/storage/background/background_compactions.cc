@@ -41,8 +41,8 @@ void Background::ScheduleCompactionsLocked() {
     }
     std::optional<CompactionPlan> plan = PickLocked();
     if (!plan && compactions_running_ == 0 && refused_.empty()) {
-      // No work is left, so a compaction that failed earlier was done by another job or is no
-      // longer needed. Clear its error.
+      // Clear the error of any earlier failed compaction. Nothing is left to compact, so that
+      // compaction's work has since been done by another job or is no longer needed.
       health_.RecordOutcomeLocked(mu_, Job::kCompaction, OkStatus());
       if (context_.idle.is_idle()) ScheduleFetchLocked();
     }
@@ -59,8 +59,8 @@ std::optional<CompactionPlan> Background::PickLocked() {
   busy.insert(refused_.begin(), refused_.end());
   std::optional<CompactionPlan> plan = picker_.Pick(
       *version, busy, context_.snapshots.OldestReadable(), context_.read_debt.Asks(), now_.load());
-  // On a full disk, prefer rewrites that free space. Otherwise a compaction that needs more space
-  // would be picked and fail again and again.
+  // If the disk is full or the last compaction failed, prefer compactions that free disk space.
+  // Otherwise the picker could keep choosing a compaction that fails for lack of space.
   const bool lacks_space =
       !health_.OutcomeLocked(mu_, Job::kCompaction).ok() || !context_.reserve.held();
   if (!plan || (lacks_space && plan->work == PlanWork::kMerge)) {
@@ -138,8 +138,9 @@ Status Background::RunPlan(const CompactionPlan& plan) {
   switch (plan.work) {
     case PlanWork::kMerge: {
       const auto merge = [&] { return RunMerge(plan); };
-      // A compaction with drop_obsolete rewrites a table without its dead entries. That frees space
-      // in the end, so on a full disk it may use the space that is kept in reserve.
+      // If the plan rewrites a table to drop its obsolete entries, the compaction will free disk
+      // space when it finishes. Such a compaction may therefore use the reserved emergency space
+      // when the disk is full.
       RETURN_IF_ERROR(plan.drop_obsolete ? reserve_.RetryUsingReserve(merge) : merge());
       break;
     }
@@ -212,8 +213,9 @@ Status Background::DropFiles(const CompactionPlan& plan) {
 // for tables from older releases, which have no such summary. The table file does not change.
 Status Background::ExamineFile(const CompactionPlan& plan) {
   FileMetadata file = *plan.inputs.front();
-  // If the table cannot be read, record an empty summary so that it is not examined again. The next
-  // read of the table will report the error.
+  // Start with an empty summary of expiry times. If the table cannot be read, the empty summary is
+  // stored, so that the table is not examined again. The next read of the table will report the
+  // error.
   file.endings.emplace();
   if (const auto table = tables_.SlotOf(plan.inputs.front())->Open(); table.ok()) {
     if (const auto endings = (*table)->FindEndings(); endings.ok()) file.endings = *endings;
@@ -275,9 +277,9 @@ Status Background::RunMerge(const CompactionPlan& plan) {
   return OkStatus();
 }
 
-// A rewrite removes all keys that its range deletes cover, but those range deletes still overlap
-// the key ranges of the new tables. Without the mark that is set here, the next search for
-// range-deleted tables could select the new tables for the same rewrite, again and again.
+// Marks the new tables as already free of the keys that the plan's range deletes cover. The range
+// deletes still overlap the key ranges of the new tables. Without the mark, the search for
+// range-deleted data could therefore select those tables for the same rewrite again and again.
 std::vector<TableRef> Background::MarkRangesPurged(const CompactionPlan& plan,
                                                    const std::vector<FileMetadata>& outputs) {
   std::vector<TableRef> slots;
@@ -306,8 +308,8 @@ Status Background::PlanNotInstalled(const CompactionPlan& plan, const Error& err
 // ---- manual compaction --------------------------------------------------------------------------
 
 Status Background::CompactRange(const std::string_view* from, const std::string_view* to) {
-  // This call must finish even if writes keep arriving. It therefore ignores level 0 tables that
-  // are newer than the seqno `newest`, and passes over each deeper level only once, in key order.
+  // CompactRange must finish even if writes keep arriving. It therefore ignores level 0 tables that
+  // are newer than the seqno `newest`, and goes through each deeper level only once, in key order.
   const Seqno newest = context_.snapshots.visible();
   const std::uint64_t now = context_.expiry.Horizon();
   for (int level = 0; level < kLevels; ++level) {

@@ -31,8 +31,8 @@ std::vector<TableRef> Background::WarmUp(JobResult& job) {
   return opened;
 }
 
-// Returns the number of gets since the previous call. A flush uses this to decide whether its
-// blocks are worth caching.
+// Returns the number of gets since the previous call of this function. A flush uses the result to
+// decide whether to put the new table's blocks into the block cache.
 std::uint64_t Background::ReadsSinceFlush() {
   const std::uint64_t gets = context_.counters.gets.Sum();
   return gets - std::exchange(gets_at_flush_, gets);
@@ -43,9 +43,10 @@ std::uint64_t Background::BlockLookups() const {
 }
 
 bool Background::IsReadSoon(int level, std::uint64_t bytes) const {
-  // With at least this many recent block lookups, it pays to write through the page cache. Reading
-  // that many blocks from the device takes about as long as the extra time that the page cache adds
-  // to two flushes.
+  // New tables are written through the page cache if readers have recently looked up at least this
+  // many blocks. Writing through the page cache is slower than direct I/O, but saves later disk
+  // reads. Reading this many blocks from disk takes about as long as the page cache adds to two
+  // flushes.
   constexpr std::uint64_t kLookupsMin = 256;
   if (!tables_.PageCacheHelps()) return false;
   if (context_.idle.is_idle() || BlockLookups() >= lookups_before_flush_ + kLookupsMin) return true;
@@ -69,8 +70,9 @@ bool Background::HasIdleCompaction() {
   return context_.reserve.held() && picker_.PickIdle(*tree_.version(), {}).has_value();
 }
 
-// Schedules a prefetch of the upper levels into the page cache. This is called only when no
-// compaction runs, because compactions replace tables and need the disk bandwidth.
+// Schedules a task that loads the tables of the upper levels into the page cache. This function is
+// called only while no compaction is running, because compactions replace tables and need the disk
+// bandwidth.
 void Background::ScheduleFetchLocked() {
   const VersionRef version = tree_.version();
   if (fetching_ || version == fetched_.lock()) return;

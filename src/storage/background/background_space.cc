@@ -16,18 +16,20 @@ namespace beachdb {
 namespace {
 
 constexpr std::uint64_t kSecondNanos = IdleTimer::kReminderNanos;
-// After this many nanoseconds without a write, the database is in the state Activity::kResting.
+// After this many nanoseconds without a write, the database counts as idle for a long time
+// (Activity::kResting), and tables are rewritten more readily to free space.
 constexpr std::uint64_t kRestNanos = 10 * kSecondNanos;
 
-// These factors limit the time spent on surveys of dead space. After a survey that took time T, the
-// next one waits at least 50 T while writes continue, and at least 10 T once they have paused.
+// These factors limit the time spent searching tables for deleted, overwritten and expired data. If
+// a search took time T, the next search starts at least 50 * T later while writes continue. If
+// writes have paused, it starts at least 10 * T later.
 constexpr std::uint64_t kSurveyGapWriting = 50;
 constexpr std::uint64_t kSurveyGapIdle = 10;
 
-// The expiry clock may jump, and the cause of a failed survey or rewrite may go away, without any
-// notification. SpaceTask therefore polls for both, at an interval of up to an eighth of the time
-// since the last write. Polling stops after 30 years without a write, so that a simulation of an
-// idle database ends after about 170 polls.
+// SpaceTask must poll, because nothing notifies it when the TTL clock jumps or when the cause of an
+// earlier failure goes away. The polling interval is at most the time since the last write divided
+// by kPollShare. Polling stops after kPollingEndsNanos (about 30 years) without a write. That limit
+// lets a test with a simulated clock finish after about 170 polls.
 constexpr std::uint64_t kPollShare = 8;
 constexpr std::uint64_t kPollingEndsNanos = 1'000'000'000 * kSecondNanos;
 
@@ -54,8 +56,8 @@ Activity Background::CurrentActivity() const {
 }
 
 void Background::SpaceTask() {
-  // The survey only reads tables, so running out of memory does no harm. The survey is simply
-  // requested again.
+  // Running out of memory does no harm here, because the search for dead data only reads tables. In
+  // that case the search is simply requested again.
   const Status outcome = CatchOutOfMemory("the survey of dead space", [&] {
     WatchSpace();
     return OkStatus();
@@ -108,8 +110,8 @@ bool Background::IsSurveyDue(std::uint64_t now) {
     context_.idle.RemindIn(gap - passed);
     return false;
   }
-  // Do not start a survey while tables that the previous survey selected are still ready to be
-  // rewritten. The end of each rewrite triggers this check again.
+  // Do not search for dead data again while a table that the previous search selected is ready to
+  // be rewritten. This check runs again after each rewrite.
   MutexLock lock(mu_);
   const auto can_run = [&](const SparseTable& table) { return table.needs <= activity; };
   if (std::none_of(sparse_.begin(), sparse_.end(), can_run)) return true;
@@ -125,8 +127,8 @@ void Background::RunSurvey(std::uint64_t horizon, std::uint64_t now) {
   survey_.activity =
       std::max(CurrentActivity(), paused_.exchange(false) ? Activity::kPaused : Activity::kWriting);
   survey_.seqno = context_.snapshots.visible();
-  // Releasing a snapshot that is older than this survey may make more entries dead. Store the
-  // survey's seqno, so that NoteReleased can request a new survey in that case.
+  // Store the seqno at which this search for dead data starts. If an older snapshot is released
+  // later, more entries may become removable, so NoteReleased then requests a new search.
   survey_awaits_.store(survey_.seqno);
   SurveyResult result =
       surveyor_.Run(survey_.activity, horizon, now, [this] { return stop_.load(); });
@@ -140,9 +142,9 @@ void Background::RunSurvey(std::uint64_t horizon, std::uint64_t now) {
   survey_.status = std::move(result.status);
   flush_wanted_at_.store(result.flush ? sealed : kNoFlushWanted);
   if (result.flush) {
-    // The survey wants the active memtable flushed. Check again in a second until the memtable has
-    // been sealed, because WritePath::FlushWhenIdle ignores the request while a writer holds the
-    // commit lock.
+    // Flushing the active memtable would let compactions free more space, so a flush has been
+    // requested. WritePath::FlushWhenIdle ignores the request while a writer holds the commit lock.
+    // Therefore check again every second until the memtable has been queued for flushing.
     space_changed_.store(true);
     if (!tree_.TakeCurrent()->active->empty()) context_.idle.RemindIn(kSecondNanos);
   }
@@ -154,8 +156,8 @@ void Background::RunSurvey(std::uint64_t horizon, std::uint64_t now) {
 std::optional<CompactionPlan> Background::PickSparseLocked(const Version& version,
                                                            const std::set<std::uint64_t>& busy) {
   if (sparse_.empty()) return std::nullopt;
-  // Remove tables from the rewrite queue if another compaction is using them or has replaced them.
-  // A new survey runs after that compaction, and examines its output.
+  // Remove a table from the rewrite queue if another compaction is using or has replaced the table.
+  // After that compaction, its output tables are examined for dead data in turn.
   std::erase_if(sparse_, [&](const SparseTable& table) {
     return busy.contains(table.file->number) || !version.Holds(table.level, *table.file);
   });
@@ -179,8 +181,8 @@ std::optional<CompactionPlan> Background::PickSparseLocked(const Version& versio
 void Background::NoteFailedLocked(const CompactionPlan& plan, const Error& error) {
   idle_compactions_ = false;
   if (!plan.drop_obsolete) return;
-  // The disk had no space for this rewrite, so cancel the queued ones too. Their tables have a
-  // larger share of live data, so their output would not fit either.
+  // The disk has no space for the output of this table's rewrite, so cancel all queued rewrites
+  // too. The queued tables have a larger share of live data, so their output would not fit either.
   if (error.code() == Code::kNoSpace) sparse_.clear();
   rewrite_failed_.store(true);
   context_.idle.RemindIn(std::max(context_.idle.IdleNanos() / kPollShare, kSecondNanos));

@@ -12,8 +12,8 @@ namespace beachdb {
 
 void Background::SweepTask() {
   const Status outcome = health_.Survive([&] { return Sweep(); });
-  // Get the event log while this object is certain to exist. Once this task releases mu_, Stop may
-  // return and the object may be destroyed.
+  // Take a reference to the event log now, for use at the end of this task. Once the task releases
+  // mu_, Stop may return and this Background object may be destroyed.
   EventLog& events = context_.events;
   {
     MutexLock lock(mu_);
@@ -63,8 +63,8 @@ Status Background::Sweep() {
   return OkStatus();
 }
 
-// Returns a plan that rewrites the next partly deleted table within its level, or nullopt if there
-// is none.
+// Returns a plan that rewrites one table without its range-deleted data and keeps the output in the
+// same level. Returns nullopt if no table is ready for such a rewrite.
 std::optional<CompactionPlan> Background::PickRangeDeletedLocked(
     const Version& version, const std::set<std::uint64_t>& busy) {
   const auto is_busy = [&](const FileRef& file) { return busy.contains(file->number); };
@@ -72,8 +72,8 @@ std::optional<CompactionPlan> Background::PickRangeDeletedLocked(
     RangeDeletedTable table = std::move(range_deleted_.back());
     range_deleted_.pop_back();
     if (is_busy(table.file) || !version.Holds(table.level, *table.file)) continue;
-    // Rewriting a level 0 table removes it from level 0, and only one job at a time may do that.
-    // Skip the table if any level 0 table is being compacted.
+    // Skip a level 0 table if any table of level 0 is being compacted. A rewrite removes its input
+    // table from level 0, and only one job at a time may remove tables from that level.
     const std::vector<FileRef>& runs = version.levels[0];
     if (table.level == 0 && std::any_of(runs.begin(), runs.end(), is_busy)) continue;
     CompactionPlan plan;
@@ -93,8 +93,8 @@ void Background::NoteReleased(Seqno snapshot) {
   const bool sweep = awaited != 0 && snapshot <= awaited;
   const bool settled = rewritable != kMaxSeqno && rewritable <= context_.snapshots.OldestReadable();
   if (!sweep && !settled) return;
-  // Reset rewritable_at_, so that later snapshot releases do not trigger the same work.
-  // NoteDeadTables computes it again when the set of tables changes.
+  // Reset rewritable_at_, so that releasing further snapshots does not schedule compactions again
+  // for the same table. NoteDeadTables recomputes the value when the set of tables changes.
   rewritable_at_.store(kMaxSeqno, std::memory_order_relaxed);
   {
     MutexLock lock(mu_);

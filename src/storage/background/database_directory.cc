@@ -39,7 +39,8 @@ Result<std::vector<std::string>> MakeDirectory(FileSystem& fs, const Logger& log
                                                const std::string& directory) {
   struct Parent {
     std::string path;
-    // True if this call creates a subdirectory in `path`. Syncing `path` must then succeed.
+    // True if MakeDirectory creates a subdirectory in `path`. In that case, a failure to sync
+    // `path` is an error.
     bool names_new;
   };
   std::vector<std::string> made;
@@ -61,10 +62,9 @@ Result<std::vector<std::string>> MakeDirectory(FileSystem& fs, const Logger& log
         SyncStep("create_parent_sync", [&] { return fs.SyncDirectory(parent.path); });
     if (synced.ok()) continue;
     if (parent.names_new) return synced.error();
-    // The sync failed for an ancestor directory in which this call created nothing. Such ancestors
-    // are synced only as a precaution, in case an earlier attempt created a subdirectory there and
-    // failed before syncing it. Just log the error, because the ancestor may belong to another
-    // user.
+    // Only log the failed sync, because this call created nothing in that ancestor directory, and
+    // the directory may belong to another user. Such a directory is synced only as a precaution. An
+    // earlier attempt may have created a subdirectory there and failed before syncing.
     logger.Info("not synced: " + synced.ToString());
   }
   return made;

@@ -27,9 +27,10 @@ Result<std::optional<std::string>> ReadBeginning(FileSystem& fs, const std::stri
   return std::optional(std::move(front));
 }
 
-// Returns true if `front`, the first bytes of a file, matches the header that `database` writes for
-// files with `magic`. Only the bytes up to the end of the database ID are compared. Trailing zeros
-// are ignored, because a crash may have interrupted the write of the header.
+// Returns true if a file starts with the header that this database would write. `front` holds the
+// first bytes of the file, `database` is the database ID, and `magic` identifies the file type.
+// Only the bytes up to the end of the database ID are compared. Trailing zeros are ignored, because
+// a crash may have interrupted the write of the header.
 bool BeginsAsFileOf(const DatabaseId& database, std::string_view front, std::string_view magic) {
   constexpr std::size_t kThroughDatabase = 40;  // header bytes up to the end of the database ID
   const std::string_view found = front.substr(0, kThroughDatabase);
@@ -49,10 +50,9 @@ std::string_view MagicOf(FileType type) {
                                   : kManifestMagic;
 }
 
-// Returns true if the file at `path` is certainly not a WAL file, despite its name. That is the
-// case if it is too short to hold a WAL record and does not start like any file that a database
-// writes. The test is strict because recovery must report a corrupt WAL file instead of skipping
-// it: the file may have held acknowledged writes.
+// Returns true if the file at `path` is certainly not a WAL file, despite its name. The file must
+// be too short to hold a WAL record, and must not start like any database file. The test is strict
+// so that recovery never skips a corrupt WAL file, which may have held acknowledged writes.
 Result<bool> WasNeverLog(FileSystem& fs, const std::string& path) {
   const auto size = fs.FileSize(path);
   if (!size.ok() || *size >= kLogDataStart) return false;

@@ -32,8 +32,8 @@ class FileOwner {
   explicit FileOwner(const EngineContext& context)
       : context_(context), ingested_(context.ingested.Read()) {}
 
-  // Returns true if this database created the file `name`. This is used for files that the manifest
-  // does not refer to, to decide whether they may be removed.
+  // Returns true if this database created the file `name`. Recovery calls this function to decide
+  // whether a file that is not in the manifest may be removed.
   // REQUIRES: the name is that of a table, a WAL file, a manifest or a temporary file.
   Result<bool> IsOurs(const std::string& name, const ParsedName& file) const;
 
@@ -44,16 +44,18 @@ class FileOwner {
   const IngestedTables::Notes ingested_;
 };
 
-// Returns the numbers of the WAL files that are numbered `lowest` or higher, in ascending order.
-// Torn and corrupt WAL files are included. A file with the name of a WAL file is left out only if
-// its contents show that it never was one.
+// Returns the file numbers of all WAL files from `lowest` upward, in ascending order. Torn and
+// corrupt WAL files are included. A file that is named like a WAL file is left out only if its
+// contents prove that it is some other kind of file.
 Result<std::vector<std::uint64_t>> ListLogs(const EngineContext& context, std::uint64_t lowest);
 
-// Returns true if the file starts like a table or a WAL file of any database.
+// Returns true if the file begins with a table header or a WAL header, no matter which database
+// wrote the header.
 Result<bool> IsOfSomeDatabase(FileSystem& fs, const std::string& directory, const std::string& name,
                               const ParsedName& file);
 
-// Returns true if a database could have left the temporary file `name`, judging by its contents.
+// Returns true if the contents of the temporary file `name` look like something that a database
+// left behind.
 Result<bool> IsHalfMade(FileSystem& fs, const std::string& directory, std::string_view name);
 
 }  // namespace beachdb

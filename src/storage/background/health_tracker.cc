@@ -6,8 +6,8 @@ namespace beachdb {
 namespace {
 
 constexpr std::uint64_t kRetryPause = 100'000'000;  // nanoseconds between attempts of a failed job
-// While a failed job waits for its retry, it wakes at this interval, in nanoseconds, to check
-// whether it should stop or retry at once.
+// A failed job that is waiting to retry wakes up at this interval, in nanoseconds. The job then
+// checks whether the database is closing or an immediate retry was requested.
 constexpr std::uint64_t kSleepSlice = 5'000'000;
 
 // The names of the jobs in log messages and events, indexed by HealthTracker::Job.

@@ -60,10 +60,10 @@ class HealthTracker {
 
   // Makes the database read-only until it is reopened. Only the first cause is kept.
   void Poison(const Error& cause) EXCLUDES(mu_);
-  // Runs `step`, a part of a job or a write, and returns its status. If the step throws
-  // std::bad_alloc, this function makes the database read-only and returns an error. Continuing
-  // would be unsafe, because the step may be half done and other threads may be waiting for it to
-  // finish.
+  // Runs `step`, which is part of a background job or a write, and returns the step's status. If
+  // the step throws std::bad_alloc, this function makes the database read-only and returns an
+  // error. Continuing would be unsafe, because the step may be half done and other threads may be
+  // waiting for its result.
   template <typename Step>
   Status Survive(Step step) noexcept {
     try {
@@ -78,9 +78,9 @@ class HealthTracker {
   // already hold the mutex.
   void PoisonOutOfMemoryLocked(const Mutex& mu) REQUIRES(mu);
 
-  // Records the result of an attempt of `job`, and reports when the job starts or stops failing.
-  // After a failure, this releases the mutex and sleeps until the retry is due, unless the database
-  // is closing.
+  // Records the result of an attempt to run `job`. If the job has just started or stopped failing,
+  // a log message is queued. After a failure, this function releases the mutex and sleeps until the
+  // retry is due, unless the database is closing.
   void RecordOutcomeLocked(Mutex& mu, Job job, const Status& outcome) REQUIRES(mu);
   // Makes failed jobs retry immediately instead of pausing first. This stays in effect until
   // ResetRetryRequest is called.
@@ -104,8 +104,8 @@ class HealthTracker {
   }
   static Error OutOfMemory();
   void PoisonLocked(const Error& cause) REQUIRES(mu_);
-  // Stores the result of an attempt of `job`, and logs it if the job has started or stopped
-  // failing. Returns true if the job must pause before its retry.
+  // Stores the result of an attempt to run `job`, and queues a log message if the job has just
+  // started or stopped failing. Returns true if the job must pause before retrying.
   bool StoreOutcomeLocked(const Mutex& mu, Job job, const Status& outcome) REQUIRES(mu);
   void QueueMessage(LogLevel level, std::string line) REQUIRES(mu_);
   void PauseBeforeRetry() EXCLUDES(mu_);

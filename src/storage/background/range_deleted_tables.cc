@@ -14,9 +14,9 @@
 namespace beachdb {
 namespace {
 
-// The search gives up on a table if range deletes split its key range into more than this many
-// intervals. So many range deletes must each be small, so the table is left to ordinary
-// compactions.
+// A table is skipped if range deletes split its key range into more than this many intervals. With
+// so many intervals, the individual range deletes must be small, so ordinary compactions are left
+// to clean up the table.
 constexpr int kStretchesMax = 1024;
 
 bool IsHalf(std::uint64_t bytes, const FileMetadata& file) { return bytes >= file.size / 2; }
@@ -53,8 +53,8 @@ class Finder {
     if (known && !IsHalf(stats.deleted_bytes.load(std::memory_order_relaxed), file)) return;
     Part part = DeletedOf(*deleted_, slot);
     stats.deleted_bytes.store(part.bytes, std::memory_order_relaxed);
-    // If some range deletes could not be read, the estimate is incomplete. Mark it as unknown, so
-    // that the next search examines the table again.
+    // If some range deletes could not be read, the estimate of the table's deleted bytes is
+    // incomplete. Mark the estimate as unknown, so that the next search examines the table again.
     if (!deleted_->status().ok()) stats.known.store(false, std::memory_order_relaxed);
     if (!IsHalf(part.bytes, file)) return;
     if (!snapshots_.empty()) {
@@ -70,9 +70,9 @@ class Finder {
     }
   }
 
-  // Returns the part of the table that range deletes hide from every snapshot. A snapshot that was
-  // taken after some data was written, but before it was deleted, still sees that data. Such a
-  // range delete therefore does not count (see compaction/snapshot_stripes.h).
+  // Returns the part of the table that range deletes hide from every snapshot. A range delete does
+  // not count if a snapshot was taken between the write of the data and the delete. That snapshot
+  // still sees the data (see compaction/snapshot_stripes.h).
   Part DeletedForAll(TableSlot& slot) {
     const FileMetadata& file = slot.file();
     const auto next = std::lower_bound(snapshots_.begin(), snapshots_.end(), file.smallest_seqno);
@@ -89,8 +89,8 @@ class Finder {
     return part;
   }
 
-  // Returns the part of the table that is covered by range deletes that are newer than all of its
-  // entries.
+  // Returns the part of the table that range deletes cover. A range delete counts only if it is
+  // newer than every entry in the table.
   static Part DeletedOf(DeletedRanges& deleted, TableSlot& slot) {
     const FileMetadata& file = slot.file();
     const Seqno purged_seqno =
@@ -140,9 +140,9 @@ class Finder {
 // Returns true if one of the range deletes overlaps the key range of the table.
 bool Touches(const RangeSet& ranges, const FileMetadata& file) {
   const RangeStretch first = ranges.Around(file.smallest, kMaxSeqno);
-  // `first` is the interval that contains the table's smallest key. If no range delete covers it, a
-  // deleted interval begins where it ends, so check whether that end is within the table's key
-  // range.
+  // `first` is the key interval that contains the table's smallest key, and its seqno is 0 if no
+  // range delete covers it. In that case the next range delete begins at first.end, so check
+  // whether first.end is within the table's key range.
   return first.seqno > 0 || (!first.end.empty() && first.end <= file.largest);
 }
 
@@ -179,8 +179,8 @@ RangeDeletedTables FindRangeDeleted(const ReadState& state, const std::vector<Se
 }
 
 void LookAgainLater(const ReadState& seen, const ReadState& now) {
-  // If the active memtable has changed, a memtable with unknown range deletes may have been flushed
-  // in between. All tables must then be examined again.
+  // If the active memtable has been replaced since the search, a memtable may have been flushed
+  // whose range deletes this function cannot see. In that case all tables must be examined again.
   const bool all = now.active != seen.active;
   std::vector<RangeSet> in_memory;
   const auto add = [&](const MemTable& table) {

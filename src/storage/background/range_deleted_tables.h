@@ -28,9 +28,9 @@
 
 namespace beachdb {
 
-// Returns an estimate of the table bytes that deleting [begin, end) hides, and adds it to the
-// statistics of each table. The total counted for a table never exceeds its size, however often its
-// keys are deleted.
+// Estimates how many bytes a range delete of [begin, end) hides in each table, and adds the
+// estimate to that table's statistics. Returns the sum over all tables. The deleted bytes counted
+// for a table never exceed the table's size, even if the same keys are deleted repeatedly.
 // REQUIRES: the caller holds an EpochGuard.
 std::uint64_t CountDeleted(const ReadState& state, std::string_view begin, std::string_view end);
 
@@ -44,9 +44,9 @@ struct RangeDeletedTable {
 struct RangeDeletedTables {
   std::vector<RangeDeletedTable> gone;           // tables whose keys are all deleted
   std::vector<RangeDeletedTable> range_deleted;  // tables that are at least half deleted
-  // The seqno of the newest snapshot that still sees the deleted data of some table, and so keeps
-  // that table out of the lists above. It is 0 if there is no such snapshot. The search is worth
-  // repeating when a snapshot with this or a lower seqno is released.
+  // The seqno of the newest snapshot that prevents a table from being dropped or rewritten, because
+  // the snapshot still sees the table's deleted data. The value is 0 if there is no such snapshot.
+  // The search is worth repeating when a snapshot with this or a lower seqno is released.
   Seqno held_by = 0;
 };
 // Returns the tables that range deletes have made worth dropping or rewriting. Range deletes that
@@ -54,9 +54,9 @@ struct RangeDeletedTables {
 // ascending order, and the caller must obtain that list after it has obtained `state`.
 RangeDeletedTables FindRangeDeleted(const ReadState& state, const std::vector<Seqno>& snapshots);
 
-// Marks the tables that may be covered by range deletes that FindRangeDeleted did not see, so that
-// the next search examines them again. `seen` is the state that was searched, and `now` is the
-// current state.
+// Marks tables to be examined again by the next call to FindRangeDeleted. A table is marked if a
+// range delete that the previous call did not see may cover it. `seen` is the state that the
+// previous call searched, and `now` is the current state.
 void LookAgainLater(const ReadState& seen, const ReadState& now);
 
 }  // namespace beachdb

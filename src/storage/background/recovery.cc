@@ -42,16 +42,17 @@ void RemoveOrphan(const EngineContext& context, const std::string& name) {
   context.logger.Info("removed orphan " + name + (removed.ok() ? "" : ": " + removed.ToString()));
 }
 
-// Removes the manifests of an earlier attempt to create a database that crashed before it wrote
-// CURRENT. Returns an error if an unrelated file is named IDENTITY, so that the file is not
-// overwritten.
+// Cleans up after an earlier attempt to create the database crashed before writing CURRENT, by
+// removing the manifests of that attempt. Returns an error if an unrelated file is named IDENTITY,
+// so that the file is not overwritten.
 Status ClearEarlierTry(EngineContext& context) {
   const std::string path = PathOf(context, kIdentityName);
   ASSIGN_OR_RETURN(const NameKind kind, context.fs.KindOf(path));
   if (kind == NameKind::kNothing) return OkStatus();
   const auto contents = context.fs.ReadFile(path, kIdentitySizeMax);
-  // Treat the file as ours if it starts with the label of an IDENTITY file. Also accept any file of
-  // exactly the right size, because a power failure may have left garbage in it.
+  // Assume that the database wrote this file if it starts with the text that begins every IDENTITY
+  // file. Also accept any file that has exactly the size of an IDENTITY file, because a power
+  // failure may have garbled the contents.
   const bool ours =
       kind == NameKind::kFile && contents.ok() &&
       (MayBeginWith(*contents, kIdentityLabel) || contents->size() == EncodeIdentity({}).size());
@@ -148,10 +149,11 @@ namespace {
 // Checks table `number`, which the manifest does not list. Returns kCorruption if the table proves
 // that the manifest has lost its last edit.
 //
-// A corrupt last edit looks like a torn write, so recovery silently ignores it. This check detects
-// the loss of a flush's edit. A flushed table records which WAL files it was made from, and a flush
-// removes those files only after its edit is durable. So if one of them is gone while the manifest
-// still needs it, the edit was once durable and has been lost.
+// If the manifest's last edit is corrupt, it looks like a torn write, and recovery silently ignores
+// it. This check detects when the ignored edit belonged to a completed flush. A flushed table
+// records which WAL files it was made from, and the flush removes those files only after its edit
+// is durable. If the manifest still needs one of those files but the file is gone, a durable edit
+// must have been lost.
 Status CheckUnknownTable(EngineContext& context, const FileOwner& owner, const Manifest& manifest,
                          std::uint64_t number) {
   const std::string name = TableName(number);
@@ -162,8 +164,8 @@ Status CheckUnknownTable(EngineContext& context, const FileOwner& owner, const M
   const auto table =
       Table::Open(std::move(file), {context.database, number}, 0, context.blocks, nullptr);
   if (!table.ok()) {
-    // A table that does not open was never completed, so no manifest edit can have added it.
-    // Nothing has been lost.
+    // If the table is too damaged to open, it was never completely written. No manifest edit can
+    // have added such a table, so no edit has been lost.
     if (table.error().code() == Code::kCorruption) return OkStatus();
     return table.error();
   }
@@ -342,9 +344,9 @@ void RemoveReplayedLogs(EngineContext& context, const std::vector<std::uint64_t>
 
 namespace {
 
-// Rewrites the INGESTED file, which lists the ingested tables, so that it lists only those that are
-// still in `version`. `noted` holds the file's current entries. `listed` holds the sorted names of
-// the files that were in the directory when the manifest became durable.
+// Rewrites the INGESTED file so that it lists only the ingested tables that are still in `version`.
+// `noted` holds the current entries of INGESTED. `listed` holds the sorted names of the files that
+// were in the directory when the manifest became durable.
 void NoteIngestedTables(EngineContext& context, const Version& version,
                         const IngestedTables::Notes& noted,
                         const std::vector<std::string>& listed) {
@@ -356,9 +358,9 @@ void NoteIngestedTables(EngineContext& context, const Version& version,
     }
   }
   if (live == noted) return;
-  // Leave INGESTED unchanged if it lists a table that this recovery has only just removed. The
-  // removal is not durable yet, so the table could reappear after a power failure, and its entry
-  // would then be needed to recognize it. The next open drops the entry.
+  // Leave INGESTED unchanged if it lists a table that this recovery has just removed. The removal
+  // is not durable yet, so the table file could reappear after a power failure. Recovery would then
+  // need the entry in INGESTED to recognize the file. The next open removes the entry.
   for (const auto& [number, identity] : noted) {
     if (live.contains(number)) continue;
     if (std::binary_search(listed.begin(), listed.end(), TableName(number))) return;

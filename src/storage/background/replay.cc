@@ -17,8 +17,9 @@
 
 namespace beachdb {
 
-// The batches of one segment must fit in one memtable. A memtable needs more memory than the
-// batches in it, so segment_bytes_ is only three quarters of the write buffer size.
+// A segment is a group of consecutive WAL batches that are replayed together, and it must fit in
+// one memtable. A memtable needs more memory than the batches themselves, so segment_bytes_ is only
+// three quarters of the write buffer size.
 Replay::Replay(EngineContext& context, Executor& executor, LsmTree& tree,
                const std::vector<std::uint64_t>& logs, Target target)
     : context_(context),
@@ -71,8 +72,8 @@ Status Replay::FinishSegment() {
   if (segment_ == nullptr) return OkStatus();
   std::shared_ptr<const Segment> segment = std::move(segment_);
   if (target_ == Target::kMemTables) {
-    // Each memtable lists all WAL files, because none may be removed until the last of these
-    // memtables is flushed.
+    // Record all replayed WAL files in every recovered memtable. None of the files may be removed
+    // until the last recovered memtable has been flushed.
     held_.push_back({.table = MakeMemTable(*segment),
                      .log = nullptr,
                      .log_number = oldest_log_,

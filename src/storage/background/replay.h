@@ -49,7 +49,8 @@ class Replay {
   // Adds one batch. Returns the error of a background task, if one has failed.
   // REQUIRES: the batch is validated, and batches are added in commit order.
   Status Apply(Seqno seqno, std::uint64_t applied_index, std::string_view batch);
-  // Writes the last segment and waits for all tasks. Call this after the last batch.
+  // Writes out the batches that are still buffered, and waits for all background tasks. Call this
+  // after the last batch has been added.
   Status Finish();
 
   // Returns the manifest edit that installs the tables. The caller now owns the table files.
@@ -58,8 +59,8 @@ class Replay {
   std::vector<MemTableRun> TakeHeld() { return std::move(held_); }
 
  private:
-  // The maximum number of tasks that write tables at the same time. One of them is usually waiting
-  // for the disk.
+  // The maximum number of tasks that write tables at the same time. One of the tasks is usually
+  // waiting for the disk.
   static constexpr int kTasksMax = 3;
 
   // Stores copies of consecutive batches, in commit order.
@@ -81,7 +82,8 @@ class Replay {
     std::size_t size() const { return size_; }  // the total bytes of the batches
 
     Seqno last_seqno = 0;
-    // The highest applied index (the application's own log position) in this or an earlier segment.
+    // The highest WriteOptions::applied_index of all batches replayed so far, including the batches
+    // in this segment. An applied index is a position in the application's own log.
     std::uint64_t applied_index = 0;
 
    private:
@@ -93,8 +95,8 @@ class Replay {
   };
 
   Status FinishSegment();
-  // Waits until at most `count` tasks are running. Returns the first task error since the previous
-  // call.
+  // Waits until at most `count` tasks are running. Returns the first error that a task has reported
+  // since the previous call, or OK if there is none.
   Status AwaitTasks(int count);
   MemTableRef MakeMemTable(const Segment& segment) const;
   Status WriteTable(const Segment& segment);
@@ -108,10 +110,11 @@ class Replay {
   const std::atomic<bool> never_{false};
   OutputContext output_;
 
-  // A pool of memory pages that successive segments reuse. Allocating fresh pages for each segment
-  // would take longer than copying the batches into them.
+  // A pool of memory pages for the buffers (segments) that collect WAL batches. The pages are
+  // reused, because allocating fresh pages for each buffer would take longer than copying the
+  // batches.
   PagePool segment_pages_;
-  std::unique_ptr<Segment> segment_;  // the segment that is being filled
+  std::unique_ptr<Segment> segment_;  // the buffer that Apply currently adds batches to
   std::uint64_t applied_index_ = 0;
   unsigned tasks_begun_ = 0;
   std::vector<MemTableRun> held_;

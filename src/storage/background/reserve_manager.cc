@@ -8,10 +8,10 @@
 namespace beachdb {
 namespace {
 
-// Returns the minimum number of bytes to keep in reserve for a full disk. To free space, a
-// compaction must be able to rewrite one table without its deleted data, so the result is the size
-// of one table. It is capped at a sixteenth of the database, and is 0 if that is too little to
-// help.
+// Returns the minimum disk space, in bytes, to keep in reserve in case the disk fills up. To free
+// space on a full disk, a compaction must be able to rewrite one table, so the result is normally
+// the size of one table. The result is at most a sixteenth of the database size. If that sixteenth
+// is too small to be useful, the result is 0.
 std::uint64_t MinimumReserve(const Version& version, const Options& options) {
   std::uint64_t bytes = 0;
   for (const auto& level : version.levels) bytes += SizeOf(level);
@@ -34,7 +34,7 @@ void ReserveManager::Resize(const Version& version) {
 void ReserveManager::RefillAfterFlush() {
   if (context_.reserve.held()) return;
   // The disk was recently full, so remove the spare WAL files that were kept for later memtables.
-  // Their space is more useful in the reserve.
+  // This frees space for allocating the emergency reserve file again, which is more important.
   if (logs_ != nullptr) logs_->RemoveSpares();
   context_.reserve.Refill();
 }

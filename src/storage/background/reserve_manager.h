@@ -24,14 +24,14 @@ namespace beachdb {
 class ReserveManager {
  public:
   // `logs` is nullptr if the database has no WAL because the application keeps its own log.
-  // `retry_jobs` must make failed background jobs retry. Release calls it after freeing the
-  // reserved space.
+  // `retry_jobs` is a callback that makes failed background jobs run again. Release() calls
+  // `retry_jobs` after freeing the reserved disk space.
   ReserveManager(EngineContext& context, Executor& executor, LogFiles* logs,
                  std::function<void()> retry_jobs)
       : context_(context), logs_(logs), retry_jobs_(std::move(retry_jobs)), gate_(executor) {}
 
-  // Returns a guard that a background job must hold while it creates files. If another thread is in
-  // WithReservedSpace, this function waits until that call returns.
+  // Returns a scoped shared lock that a background job must hold while it creates files. If another
+  // thread is running WithReservedSpace, this function blocks until WithReservedSpace returns.
   [[nodiscard]] SpaceGate::Inside EnterJob() { return SpaceGate::Inside(gate_); }
 
   // Runs `step`, which returns a Status. If the step fails with kNoSpace and reserved disk space is
@@ -44,10 +44,12 @@ class ReserveManager {
     return status;
   }
 
-  // Frees the reserve and the spare WAL files, and makes failed jobs retry at once.
+  // Frees the disk space that was reserved for emergencies, removes the spare WAL files, and makes
+  // failed jobs retry at once.
   void Release();
-  // Waits until no job is creating files, calls Release, and returns the result of `step`. Jobs
-  // cannot take the freed space until `step` has returned.
+  // Runs `step` with exclusive use of the reserved disk space, and returns the step's result. The
+  // function first waits until no background job is creating files, and then frees the reserved
+  // space with Release(). Jobs cannot create files again until `step` has returned.
   template <typename Step>
   auto WithReservedSpace(Step step) {
     const SpaceGate::Closed closed(gate_);
@@ -55,16 +57,17 @@ class ReserveManager {
     return step();
   }
 
-  // Sets the minimum size of the reserve file from the total size of the tables in `version`. If
-  // the file was removed earlier to free space, tries to allocate that minimum again.
+  // Sets the minimum size of the file that reserves disk space, based on the total size of the
+  // tables in `version`. If that file was removed earlier because the disk was full, this function
+  // tries to create it again at the minimum size.
   void Resize(const Version& version);
-  // If the reserve file was removed to free space, tries to allocate it again from the space that a
-  // successful flush has just freed.
+  // Tries to reserve emergency disk space again after a successful flush, which has just freed some
+  // space. Does nothing if the space is still reserved.
   void RefillAfterFlush();
 
  private:
-  // Removes the reserve file and the spare WAL files. Returns true if the reserve was intact before
-  // the call, or if a reserve file was removed.
+  // Removes the file that reserves emergency disk space, and the spare WAL files. Returns true if
+  // space was still reserved before the call, or if a reserve file was removed.
   bool FreeSpares();
 
   EngineContext& context_;

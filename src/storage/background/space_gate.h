@@ -18,8 +18,8 @@ class SpaceGate {
  public:
   explicit SpaceGate(Executor& executor) : executor_(executor) {}
 
-  // A guard that a background job holds while it creates files. The constructor waits while a
-  // Closed guard exists.
+  // A scoped shared lock on the SpaceGate, which a background job holds while it creates files. The
+  // constructor waits while the exclusive lock (Closed) is held.
   class Inside {
    public:
     explicit Inside(SpaceGate& gate) : gate_(gate) {
@@ -38,9 +38,9 @@ class SpaceGate {
     SpaceGate& gate_;
   };
 
-  // A guard that keeps background jobs from creating files for as long as it exists. The
-  // constructor waits until all Inside guards are destroyed. The thread that owns this guard must
-  // not wait for a background job, because that would deadlock.
+  // A scoped exclusive lock on the SpaceGate, which keeps background jobs from creating files. The
+  // constructor waits until all shared locks (Inside) are released. A thread that holds the
+  // exclusive lock must not wait for a background job, because that would deadlock.
   class Closed {
    public:
     explicit Closed(SpaceGate& gate) : gate_(gate) {

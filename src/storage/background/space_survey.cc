@@ -10,14 +10,15 @@
 namespace beachdb {
 namespace {
 
-// A table is rewritten when a sixteenth of it is dead. The manual promises that dead bytes stay
-// below a tenth of the live bytes. The threshold is stricter than that promise to allow for
-// sampling error.
+// A table is rewritten when at least 1/16 of its bytes are dead (deleted, overwritten or expired).
+// The manual promises that dead bytes stay below a tenth of the live bytes. This threshold is lower
+// than a tenth to allow for sampling error.
 constexpr std::uint64_t kDeadShare = 16;
-// No table is rewritten until all tables together hold at least this many dead bytes.
+// No table is rewritten until all tables together hold at least this many bytes of deleted,
+// overwritten or expired data.
 constexpr std::uint64_t kReclaimMin = 256u << 10;
 constexpr std::uint64_t kLargeValue = 512;  // a value of at least this many bytes counts as large
-// A new survey is due when a hundredth of all table bytes has expired.
+// The tables are sampled again once another 1/100 of their total bytes has expired.
 constexpr std::uint64_t kExpiringShare = 100;
 
 constexpr double kSamplesInAll = 2048;
@@ -26,13 +27,13 @@ constexpr double kSamplesMax = 512;
 constexpr std::size_t kCachedSampleBytes = 4u << 20;
 
 std::uint64_t StoredSize(const DataBlock::Entry& entry) {
-  // The bytes that an entry takes in a block besides its value and the rest of its key: 4 key bytes
-  // in the block's search array, the entry's offset, the key size, and the seqno and kind.
+  // The fixed overhead of one entry in a data block, in bytes. It consists of the 4 key bytes in
+  // the block's search array, the entry's offset, the key size, and the seqno and kind.
   constexpr std::uint64_t kOverhead = 15;
   return kOverhead + entry.tail_size() + entry.value.size();
 }
 
-// Returns the index of the entry that occupies the byte at `position` in the block. `position` is a
+// Returns the index of the entry that is stored at `position` in the block. `position` is a
 // fraction of the block's size, from 0 to 1.
 std::uint32_t EntryAtPosition(const DataBlock& block, double position) {
   std::uint64_t total = 0;
@@ -46,8 +47,9 @@ std::uint32_t EntryAtPosition(const DataBlock& block, double position) {
   return block.size() - 1;
 }
 
-// Returns true if the table may hold dead entries or values with a TTL. Returns false if the
-// metadata alone proves that it holds neither, so that it need not be sampled.
+// Returns true if the table may hold deleted or overwritten entries, or values with a TTL. Returns
+// false if the metadata alone rules out all of these, in which case the table does not need to be
+// sampled.
 bool MayHoldDead(const ReadState& state, int level, const FileMetadata& file) {
   if (!file.endings.has_value() || file.endings->count > 0) return true;
   if (file.tombstones + file.old_versions() + file.range_deleted > 0) return true;
@@ -120,9 +122,10 @@ SurveyResult SpaceSurvey::Run(Activity activity, std::uint64_t horizon, std::uin
     }
     return bytes;
   };
-  // Decide whether to flush the active memtable early, so that its deletes and overwrites make more
-  // tables worth rewriting. The flush must free more bytes than it writes, unless the database has
-  // been idle for a long time (kResting).
+  // Decide whether to flush the active memtable early. A flush makes the memtable's deletes and
+  // overwrites take effect in the tables, so that rewrites can free more space. The extra space
+  // must exceed the bytes that the flush writes, unless the database has been idle for a long time
+  // (kResting).
   const std::uint64_t cost =
       activity == Activity::kResting ? 0 : tree_.TakeCurrent()->active->BytesUsed();
   const double gain = freed(Select(round, tallies, &Tally::flushed)) - freed(result.sparse);
@@ -183,7 +186,8 @@ Result<std::vector<SpaceSurvey::Sample>> SpaceSurvey::TakeSamples(const FileRef&
 Status SpaceSurvey::Examine(Round& round, std::vector<Sample>& samples, Tally& tally) {
   const FileMetadata& file = *tally.file;
   // Skip a table that holds only range deletes. Such a table always contains one placeholder
-  // tombstone, which would look dead although no rewrite can remove it.
+  // tombstone. Sampling would count that tombstone as reclaimable space, although no rewrite can
+  // remove it.
   if (file.range_tombstones > 0 && file.entries == 1 && file.tombstones == 1) return OkStatus();
   // Get the current set of memtables and tables anew for each table. Holding one set for the whole
   // survey would keep obsolete files from being deleted.

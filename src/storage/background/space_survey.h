@@ -29,19 +29,21 @@
 
 namespace beachdb {
 
-// Says how recently the database was written to. The longer it has been idle, the more readily a
-// table is rewritten to drop dead entries.
+// Says how recently the database was written to. The longer the database has been idle, the more
+// readily a table is rewritten to drop dead (deleted, overwritten or expired) entries.
 //
-// Two kinds of dead entries count only after ten seconds without writes (kResting): small values,
-// and values that were overwritten by a value of similar size. Ordinary compactions already limit
-// the space that they take, and reclaiming it sooner would raise write amplification.
+// Two kinds of dead entries trigger a rewrite only after ten seconds without writes (kResting):
+// small values, and values that were overwritten by a value of similar size. Ordinary compactions
+// already limit the space that such entries take, and reclaiming that space sooner would raise
+// write amplification.
 enum class Activity : std::uint8_t {
   kWriting,  // Rewrite a table if at least half of it consists of large, dead values.
   kPaused,   // Rewrite a table if at least a sixteenth of it consists of large, dead values.
   kResting,  // Rewrite a table if at least a sixteenth of it consists of dead entries.
 };
 
-// Describes a table that holds enough dead bytes to be rewritten.
+// Describes a table that is worth rewriting because enough of its data is deleted, overwritten or
+// expired.
 struct SparseTable {
   int level = 0;
   FileRef file;
@@ -51,11 +53,13 @@ struct SparseTable {
 };
 
 struct SurveyResult {
-  std::vector<SparseTable> sparse;  // the tables to rewrite, largest share of dead bytes first
+  // The tables to rewrite. Tables with the largest share of obsolete data come first.
+  std::vector<SparseTable> sparse;
   bool flush = false;  // If true, flushing the memtable would make more tables worth rewriting.
-  // The time, in seconds, at which enough values will have expired to justify another survey.
+  // The time, in seconds, at which so many values will have expired that the tables should be
+  // sampled again.
   std::uint64_t due = ExpiryClock::kNever;
-  Status status;  // the first error; the table that caused it was skipped
+  Status status;  // The first error from reading a table. Tables that cannot be read are skipped.
 };
 
 class SpaceSurvey {
@@ -63,9 +67,10 @@ class SpaceSurvey {
   SpaceSurvey(EngineContext& context, LsmTree& tree, TableCache& tables)
       : context_(context), tree_(tree), tables_(tables) {}
 
-  // Estimates the dead bytes in all tables, and returns the tables to rewrite. `now` is the current
-  // second (ExpiryClock::InUseNow), and `horizon` is the second up to which expired values may be
-  // removed (ExpiryClock::Horizon). Returns an empty result as soon as `stopped` returns true.
+  // Estimates how many bytes of each table are deleted, overwritten or expired, and returns the
+  // tables to rewrite. `now` is the current time in seconds (ExpiryClock::InUseNow). Values that
+  // expired at or before `horizon` may be removed (ExpiryClock::Horizon). If the callback `stopped`
+  // returns true, the function returns an empty result at once.
   SurveyResult Run(Activity activity, std::uint64_t horizon, std::uint64_t now,
                    const std::function<bool()>& stopped);
 
@@ -75,11 +80,12 @@ class SpaceSurvey {
     ValueShape entry;
     bool tombstone = false;
     std::uint64_t weight = 0;  // The sample represents this many bytes of the table.
-    // Newer versions of the key have been looked for in tables up to this seqno.
+    // The tables have already been searched for newer versions of `key` with seqnos up to this
+    // value.
     Seqno checked = 0;
     bool hidden = false;
-    // If a value of similar size has overwritten this entry, the second at which that newer value
-    // expires. Otherwise 0.
+    // The expiry time, in seconds, of the newer value that overwrote this entry. The field is 0
+    // unless the entry was overwritten by a value of similar size.
     std::uint64_t replaced_until = 0;
 
     void HideBy(const ValueShape& newer);
@@ -93,15 +99,17 @@ class SpaceSurvey {
   struct Tally {
     int level = 0;
     FileRef file;
-    DeadBytes durable;  // the dead bytes that a rewrite could drop now
-    DeadBytes flushed;  // the dead bytes that a rewrite could drop after the memtables are flushed
+    DeadBytes durable;  // the bytes that rewriting the table could free now
+    // The bytes that rewriting the table could free after the memtables are flushed.
+    DeadBytes flushed;
   };
   struct Round {
     Activity activity = Activity::kWriting;
     std::uint64_t horizon = 0;
     std::uint64_t now = 0;
     std::uint64_t table_bytes = 0;
-    std::map<std::uint64_t, std::uint64_t> expiring;  // the bytes that expire in each second
+    // Maps each future time, in seconds, to the number of bytes that expire at that time.
+    std::map<std::uint64_t, std::uint64_t> expiring;
   };
 
   Result<std::vector<Sample>> TakeSamples(const FileRef& file, std::uint64_t table_bytes);

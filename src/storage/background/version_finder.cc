@@ -12,8 +12,8 @@
 namespace beachdb {
 namespace {
 
-// A cursor keeps its last data block only if the block has at most this many bytes. This limits the
-// memory that all cursors hold together.
+// A cursor caches the last data block that it read, but only if the block has at most this many
+// bytes. The limit bounds the total memory of all cursors.
 constexpr std::uint32_t kCursorBlockMax = 256u << 10;
 
 }  // namespace

@@ -42,13 +42,14 @@ struct ValueShape {
 
 class VersionFinder {
  public:
-  // Prepares to check entries of `file`, which is a table of `level` in `state`. `readable` holds
-  // the seqnos at which readers may read (SnapshotList::Readable). The caller must obtain that list
-  // after it has obtained `state`.
+  // Creates a finder for checking the entries of the table `file`, which is in level `level` of
+  // `state`. `readable` lists the seqnos of the live snapshots, followed by the latest visible
+  // seqno (SnapshotList::Readable). The caller must obtain `readable` after obtaining `state`.
   VersionFinder(ReadStateRef state, std::vector<Seqno> readable, int level, FileRef file);
 
-  // Returns the seqno of the oldest reader that can see a write with `seqno`. That reader is a
-  // snapshot, or else a read of the latest state. Returns 0 if the write is not visible yet.
+  // Returns the seqno of the oldest snapshot that can see the write with `seqno`. If no snapshot
+  // can see the write, returns the latest visible seqno instead. Returns 0 if the write is not
+  // visible to any reader yet.
   Seqno OldestReader(Seqno seqno) const;
   Seqno visible() const { return readable_.back(); }
 
@@ -59,8 +60,9 @@ class VersionFinder {
                                                      Seqno up_to);
   // Returns whether a table holds a version of `key` that is older than `seqno`.
   Result<bool> HasOlder(std::string_view key, Seqno seqno);
-  // Returns true if no reader needs the entry. That is the case if a newer version or a range
-  // delete in a table hides it, or if it is a tombstone with no older version left to delete.
+  // Returns true if no reader needs the entry. An entry is not needed if a table holds a newer
+  // version or a range delete that hides the entry. A tombstone is also not needed if no older
+  // version of its key remains.
   Result<bool> IsObsolete(std::string_view key, std::uint64_t trailer);
 
  private:

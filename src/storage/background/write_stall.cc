@@ -25,9 +25,9 @@ WriteDelay DelayFor(const WritePressure& pressure, const WriteLimits& limits) {
     double strain;
     const char* reason;
   };
-  // Count the level 0 tables that the running compaction has not processed yet, but always at least
-  // half of all level 0 tables. A compaction may fail repeatedly just before it ends, and writes
-  // must still slow down in that case.
+  // Estimate how many level 0 tables are left, by subtracting the share that the running compaction
+  // has already processed. Subtract at most half of the tables, so that writes still slow down if
+  // the compaction keeps failing just before it finishes.
   const double level0_left =
       pressure.level0_runs - std::min(pressure.level0_merged, pressure.level0_runs / 2.0);
   const Source sources[] = {
@@ -46,15 +46,17 @@ WriteDelay DelayFor(const WritePressure& pressure, const WriteLimits& limits) {
   if (worst.strain > 0) {
     delay.reason = worst.reason;
     delay.stop = worst.strain >= 1;
-    // The strain runs from 0 at the soft limit to 1 at the hard limit. At 0.25, the delay limits
-    // writes to the compaction throughput. At 0.5 it limits them to half of that, and so on.
+    // Delay writes in proportion to `strain`, which measures the compaction backlog from 0 (at the
+    // soft limit) to 1 (at the hard limit). A strain of 0.25 limits the write rate to the
+    // compaction throughput. A strain of 0.5 limits the write rate to half of that throughput.
     const double drain = pressure.compact_bytes_per_second > 0
                              ? static_cast<double>(pressure.compact_bytes_per_second)
                              : kDrainGuess;
     delay.nanos_per_byte = 1e9 / drain * worst.strain * 4;
   }
-  // `filled` rises from 0 to 1 as memtable memory grows from one memtable below the limit up to the
-  // limit. The writer is delayed if `filled` is ahead of the progress of the running flush.
+  // Delay the writer if memtable memory is filling faster than the running flush advances. `filled`
+  // is 0 while a whole memtable still fits under the memory limit, and rises to 1 when the limit is
+  // reached.
   const double filled =
       Strain(pressure.memtables, pressure.memtables_max - 1, pressure.memtables_max);
   const double ahead = filled - kEntriesShare * pressure.flushed;

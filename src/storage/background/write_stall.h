@@ -32,8 +32,8 @@ struct WritePressure {
   double flushed = 0;      // the fraction of the running flush that is done
   double flush_nanos = 0;  // the expected duration of a flush; 0 if none is running
   int level0_runs = 0;
-  // The number of level 0 tables that the running compaction reads, multiplied by the fraction of
-  // its work that is done.
+  // An estimate of how many level 0 tables the running compaction has already processed. It is the
+  // number of level 0 input tables multiplied by the completed fraction of the compaction.
   double level0_merged = 0;
   // True if the level 0 tables are slowing reads down noticeably (see read_debt.h).
   bool read_pressure = false;
@@ -54,9 +54,9 @@ struct WriteDelay {
 struct WriteLimits {
   int level0_slow = 32;
   int level0_stop = 80;
-  // These lower limits on the number of level 0 tables apply while those tables are slowing reads
-  // down. Every read must search each level 0 table, and their blocks displace other blocks from
-  // the cache.
+  // The numbers of level 0 tables at which writes are slowed and stopped while level 0 is hurting
+  // read performance. These limits are lower than the normal ones. Every read must search each
+  // level 0 table, and blocks from level 0 push other blocks out of the cache.
   int level0_slow_with_readers = 10;
   int level0_stop_with_readers = 40;
   std::uint64_t debt_slow = std::uint64_t{1} << 30;  // bytes

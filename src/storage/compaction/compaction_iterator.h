@@ -43,9 +43,10 @@ namespace beachdb {
 
 struct CompactionCounts {
   std::uint64_t entries_in = 0;
-  std::uint64_t shadowed = 0;         // dropped because a newer version hides them from all readers
+  // Entries dropped because a newer version hides them from all readers.
+  std::uint64_t shadowed = 0;
   std::uint64_t tombstones_done = 0;  // tombstones dropped because they have nothing left to hide
-  std::uint64_t covered = 0;          // dropped because a range tombstone deletes them
+  std::uint64_t covered = 0;          // entries dropped because a range tombstone deletes them
   std::uint64_t expired = 0;          // expired puts turned into tombstones; not part of dropped()
   std::uint64_t dropped() const { return shadowed + tombstones_done + covered; }
 };
@@ -105,8 +106,8 @@ class CompactionIterator {
     kDeletion,   // the source's current entry (a tombstone or an expired put), as a tombstone
   };
 
-  // Drops the pending tombstone, if there is one. Call this once it is clear that the tombstone is
-  // not needed to hide any older version of its key.
+  // Drops the tombstone that FindNext has held back in tombstone_, if there is one. Call this
+  // function once the tombstone is known not to hide any older version of its key.
   void DropTombstone() {
     if (tombstone_ == 0) return;
     RARE_BRANCH("tombstone_dropped");
@@ -114,10 +115,10 @@ class CompactionIterator {
     ++counts_.tombstones_done;
   }
 
-  // Advances the source to the next entry to keep, starting at its current position. If a
-  // tombstone's key cannot exist in a deeper level, the tombstone is needed only if the output
-  // keeps an older version of that key. Such a tombstone stays pending in tombstone_ until the
-  // following entries show whether it is needed.
+  // Advances the source to the next entry that must be kept, which may be the current entry. If no
+  // deeper level can hold a tombstone's key, the tombstone is needed only if an older version of
+  // that key is kept. The function therefore holds such a tombstone back in tombstone_ until it has
+  // seen the following entries.
   void FindNext() {
     for (; source_.Valid(); source_.Next()) {
       const std::string_view key = source_.user_key();
@@ -152,7 +153,9 @@ class CompactionIterator {
           show_ = tombstone_ != 0 ? Show::kTombstone : Show::kSource;
           return;
         case Kind::kDelete:
-          DropTombstone();  // this older tombstone makes a pending newer one redundant
+          // If a newer tombstone for this key is being held back, drop it. The current, older
+          // tombstone already hides the same versions.
+          DropTombstone();
           tombstone_ = PackTrailer(TrailerSeqno(trailer), Kind::kDelete);
           if (below_ == nullptr || below_->MayHold(key_)) {
             show_ = Show::kDeletion;
@@ -183,8 +186,9 @@ class CompactionIterator {
 
   Show show_ = Show::kNothing;
   std::string key_;  // user key of the last entry examined
-  // The interval between snapshots (snapshot_stripes.h) that holds the most recently examined
-  // version of key_. Further versions in the same interval are dropped.
+  // The index of the seqno interval that contains the last examined version of key_. Snapshots are
+  // the boundaries of these intervals (snapshot_stripes.h). Older versions of key_ in the same
+  // interval are dropped, because no reader can see them.
   std::size_t stripe_ = 0;
   std::uint64_t last_trailer_ = 0;  // trailer of the last entry examined
   // The trailer (seqno and kind) of the tombstone for key_, or 0 if there is none. The iterator is

@@ -30,8 +30,8 @@ Status CollectRanges(const std::vector<FileRef>& files, const TableOpener& open,
   return OkStatus();
 }
 
-// Returns `files` without the files whose entries are all deleted by the range tombstones in
-// `ranges`. The compaction needs to read only the returned files.
+// Returns the files that the compaction must read. A file is left out if the range tombstones in
+// `ranges` delete all of its entries.
 std::vector<FileRef> NotHidden(const std::vector<FileRef>& files, const RangeStripes& ranges) {
   std::vector<FileRef> kept;
   for (const FileRef& file : files) {
@@ -103,8 +103,9 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
     for (const FileRef& file : files) {
       job.inputs.push_back(file->number);
       result.edit.removed.push_back({level, file->number});
-      // Count every input entry as dropped for now. The entries of the files that are actually read
-      // are subtracted below, which leaves only those of the files that are dropped unread.
+      // Start by counting all input entries as dropped. The code below subtracts the entries of the
+      // files that are actually read. What remains is the number of entries in files that are
+      // dropped without being read.
       result.job.entries_dropped += file->entries;
     }
   };
@@ -121,8 +122,8 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
 
   MergingIterator<FileRunIterator> merged = Inputs(plan.input_level, inputs, overlapping, open);
   KeysBelow below(version, plan.output_level, plan.inputs.back()->smallest_seqno);
-  // Split the output into several tables only if it goes below level 0. In level 0, a sorted run
-  // must be a single table.
+  // Split the output into several tables only if the output level is deeper than level 0. In level
+  // 0, each sorted run must be a single table.
   TableCuts cuts;
   if (plan.output_level > 0) cuts = {limits.table_size, plan.grandparents};
   TableWriter writer(output, options, std::move(job), std::move(cuts));
@@ -158,7 +159,8 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
   result.job.entries_dropped += survivors.counts().dropped();
   result.job.tombstones_dropped = survivors.counts().tombstones_done;
   for (const FileMetadata& file : result.job.outputs) {
-    // A larger key could make the output overlap a file that is not part of this compaction.
+    // Check that the output does not extend past the largest input key. Otherwise the output could
+    // overlap a file that is not part of this compaction.
     INVARIANT(file.largest <= largest);
     result.job.bytes_written += file.size;
     result.edit.added.push_back({plan.output_level, file});

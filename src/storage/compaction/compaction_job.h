@@ -19,8 +19,8 @@ struct CompactionResult {
   JobResult job;
 };
 
-// A callback that returns true if the compaction may drop an entry because tables outside the
-// compaction make it obsolete, for example by holding a newer version of its key.
+// A callback that returns true if the compaction may drop an entry because of data in other tables.
+// For example, a table outside the compaction may hold a newer version of the entry's key.
 using ObsoleteTest = std::function<Result<bool>(std::string_view key, std::uint64_t trailer)>;
 
 // Reads the plan's files through `open`, drops the entries that no reader can see

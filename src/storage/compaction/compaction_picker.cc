@@ -10,15 +10,15 @@ namespace {
 
 using Busy = std::set<std::uint64_t>;
 
-// The picker normally compacts the file that overlaps the least data in the next level. Once in
-// this many picks, it takes the level's next file in key order instead, so that every file is
-// compacted eventually.
+// The picker normally compacts the file that overlaps the least data in the next level. Once every
+// kTurnEvery compactions of a level, the picker chooses the next file in key order instead. This
+// ensures that every file is compacted eventually.
 constexpr unsigned kTurnEvery = 8;
 constexpr std::uint64_t kPlanTables = 12;  // maximum size of a plan, in multiples of table_size
 // The most data that OutOfLevel0 takes from level 0 for one compaction, in multiples of base_size.
 constexpr std::uint64_t kLevel0BaseSizes = 4;
-// Level 0 tables count as small enough to merge with each other (see SmallRuns) only if their total
-// size is at most 1/kSmallInMerge of the combined size of level 0 and the level below it.
+// Level 0 tables are merged with each other (see SmallRuns) only if they are small. Their total
+// size must be at most 1/kSmallInMerge of the combined size of level 0 and the level below it.
 constexpr std::uint64_t kSmallInMerge = 8;
 constexpr std::size_t kIdleRunsMin = 4;
 
@@ -44,8 +44,8 @@ struct KeyHull {
 };
 
 // Returns the level 0 tables that overlap the key range `hull`, either directly or through a chain
-// of overlapping tables. The result keeps the order of `runs`. No other table in level 0 overlaps
-// the returned ones, so they can be moved down while the others stay.
+// of overlapping tables. The result keeps the order of `runs`. No other level 0 table overlaps the
+// returned tables, so they can be compacted into a deeper level on their own.
 std::vector<FileRef> OverlappingRuns(const std::vector<FileRef>& runs, KeyHull hull) {
   std::vector<bool> chosen(runs.size(), false);
   for (bool grown = true; grown;) {
@@ -63,9 +63,9 @@ std::vector<FileRef> OverlappingRuns(const std::vector<FileRef>& runs, KeyHull h
   return result;
 }
 
-// Returns the oldest level 0 tables, up to `bytes_max` in total but at least one. It is safe to
-// move them down even if they overlap tables that stay in level 0, because the tables that stay are
-// all newer.
+// Returns the oldest level 0 tables whose total size fits in `bytes_max`, and always at least one
+// table. These tables can safely be compacted into a deeper level even if they overlap other level
+// 0 tables, because the other tables are all newer.
 std::vector<FileRef> OldestRuns(const std::vector<FileRef>& runs, std::uint64_t bytes_max) {
   std::size_t first = runs.size() - 1;
   std::uint64_t bytes = runs[first]->size;
@@ -73,9 +73,9 @@ std::vector<FileRef> OldestRuns(const std::vector<FileRef>& runs, std::uint64_t 
   return {runs.begin() + static_cast<std::ptrdiff_t>(first), runs.end()};
 }
 
-// Returns the newest level 0 tables, up to `bytes_max` in total, such that no single table is more
-// than half of the total. Without that condition, an application that writes only a little between
-// idle periods would cause the same large table to be rewritten in every idle period.
+// Returns the newest level 0 tables whose total size fits in `bytes_max`. No table in the result
+// makes up more than half of the total. Without this rule, the same large table would be rewritten
+// in every idle period, even if the application had written very little in between.
 std::vector<FileRef> NewestRunsAlike(const std::vector<FileRef>& runs, std::uint64_t bytes_max) {
   auto end = runs.begin();
   std::uint64_t bytes = 0;
@@ -112,18 +112,18 @@ class Overlaps {
 
   bool Free(std::size_t i) const { return spans_[i].free; }
   // Returns whether files i - 1 and i both overlap the same file in the next level. Neighbouring
-  // files may be compacted together only in that case. The shared file covers the key gap between
-  // the two and is marked busy during the compaction, which stops any other compaction from writing
-  // a file into that gap.
+  // files may be compacted together only in that case. The shared file spans the keys between the
+  // two files, and is marked busy during the compaction. No other compaction can therefore write a
+  // file between them.
   bool SharesBelow(std::size_t i) const { return spans_[i].first < spans_[i - 1].end; }
   // Returns the total size of the next level's files that overlap any of the files [i, end).
   std::uint64_t BytesBelow(std::size_t i, std::size_t end) const {
     const std::size_t first = spans_[i].first;
     return bytes_before_[spans_[end - 1].end] - bytes_before_[first];
   }
-  // Returns the cost of compacting file i, as the bytes read from the next level per byte of the
-  // file. A file with tombstones gets a lower cost, because compacting it also frees the space of
-  // the data that they delete.
+  // Returns the cost of compacting file i, measured as the overlapping bytes in the next level
+  // divided by the size of file i. A file with tombstones gets a lower cost, because compacting the
+  // file also frees the space of the deleted data.
   double Cost(std::size_t i) const {
     const FileMetadata& file = *files_[i];
     const double dead = file.entries == 0 ? 0
@@ -265,9 +265,9 @@ std::optional<CompactionPlan> CompactionPicker::Choice::MostUrgent(ReadsAsk read
   for (int level = 0; level < kLevels; ++level) order[level] = level;
   std::stable_sort(order.begin(), order.end(),
                    [&](int a, int b) { return shape_.score[a] > shape_.score[b]; });
-  // Try the levels in order of urgency. If level 0 is due but its compaction cannot start yet, skip
-  // the level that it is compacted into (`spared`). New compactions of that level would keep its
-  // files busy, and could block level 0 forever.
+  // Try the levels in order of urgency. If level 0 needs a compaction that cannot start yet, skip
+  // the level that would receive its output (`spared`). Otherwise new compactions could keep the
+  // files of that output level busy, and level 0 would wait forever.
   int spared = -1;
   for (const int level : order) {
     if (shape_.score[level] < 1 || level == spared) continue;
@@ -281,8 +281,9 @@ std::optional<CompactionPlan> CompactionPicker::Choice::MostUrgent(ReadsAsk read
 }
 
 std::optional<CompactionPlan> CompactionPicker::Choice::WhenIdle() {
-  // Use idle time only if level 0 has many tables and a substantial size. A smaller level 0 takes
-  // only milliseconds to compact, so it can wait until it actually slows down reads.
+  // Compact level 0 during idle time only if it has many tables and a substantial total size. A
+  // level 0 with less data takes only milliseconds to compact, so that work can wait until reads
+  // actually slow down.
   const auto are_many = [this](const std::vector<FileRef>& runs) {
     return runs.size() >= kIdleRunsMin && SizeOf(runs) >= limits_.table_size;
   };
@@ -293,9 +294,10 @@ std::optional<CompactionPlan> CompactionPicker::Choice::WhenIdle() {
   return are_many(runs) ? WithinLevel0(std::move(runs), "idle") : std::nullopt;
 }
 
-// Returns a plan that reads one file to find out when its entries expire, or nullopt if the
-// manifest already records that for every available file. This is called only if the database uses
-// TTLs (tree/expiry_clock.h), because otherwise no value can have expired.
+// Returns a plan that scans one file whose expiry times are not yet recorded in the manifest.
+// Returns nullopt if there is no such file, or if all such files are busy. This function is called
+// only if the database uses TTLs (tree/expiry_clock.h), because otherwise no value can have
+// expired.
 std::optional<CompactionPlan> CompactionPicker::Choice::OfUnknownEnds() const {
   for (int level = 1; level < kLevels; ++level) {
     for (const FileRef& file : version_.levels[level]) {
@@ -362,9 +364,10 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel(int level) {
   }
   if (best == files.size()) return std::nullopt;
 
-  // Extend the plan with the following files for as long as each shares an overlapping file in the
-  // next level with its predecessor. The shared file is then rewritten once instead of twice. Stop
-  // before the plan gets too large, or would shrink the level below its target size.
+  // Add the following files of this level to the plan, as long as each one overlaps the same
+  // next-level file as the file before it. That next-level file is then rewritten once instead of
+  // twice. Stop before the plan gets too large, or before this level would shrink below its target
+  // size.
   std::uint64_t bytes = files[best]->size;
   std::size_t end = best + 1;
   while (end < files.size() && overlaps.Free(end) && overlaps.SharesBelow(end)) {
@@ -380,8 +383,8 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel(int level) {
 }
 
 // Returns a plan that compacts level 0 if its tombstones would delete much of the data in the level
-// below, and nullopt otherwise. It tests level 0 as a whole first, and then the key range of each
-// table, because the deletions may be concentrated in one range.
+// below. Otherwise returns nullopt. The function first tests level 0 as a whole. It then tests the
+// key range of each table, because the deletions may be concentrated in one range.
 std::optional<CompactionPlan> CompactionPicker::Choice::OfDeadRuns() {
   const std::vector<FileRef>& runs = version_.levels[0];
   if (IsMergeMostlyDead(runs, version_.levels[shape_.base_level])) return OutOfLevel0("tombstones");
@@ -431,9 +434,9 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OfNothing(int level) con
   CompactionPlan plan;
   for (const FileRef& file : version_.levels[level]) {
     // Drop a file only if it has many tombstones, a range tombstone or expired values. A file with
-    // just a few tombstones costs little, and the next compaction removes it anyway. Leaving it
-    // alone also avoids changing the files of a database that receives no writes. Even one range
-    // tombstone is worth dropping, because every read near it must check it.
+    // just a few tombstones costs little, and the next compaction removes it anyway. Keeping such a
+    // file also avoids modifying a database that receives no writes. A range tombstone is always
+    // worth dropping, because every read of a nearby key has to check it.
     const bool worthwhile =
         IsMostlyTombstones(*file) || file->range_tombstones > 0 || file->EndedBy(now_) > 0;
     if (worthwhile && !busy_.contains(file->number) && IsNothing(level, *file)) {
@@ -501,8 +504,8 @@ int CompactionPicker::Choice::NextLevelWithData(int level) const {
   return next;
 }
 
-// Returns the level that files of `level` are compacted into. It skips levels that are empty and
-// have no target size. For the bottom level, it returns the bottom level.
+// Returns the level that the files of `level` are compacted into. Levels that are empty and have no
+// target size are skipped. If `level` is the bottom level, the result is the bottom level itself.
 int CompactionPicker::Choice::NextLevelInUse(int level) const {
   int next = level + 1;
   while (next < kBottomLevel && version_.levels[next].empty() && shape_.target_bytes[next] == 0) {

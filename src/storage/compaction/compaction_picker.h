@@ -52,20 +52,23 @@ enum class PlanWork : std::uint8_t {
 
 struct CompactionPlan {
   int input_level = 0;
-  // The level that receives the output. It is usually deeper than input_level, and any levels
-  // between the two are empty. It equals input_level when files are rewritten in place to drop dead
-  // entries, and when small level 0 tables are merged into one.
+  // The level that receives the output. Usually this level is deeper than input_level, and all
+  // levels between the two are empty. The two levels are equal when a file is rewritten only to
+  // drop obsolete entries, and when small level 0 tables are merged into one.
   int output_level = 0;
-  std::vector<FileRef> inputs;        // from input_level, in the version's order
-  std::vector<FileRef> overlapping;   // from output_level, in key order
-  std::vector<FileRef> grandparents;  // from output_level + 1; used to split the outputs
+  std::vector<FileRef> inputs;       // from input_level, in the version's order
+  std::vector<FileRef> overlapping;  // from output_level, in key order
+  // The overlapping files in level output_level + 1. Their boundaries influence where the output is
+  // split into tables.
+  std::vector<FileRef> grandparents;
   // True if no file below output_level overlaps the plan's user keys. A tombstone that no snapshot
   // needs can then be dropped.
   bool bottommost = false;
   PlanWork work = PlanWork::kMerge;
-  // Key ranges of the inputs that are deleted by range tombstones in newer files, which are not
-  // part of this compaction (background/range_deleted_tables.h). The compaction drops the entries
-  // in these ranges, but does not copy those tombstones to its output.
+  // Key ranges to remove from the input files. The range tombstones that deleted these ranges are
+  // stored in newer files outside this compaction (background/range_deleted_tables.h). The
+  // compaction drops the entries in these ranges, but does not copy the range tombstones to its
+  // output.
   std::vector<DeletedRange> deleted;
   // If true, the compaction rewrites its single input file in the same level, and drops the entries
   // that other tables have made obsolete (background/version_finder.h).
@@ -87,10 +90,10 @@ enum class ReadsAsk : std::uint8_t {
   kNoRuns,     // compact level 0 into the level below, even if it has only a few tables
 };
 
-// Returns the small level 0 tables that are cheap to merge into one (ReadsAsk::kFewerRuns), or an
+// Returns small level 0 tables that are cheap to merge into one table (ReadsAsk::kFewerRuns), or an
 // empty list. A non-empty result has at least two tables, which are consecutive in age. Their total
-// size is at most limits.table_size, and is small compared with the data that a compaction of level
-// 0 into the level below would read.
+// size is at most limits.table_size. The total is also only a small fraction of the combined size
+// of level 0 and the level below.
 std::vector<FileRef> SmallRuns(const Version& version, const CompactionLimits& limits);
 
 // Selects the files of one level for a manual compaction.
@@ -132,16 +135,16 @@ class CompactionPicker {
                                      std::uint64_t now = 0);
 
   // Returns a compaction that an idle database can run to speed up future reads, or nullopt. The
-  // level 0 tables are compacted into the level below if the data that they overlap there is no
-  // larger than they are. Otherwise, they are merged into one level 0 table, which avoids rewriting
-  // the much larger level below.
+  // level 0 tables are compacted into the level below if they are at least as large as the data
+  // that they overlap in that level. Otherwise they are merged into one level 0 table, which avoids
+  // rewriting the much larger level below.
   std::optional<CompactionPlan> PickIdle(const Version& version,
                                          const std::set<std::uint64_t>& busy);
 
-  // Returns the next step of a manual compaction, which moves the files in `range` from range.level
-  // into the next level that holds data. If no deeper level holds data, the step instead rewrites a
-  // file within its level, provided that the file has deleted, overwritten or expired entries that
-  // can be dropped.
+  // Returns the next step of a manual compaction. A step normally compacts the files in `range`
+  // from range.level into the next level that holds data. If no deeper level holds data, the step
+  // rewrites a file within its own level instead. That happens only if the file has deleted,
+  // overwritten or expired entries that can be dropped.
   RangeStep PickRange(const Version& version, const RangeToCompact& range,
                       const std::set<std::uint64_t>& busy, Seqno oldest_snapshot = 0);
 
@@ -149,10 +152,11 @@ class CompactionPicker {
   class Choice;  // holds the inputs and the logic of one call to Pick, PickIdle or PickRange
 
   const CompactionLimits limits_;
-  // For each level, the position of the round-robin selection that the picker occasionally uses.
-  // This is the largest key of the file that it selected last.
+  // For each level, the largest key of the file that round-robin selection last chose for
+  // compaction. The next round-robin selection continues after that key.
   std::array<std::string, kLevels> cursor_;
-  std::array<unsigned, kLevels> picks_{};  // number of picks from each level
+  // The number of compactions chosen so far from each level.
+  std::array<unsigned, kLevels> picks_{};
 };
 
 }  // namespace beachdb

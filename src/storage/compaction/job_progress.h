@@ -18,8 +18,9 @@ class JobProgress {
   }
   void End() { Begin(0); }
 
-  // Reports that the job has read `entries` entries in total. The shared counter is updated only
-  // once per 1024 entries, to limit cache line contention with the threads that read it.
+  // Reports that the job has read a total of `entries` entries so far. The shared counter is
+  // updated only once per 1024 entries, to limit CPU cache contention with the threads that read
+  // the counter.
   void Take(std::uint64_t entries) {
     if (entries - taken_.load(std::memory_order_relaxed) < 1024) return;
     taken_.store(entries, std::memory_order_relaxed);

@@ -24,9 +24,9 @@ namespace beachdb {
 
 class KeysBelow {
  public:
-  // Records the files of all levels deeper than `level`, which is the compaction's output level. If
-  // `level` is 0, it also records the level 0 tables that are older than `oldest`, the smallest
-  // seqno of the compaction's inputs.
+  // Collects the files of all levels deeper than `level`, which is the compaction's output level.
+  // `oldest` is the smallest seqno in the compaction's inputs. If `level` is 0, the level 0 tables
+  // that are older than `oldest` are collected too.
   KeysBelow(const Version& version, int level, Seqno oldest = 0);
 
   // Returns whether a file below the compaction's output may hold a version of `key`.

@@ -90,8 +90,8 @@ class LevelIterator {
     if (!std::exchange(located_, false)) Enter(run_.FirstReaching(key));
     if (!table_iterator_.has_value()) return;
     table_iterator_->Seek(key, trailer);
-    // If the table's largest key is `key`, all of its versions can still sort before the target
-    // trailer. The seek then finds nothing in this table, and continues in the next one.
+    // Continue in the next table if the seek found nothing in this one. That happens when `key` is
+    // this table's largest key, and all of its versions here are newer than the seek target.
     if (!table_iterator_->Valid()) EnterNext();
   }
   void SeekForPrev(std::string_view key, std::uint64_t trailer) {
@@ -104,9 +104,10 @@ class LevelIterator {
   // Returns whether every entry of the current table is older than `seqno`.
   bool TableIsOlderThan(Seqno seqno) const { return run_.largest_seqno(current_) < seqno; }
   // Skips forward over entries that a range tombstone deletes, without opening the tables in
-  // between. `end` is the tombstone's exclusive end, or empty for no upper bound, and `seqno` is
-  // its seqno. The iterator stops at the first entry at or after `end`. It stops earlier, at the
-  // start of a table, if that table has an entry whose seqno is at least `seqno`.
+  // between. `end` is the tombstone's exclusive end key (empty if unbounded), and `seqno` is the
+  // tombstone's seqno. The iterator normally stops at the first entry at or after `end`. If it
+  // reaches a table with entries that are not older than the tombstone, it stops at the start of
+  // that table instead.
   // REQUIRES: TableIsOlderThan(seqno).
   void SkipTo(std::string_view end, Seqno seqno) {
     std::size_t i = current_;
@@ -138,7 +139,8 @@ class LevelIterator {
       EnterPrevious();
   }
 
-  // Returns the iterator of the current table. The caller may move it, but only within that table.
+  // Returns the iterator of the current table. The caller may reposition the returned iterator, but
+  // only within that table.
   // REQUIRES: Valid().
   TableIterator& table_iterator() { return *table_iterator_; }
 
@@ -191,9 +193,10 @@ class LevelIterator {
   Run run_;
   ScanKind kind_;
   std::size_t current_ = kNoTable;
-  // I/O cost of all tables before the current one, plus the number of tables entered so far.
+  // The I/O statistics of the tables that this iterator has already left. The table count in these
+  // statistics also includes the current table.
   ScanCost left_;
-  bool located_ = false;  // whether Locate has entered the table for the next seek
+  bool located_ = false;  // true if Locate has already opened the table that the next seek needs
   std::shared_ptr<Table> table_;
   // This iterator points into table_, so it is declared after table_ to be destroyed first.
   std::optional<TableIterator> table_iterator_;

@@ -7,10 +7,11 @@ namespace {
 
 using LevelBytes = std::array<std::uint64_t, kLevels>;
 
-// Once the topmost level in use (not counting level 0) exceeds kAddLevelAbove times base_size, a
-// new level is added above it. The new level is given up only when the level below it has shrunk to
-// kKeepLevelAbove times base_size. This hysteresis keeps a database whose size hovers around one
-// threshold from repeatedly creating and draining a level.
+// These thresholds decide how many levels are in use. When the highest level below level 0 grows
+// beyond kAddLevelAbove * base_size, a new level is added above it. The new level is removed again
+// only when the level below it shrinks to kKeepLevelAbove * base_size. The gap between the two
+// thresholds prevents a level from being added and emptied repeatedly when the database size
+// fluctuates.
 constexpr std::uint64_t kAddLevelAbove = 3;
 constexpr std::uint64_t kKeepLevelAbove = 2;
 
@@ -56,8 +57,8 @@ void SetScores(const Version& version, const LevelBytes& bytes, const Compaction
 }
 
 // Returns an estimate of the bytes that compactions must write to bring every level within its
-// target size. It assumes that the bytes by which a level exceeds its target move to the next
-// level, and that this rewrites a proportional share of the next level.
+// target size. The estimate assumes that each level's excess bytes are compacted into the next
+// level, which also rewrites a proportional share of that next level.
 std::uint64_t Debt(const LevelBytes& bytes, const CompactionLimits& limits,
                    const LevelShape& shape) {
   double debt = 0;

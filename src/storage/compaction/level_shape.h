@@ -34,10 +34,10 @@ struct CompactionLimits {
 };
 
 inline constexpr int kBottomLevel = kLevels - 1;
-// Limits how much data a table may overlap in the level below its own (the "grandparent" level of
-// the compaction that writes it), in multiples of table_size. A compaction splits its output, or
-// rewrites a file instead of moving it, to stay near this limit. This keeps the later compaction of
-// that table from becoming huge.
+// Limits how much data a new table may overlap in the next deeper level, in multiples of
+// table_size. To stay near this limit, a compaction splits its output into more tables, or rewrites
+// a file instead of just moving it down. The limit keeps the later compaction of each new table
+// from becoming huge.
 inline constexpr std::uint64_t kGrandparentTables = 10;
 
 // The target size and the compaction score of each level, for one version.
@@ -46,7 +46,7 @@ struct LevelShape {
   // The target size of each level, in bytes. It is 0 for level 0, for unused levels, and for the
   // bottom level, which has no size limit.
   std::array<std::uint64_t, kLevels> target_bytes{};
-  std::array<double, kLevels> score{};  // a level is due for compaction at 1 or more
+  std::array<double, kLevels> score{};  // a level needs a compaction if its score is 1 or more
   std::uint64_t debt_bytes = 0;         // estimated bytes that compactions must still write
 };
 LevelShape ShapeOf(const Version& version, const CompactionLimits& limits);
@@ -55,21 +55,23 @@ LevelShape ShapeOf(const Version& version, const CompactionLimits& limits);
 // to slow down a scan. Entries that a range tombstone deletes do not count here, because
 // background/range_deleted_tables.h handles them.
 bool IsMostlyTombstones(const FileMetadata& file);
-// Returns whether more than half of the file's entries are tombstones, overwritten versions or
-// range-deleted entries, and there are enough of them to justify a rewrite. The last two kinds were
-// kept only for a snapshot, so a rewrite drops them once no snapshot needs them.
+// Returns whether the file is worth rewriting because of its obsolete entries, which are
+// tombstones, overwritten versions and range-deleted entries. These must make up more than half of
+// the file's entries, and must be numerous enough to justify the work. Overwritten and
+// range-deleted entries were kept only for snapshots, so a rewrite drops them once no snapshot
+// needs them.
 bool IsMostlyDead(const FileMetadata& file);
 // Returns whether at least half of the file's entries have expired by `now`. Expiry applies to
 // every reader, regardless of snapshots.
 bool IsMostlyEnded(const FileMetadata& file, std::uint64_t now);
-// Returns the next time after `now` at which expiring entries make the file worth compacting, or 0
-// if there is no such time. The candidates are the file's median and last expiry times, and
-// IsMostlyEnded must be true at the returned time.
+// Returns the next time after `now` at which the file becomes worth compacting because its entries
+// expire, or 0 if there is no such time. Only the file's median and latest expiry times are
+// considered. IsMostlyEnded is true for the file at the returned time.
 std::uint64_t NextEnding(const FileMetadata& file, std::uint64_t now);
 // Returns whether compacting the level 0 tables `runs` into the files `below` would drop at least
-// half of the entries that it reads. The estimate assumes that each tombstone deletes one entry and
-// that both are dropped. A compaction that passes this test reads at most four entries per
-// tombstone, and stops the deleted data from slowing down scans and using disk space.
+// half of the input entries. The estimate assumes that each tombstone deletes one entry, and that
+// both the tombstone and the entry are dropped. Such a compaction is cheap, because it reads at
+// most four entries per tombstone. It also frees disk space and speeds up scans.
 bool IsMergeMostlyDead(const std::vector<FileRef>& runs, const std::vector<FileRef>& below);
 
 }  // namespace beachdb

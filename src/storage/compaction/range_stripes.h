@@ -30,19 +30,20 @@ class RangeStripes {
 
   bool empty() const { return covers_.empty(); }
 
-  // Returns whether a range tombstone hides version `seqno` of `key` from every reader. `stripe`
-  // must be SnapshotStripes::Of(seqno). If keys are queried in ascending order, each call takes one
-  // or two comparisons.
+  // Returns whether a range tombstone hides version `seqno` of `key` from every reader. `stripe` is
+  // the index of the interval between snapshots that contains `seqno`, as returned by
+  // SnapshotStripes::Of. If keys are queried in ascending order, each call takes one or two
+  // comparisons.
   bool Hides(std::size_t stripe, std::string_view key, Seqno seqno) {
     return covers_[stripe].At(key) > seqno;
   }
   // Returns whether the range tombstones hide every entry of `file` from every reader.
   bool Hides(const FileMetadata& file) const;
 
-  // Returns the range tombstones to write to the output, in the order in which tables store them
-  // (StoredBefore). `below` describes the levels under the output, and is used to leave out
-  // fragments that have nothing left to hide. If it is nullptr, all fragments are returned. The
-  // results are valid for the lifetime of this object.
+  // Returns the range tombstones to write to the output, sorted in the order that table files use
+  // (StoredBefore). `below` describes the files in the levels under the output. It is used to leave
+  // out the parts of tombstones that no longer hide any data. If `below` is nullptr, nothing is
+  // left out. The results are valid for the lifetime of this object.
   std::vector<RangeTombstone> Remaining(const KeysBelow* below) const;
 
  private:

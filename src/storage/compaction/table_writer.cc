@@ -56,10 +56,10 @@ Status TableWriter::Add(std::string_view user_key, std::uint64_t trailer, std::s
   }
   const bool passes_grandparent = PassesGrandparent(user_key);
   if (builder_.has_value()) {
-    // Finish the current table if it is full. Also finish it when the keys pass the end of a
-    // grandparent file (a file in the level below the output), if the table is three quarters full
-    // or already overlaps too much grandparent data. The table's own later compaction then does not
-    // have to read the next grandparent file for just a few keys.
+    // Finish the current table if it is full. The table may also end early, at the end of a
+    // grandparent file (a file in the level below the output). That happens if the table is three
+    // quarters full, or already overlaps too much grandparent data. A later compaction of the table
+    // then does not have to read the next grandparent file for just a few keys.
     const bool full = !full_after_.empty() && user_key != full_after_;
     const bool fits_grandparents =
         passes_grandparent && (grandparent_bytes_ > kGrandparentTables * cuts_.table_size ||

@@ -22,7 +22,7 @@
 
 namespace beachdb {
 
-// Says where and how output tables are written. Each database has one, which its jobs share.
+// Says where and how output tables are written. All jobs of a database share one OutputContext.
 struct OutputContext {
   FileSystem& fs;
   Clock& clock;
@@ -30,8 +30,9 @@ struct OutputContext {
   DatabaseId database;
   IoMode io = IoMode::kDirect;
   std::function<std::uint64_t()> new_file_number;  // must be thread-safe
-  // The database's block cache. Jobs use it to cache the new blocks of data that was cached before
-  // the job (sstable/warm_blocks.h). If it is nullptr, no output blocks are cached.
+  // The database's block cache. If a job's input data was cached, the job puts the corresponding
+  // output blocks into this cache too (sstable/warm_blocks.h). If the pointer is nullptr, no output
+  // blocks are cached.
   BlockCache* cache = nullptr;
   JobProgress* progress = nullptr;  // jobs report their progress here; may be nullptr
   // The shutdown flag. Soon after it becomes true, running jobs remove their output files and
@@ -55,12 +56,13 @@ FileMetadata MetadataOf(std::uint64_t number, TableSummary summary);
 
 // The rules for splitting a job's output into files.
 struct TableCuts {
-  // The size in bytes at which the writer finishes a table and starts the next. A table may be
-  // finished somewhat earlier, so that it ends where one of the `grandparents` ends.
+  // The size in bytes at which the writer finishes a table and starts the next one. A table may be
+  // finished somewhat earlier, to align its end with the end of a file in the next deeper level
+  // (`grandparents`).
   std::uint64_t table_size = UINT64_MAX;
-  // The files in the level below the output level, in key order. A table is finished early once the
-  // files that it overlaps here add up to more than ten times table_size, so that its later
-  // compaction does not become huge.
+  // The files in the level below the output level, in key order. The writer finishes a table early
+  // once the table overlaps more than 10 * table_size bytes of these files. This keeps the later
+  // compaction of that table from becoming huge.
   std::vector<FileRef> grandparents;
 };
 
@@ -84,12 +86,14 @@ class TableWriter {
   // end of the previous table through its own last key, and the last table gets all the rest. The
   // tables therefore do not overlap, and keys that fall between two tables are still deleted.
   //
-  // `reach` is the largest key of all input files, or empty if there are none. It caps the largest
-  // key that is recorded for the last output table. If an earlier job split a range tombstone at
-  // key K, the first part has the exclusive end "successor of K". A neighbouring table may begin at
-  // exactly that successor, so recording it as the largest key would make the two tables overlap. K
-  // itself may have been dropped by now, so the writer needs `reach` to know that the table ends at
-  // K.
+  // `reach` is the largest key of all input files, or empty if there are no input files. The
+  // largest key recorded for the last output table never exceeds `reach`.
+  //
+  // That limit matters if an earlier job split a range tombstone after some key K. The first part
+  // of the tombstone then has the successor of K as its exclusive end. A neighbouring table may
+  // begin at exactly that successor, so recording the successor as the largest key would make the
+  // two tables overlap. The entry for K may have been dropped by now, so only `reach` tells the
+  // writer that the table ends at K.
   void SetRanges(std::vector<RangeTombstone> ranges, std::string reach = {}) {
     ranges_ = std::move(ranges);
     reach_ = std::move(reach);
@@ -137,10 +141,11 @@ class TableWriter {
   unsigned adds_ = 0;
 
   std::vector<RangeTombstone> ranges_;
-  std::string reach_;                // largest key of the job's input files; empty if unknown
-  RangeCover deleted_;               // the union of ranges_, for lookups
-  std::uint64_t range_deleted_ = 0;  // entries of the current table that ranges_ deletes
-  std::string ranges_from_;          // the parts of ranges_ before this key are already written
+  std::string reach_;   // largest key of the job's input files; empty if unknown
+  RangeCover deleted_;  // the union of ranges_, for lookups
+  // The number of entries in the current table that the range tombstones in ranges_ delete.
+  std::uint64_t range_deleted_ = 0;
+  std::string ranges_from_;  // the parts of ranges_ before this key are already written
   std::string last_key_;
 
   std::vector<std::uint64_t> numbers_;  // numbers of all files created

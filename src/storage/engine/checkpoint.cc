@@ -59,8 +59,8 @@ class Checkpoint {
                                      "be on the same file system, which must support hard links: "
                                      "to copy the database elsewhere, make a backup instead");
   }
-  // Writes the MANIFEST and CURRENT. Even if this fails, CURRENT may exist, so the destructor must
-  // not remove any files from now on.
+  // Writes the checkpoint's MANIFEST and CURRENT files. CURRENT may exist even if this function
+  // fails, so the destructor must not remove any files after this call.
   Status Finish(const ManifestState& state, std::uint64_t next_file_number) {
     linked_.clear();
     made_.clear();

@@ -21,10 +21,10 @@
 
 namespace beachdb {
 
-// Creates a checkpoint of the data that is in tables. The caller must first flush any other data
-// that should be included. `outside` is the file system in which the path `directory` is resolved.
-// Returns kInvalidArgument if the directory is not empty. If an error occurs before the MANIFEST is
-// written, everything that was created is removed.
+// Creates a checkpoint that contains only the data already stored in table files. To include data
+// from memtables, the caller must flush first. `outside` is the file system in which the path
+// `directory` is resolved. Returns kInvalidArgument if the directory is not empty. If an error
+// occurs before the MANIFEST is written, everything that was created is removed.
 Status MakeCheckpoint(EngineContext& context, LsmTree& tree, FileSystem& outside,
                       const std::string& directory);
 

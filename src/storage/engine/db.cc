@@ -26,8 +26,8 @@ IteratorOptions ToIteratorOptions(const ScanOptions& options) {
 }
 
 // Writes a single operation as a batch. The batch is encoded in a thread-local buffer to avoid an
-// allocation. A listener or a log callback may write to another database while that buffer is in
-// use, so such a nested write uses a buffer of its own.
+// allocation. While that buffer is in use, an event listener or a log callback may write to another
+// database on the same thread. Such a nested write uses a separate buffer.
 Status WriteOne(Engine& engine, const BatchOp& op, const WriteOptions& options) {
   struct Kept {
     std::string batch;

@@ -43,8 +43,8 @@ Options Clamped(Options options) {
   return options;
 }
 
-// Adds a hint to a corruption error if the manifest ended in a torn edit, because losing that edit
-// may be the real cause.
+// Returns `error`, with an added hint if it reports corruption and the manifest's last edit was
+// only partly written. The loss of that edit may be the real cause of the error.
 Error WithSuspect(const Error& error, const std::string& torn_manifest) {
   if (torn_manifest.empty() || error.code() != Code::kCorruption) return error;
   return {error.code(),
@@ -107,9 +107,9 @@ Status Engine::Start() {
   const std::uint64_t started = context_.clock.MonotonicNanos();
   const Options& options = context_.options;
   ASSIGN_OR_RETURN(lock_, fs.Lock(JoinPath(context_.directory, kLockName)));
-  // Lock IDENTITY as well as LOCK, so that other writers stay excluded even if LOCK is deleted. Do
-  // this before any file is modified. A new database has no IDENTITY yet, so in that case the lock
-  // is taken right after the file is created.
+  // Lock the IDENTITY file in addition to the LOCK file, so that other writers stay excluded even
+  // if LOCK is deleted. This must happen before any file is modified. A new database has no
+  // IDENTITY file yet, so its IDENTITY file is locked right after being created.
   const std::string identity = JoinPath(context_.directory, kIdentityName);
   ASSIGN_OR_RETURN(const bool identified, fs.Exists(identity));
   if (identified) {
@@ -216,14 +216,14 @@ Engine::~Engine() {
   if (background_ != nullptr) background_->Stop();
   write_path_.reset();
   background_.reset();
-  // All databases in the process share one limit on open files, so another database may briefly
-  // hold one of our tables while closing it to free a file descriptor. Unregister our table cache
-  // before destroying the tree, so that this can no longer happen.
+  // Unregister this database's table cache from the process-wide limit on open files before
+  // destroying the tree. While the cache is registered, another database may close one of these
+  // tables to free a file descriptor, and would briefly hold a reference to the table.
   if (tables_ != nullptr) OpenTables::OfProcess().Remove(*tables_);
   tree_.reset();
-  // Old versions of the tree are freed lazily, once no reader can be using them, and they still
-  // refer to tables. Free them now, because deleting the files of obsolete tables needs the
-  // executor, which is destroyed below.
+  // Free the old versions of the tree now, instead of lazily as usual. They may hold the last
+  // references to obsolete tables. Deleting the files of those tables needs the executor, which is
+  // destroyed below.
   DrainRetired();
   logs_.reset();
   executor_.reset();
@@ -232,8 +232,9 @@ Engine::~Engine() {
 
 Result<VerifyReport> Engine::Verify(const VerifyOptions& options) {
   if (read_only_ == nullptr) return CheckIntegrity(context_, *tree_, options);
-  // A read-only engine checks only the tables. It read the manifest and the WAL files completely
-  // while opening, and the process that writes to the database may have deleted them since.
+  // A read-only engine verifies only the tables. The manifest and the WAL files were already read
+  // completely during the open, and the process that writes to the database may have deleted them
+  // since.
   VerifyReport report = CheckTableContents(*tree_, options);
   report.files += found_.files;
   return report;
@@ -282,10 +283,11 @@ void Engine::WriteMany(std::span<BatchWrite> writes) {
     write.result = std::move(writer.result);
     if (write.result.ok()) continue;
     // Adjust the error code so that it tells the caller whether the batch may have been applied.
-    // kNoSpace and kBusy promise that it was not. A batch that got a sequence number may have
-    // reached the WAL, so its kNoSpace becomes kIoError. A batch without one was certainly not
-    // applied, so its kIoError becomes kBusy, which invites a retry. If the database has become
-    // read-only, a retry cannot succeed, so kIoError stays.
+    // kNoSpace and kBusy guarantee that the batch was not applied. A batch that was assigned a
+    // sequence number may have reached the WAL, so kNoSpace is changed to kIoError. A batch without
+    // a sequence number was certainly not applied, so kIoError is changed to kBusy, which tells the
+    // caller to retry. The exception is a database that has become read-only, where a retry cannot
+    // succeed and kIoError is kept.
     const Error& error = write.result.error();
     if (writer.first_seqno != 0) {
       if (error.code() == Code::kNoSpace) write.result = Error(Code::kIoError, error.message());
@@ -338,8 +340,8 @@ Status Engine::Ingest(std::span<const std::string> paths, IngestMode mode) {
     // FAILPOINT: ingest_remove_source
     const Status removed = Step("ingest_remove_source", [&] { return outside->RemoveFile(path); });
     // Only warn if the source file cannot be removed, because the ingestion has succeeded. The
-    // leftover file may be a hard link to the table, which is harmless as long as it is not
-    // modified.
+    // leftover file may be a hard link to the ingested table. Such a link is harmless as long as
+    // the file is not modified.
     if (!removed.ok()) context_.logger.Warning("removing " + path + ": " + removed.ToString());
   }
   return OkStatus();

@@ -50,8 +50,8 @@ class Engine {
   ~Engine();
 
   // IsHere returns true in the process that opened the database, and false in a forked child.
-  // IsOpen also checks that the engine exists. The public classes call IsOpen before every
-  // operation, and if it is false, they return the error from WhyClosed.
+  // IsOpen returns true if `engine` is not null and IsHere is true. The public classes call IsOpen
+  // before every operation. If it returns false, they return the error from WhyClosed.
   bool IsHere() const { return context_.home.IsHere(); }
   static bool IsOpen(const Engine* engine) { return engine != nullptr && engine->IsHere(); }
   static Error WhyClosed(const Engine* engine);
@@ -84,7 +84,7 @@ class Engine {
                                       std::uint64_t limit);
   Result<std::vector<KeyVersion>> History(std::string_view key);
   // Returns the sequence number of the value that `key` has at `snapshot`, or 0 if the key does not
-  // exist. WriteBatch::RequireUnchanged uses it.
+  // exist. WriteBatch::RequireUnchanged uses this function.
   Result<Seqno> VersionOf(std::string_view key, Seqno snapshot);
   Snapshot TakeSnapshot();
   void ReleaseSnapshot(Seqno seqno) {

@@ -66,8 +66,9 @@ KeyVersion VersionOf(std::uint64_t trailer, std::string_view stored) {
   return version;
 }
 
-// Appends every version of `key` in one sorted run to `versions`, newest first, including the range
-// tombstones that cover the key. `ranges` holds the run's range tombstones, or is nullptr.
+// Appends all versions of `key` in `run` (a memtable or a sequence of tables) to `versions`, newest
+// first. Range tombstones that cover the key are appended too. `ranges` holds the range tombstones
+// of `run`, and may be nullptr.
 template <EntryIterator Run, typename Ranges>
 Status AddVersions(Run& run, const Ranges* ranges, std::string_view key, int level,
                    std::uint64_t table, std::vector<KeyVersion>& versions) {

@@ -13,7 +13,8 @@
 namespace beachdb {
 namespace {
 
-constexpr std::size_t kKeyShown = 24;  // the maximum bytes printed for each end of a key range
+// At most this many bytes are printed for the first and the last key of a key range.
+constexpr std::size_t kKeyShown = 24;
 
 std::string Micros(std::uint64_t nanos) {
   return fmt::format("{}.{} us", nanos / 1000, nanos % 1000 / 100);

@@ -114,9 +114,10 @@ Status CheckManifest(EngineContext& context, std::uint64_t live_manifest, Verify
 // reported, but the incomplete tail of a log that is being written is not.
 Status CheckLogs(EngineContext& context, LsmTree& tree, VerifyReport& report) {
   const Logger silent([](LogLevel, std::string_view) {});
-  // Read the WAL up to three times before reporting corruption. A record that is read while it is
-  // being written looks damaged. If a later record then says that it had been synced, recovery
-  // reports corruption. Such a false alarm disappears on a retry, but real corruption does not.
+  // Read the WAL up to three times before reporting corruption, because a concurrent write can
+  // cause a false alarm. A record that is still being written looks damaged. If a later record
+  // states that the damaged record was already synced, the reader reports corruption. A false alarm
+  // disappears on a retry, but real corruption does not.
   constexpr int kLooksMax = 3;
   for (int look = 1;; ++look) {
     const std::vector<std::uint64_t> logs = tree.LogNumbers();
@@ -132,7 +133,7 @@ Status CheckLogs(EngineContext& context, LsmTree& tree, VerifyReport& report) {
     // Retry with a fresh list of logs, because a flush may have made one of them obsolete.
     if (look < kLooksMax) continue;
     // Ignore the error if the set of WAL files has changed, because a flush may have removed the
-    // file that failed.
+    // file that could not be read.
     if (tree.LogNumbers() != logs) return OkStatus();
     if (read.error().code() != Code::kCorruption) return read.error();
     report.files += logs.size();

@@ -43,12 +43,13 @@ namespace beachdb {
 namespace {
 
 // The maximum number of attempts to open the database while another process is changing it. An
-// attempt typically fails because a compaction deletes a table just before it is opened.
+// attempt typically fails because a compaction deletes a table file just before this process opens
+// the file.
 constexpr int kTriesMax = 20;
 
 // Returns a copy of `options` whose logger reports warnings at level kInfo. Recovery warns about
-// torn records, but in a read-only open such a record may simply be one that another process is
-// still writing.
+// partly written WAL records. In a read-only open, such a record is often harmless, because another
+// process may still be writing it.
 Options WithoutWarnings(Options options) {
   options.log = [log = std::move(options.log)](LogLevel level, std::string_view line) {
     if (log) log(std::min(level, LogLevel::kInfo), line);
@@ -57,9 +58,10 @@ Options WithoutWarnings(Options options) {
 }
 
 struct HeldLogs {
-  // the numbers of the WAL files that were copied, in ascending order
+  // The numbers of the WAL files that were copied into memory, in ascending order.
   std::vector<std::uint64_t> held;
-  std::uint64_t retired_max = 0;  // the highest WAL number that became obsolete while copying
+  // The highest number of a WAL file that became obsolete while it was being copied.
+  std::uint64_t retired_max = 0;
 };
 
 Result<HeldLogs> HoldLogs(EngineContext& context, ReadOnlyFileSystem& files, std::uint64_t lowest) {
@@ -86,10 +88,10 @@ std::set<std::uint64_t> TablesOf(const ManifestState& state) {
   return numbers;
 }
 
-// Returns an error if a table or a manifest edit has been lost. The check can fail falsely while
-// another process is adding and removing tables, so a failure is ignored if the manifest has
-// changed in the meantime. That is safe, because the other process made the same check when it
-// opened the database.
+// Returns an error if a table or a manifest edit has been lost. The check can report a false error
+// while another process is adding and removing tables. An error is therefore ignored if the
+// manifest has changed in the meantime. Ignoring it is safe, because the other process made the
+// same check when opening the database.
 Status CheckNothingLost(EngineContext& context, const Manifest& manifest) {
   const Status checked = CheckTables(context, manifest);
   if (checked.ok()) return checked;

@@ -23,8 +23,8 @@ Result<std::string> ReadFront(File& file, std::size_t size) {
   return bytes;
 }
 
-// Returns the offset just after the last nonzero byte of `file`. The preallocated zeros after it do
-// not need to be copied.
+// Returns the offset just after the last nonzero byte of `file`. The rest of the file holds
+// preallocated zeros, which do not need to be copied.
 Result<std::uint64_t> WrittenEnd(File& file, std::uint64_t size) {
   std::string piece(kPieceBytes, '\0');
   std::uint64_t end = 0;
@@ -114,9 +114,9 @@ Result<ReadOnlyFileSystem::LogState> ReadOnlyFileSystem::HoldLog(const std::stri
   }
   File& file = **opened;
   auto held = std::make_shared<Held>();
-  // The WAL must be copied from its newest records to its oldest. Start with the front of the file,
-  // which holds the header and the staging area where the newest records are collected
-  // (wal/log_stage.h).
+  // Copy the beginning of the WAL file first, because records must be copied from newest to oldest.
+  // The beginning holds the header and the staging area, a small buffer in which the newest records
+  // are collected (wal/log_stage.h).
   ASSIGN_OR_RETURN(held->bytes, ReadFront(file, kLogDataStart));
   ASSIGN_OR_RETURN(held->size, file.Size());
   ASSIGN_OR_RETURN(const std::uint64_t end, WrittenEnd(file, held->size));
@@ -127,8 +127,8 @@ Result<ReadOnlyFileSystem::LogState> ReadOnlyFileSystem::HoldLog(const std::stri
     rest -= size;
     ASSIGN_OR_RETURN(const std::size_t got,
                      file.ReadAt(rest, std::span<char>(held->bytes).subspan(rest, size)));
-    // A short read means that the file has shrunk. The writer never truncates a WAL file that it
-    // still needs, so this one is obsolete.
+    // A short read means that the file has shrunk. The writing process never truncates a WAL file
+    // that it still needs, so this file must be obsolete.
     if (got < size) return LogState::kObsolete;
   }
   ASSIGN_OR_RETURN(const std::string after, ReadFront(file, kFileHeaderSize));

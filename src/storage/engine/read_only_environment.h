@@ -35,14 +35,14 @@ class ReadOnlyFileSystem final : public FileSystem {
   explicit ReadOnlyFileSystem(std::shared_ptr<FileSystem> base) : base_(std::move(base)) {}
 
   enum class LogState : std::uint8_t {
-    kHeld,      // The log was copied, and Open(path) now reads the copy.
-    kUnused,    // The log was still being created, and had no records when the call began.
-    kObsolete,  // The log was deleted, renamed or recycled during the call.
+    kHeld,      // The WAL file was copied, and Open(path) now reads the copy.
+    kUnused,    // The WAL file was still being created, and had no records when HoldLog was called.
+    kObsolete,  // The WAL file was deleted, renamed or recycled while HoldLog was copying it.
   };
-  // Copies the WAL file at `path` into memory, and returns the outcome. The file is copied from the
-  // newest records to the oldest: first the staging area (wal/log_stage.h), and then the rest from
-  // the end to the beginning. When a record is copied, all older records have already been written,
-  // so concurrent appends cannot leave a gap in the copy.
+  // Copies the WAL file at `path` into memory, and returns the outcome. Records are copied from
+  // newest to oldest. The staging area, which buffers the newest records (wal/log_stage.h), comes
+  // first, and the rest of the file is then copied backward. When a record is copied, all older
+  // records have already been written, so concurrent appends cannot leave a gap in the copy.
   Result<LogState> HoldLog(const std::string& path, std::uint64_t number);
   // Returns the memory used by the copies of WAL files, in bytes.
   std::uint64_t held_bytes() const;
@@ -77,7 +77,9 @@ class ReadOnlyFileSystem final : public FileSystem {
   class HeldFile;
   struct Held {
     std::string bytes;
-    std::uint64_t size = 0;  // the size of the file; everything after `bytes` is zero
+    // The size of the WAL file. The part of the file that was not copied into `bytes` holds only
+    // zeros.
+    std::uint64_t size = 0;
   };
 
   class HeldTable;

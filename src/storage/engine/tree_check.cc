@@ -24,7 +24,8 @@ namespace {
 using Passed = std::function<void(const FileMetadata&)>;
 
 // Iterates over one level 0 table, or over all tables of a deeper level in order. Unlike
-// LevelIterator, it expects corruption, and continues with the next table if one cannot be read.
+// LevelIterator, this class tolerates corruption. If a table cannot be read, iteration continues
+// with the next table.
 class Run {
  public:
   Run(int level, std::span<const TableRef> tables, const Passed& passed)
@@ -182,8 +183,9 @@ class TreeCheck {
     std::uint64_t more = 0;
   };
 
-  // Records which tables of `run` have range tombstones. The caller must append `run` to runs_
-  // right after this call, because the record refers to it by that index.
+  // Adds the tables of `run` that have range tombstones to ranges_. The new element of ranges_
+  // identifies the run by its future index in runs_, so the caller must append `run` to runs_ right
+  // after this call.
   void AddRanges(int level, std::span<const TableRef> run) {
     std::vector<TableRef> tables;
     std::copy_if(run.begin(), run.end(), std::back_inserter(tables),
@@ -204,9 +206,9 @@ class TreeCheck {
             TrailerSeqno(run.trailer()), EscapeBytes(run.user_key()), last_.table->path());
       });
     } else if (same_key && number < last_.run) {
-      // The merge returns the versions of a key newest first, so this entry is older than the
-      // previous one. It is also stored in a shallower run, so a lookup would wrongly find the
-      // older version first.
+      // Report an older version that is stored above a newer version of the same key, because a
+      // lookup would find the older one first. The merging iterator returns versions newest first,
+      // so the current entry is the older one.
       Complain(run, last_.number, [&] {
         return fmt::format(
             "level {} holds {} @ {}: expected every version below it to be older, found @ {} in "
@@ -244,9 +246,10 @@ class TreeCheck {
     }
   }
 
-  // Checks the current entry of `run` against the range tombstones of another run. A range
-  // tombstone that covers the entry's key must be older than the entry if it is in a deeper run,
-  // and newer if it is in a shallower run.
+  // Checks that the current entry of `run` is consistent with `ranges`, the range tombstones of
+  // another level or level 0 table. Only tombstones that cover the entry's key matter. A tombstone
+  // that is stored deeper in the tree than the entry must be older than the entry. A tombstone that
+  // is stored higher in the tree must be newer.
   void CheckRanges(Run& run, std::size_t number, RunRanges& ranges) {
     if (ranges.run() == number) return;
     const Seqno seqno = TrailerSeqno(run.trailer());
@@ -273,7 +276,8 @@ class TreeCheck {
   }
 
   std::vector<Run> runs_;
-  std::vector<RunRanges> ranges_;  // one element for each run that has range tombstones
+  // One element for each level 0 table or deeper level that has range tombstones.
+  std::vector<RunRanges> ranges_;
   std::vector<Seen> last_of_run_;
   Seen last_;
   // The problems found, keyed by the file numbers of the two tables that contradict each other.

@@ -11,8 +11,8 @@
 namespace beachdb {
 namespace {
 
-// A scan steps over up to this many consecutive invisible entries one at a time. If there are more,
-// it skips the rest with a seek.
+// A scan steps over at most this many consecutive invisible entries one at a time. If more follow,
+// the scan skips the rest with a seek.
 constexpr int kStepsBeforeSeek = 8;
 
 // These constants control how scans remember key ranges that hold only deleted keys (see
@@ -84,9 +84,10 @@ void DbIterator::PayDebts(std::uint64_t seeks) {
   const std::uint64_t steps = std::exchange(steps_, 0);
   std::uint64_t dead = dead_.Droppable() - std::exchange(dead_paid_, dead_.Droppable());
   if (dead > 0) {
-    // The scan does not know which of the skipped entries were due to the active memtable and which
-    // to tables. Charge the memtable for up to two entries per tombstone that it holds (the
-    // tombstone and one deleted value), and charge level 0 for the rest.
+    // Attribute the skipped entries to the active memtable and to level 0. The scan does not know
+    // where the tombstones that hid them are stored, so this is an estimate. Attribute up to two
+    // entries to each tombstone in the memtable (the tombstone itself and one deleted value), and
+    // the rest to level 0.
     const std::uint64_t fresh = std::min(dead, 2 * state_->active->tombstones());
     if (fresh > 0) context_.deletion_debt.Charge({.dead = fresh});
     dead -= fresh;
@@ -165,7 +166,7 @@ ScanExplanation DbIterator::Explain() const {
   explanation.upper = upper_;
   explanation.snapshot = snapshot_;
   for (const LevelView& level : state_->levels) explanation.files_outside += level.tables().size();
-  bool active = true;  // the first source
+  bool active = true;  // true for the first source, which is the active memtable
   for (const RunIterator& source : merge_.sources()) {
     ExplainedRun run;
     if (const LevelIterator<LevelRun>* disk = source.disk()) {
@@ -289,9 +290,10 @@ void DbIterator::SeekForward(std::string_view target) {
   const std::uint64_t expired = dead_.expired;
   FindForward(false);
   if (dead_.tombstones < noteworthy || dead_.expired != expired || !status_.ok()) return;
-  // The seek passed many tombstones, so report the range that it crossed as empty. End that range
-  // just after the last tombstone, not at the next live key. In a drained queue, new keys are
-  // inserted right after the last tombstone, and they would split a longer range.
+  // The seek passed many tombstones, so record the keys that it crossed as an empty range that
+  // later scans can skip. End the range just after the last tombstone, not at the next live key. If
+  // the keys form a queue, new keys are inserted right after the last tombstone, and would split a
+  // range that extended further.
   const std::string end = KeySuccessor(done_key_.view());
   empty.Note(target, valid_ ? std::min<std::string_view>(end, key_) : end, snapshot_);
 }
@@ -333,8 +335,9 @@ void DbIterator::Next() {
 void DbIterator::FindLead() {
   std::string_view end = upper_;
   if (deleted_ != nullptr) [[unlikely]] {
-    // The fast path in Next does not check range tombstones. Do not use it if one covers the
-    // current key, and otherwise make it stop where the next range tombstone may begin.
+    // The fast path in Next does not check range tombstones. If a range tombstone covers the
+    // current key, do not use the fast path. Otherwise, stop the fast path where the next range
+    // tombstone may begin.
     if (deleted_->At(key_) != 0) return;
     const std::string_view clear = deleted_->here().end;
     if (end.empty() || (!clear.empty() && clear < end)) end = clear;
@@ -364,9 +367,10 @@ void DbIterator::CountDead(int seen, int hidden, bool shown) {
   if (!shown) ++(fate_ == Fate::kExpired ? dead_.expired : dead_.tombstones);
 }
 
-// Takes the current entry of merge_, which must be visible in the snapshot, as the newest version
-// of its key so far. A reverse scan sees versions oldest first, so each call for a key overrides
-// the previous one. Returns true and sets value_ if the entry is a live value.
+// Records the current entry of merge_ as the newest version of its key seen so far. The entry must
+// be visible in the snapshot. A reverse scan sees versions oldest first, so a later call for the
+// same key replaces the result of an earlier call. Returns true and sets value_ if the entry is a
+// live value.
 bool DbIterator::NoteVersion() {
   const std::uint64_t trailer = merge_.trailer();
   if (deleted_ != nullptr || IsExpiring(TrailerKind(trailer))) [[unlikely]] {
@@ -397,9 +401,9 @@ bool DbIterator::NoteRareVersion(std::uint64_t trailer) {
   return true;
 }
 
-// If the current table is entirely older than a range tombstone that covers the current key, skips
-// backward over the deleted entries with a seek and returns true. Otherwise, returns false without
-// moving merge_.
+// Tries to skip backward over range-deleted entries with one seek, and returns true if it did.
+// Skipping is possible if a range tombstone covers the current key and is newer than every entry in
+// the current table. If the function returns false, merge_ has not moved.
 bool DbIterator::SkippedBack() {
   const Seqno covering = deleted_->At(merge_.user_key());
   if (covering == 0 || !deleted_->status().ok() || !merge_.current().MaySkip(covering)) {
@@ -412,9 +416,10 @@ bool DbIterator::SkippedBack() {
   return true;
 }
 
-// Avoids stepping through every version of a key in a reverse scan. It seeks to the newest visible
-// version, records it, and then moves merge_ before all versions of the key. Returns true if the
-// key has a live value. `shown` says whether the versions seen so far gave it a live value.
+// Finishes the current key of a reverse scan with seeks, instead of stepping through all of its
+// versions. The function seeks to the newest visible version, processes that version, and then
+// moves merge_ before all versions of the key. Returns true if the key has a live value. `shown` is
+// true if the newest version seen before this call was a live value.
 bool DbIterator::JumpedBack(bool shown) {
   RARE_BRANCH("iterator_jumps_back");
   ++dead_.jumps;
@@ -454,8 +459,8 @@ void DbIterator::FindReverse() {
       merge_.Prev();
       if (!merge_.Valid() || !(done_key_ == merge_.user_key())) [[likely]]
         break;
-      // merge_ is now at a newer version of the same key, so the loop will step again. Copy the
-      // value found so far, because a second step may release the block that it points into.
+      // merge_ is now at a newer version of the same key, so the loop will call Prev again. Copy
+      // the value found so far, because that call may release the block that value_ points into.
       if (shown && value_.data() != value_copy_.data()) CopyValue(value_);
     }
     if (!merge_.Valid() && !merge_.status().ok()) break;

@@ -62,9 +62,9 @@ class DbIterator {
   void Next();
   void Prev();
 
-  // Returns true in the process that opened the database, and false in a forked child. A child must
-  // not reposition or destroy the iterator. It calls Refuse instead, which makes the iterator
-  // invalid and sets its error.
+  // Returns true in the process that opened the database, and false in a forked child. A child
+  // process must not reposition or destroy the iterator. The child calls Refuse instead, which
+  // makes the iterator invalid and sets an error status.
   bool IsHere() const { return context_.home.IsHere(); }
   void Refuse() {
     valid_ = false;
@@ -105,9 +105,9 @@ class DbIterator {
   std::vector<RunIterator> OpenRuns(ScanKind kind);
   // Resets the iterator before a seek. Returns false if the bounds contain no keys.
   bool BeginSeek();
-  // Returns true if the entry with this trailer is a put with a TTL that has not expired. In that
-  // case, it sets `*value` to `stored` without the expiry time. Do not call this for a put without
-  // a TTL.
+  // Returns true if the entry with this trailer (seqno and kind) is a put whose TTL has not expired
+  // yet. In that case, `*value` is set to the user's value, which is `stored` with the expiry time
+  // removed. Do not call this function for a put without a TTL.
   bool Shows(std::uint64_t trailer, std::string_view stored, std::string_view* value);
   bool IsRangeDeleted(std::string_view key, std::uint64_t trailer) {
     return deleted_ != nullptr && deleted_->At(key) > TrailerSeqno(trailer);
@@ -126,14 +126,16 @@ class DbIterator {
   // REQUIRES: `target` is not below the lower bound, and stays valid during the call.
   void SeekForward(std::string_view target);
   void FindForward(bool skip_key);
-  // If done_key_ is in a key range that is known to hold only deleted keys (tree/empty_ranges.h),
-  // moves merge_ past that range and returns true.
+  // Returns true if done_key_ is in a key range that is known to hold only deleted keys
+  // (tree/empty_ranges.h). In that case, merge_ is moved past the range.
   bool LeftEmptyRange();
-  // Sets up the fast path of Next. It counts the following entries in the current table block that
-  // come before the next key of every other input, and stores the count in lead_.
+  // Sets up the fast path of Next, which reads directly from one table block without merging. The
+  // function counts how many of the block's next entries sort before the next key of every other
+  // input. It stores that count in lead_.
   void FindLead();
   // Returns a view of the seek target that stays valid while merge_ moves. If `target` points into
-  // the current key() or value(), moving would invalidate it, so it is copied first.
+  // the current key() or value(), the target is copied, because moving merge_ would invalidate that
+  // memory.
   std::string_view Held(std::string_view target);
   void FindReverse();
   [[gnu::always_inline]] inline bool NoteVersion();  // inlined, as every reverse step calls it
@@ -160,8 +162,8 @@ class DbIterator {
 
   std::unique_ptr<DeletedRanges> deleted_;  // nullptr if there are no range tombstones
   std::optional<Moment> now_;               // the time for TTL checks; read once per iterator
-  // In a reverse scan, the reason why the newest version of the current key seen so far is not a
-  // live value.
+  // In a reverse scan, says whether the current key is deleted, range-deleted or expired. The field
+  // is meaningful only if the newest version seen so far is not a live value.
   Fate fate_ = Fate::kDeleted;
   // In a reverse scan, the number of range-deleted entries passed since the last live key.
   int range_deleted_in_a_row_ = 0;
@@ -172,8 +174,8 @@ class DbIterator {
   MergingIterator<RunIterator> merge_;
   Direction direction_ = Direction::kForward;
   bool valid_ = false;
-  // The number of following entries that Next can take directly from one table, without going
-  // through merge_, because no other input has a key before them.
+  // The number of upcoming entries that Next can read directly from one table, bypassing the
+  // merging iterator. These entries sort before the next key of every other input.
   std::uint32_t lead_ = 0;
   // The iterator of the table that Next reads directly while lead_ is greater than 0.
   TableIterator* leader_ = nullptr;
@@ -181,12 +183,12 @@ class DbIterator {
   // A copy of a user key. In a forward scan, it is the key whose older versions are being skipped.
   // In a reverse scan, it is the current key, and key_ points to this copy.
   KeyBuffer done_key_;
-  // A buffer for the seek target. It is used if the caller's target points into the current entry,
-  // or if the seek skips ahead over a range of deleted keys.
+  // Holds a copy of the seek target. A copy is needed if the caller's target points into the
+  // current entry, or if the seek replaces its target to skip a range of deleted keys.
   std::string target_;
   std::string_view value_;
-  // In a reverse scan, a copy of the current value. It is made if moving merge_ would invalidate
-  // the original.
+  // In a reverse scan, holds a copy of the current value. The value is copied only if moving merge_
+  // would invalidate the original.
   std::string value_copy_;
   Moment ends_;  // In a reverse scan, the expiry time of the current value, or 0 if it has no TTL.
   Status status_;

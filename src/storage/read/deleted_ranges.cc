@@ -77,8 +77,9 @@ Status DeletedRanges::Ask(Run& run, std::string_view key) const {
   }
   ASSIGN_OR_RETURN(run.table, (*table)->Open());
   run.here = run.table->ranges().Around(key, snapshot_);
-  // The table's answer says nothing about the range tombstones in the neighbouring tables, so
-  // narrow the interval to exclude their key ranges.
+  // Narrow the cached key interval (run.here) so that it excludes the key ranges of the
+  // neighbouring tables. The interval was computed from this table's range tombstones only, and the
+  // neighbouring tables have their own.
   run.here.begin = std::max(run.here.begin, std::string_view((*table)->file().smallest));
   if (const auto next = std::next(table); next != run.tables.end()) {
     const std::string_view begin = (*next)->file().smallest;

@@ -39,15 +39,16 @@ class DeletedRanges {
   static std::unique_ptr<DeletedRanges> Open(const ReadState& state, Seqno snapshot, Of what);
 
   // Returns the sequence number of the newest range tombstone that covers `key`, or 0 if there is
-  // none. On an error, it sets status() and returns a number higher than that of any entry. The
-  // next call then tries again.
+  // none. If a table cannot be read, the function sets status() and returns a sequence number that
+  // makes every entry look deleted. The next call tries to read the table again.
   Seqno At(std::string_view key) {
     if (!here_.Holds(key)) [[unlikely]]
       Find(key);
     return here_.seqno;
   }
-  // Returns the interval around the last key passed to At in which all keys have the same result.
-  // The next call to At may invalidate the bounds of the interval.
+  // Returns the key interval around the key that was last passed to At(). At() gives the same
+  // result for every key in this interval. The next call to At() may invalidate the bounds of the
+  // interval.
   const RangeStretch& here() const { return here_; }
   const Status& status() const { return status_; }
 

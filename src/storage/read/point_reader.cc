@@ -132,7 +132,8 @@ Result<bool> PointReader::SearchTable(TableSlot& slot, const Candidates& candida
                                       Notes& notes) {
   Table* table = slot.Pinned();
   notes.Table(slot, table);
-  std::shared_ptr<Table> held;  // keeps the table alive even if the table cache closes it
+  // Keeps the table alive even if the table cache closes it during the search.
+  std::shared_ptr<Table> held;
   if (table == nullptr) {
     if (memory_only_) return NotInMemory();
     RARE_BRANCH("get_opens_table");
@@ -175,7 +176,8 @@ Result<bool> PointReader::SearchTable(TableSlot& slot, const Candidates& candida
   if (covering != 0 && TrailerSeqno(hit->table.trailer) <= covering) [[unlikely]] {
     return IsRangeDeleted(Finding::kAbsent, covering, hit, notes);
   }
-  // The value must outlive `held`, so take a reference to its block before the table can close.
+  // The value must stay valid after `held` releases the table, so take a reference to the block
+  // that stores the value.
   if (held != nullptr && !hit->table.pin) hit->table.pin = BlockRef(hit->table.block);
   Decide(hit->table.trailer, hit->table.value, hit);
   notes.Outcome(FindingOf(hit->table.trailer, hit->found), TrailerSeqno(hit->table.trailer));
@@ -252,9 +254,10 @@ void PointReader::PrefetchFromMemTable(std::span<const Lookup> lookups) const {
   if (count > 1) state_.active->Prefetch({keys.data(), count});
 }
 
-// Starts a staged search (TableProbe) in the newest table whose filter matches the key, and returns
-// true. That table nearly always holds the key. Returns false if no table matches, or if the lookup
-// needs the general code in SearchTables.
+// Starts an incremental search (TableProbe) for the key and returns true. The search uses the
+// newest table whose filter says that the key may be present, because that table nearly always
+// holds the key. Returns false if no filter matches, or if the lookup must use the general code in
+// SearchTables.
 bool PointReader::AimAtTable(Lookup& lookup) {
   const Candidates& candidates = lookup.candidates;
   for (; lookup.next < candidates.count && !candidates.more; ++lookup.next) {
@@ -273,9 +276,9 @@ bool PointReader::AimAtTable(Lookup& lookup) {
   return false;
 }
 
-// Reads, in one batch, the blocks that `lookups` need and that are not in the block cache, and then
-// searches those blocks. No read is wasted, because each of these blocks is the first that a
-// single-key Get would read too.
+// Reads the uncached blocks that `lookups` need from disk in one batch, and then searches those
+// blocks. No read is wasted, because a separate Get for each key would have to read the same
+// blocks.
 template <typename Answers>
 Status PointReader::ReadMissing(std::span<Lookup> lookups, std::size_t base, Answers& answers) {
   BlockBatch batch(context_.fs, fill_cache_, limit_);
@@ -328,8 +331,9 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
   bool missing = false;
   for (Lookup& lookup : lookups) {
     if (!lookup.aimed || lookup.probe.AskForBlock()) continue;
-    // The block is not cached. Read it in a batch, unless this is a memory_only lookup. In that
-    // case, abandon the probe, so that SearchTable can look for the block in the page cache.
+    // The block is not in the block cache, so mark it to be read from disk in a batch. A
+    // memory_only lookup must not wait for the disk. Such a lookup falls back to SearchTable
+    // instead, which can look for the block in the page cache.
     missing = lookup.aimed = !memory_only_;
   }
   if (missing) {
@@ -340,8 +344,9 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
     }
     for (Lookup& lookup : lookups) FinishProbe(lookup);
   }
-  // Copy or pin all values found so far before searching more tables. The values point into memory
-  // that only the epoch guard protects, and a further search may pause the guard to do I/O.
+  // Copy or pin all values found so far before searching more tables. Only the EpochGuard keeps the
+  // memory of those values from being freed, and a further search may release the EpochGuard
+  // temporarily to do I/O.
   for (std::size_t i = 0; i < lookups.size(); ++i) {
     if (lookups[i].hit.found) answers.Found(base + i, lookups[i].hit);
   }
@@ -361,15 +366,15 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
 template <typename Answers>
 Status PointReader::GetAll(std::size_t count, Answers& answers) {
   static_assert(kStride <= BlockBatch::kBlocksMax);
-  // If the application supplied the clock for TTLs, read it before starting the lookups. The epoch
-  // guard must be paused while user code runs. Doing that in the middle of a lookup could free
-  // cached blocks that the lookup still points into.
+  // If the application supplied its own clock for TTLs, read that clock before starting the
+  // lookups. The EpochGuard must be released while user code runs. Releasing it in the middle of a
+  // lookup would let other threads free cached blocks that the lookup still points into.
   if (!now_ && context_.expiry.is_callers())
     now_ = Unguarded([this] { return context_.expiry.Now(); });
   std::array<Lookup, kStride> lookups;
   for (std::size_t base = 0; base < count; base += kStride) {
-    // Briefly release the epoch guard between groups of keys. Holding it throughout a large lookup
-    // would keep other threads from freeing old memtables and blocks.
+    // Briefly release the EpochGuard between groups of keys. Holding the EpochGuard for the whole
+    // of a large lookup would keep other threads from freeing old memtables and blocks.
     if (base > 0) Unguarded([] {});
     const std::size_t size = std::min(kStride, count - base);
     RETURN_IF_ERROR(GetSome(std::span(lookups).first(size), base, answers));
@@ -386,8 +391,8 @@ Status PointReader::GetMany(std::span<const std::string_view> keys,
 
 void PointReader::LookupMany(std::span<KeyLookup> lookups, ReadState& state) {
   PinnedAnswers answers{lookups, state, context_.pinned_values};
-  // Look up a single key directly. The batched path only helps by overlapping the cache misses of
-  // several keys.
+  // If there is only one key, look it up directly. Batching is faster only with several keys, whose
+  // CPU cache misses can then overlap.
   if (lookups.size() == 1 && lookups[0].status.ok()) {
     PointHit hit;
     lookups[0].status = Get(lookups[0].key, &hit);

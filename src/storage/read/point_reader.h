@@ -50,9 +50,9 @@ struct PointHit {
   bool found = false;        // true if the key has a live value
   bool in_memtable = false;  // true if `value` points into a memtable, false for a table block
   std::string_view value;
-  // Details of the entry that the lookup found. table.trailer holds the seqno and kind of that
-  // entry or range tombstone, even if it came from a memtable, and is 0 if nothing was found. The
-  // other fields are set only if the entry came from a table block.
+  // Details of the entry or range tombstone that the lookup found. table.trailer holds its seqno
+  // and kind even if it came from a memtable, and is 0 if nothing was found. The other fields of
+  // `table` are set only for an entry from a table block.
   TableHit table;
 };
 
@@ -65,7 +65,7 @@ inline PinnedValue Pin(PointHit& hit, ReadState& state, PinnedValues& values) {
 
 class PointReader {
  public:
-  // REQUIRES: `state` was obtained while `guard` was held.
+  // REQUIRES: `state` was obtained while the EpochGuard `guard` was held.
   PointReader(EngineContext& context, EpochGuard& guard, const ReadState& state, Seqno snapshot,
               bool fill_cache)
       : context_(context),
@@ -74,7 +74,8 @@ class PointReader {
         snapshot_(snapshot),
         fill_cache_(fill_cache) {}
 
-  // Looks up `key` and fills in `*hit`, which is valid while both the guard and the reader exist.
+  // Looks up `key` and stores the result in `*hit`. The result is valid while both this reader and
+  // its EpochGuard exist.
   Status Get(std::string_view key, PointHit* hit) { return Get(key, hit, NoReadNotes()); }
   // Looks up `key`, and reports each step to `notes`, which is a NoReadNotes or a ReadNotes& (see
   // read/read_notes.h).
@@ -86,8 +87,8 @@ class PointReader {
   Status GetMany(std::span<const std::string_view> keys,
                  std::span<std::optional<std::string>> values);
   // Looks up many keys like GetMany, but pins the values instead of copying them, and stores a
-  // separate status for each key. Lookups whose status is already an error are left unchanged.
-  // `state` must be the ReadState that was passed to the constructor.
+  // separate status for each key. Elements of `lookups` whose status is already an error are
+  // skipped. `state` must be the ReadState that was passed to the constructor.
   void LookupMany(std::span<KeyLookup> lookups, ReadState& state);
   // Makes later lookups return kBusy instead of waiting for the disk.
   void StayInMemory() { memory_only_ = true; }
@@ -99,8 +100,8 @@ class PointReader {
 
  private:
   static constexpr std::size_t kCandidatesMax = 24;
-  // The number of keys that GetMany processes together. It is roughly the number of cache misses
-  // that one core can have outstanding.
+  // The number of keys that GetMany processes together. This is roughly the number of CPU cache
+  // misses that one core can have in flight at a time.
   static constexpr std::size_t kStride = 16;
 
   // The tables that may hold one key, newest first.
@@ -108,7 +109,9 @@ class PointReader {
     std::string_view key;
     std::uint64_t hash = 0;
     std::size_t count = 0;
-    bool more = false;  // true if `slots` overflowed; SearchTables then checks every table
+    // True if there are more candidate tables than the array `slots` can hold. SearchTables then
+    // checks every table.
+    bool more = false;
     TableSlot* slots[kCandidatesMax];
   };
 
@@ -140,14 +143,15 @@ class PointReader {
   // grown far beyond its limit, and the candidates do not fit in the array.
   template <typename Notes>
   Status SearchAllTables(const Candidates& candidates, PointHit* hit, Notes& notes);
-  // Searches one table. Returns true if that decides the lookup, with a value or with a deletion.
+  // Searches one table for the key. Returns true if the table holds a visible value or deletion for
+  // the key, so that older tables need not be searched.
   template <typename Notes>
   Result<bool> SearchTable(TableSlot& slot, const Candidates& candidates, PointHit* hit,
                            Notes& notes);
-  // Finishes the search of a table that has no visible version of the key. `covering` is the seqno
-  // of the table's range tombstone that covers the key, or 0 if there is none. If there is one,
-  // this marks `*hit` as deleted and returns true. Otherwise it returns false, and the lookup
-  // continues with older tables.
+  // Handles a table that has no visible version of the key, but may have a range tombstone that
+  // covers the key. `covering` is the seqno of that range tombstone, or 0 if there is none. If
+  // there is such a tombstone, the function marks `*hit` as deleted and returns true. Otherwise it
+  // returns false, and the lookup continues with older tables.
   template <typename Notes>
   static bool IsRangeDeleted(Finding why, Seqno covering, PointHit* hit, Notes& notes);
   // GetAll looks up `count` keys by calling GetSome for each group of up to kStride keys. `answers`
@@ -178,8 +182,8 @@ class PointReader {
   EngineContext& context_;
   EpochGuard& guard_;
   const ReadState& state_;
-  // A reference that keeps state_ alive while the epoch guard is paused. It is taken at the first
-  // pause.
+  // A reference that keeps state_ alive while the EpochGuard is temporarily released for blocking
+  // work. The reference is taken just before the first such release.
   ReadStateRef held_;
   std::optional<Moment> now_;  // the time for TTL checks; read from the clock on first use
   const Seqno snapshot_;

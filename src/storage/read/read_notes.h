@@ -44,8 +44,8 @@ class ReadNotes {
   ReadNotes(Clock& clock, GetExplanation& explanation)
       : clock_(clock), explanation_(explanation), last_(clock.MonotonicNanos()) {}
 
-  // Records the result for the next memtable. `seqno` is the sequence number of the version that
-  // was found, if any.
+  // Records the result of searching one memtable. Call this once per memtable, newest first.
+  // `seqno` is the sequence number of the version that was found, if any.
   void MemTable(Finding finding, Seqno seqno = 0);
   void Table(const TableSlot& slot, const beachdb::Table* open);
   BlockNotes Block() { return BlockNotes(&block_); }

@@ -62,9 +62,9 @@ class RunIterator {
   }
   LevelIterator<LevelRun>* disk() { return std::get_if<LevelIterator<LevelRun>>(&run_); }
   // Returns true if every entry in the current table is older than `seqno`, the seqno of a range
-  // tombstone. The caller may then skip the deleted entries with SkipTo, which moves to the first
-  // entry at or after `end`, or with SkipBackTo, which moves to the last entry before `begin`. Both
-  // stop early at a table that has newer entries (see level_iterator.h).
+  // tombstone. The caller may then skip the deleted entries with SkipTo or SkipBackTo. SkipTo moves
+  // to the first entry at or after `end`, and SkipBackTo moves to the last entry before `begin`.
+  // Both stop early at a table that has entries newer than the tombstone (see level_iterator.h).
   bool MaySkip(Seqno seqno) const { return disk() != nullptr && disk()->TableIsOlderThan(seqno); }
   void SkipTo(std::string_view end, Seqno seqno) { disk()->SkipTo(end, seqno); }
   void SkipBackTo(std::string_view begin, Seqno seqno) { disk()->SkipBackTo(begin, seqno); }

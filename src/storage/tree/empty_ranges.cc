@@ -13,8 +13,9 @@ namespace {
 
 constexpr std::size_t kEmptyRangesMax = 128;
 constexpr std::size_t kBoundMax = 1024;  // bytes
-// A put into an empty range splits the range in two. After this many splits, the range is
-// forgotten, because the application is evidently filling it with keys again.
+// When a key is put into a range that is recorded as empty, the range is split in two. After this
+// many splits, the range is forgotten, because the application is evidently filling it with keys
+// again.
 constexpr int kSplitsMax = 8;
 
 }  // namespace
@@ -56,16 +57,16 @@ void EmptyRanges::Adopt(const MemTable& active, Seqno sealed, Seqno visible) {
   }
   if (!note || note->since < sealed) return;
   if (note->since < visible) EndAtFirstPut(*note, active);
-  // Make the range valid only for snapshots taken after the next write. An existing iterator may
-  // still see a put in the range, if that put had expired and a compaction dropped it before the
-  // range was reported.
+  // Let only snapshots taken after the next write skip this range. An older iterator may still see
+  // a value in the range. That can happen if the value had expired, and a compaction dropped it
+  // before the range was reported as empty.
   note->since = visible + 1;
   if (note->begin < note->end) Insert(*std::move(note));
 }
 
-// Shortens the reported range `note` so that it ends at the first key that has been put since the
-// snapshot of the reporting iterator. The search is cheap, because it visits only entries that the
-// iterator has also visited or that were written since.
+// Shortens `note`, a key range that an iterator reported as empty. The range is cut off at the
+// first key that was put into it after the iterator took its snapshot. The search is cheap, because
+// it visits only entries that the iterator also visited, plus entries that were written later.
 void EmptyRanges::EndAtFirstPut(Range& note, const MemTable& active) const {
   MemTable::Iterator entry = active.NewIterator();
   std::string known_end;
@@ -83,10 +84,11 @@ void EmptyRanges::EndAtFirstPut(Range& note, const MemTable& active) const {
   }
 }
 
-// Adds `range` to the list. When the keys form a queue, each new range directly follows the
-// previous one. Older adjacent ranges are joined, but the newest is kept separate. A joined range
-// takes the newer `since` of its parts, so joining the newest would make all of it unusable for
-// iterators with slightly older snapshots.
+// Adds `range` to the list of empty key ranges. If the application uses its keys as a queue, each
+// new range directly follows the previous one. Adjacent older ranges are then joined, but the
+// newest range is kept separate. A joined range may be used only by snapshots that are new enough
+// for all of its parts (see `since`). Including the newest range would therefore make the whole
+// joined range unusable for slightly older iterators.
 void EmptyRanges::Insert(Range range) {
   Ranges ranges = *ranges_.load();
   auto first = FirstEndingAfter(ranges, range.begin);

@@ -41,22 +41,23 @@ class EmptyRanges {
   EmptyRanges(const EmptyRanges&) = delete;
   EmptyRanges& operator=(const EmptyRanges&) = delete;
 
-  // Returns false if no empty range is stored and none is waiting for Adopt. Callers use this cheap
-  // check to avoid calling the other functions.
+  // Returns true if any empty range is stored, or has been reported with Note and is waiting to be
+  // stored. This check is cheap, so callers use it to avoid calling the other functions.
   bool any() const { return any_.load(std::memory_order_relaxed); }
 
   // Reports that [begin, end) has no live key at `snapshot`. The report takes effect at the next
   // call to Adopt. Only the latest report is kept until then.
   void Note(std::string_view begin, std::string_view end, Seqno snapshot);
-  // If `key` is in a range that is empty at `snapshot`, stores the end of that range in `end` and
-  // returns true. `key` may point into `end`.
+  // Returns true if `key` is in a key range that is known to hold no live keys at `snapshot`. In
+  // that case, the end of the range is stored in `end`. `key` may be a view of the string `end`.
   bool EndOf(std::string_view key, Seqno snapshot, std::string& end) const;
 
   // Stores the range that was last reported with Note, so that iterators can skip it. The range is
   // cut off at the first key that has been put since the report. To find that key, `active` must
   // hold all writes with seqnos in (sealed, visible].
   void Adopt(const MemTable& active, Seqno sealed, Seqno visible);
-  // Removes each key that `batch` puts from the empty range that contains it, if there is one.
+  // Updates the ranges that are recorded as empty, so that they exclude every key that `batch`
+  // puts.
   // REQUIRES: the batch is valid and not visible yet.
   void Fill(std::string_view batch);
   // Forgets the ranges that were last stored or extended at or before `seqno`. Old ranges are not
@@ -83,8 +84,8 @@ class EmptyRanges {
   // list, and the old one is freed by epoch-based reclamation.
   SharedAtomic<const Ranges*> ranges_{new Ranges};
   Mutex mu_;
-  // The range that an iterator reported with Note and that Adopt has not processed yet. Its `since`
-  // field holds the iterator's snapshot.
+  // The key range that an iterator reported as empty by calling Note(), until Adopt() processes the
+  // report. The range's `since` field holds the seqno of the iterator's snapshot.
   std::optional<Range> note_ GUARDED_BY(mu_);
 };
 

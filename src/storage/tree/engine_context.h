@@ -120,9 +120,9 @@ struct EngineContext {
   IdleTimer idle{clock};
 };
 
-// Returns an empty memtable that counts against the memory budget until it is destroyed. The code
-// that fills it must charge its growth to the budget. `full_bytes` is the size at which it will be
-// considered full.
+// Returns an empty memtable that counts against the memory budget until the memtable is destroyed.
+// Code that inserts entries must charge the additional memory to the budget. `full_bytes` is the
+// size at which the memtable counts as full.
 inline MemTableRef NewMemTable(EngineContext& context, std::size_t full_bytes) {
   BlockCache& budget = context.blocks;
   auto* table = new MemTable(context.options.memtable, full_bytes, &context.memtable_pages);

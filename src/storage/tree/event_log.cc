@@ -11,8 +11,8 @@
 namespace beachdb {
 namespace {
 
-// Every line of EVENTS.log starts with these bytes. They are used to recognize that an existing
-// file was written by the database.
+// Every line of EVENTS.log starts with these bytes. The database checks for them to recognize an
+// existing file as its own event log.
 constexpr std::string_view kFirstBytes = R"({"time":")";
 
 constinit thread_local bool in_listener = false;  // true inside the listener of any database
@@ -46,7 +46,8 @@ Status EventLog::OpenAtPath() {
   return OkStatus();
 }
 
-// Shortens the file to its newest complete lines. A crash during this loses only old events.
+// Shortens EVENTS.log by keeping only its newest complete lines. A crash during this operation
+// loses only old events.
 Status EventLog::Cut() {
   std::string tail(kFileKept, '\0');
   ASSIGN_OR_RETURN(const std::size_t got, file_->ReadAt(file_end_ - kFileKept, tail));
@@ -134,8 +135,8 @@ void EventLog::LogListenerException(std::string_view thrown) const noexcept {
 }
 
 void EventLog::TellLocked() noexcept {
-  // If another call is already delivering events, it will also deliver the new ones before it
-  // stops.
+  // Return if another call is already delivering events. That call will also deliver the new events
+  // before it finishes.
   if (telling_) return;
   telling_ = true;
   for (;;) {
@@ -153,8 +154,9 @@ void EventLog::TellLocked() noexcept {
       Call(*listener, *event);
       mu_.Lock();
       called_ = nullptr;
-      // Advance to the next event, unless the listener was replaced during the call. SetListener
-      // has then reset heard_, so that the new listener starts from the oldest event in memory.
+      // Advance to the next event, unless the listener was replaced while it was running. In that
+      // case SetListener has reset heard_, so that the new listener starts from the oldest event in
+      // memory.
       if (listener == listener_) ++heard_;
       told_.NotifyAll();
     } else {
@@ -186,7 +188,8 @@ void EventLog::TellSoon() noexcept {
     });
     handed_over_ = true;
   } catch (const std::bad_alloc&) {
-    // Scheduling ran out of memory. The events stay queued until the next Tell or TellSoon.
+    // The delivery task could not be scheduled, because memory ran out. The events stay queued
+    // until the next call to Tell or TellSoon.
     return;
   }
 }

@@ -50,8 +50,9 @@ class EventLog {
   EventLog(FileSystem& fs, Clock& clock, const Logger& logger, std::string path)
       : fs_(fs), clock_(clock), logger_(logger), path_(std::move(path)) {}
 
-  // Starts writing events to EVENTS.log, beginning with those already recorded. `executor` runs the
-  // deliveries that TellSoon schedules, and is also used to wait for a delivery on another thread.
+  // Starts writing events to EVENTS.log, beginning with the events that are already recorded.
+  // `executor` runs the background tasks that deliver events to the listener (see TellSoon). It is
+  // also used to wait while another thread delivers events.
   // REQUIRES: the directory is locked, and no other thread uses this object yet.
   void OpenFile(Executor& executor) EXCLUDES(mu_);
 
@@ -61,8 +62,8 @@ class EventLog {
   void Tell() noexcept EXCLUDES(mu_);
   void TellSoon() noexcept EXCLUDES(mu_);
 
-  // Sets the listener, which first receives the recent events and then all new ones. An empty
-  // function removes the listener.
+  // Sets the event listener. The new listener first receives the recent events that are still in
+  // memory, and then every new event. Passing an empty function removes the listener.
   void SetListener(Listener listener) EXCLUDES(mu_);
   // Returns up to kRecentMax of the latest events, oldest first.
   std::vector<Event> Recent() const EXCLUDES(mu_);

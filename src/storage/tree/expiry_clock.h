@@ -46,15 +46,15 @@ class ExpiryClock {
     MutexLock lock(mu_);
     callers_ = read ? std::make_shared<const Reader>(std::move(read)) : nullptr;
     is_callers_.store(callers_ != nullptr, std::memory_order_relaxed);
-    // Mark the clock as in use only after installing it. Otherwise, a concurrent compaction could
-    // drop values based on the wall clock.
+    // Call Use(), which lets compactions remove expired values, only after the new clock is
+    // installed. Otherwise, a concurrent compaction could remove values based on the wall clock.
     Use();
   }
   // Returns true if Now calls the application's clock function.
   bool is_callers() const { return is_callers_.load(std::memory_order_relaxed); }
 
-  // Returns the current time and marks the clock as in use. A reader calls this when it finds a
-  // value with a TTL.
+  // Returns the current time, and allows compactions to remove expired values from now on (see
+  // Use). A reader calls this function when it finds a value with a TTL.
   Moment Now() {
     in_use_.store(true, std::memory_order_relaxed);
     const Moment now = Read();
@@ -66,9 +66,9 @@ class ExpiryClock {
   }
 
   static constexpr std::uint64_t kNever = ~std::uint64_t{0};
-  // Sets the callback that runs when Now finds that the time given to WakeAt has been reached. The
-  // callback runs on the thread that calls Now. Its argument is the time, in seconds, up to which
-  // expired values may be removed.
+  // Sets a callback that runs when a call to Now() finds that the time passed to WakeAt() has been
+  // reached. The callback runs on the thread that calls Now(). The callback's argument is a time in
+  // seconds, and values that expired by that time may be removed.
   // REQUIRES: WakeAt has not been called yet.
   void OnDue(std::function<void(std::uint64_t now)> tell) { tell_ = std::move(tell); }
   void WakeAt(std::uint64_t second) { wake_at_.store(second, std::memory_order_relaxed); }
@@ -84,15 +84,16 @@ class ExpiryClock {
   // they may not remove any.
   std::uint64_t Horizon() { return HeldBack(InUseNow()); }
 
-  // Keeps compactions from removing expired values that a replay of the application's own log could
-  // still need. `oldest_replayed` is given the current time. It returns the time of the oldest
-  // write that would be replayed after a crash, which then limits Horizon(). Both times are in
-  // seconds.
+  // Keeps compactions from removing expired values that the application may need when it replays
+  // its own log after a crash. The callback `oldest_replayed` receives the current time, and
+  // returns the time of the oldest write that would be replayed. Horizon() then never returns a
+  // later time. Both times are in seconds.
   void HoldBack(std::function<std::uint64_t(std::uint64_t now)> oldest_replayed) {
     oldest_replayed_ = std::move(oldest_replayed);
   }
-  // Returns the time, in seconds, to record as the start of a new memtable. Only HoldBack's
-  // callback needs that time, so this returns 0 if HoldBack was not called.
+  // Returns the time, in seconds, to record as the start time of a new memtable. Memtable start
+  // times are needed only by the callback that is passed to HoldBack(), so the result is 0 if no
+  // such callback is set.
   std::uint64_t AtMemTable() { return oldest_replayed_ ? InUseNow() : 0; }
 
  private:
@@ -115,7 +116,8 @@ class ExpiryClock {
   }
 
   Clock& wall_;
-  // The callback that was passed to HoldBack. It is empty if the database has its own WAL.
+  // Returns the time of the oldest write that the application would replay after a crash (see
+  // HoldBack). The function is empty if the database has its own WAL.
   std::function<std::uint64_t(std::uint64_t)> oldest_replayed_;
   std::atomic<bool> in_use_{false};
   std::atomic<bool> is_callers_{false};

@@ -76,8 +76,8 @@ class IdleTimer {
     if (executor_ == nullptr) return;
     const std::uint64_t now = clock_.MonotonicNanos();
     remind_at_ = std::min(remind_at_, now + nanos);
-    // Set an alarm only if the database is idle. Otherwise the timer is still ticking, and Tick
-    // runs the reminder when it is due.
+    // Set an alarm only if the database is idle, because the periodic timer is then stopped. While
+    // the timer is running, Tick calls the `remind` callback at the requested time.
     if (is_idle()) executor_->SetAlarm(remind_at_ - std::min(remind_at_, now), [this] { Ring(); });
   }
 
@@ -105,7 +105,8 @@ class IdleTimer {
     MutexLock lock(mu_);
     if (tell_ && TakeReminder(kNoReminder)) remind_();
   }
-  // If the pending reminder is due at `now`, clears it and returns true.
+  // Returns true if the time requested with RemindIn has been reached at `now`. In that case the
+  // request is cleared.
   bool TakeReminder(std::uint64_t now) {
     MutexLock lock(alarm_mu_);
     if (remind_at_ == kNoReminder || remind_at_ > now) return false;

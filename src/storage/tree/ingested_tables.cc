@@ -72,8 +72,9 @@ Status IngestedTables::Append(const Notes& tables) {
   }
   ASSIGN_OR_RETURN(const Holder holder, Look());
   if (holder == Holder::kForeign)
-    // Another program's file has the name INGESTED. Leave it alone and skip recording the tables,
-    // even though a crash may then leave a table file that is never cleaned up.
+    // A file named INGESTED exists, but belongs to another program. Do not modify that file, and do
+    // not record the ingested tables. As a result, a crash may leave a table file that is never
+    // cleaned up.
     return OkStatus();
   const bool exists = holder == Holder::kOurs;
   // FAILPOINT: ingest_note
@@ -82,8 +83,9 @@ Status IngestedTables::Append(const Notes& tables) {
   });
   if (!file.ok()) return file.error();
   ASSIGN_OR_RETURN(std::uint64_t end, (*file)->Size());
-  // A crash may have left an incomplete last line, so begin with a newline. If the file is too
-  // short to hold even its first word, overwrite it instead, so that it still starts with kLabel.
+  // A crash may have left an incomplete last line, so write a newline before the new lines. If the
+  // file is even shorter than kLabel, the word that starts every line, overwrite the file from the
+  // beginning instead. The file must always start with kLabel.
   if (end < kLabel.size()) end = 0;
   if (end > 0) lines.insert(0, 1, '\n');
   RETURN_IF_ERROR((*file)->WriteAt(end, lines));

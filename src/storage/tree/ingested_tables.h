@@ -26,20 +26,21 @@ namespace beachdb {
 
 class IngestedTables {
  public:
-  // Maps the file number of each ingested table in this database to the database ID and file number
-  // in the table's own header.
+  // Maps the file number of each ingested table to the identity stored in the table's header. That
+  // identity is the database ID and file number that the table had when it was built.
   using Notes = std::map<std::uint64_t, FileIdentity>;
 
   IngestedTables(FileSystem& fs, const std::string& directory);
 
-  // Adds `tables` to the list and syncs it. Call this before the table files are created in the
-  // directory.
+  // Appends `tables` to the INGESTED file and syncs that file. Call this function before creating
+  // the table files in the database directory.
   Status Note(const Notes& tables) EXCLUDES(mu_);
 
   // Returns the listed tables. Lines that cannot be read are skipped.
   Notes Read() const EXCLUDES(mu_);
 
-  // Replaces the list with `live`. A failure is only logged, because the next open tries again.
+  // Rewrites the INGESTED file so that it lists only the tables in `live`. A failure is only
+  // logged, because the next open tries again.
   void Reset(const Notes& live, const Logger& logger) EXCLUDES(mu_);
 
  private:

@@ -121,9 +121,9 @@ Status LsmTree::InstallEdit(VersionEdit edit) {
   const VersionRef before = manifest_->state().version;
   RETURN_IF_ERROR(manifest_->Apply(std::move(edit)));
   const VersionRef after = manifest_->state().version;
-  // Mark the removed tables as obsolete before publishing the new ReadState, while the old one
-  // still keeps their TableSlots alive. Each file is then deleted when its last reader releases the
-  // slot.
+  // Mark the removed tables as obsolete before publishing the new ReadState. Until then, the old
+  // ReadState keeps their table cache entries (TableSlot) alive. The file of an obsolete table is
+  // deleted when the last reader releases its cache entry.
   MarkObsolete(*before, *after);
   ReadState* replaced = nullptr;
   {

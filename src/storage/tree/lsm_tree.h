@@ -41,8 +41,9 @@
 
 namespace beachdb {
 
-// Returns true if a manifest edit that failed with `refused` may still have reached the disk, so
-// that only recovery can tell. If this returns false, the edit had no effect (manifest/manifest.h).
+// Returns true if a manifest edit that failed with the error `refused` may have reached the disk
+// anyway. Only recovery can then determine whether the edit took effect. Returns false if the edit
+// certainly had no effect (manifest/manifest.h).
 inline bool MayBeInstalled(const Error& refused) {
   const Code code = refused.code();
   return code != Code::kNoSpace && code != Code::kInvalidArgument && code != Code::kCorruption;
@@ -51,8 +52,9 @@ inline bool MayBeInstalled(const Error& refused) {
 // Holds a memtable together with its WAL file and other metadata.
 struct MemTableRun {
   MemTableRef table;
-  // The WAL file of the memtable. It is nullptr until the first write. It stays nullptr for a
-  // recovered memtable, and if the application keeps its own log instead of the WAL.
+  // The WAL file of the memtable, or nullptr before the memtable's first write. The pointer is
+  // always nullptr for a recovered memtable, and if the application keeps its own log instead of
+  // the WAL.
   std::shared_ptr<LogWriter> log;
   std::uint64_t log_number = 0;     // a lower bound on the numbers of this memtable's WAL files
   std::vector<std::uint64_t> logs;  // numbers of the WAL files that hold this memtable's data
@@ -88,13 +90,14 @@ class LsmTree {
   // REQUIRES: the memtable is empty and has no WAL file.
   void GiveLog(std::shared_ptr<LogWriter> log);
 
-  // Makes the active memtable immutable and queues it for flushing, recording `last_seqno` and
-  // `applied_index` with it. `fresh` becomes the active memtable, and has no WAL file yet. `now` is
-  // its start time, from ExpiryClock::AtMemTable.
+  // Makes the active memtable immutable and queues it for flushing. `last_seqno` and
+  // `applied_index` describe the latest write in that memtable. `fresh` becomes the active
+  // memtable, and has no WAL file yet. `now` is the start time of `fresh`, from
+  // ExpiryClock::AtMemTable.
   void Switch(Seqno last_seqno, std::uint64_t applied_index, MemTableRef fresh, std::uint64_t now);
 
-  // Returns the oldest memtable that is waiting to be flushed. Its `table` is nullptr if there is
-  // none.
+  // Returns the oldest memtable that is waiting to be flushed. If no memtable is waiting, the
+  // `table` field of the result is nullptr.
   MemTableRun OldestWaiting() const;
   std::size_t waiting() const { return waiting_count_.load(std::memory_order_acquire); }
   // sealed() returns the number of memtables that have become immutable since Start, and flushed()
@@ -123,13 +126,14 @@ class LsmTree {
   // Makes the recovered manifest durable (Manifest::GoOn). This must succeed before any file is
   // deleted or any write is acknowledged.
   Status SettleManifest(const Logger& logger);
-  // Records an incompatible feature in the manifest (Manifest::AddFeature).
+  // Sets a feature flag in the manifest, so that releases without that feature refuse to open the
+  // database (Manifest::AddFeature).
   Status AddFeature(std::uint32_t feature);
-  // Returns the highest WriteOptions::applied_index up to which all batches have been flushed to
-  // tables, and so survive a power failure.
+  // Returns the highest WriteOptions::applied_index that is durable in tables. All batches up to
+  // that index have been flushed, so they survive a power failure.
   std::uint64_t durable_index() const { return durable_index_.load(std::memory_order_acquire); }
-  // Calls `look` with the number of the current manifest file, and returns its result. The file is
-  // not changed or replaced during the call.
+  // Calls `look` with the number of the current manifest file, and returns the result of `look`.
+  // The manifest file is not changed or replaced while `look` runs.
   template <typename Look>
   auto HoldManifest(Look look) {
     MutexLock lock(manifest_mu_);
@@ -140,8 +144,9 @@ class LsmTree {
   // Builds a ReadState from the current memtables and version, and makes it visible to readers.
   // Returns the previous ReadState, which the caller must pass to RetireState.
   [[nodiscard]] ReadState* PublishLocked() REQUIRES(mu_);
-  // Releases the tree's reference to a replaced ReadState, once no EpochGuard can still see it.
-  // This may free memory and delete files, so mu_ must not be held.
+  // Releases the tree's reference to a ReadState that has been replaced. The release is deferred
+  // until no reader under an EpochGuard can still be using that state. The call may free memory and
+  // delete files, so mu_ must not be held.
   static void RetireState(ReadState* state);
   void MarkObsolete(const Version& before, const Version& after);
 

@@ -46,11 +46,12 @@ std::size_t OpenTables::CloseUnused(std::size_t count) {
 std::shared_ptr<OpenTables::Permit> OpenTables::Take(std::size_t files_max) {
   const std::size_t most = files_max / 2;
   const std::size_t now = count();
-  // At the limit, close idle tables to make room. Close a few more than needed, because finding
-  // idle tables scans all tables and should not be repeated for every open.
+  // If the limit on open tables is reached, close some idle tables. Close a few more than needed,
+  // because finding idle tables requires a scan of all tables, which is too slow to repeat for
+  // every open.
   if (now >= most && CloseUnused(now - most + most / 16 + 1) == 0) return nullptr;
-  // Allow the count to exceed the limit by half. A table that was just closed above still counts
-  // until its last reader has released it.
+  // Allow the number of open tables to exceed the limit by 50%. This slack is needed because the
+  // tables that were just closed still count as open until their last readers release them.
   return count() < most + most / 2 ? std::make_shared<Permit>(*this) : nullptr;
 }
 
@@ -60,7 +61,7 @@ std::shared_ptr<OpenTables::Permit> OpenTables::TakeForGood(std::size_t files_ma
 
 bool OpenTables::CloseUnusedFiles() {
   constexpr std::size_t kAtOnce = 16;
-  // Do nothing if this thread holds an EpochGuard. The guard would keep the closed tables from
+  // Do nothing if this thread holds an EpochGuard. The EpochGuard would keep the closed tables from
   // being destroyed, so closing them would not release any file descriptors.
   if (UnderEpochGuard() || OfProcess().CloseUnused(kAtOnce) == 0) return false;
   DrainRetiredWithin(std::chrono::milliseconds(100));

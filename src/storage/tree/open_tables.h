@@ -25,7 +25,8 @@ class TableCache;
 class OpenTables {
  public:
   static OpenTables& OfProcess();
-  OpenTables();  // Only OfProcess may call this.
+  // Do not call this constructor directly. Use OfProcess() to get the single instance.
+  OpenTables();
 
   // Counts one open table against the limit for as long as the permit exists. Keep the permit until
   // the table's file is closed.
@@ -44,9 +45,9 @@ class OpenTables {
 
   std::size_t count() const { return count_.load(std::memory_order_relaxed); }
 
-  // These functions register and unregister a cache whose idle tables may be closed. After Remove
-  // returns, this class holds none of the cache's tables. Remove must be called before the cache's
-  // executor is destroyed.
+  // These functions register and unregister a table cache. OpenTables may close the idle tables of
+  // any registered cache. After Remove returns, OpenTables holds no reference to any of that
+  // cache's tables. Remove must be called before the cache's executor is destroyed.
   void Add(TableCache& cache) EXCLUDES(mu_);
   void Remove(TableCache& cache) EXCLUDES(mu_);
 
@@ -54,8 +55,9 @@ class OpenTables {
   // descriptor limit of the process. Returns nullptr if the limit is reached and all open tables
   // are in use.
   std::shared_ptr<Permit> Take(std::size_t files_max) EXCLUDES(mu_);
-  // Returns a permit for a table that will stay open even when it is idle. Returns nullptr if half
-  // of the limit on open tables is already used. Unlike Take, it never closes other tables.
+  // Returns a permit for a table that will stay open even when it is idle. Returns nullptr if the
+  // number of open tables has already reached half of the limit. Unlike Take, this function never
+  // closes other tables.
   std::shared_ptr<Permit> TakeForGood(std::size_t files_max);
 
  private:

@@ -25,10 +25,10 @@ MergePrices PricesOfMerges(const Version& version, int base_level, const Compact
   const std::uint64_t above = SizeOf(runs);
   const std::uint64_t bytes = above + SizeOf(base);
   const std::uint64_t entries = EntriesOf(runs) + EntriesOf(base);
-  // Estimate the cost of compacting all of level 0 at twice its actual size. Data that is being
-  // read is mostly cached, so the compaction has the extra work of caching the new tables. When
-  // counting the level 0 tables, treat all small ones as one, because they can cheaply be merged
-  // into one.
+  // Estimate the cost of compacting all of level 0, with the entry and byte counts doubled. The
+  // doubling accounts for the extra work of putting the new tables into the block cache, since data
+  // that is being read is mostly cached. Then count the level 0 tables. All small tables together
+  // count as one, because they can cheaply be merged.
   prices.all = MergePrices::Of(2 * entries, 2 * bytes, compressed);
   prices.runs = runs.size() - (small.empty() ? 0 : small.size() - 1);
   // A compaction during idle time can merge level 0 into one large table. Count such a table as the
@@ -40,10 +40,10 @@ MergePrices PricesOfMerges(const Version& version, int base_level, const Compact
 }
 
 void ReadDebt::SetPrices(const MergePrices& prices) {
-  // Scale the cost that Charge adds per level 0 table. Its constants assume that level 0 is large
-  // relative to the level below. A small level 0 stays in the CPU caches and rarely holds the next
-  // key, so it costs reads as little as a quarter of that. The lower weight delays the compaction
-  // accordingly.
+  // Compute a weight for the estimated time that each level 0 table adds to a read. The constants
+  // in Charge assume that level 0 is large relative to the level below. A small level 0 stays in
+  // the CPU caches and rarely holds the next key, so its real cost can be as low as a quarter of
+  // the estimate. With a lower weight, reads take longer to trigger a compaction.
   constexpr double kLarge = 0.125;
   constexpr std::size_t kManyRuns = 4;
   const double weight = std::clamp(prices.share / kLarge, 0.25, 1.0);
@@ -78,7 +78,8 @@ ReadsAsk ReadDebt::Asks() const {
 }
 
 bool ReadDebt::Presses() const {
-  constexpr std::uint64_t kNoticeable = 16;  // the threshold is 1/16 of the compaction's cost
+  // Reads count as slowed once the time that they have lost reaches 1/16 of the compaction's cost.
+  constexpr std::uint64_t kNoticeable = 16;
   return std::max(Owed(), before_.load(std::memory_order_relaxed)) >=
          price_.load(std::memory_order_relaxed) / kNoticeable;
 }

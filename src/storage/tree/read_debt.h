@@ -47,9 +47,11 @@ namespace beachdb {
 struct ReadWork {
   std::uint64_t runs = 0;  // number of level 0 tables that each get and seek had to consider
   std::uint64_t gets = 0;
-  std::uint64_t seeks = 0;  // number of seeks; the cost of one covers the first steps after it
+  // The number of seeks. The estimated cost of a seek includes the first few iterator steps after
+  // it.
+  std::uint64_t seeks = 0;
   std::uint64_t steps = 0;  // number of calls to Next and Prev
-  std::uint64_t dead = 0;   // skipped entries that a compaction would drop
+  std::uint64_t dead = 0;   // the number of skipped entries that a compaction would drop
 };
 
 // The estimated costs of the possible compactions of level 0, in nanoseconds of CPU time.
@@ -93,38 +95,45 @@ class ReadDebt {
     if ((paid ^ (paid - nanos)) >= kLookEvery && Asks() != ReadsAsk::kNothing) tell_();
   }
   void SetPrices(const MergePrices& prices);
-  // Resets the accumulated extra read time to zero. Call this once its cause is gone, which is
-  // after level 0 has been compacted into the level below, or after the active memtable has been
-  // replaced.
+  // Resets the counter of time that reads have lost to uncompacted data. Call this function once
+  // the cause of the slowdown is gone: after level 0 has been compacted into the level below, or
+  // after the active memtable has been replaced.
   void Forgive();
-  // Reduces the accumulated extra read time after a compaction has eliminated `gone` level 0 tables
-  // and `left` tables remain. It subtracts the share gone / (gone + left), because that share was
-  // caused by tables that no longer exist and does not justify compacting the rest.
+  // Reduces the counter of time that reads have lost to level 0, after a compaction has eliminated
+  // some level 0 tables. `gone` tables were eliminated and `left` tables remain. The counter is
+  // reduced by the fraction gone / (gone + left). That fraction was caused by the eliminated
+  // tables, so it does not justify compacting the remaining ones.
   // REQUIRES: gone > 0.
   void Forgive(std::size_t gone, std::size_t left);
 
-  // Returns the level 0 compaction, if any, that the accumulated extra read time justifies.
+  // Returns which compaction of level 0, if any, is worth running, given the time that reads have
+  // lost searching level 0.
   ReadsAsk Asks() const;
-  // Returns true if level 0 slows down reads enough that an early compaction is worthwhile. The
-  // threshold is an accumulated extra read time of a sixteenth of the compaction's cost. The time
-  // that had accumulated before the last reset is tested too, as a sign that reads are ongoing.
+  // Returns true if level 0 slows down reads enough that an early compaction is worthwhile. That is
+  // the case once reads have lost at least 1/16 of the time that the compaction would take. The
+  // result is also true if the lost time was that high just before the last Forgive(), because such
+  // reads are probably still going on.
   bool Presses() const;
 
  private:
   static constexpr std::uint64_t kFullWeight = 1024;
-  // Charge checks whether a compaction is due only after the calling thread has added about this
-  // many nanoseconds since its previous check.
+  // Limits how often Charge() checks whether a compaction is due. A thread checks again only after
+  // it has reported about this many more nanoseconds of read overhead.
   static constexpr std::uint64_t kLookEvery = 1u << 20;
 
   std::uint64_t Owed() const { return paid_.Sum() - forgiven_.load(std::memory_order_relaxed); }
 
   Counter paid_;
   std::atomic<std::uint64_t> forgiven_{0};
-  std::atomic<std::uint64_t> before_{0};  // the value of Owed() just before its last full reset
+  // The read overhead (Owed) that had accumulated when Forgive() last reset it to zero.
+  std::atomic<std::uint64_t> before_{0};
   std::atomic<std::uint64_t> price_{MergePrices::kNever};
   std::atomic<std::uint64_t> small_price_{MergePrices::kNever};
-  std::atomic<std::uint64_t> small_since_{0};  // the value of Owed() after level 0 last shrank
-  // Scales the read cost of each level 0 table. kFullWeight stands for a factor of 1.
+  // The read overhead (Owed) that remained after a compaction last reduced the number of level 0
+  // tables.
+  std::atomic<std::uint64_t> small_since_{0};
+  // A fixed-point factor that scales the estimated read overhead of each level 0 table. The value
+  // kFullWeight represents 1.0.
   std::atomic<std::uint64_t> weight_{kFullWeight};
   std::atomic<std::uint64_t> share_{kFullWeight};
   std::atomic<bool> many_runs_{false};

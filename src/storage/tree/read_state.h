@@ -93,11 +93,12 @@ struct ReadState {
   ReadState(const ReadState&) = delete;
   ReadState& operator=(const ReadState&) = delete;
 
-  // Returns a counted reference, for a scan, check or backup that uses the state after its
-  // EpochGuard ends.
+  // Returns a reference that keeps this state alive after the caller's EpochGuard is released.
+  // Scans, integrity checks and backups need such a reference.
   std::shared_ptr<ReadState> Take() const { return references_->Take(); }
-  // Adds a reference on behalf of a PinnedValue, which has room only for a raw pointer and not for
-  // a shared_ptr. `keeper` is the PinnedValues object that counts the database's pinned values.
+  // Adds a reference to this state on behalf of a PinnedValue. A PinnedValue can store only a raw
+  // pointer, not a shared_ptr. `keeper` is the PinnedValues object that counts the database's
+  // pinned values.
   void Ref(void* keeper) {
     keeper_.store(keeper, std::memory_order_relaxed);
     pins_.fetch_add(1, std::memory_order_relaxed);
@@ -114,10 +115,10 @@ struct ReadState {
 
  private:
   ~ReadState() = default;
-  // The reference count of this object. Each pinned value adds one, and all shared_ptrs from Take
-  // together add one. The count starts one higher, and the constructor removes that extra reference
-  // when it succeeds. If the constructor throws instead, the extra reference keeps the destructor
-  // of references_ from deleting the partly constructed object.
+  // The reference count of this object. Each pinned value counts as one reference, and all
+  // shared_ptrs from Take() together count as one. The count starts with one extra reference, which
+  // the constructor removes when it succeeds. If the constructor throws, the extra reference keeps
+  // the destructor of references_ from deleting the partly constructed object.
   std::atomic<std::uint32_t> pins_{2};
   std::atomic<void*> keeper_{nullptr};
   std::unique_ptr<SpreadPointer<ReadState>> references_ =

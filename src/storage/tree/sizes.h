@@ -13,15 +13,15 @@ namespace beachdb {
 
 inline constexpr std::size_t kMemTableMin = 64u << 10;
 
-// Returns the size in bytes at which a memtable is full. This is half of the write buffer, so that
-// flushes are smaller and twice as frequent. Memory is then freed sooner, and disk writes are
-// spread more evenly.
+// Returns the size in bytes at which a memtable is full, which is half of Options::write_buffer.
+// Compared with using the whole buffer, flushes are half as large and twice as frequent. Memory is
+// therefore freed sooner, and disk writes are spread more evenly.
 inline std::size_t MemTableBytes(const Options& options) {
   return std::max(options.write_buffer / 2, kMemTableMin);
 }
 
-// Returns the usual capacity of a WAL file. It must hold the data of one memtable plus the record
-// framing, which is largest for small entries.
+// Returns the usual capacity of a WAL file, in bytes. The file must hold the data of one memtable
+// plus the overhead of the WAL format, which is proportionally largest for small entries.
 inline std::uint64_t LogCapacity(const Options& options) {
   const std::uint64_t full = MemTableBytes(options);
   return kLogDataStart + full + full / 2 + std::min<std::uint64_t>(full, 1u << 20);
@@ -37,8 +37,9 @@ inline std::uint64_t FlushBytes(const Options& options, std::uint64_t bytes) {
   return bytes + bytes / 8 + bytes / options.block_size * kBlockFraming + kConstant;
 }
 
-// Returns the size to which the disk space reserve (space_reserve.h) shrinks back after an
-// unusually large batch has been flushed. This is enough to flush the active memtable and two
+// Returns the normal size of the disk space that is reserved for flushing on a full disk
+// (space_reserve.h). An unusually large batch can enlarge the reserve, which shrinks back to this
+// size after that batch is flushed. The size is enough to flush the active memtable and two
 // immutable ones, so a steady load never has to resize the reserve file.
 inline std::uint64_t ReserveKept(const Options& options) {
   return std::max(LogCapacity(options), 3 * FlushBytes(options, MemTableBytes(options) / 8 * 9));
@@ -49,8 +50,9 @@ inline CompactionLimits CompactionLimitsOf(const Options& options) {
   limits.table_size = options.table_size;
   limits.move_level0 = options.compression == Compression::kNone;
   limits.move_to_bottom = options.compression == options.bottom_compression;
-  // Make the level below level 0 as large as level 0 is when its compaction is triggered. A
-  // compaction of level 0 then rewrites only about one existing byte for each new byte.
+  // Set the target size of the level below level 0 to the size that level 0 has when it is due for
+  // compaction. A compaction of level 0 then rewrites only about one existing byte for each new
+  // byte.
   limits.base_size = std::max<std::uint64_t>(
       options.table_size,
       std::uint64_t{MemTableBytes(options)} * static_cast<std::uint64_t>(limits.level0_files));

@@ -37,15 +37,16 @@ class SnapshotList {
     live_.erase(live_.find(seqno));
   }
 
-  // Returns the seqnos of the live snapshots in ascending order. A flush or compaction must keep
-  // the version of each key that each of these snapshots sees, and the newest version.
+  // Returns the seqnos of the live snapshots in ascending order. For each key, a flush or
+  // compaction must keep the newest version, and every version that one of these snapshots sees.
   std::vector<Seqno> Live() const {
     MutexLock lock(mu_);
     return {live_.begin(), live_.end()};
   }
-  // Returns the seqnos of the live snapshots in ascending order, followed by the visible seqno. Use
-  // this instead of Live in a job that may see entries that are not visible yet. For example,
-  // ingested tables are added to the tree before they become visible.
+  // Returns the seqnos of the live snapshots in ascending order, followed by the seqno of the
+  // latest visible write. A job must use this function instead of Live() if it may encounter
+  // entries that readers cannot see yet. For example, ingested tables are added to the tree before
+  // they become visible.
   std::vector<Seqno> Readable() const {
     MutexLock lock(mu_);
     std::vector<Seqno> readable(live_.begin(), live_.end());

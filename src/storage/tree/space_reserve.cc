@@ -8,9 +8,9 @@
 
 namespace beachdb {
 
-// Returns true if a file exists at the path of the reserve file but was not created by the
-// database. The database never writes data to its reserve file, so a file that does not start with
-// zeros belongs to another program.
+// Returns true if another program has created a file with the name of the reserve file. The
+// database only allocates space for its reserve file and never writes data to it. A file that does
+// not start with zeros therefore cannot be the reserve file.
 bool SpaceReserve::IsForeignFile() const {
   const auto kind = fs_.KindOf(path_);
   if (!kind.ok() || *kind == NameKind::kNothing) return false;
@@ -82,13 +82,15 @@ void SpaceReserve::Refill() {
 
 Status SpaceReserve::Grow(std::uint64_t bytes) {
   const std::uint64_t wanted = std::max(bytes, minimum_.load(std::memory_order_relaxed));
-  // Grow the file if it is too small. If another program's file is at the reserve's path, leave it
-  // alone and report success, so that writes continue without a reserve.
+  // Grow the reserve file if it is too small. If another program has created a file with the same
+  // name, leave that file alone and report success. Writes then continue without reserved disk
+  // space.
   if (size_ < wanted && (size_ > 0 || !IsForeignFile())) {
     ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                      fs_.Open(path_, size_ == 0 ? OpenMode::kReplace : OpenMode::kReadWrite));
     if (Status allocated = file->Allocate(wanted); !allocated.ok()) {
-      // The failed call may have allocated all remaining space. Free it again.
+      // The failed attempt to grow the file may have allocated all remaining disk space. Truncate
+      // the file to free that space again.
       static_cast<void>(file->Truncate(size_));
       if (size_ == 0) Remove();
       return allocated;

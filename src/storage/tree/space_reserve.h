@@ -38,12 +38,12 @@ class SpaceReserve {
   void Open() EXCLUDES(mu_);
 
   bool held() const { return held_.load(std::memory_order_acquire); }
-  // Grows the reserve file to at least `bytes`, and to at least its minimum size. Between GiveUp
-  // and the next successful Regain, it returns kNoSpace without trying, because the freed space is
-  // meant for the flush or deletion that found the disk full.
+  // Grows the reserve file to at least `bytes`, and to at least its minimum size. Returns kNoSpace
+  // without trying if GiveUp() has freed the reserve and Regain() has not restored it yet. The
+  // freed space is meant for the flush or deletion that ran out of disk space.
   Status Hold(std::uint64_t bytes) EXCLUDES(mu_);
-  // Restores the reserve after GiveUp, with a size of at least `bytes`, so that held() is true
-  // again. Returns kNoSpace if the disk does not have enough free space.
+  // Reserves at least `bytes` of disk space again after GiveUp() has freed the reserve. On success,
+  // held() is true again. Returns kNoSpace if the disk does not have enough free space.
   // REQUIRES: no flush still needs the space.
   Status Regain(std::uint64_t bytes) EXCLUDES(mu_);
   // Records that flushing memtable number `memtable` may need `bytes` of disk space. Later calls to
@@ -57,9 +57,9 @@ class SpaceReserve {
   // Stops reserving space for the first `flushed` memtables, which have been flushed. The file
   // shrinks to the size that is still required, but not below `keep` bytes.
   void ReleaseTables(std::uint64_t flushed, std::uint64_t keep) EXCLUDES(mu_);
-  // After GiveUp, tries to grow the reserve file back to its minimum size before other files take
-  // the space. held() stays false until the write path calls Regain, because only the write path
-  // knows how much space its WAL file needs.
+  // Tries to create the reserve file again at its minimum size after GiveUp() has deleted it,
+  // before other files take the space. held() stays false until the write path calls Regain(),
+  // because only the write path knows how much space its WAL file needs.
   void Refill() EXCLUDES(mu_);
   void SetMinimum(std::uint64_t bytes) { minimum_.store(bytes, std::memory_order_relaxed); }
 

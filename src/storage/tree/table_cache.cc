@@ -11,8 +11,8 @@
 namespace beachdb {
 
 TableSlot::~TableSlot() {
-  // No other thread can reach the slot, so mu_ is not needed. Taking it would also violate the lock
-  // order, because the last reference may be released while OpenTables holds its lock.
+  // No other thread can reach this TableSlot any more, so mu_ is not needed. Taking mu_ would also
+  // violate the lock order, because this destructor may run while OpenTables holds its own lock.
   if (table_ != nullptr) CloseLater(UnpinLocked());
   cache_.Forget(*this);
   if (obsolete_.load(std::memory_order_acquire)) cache_.remove_(*file_);
@@ -42,9 +42,9 @@ Result<std::shared_ptr<Table>> TableSlot::Open() {
     cache_.memory_.fetch_add(opened->memory_usage(), std::memory_order_relaxed);
     cache_.open_.fetch_add(1, std::memory_order_relaxed);
   }
-  // If the open tables exceed their memory limit, close idle ones. This must happen after mu_ is
-  // released, because CloseIfIdle skips a locked slot, and this table may be the only one that can
-  // be closed.
+  // If the open tables exceed their memory limit, close idle tables. This must happen after mu_ is
+  // released, because CloseIfIdle skips any table whose mutex is held. The table that was just
+  // opened may be the only one that can be closed.
   if (cache_.memory_usage() > cache_.memory_max_) {
     const std::size_t goal = cache_.memory_max_ - cache_.memory_max_ / 16;
     cache_.CloseIdleWhile([&](std::size_t) { return cache_.memory_usage() > goal; });
@@ -60,22 +60,22 @@ void TableSlot::Fetch() {
 
 bool TableSlot::CloseIfIdle() {
   if (used_.exchange(false, std::memory_order_relaxed)) return false;
-  // Allocate before modifying the slot, so that the slot is unchanged if the allocation throws.
+  // Allocate before modifying this TableSlot, so that nothing has changed if the allocation throws.
   auto closing = std::make_unique<std::shared_ptr<SharedTable>>();
   if (!mu_.TryLock()) return false;
   if (table_ != nullptr) *closing = UnpinLocked();
   mu_.Unlock();
   if (*closing == nullptr) return false;
-  // Destroy the table as soon as its readers have finished, instead of on a background thread as
-  // CloseLater does. Otherwise, tables could be opened faster than that thread closes them.
+  // Destroy the table as soon as its readers have finished. Do not hand it to a background thread
+  // as CloseLater does, because tables could then be opened faster than that thread closes them.
   Retire(closing.release(),
          [](void* table) { delete static_cast<std::shared_ptr<SharedTable>*>(table); });
   return true;
 }
 
-// Closes the table on a background thread. Many tables are closed together after a compaction, and
-// evicting the blocks of each takes milliseconds. The reader that happens to release the last
-// reference should not bear that latency.
+// Closes the table on a background thread, so that the reader that happens to release the last
+// reference is not delayed. Closing a table takes milliseconds, because its blocks must be evicted
+// from the cache. After a compaction, many tables are closed at once.
 void TableSlot::CloseLater(std::shared_ptr<SharedTable> unpinned) {
   struct Closing {
     Executor& executor;
@@ -129,8 +129,9 @@ Result<std::shared_ptr<Table>> TableCache::OpenTable(const FileMetadata& file) {
   const std::size_t files_max = fs_.OpenFilesMax();
   const bool is_limited = files_max != std::numeric_limits<std::size_t>::max();
   auto place = is_limited ? OpenTables::OfProcess().Take(files_max) : nullptr;
-  // If no descriptor is available, for example because iterators use all open tables, map the file
-  // into memory. A mapped file needs no descriptor.
+  // If no file descriptor is available for the table, map the file into memory, because a mapped
+  // file needs no descriptor. This happens, for example, when iterators are using all open tables,
+  // so that none can be closed.
   const IoMode io = is_limited && place == nullptr ? IoMode::kMapped : io_;
   ASSIGN_OR_RETURN(std::unique_ptr<File> opened, fs_.Open(path, OpenMode::kRead, io));
   if (io == io_) NoteFallback(*opened);
@@ -153,8 +154,8 @@ void TableCache::NoteFallback(const File& file) {
 void TableCache::Forget(const TableSlot& slot) {
   MutexLock lock(mu_);
   const auto it = slots_.find(slot.file().number);
-  // Erase the map entry only if its slot is gone. SlotOf may already have created a new slot for
-  // the same file.
+  // Erase the map entry only if the TableSlot that it points to has been destroyed. SlotOf may
+  // already have created a new TableSlot for the same file.
   if (it != slots_.end() && it->second.expired()) slots_.erase(it);
 }
 
@@ -162,9 +163,9 @@ std::size_t TableCache::CloseIdle(std::size_t count) {
   return CloseIdleWhile([&](std::size_t closed) { return closed < count; });
 }
 
-// Chooses the tables to close with the CLOCK algorithm. It visits the tables in a circle, starting
-// after the one closed last. It clears the `used_` flag of each table, and closes the table if the
-// flag was already clear.
+// Chooses the tables to close with the CLOCK algorithm. The loop visits the tables in circular
+// order, starting after the table that was closed last. If a table's `used_` flag is set, the flag
+// is cleared. Otherwise the table is closed.
 template <typename More>
 std::size_t TableCache::CloseIdleWhile(More more) {
   std::size_t closed = 0;

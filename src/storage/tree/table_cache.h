@@ -48,14 +48,15 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
   Table* Pinned() {
     Table* table = pinned_.load(std::memory_order_acquire);
     // Mark the table as recently used. Skip the store if the flag is already set, so that readers
-    // do not contend for its cache line.
+    // on different cores do not contend for the flag's CPU cache line.
     if (table != nullptr && !used_.load(std::memory_order_relaxed)) {
       used_.store(true, std::memory_order_relaxed);
     }
     return table;
   }
 
-  // Returns the table, and opens it if necessary. If it is already open, this takes no lock.
+  // Returns the table, and opens its file if necessary. If the table is already open, this function
+  // takes no lock.
   Result<std::shared_ptr<Table>> Open();
 
   // Opens the table and schedules its prefetch into the page cache (tree/table_fetcher.h). Only the
@@ -66,11 +67,11 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
   // (background/range_deleted_tables.h).
   struct RangeDeleteStats {
     std::atomic<std::uint64_t> deleted_bytes{0};  // estimated size of the deleted data
-    // True if deleted_bytes also accounts for the range deletes that were issued before this
-    // TableSlot was created.
+    // True if deleted_bytes is complete. A new TableSlot starts with false, because the range
+    // deletes issued before its creation have not been counted yet.
     std::atomic<bool> known{false};
-    // The seqno up to which range deletes have already been applied to this table. The compaction
-    // that wrote the table dropped the data that they cover.
+    // The table holds no data that is covered by range deletes with this or a lower seqno. The
+    // compaction that wrote the table has already dropped that data.
     std::atomic<Seqno> purged_seqno{0};
   };
   RangeDeleteStats& range_delete_stats() { return range_delete_stats_; }
@@ -82,13 +83,13 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
  private:
   friend class TableCache;
   using SharedTable = SpreadPointer<Table>;
-  // Closes the table if it has not been used since the previous call, and returns true. Current
-  // readers may finish first, but this function does not wait for them. It returns false if the
-  // table was used, is not open, or is being opened by another thread.
+  // Closes the table and returns true if the table has not been used since the previous call.
+  // Readers that are still using the table can finish, and this function does not wait for them.
+  // Returns false if the table was used, is not open, or is being opened by another thread.
   bool CloseIfIdle();
   void CloseLater(std::shared_ptr<SharedTable> unpinned);
-  // Detaches the open table from this slot and returns it. The caller must not destroy the table
-  // immediately, because readers that hold an EpochGuard may still be using it.
+  // Detaches the open table from this TableSlot and returns the table. The caller must not destroy
+  // the table immediately, because readers that hold an EpochGuard may still be using it.
   std::shared_ptr<SharedTable> UnpinLocked() REQUIRES(mu_);
 
   TableCache& cache_;
@@ -124,7 +125,8 @@ class TableCache {
              const Logger& log, Executor& executor);
   ~TableCache();
 
-  // Returns the slot of `file`. All callers get the same slot for as long as it exists.
+  // Returns the cache entry (TableSlot) for `file`, and creates the entry if necessary. All callers
+  // share the same entry for as long as it exists.
   TableRef SlotOf(const FileRef& file);
 
   std::size_t memory_usage() const { return memory_.load(std::memory_order_relaxed); }

@@ -25,8 +25,8 @@ namespace beachdb {
 
 class TableFetcher {
  public:
-  // The minimum size of a table to prefetch, in bytes. A few normal reads load a smaller table
-  // anyway.
+  // The minimum size of a table to prefetch, in bytes. Prefetching a smaller table gains little,
+  // because a few ordinary reads load all of it anyway.
   static constexpr std::uint64_t kBytesMin = 1u << 20;
 
   explicit TableFetcher(Executor& executor) : executor_(executor) {}
@@ -41,8 +41,9 @@ class TableFetcher {
 
   Executor& executor_;
   std::atomic<bool> has_free_memory_{true};
-  // The tables that were prefetched earlier. The one at the front is the next to be checked for
-  // eviction. No lock is needed, because only tasks on Lane::kFetch use this queue.
+  // The tables that were prefetched earlier. The table at the front is the next one to be checked
+  // for whether it is still in the page cache. No lock is needed, because only the prefetch thread
+  // (Lane::kFetch) uses this queue.
   std::deque<std::weak_ptr<Table>> fetched_;
 };
 

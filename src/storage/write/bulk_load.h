@@ -46,8 +46,8 @@ class BulkLoadWriter {
   BulkTables tables_;
   std::string last_key_;
   std::uint64_t entries_ = 0;
-  // The first error, which all later calls return. Commit stores an error here too, so that the
-  // load cannot be used again.
+  // The first error of this bulk load, which all later calls return. Commit also stores an error
+  // here when it finishes, so that a committed bulk load cannot be used again.
   Status status_;
 };
 

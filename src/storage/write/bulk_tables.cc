@@ -22,9 +22,9 @@ namespace {
 // The size of an entry's header in a Piece buffer. Each entry is stored as a 4-byte key size and a
 // 4-byte value size, followed by the key and the value.
 constexpr std::size_t kSizes = 8;
-// The maximum number of entry buffers (pieces) that exist at a time. One is being filled and one is
-// waiting in the queue. In addition, the caller and each background thread may be building a table
-// from one.
+// The maximum number of entry buffers (Piece objects) that exist at a time. One buffer is being
+// filled and one is waiting in the queue. In addition, the calling thread and each background
+// thread may each be building a table from a buffer.
 constexpr std::size_t kPieces = 3 + kLoadThreads;
 
 }  // namespace
@@ -32,7 +32,7 @@ constexpr std::size_t kPieces = 3 + kLoadThreads;
 struct BulkTables::Piece {
   AlignedBuffer memory;
   std::size_t used = 0;             // the bytes of `memory` in use
-  std::vector<FileMetadata> files;  // the tables built from this piece
+  std::vector<FileMetadata> files;  // the tables built from the entries in this buffer
 
   // Reserves `size` bytes and returns their address, or nullptr if they do not fit.
   char* Room(std::size_t size) {
@@ -125,21 +125,22 @@ class BulkTables::PieceBuilder {
     MutexLock lock(mu_);
     return failure_;
   }
-  // Discards the waiting pieces and tells running builds to stop. Returns when no build is running.
+  // Discards the queued buffers and tells running table builds to stop. Returns when no table is
+  // being built any more.
   void Abandon() {
     stop_.store(true, std::memory_order_relaxed);
     MutexLock lock(mu_);
     next_ = pieces_.size();
     AwaitBuilt();
   }
-  // Waits until no build is running.
-  // REQUIRES: no piece is waiting.
+  // Waits until no table is being built.
+  // REQUIRES: no buffer is waiting in the queue.
   void Await() {
     MutexLock lock(mu_);
     AwaitBuilt();
   }
-  // Returns the tables of all finished pieces, in key order.
-  // REQUIRES: no piece is waiting or being built.
+  // Returns all tables that have been built, in key order.
+  // REQUIRES: no buffer is waiting in the queue, and no table is being built.
   std::vector<FileMetadata> TakeFiles() {
     MutexLock lock(mu_);
     std::vector<FileMetadata> files;
@@ -186,7 +187,8 @@ class BulkTables::PieceBuilder {
   Mutex mu_;
   CondVar changed_;                                            // notified when a build ends
   std::deque<std::unique_ptr<Piece>> pieces_ GUARDED_BY(mu_);  // in key order
-  std::size_t next_ GUARDED_BY(mu_) = 0;  // the index of the first waiting piece
+  // The index in pieces_ of the first buffer whose table has not been started.
+  std::size_t next_ GUARDED_BY(mu_) = 0;
   std::size_t building_ GUARDED_BY(mu_) = 0;
   int tasks_ GUARDED_BY(mu_) = 0;  // the number of tasks that are scheduled or running
   std::vector<AlignedBuffer> spare_ GUARDED_BY(mu_);

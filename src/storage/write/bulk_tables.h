@@ -28,7 +28,7 @@ namespace beachdb {
 class BulkTables {
  public:
   BulkTables(EngineContext& context, Executor& executor, LsmTree& tree);
-  ~BulkTables();  // Removes the tables, unless they were installed.
+  ~BulkTables();  // Removes the table files, unless they were added to the database.
   BulkTables(const BulkTables&) = delete;
   BulkTables& operator=(const BulkTables&) = delete;
 
@@ -37,10 +37,11 @@ class BulkTables {
   // REQUIRES: the key is greater than the previous key, and the key and value are within the size
   // limits.
   Status Add(std::string_view key, std::string_view value);
-  // Builds the remaining tables, and returns all tables in key order. Their contents and names are
-  // durable. Call this only once.
+  // Builds the remaining tables, and returns all tables in key order. The table files and their
+  // directory entries have been synced when this function returns. Call it only once.
   Result<std::vector<FileMetadata>> Finish();
-  // Records whether the tables were installed (see NewFiles::NoteOutcome).
+  // Records whether the tables were added to the database, which decides whether the destructor
+  // removes their files (see NewFiles::NoteOutcome).
   void NoteOutcome(const Status& installed, bool poisoned) {
     made_.NoteOutcome(installed, poisoned);
   }
@@ -48,8 +49,8 @@ class BulkTables {
  private:
   struct Piece;
   class PieceBuilder;
-  // Counts the bulk load as active, which keeps the database from closing until the load has
-  // removed its last file.
+  // While this object exists, the bulk load counts as active and the database cannot be closed.
+  // This keeps the database open until the bulk load has finished removing its unused files.
   class Alive {
    public:
     explicit Alive(EngineContext& context);

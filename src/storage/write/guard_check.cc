@@ -67,8 +67,8 @@ bool GuardCheck::FindIncluded(std::string_view key, State* state) const {
 
 Status GuardCheck::CheckGuard(std::string_view key, const Guard& guard) const {
   State state;
-  // state.value may point into memory that `epoch`, `reader` and `hit` keep alive, so they are
-  // declared in this outer scope.
+  // Declare `epoch`, `reader` and `hit` in this outer scope, because they keep the memory alive
+  // that state.value may point into.
   EpochGuard epoch;
   PointReader reader(context_, epoch, *tree_.Current(), last_seqno_, true);
   PointHit hit;

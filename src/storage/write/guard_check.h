@@ -35,8 +35,8 @@ class GuardCheck {
   // of Check take them into account.
   void Include(std::string_view batch);
 
-  // Returns OK if all preconditions of `batch` hold. Returns kConflict, with the key in the
-  // message, if one does not. Returns the read error if a key cannot be read.
+  // Returns OK if all preconditions of `batch` hold. If a precondition fails, returns kConflict
+  // with the key in the message. If a key cannot be read, returns the error from that read.
   Status Check(std::string_view batch) const;
 
  private:

@@ -85,9 +85,9 @@ Status Copy(EngineContext& context, FileSystem& outside, const Candidate& candid
   return Error(Code::kCorruption, candidate.path + ": it changed while it was being copied");
 }
 
-// Creates a hard link to the file, and syncs the file because its creator may not have done so.
-// Copies the file instead if linking is not supported, or if it has other hard links through which
-// it could be modified.
+// Creates a hard link to the table file at the path `to`, and syncs the file because its creator
+// may not have done so. The file is copied instead if hard links are not supported. It is also
+// copied if it already has other hard links, through which it could be modified later.
 Status LinkOrCopy(EngineContext& context, FileSystem& outside, const Candidate& candidate,
                   const std::string& to) {
   ASSIGN_OR_RETURN(const bool shared, outside.HasOtherNames(candidate.path));

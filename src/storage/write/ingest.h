@@ -23,8 +23,8 @@
 
 namespace beachdb {
 
-// Owns table files that are not in the manifest yet. The destructor removes the files, unless
-// NoteOutcome has been told that they were, or may have been, added to the manifest.
+// Owns table files that are not in the manifest yet, and removes them when destroyed. The files are
+// kept if NoteOutcome reports that they were added to the manifest, or may have been added.
 class NewFiles {
  public:
   explicit NewFiles(EngineContext& context) : context_(context) {}

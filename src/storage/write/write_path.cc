@@ -16,9 +16,9 @@
 namespace beachdb {
 namespace {
 
-// The memtable is flushed early once its range deletes cover kDeletedMin bytes of table data. If
-// level 0 already has kFewRuns tables, the threshold rises to an eighth of the memtable size, so
-// that small flushes do not crowd level 0.
+// The active memtable is flushed early once its range deletes cover kDeletedMin bytes of table
+// data. If level 0 already has kFewRuns tables, the threshold rises to an eighth of the memtable
+// size. The higher threshold keeps level 0 from filling up with tiny tables.
 constexpr std::uint64_t kDeletedMin = 256u << 10;
 constexpr std::size_t kFewRuns = 4;
 
@@ -36,9 +36,9 @@ bool FailedLocally(const Writer& writer) {
 // Corrects the results of batches that were rejected because of a write that later failed.
 //
 // A batch's preconditions and applied index are checked on the assumption that the earlier batches
-// of its group succeed. If one of those fails afterwards, the rejection may be wrong, so the
-// rejected batch gets that batch's error instead. `applied` is the highest index that earlier
-// groups applied.
+// of its commit group succeed. If an earlier batch fails afterwards, the rejection may be wrong.
+// The rejected batch then gets the error of the failed batch instead. `applied` is the highest
+// applied index of the earlier commit groups.
 void RetractRejections(Writer* writers, std::uint64_t applied) {
   const Status* failure = nullptr;
   for (Writer* writer = writers; writer != nullptr; writer = writer->next) {
@@ -54,9 +54,10 @@ void RetractRejections(Writer* writers, std::uint64_t applied) {
   }
 }
 
-// If the batch of `writer` has an applied index and failed locally (see FailedLocally), fails every
-// later batch of the group that has an applied index too. Otherwise the database's applied index
-// would advance past a log entry that was never applied.
+// Fails all later batches in the commit group that have an applied index, which is a position in
+// the application's own log. This is done only if the batch of `writer` has an applied index too,
+// and failed with an error such as a full disk (see FailedLocally). Otherwise the database's
+// applied index would advance past a log entry that was never applied.
 void RefuseLaterIndexes(const Writer& writer) {
   if (writer.applied_index == 0 || !FailedLocally(writer)) return;
   for (Writer* later = writer.next; later != nullptr; later = later->next) {
@@ -164,8 +165,8 @@ bool WritePath::CommitGroup(WaitFor wait) {
   Status outcome = health_.Survive([&] { return Store(group); });
   if (group.sync && outcome.ok()) {
     outcome = health_.Survive([&] { return SyncLogs(); });
-    // If the sync failed, make the database read-only. The group is already in the WAL and the
-    // memtable and cannot be undone, and only recovery can tell whether it reached the disk.
+    // If the sync failed, make the database read-only. The group's writes are already in the WAL
+    // and the memtable, and cannot be undone. Only recovery can tell whether they reached the disk.
     if (!outcome.ok()) health_.Poison(outcome.error());
   }
   const bool noted = std::exchange(events_noted_, false);
@@ -237,9 +238,9 @@ void WritePath::UpdateEmptyRanges(const Group& group) {
 
 void WritePath::EmptyStage() {
   LogWriter* const log = tree_.active().log.get();
-  // If the staged records cannot be copied, mark the WAL file as broken. They then stay in the
-  // file's staging area, where no later append will overwrite them, so the sync still makes them
-  // durable.
+  // Copy the records from the WAL file's staging area (a memory-mapped buffer within the file) to
+  // their final position. If that fails, mark the WAL file as broken. No later append will then
+  // overwrite the records in the staging area, so the sync still makes them durable.
   if (log != nullptr && !log->WriteStaged().ok()) broken_log_ = log;
 }
 
@@ -349,9 +350,9 @@ bool WritePath::RefuseAllButDeletions(Group& group, const Status& full) const {
     RefuseLaterIndexes(*writer);
     break;
   }
-  // Correct the rejections once more, because the loop above may have failed more deletions. A
-  // batch that was rejected for repeating the applied index of such a deletion must get the
-  // deletion's error instead.
+  // Call RetractRejections again, because the loop above may have failed more batches. A later
+  // batch may have been rejected because it has the same applied index as one of those batches.
+  // That rejection is now wrong, so the later batch must get the failed batch's error instead.
   RetractRejections(group.writers, last_index_);
   group.batches = group.operations = group.guards = 0;
   group.bytes = 0;
@@ -438,8 +439,8 @@ Status WritePath::SyncLogs() {
 }
 
 void WritePath::Publish(const Group& group, Status outcome) {
-  // If the database became read-only, this group must not become visible, because an earlier write
-  // may be missing.
+  // If the database has become read-only, do not make this group's writes visible, because an
+  // earlier write may have been lost.
   if (outcome.ok()) outcome = health_.CheckWritable();
   if (outcome.ok() && group.batches > 0) {
     if (group.sync) durable_seqno_.store(group.last_seqno, std::memory_order_relaxed);
@@ -452,15 +453,16 @@ void WritePath::Publish(const Group& group, Status outcome) {
     counters.user_bytes.fetch_add(group.bytes, std::memory_order_relaxed);
     counters.commit_groups.fetch_add(1, std::memory_order_relaxed);
     if (!context_.reserve.held()) [[unlikely]] {
-      // The reserved disk space has been freed because the disk is full, so flush any deletions to
-      // let compactions free more. Ignore an error, because the next write tries again.
+      // The disk is full, and the reserved emergency space has been released. Flush any deletions
+      // in the memtable, so that compactions can free the space of the deleted data. Ignore an
+      // error, because the next write tries again.
       static_cast<void>(health_.Survive([&] { return FlushDeletions(); }));
     }
   }
   if (!outcome.ok()) {
     for (Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
-      // Do not pass the group's error to an ingestion. Its tables were committed separately, before
-      // the batches, and it already has its own result.
+      // Leave the result of an ingestion unchanged, even if the group's batches failed. The
+      // ingested tables were committed separately, before the batches.
       if (writer->kind == WriterKind::kIngest) continue;
       if (writer->result.ok()) writer->result = outcome;
     }

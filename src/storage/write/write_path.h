@@ -75,8 +75,8 @@ class WritePath {
   void WriteMany(std::span<Writer> writers);
 
   // Must be called before writing a batch that has a TTL in milliseconds. Older releases cannot
-  // read such TTLs, so the next commit first sets a feature flag in the manifest and the WAL,
-  // unless the flag is already set.
+  // read such TTLs. This call therefore makes the next commit set a feature flag in the manifest
+  // and the WAL, unless the flag is already set.
   void ExpectMillisecondTtl() {
     if (has_millisecond_ttl_.load(std::memory_order_acquire)) return;
     pending_.fetch_or(kPendingFeature, std::memory_order_relaxed);
@@ -84,10 +84,12 @@ class WritePath {
 
   // Seals the active memtable unless it is empty, and waits until all sealed memtables are flushed.
   Status Flush();
-  // Seals the active memtable early, so that it gets flushed, if the flush would let compactions
-  // free a lot of space. If writes have paused, the memtable is also sealed in three more cases: it
-  // is full, it holds mostly tombstones, or level 0 is about to be compacted and should include its
-  // data. This function never waits, and does nothing if another thread holds the commit lock.
+  // Starts an early flush of the active memtable if that would let compactions free a lot of space.
+  // If writes have paused, a flush is also started in three more cases:
+  //  - The memtable is full.
+  //  - The memtable holds mostly tombstones.
+  //  - Level 0 is about to be compacted, and the compaction should include the memtable's data.
+  // This function never waits, and does nothing if another thread holds the commit lock.
   void FlushWhenIdle();
 
   // Adds tables to the database as one atomic write. Their entries must have seqno 0, and this
@@ -103,8 +105,8 @@ class WritePath {
   struct Group {
     Writer* writers = nullptr;
     std::uint32_t writer_count = 0;
-    // The number of accepted batches, including those that have no operations and only advance the
-    // applied index.
+    // The number of accepted batches in the commit group. The count includes empty batches that
+    // only advance the applied index (WriteOptions::applied_index).
     std::uint32_t batches = 0;
     std::uint32_t operations = 0;
     std::uint32_t guards = 0;  // how many of the operations are preconditions, which write nothing
@@ -123,21 +125,22 @@ class WritePath {
   void InstallAllTables(const Group& group);
   Status InstallTables(std::vector<FileMetadata>& tables);
   // Checks the writer's applied index and preconditions, and returns OK if its batch may be
-  // committed. `guards` is created for the first batch of the group that has preconditions.
+  // committed. `guards` holds the precondition checker for the commit group. This function creates
+  // the checker when it sees the first batch with preconditions.
   Status Admit(const Writer& writer, const Group& group, std::optional<GuardCheck>& guards);
   // Makes space for the group, appends it to the WAL, and inserts it into the memtable.
   Status Store(Group& group);
   // Makes the database read-only if the active WAL file was removed or replaced. Checks the file
   // system at most ten times per second.
   Status CheckLogName();
-  // Makes the database read-only if `failure` was caused by the removal of its directory. Returns
-  // the error to report.
+  // Checks whether `failure` was caused by the removal of the database directory, and if so makes
+  // the database read-only. Returns the error to report to the caller.
   Status ExplainFailure(Status failure);
   Status StopAfterRemoval(const std::string& path);
   void UpdateEmptyRanges(const Group& group);
   // Copies the records in the WAL's memory-mapped staging area (wal/log_stage.h) to their final
-  // position in the file. This must be done before syncing the WAL for a group that has no batches
-  // to append.
+  // position in the file. Call this function before syncing the WAL if the commit group has no
+  // batches to append.
   void EmptyStage();
   // Handles a full disk by failing the group's batches with the error `full`. Batches that only
   // delete keys, or only advance the applied index, are kept. Returns true if any batch is kept.
@@ -147,33 +150,34 @@ class WritePath {
   // retries steps that failed for lack of space, and does not wait for compactions.
   enum class RoomFor : std::uint8_t { kAll, kDeletions };
   Status MakeRoom(const Group& group, RoomFor whom);
-  // Runs the one-time steps that are marked in pending_, if they must be done before this group is
-  // committed.
+  // Runs the one-time setup steps that must finish before this group is committed, such as making
+  // the recovered manifest durable. The bits of pending_ say which steps are still outstanding.
   Status RunPendingSteps(const Group& group, RoomFor whom, Background::RetryPolicy retry);
   Status AddMillisecondTtlFeature();
-  // These functions return a new WAL file with a capacity of at least `least` bytes. ReservedLog,
-  // which is for normal writes, first grows the disk reserve (preallocated emergency space) to the
-  // size of the file. LogForDeletions, which is for a full disk, frees the reserve and uses its
-  // space for the file.
+  // Both functions return a new WAL file with a capacity of at least `least` bytes. They differ in
+  // how they treat the disk space that is reserved for emergencies. ReservedLog is for ordinary
+  // writes, and first grows the reserve to the size of the new file. LogForDeletions is for
+  // deletions on a full disk, and frees the reserve to make space for the file.
   Result<std::unique_ptr<LogWriter>> ReservedLog(std::uint64_t least);
   Result<std::unique_ptr<LogWriter>> LogForDeletions(std::uint64_t least);
   Status GiveLog(const Group& group, RoomFor whom);
-  // Grows the active WAL file so that the group fits. Returns false if the memtable must be sealed
-  // first.
+  // Grows the active WAL file so that the group's batches fit. Returns false if the caller must
+  // first seal the active memtable (queue it for flushing) and switch to a new WAL file.
   Result<bool> GrowLog(const Group& group, RoomFor whom);
   Status HoldReserve(std::uint64_t log_bytes);
   // Reserves enough disk space to flush the active memtable once it has grown to `bytes`. Returns
   // false if the disk is too full for that, in which case the caller must seal the memtable first.
   Result<bool> CoverMemTable(std::uint64_t bytes);
   Status HoldForMemTable(std::uint64_t bytes);
-  // Allocates the disk reserve again after it was freed on a full disk. Until this succeeds, only
-  // deletions are accepted.
+  // Reserves emergency disk space again after that space was released because the disk was full.
+  // Until this function succeeds, the only writes that are accepted are deletions.
   Status RegainReserve();
-  // Seals the active memtable if it holds tombstones and no other memtable is waiting. On a full
-  // disk, this lets compactions see the deletions and free space.
+  // Queues the active memtable for flushing if it holds tombstones and no other memtable is waiting
+  // to be flushed. On a full disk, this lets compactions see the deletions and free space.
   Status FlushDeletions();
   // Returns true if the active memtable holds writes, or if an append to its WAL file has failed.
-  // In the second case, a flush is needed to make that file obsolete (invariant 4 above).
+  // After a failed append, a flush is needed so that recovery never replays that WAL file
+  // (invariant 4 at the top of this file).
   bool NeedsFlush() const;
   // Returns true if the tombstones in the active memtable have slowed scans enough to justify an
   // early flush (tree/read_debt.h).
@@ -186,9 +190,10 @@ class WritePath {
   void NoteStall(std::uint64_t nanos, const char* reason);
   Status AppendToLog(Group& group);
   void ApplyToMemTable(const Group& group);
-  // Estimates how many bytes of table data the active memtable's new range deletes cover. `first`
-  // is the index of the first new range delete. Once the total is large enough to justify another
-  // level 0 table, this requests an immediate flush so that the space can be freed.
+  // Estimates how many bytes of table data are covered by the range deletes just added to the
+  // active memtable. `first` is the index of the first new range delete. If the total is large
+  // enough to justify an extra level 0 table, the function requests an immediate flush so that the
+  // space can be freed.
   void NoteDeletedRanges(std::uint64_t first);
   Status SyncLogs();
   Status SyncLog(LogWriter* log);
@@ -209,14 +214,18 @@ class WritePath {
   // The values that last_seqno_ and last_index_ had when the active memtable was created.
   Seqno sealed_seqno_;
   std::uint64_t sealed_index_;
-  LogWriter* broken_log_ = nullptr;  // a WAL file whose append failed (invariant 4)
-  bool log_clean_ = true;            // true if the last group in the active WAL file was synced
-  bool settled_;                     // true once the recovered manifest is durable
-  // Write delay that has accumulated but is still too short to sleep for.
+  // The WAL file to which an append has failed, or nullptr. Recovery must never replay this file
+  // after a later write succeeds (invariant 4 at the top of this file).
+  LogWriter* broken_log_ = nullptr;
+  bool log_clean_ = true;  // true if the last write to the active WAL file has been synced
+  bool settled_;           // true once the recovered manifest is durable
+  // The accumulated delay, in nanoseconds, by which writes should have been slowed. The writer
+  // sleeps only once this delay is long enough to be worth a sleep.
   double pace_debt_nanos_ = 0;
-  bool events_noted_ = false;        // true if the current group has recorded events
+  bool events_noted_ = false;        // true if the current commit added events to the event log
   std::uint64_t deleted_bytes_ = 0;  // table bytes hidden by the active memtable's range deletes
-  // Enough disk space is reserved to flush the active memtable until it exceeds this size.
+  // The memtable size, in bytes, for which flush space is reserved on disk. If the active memtable
+  // grows beyond this size, more disk space must be reserved.
   std::uint64_t covered_bytes_ = 0;
   // When CheckLogName next checks that the WAL file still exists, in monotonic nanoseconds.
   std::uint64_t check_name_at_ = 0;
@@ -224,8 +233,9 @@ class WritePath {
   // The WAL files of sealed memtables whose last records have not been synced yet.
   std::vector<std::shared_ptr<LogWriter>> unsynced_;
 
-  // The bits of pending_. Each marks a one-time step that must run before a later commit. They
-  // share one word, so that a write can check all of them with a single load.
+  // These constants are the bits of pending_. Each bit marks a one-time setup step that must run
+  // before a later commit. The bits share one word, so that a write can check all of them with a
+  // single load.
   static constexpr std::uint32_t kPendingOpening = 1;  // SettleManifest and AwaitRecovered
   static constexpr std::uint32_t kPendingFeature = 2;  // AddMillisecondTtlFeature
   std::atomic<std::uint32_t> pending_{kPendingOpening};
@@ -238,8 +248,8 @@ class WritePath {
   // down. Readers set the flag, and sealing the memtable clears it.
   SharedAtomic<bool> tombstone_flush_due_{false};
   // True if the active memtable should be flushed early because its range deletes cover a lot of
-  // data. The thread that commits them sets the flag, and the thread that starts the flush clears
-  // it.
+  // data. The thread that commits the range deletes sets the flag, and the thread that starts the
+  // flush clears it.
   SharedAtomic<bool> range_flush_due_{false};
   // All writes up to this seqno are in synced WAL files or in tables.
   SharedAtomic<Seqno> durable_seqno_;

@@ -19,14 +19,14 @@ namespace {
 // one stalls.
 constexpr std::size_t kWaitingMax = 2;
 
-// How often a deletion on a full disk tries to flush the sealed memtables. The first attempt may
-// fail because a compaction starts and takes the free space. Compactions are paused after that
-// failure, so the second attempt does not compete with them.
+// The number of times that a deletion on a full disk tries to get the immutable memtables flushed.
+// The first attempt may fail because a compaction starts and takes the free space. Compactions are
+// paused after that failure, so the second attempt does not compete with them.
 constexpr int kFlushAttempts = 2;
 
-// When tombstones slow scans down, the active memtable is flushed early only if it holds at least
-// this many. If it holds fewer, the slow scans may have been reading an older memtable, and the
-// flush would not help them.
+// The minimum number of tombstones in the active memtable for slow scans to trigger an early flush.
+// If the memtable holds fewer tombstones, the slow scans may have been reading an older memtable,
+// and a flush would not help them.
 constexpr std::uint64_t kTombstonesMin = 1000;
 
 // The maximum number of bytes by which an entry grows when it is stored in a table instead of a
@@ -38,8 +38,9 @@ constexpr std::uint64_t kCoverStep = 16u << 10;
 // A stall of at least this many nanoseconds is recorded as an event.
 constexpr std::uint64_t kStallEventMin = 10'000'000;
 
-constexpr double kPaceMin = 1e6;  // in nanoseconds; shorter delays are accumulated
-constexpr double kPaceMax = 2e7;  // the longest delay of one group, in nanoseconds
+// Write delays shorter than this many nanoseconds are added up instead of slept one by one.
+constexpr double kPaceMin = 1e6;
+constexpr double kPaceMax = 2e7;  // the longest delay of one commit group, in nanoseconds
 
 }  // namespace
 
@@ -126,14 +127,14 @@ Status WritePath::AddMillisecondTtlFeature() {
 }
 
 Result<std::unique_ptr<LogWriter>> WritePath::ReservedLog(std::uint64_t least) {
-  // Do not reserve disk space for the first WAL file if it has the minimum size. A process that
-  // writes little then never creates a reserve file.
+  // Reserve no emergency disk space for the first WAL file if that file has the minimum size. A
+  // process that writes only a little data then never creates a reserve file.
   const std::uint64_t size = logs_->SizeOfNext(least);
   const bool first = size == LogFiles::kBytesMin && tree_.sealed() == 0;
   RETURN_IF_ERROR(HoldReserve(first ? 0 : size));
   ASSIGN_OR_RETURN(std::unique_ptr<LogWriter> log, logs_->Next(least));
-  // Grow the reserve again to the file's actual size, because a preallocated or recycled WAL file
-  // may be larger than `size`.
+  // Grow the reserved disk space to match the actual size of the WAL file. A file that was created
+  // in advance or recycled may be larger than `size`.
   if (const Status held = HoldReserve(first ? 0 : log->allocated()); !held.ok()) {
     logs_->TakeBack(*log);
     return held.error();
@@ -141,13 +142,15 @@ Result<std::unique_ptr<LogWriter>> WritePath::ReservedLog(std::uint64_t least) {
   return log;
 }
 
-// Before creating the WAL file, let the flushes of sealed memtables use the freed reserve. The
-// reserve was sized for those flushes, and each of them frees a WAL file. Memtables are also
-// flushed in order, so the deletion could never reach a table while an earlier flush keeps failing.
+// Creates a WAL file for deletions on a full disk. The function first releases the reserved disk
+// space and waits for the immutable memtables to be flushed. The space was reserved for those
+// flushes, and each flush frees a WAL file. In addition, memtables are flushed in order, so the new
+// deletions cannot be flushed until the earlier flushes succeed.
 Result<std::unique_ptr<LogWriter>> WritePath::LogForDeletions(std::uint64_t least) {
   for (int attempt = 0; attempt < kFlushAttempts && tree_.waiting() > 0; ++attempt) {
-    // The empty call waits until running jobs have finished writing, because their output files may
-    // be taking the free space. It then frees the reserve.
+    // Wait until running jobs have finished writing, because their output files may be taking the
+    // free space, and then release the reserved disk space. WithReservedSpace does both, so the
+    // callback is empty.
     background_.reserve().WithReservedSpace([] {});
     const Status flushed =
         background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt);
@@ -186,8 +189,8 @@ Result<bool> WritePath::GrowLog(const Group& group, RoomFor whom) {
   LogWriter& log = *tree_.active().log;
   if (!log.HasRoom(group.bytes, group.writer_count)) return false;
   const bool empty = tree_.active().table->empty();
-  // On a full disk, do not grow a WAL file that already holds data. The freed reserve must be used
-  // to flush that data first, so have the caller seal the memtable.
+  // On a full disk, do not grow a WAL file that already holds data, because the remaining space is
+  // needed to flush that data. Return false, so that the caller queues the memtable for flushing.
   if (whom == RoomFor::kDeletions && !empty) return false;
   const auto hold = [this](std::uint64_t bytes) { return HoldReserve(bytes); };
   const Status grown = whom == RoomFor::kAll
@@ -195,8 +198,8 @@ Result<bool> WritePath::GrowLog(const Group& group, RoomFor whom) {
                            : background_.reserve().WithReservedSpace(
                                  [&] { return log.Reserve(group.bytes, group.writer_count); });
   if (grown.ok()) return true;
-  // The disk has no space to grow the file. Have the caller seal the memtable instead, because
-  // flushing it frees the whole WAL file.
+  // The disk has no space to grow the WAL file. Return false, so that the caller queues the
+  // memtable for flushing. The flush will free the whole WAL file.
   if (grown.error().code() == Code::kNoSpace && !empty) return false;
   return grown.error();
 }
@@ -212,15 +215,15 @@ Result<bool> WritePath::CoverMemTable(std::uint64_t bytes) {
   const auto lacks_space = [](const Status& status) {
     return !status.ok() && status.error().code() == Code::kNoSpace;
   };
-  // Reserve space for twice the requested memtable size, so that the reserve file is rarely
-  // resized. Cap the doubled size at 9/8 of a full memtable, which allows for the last write going
-  // slightly over the memtable's size limit.
+  // Reserve enough disk space to flush a memtable of twice the requested size, so that the reserve
+  // file is rarely resized. Cap the doubled size at 9/8 of a full memtable. The extra eighth is
+  // needed because the last write can make a memtable slightly exceed its size limit.
   const std::uint64_t least = RoundUp(bytes, kCoverStep);
   const std::uint64_t ample = std::min<std::uint64_t>(2 * least, memtable_bytes_ / 8 * 9);
   Status held = HoldForMemTable(std::max(least, ample));
   if (lacks_space(held) && ample > least) held = HoldForMemTable(least);
   if (lacks_space(held)) {
-    // The disk is too full to grow the reserve. Get the memtables flushed and then try again,
+    // The disk is too full to reserve more space. Flush the memtables first and then try again,
     // because each flush frees a WAL file and the space that was reserved for that memtable.
     if (!tree_.active().table->empty()) return false;
     RETURN_IF_ERROR(
@@ -239,9 +242,9 @@ Status WritePath::HoldForMemTable(std::uint64_t bytes) {
   return OkStatus();
 }
 
-// Grows the disk reserve to `log_bytes`, the size of a WAL file, but at most to the usual WAL
-// capacity. If an oversized batch makes the file larger than that, CoverMemTable reserves the space
-// for its flush.
+// Grows the reserved emergency disk space to `log_bytes`, the size of a WAL file, but not beyond
+// the usual WAL capacity. An oversized batch can make a WAL file larger than that capacity.
+// CoverMemTable separately reserves the space to flush such a batch.
 Status WritePath::HoldReserve(std::uint64_t log_bytes) {
   return context_.reserve.Hold(std::min(log_bytes, LogCapacity(context_.options)));
 }
@@ -276,9 +279,9 @@ bool WritePath::TombstonesNeedFlush() const {
          tree_.active().table->tombstones() >= kTombstonesMin;
 }
 
-// Makes the recovered manifest durable, if a full disk prevented that at open. Its last edit may
-// exist only in the page cache, after a failed sync in the previous process. No write may be
-// acknowledged until that edit is durable.
+// Makes the recovered manifest durable, if a full disk prevented that when the database was opened.
+// A sync may have failed in the previous process, so the manifest's last edit may exist only in the
+// page cache. No write may be acknowledged until that edit is durable.
 Status WritePath::SettleManifest() {
   RETURN_IF_ERROR(tree_.SettleManifest(context_.logger));
   settled_ = true;

@@ -18,9 +18,10 @@ Writer* PointerOf(std::uint64_t head) { return reinterpret_cast<Writer*>(head & 
 
 }  // namespace
 
-// Waits until the leader has marked `writer` as finished. The leader sets `finished` first and then
-// increments the futex word, while this function reads them in the opposite order. If it finds
-// `finished` still false, the increment is yet to come, so the wake-up cannot be missed.
+// Waits until the leader of the commit group has marked `writer` as finished. The leader sets
+// `finished` first and then increments the futex word, while this function reads the two in the
+// opposite order. If `finished` is still false here, the futex word has not been incremented yet,
+// so the wake-up cannot be missed.
 void WriteQueue::AwaitFinished(Gate& gate, const Writer& writer, WaitFor wait) {
   for (;;) {
     const std::uint32_t word = gate.word.load(std::memory_order_acquire);
@@ -37,9 +38,10 @@ void WriteQueue::AwaitFinished(Gate& gate, const Writer& writer, WaitFor wait) {
   }
 }
 
-// The order of the two loads matters, because group numbers have 16 bits and wrap around. The
-// number can only wrap back to `group` after the writer's own group has finished. So if the writer
-// is still unfinished after the number was read, an equal number really means the same group.
+// Load the current group number first, and the writer's `finished` flag second. Group numbers have
+// only 16 bits, so a much later group can have the same number as the writer's group. By then,
+// however, the writer has finished. If the writer is still unfinished after the number was loaded,
+// an equal number therefore means the same group.
 bool WriteQueue::IsOpen(const Writer& writer, std::uint32_t group) const {
   return GroupOf(head_.load(std::memory_order_acquire)) == group &&
          !writer.finished.load(std::memory_order_acquire);
@@ -47,8 +49,8 @@ bool WriteQueue::IsOpen(const Writer& writer, std::uint32_t group) const {
 
 bool WriteQueue::TakeCommitLock(const Writer& writer, std::uint32_t group) {
   if (!TryCommitLock()) return false;
-  // Check that no other leader has closed the writer's group. If the group is open, it stays open,
-  // because closing it requires the commit lock that this thread now holds.
+  // Check that no other thread has already closed the writer's commit group. An open group now
+  // stays open, because closing a group requires the commit lock, which this thread holds.
   if (IsOpen(writer, group)) return true;
   ReleaseCommitLock();
   return false;
@@ -85,8 +87,8 @@ bool WriteQueue::Join(Writer& oldest, Writer& writer, WaitFor wait) {
   return false;
 }
 
-// Traversing the list is safe while other threads join it. Each writer sets its `next` pointer
-// before it joins, and its Writer object stays alive until the group has been committed.
+// It is safe to traverse the list of writers while other threads add to it. Each writer sets its
+// `next` pointer before joining the list, and stays alive until its group has been committed.
 std::uint32_t WriteQueue::CountMembers() const {
   std::uint32_t count = 0;
   for (const Writer* writer = PointerOf(head_.load(std::memory_order_acquire)); writer != nullptr;
@@ -96,9 +98,9 @@ std::uint32_t WriteQueue::CountMembers() const {
   return count;
 }
 
-// Yields the CPU a few times so that more writers can join before the leader syncs. The threads of
-// the previous group are just waking up, and most of them will write again at once. Without this
-// wait, they would miss this sync and need another one.
+// Yields the CPU a few times so that more writers can join the commit group before the WAL is
+// synced. The threads of the previous group are just waking up, and most of them will write again
+// at once. Without this wait, those threads would miss this sync and need another one.
 void WriteQueue::AwaitMembers() {
   if (hasty_groups_ > 0) {
     --hasty_groups_;
@@ -132,9 +134,9 @@ Writer* WriteQueue::LeadGroup(WaitFor wait) {
 
 void WriteQueue::Finish(Writer* writers) {
   const bool synced = synced_;
-  // Estimate the size of the next group for AwaitMembers. expected_ already counts this group's
-  // members, which will probably write again. Add the writers that joined the next group during
-  // this group's sync.
+  // Estimate how many threads will join the next commit group, so that its leader knows how long to
+  // wait for them (AwaitMembers). expected_ already counts this group's threads, which will
+  // probably write again. Add the threads that joined the next group during this group's sync.
   if (synced) expected_ += CountMembers();
   Gate* const gate = writers->next != nullptr ? &followers_[closed_ % kFollowerGates] : nullptr;
   while (writers != nullptr) {
@@ -142,9 +144,9 @@ void WriteQueue::Finish(Writer* writers) {
     writers->finished.store(true, std::memory_order_release);
     writers = next;
   }
-  // If the leader did not need a sync, release the commit lock before waking the other members, so
-  // that any running thread can lead the next group at once. After a sync, wake the members first,
-  // so that they can join the next group and share its sync.
+  // If this commit did not sync the WAL, release the commit lock before waking the group's other
+  // threads. Any running thread can then commit the next group at once. After a sync, wake the
+  // other threads first, so that they can join the next group and share its sync.
   if (!synced) ReleaseCommitLock();
   if (gate != nullptr) {
     gate->word.fetch_add(1, std::memory_order_seq_cst);

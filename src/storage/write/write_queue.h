@@ -53,7 +53,7 @@ namespace beachdb {
 enum class WriterKind : std::uint8_t {
   kBatch,
   kSync,    // Makes all earlier writes durable.
-  kFlush,   // Seals the memtable that holds the earlier writes.
+  kFlush,   // Queues the active memtable, which holds the earlier writes, for flushing.
   kIngest,  // Adds the tables in Writer::tables to the database.
 };
 
@@ -74,8 +74,9 @@ struct Writer {
   SharedAtomic<bool> finished{false};  // true once `result` is final
 };
 
-// Returns what the writer will wait for: only the CPU for a buffered batch, and the disk for any
-// other request. This ignores the other members of its commit group, which may still need the disk.
+// Returns whether the writer has to wait only for CPU work or for the disk. A buffered batch needs
+// only CPU work, and every other request needs the disk. The result ignores the other writers in
+// the same commit group, which may still need the disk.
 inline WaitFor WaitForOf(const Writer& writer) {
   const bool buffered =
       writer.kind == WriterKind::kBatch && writer.durability == Durability::kBuffered;
@@ -86,19 +87,22 @@ class WriteQueue {
  public:
   explicit WriteQueue(Executor& executor) : executor_(executor) {}
 
-  // Adds the writer to the open group. Returns true if the caller is the leader, in which case it
-  // holds the commit lock and must call LeadGroup and Finish. Returns false once another thread has
-  // stored the writer's final result.
+  // Adds the writer to the commit group that is currently collecting writers. Returns true if the
+  // calling thread has become the group's leader. The caller then holds the commit lock, and must
+  // call LeadGroup and Finish. Otherwise, the function waits until another thread has stored the
+  // writer's result, and returns false.
   bool Join(Writer& writer) { return Join(writer, writer, WaitForOf(writer)); }
-  // Adds several writers of one thread to the open group. Returns true if the caller is the leader,
-  // and false once another thread has stored their results. The writers must be linked through
-  // `next`, from `writer`, the newest, back to `oldest`. They stay adjacent in the group, and count
+  // Adds several writers of one thread to the commit group that is currently collecting writers.
+  // Returns true if the calling thread has become the group's leader. Otherwise, waits until
+  // another thread has stored the results, and returns false. The writers must be linked through
+  // `next`, from the newest (`writer`) back to `oldest`. They stay adjacent in the group, and count
   // as one member.
   bool Join(Writer& oldest, Writer& writer, WaitFor wait);
 
-  // Closes the open group to new writers, and returns its writers, oldest first. `wait` says
-  // whether the leader's own request needs the disk (see WaitForOf). If it does, the leader first
-  // waits briefly for more threads to join, so that they can share its sync.
+  // Closes the current commit group to new writers, and returns the group's writers, oldest first.
+  // `wait` says whether the calling thread's own request needs a disk sync (see WaitForOf). In that
+  // case, the function first waits briefly for more threads to join, so that they can share the
+  // sync.
   Writer* LeadGroup(WaitFor wait);
 
   // Marks the writers as finished, wakes their threads, and releases the commit lock. `writers` is
@@ -114,16 +118,17 @@ class WriteQueue {
   void ReleaseCommitLock();
 
  private:
-  // Pairs a futex word with a count of its sleepers, so that the wake-up system call can be skipped
-  // when there are none.
+  // Pairs a futex word with the number of threads that are sleeping on it. The system call that
+  // wakes them can be skipped if the number is 0.
   struct alignas(64) Gate {
     SharedAtomic<std::uint32_t> word{0};
     SharedAtomic<std::uint32_t> sleepers{0};
   };
-  // Returns true if the writer's group is still open, which means that it has no leader yet.
+  // Returns true if the writer's commit group still accepts new writers, which means that no thread
+  // has started to commit the group.
   bool IsOpen(const Writer& writer, std::uint32_t group) const;
-  // Takes the commit lock and returns true if the lock is free and the writer's group is still
-  // open.
+  // Tries to take the commit lock in order to commit the writer's group. Returns false if the lock
+  // is held, or if another thread has already started to commit the group.
   bool TakeCommitLock(const Writer& writer, std::uint32_t group);
   // Waits until the commit lock is released. The function may wake spuriously, so the caller must
   // check the lock again.
@@ -133,23 +138,25 @@ class WriteQueue {
   // REQUIRES: the caller holds the commit lock, so that the group cannot be closed during the
   // count.
   std::uint32_t CountMembers() const;
-  // Waits briefly until the open group has the expected number of members.
+  // Waits briefly for more threads to join the current commit group, until the group has the
+  // expected size (expected_).
   void AwaitMembers();
 
-  // The number of futexes on which the non-leading members of groups sleep. Groups use them in
-  // rotation. There are enough that a group's members have woken up before their futex is used
-  // again.
+  // The number of futexes on which writers sleep while another thread commits their group.
+  // Successive groups use the futexes in rotation. The number is large enough that a group's
+  // writers have woken up before their futex is used again.
   static constexpr std::uint32_t kFollowerGates = 8;
-  // The maximum number of times that a leader yields the CPU while it waits for more writers to
-  // join its group. That takes a few microseconds on an idle CPU, and a few time slices on a busy
-  // one.
+  // The maximum number of times that the committing thread yields the CPU while waiting for more
+  // writers to join its group. In total, these yields take a few microseconds on an idle CPU, and a
+  // few scheduler time slices on a busy CPU.
   static constexpr int kYieldsForMembers = 20;
-  // On a busy CPU, a single yield can delay the leader by milliseconds. After such a slow yield,
-  // the leaders of this many groups commit at once, without waiting for more writers to join.
+  // On a busy CPU, yielding to let more writers join a commit group can take milliseconds. After
+  // such a slow yield, the next kHastyGroups groups are committed at once, without waiting for more
+  // writers.
   static constexpr std::uint32_t kHastyGroups = 1000;
 
-  // These are the states of the commit lock. kAwaited means that it is taken and that a thread may
-  // be sleeping until it is released.
+  // These are the states of the commit lock. kAwaited means that the lock is held, and that another
+  // thread may be sleeping until the lock is released.
   static constexpr std::uint32_t kFree = 0, kTaken = 1, kAwaited = 2;
 
   Executor& executor_;
@@ -161,10 +168,10 @@ class WriteQueue {
   std::uint32_t expected_ = 0;  // the expected number of members of the next group
   // How many more groups will be committed without waiting for more writers to join.
   std::uint32_t hasty_groups_ = 0;
-  bool synced_ = false;  // true if the leader of the closed group needs the disk
+  bool synced_ = false;  // true if the thread that commits the current group needs a disk sync
   alignas(64) SharedAtomic<std::uint32_t> commit_lock_{kFree};
-  // The futexes on which the members of a group wait for their leader. A group uses the element at
-  // its number modulo kFollowerGates. The element's word is incremented each time such a group
+  // The futexes on which writers sleep while another thread commits their group. Group number n
+  // uses element n % kFollowerGates, and increments that element's futex word when the group
   // finishes.
   Gate followers_[kFollowerGates];
 };
