@@ -9,12 +9,12 @@
 namespace beachdb {
 namespace {
 
-// Blocks that scans have loaded and that have not been used again are kept in probation_. Eviction
-// takes blocks from probation_ first, as long as it holds more than 1/kProbationShare of the cached
-// bytes.
+// Blocks that scans have loaded and that have not been used again are kept in the list probation_.
+// While that list holds more than 1/kProbationShare of the cached bytes, eviction takes its blocks
+// first.
 constexpr std::size_t kProbationShare = 8;
-// The number of slots that Evict clears each time it takes the mutex. This limit keeps it from
-// holding the mutex for more than a few microseconds.
+// Evict processes at most this many of a table's blocks each time it takes the cache's mutex, so
+// that it never holds the mutex for more than a few microseconds.
 constexpr std::size_t kEvictedTogether = 32;
 
 }  // namespace
@@ -40,8 +40,8 @@ BlockRef BlockCache::Insert(Slot& slot, BlockRef block, CachePriority priority) 
     cached->slot_ = &slot;
     cached->on_probation_ = priority == CachePriority::kScan;
     RingOf(*cached).Add(cached);
-    // Take the cache's own reference only now. The call to Add above may throw std::bad_alloc,
-    // which would leak a reference that was taken earlier.
+    // Increment the reference count on behalf of the cache only after Add has succeeded. Add may
+    // throw std::bad_alloc, and a reference that was taken before the exception would leak.
     cached->Ref();
     block_bytes_.fetch_add(size);
     slot.store(cached, std::memory_order_release);
@@ -96,9 +96,10 @@ void BlockCache::EvictUntilFits(std::size_t more, Victims& victims) {
   }
 }
 
-// Returns the next block to evict, chosen by the CLOCK algorithm. One pass over the blocks clears
-// their used bits, so a second pass normally finds an unused block. If readers set the bits again
-// too quickly, the function gives up after two passes and returns an arbitrary block.
+// Returns the next block to evict, chosen by the CLOCK algorithm. The first pass over the blocks
+// clears their "used" bits, so the second pass normally finds a block whose bit is clear. If
+// readers set the bits again too quickly, the function gives up after two passes and returns an
+// arbitrary block.
 // REQUIRES: the cache holds at least one block.
 CachedBlock* BlockCache::PickVictim() {
   for (std::size_t mercy = 2 * (main_.count() + probation_.count()); mercy > 0; --mercy) {
@@ -106,7 +107,9 @@ CachedBlock* BlockCache::PickVictim() {
         main_.count() == 0 || probation_.bytes() > block_bytes() / kProbationShare;
     CachedBlock* block = (probation_goes ? probation_ : main_).Advance();
     if (!block->TakeUsed()) return block;
-    if (probation_goes) {  // a scan loaded the block and it was used again, so move it to main_
+    // If a block that a scan loaded has been used again, move it from probation_ to main_, where it
+    // stays cached for longer.
+    if (probation_goes) {
       probation_.Remove(block);
       block->on_probation_ = false;
       main_.Add(block);

@@ -3,21 +3,24 @@
 // Each open table owns an array of slots, with one atomic pointer per block. A cache hit is
 // therefore one atomic load, with no hash lookup, list update or lock.
 //
-// Eviction uses the CLOCK algorithm (Corbato 1968). A hit sets a bit in the block, and the clock
-// hand evicts blocks whose bit is clear. Blocks that scans load enter a small probation ring, which
-// is evicted first, and move to the main ring if they are used again (the idea of S3-FIFO, Yang et
-// al. 2023). A block larger than half of the memory available for blocks is never cached.
+// Eviction uses the CLOCK algorithm (Corbato 1968). A hit sets the block's "used" bit, and eviction
+// looks for blocks whose bit is clear. A block that a scan loads first enters a small "probation"
+// list, whose blocks are evicted before the others. If the block is used again, it moves to the
+// main list (the idea of S3-FIFO, Yang et al. 2023). A block larger than half of the memory
+// available for blocks is never cached.
 //
 // Evicted blocks are freed by epoch-based reclamation (base/epoch.h). A reader that holds an
 // EpochGuard can thus use a block without incrementing its reference count. To keep the block after
 // releasing the guard, the reader takes a BlockRef.
 //
 // The cache also tracks the memory budget of the whole database. Memtables, iterators, and the
-// indexes and filters of open tables report their memory through Charge, and blocks get the rest.
+// indexes and Bloom filters of open tables report their memory use through Charge. Cached blocks
+// may use the rest of the budget.
 //
-// This class is thread-safe. A hit writes only to per-thread counters and, if it is clear, to the
-// block's used bit. Insert and Evict hold a mutex for a few hundred nanoseconds. The cache must
-// outlive every table and iterator that uses it, but a BlockRef may outlive the cache.
+// This class is thread-safe. A hit writes only to per-thread counters and to the block's "used"
+// bit, and it skips that bit if the bit is already set. Insert and Evict hold a mutex for a few
+// hundred nanoseconds. The cache must outlive every table and iterator that uses it, but a BlockRef
+// may outlive the cache.
 #pragma once
 
 #include <atomic>
@@ -33,8 +36,8 @@
 namespace beachdb {
 
 enum class CachePriority : std::uint8_t {
-  kNormal,  // evicted when the clock hand finds it unused since the previous pass
-  kScan,    // evicted first, so that large scans do not displace frequently used blocks
+  kNormal,  // the block is evicted if it goes unused for a whole pass of the CLOCK algorithm
+  kScan,  // the block is evicted first, so that large scans do not displace frequently used blocks
 };
 
 class BlockCache {
@@ -50,8 +53,8 @@ class BlockCache {
   // yet.
   static BlockRef Allocate(std::size_t size) { return BlockRef::Adopt(CachedBlock::New(size)); }
 
-  // Returns the block in `slot` and marks it as used, or returns nullptr if the block is not
-  // cached.
+  // Returns the cached block and marks it as recently used, or returns nullptr if the block is not
+  // cached. `slot` is the pointer that the table keeps for this block.
   // REQUIRES: the caller holds an EpochGuard.
   CachedBlock* Lookup(Slot& slot) const {
     CachedBlock* block = slot.load(std::memory_order_acquire);
@@ -62,8 +65,9 @@ class BlockCache {
     CountHit(*block);
     return block;
   }
-  // CountMiss and CountHit update the statistics as Lookup does, and CountHit also marks the block
-  // as used. They are for callers that looked for the block with Peek, which does neither.
+  // CountMiss and CountHit add a miss or a hit to the statistics, and CountHit also marks the block
+  // as recently used. Lookup does this automatically, but callers that use Peek must call these
+  // functions themselves.
   void CountMiss() const { misses_.Add(1); }
   void CountHit(CachedBlock& block) const {
     block.MarkUsed();
@@ -76,35 +80,39 @@ class BlockCache {
   bool HasRoomFor(std::size_t size) const {
     return block_bytes_.load(std::memory_order_relaxed) + size <= RoomForBlocks();
   }
-  // Decides whether to cache a block of `size` bytes that is cheap to read again because it is in
-  // the kernel's page cache. Returns true for every block while the block cache has free space, and
-  // for one block in eight once it is full. A frequently read block is offered often and so is soon
-  // admitted, while most rarely read blocks are rejected and cause no eviction. The idea comes from
-  // bimodal insertion (Qureshi et al. 2007).
+  // Decides whether to cache a block of `size` bytes. This policy is meant for blocks that are
+  // cheap to read again because they are in the kernel's page cache. Returns true for every block
+  // while the block cache has free space, and for one block in eight once the block cache is full.
+  // A frequently read block gets many chances and is soon cached. Most rarely read blocks are
+  // rejected and cause no eviction. The idea comes from bimodal insertion (Qureshi et al. 2007).
   bool Admits(std::size_t size) const {
     constexpr unsigned kOneIn = 8;
     if (HasRoomFor(size)) return true;
     static thread_local unsigned misses = 0;
     return ++misses % kOneIn == 0;
   }
-  // Publishes the filled `block` in `slot`, evicting other blocks as needed, and returns it. If
-  // another thread filled the slot first, returns that thread's block instead. A block that is too
-  // large is returned without being cached.
+  // Adds `block` to the cache and returns it, evicting other blocks as needed. `slot` is the
+  // pointer that the table keeps for this block, and Insert makes it point to `block`. If another
+  // thread has cached the same block first, Insert returns that thread's copy instead. A block that
+  // is too large for the cache is returned without being cached.
   BlockRef Insert(Slot& slot, BlockRef block, CachePriority priority) EXCLUDES(mu_);
-  // Removes the blocks in `slots` from the cache when a table closes. Each block is freed at once,
-  // unless a BlockRef still refers to it.
-  // REQUIRES: no reader can access `slots` any more. Every reader that has accessed them must also
-  // have released its EpochGuard.
+  // Removes all blocks of a table from the cache when the table closes. `slots` is the table's
+  // array of pointers to its cached blocks. Each block is freed at once, unless a BlockRef still
+  // refers to it.
+  // REQUIRES: no reader can access `slots` any more, and every reader that has accessed them has
+  // released its EpochGuard.
   void Evict(std::span<Slot> slots) EXCLUDES(mu_);
 
-  // Charges `bytes` of other memory, such as memtables and indexes, against the budget. A negative
-  // number releases an earlier charge. Evicts blocks until the total fits the budget again.
+  // Counts `bytes` of memory that is used outside the cache, such as for memtables and indexes,
+  // against the shared budget. A negative number releases an earlier charge. Evicts cached blocks
+  // until the total memory use fits the budget again.
   void Charge(std::int64_t bytes) EXCLUDES(mu_);
 
   std::size_t budget() const { return budget_; }
   // Returns the memory used by cached blocks, including their headers.
   std::size_t block_bytes() const { return block_bytes_.load(std::memory_order_relaxed); }
-  // Returns the memory that is currently charged through Charge.
+  // Returns the number of bytes that memtables, indexes and other users outside the cache have
+  // currently reported through Charge.
   std::size_t charged_bytes() const;
   std::uint64_t hits() const { return hits_.Sum(); }
   std::uint64_t misses() const { return misses_.Sum(); }
@@ -131,7 +139,8 @@ class BlockCache {
 
   Mutex mu_;
   ClockRing main_ GUARDED_BY(mu_);
-  // blocks that scans loaded and that have not been used since; evicted first
+  // The blocks that scans have loaded and that have not been used since. Eviction takes these
+  // blocks before those in main_.
   ClockRing probation_ GUARDED_BY(mu_);
 
   mutable Counter hits_;

@@ -14,15 +14,15 @@ namespace {
 constexpr std::size_t kLine = 64;
 constexpr std::align_val_t kLineAlignment{kLine};
 constexpr std::size_t kSteps = 16;  // size classes per power of two
-// Up to this allocation size in bytes, consecutive size classes differ by one cache line.
+// For allocations of up to this many bytes, the size classes are 64 bytes (one cache line) apart.
 constexpr std::size_t kFineMax = kSteps * kLine;
 constexpr std::size_t kChunkHeader = kLine;
 constexpr std::size_t kPage = 4096;
 
-// Returns the offset of the first allocation (cell) within a huge page (chunk), after the chunk's
-// header. If the cell size is a multiple of 4 KiB, the offset is 4 KiB, so that all cells are
-// page-aligned. Each cell then touches as few pages as possible, which matters if the system backs
-// the chunk with normal pages.
+// Returns the offset of the first allocation (cell) in a huge page, which comes after the page's
+// Chunk header. If `cell_size` is a multiple of 4 KiB, the offset is 4 KiB, so that every cell is
+// aligned to 4 KiB. The alignment helps if the system provides ordinary 4 KiB pages instead of a
+// huge page, because each cell then spans as few pages as possible.
 std::size_t FirstCell(std::size_t cell_size) {
   return cell_size % kPage == 0 ? kPage : kChunkHeader;
 }

@@ -3,10 +3,12 @@
 //
 // Each allocation, called a "cell", is rounded up to a size class. There are 16 classes per power
 // of two, so rounding up wastes at most one sixteenth of a cell. A "chunk" is one huge page that is
-// divided into cells of one class. At first, the cells of a class come from the general allocator
-// (operator new). The class switches to chunks once enough of its cells are in use to fill a chunk,
-// which keeps the memory use of a small database low. Cells above 64 KiB always come from the
-// general allocator. Empty chunks are returned to the system, except for one per class.
+// divided into cells of one class.
+//
+// At first, the cells of a class come from the general allocator (operator new), so that a small
+// database uses little memory. The class switches to chunks once enough of its cells are in use to
+// fill a chunk. Cells above 64 KiB always come from the general allocator. Empty chunks are
+// returned to the system, except for one per class.
 //
 // The free cells in a chunk do not count against the budget of any cache. New allocations use them
 // before another chunk is allocated.
@@ -37,7 +39,7 @@ class BlockMemory {
   enum class Source : std::uint8_t { kChunks, kGeneralAllocator };
 
   explicit BlockMemory(Source source = Source::kChunks) : source_(source) {}
-  ~BlockMemory();  // REQUIRES: all cells have been deleted
+  ~BlockMemory();  // REQUIRES: every allocation has been freed with Delete
   BlockMemory(const BlockMemory&) = delete;
   BlockMemory& operator=(const BlockMemory&) = delete;
 
@@ -45,12 +47,13 @@ class BlockMemory {
   // cache.
   static BlockMemory& OfProcess();
 
-  // Returns a cell of at least `bytes` bytes that is aligned to a cache line.
+  // Allocates at least `bytes` bytes, aligned to a 64-byte cache line, and returns the allocation.
   Cell New(std::size_t bytes);
   // Frees `cell`. `bytes` must be the size that was passed to New.
   void Delete(Cell cell, std::size_t bytes);
 
-  // Returns the actual size of the cell that New allocates for `bytes` bytes.
+  // Returns the number of bytes that New really allocates for a request of `bytes` bytes, after
+  // rounding up to a size class.
   static std::size_t CellSize(std::size_t bytes);
   // Returns the total size in bytes of the huge pages that the allocator currently holds.
   std::size_t chunk_bytes() const { return chunk_bytes_.load(std::memory_order_relaxed); }
@@ -66,18 +69,19 @@ class BlockMemory {
   };
   // The header at the start of a chunk, which is a huge page divided into cells of one size.
   struct Chunk {
-    // `previous` and `next` link the chunks of one size class that have free cells
+    // `previous` and `next` link this huge page into its size class's list of huge pages that still
+    // have free space.
     Chunk* previous;
     Chunk* next;
     FreeCell* free;
-    std::uint32_t used;   // number of cells in use
-    std::uint32_t fresh;  // index from which on the cells have never been allocated
+    std::uint32_t used;   // number of allocations (cells) in this huge page that are in use
+    std::uint32_t fresh;  // the cells at this index and above have never been allocated
   };
   struct Size {
     Mutex mu;
     Chunk* with_room GUARDED_BY(mu) = nullptr;
-    // The total size in bytes of this size class's live cells that came from operator new and not
-    // from a chunk.
+    // The number of bytes of this size class that are currently allocated with operator new instead
+    // of from huge pages.
     std::size_t outside GUARDED_BY(mu) = 0;
   };
 

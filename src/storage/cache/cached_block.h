@@ -6,8 +6,8 @@
 //
 // Both classes can be shared between threads, because the bytes are immutable once the block is
 // published and the reference count is atomic. A block is freed when neither a BlockRef nor the
-// cache refers to it. The cache keeps its reference until every EpochGuard under which the block
-// could have been found is released.
+// cache refers to it. After evicting a block, the cache keeps its reference until all readers that
+// might have found the block have released their EpochGuard.
 #pragma once
 
 #include <atomic>
@@ -27,7 +27,8 @@ class CachedBlock {
   const char* data() const { return reinterpret_cast<const char*>(this) + sizeof(CachedBlock); }
   // Returns how many bytes of the memory budget a block of `size` bytes uses.
   static std::size_t FootprintOf(std::size_t size);
-  // Returns the bytes for writing. The caller may modify them only before the block is published.
+  // Returns a writable pointer to the block's bytes. The caller may modify them only before it
+  // inserts the block into the cache or shares it with another thread.
   char* mutable_data() { return reinterpret_cast<char*>(this) + sizeof(CachedBlock); }
 
  private:
@@ -43,9 +44,9 @@ class CachedBlock {
 
   std::size_t Footprint() const { return FootprintOf(size_); }
 
-  // Marks the block as recently used, for CLOCK eviction. It does not write the flag if the flag is
-  // already set, because each write would invalidate the cache line on all other cores that read
-  // this block.
+  // Marks the block as recently used, for CLOCK eviction. The write is skipped if used_ is already
+  // set, because each write would invalidate the CPU cache line on all other cores that read this
+  // block.
   void MarkUsed() {
     if (!used_.load(std::memory_order_relaxed)) used_.store(true, std::memory_order_relaxed);
   }
@@ -72,10 +73,11 @@ class CachedBlock {
   const bool in_chunk_;
   // The cache's mutex guards this union.
   union {
-    std::atomic<CachedBlock*>* slot_ = nullptr;  // while cached, the slot that points to this block
+    // while the block is cached, the address of the table's pointer to this block
+    std::atomic<CachedBlock*>* slot_ = nullptr;
     CachedBlock* next_;  // after eviction, the next block in the list to free
   };
-  // the object to notify when a reference from BlockRef::Leak is released
+  // The object to notify when a pointer that BlockRef::Leak returned for this block is released.
   std::atomic<void*> keeper_{nullptr};
 };
 static_assert(sizeof(CachedBlock) == 32);
@@ -104,11 +106,13 @@ class BlockRef {
   std::string_view bytes() const { return block_->bytes(); }
   CachedBlock* block() const { return block_; }
 
-  // Converts this reference to an opaque pointer, which keeps the block in memory until it is
-  // passed to ReleaseLeaked. Handles in the public API store such pointers, because public headers
-  // cannot use the block types. `keeper` is the object that the caller wants to notify when the
-  // pointer is released, and KeeperOf(pointer) returns it. It is stored in the block, so all calls
-  // for one block must pass the same `keeper`.
+  // Converts this reference to an opaque pointer. The block stays in memory until the caller passes
+  // that pointer to ReleaseLeaked. Handles in the public API store such pointers, because public
+  // headers cannot use the block types.
+  //
+  // `keeper` is an object that the caller wants to notify when it releases the pointer. The caller
+  // can retrieve it with KeeperOf(pointer). The block has only one field for `keeper`, so all calls
+  // for the same block must pass the same object.
   void* Leak(void* keeper) && {
     block_->keeper_.store(keeper, std::memory_order_relaxed);
     return std::exchange(block_, nullptr);

@@ -2,11 +2,13 @@
 // holds one cached block or is free. A cursor, called the hand, moves around the array to look for
 // blocks to evict.
 //
-// A new block takes the most recently freed frame. After an eviction, that is the frame that the
-// hand has just passed, so the hand visits all older blocks before it reaches the new one.
+// A new block takes the most recently freed frame. After an eviction, that frame is the one that
+// the hand has just passed. The hand therefore visits all older blocks before it reaches the new
+// one.
 //
-// This class is not thread-safe, so the cache's mutex guards it. It supports up to 2^32 frames and
-// never shrinks. It uses 12 to 24 bytes for each block that it held at its peak.
+// This class is not thread-safe, so the cache's mutex guards it. The array can have up to 2^32
+// frames and never shrinks. Its memory use is 12 to 24 bytes per block, based on the largest number
+// of blocks that it has ever held.
 #pragma once
 
 #include <cstddef>
@@ -22,15 +24,17 @@ class ClockRing {
   void Add(CachedBlock* block);
   // REQUIRES: `block` is in this ring.
   void Remove(CachedBlock* block);
-  // Moves the hand to the next block and returns that block. Returns nullptr if the ring is empty.
+  // Advances the CLOCK cursor (hand_) to the next block and returns that block. Returns nullptr if
+  // the ring is empty.
   CachedBlock* Advance();
 
   std::size_t count() const { return frames_.size() - free_.size(); }
   std::size_t bytes() const { return bytes_; }  // total size of the blocks, including headers
 
  private:
-  std::vector<CachedBlock*> frames_;  // nullptr marks a free frame
-  std::vector<std::uint32_t> free_;   // stack of free frame indexes; the latest is at the back
+  std::vector<CachedBlock*> frames_;  // the cached blocks; nullptr marks an unused position
+  // indexes of the unused positions in frames_, with the most recently freed last
+  std::vector<std::uint32_t> free_;
   std::size_t hand_ = 0;
   std::size_t bytes_ = 0;
 };

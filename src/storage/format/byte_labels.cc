@@ -14,7 +14,7 @@ namespace beachdb {
 namespace {
 
 constexpr std::size_t kBytesPerLine = 16;
-constexpr std::size_t kTextShown = 24;  // maximum number of bytes of text in a label
+constexpr std::size_t kTextShown = 24;  // a label quotes at most this many bytes of a text field
 
 bool AllZero(std::string_view bytes) {
   return bytes.find_first_not_of('\0') == std::string_view::npos;

@@ -25,8 +25,9 @@ class ByteLabels {
   enum class Base : std::uint8_t { kDecimal, kHex };
 
   // Creates an object that prints `bytes` to `out`. `offset` is the offset to print next to the
-  // first byte. It is usually a file offset, but may be relative to a part of the file that the
-  // caller has named in its output.
+  // first byte. This offset is usually counted from the start of the file. It may instead be
+  // counted from the start of a part of the file, such as a decompressed block, if the caller has
+  // printed which part it means.
   ByteLabels(const DumpSink& out, std::uint64_t offset, std::string_view bytes)
       : out_(out), offset_(offset), rest_(bytes) {}
 
@@ -43,7 +44,8 @@ class ByteLabels {
   // Prints the next `size` bytes. Their label is `name`, followed by the same bytes as quoted text.
   // Returns false if fewer bytes remain.
   bool TakeText(std::size_t size, std::string_view name);
-  // Each of these methods prints one integer, labelled with `name` and its value, and returns it.
+  // Each of these four methods decodes the next integer and prints its bytes, labelled with `name`
+  // and the decoded value. Each returns that value, or nullopt if the integer cannot be decoded.
   std::optional<std::uint8_t> TakeByte(std::string_view name);
   std::optional<std::uint32_t> TakeFixed32(std::string_view name, Base base = Base::kDecimal);
   std::optional<std::uint64_t> TakeFixed64(std::string_view name);

@@ -95,8 +95,8 @@ std::string DumpLine::ToText(std::size_t bytes_limit) const {
   return text;
 }
 
-// Returns the text of a hex dump line, which Hex or HexZeros has created. It accesses values_ by
-// index, so it depends on the order in which those two functions add the values.
+// Formats a line that Hex or HexZeros has created as hex dump text. This function accesses values_
+// by index, so it depends on the order in which Hex and HexZeros add their values.
 std::string DumpLine::HexText() const {
   const std::string& digits = values_[1].text;
   std::string bytes;

@@ -26,7 +26,7 @@ class DumpLine {
   enum class Kind : std::uint8_t {
     kInteger,
     kText,   // a short string that BeachDB generated, such as a name or checksum
-    kWords,  // a sentence, which the text format prints without the value's name
+    kWords,  // a sentence; the text format prints it without Value::name in front
     kBytes,  // user data, of any content and length
   };
   struct Value {
@@ -73,7 +73,8 @@ class DumpLine {
 
 using DumpSink = std::function<void(const DumpLine& line)>;
 
-// Sends the lines of one file's dump to a sink, and counts the lines that report corruption.
+// Sends the output lines of one file's dump to a callback (DumpSink), and counts the lines that
+// report corruption.
 class DumpReport {
  public:
   // `sink` must outlive this object. `path` is the path of the dumped file.
@@ -82,9 +83,10 @@ class DumpReport {
   void Tell(const DumpLine& line) const { sink_(line); }
   // Emits the "file" line, which has the full path and the file size in bytes.
   void TellFile(std::uint64_t bytes) const;
-  // Emits a "problem" line. `where` names the corrupt item (such as "record 3"), `offset` is its
-  // file offset, and `message` says what was expected and what was found. If `message` starts with
-  // the file's path or that offset, the prefix is removed to avoid repeating it.
+  // Emits a "problem" line, which reports corruption. `where` names the corrupt item (such as
+  // "record 3"), and `offset` is the item's file offset. `message` says what was expected and what
+  // was found. If `message` starts with the file's path or with `offset`, that prefix is removed,
+  // so that the output does not repeat it.
   void Problem(std::string_view where, std::uint64_t offset, std::string_view message);
 
   std::uint64_t problems() const { return problems_; }

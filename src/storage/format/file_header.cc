@@ -28,7 +28,8 @@ constexpr std::size_t kChecksumAt = 60;
 // file that has any other bit set in that field is rejected.
 constexpr std::uint32_t kKnownIncompatible = kFeatureMillisecondTtl;
 
-// Returns whether the 8-4-4-4-12 UUID notation has a dash before the byte with this index.
+// Returns whether the text form of a UUID (8-4-4-4-12 hex digits) has a dash before the digits of
+// the byte at index `byte`.
 constexpr bool DashBefore(std::size_t byte) {
   return byte == 4 || byte == 6 || byte == 8 || byte == 10;
 }
@@ -116,8 +117,9 @@ std::string EncodeFileHeader(const FileHeader& header) {
   return out;
 }
 
-// DecodeFileHeader checks the magic before the checksum, because "bad magic" is the most helpful
-// error for a file of another type. It uses no other field until it has verified the checksum.
+// DecodeFileHeader checks the magic number before the checksum, because "bad magic" is the most
+// helpful error for a file of another type. All other fields are used only after the checksum has
+// been verified.
 Result<FileHeader> DecodeFileHeader(std::string_view bytes, std::string_view want_magic) {
   if (bytes.size() < kFileHeaderSize) {
     return Corruption(fmt::format("file header is cut short: want {} bytes, found {}",

@@ -40,11 +40,12 @@ struct FileIdentity {
 };
 
 // BoundChecksum returns a checksum that ties `bytes` to the file and the offset at which they are
-// stored. It is the CRC-32C of the database identity, the file number (8 bytes), the offset (8
-// bytes) and `bytes`. `seed` is the result of IdentityChecksum, which covers the first two of these
-// and which the caller computes once per file. If the CRC is 0, BoundChecksum returns
-// kZeroChecksumStandIn instead. A valid checksum is thus never 0, so a block that was overwritten
-// with zeros always fails verification.
+// stored. The checksum is the CRC-32C of the database identity, the file number (8 bytes), the
+// offset (8 bytes) and `bytes`. The caller computes the CRC of the database identity and the file
+// number once per file, with IdentityChecksum, and passes it as `seed`.
+//
+// If the CRC is 0, BoundChecksum returns kZeroChecksumStandIn instead. A valid checksum is thus
+// never 0, so a block that was overwritten with zeros always fails verification.
 inline constexpr std::uint32_t kZeroChecksumStandIn = 0xffffffff;
 std::uint32_t IdentityChecksum(const FileIdentity& file);
 std::uint32_t BoundChecksum(std::uint32_t seed, std::uint64_t offset, std::string_view bytes);
@@ -54,9 +55,9 @@ std::uint32_t BoundChecksum(std::uint32_t seed, std::uint64_t offset, std::strin
 
 inline constexpr std::size_t kFileHeaderSize = 64;
 inline constexpr std::uint32_t kFormatVersion = 1;
-// This bit of the header's incompatible features is set if the file may contain values whose expiry
-// time is in milliseconds (Kind::kPutExpiringMs). In a MANIFEST, the bit means that any file of the
-// database may contain such values.
+// A flag in FileHeader::incompatible_features. It is set if the file may contain values whose
+// expiry time is in milliseconds (Kind::kPutExpiringMs). In the header of a MANIFEST, the flag
+// means that any file of the database may contain such values.
 inline constexpr std::uint32_t kFeatureMillisecondTtl = 1;
 inline constexpr std::string_view kWalMagic = "BEACHWAL";
 inline constexpr std::string_view kManifestMagic = "BEACHMAN";
@@ -72,12 +73,12 @@ struct FileHeader {
 };
 
 std::string EncodeFileHeader(const FileHeader& header);
-// Parses and validates a header. Returns kCorruption if it is truncated or has the wrong magic or
-// checksum. Returns kNotSupported if it has a newer version or an unknown incompatible feature.
-// Each message gives the expected and the actual value.
+// Parses, validates and returns a file header. Returns kCorruption if the header is truncated or
+// has the wrong magic or checksum. Returns kNotSupported if the header has a newer format version
+// or an unknown incompatible feature. Each error message gives the expected and the actual value.
 Result<FileHeader> DecodeFileHeader(std::string_view bytes, std::string_view want_magic);
-// Works like DecodeFileHeader, and also checks that the header has the identity `want`. If it does
-// not, returns kCorruption with the identity that was found.
+// Works like DecodeFileHeader, and also checks that the header contains the database ID and file
+// number in `want`. If they differ, returns kCorruption with the values that were found.
 Result<FileHeader> CheckFileHeader(std::string_view bytes, std::string_view want_magic,
                                    const FileIdentity& want);
 

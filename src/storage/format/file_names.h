@@ -34,10 +34,10 @@ inline constexpr std::string_view kLockName = "LOCK";
 inline constexpr std::string_view kEventsName = "EVENTS.log";
 inline constexpr std::string_view kReserveName = "RESERVE";
 inline constexpr std::string_view kIngestedName = "INGESTED";
-// The temporary file that is written and then renamed to CURRENT.
+// The name of the temporary file that the engine writes and then renames to CURRENT.
 inline constexpr std::string_view kNextCurrentName = "CURRENT.tmp";
-// This marker file exists while a backup is being restored. The directory does not count as a
-// database until the marker is removed or CURRENT exists.
+// The name of a marker file that exists while a backup is being restored into a directory. A
+// directory that has this marker but no CURRENT file is an unfinished restore and not a database.
 inline constexpr std::string_view kRestoringName = "RESTORING.tmp";
 
 inline constexpr std::string_view kManifestPrefix = "MANIFEST-";
@@ -51,9 +51,9 @@ std::string ManifestName(std::uint64_t number);
 std::string OtherNextCurrentName(std::uint64_t manifest_number);
 std::string JoinPath(std::string_view directory, std::string_view name);
 
-// Returns the file type and number that `name` encodes. Returns nullopt if the name matches none of
-// BeachDB's patterns, and the engine never touches a file with such a name. A matching name does
-// not prove that BeachDB created the file (see background/file_owner.h).
+// Returns the file type and number that `name` encodes. Returns nullopt if `name` matches none of
+// BeachDB's file name patterns. The engine never touches a file whose name does not match. However,
+// a match does not prove that BeachDB created the file (see background/file_owner.h).
 std::optional<ParsedName> ParseFileName(std::string_view name);
 
 }  // namespace beachdb

@@ -9,7 +9,7 @@
 namespace beachdb {
 
 namespace {
-// bytes after the text: a space, 8 checksum digits and a newline
+// The number of bytes that follow the text of a line: a space, 8 checksum digits and a newline.
 constexpr std::size_t kTailSize = 10;
 }  // namespace
 

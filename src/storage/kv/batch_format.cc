@@ -95,8 +95,8 @@ class BatchChecker {
   std::size_t Offset() const { return size_ - rest_.size(); }
 
  private:
-  // Reads a varint length between `min` and `max`, and then that many bytes into `bytes`. `what`
-  // names the field in the error message.
+  // Reads a length-prefixed field, such as a key or a value, into `bytes`. The length is a varint,
+  // and must be between `min` and `max`. `what` names the field in the error message.
   Status TakeSized(std::string_view what, std::size_t min, std::size_t max,
                    std::string_view& bytes) {
     const std::size_t offset = Offset();

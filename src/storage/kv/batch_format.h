@@ -50,9 +50,9 @@ struct Guard {
     kAbsent = 1,  // the key has no value
     kEqual = 2,   // the key's value equals `value`
     // Requires that the key has not been written since `seqno`. This condition occurs only in
-    // batches from older releases, which did not have kVersion. It can wrongly succeed after the
-    // key was deleted, because a compaction may have dropped the tombstone, which is the only
-    // record of the deletion.
+    // batches from older releases, which did not have kVersion. The check can wrongly succeed for a
+    // key that has been deleted. The reason is that a compaction may have dropped the key's
+    // tombstone, which is the only record of the deletion.
     kUnchanged = 3,
     // Requires that the key's current value has the sequence number `seqno`. If `seqno` is 0, it
     // requires that the key has no value.
@@ -63,7 +63,8 @@ struct Guard {
   Seqno seqno = 0;
 };
 std::string EncodeGuard(const Guard& guard);
-// Decodes the value of a kGuard operation. REQUIRES: the operation belongs to a validated batch.
+// Decodes and returns the precondition that is stored as the value of a kGuard operation.
+// REQUIRES: the operation belongs to a validated batch.
 Guard DecodeGuard(std::string_view encoded);
 
 inline std::size_t BatchOpSizeMax(std::string_view key, std::string_view value) {
@@ -73,11 +74,12 @@ inline std::size_t BatchOpSizeMax(std::string_view key, std::string_view value) 
 // Appends `op` to `batch`. Returns kInvalidArgument and leaves `batch` unchanged if the operation
 // is invalid or would exceed a size limit.
 Status AppendBatchOp(std::string& batch, const BatchOp& op);
-// Works like AppendBatchOp, but inserts `op` at offset `at`, which must be the start of an
-// operation or the end of the batch.
+// Works like AppendBatchOp, but inserts `op` at byte offset `at` of the batch. `at` must be the
+// start of an existing operation or the end of the batch.
 Status InsertBatchOp(std::string& batch, std::size_t at, const BatchOp& op);
 
-// Returns the offset just after the last guard of a valid batch.
+// Returns the byte offset at which the preconditions (kGuard operations) of a valid batch end and
+// its other operations begin.
 std::size_t GuardsEnd(std::string_view batch);
 std::uint32_t CountGuards(std::string_view batch);
 inline bool HasGuards(std::string_view batch) {

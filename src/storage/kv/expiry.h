@@ -21,9 +21,9 @@ namespace beachdb {
 
 inline constexpr std::size_t kExpirySize = 8;
 
-// A point in time on the database's clock. The seconds and the milliseconds are kept in separate
-// fields, because a clock may count from any starting point. Its seconds may then need all 64 bits,
-// and a single count of milliseconds would overflow.
+// A point in time on the database's clock. The clock may count from any starting point, so its
+// seconds alone may need all 64 bits. A single 64-bit count of milliseconds could overflow, which
+// is why the seconds and the milliseconds are separate fields.
 struct Moment {
   std::uint64_t second = 0;
   std::uint32_t milli = 0;  // 0 to 999
@@ -49,8 +49,8 @@ inline std::uint64_t ExpiresAt(std::string_view stored) { return LoadFixed64(sto
 inline Moment EndOf(Kind kind, std::string_view stored) {
   return kind == Kind::kPutExpiring ? Moment{ExpiresAt(stored)} : Moment::OfMs(ExpiresAt(stored));
 }
-// Returns the expiry time, rounded up to a whole second. Table metadata and compactions use this
-// rounded time.
+// Returns the expiry time of the encoded value `stored`, rounded up to a whole second. Table
+// metadata and compactions work with whole seconds.
 inline std::uint64_t EndSecond(std::uint64_t trailer, std::string_view stored) {
   return EndOf(TrailerKind(trailer), stored).SecondRoundedUp();
 }

@@ -25,8 +25,8 @@ enum class Kind : std::uint8_t {
   kDelete = 1,
   kPut = 2,
   kDeleteRange = 3,  // a range tombstone; stored separately from point entries (range_tombstones.h)
-  kGuard = 4,        // a precondition; occurs only in batches
-  kPutExpiring = 5,  // a put whose value starts with its expiry time in seconds (expiry.h)
+  kGuard = 4,  // a precondition on a key (see Guard in batch_format.h); occurs only in batches
+  kPutExpiring = 5,    // a put whose value starts with its expiry time in seconds (expiry.h)
   kPutExpiringMs = 6,  // a put whose value starts with its expiry time in milliseconds
 };
 inline constexpr Kind kLastKind = Kind::kPutExpiringMs;
@@ -41,9 +41,9 @@ inline constexpr std::string_view KindName(Kind kind) {
   const auto i = static_cast<std::uint8_t>(kind);
   return kNames[i <= static_cast<std::uint8_t>(kLastKind) ? i : 0];
 }
-// A placeholder kind for seek targets, which is larger than every real kind. Trailers sort in
-// descending order, so a target with this kind sorts before every entry that has the same key and
-// sequence number.
+// A placeholder Kind that is used only in seek targets. Its numeric value is larger than that of
+// every real kind. Versions of a key are sorted by (seqno, kind) in descending order, so such a
+// target sorts before every entry that has the same key and sequence number.
 inline constexpr Kind kKindForSeek = Kind{255};
 
 inline constexpr std::uint64_t PackTrailer(Seqno seqno, Kind kind) {
@@ -53,7 +53,8 @@ inline constexpr Seqno TrailerSeqno(std::uint64_t trailer) { return trailer >> 8
 inline constexpr Kind TrailerKind(std::uint64_t trailer) {
   return static_cast<Kind>(trailer & 0xff);
 }
-// Returns the trailer to seek to in order to find the newest version that is visible at `snapshot`.
+// Returns the trailer (packed sequence number and kind) to use in a seek target, so that the seek
+// finds the newest version of a key that is visible at `snapshot`.
 inline constexpr std::uint64_t SeekTrailer(Seqno snapshot) {
   return PackTrailer(snapshot, kKindForSeek);
 }

@@ -1,8 +1,9 @@
 // Converts the first 16 bytes of a key into an integer, called the key's "head". Heads sort in the
 // same order as the bytes that they contain, so a merging iterator can order most keys with one
-// integer comparison. If two heads are equal, the caller must compare the full keys. This is true
-// even for short keys, because they are padded with zeros, so that "a" and "a\0" have the same
-// head.
+// integer comparison.
+//
+// If two heads are equal, the caller must compare the full keys, even if both keys are shorter than
+// 16 bytes. Short keys are padded with zeros, so "a" and "a\0" have the same head.
 #pragma once
 
 #include <cstdint>

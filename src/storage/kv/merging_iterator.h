@@ -53,7 +53,8 @@ class MergingIterator {
   std::string_view value() const { return current_->value(); }
   Status status() const { return status_; }
 
-  // Returns the index of the source of the current entry. REQUIRES: Valid().
+  // Returns the index in sources() of the child iterator that supplied the current entry.
+  // REQUIRES: Valid().
   std::size_t source() const { return static_cast<std::size_t>(current_ - sources_.data()); }
   const Source& current() const { return *current_; }
   const std::vector<Source>& sources() const { return sources_; }
@@ -64,9 +65,10 @@ class MergingIterator {
   void SeekToLast() {
     Restart<Direction::kReverse>([](Source& source) { source.SeekToLast(); });
   }
-  // Moves to the first entry at or after the given internal key. Some source types split a seek
-  // into the steps Locate, Approach and Aim, which prefetch what the seek will read. Each step then
-  // runs on all sources before the next step starts, so that their CPU cache misses overlap.
+  // Moves to the first entry at or after the given internal key. Some types of child iterator offer
+  // three preparatory steps (Locate, Approach and Aim) that prefetch the memory that a seek will
+  // read. This function runs each step on all child iterators before it starts the next step, so
+  // that their CPU cache misses overlap.
   void Seek(std::string_view key, std::uint64_t trailer) {
     if constexpr (requires(Source source) { source.Locate(key, trailer); }) {
       for (Source& source : sources_) source.Locate(key, trailer);
@@ -85,14 +87,14 @@ class MergingIterator {
   }
   // Moves to the next entry. REQUIRES: Valid(), and the last seek was Seek or SeekToFirst.
   void Next() { Step<Direction::kForward>(); }
-  // Lets the caller advance one source directly, without the cost of merging, while that source
-  // supplies all of the next entries. Returns the source of the current entry if it is the only
-  // source, or if it has supplied several entries in a row. Otherwise returns nullptr.
+  // Lets the caller skip the cost of merging while one child iterator ("source") supplies all of
+  // the next entries. Returns the source of the current entry if there is no other source, or if
+  // that source has supplied several entries in a row. Otherwise returns nullptr.
   //
   // On input, `*end` is the caller's exclusive upper bound, or empty if there is none. If another
-  // source has a smaller next key, Leader sets `*end` to that key. The caller may advance the
-  // returned source over keys that are less than `*end`, and must call Next() for the step that
-  // reaches or passes `*end`.
+  // source is positioned at a key less than `*end`, Leader lowers `*end` to that key. The caller
+  // may advance the returned source directly over keys that are less than `*end`. For the step that
+  // reaches or passes `*end`, the caller must use MergingIterator::Next().
   // REQUIRES: Valid(), and the iterator is moving forward.
   Source* Leader(std::string_view* end) {
     if (count_ == 1) return current_;
@@ -106,9 +108,10 @@ class MergingIterator {
   // Moves to the previous entry. REQUIRES: Valid(), and the last seek was SeekForPrev or
   // SeekToLast.
   void Prev() { Step<Direction::kReverse>(); }
-  // Calls `move(source)` to reposition the source of the current entry, for example with a seek,
-  // and then finds the new current entry. `move` must take the source past its current entry in the
-  // direction of iteration. REQUIRES: Valid().
+  // Repositions the child iterator that supplied the current entry by calling `move(source)`, and
+  // then finds the new current entry. `move` may seek, for example. It must leave the child
+  // iterator beyond its current entry in the direction of iteration.
+  // REQUIRES: Valid().
   template <typename MoveSource>
   void Skip(MoveSource move) {
     move(*current_);
@@ -124,12 +127,13 @@ class MergingIterator {
 
   struct Front {
     KeyHead128 head = 0;
-    bool live = false;  // false if the source is exhausted in the current direction
+    bool live = false;  // false if this child iterator has no more entries in the current direction
   };
 
   static constexpr std::uint32_t kNone = ~std::uint32_t{0};
-  // Once a source has stayed the winner of the tournament this many times in a row, Step compares
-  // it only with the second-best source instead of updating the tree.
+  // The number of consecutive times that one child iterator must supply the next entry before Step
+  // switches to a fast path. The fast path compares that iterator only with the second-best one,
+  // instead of updating the tournament tree.
   static constexpr std::uint32_t kStreak = 2;
 
   template <Direction kDirection>
@@ -141,10 +145,12 @@ class MergingIterator {
     }
   }
 
-  // Returns whether the current entry of source `a` comes before that of source `b` in the
-  // direction of iteration. An exhausted source always comes last. Refill sets its cached key
-  // prefix (`head`) to the last possible value, and BeforeBeyondHead breaks a tie in favour of the
-  // source that still has entries.
+  // Returns whether the current entry of child iterator `a` comes before that of child iterator `b`
+  // in the direction of iteration.
+  //
+  // An exhausted iterator always comes last, because Refill sets its cached key prefix (`head`) to
+  // the last possible value. If a real key has that same prefix, BeforeBeyondHead puts the iterator
+  // that still has entries first.
   template <Direction kDirection>
   bool Before(std::uint32_t a, std::uint32_t b) const {
     const KeyHead128 head_a = fronts_[a].head;
@@ -169,8 +175,8 @@ class MergingIterator {
     return kDirection == Direction::kForward ? order < 0 : order > 0;
   }
 
-  // Updates fronts_[s], which caches the first 16 bytes of the current key of source `s`, after
-  // that source has moved. Returns false if the source has failed.
+  // Updates fronts_[s] after child iterator `s` has moved. fronts_[s] caches the first 16 bytes of
+  // that iterator's current key. Returns false if the iterator has failed with an error.
   template <Direction kDirection>
   bool Refill(std::uint32_t s) {
     const Source& source = sources_[s];
@@ -200,10 +206,10 @@ class MergingIterator {
     for (std::uint32_t s = 0; s < count_; ++s) {
       if (!Refill<kDirection>(s)) return;
     }
-    // Move each source up the tree from its leaf. Node i has the children 2i and 2i + 1, and the
-    // leaf of source s is node count_ + s. The first source to reach a node stays there. When the
-    // second one arrives, the two are compared. The loser stays at the node and the winner
-    // continues upward.
+    // Build the tournament tree by moving each source (child iterator) up from its leaf. Node i has
+    // the children 2i and 2i + 1, and the leaf of source s is node count_ + s. The first source to
+    // reach a node waits there. When a second source arrives, their current entries are compared.
+    // The source whose entry comes later stays at the node, and the other continues upward.
     for (std::uint32_t& loser : losers_) loser = kNone;
     for (std::uint32_t s = 0; s < count_; ++s) {
       std::uint32_t climber = s;
@@ -221,8 +227,9 @@ class MergingIterator {
     current_ = winner_ != kNone && fronts_[winner_].live ? &sources_[winner_] : nullptr;
   }
 
-  // Finds the new winner after the previous winner has moved, by replaying the comparisons on the
-  // path from its leaf to the root.
+  // Updates winner_, the child iterator that supplies the next entry, after the previous winner has
+  // advanced. Only the comparisons on the path from that iterator's leaf to the root of the
+  // tournament tree need to be repeated.
   template <Direction kDirection>
   void Replay() {
     const std::uint32_t s = winner_;
@@ -244,10 +251,10 @@ class MergingIterator {
       return;
     }
     if (++streak_ < kStreak) return;
-    // The same source has won several times in a row and is likely to keep winning. Find the
-    // second-best source, so that Step needs only one comparison per entry. The second-best source
-    // can have lost only to the winner, so it is one of the losers on the winner's path to the
-    // root.
+    // The same source (child iterator) has supplied several entries in a row and is likely to
+    // supply more. Find the second-best source, so that Step needs only one comparison per entry.
+    // In a tournament, only the winner can have beaten the second-best source, so it is enough to
+    // check the losers on the winner's path to the root.
     for (std::uint32_t node = (count_ + climber) / 2; node > 0; node /= 2) {
       if (runner_up_ == kNone || Before<kDirection>(losers_[node], runner_up_)) {
         runner_up_ = losers_[node];
@@ -283,13 +290,19 @@ class MergingIterator {
   }
 
   std::vector<Source> sources_;
-  std::uint32_t count_;                // number of sources
-  std::vector<Front> fronts_;          // the cached start of each source's current key
-  std::vector<std::uint32_t> losers_;  // the source that lost at each tree node; the root is node 1
-  Source* current_ = nullptr;  // source of the current entry; nullptr if the iterator is invalid
+  std::uint32_t count_;  // number of sources
+  // for each child iterator, the cached first 16 bytes of its current key
+  std::vector<Front> fronts_;
+  // For each node of the tournament tree, the index of the child iterator that lost the comparison
+  // at that node. The root is node 1.
+  std::vector<std::uint32_t> losers_;
+  // the child iterator that supplied the current entry; nullptr if !Valid()
+  Source* current_ = nullptr;
   std::uint32_t winner_ = kNone;
-  std::uint32_t runner_up_ = kNone;  // the second-best source; kNone if not computed
-  std::uint32_t streak_ = 0;  // how many times in a row the winning source has stayed the same
+  // index of the child iterator whose entry is second in order; kNone if not computed
+  std::uint32_t runner_up_ = kNone;
+  // how many times in a row the same child iterator has supplied the next entry
+  std::uint32_t streak_ = 0;
   Direction direction_ = Direction::kForward;
   Status status_;
 };

@@ -8,9 +8,9 @@ namespace beachdb {
 namespace {
 
 // The comparator of a heap that keeps the newest range tombstone on top. The RangeCover constructor
-// visits the keys in ascending order and pushes each tombstone when it reaches the tombstone's
-// start key. A tombstone whose end key has been passed stays in the heap until it reaches the top,
-// and is popped then.
+// visits the keys in ascending order, and pushes each tombstone onto the heap at its start key. A
+// tombstone is not removed as soon as its end key is passed, but only later, when it reaches the
+// top of the heap.
 struct ByAge {
   bool operator()(const RangeTombstone* a, const RangeTombstone* b) const {
     return a->seqno < b->seqno;
@@ -53,8 +53,8 @@ RangeCover::RangeCover(std::vector<RangeTombstone> tombstones) {
       fragments_.push_back({begin, end, seqno});
     }
   }
-  // Make here_, which caches the last lookup, an empty range, so that the first call to At has to
-  // search the fragments.
+  // here_ caches the key range that the last lookup found. Initialize it to an empty range, so that
+  // the first call to At does a real search.
   here_.last = false;
   here_.first = false;
 }

@@ -1,12 +1,12 @@
 // Combines range tombstones from any number of sorted runs, and finds the newest tombstone that
 // covers a key.
 //
-// The caller passes the tombstones that are visible to one snapshot, or that were written between
-// two adjacent snapshots. Only the newest of them matters for each key. The constructor therefore
-// splits the tombstones at every start and end key into sorted fragments that do not overlap. There
-// are at most twice as many fragments as tombstones. RocksDB and Pebble fragment range tombstones
-// too, but this class keeps only the newest sequence number of each fragment, because the snapshot
-// is already known.
+// The caller passes either the tombstones that are visible to one snapshot, or those that were
+// written between two adjacent snapshots. For each key, only the newest covering tombstone matters.
+// The constructor therefore splits the tombstones at every start and end key into sorted fragments
+// that do not overlap. There are at most twice as many fragments as tombstones. RocksDB and Pebble
+// also split range tombstones into fragments. Unlike them, this class keeps only the newest
+// sequence number of each fragment, because the snapshot is already known.
 //
 // This class is not thread-safe, because it caches the result of the last lookup to make lookups
 // during a scan O(1). It keeps its own copies of the keys.
@@ -43,14 +43,14 @@ class RangeCover {
       Find(key);
     return here_.seqno;
   }
-  // BeginHere and EndHere return the start key and the exclusive end key of the deleted range that
-  // contained the key in the last call to At.
-  // REQUIRES: that call returned a nonzero sequence number.
+  // BeginHere and EndHere describe the deleted key range that the last call to At found. BeginHere
+  // returns its start key, and EndHere returns its exclusive end key.
+  // REQUIRES: the last call to At returned a nonzero sequence number.
   std::string_view BeginHere() const { return here_.begin; }
   std::string_view EndHere() const { return here_.end; }
 
-  // Returns the lowest sequence number among the fragments that cover the inclusive range [first,
-  // last], or 0 if any part of the range is not covered.
+  // Returns the lowest value that At returns for any key in the inclusive range [first, last]. The
+  // result is therefore 0 if some key in that range is not covered by a tombstone.
   Seqno OldestOver(std::string_view first, std::string_view last) const;
 
  private:
@@ -67,11 +67,12 @@ class RangeCover {
       return (first || begin <= key) && (last || key < end);
     }
   };
-  // Returns the index of the first fragment whose end is greater than `key`.
+  // Returns the index of the first range in fragments_ whose end key is greater than `key`.
   std::size_t FirstReaching(std::string_view key) const;
   void Find(std::string_view key);
 
-  std::deque<std::string> keys_;  // owns the keys that the fragments point to
+  // owns the start and end keys that the elements of fragments_ point to
+  std::deque<std::string> keys_;
   std::vector<RangeTombstone> fragments_;
   Place here_{.begin = {}, .end = {}, .first = true, .last = true, .seqno = 0};
 };

@@ -116,9 +116,10 @@ RangeStretch RangeTombstones::Around(std::string_view key, Seqno snapshot) const
   RangeStretch stretch;
   const RangeTombstone* newest = Newest(key, snapshot);
   if (newest != nullptr) stretch = {newest->begin, newest->end, newest->seqno};
-  // Narrow the returned range so that no tombstone starts or ends inside it. Its upper bound is at
-  // most the first tombstone start after `key`, and its lower bound is at least the last tombstone
-  // end at or before `key`. All keys in the range then have the same newest covering tombstone.
+  // Narrow the returned range so that no tombstone starts or ends inside it. All keys in the range
+  // then have the same newest covering tombstone. First, cut the range off where the next tombstone
+  // after `key` starts. Then raise its lower bound to the last tombstone end key that is at or
+  // before `key`.
   const auto next = std::partition_point(
       nodes_.begin(), nodes_.end(), [&](const Node& node) { return node.tombstone.begin <= key; });
   if (next != nodes_.end() && (stretch.end.empty() || next->tombstone.begin < stretch.end)) {

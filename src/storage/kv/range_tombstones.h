@@ -1,4 +1,5 @@
-// A range tombstone records a DeleteRange. It is kept until no data remains for it to hide.
+// A range tombstone records a DeleteRange operation. The tombstone is kept until all of the data
+// that it hides has been removed.
 //
 // A range tombstone hides all older versions of all keys in [begin, end). Like a point tombstone,
 // it is stored in one sorted run (a memtable or a table). A lookup checks the runs from newest to
@@ -34,7 +35,8 @@ struct RangeTombstone {
   friend bool operator==(const RangeTombstone&, const RangeTombstone&) = default;
 };
 
-// A contiguous key range in which all keys are hidden by the same tombstone, or by none.
+// A contiguous key range in which all keys have the same newest covering range tombstone, or in
+// which no key is covered by a range tombstone.
 struct RangeStretch {
   std::string_view begin;  // inclusive; empty if there is no lower bound
   std::string_view end;    // exclusive; empty if there is no upper bound
@@ -53,17 +55,17 @@ struct RangeStretch {
 // visible at `snapshot`. Otherwise its sequence number is 0.
 RangeStretch StretchAround(std::string_view key, const RangeTombstone& tombstone, Seqno snapshot);
 
-// Returns whether `a` is stored before `b`. Tombstones are sorted by start key, then newest first,
-// then by end key.
+// Returns whether `a` comes before `b` in the order in which range tombstones are stored. They are
+// sorted by start key, then by sequence number (newest first), and then by end key.
 bool StoredBefore(const RangeTombstone& a, const RangeTombstone& b);
 
 // Returns the smallest valid key that is greater than `key`, or an empty string if there is none. A
 // valid key has at most kMaxKeySize bytes.
 std::string KeySuccessor(std::string_view key);
-// Converts the exclusive upper bound `end` into an inclusive one. If `end` ends in a zero byte, as
-// most results of KeySuccessor do, removing that byte gives exactly the largest key before `end`.
-// In all other cases, the largest key before `end` is impractically long (kMaxKeySize bytes), so
-// the function returns `end` itself, which is a slightly loose bound.
+// Converts the exclusive upper bound `end` into an inclusive upper bound. If the last byte of `end`
+// is zero, as in most results of KeySuccessor, the function returns `end` without that byte. This
+// is exactly the largest key before `end`. Otherwise, the largest key before `end` is impractically
+// long (kMaxKeySize bytes). The function then returns `end` itself, which is slightly too large.
 std::string_view LastBefore(std::string_view end);
 
 class RangeTombstones {
@@ -73,7 +75,7 @@ class RangeTombstones {
 
   bool empty() const { return nodes_.empty(); }
   std::size_t size() const { return nodes_.size(); }
-  // Returns the i-th tombstone in the order of StoredBefore.
+  // Returns the i-th tombstone in sorted order (see StoredBefore).
   const RangeTombstone& operator[](std::size_t i) const { return nodes_[i].tombstone; }
   std::size_t MemoryUsage() const { return nodes_.capacity() * sizeof(Node); }
 
@@ -83,11 +85,12 @@ class RangeTombstones {
     const RangeTombstone* newest = Newest(key, snapshot);
     return newest != nullptr ? newest->seqno : 0;
   }
-  // Returns the sequence number that Covering(key, snapshot) returns, together with a key range
-  // around `key` in which every key gives that same result. The range extends at least to the
-  // nearest start or end of a tombstone on each side.
+  // Returns the result of Covering(key, snapshot), together with a key range around `key` in which
+  // every key has that same result. The caller can thus skip the lookup for nearby keys. On each
+  // side of `key`, the range extends at least to the nearest start key or end key of a tombstone.
   RangeStretch Around(std::string_view key, Seqno snapshot) const;
-  // Calls `visit(tombstone)` for each tombstone that covers `key`, in the order of StoredBefore.
+  // Calls `visit(tombstone)` for each tombstone that covers `key`, in sorted order (see
+  // StoredBefore).
   template <typename Visit>
   void VisitCovering(std::string_view key, Visit visit) const {
     VisitCovering(0, nodes_.size(), key, visit);
@@ -106,8 +109,8 @@ class RangeTombstones {
   const RangeTombstone* Newest(std::string_view key, Seqno snapshot) const;
   void Search(std::size_t first, std::size_t end, std::string_view key, Seqno snapshot,
               const RangeTombstone** newest) const;
-  // Finds the largest tombstone end key that is at most `key` among the nodes [first, end), and
-  // stores it in `*last` if it is greater than `*last`.
+  // Searches the nodes at indexes [first, end) for the largest tombstone end key that is at most
+  // `key`. If that end key is greater than `*last`, the function stores it in `*last`.
   void SearchEnd(std::size_t first, std::size_t end, std::string_view key,
                  std::string_view* last) const;
   template <typename Visit>

@@ -14,7 +14,8 @@ void SortedBatches::Add(std::string_view batch, Seqno first_seqno) {
   BatchReader reader(batch);
   const char* at = reader.position();
   for (BatchOp op; reader.Next(op); at = reader.position(), ++seqno) {
-    if (op.kind == Kind::kGuard) continue;  // guards were checked when the batch was committed
+    // Skip preconditions (kGuard), because they were already checked when the batch was committed.
+    if (op.kind == Kind::kGuard) continue;
     if (op.kind == Kind::kDeleteRange) {
       ranges_.push_back({op.key, op.value, seqno});
       continue;

@@ -2,10 +2,10 @@
 // class to build tables from the WAL. A memtable would do more work, because it keeps its entries
 // sorted after every insertion.
 //
-// To keep the sort fast, it moves small items instead of the operations. Each item holds the
+// For speed, the sort moves small items instead of the operations themselves. Each item holds the
 // address of an operation and 8 bytes of its key, taken from just after the prefix that all keys
-// share. These bytes decide most comparisons. The operations themselves are read when they are
-// added, when Sort extracts the 8 bytes, and again (with prefetching) during iteration.
+// share. These 8 bytes decide most comparisons. An operation itself is read when it is added, when
+// Sort extracts the 8 key bytes, and again (with prefetching) during iteration.
 //
 // This class is an EntryStream (kv/iterator.h) that never fails. It is not thread-safe. The bytes
 // of the batches must outlive it.
@@ -31,7 +31,8 @@ class SortedBatches {
   // Sorts the entries. Call it after the last Add and before iterating.
   void Sort();
 
-  // Returns the range tombstones in commit order. The iterator does not yield them.
+  // Returns the range tombstones of all added batches, in commit order. Iterating over this object
+  // yields only point entries and no range tombstones.
   const std::vector<RangeTombstone>& ranges() const { return ranges_; }
   std::size_t MemoryUsage() const { return items_.capacity() * sizeof(Item); }
 
@@ -64,7 +65,8 @@ class SortedBatches {
     const char* op;
     Seqno seqno;
   };
-  static constexpr std::size_t kAhead = 8;  // prefetch distance, in items
+  // how many items ahead of the current one Next() prefetches
+  static constexpr std::size_t kAhead = 8;
 
   std::vector<Item> items_;
   std::string_view common_;  // the common prefix of all keys

@@ -94,7 +94,8 @@ Status WriteBatch::Append(const WriteBatch& other) {
                  fmt::format("batch: expected at most {} bytes, would be {} with {} operations",
                              kMaxBatchSize, size, operations));
   }
-  // Reserve first, so that `other.rep_` is not reallocated if a batch is appended to itself.
+  // Reserve the space first. If a batch is appended to itself, `other.rep_` is the same string as
+  // rep_, and must not be reallocated while it is being copied.
   rep_.reserve(size);
   const std::size_t guards = other.guards_end() - kBatchHeaderSize;
   rep_.append(other.rep_.data() + other.guards_end(), other.rep_.size() - other.guards_end());

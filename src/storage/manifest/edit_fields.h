@@ -16,7 +16,8 @@
 namespace beachdb {
 
 namespace edit_tag {
-// The next three tags appear only in the snapshot record, which is the first record of a MANIFEST.
+// The next three tags appear only in the first record of a MANIFEST, which is a snapshot of the
+// whole state.
 inline constexpr std::uint32_t kComparator = 2;
 inline constexpr std::uint32_t kLevelCount = 4;
 inline constexpr std::uint32_t kRecordCount = 6;
@@ -31,7 +32,7 @@ inline constexpr std::uint32_t kAddedWithMore = 20;
 inline constexpr std::uint32_t kDeadNote = 23;
 }  // namespace edit_tag
 
-// Decodes the current field of `in` and adds it to `edit`.
+// Decodes the field at which the reader `in` is positioned, and stores the result in `edit`.
 Status TakeEditField(FieldReader& in, VersionEdit& edit);
 
 }  // namespace beachdb

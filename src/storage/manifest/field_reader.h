@@ -47,12 +47,12 @@ class FieldReader {
   // Returns kCorruption unless the whole field has been consumed.
   Status Finish() const;
   // Reads a field that consists of one varint and may appear only once in a payload. The caller
-  // passes `seen` as true if it has already read a field with this tag, and the call then returns
-  // kCorruption.
+  // sets `seen` to true if it has already read a field with this tag. In that case the field is a
+  // duplicate, and the function returns kCorruption.
   Status OnlyVarint(std::string_view what, bool seen, std::uint64_t& value);
 
-  // Handles a tag that the caller does not know. Returns OK if the field may be skipped, and
-  // otherwise kNotSupported.
+  // Handles a field whose tag the caller does not recognize. Returns OK if the field is optional
+  // (its tag is odd) and may be skipped. Otherwise returns kNotSupported.
   Status Unknown() const;
   // Returns a kCorruption error that names the current field and its offset in the payload.
   Error Damage(std::string_view what) const;

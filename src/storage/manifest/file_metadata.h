@@ -16,7 +16,9 @@ namespace beachdb {
 // Describes a table that was built outside the database and ingested unchanged (Db::Ingest).
 struct FileOrigin {
   FileIdentity identity;  // the database ID and file number that the file was built with
-  Seqno base_seqno = 0;   // added to every seqno in the table, to order it after earlier writes
+  // Readers add this number to every seqno in the table, so that the table's entries are newer than
+  // all writes from before the ingestion.
+  Seqno base_seqno = 0;
 
   friend bool operator==(const FileOrigin&, const FileOrigin&) = default;
 };
@@ -39,11 +41,11 @@ struct FileMetadata {
   Seqno smallest_seqno = 0;
   Seqno largest_seqno = 0;
   std::optional<FileOrigin> origin;
-  // The number of entries that the table's own range tombstones hide. They were kept because a
-  // snapshot needed them when the table was written.
+  // The number of entries in this table that are hidden by range tombstones in the same table.
+  // These entries were kept because a snapshot needed them when the table was written.
   std::uint64_t range_deleted = 0;
-  // A summary of when the table's entries expire. It is nullopt if that is unknown, as for tables
-  // that older BeachDB releases wrote.
+  // A summary of when the table's entries expire. This field is nullopt if the expiry times are
+  // unknown, as they are for tables that older BeachDB releases wrote.
   std::optional<Endings> endings;
 
   // Returns a lower bound on the number of entries that have expired by `now`.
@@ -54,9 +56,9 @@ struct FileMetadata {
   // were kept because a snapshot needed them when the table was written.
   std::uint64_t old_versions() const { return entries - distinct_keys; }
 
-  // Returns the database ID and file number that the file's header must contain. For an ingested
-  // table, these are the ones it was built with. For any other table, they are `database` and
-  // `number`.
+  // Returns the database ID and file number that the table file's header must contain. An ingested
+  // table keeps the ID and number with which it was originally built. For any other table, the
+  // result is `database` and this table's `number`.
   FileIdentity IdentityIn(const DatabaseId& database) const {
     return origin.has_value() ? origin->identity : FileIdentity{database, number};
   }

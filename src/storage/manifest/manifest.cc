@@ -18,9 +18,10 @@ namespace beachdb {
 
 namespace {
 
-// At startup, the file number counter is advanced past the numbers of existing files. Files whose
-// numbers are at least this far ahead of the counter are ignored. The database assigns numbers one
-// at a time, so it cannot have created such a file, which is probably named after a date or a time.
+// At startup, the file number counter is advanced past the numbers of existing files. However, a
+// file is ignored if its number exceeds the counter by kNumberLeapMax or more. The database assigns
+// numbers one at a time, so it cannot have created that file. The number is more likely a date or a
+// timestamp in the name of another program's file.
 constexpr std::uint64_t kNumberLeapMax = std::uint64_t{1} << 32;
 
 // Returns a comma-separated list of the MANIFEST files among `names`, for error messages.
@@ -133,10 +134,11 @@ Status Manifest::GoOn(const Logger& logger) {
 Status Manifest::MakeAppendable() {
   const Status rotated = Rotate();
   if (rotated.ok() || !broken_.ok()) return rotated;
-  // The rotation failed without damaging anything. If the old MANIFEST is already open, keep
-  // appending to it.
+  // Switching to a new MANIFEST failed, but the old MANIFEST is intact. If the old one is already
+  // open, keep appending to it.
   if (file_ != nullptr) return OkStatus();
-  // Give up if there is no old MANIFEST, or if the failure was not caused by a full disk.
+  // Reusing the old MANIFEST is only a fallback for a full disk. Return the error if it has another
+  // cause, or if there is no old MANIFEST.
   if (number_ == 0 || rotated.error().code() != Code::kNoSpace) return rotated;
   const Status confirmed = Confirm();
   if (confirmed.ok()) return confirmed;
@@ -145,11 +147,11 @@ Status Manifest::MakeAppendable() {
                    " cannot be made durable as it is: " + confirmed.error().message());
 }
 
-// Rewrites the last edit in place and then syncs the file. A sync alone is not enough, because the
-// previous process may have had a failed sync of that edit. After a failed sync, the kernel marks
-// the pages clean, so they stay readable but a new sync writes nothing and reports success.
-// Rewriting the edit makes the pages dirty again. Earlier edits need no rewrite, because each was
-// durable before the next one began.
+// Makes the recovered MANIFEST durable, by rewriting its last edit in place and then syncing the
+// file. A sync alone is not enough, because the previous process may have tried to sync that edit
+// and failed. After a failed sync, the kernel marks the pages clean. They stay readable, but a new
+// sync writes nothing and reports success. Rewriting the edit makes the pages dirty again. Earlier
+// edits need no rewrite, because each was durable before the next one began.
 Status Manifest::Confirm() {
   ASSIGN_OR_RETURN(std::unique_ptr<File> file,
                    fs_.Open(JoinPath(directory_, ManifestName(number_)), OpenMode::kReadWrite));
@@ -175,7 +177,8 @@ Status Manifest::Confirm() {
 }
 
 void Manifest::SkipFileNumber(std::uint64_t used) {
-  // NewFileNumber never gets this high, so there is nothing to skip.
+  // NewFileNumber never returns a number as high as kMaxFileNumber, so a file with such a number
+  // cannot cause a conflict.
   if (used >= kMaxFileNumber) return;
   std::uint64_t next = next_file_number_.load();
   while (next <= used && !next_file_number_.compare_exchange_weak(next, used + 1)) {
@@ -197,8 +200,8 @@ std::uint64_t Manifest::NewFileNumber() {
       const auto kind = fs_.KindOf(JoinPath(directory_, name));
       return !kind.ok() || *kind == NameKind::kNothing;
     };
-    // Use the number only if no file has it. Another program may have created such a file while the
-    // database was open.
+    // Return this number only if no table, WAL or MANIFEST file with that number exists. Another
+    // program may have created such a file while the database was open.
     if (is_free(TableName(number)) && is_free(LogName(number)) && is_free(ManifestName(number))) {
       return number;
     }
@@ -209,8 +212,8 @@ Status Manifest::Apply(VersionEdit edit) {
   if (!broken_.ok()) return broken_;
   if (file_ == nullptr || end_ > rotate_at_) RETURN_IF_ERROR(MakeAppendable());
 
-  // Never write an edit that recovery would reject. Decode the bytes again and apply them with the
-  // same code that recovery uses.
+  // Make sure that recovery will accept this edit before writing it. To do so, encode the edit,
+  // decode the bytes again, and apply the result with the same code that recovery uses.
   edit.next_file_number = next_file_number_.load();
   SortAdded(edit);
   const std::string payload = EncodeVersionEdit(edit);
@@ -280,7 +283,7 @@ Status Manifest::Rotate() {
   std::unique_ptr<File> file = std::move(*created);
   const std::string next_current = NextCurrentPath(number);
   if (const Status status = MakeReady(*file, bytes, number, next_current); !status.ok()) {
-    // CURRENT is unchanged, so the new file is unused and can be removed.
+    // CURRENT still names the old MANIFEST, so the new MANIFEST is unused and can be removed.
     // FAILPOINT: manifest_discard
     static_cast<void>(Step("manifest_discard", [&] { return fs_.RemoveFile(path); }));
     if (status.error().code() == Code::kNoSpace) return status;
@@ -313,9 +316,10 @@ Status Manifest::Rotate() {
   return OkStatus();
 }
 
-// Chooses the path of the temporary file that will be renamed to CURRENT. The usual name is used if
-// it is free, or if it holds a leftover from a crash of this database. If another program's file
-// has that name, a different name is chosen so that the file is not overwritten.
+// Returns the path of the temporary file that will be renamed to CURRENT. The usual name is
+// CURRENT.tmp. That name is used if no such file exists, or if the file was left by a crash of this
+// database. If the file belongs to another program, a different name is chosen so that the file is
+// not overwritten.
 std::string Manifest::NextCurrentPath(std::uint64_t number) const {
   std::string path = JoinPath(directory_, kNextCurrentName);
   const auto kind = fs_.KindOf(path);
@@ -360,8 +364,8 @@ Error Manifest::Break(const Error& cause) {
   broken_ = Error(Code::kShutDown, JoinPath(directory_, ManifestName(number_)) +
                                        ": no change is accepted after \"" + cause.message() +
                                        "\": reopen the database");
-  // Report kIoError whatever the cause was. The edit may have reached the disk, and kNoSpace would
-  // promise the caller that it has not.
+  // Return kIoError even if the original error was kNoSpace. kNoSpace would promise the caller that
+  // the edit is not on disk, but the edit may have reached the disk.
   return {Code::kIoError, cause.message()};
 }
 

@@ -38,53 +38,57 @@
 
 namespace beachdb {
 
-// A MANIFEST is rotated once it is larger than both kManifestRotateBytes and
-// kManifestRotateSnapshots times the size of its initial snapshot.
+// A MANIFEST is replaced by a new one when two conditions are both met. The file must be larger
+// than kManifestRotateBytes, and more than kManifestRotateSnapshots times as large as the snapshot
+// of the state at its start.
 inline constexpr std::uint64_t kManifestRotateBytes = 1u << 20;
 inline constexpr std::uint64_t kManifestRotateSnapshots = 4;
 
 class Manifest {
  public:
-  // Creates the manifest of a new database. It writes an empty MANIFEST-<number> and points CURRENT
-  // at it. Returns kCorruption if CURRENT already exists. Files left by a crash during an earlier
-  // Create do not get in the way.
+  // Creates the manifest of a new database, by writing an empty MANIFEST-<number> and pointing
+  // CURRENT at that file. Returns kCorruption if CURRENT already exists. Create succeeds even if a
+  // crash during an earlier Create has left files behind.
   // REQUIRES: the directory contains no tables or logs of a database.
   static Result<std::unique_ptr<Manifest>> Create(FileSystem& fs, Clock& clock,
                                                   const std::string& directory,
                                                   const DatabaseId& database);
-  // Writes a new MANIFEST that holds `state`, and points CURRENT at it. Checkpoints use this after
-  // putting the tables of `state` into `directory`. The directory is synced before CURRENT is
-  // created, which also makes the tables' directory entries durable. File numbers up to and
-  // including `next_file_number` count as used.
+  // Writes a new MANIFEST that holds `state`, and points CURRENT at it. A checkpoint calls this
+  // function after putting the tables of `state` into `directory`. The directory is synced before
+  // CURRENT is created, which also makes the tables' directory entries durable. The new database
+  // will not assign any file number up to and including `next_file_number`.
   static Status CreateWith(FileSystem& fs, Clock& clock, const std::string& directory,
                            const DatabaseId& database, const ManifestState& state,
                            std::uint64_t next_file_number);
   // Returns the bytes of a complete MANIFEST file that holds `state`. Backups store these bytes.
   static std::string Encode(Clock& clock, const FileIdentity& identity, const ManifestState& state,
                             std::uint64_t next_file_number);
-  // Loads an existing manifest by reading CURRENT and replaying the MANIFEST that it names. A torn
-  // last record was never acknowledged, so it is logged and ignored. Any other corruption returns
-  // kCorruption with the file and offset, and a MANIFEST of another database is rejected. This
-  // function does not check that the tables exist, and changes nothing on disk.
+  // Loads an existing manifest by reading CURRENT and replaying the MANIFEST that it names. If a
+  // crash left the last edit partly written, Recover logs that and ignores the edit, which was
+  // never acknowledged. Any other corruption returns kCorruption with the file and offset. A
+  // MANIFEST of another database is rejected. Recover does not check that the tables exist, and
+  // changes nothing on disk.
   static Result<std::unique_ptr<Manifest>> Recover(FileSystem& fs, Clock& clock,
                                                    const std::string& directory,
                                                    const DatabaseId& database,
                                                    const Logger& logger);
   ~Manifest();
 
-  // Makes the recovered state durable and prepares the manifest for new edits. Call it after
-  // Recover, once the rest of the directory has been checked against the state. It is needed
-  // because the previous process may have left edits only in the page cache. It writes a new
-  // MANIFEST, or syncs and reuses the current one if the disk is too full for that.
+  // Makes the recovered state durable and prepares the manifest for new edits. This step is needed
+  // because the previous process may have left edits only in the page cache. GoOn normally writes a
+  // new MANIFEST. If the disk is too full for a new one, GoOn syncs and reuses the current
+  // MANIFEST. Call GoOn after Recover, once the other files in the directory have been checked
+  // against the recovered state.
   //
   // GoOn must succeed before the caller deletes any file that the recovered state shows to be
   // obsolete, or acknowledges any new write. Apply does the same work if GoOn has not been called.
   // GoOn returns kNoSpace if the disk is too full even to sync the current MANIFEST. In that case
   // nothing has changed, and the call can be retried.
   Status GoOn(const Logger& logger);
-  // Returns the index in the application's own log up to which all writes are durably stored in
-  // tables (VersionEdit::durable_index). After Recover, the last edit may not have been synced yet.
-  // Until GoOn has synced it, this returns the index from before that edit.
+  // For an application that keeps its own log, returns the index in that log up to which all writes
+  // are durably stored in tables (VersionEdit::durable_index). Right after Recover, the last edit
+  // in the MANIFEST may not have been synced yet. Until GoOn has synced that edit, this function
+  // returns the index that was recorded before it.
   std::uint64_t durable_index() const {
     return file_ != nullptr ? state_.durable_index : durable_index_before_;
   }
@@ -92,33 +96,33 @@ class Manifest {
   // MANIFEST, or an empty string if there was none.
   const std::string& torn() const { return torn_; }
 
-  // Writes and syncs the edit, and then applies it to state(). It sets edit.next_file_number
-  // itself.
+  // Appends `edit` to the MANIFEST, syncs the file, and then applies the edit to state(). Apply
+  // fills in edit.next_file_number, so the caller need not set it.
   Status Apply(VersionEdit edit);
 
   // Sets an incompatible feature bit, by switching to a new MANIFEST whose header has that bit.
-  // Does nothing if the bit is already set. If it returns kShutDown, the manifest accepts no more
-  // changes. After any other error, nothing has changed.
+  // Does nothing if the bit is already set. If the call returns kShutDown, the manifest accepts no
+  // more changes. After any other error, nothing has changed.
   Status AddFeature(std::uint32_t feature);
 
   const ManifestState& state() const { return state_; }
   std::uint64_t file_number() const { return number_; }  // number of the live MANIFEST
 
-  // Returns a number for a new file. No file with that number exists, and no number is returned
-  // twice, even across crashes, because recovery skips every number that it finds in the directory.
-  // It is thread-safe.
+  // Returns an unused number for a new file. No number is returned twice, even across crashes,
+  // because recovery skips the numbers of all files in the directory. This function is thread-safe.
   std::uint64_t NewFileNumber();
-  // Marks all file numbers up to and including `used` as taken.
+  // Ensures that NewFileNumber returns only numbers greater than `used` from now on.
   void SkipFileNumber(std::uint64_t used);
 
  private:
   Manifest(FileSystem& fs, Clock& clock, std::string directory, const DatabaseId& database);
 
-  // Makes file_ ready for appends. It normally switches to a new MANIFEST, but reuses the current
-  // one if the disk is too full for that.
+  // Makes file_ ready for appending edits. The function normally switches to a new MANIFEST. If the
+  // disk is too full for a new one, it reuses the current MANIFEST.
   Status MakeAppendable();
-  // Switches to a new MANIFEST. After an error, the old MANIFEST is still live and unchanged,
-  // unless broken_ is set.
+  // Switches to a new MANIFEST. After an error, the old MANIFEST is normally still live and
+  // unchanged. If that is not certain, the function sets broken_, so that all further edits are
+  // rejected.
   Status Rotate();
   // Makes the recovered MANIFEST durable and opens it for appends.
   Status Confirm();
@@ -145,16 +149,18 @@ class Manifest {
   // been made durable.
   std::unique_ptr<File> file_;
   std::uint64_t end_ = 0;  // size of the live MANIFEST
-  // The file size at which Apply switches to a new MANIFEST. If it is 0, every Apply tries to
-  // switch, because a full disk has prevented that or has made an append fail.
+  // Apply switches to a new MANIFEST once the file is larger than this many bytes. The value is 0
+  // after a full disk has made a switch or an append fail, so that every Apply tries to switch.
   std::uint64_t rotate_at_ = 0;
   std::string torn_;
   // These three fields describe the last edit that Recover read, which may not have been synced.
-  // They hold its payload, its offset in the file, and the durable index before it was applied.
+  // They hold the edit's payload, its offset in the file, and the value of state_.durable_index
+  // before the edit was applied.
   std::string last_edit_;
   std::uint64_t last_edit_offset_ = 0;
   std::uint64_t durable_index_before_ = 0;
-  Status broken_;  // once set, the reason why all changes are rejected
+  // OK normally; after a fatal I/O error, the error with which all changes are rejected
+  Status broken_;
 };
 
 }  // namespace beachdb

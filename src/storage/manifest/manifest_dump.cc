@@ -47,9 +47,10 @@ class Dumper {
   }
 
  private:
-  // Prints the file header and returns the database ID and file number in it. Returns nullopt if
-  // the file is too short or the header has no usable file number. The two values are returned even
-  // if the header is corrupt, because the records can still be verified if these fields are intact.
+  // Prints the file header, and returns the database ID and file number that it contains. These two
+  // values are needed to verify record checksums. They are returned even if the header is corrupt,
+  // because the damage may be in another field. Returns nullopt if the file is too short or the
+  // header has no usable file number.
   Result<std::optional<FileIdentity>> DumpHeader();
   Status DumpRecords(const FileIdentity& identity);
   // Reports why `reader` could not read another record. If a valid record exists further on in the
@@ -79,10 +80,12 @@ class Dumper {
 
   StateBuilder builder_;
   std::uint64_t records_ = 0;   // records read so far
-  std::uint64_t added_up_ = 0;  // records applied to the version
-  std::uint64_t promised_ = 1;  // number of records in the snapshot, according to its first record
+  std::uint64_t added_up_ = 0;  // number of records that have been applied to builder_
+  // number of records that make up the initial snapshot, as stated in the first record
+  std::uint64_t promised_ = 1;
   std::uint64_t last_index_ = 0;  // index of the last record that was applied
-  bool intact_ = true;            // false after a problem; later edits are not applied
+  // false once a problem was found; later edits are then not applied to builder_
+  bool intact_ = true;
 };
 
 Result<std::optional<FileIdentity>> Dumper::DumpHeader() {
@@ -276,7 +279,9 @@ void Dumper::AddUp(const VersionEdit& edit, std::uint64_t offset) {
   if (!added.ok()) {
     Problem(offset, added.error().message());
     intact_ = false;
-    added_up_ = 0;  // discard the version, because the failed edit may be partly applied
+    // Do not print the resulting list of live tables, because the failed edit may have been partly
+    // applied.
+    added_up_ = 0;
     return;
   }
   ++added_up_;

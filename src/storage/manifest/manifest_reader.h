@@ -16,19 +16,20 @@ struct LoadedManifest {
   std::uint64_t next_file_number = 1;
   std::uint64_t records = 0;
   std::uint64_t end = 0;  // offset after the last valid record
-  std::string torn;       // what is wrong with the bytes after `end`; empty if there are none
-  // These three fields describe the last edit in the file, which is the only one that may not have
-  // been synced. They hold its payload, its offset, and the durable index before it was applied.
-  // last_edit is empty if the file contains only its initial snapshot.
+  // describes the partly written edit after offset `end`; empty if the file ends there
+  std::string torn;
+  // These three fields describe the last edit in the file, which is the only edit that may not have
+  // been synced. They hold the edit's payload, its offset, and the value of state.durable_index
+  // before the edit was applied. last_edit is empty if the file contains only its initial snapshot.
   std::string last_edit;
   std::uint64_t last_edit_offset = 0;
   std::uint64_t durable_index_before = 0;
 };
 
 // Reads MANIFEST-<number> and returns the state that it records. Invalid bytes at the end of the
-// file are ignored as an edit that a crash interrupted, provided that the initial snapshot is
-// complete and no valid record follows them. For any other corruption, it returns kCorruption with
-// the file and offset.
+// file are treated as an edit that a crash interrupted, and are ignored. This applies only if the
+// initial snapshot is complete and no valid record follows the invalid bytes. Any other corruption
+// returns kCorruption with the file and offset.
 Result<LoadedManifest> LoadManifest(FileSystem& fs, const std::string& directory,
                                     std::uint64_t number, const DatabaseId& database);
 // Works like LoadManifest, for a file with any name.

@@ -21,19 +21,22 @@ namespace beachdb {
 
 // The name of the only supported key order, which compares unsigned bytes.
 inline constexpr std::string_view kComparatorName = "bytewise";
-// The size in bytes at which a snapshot's list of tables continues in a new record. The metadata of
-// the last table in a record can take it over this size by at most 128 KiB.
+// The target size in bytes of one record of a MANIFEST's initial snapshot. Once a record reaches
+// this size, the list of tables continues in a new record. A record can exceed the target by the
+// metadata of one table, which is at most 128 KiB.
 inline constexpr std::size_t kSnapshotRecordBytes = 1u << 20;
 
 struct ManifestSnapshot {
   std::string comparator{kComparatorName};
   std::uint64_t levels = kLevels;
   std::uint64_t records = 1;  // records in the snapshot, including this one
-  VersionEdit edit;           // the counters and the tables that this record holds
+  // the counters (such as last_seqno) and the live tables that are stored in this record
+  VersionEdit edit;
 };
 
-// Encodes `state` and returns the record payloads in order. The first is the snapshot record, and
-// any others are edits that add the tables which did not fit. Only tests set `record_bytes`.
+// Encodes `state` as the initial snapshot of a MANIFEST, and returns the record payloads in order.
+// The first payload is the snapshot record. If the tables do not all fit in that record, further
+// payloads follow, which are edits that add the remaining tables. Only tests set `record_bytes`.
 std::vector<std::string> EncodeSnapshot(const ManifestState& state, std::uint64_t next_file_number,
                                         std::size_t record_bytes = kSnapshotRecordBytes);
 // Decodes a snapshot record. Returns kCorruption, with the field and offset, if it is malformed.

@@ -19,14 +19,17 @@ struct ManifestState {
   std::uint32_t features = 0;  // incompatible feature bits of the file header; never cleared
 };
 
-// Applies edits to a state. The same code checks an edit before it is written and when it is read
-// back, so that nothing is written that recovery would reject.
+// Applies edits to a ManifestState. This class checks each edit both before the edit is written and
+// when recovery reads it back. The database therefore never writes an edit that recovery would
+// reject.
 //
 // Thread safety: not thread-safe.
-// Errors: returns kCorruption if an edit contradicts the state. Examples are a counter that
-// decreases, a table that is added twice or removed although it is not live, a table whose number
-// or seqnos exceed the counters, and levels that violate the invariants in version.h. After an
-// error, discard the builder.
+// Errors: returns kCorruption if an edit contradicts the state. After an error, discard the
+// builder. An edit is rejected if, for example, it does one of the following:
+//  - It decreases a counter.
+//  - It adds a table that is already live, or removes a table that is not live.
+//  - It adds a table whose file number or seqnos exceed the counters.
+//  - It makes a level violate the invariants in version.h.
 class StateBuilder {
  public:
   StateBuilder() = default;

@@ -34,8 +34,8 @@ class VersionBuilder {
   Status Remove(const VersionEdit::Removed& removed);
   Status Add(const VersionEdit::Added& added);
 
-  // Returns the position of `file` in its level, or the position at which to insert it. That is the
-  // first file that does not come before it.
+  // Returns the position of `file` in the sorted list of tables in `level`. If the level does not
+  // contain `file`, returns the position at which `file` must be inserted to keep the list sorted.
   std::vector<FileRef>::iterator PlaceOf(int level, const FileMetadata& file);
 
   struct Live {

@@ -56,9 +56,9 @@ bool HasDeadNote(const FileMetadata& file) {
   return file.range_deleted != 0 || file.endings.has_value();
 }
 
-// Writes the optional field that says how many entries of the edit's i-th added table are
-// range-deleted or have a TTL. The field only guides compaction, and is not needed to read the
-// table correctly.
+// Appends an optional field that describes `file`, the i-th table that the edit adds. The field
+// says how many of the table's entries are hidden by range tombstones or have a TTL. These numbers
+// only help to choose tables for compaction, and are not needed to read the table correctly.
 void PutDeadNote(std::string& out, std::size_t i, const FileMetadata& file) {
   if (!HasDeadNote(file)) return;
   std::string contents;
@@ -124,8 +124,9 @@ Status TakeRemoved(FieldReader& in, std::vector<VersionEdit::Removed>& out) {
   return OkStatus();
 }
 
-// Reads the values that follow the common table metadata in a kAddedWithMore field. They are the
-// number of range tombstones and, for an ingested table, its base seqno and original identity.
+// Reads the extra values that a kAddedWithMore field has after the ordinary table metadata. The
+// first is the number of range tombstones. For an ingested table, the field also holds the table's
+// base seqno, and the database ID and file number with which the table was built.
 Status TakeMore(FieldReader& in, FileMetadata& file) {
   Seqno base_seqno = 0;
   RETURN_IF_ERROR(in.TakeVarint("range tombstones", file.range_tombstones));

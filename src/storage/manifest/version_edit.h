@@ -35,13 +35,13 @@ struct VersionEdit {
   // The number of the oldest WAL file that recovery needs. The data of all WAL files with smaller
   // numbers has been flushed to tables.
   std::optional<std::uint64_t> log_number;
-  // Every file number handed out so far is smaller than this.
+  // The next file number to assign. All file numbers that have been assigned so far are smaller.
   std::optional<std::uint64_t> next_file_number;
   // An upper bound on the seqnos in all tables. The seqnos of the unflushed WAL records continue
   // from this value without a gap.
   std::optional<Seqno> last_seqno;
-  // For an application that keeps its own log, the index in that log (WriteOptions::applied_index)
-  // up to which all writes have been flushed to tables.
+  // This field is for applications that keep their own log, such as a Raft log. It holds the index
+  // in that log (WriteOptions::applied_index) up to which all writes have been flushed to tables.
   std::optional<std::uint64_t> durable_index;
   std::vector<Added> added;
   std::vector<Removed> removed;  // removals are applied before additions
@@ -55,10 +55,10 @@ void SortAdded(VersionEdit& edit);
 // Returns the encoded edit. Equal edits have equal encodings, and unset fields take no space.
 // REQUIRES: SortAdded has been called on the edit.
 std::string EncodeVersionEdit(const VersionEdit& edit);
-// Decodes an edit. Returns kCorruption with the field and offset if it is malformed, or
-// kNotSupported for an unknown field that must not be ignored. It checks every limit in
-// docs/reference/formats/manifest.md, so any decoded edit can be encoded again. Memory use is at
-// most a small multiple of the input size.
+// Decodes and returns an edit. Returns kCorruption with the field and offset if the edit is
+// malformed, or kNotSupported if it has a required field that this build does not know. The decoder
+// checks every limit in docs/reference/formats/manifest.md, so any decoded edit can be encoded
+// again. Memory use is at most a small multiple of the input size.
 Result<VersionEdit> DecodeVersionEdit(std::string_view bytes);
 
 }  // namespace beachdb

@@ -1,7 +1,7 @@
-// An Entry is one version of one key. Both memtable structures store it in the arena as this
-// header, followed by the key and then the value. Any data that a structure needs for itself (skip
-// list links, or links to older versions) is stored before the header, so that reading an entry
-// only moves forward in memory.
+// An Entry is one version of one key in a memtable. Both the skip list and the radix tree store it
+// in the arena as this header, followed by the key and then the value. Their own data (skip list
+// links, or links to older versions) is stored before the header, so that reading an entry only
+// moves forward in memory.
 //
 // Thread safety: an entry is immutable once it has been published by a release store of its
 // address.
@@ -23,8 +23,8 @@ namespace beachdb {
 struct Entry {
   std::uint64_t trailer;
   std::uint32_t key_size : 31;
-  // 1 if the key has an older version. The links to older versions are then stored just before this
-  // header (memtable/version_chain.h).
+  // This bit is 1 if the entry links to an older version of its key. In that case, the links are
+  // stored in memory just before this Entry (memtable/version_chain.h).
   std::uint32_t has_older : 1;
   std::uint32_t value_size;
 
@@ -36,9 +36,9 @@ struct Entry {
 };
 static_assert(sizeof(Entry) == 16 && alignof(Entry) == 8);
 
-// Returns the bytes that an entry takes in the arena, excluding the data before its header. The
-// size is rounded up to a multiple of 8, so that the next allocation is aligned without further
-// padding.
+// Returns the number of bytes that an entry takes in the arena, not counting any links that are
+// stored before the entry. The size is rounded up to a multiple of 8, so that the next allocation
+// is aligned without further padding.
 inline constexpr std::size_t EntrySize(std::size_t key_size, std::size_t value_size) {
   return (sizeof(Entry) + key_size + value_size + 7) & ~std::size_t{7};
 }

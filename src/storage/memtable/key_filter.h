@@ -1,6 +1,6 @@
-// A Bloom filter for a memtable. It rules out most absent keys by reading a single word, which
-// saves the reader a search of the memtable and its chain of CPU cache misses. The filter is small
-// enough to stay in the CPU cache.
+// A Bloom filter for a memtable. It rules out most absent keys by reading a single 64-bit word. A
+// lookup of such a key then need not search the memtable, which would cause several CPU cache
+// misses. The filter is small enough to stay in the CPU cache.
 //
 // Each key sets four bits in one 64-bit word. The top bits of the key's hash select the word, and
 // its lowest four 6-bit groups select the bits. This is a blocked Bloom filter with one-word blocks

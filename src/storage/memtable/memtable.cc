@@ -10,12 +10,12 @@
 namespace beachdb {
 namespace {
 
-// The seed for the random node heights of the skip list, which is the same in every memtable. An
-// attacker could therefore predict the heights, but could use that only to make the skip list slow.
+// The seed for the random node heights of the skip list. Every memtable uses the same seed, so an
+// attacker could predict the heights. The worst possible result is a slow skip list.
 constexpr std::uint64_t kSkipListSeed = 0xbeac4;
 
-// Increments a counter without an atomic read-modify-write, which is safe because there is only one
-// writer.
+// Increments a counter with a separate load and store instead of an atomic read-modify-write. This
+// is safe, because only one thread writes to a memtable at a time.
 void Increment(std::atomic<std::uint64_t>& counter) {
   counter.store(counter.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
 }
@@ -36,9 +36,9 @@ MemTable::MemTable(MemTableKind kind, std::size_t full_bytes, PagePool* pool)
 // unnecessary, because a memtable has no readers left when it is destroyed.
 MemTable::~MemTable() { delete ranges_.load(std::memory_order_relaxed); }
 
-// Prefetches the radix tree nodes that inserting the batch's next keys will visit. It skips the
-// prefetch if the first four of those keys are in ascending order. Sequential keys visit mostly the
-// same nodes, which are already in the CPU cache.
+// Prefetches the radix tree nodes that will be visited when the next keys of the batch are
+// inserted. The prefetch is skipped if the first four of those keys are in ascending order.
+// Sequential keys visit mostly the same nodes, which are already in the CPU cache.
 void MemTable::PrefetchNext(BatchReader reader) const {
   std::array<std::string_view, RadixTree::kPrefetchMax> keys;
   std::size_t count = 0;
@@ -110,7 +110,8 @@ void MemTable::AppendRanges(std::vector<RangeTombstone>& out) const {
 }
 
 void MemTable::Add(std::string_view key, std::uint64_t trailer, std::string_view value) {
-  // Update the filter first, so that it never rules out an entry that readers can already see.
+  // Add the key to the Bloom filter before inserting the entry, so that the filter never reports a
+  // key as absent when readers can already see it.
   filter_.Add(Hash64(key));
   if (auto* tree = std::get_if<RadixTree>(&structure_)) {
     tree->Add(key, trailer, value);

@@ -1,11 +1,12 @@
 // A memtable holds the newest writes in memory, in internal key order, until a flush writes them to
 // a table.
 //
-// It keeps every version and every tombstone. Range tombstones are stored separately, in a RangeSet
-// that is replaced whenever one is added. There are two interchangeable data structures, with the
-// same contract and tests. One is a skip list (Pugh 1990), which serves as the baseline. The
-// default is an adaptive radix tree (Leis et al. 2013), which is several times faster. Keys and
-// values are copied into an arena, which is freed all at once.
+// A memtable keeps every version and every tombstone. Range tombstones are stored separately, in an
+// immutable RangeSet that is replaced whenever a range tombstone is added. The other entries are
+// stored in one of two interchangeable data structures. The default is an adaptive radix tree (Leis
+// et al. 2013). The alternative is a skip list (Pugh 1990), which is several times slower and
+// serves as a baseline. Both have the same contract and tests. Keys and values are copied into an
+// arena, which is freed all at once.
 //
 // Thread safety: the caller must ensure that only one thread adds at a time. Any number of threads
 // may read and iterate concurrently, without locks. A read sees every entry whose Add returned
@@ -53,16 +54,17 @@ class MemTable {
   MemTable& operator=(const MemTable&) = delete;
 
   // Adds one version of `key`.
-  // REQUIRES: all existing versions of the key have a smaller seqno, which holds because commits
-  // and WAL replay happen in order. 1 <= key.size() <= kMaxKeySize, and value.size() <=
-  // kMaxValueSize.
+  // REQUIRES: all existing versions of the key have a smaller seqno than the new version. This is
+  // always true for commits and WAL replay, because they happen in seqno order.
+  // REQUIRES: 1 <= key.size() <= kMaxKeySize, and value.size() <= kMaxValueSize.
   void Add(std::string_view key, std::uint64_t trailer, std::string_view value);
 
   // Applies a batch (kv/batch_format.h). Its operations get consecutive seqnos from `first_seqno`.
   // REQUIRES: the batch is valid, and each operation meets the requirements of Add.
   void Apply(std::string_view batch, Seqno first_seqno);
 
-  // Returns false if the memtable has no version of any key with this hash (Hash64).
+  // Checks the memtable's Bloom filter for a key whose Hash64 is `hash`. Returns false if the key
+  // is certainly absent, and true if it may be present.
   bool MayContain(std::uint64_t hash) const { return filter_.MayContain(hash); }
   // Looks up the newest version of `key` with seqno <= snapshot, which may be a tombstone. Returns
   // true and fills `hit` if there is one.
@@ -78,8 +80,8 @@ class MemTable {
   // Appends all range tombstones to `out`, in no particular order. Their keys are valid as long as
   // the memtable exists.
   void AppendRanges(std::vector<RangeTombstone>& out) const;
-  // Returns the range tombstones from index `first` on, in the order in which they were added. Only
-  // the writing thread may call it.
+  // Returns the range tombstones in the order in which they were added, skipping the oldest `first`
+  // of them. Only the thread that writes to the memtable may call this function.
   std::span<const RangeTombstone> NewRanges(std::size_t first) const {
     return std::span(all_ranges_).subspan(first);
   }
@@ -89,16 +91,16 @@ class MemTable {
     return arena_.MemoryUsage() + filter_.MemoryUsage() +
            ranges_memory_.load(std::memory_order_relaxed);
   }
-  // Returns the bytes used by entries and nodes, including nodes that were replaced by larger ones.
-  // The caller uses this to decide when the memtable is full.
+  // Returns the number of bytes used by entries and tree nodes, including old nodes that were
+  // replaced by larger ones. The caller uses this number to decide when the memtable is full.
   std::size_t BytesUsed() const { return arena_.BytesUsed(); }
   std::uint64_t entries() const { return entries_.load(std::memory_order_relaxed); }
   std::uint64_t tombstones() const { return tombstones_.load(std::memory_order_relaxed); }
   std::uint64_t range_tombstones() const {
     return range_tombstones_.load(std::memory_order_relaxed);
   }
-  // With more range tombstones than this, the caller should switch to a new memtable, because
-  // range tombstones add work to every iterator.
+  // The caller should switch to a new memtable once the current one has more than this many range
+  // tombstones, because each range tombstone adds work to every iterator.
   static constexpr std::uint64_t kRangeTombstonesMax = 2048;
   bool empty() const { return entries() == 0 && range_tombstones() == 0; }
   // Returns whether any entry is a put with a TTL.
@@ -116,8 +118,8 @@ class MemTable {
   void AddRange(std::string_view begin, std::string_view end, Seqno seqno);
   void PublishRanges();
 
-  // The Bloom filter gets 1/kFilterShare of the size of a full memtable, which is about two bytes
-  // for each 100-byte entry.
+  // The size of the Bloom filter is 1/kFilterShare of the size of a full memtable. That gives about
+  // two filter bytes for each 100-byte entry.
   static constexpr std::size_t kFilterShare = 64;
 
   KeyFilter filter_;

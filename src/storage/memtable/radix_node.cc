@@ -19,8 +19,9 @@ N* Make(Arena& arena, const Node& header) {
   return node;
 }
 
-// Returns `order` with the newly filled `slot` inserted. `order` lists the node's slot numbers, 4
-// bits each, sorted by the key byte of each slot. `byte_of(s)` returns the key byte of slot s.
+// `order` is a packed list of indexes into a node's `children` array, 4 bits each, sorted by the
+// key byte of each child. Returns a copy of the list in which `slot`, the index of a new child, has
+// been inserted at its sorted position. `byte_of(s)` returns the key byte of the child at index s.
 template <typename ByteOf>
 std::uint64_t WithSlot(std::uint64_t order, unsigned slot, ByteOf byte_of) {
   unsigned rank = 0;
@@ -30,8 +31,8 @@ std::uint64_t WithSlot(std::uint64_t order, unsigned slot, ByteOf byte_of) {
   return below | std::uint64_t{slot} << 4 * rank | above << 4;
 }
 
-// Returns a copy of `keys`, which packs one key byte per slot, with the byte of `slot` set to
-// `byte`.
+// Returns a copy of the word `keys` in which the byte at index `slot` is set to `byte`. The word
+// holds the key byte of each of a node's children.
 template <typename Word>
 Word WithByte(Word keys, unsigned slot, std::uint8_t byte) {
   const unsigned shift = 8 * slot;
@@ -45,8 +46,9 @@ void Add(Node4& node, std::uint8_t byte, Ref child) {
   node.children[slot].store(child, kRelease);
   node.keys.store(keys, kRelease);
   const auto byte_of = [keys](std::uint64_t s) { return keys >> 8 * s & 255; };
-  // WithSlot works on a 64-bit list of slot numbers, but a Node4 stores only 16 bits. Fill the
-  // upper bits with ones, which mark unused positions, and truncate the result back to 16 bits.
+  // WithSlot works on a 64-bit list of child indexes, but a Node4 stores only a 16-bit list. Widen
+  // the list by filling the upper bits with ones, which mark unused positions. Afterwards, truncate
+  // the result back to 16 bits.
   const std::uint64_t order = node.order.load(kRelaxed) | ~std::uint64_t{0xffff};
   node.order.store(static_cast<std::uint16_t>(WithSlot(order, slot, byte_of)), kRelease);
 }

@@ -44,7 +44,8 @@ class Ref {
   bool is_entry() const { return (reinterpret_cast<std::uintptr_t>(address_) & 1) != 0; }
   const Entry* entry() const { return reinterpret_cast<const Entry*>(address_ - 1); }
   Node* node() const { return reinterpret_cast<Node*>(address_); }
-  // Prefetches three cache lines, which covers a Node15 or an entry with a 100-byte value.
+  // Prefetches the first three 64-byte cache lines of the child. That is enough for a whole Node15,
+  // or for an entry with a 100-byte value.
   void Prefetch() const {
     __builtin_prefetch(address_);
     __builtin_prefetch(address_ + 64);
@@ -66,9 +67,9 @@ enum class NodeKind : std::uint8_t { k4, k15, k48, k256 };
 // next byte selects the child. `depth` counts from the start of the key and not from the parent, so
 // it stays correct when another node is inserted above this one.
 //
-// With path compression, some of those shared bytes lie between the parent's depth and this node's
-// depth, and no node branches on them. The node stores a copy of these bytes if there are at most
-// kInline of them. Otherwise it points to a full key that contains them.
+// A node can be several key bytes deeper than its parent (path compression). All keys under the
+// node have the same bytes in between. If there are at most kInline such bytes, the node stores a
+// copy of them. Otherwise it points to a full key that contains them.
 struct Node {
   Node(NodeKind node_kind, std::uint32_t node_depth) : kind(node_kind), depth(node_depth) {}
 
@@ -81,7 +82,8 @@ struct Node {
   static constexpr std::uint32_t kInline = 8;
 
   NodeKind kind;
-  // The number of shared key bytes that are stored in `bytes`. A value above kInline means that
+  // The number of key bytes that path compression skipped between the parent and this node when the
+  // node was created. They are stored in `bytes` if they fit. Any value above kInline means that
   // they did not fit, and must be read from `sample`.
   std::uint8_t shared_size = 0;
   std::uint16_t count = 0;  // number of children; used only by the writer
@@ -90,18 +92,21 @@ struct Node {
     char bytes[kInline] = {};
     const char* sample;  // the complete key of an entry under this node
   };
-  Slot terminal{};  // the entry whose key is exactly `depth` bytes long
+  // points to the entry whose key ends at this node (has exactly `depth` bytes), if any
+  Slot terminal{};
 };
 
 struct Node4 : Node {
   static constexpr int kCapacity = 4;
   explicit Node4(std::uint32_t node_depth) : Node(NodeKind::k4, node_depth) {}
 
-  // Lists the indexes into `children` in ascending order of their key bytes, for iterators. Each
-  // index takes 4 bits, and the value 15 marks an unused position.
+  // A packed list of the indexes into `children`, sorted by the key byte of each child. Iterators
+  // use it to visit the children in key order. Each index takes 4 bits, and the value 15 marks an
+  // unused position.
   std::atomic<std::uint16_t> order{0xffff};
-  // Byte i of this word is the key byte that selects children[i]. The bytes of unused slots repeat
-  // the byte of slot 0. A search takes the first matching byte, so it never selects an unused slot.
+  // Byte i of this word is the key byte that selects children[i]. If children[i] is unused, byte i
+  // is a copy of byte 0. A search takes the first matching byte, so it never selects an unused
+  // element of `children`.
   std::atomic<std::uint32_t> keys{0};
   std::array<Slot, kCapacity> children{};
 };
@@ -156,29 +161,30 @@ struct Node256 : Node {
 };
 static_assert(sizeof(Node256) == 2104);
 
-// Returns a new, empty Node4 that branches on the key byte at index `depth`. The node records the
-// bytes [from, depth) of `key` as the compressed path that all of its keys share. `key` must
-// outlive the node.
+// Returns a new, empty Node4 that selects its children by the key byte at index `depth`. All keys
+// under the node will share the bytes [from, depth) of `key`, and the node records those bytes
+// (path compression). `key` must outlive the node.
 Node4* NewNode(Arena& arena, const char* key, std::uint32_t from, std::uint32_t depth);
 
-// Returns the slot of the child for `byte`, or nullptr if there is none. A returned slot is never
-// empty.
+// Returns the address of the node's child pointer for the key byte `byte`, or nullptr if the node
+// has no such child. The child pointer at a returned address is never null.
 const Slot* FindSlot(const Node& node, std::uint8_t byte);
 inline Slot* FindSlot(Node& node, std::uint8_t byte) {
   return const_cast<Slot*>(FindSlot(static_cast<const Node&>(node), byte));
 }
 
 bool IsFull(const Node& node);
-// Adds `child` under `byte`. REQUIRES: the node is not full and has no child for `byte`.
+// Adds `child` to `node` as the child for the key byte `byte`.
+// REQUIRES: the node is not full and has no child for `byte`.
 void AddChild(Node& node, std::uint8_t byte, Ref child);
-// Returns a copy of `node` in the next larger size. REQUIRES: the node is full and is not a
-// Node256, which has a slot for every byte.
+// Returns a copy of `node` that has the next larger node type, such as a Node15 for a Node4.
+// REQUIRES: the node is full and is not a Node256, which is the largest type.
 Node* Grow(Arena& arena, const Node& node);
 
-// Returns the index of the lowest byte of `keys` that equals `byte`, or sizeof(Word) if none does.
-// The XOR turns every matching byte into zero, and the subtraction then sets the top bit of each
-// zero byte. A borrow can also set that bit in a byte that does not match, but only in a byte above
-// a real match, so the lowest set bit is always correct.
+// Returns the index of the lowest byte in the word `keys` that equals `byte`, or sizeof(Word) if no
+// byte matches. The XOR turns every matching byte into zero, and the subtraction then sets the top
+// bit of each zero byte. A borrow in the subtraction can also set the top bit of a byte that does
+// not match. That happens only above a real match, so the lowest set bit is always correct.
 template <typename Word>
 int FindByte(Word keys, std::uint8_t byte) {
   constexpr Word kOnes = static_cast<Word>(0x0101010101010101);

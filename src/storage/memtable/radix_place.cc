@@ -31,9 +31,9 @@ std::uint8_t Place::ByteOf(unsigned slot) const {
   return static_cast<std::uint8_t>(keys >> 8 * (slot % 8));
 }
 
-// order_ lists the node's slot numbers, 4 bits each, and its unused upper positions hold the value
-// 15. No real slot has that number, so counting the leading one bits gives the number of unused
-// positions.
+// order_ is a packed list of up to 16 child indexes, 4 bits each. Its unused positions are at the
+// top and have all four bits set, which no real index does. The number of leading one bits, divided
+// by 4, is therefore the number of unused positions.
 int Place::Count() const { return 16 - std::countl_one(order_) / 4; }
 
 int Place::After(int position) const {
@@ -44,7 +44,8 @@ int Place::After(int position) const {
 }
 
 int Place::Before(int position) const {
-  // AtMost returns -1 if it finds no child, and that result must mean kTerminal.
+  // AtMost returns -1 if it finds no child. The code below returns that value unchanged, so -1 must
+  // equal kTerminal, the position before the first child.
   static_assert(kTerminal == -1);
   if (!IsSmall()) return PresentIn(*node_).AtMost(position - 1);
   return (position == kEnd ? Count() : position) - 1;
@@ -70,7 +71,8 @@ Ref Place::MoveTo(int position) {
 }
 
 Ref Place::SeekTo(int position) {
-  // Prefetch nothing yet, because the caller may read only the entry that it seeks to.
+  // Do not prefetch any further children yet, because the caller may want only the one entry that
+  // the seek finds.
   ahead_ = static_cast<std::int16_t>(position);
   lead_ = 0;
   return MoveTo(position);
@@ -115,8 +117,9 @@ Ref Place::Last() {
   return Previous();
 }
 
-// Next and Previous move by one child but prefetch up to two. A scan that starts with a seek has
-// prefetched nothing, so this lets the prefetching gradually get kLead children ahead of it.
+// Next and Previous move by one child, but each call prefetches up to two children. Nothing has
+// been prefetched right after a seek, so the prefetching must run faster than the cursor until it
+// is kLead children ahead.
 Ref Place::Next() {
   const Ref next = MoveTo(After(position_));
   if (lead_ > 0) --lead_;

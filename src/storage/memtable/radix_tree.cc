@@ -29,7 +29,8 @@ std::uint8_t ByteAt(std::string_view key, std::size_t at) {
   return static_cast<std::uint8_t>(key[at]);
 }
 
-constexpr int kEnd = -1;  // stands for the key byte at an index past the end of the key
+// a placeholder that ByteOrEnd returns for an index past the end of the key
+constexpr int kEnd = -1;
 int ByteOrEnd(std::string_view key, std::size_t at) {
   return at < key.size() ? ByteAt(key, at) : kEnd;
 }
@@ -55,7 +56,7 @@ const Entry* RadixTree::Find(std::string_view key, std::uint64_t trailer) const 
     if (key.size() <= node.depth) {
       if (key.size() < node.depth) return nullptr;
       ref = node.terminal.load(kAcquire);
-      break;  // node.terminal never points to another node, so the descent is over
+      break;  // node.terminal holds only an entry and never a node, so the search ends here
     }
     const Slot* slot = radix::FindSlot(node, ByteAt(key, node.depth));
     if (slot == nullptr) return nullptr;
@@ -84,7 +85,8 @@ void RadixTree::Prefetch(std::span<const std::string_view> keys) const {
 
 void RadixTree::Add(std::string_view key, std::uint64_t trailer, std::string_view value) {
   Slot* slot = &root_;
-  std::uint32_t depth = 0;  // bytes of `key` consumed on the way to `slot`
+  // number of bytes of `key` that the search from the root has matched so far
+  std::uint32_t depth = 0;
   for (;;) {
     const Ref ref = slot->load(kRelaxed);
     if (ref.none()) {  // The tree is empty, or `key` ends at a node that has no entry for it yet.
@@ -120,7 +122,9 @@ void RadixTree::Add(std::string_view key, std::uint64_t trailer, std::string_vie
   }
 }
 
-// Adds `entry` to `node`, which `slot` points to. If the node is full, a larger copy replaces it.
+// Adds `entry` to `node` as the child for the key byte `byte`. `slot` is the pointer through which
+// the tree refers to `node`. If `node` is full, the function adds the entry to a larger copy of the
+// node, and stores that copy in `slot`.
 void RadixTree::AddToNode(Slot& slot, Node& node, std::uint8_t byte, Entry* entry) {
   if (!radix::IsFull(node)) {
     radix::AddChild(node, byte, Ref::To(entry));
@@ -131,10 +135,10 @@ void RadixTree::AddToNode(Slot& slot, Node& node, std::uint8_t byte, Entry* entr
   slot.store(Ref::To(larger), kRelease);
 }
 
-// Inserts `key` when the descent has reached a `slot` that already holds the entry `old`. If `old`
-// has the same key, the new entry becomes its newest version. Otherwise a new node, which branches
-// at the first byte where the two keys differ, replaces `old` in the slot. The keys are known to
-// match before index `from`.
+// Inserts `key` at the child pointer `slot`, which already points to the entry `old`. If `old` has
+// the same key, the new entry becomes the newest version of that key. Otherwise, `slot` is changed
+// to point to a new node that has both entries as children. That node branches at the first byte at
+// which the two keys differ. The keys are known to match before index `from`.
 void RadixTree::AddVersionOrFork(Slot& slot, const Entry* old, std::uint32_t from,
                                  std::string_view key, std::uint64_t trailer,
                                  std::string_view value) {
@@ -150,9 +154,10 @@ void RadixTree::AddVersionOrFork(Slot& slot, const Entry* old, std::uint32_t fro
        NewEntry(arena_, 0, key, trailer, value), from, depth);
 }
 
-// Replaces `old` in `slot` with a new node that has two children, `old` and `entry`. Their keys
-// first differ at index `depth`, where `old` has the byte `old_byte`. `from` is the number of key
-// bytes that the nodes above `slot` have already matched.
+// Creates a node with the two children `old` and `entry`, and stores it in `slot`, the child
+// pointer that currently points to `old`. The keys of the two children first differ at index
+// `depth`, where `old` has the byte `old_byte`. `from` is the number of key bytes that the nodes
+// above the new node have already matched.
 void RadixTree::Fork(Slot& slot, Ref old, int old_byte, Entry* entry, std::uint32_t from,
                      std::uint32_t depth) {
   Node4* node = radix::NewNode(arena_, entry->key().data(), from, depth);

@@ -45,8 +45,9 @@ class RadixTree {
   // Adds one version of `key`. REQUIRES: all existing versions of the key have a smaller trailer.
   void Add(std::string_view key, std::uint64_t trailer, std::string_view value);
 
-  // Returns the newest version of `key` whose trailer is at most `trailer`, or nullptr. Skipping n
-  // newer versions of the key takes O(log n) steps.
+  // Returns the newest version of `key` whose trailer (packed seqno and kind) is at most `trailer`,
+  // or nullptr if there is none. If the key has n versions that are too new, skipping them takes
+  // O(log n) steps.
   const Entry* Find(std::string_view key, std::uint64_t trailer) const;
   // Prefetch loads the nodes that lead to `keys` into the CPU cache. It descends one level for
   // every key before it descends to the next level, so that the cache misses of different keys
@@ -68,18 +69,19 @@ class RadixTree {
             std::uint32_t depth);
 
   Arena& arena_;
-  Slot root_{};  // empty, a single entry, or a node
+  Slot root_{};  // the root of the tree, which is null, a single entry or an inner node
 };
 
 // Iterates over all versions of all keys in both directions, in the order that EntryIterator
 // defines.
 //
-// The iterator sees every entry that existed when it was created, and may see later ones. The
-// reason is that the tree only grows, so a node leads to every entry that was under it at the last
-// moment at which the node was part of the tree. The iterator loads the root after its own
-// creation. It loads every other node from a parent that either is still in the tree or has not
-// changed since it was replaced. Every node that it visits was therefore part of the tree at some
-// time after the iterator was created.
+// The iterator sees every entry that existed when the iterator was created, and may see later
+// entries. This guarantee follows from two facts:
+//  - The tree only grows. Even a node that has been replaced still leads to every entry that was
+//    under it when it was last part of the tree.
+//  - Every node that the iterator visits was part of the tree at some time after the iterator was
+//    created. The iterator loads the root only when it seeks. It loads every other node from a
+//    parent that is either still in the tree or unchanged since that parent was replaced.
 //
 // Within a node, the cursor (radix::Place) skips no child and moves in only one direction, so every
 // scan terminates and returns the keys in order.
@@ -107,8 +109,8 @@ class RadixTree::Iterator {
   Place& Top();
   Place& Push(const radix::Node& node);
 
-  // These four functions move to another user key, and set newest_ to its newest version. They set
-  // it to nullptr if there is no such key.
+  // These four functions move the iterator to another user key, and point newest_ at the newest
+  // version of that key. If there is no key to move to, they set newest_ to nullptr.
   void ToNextKey();
   void ToPreviousKey();
   void ToFirstKeyIn(Ref ref);

@@ -7,10 +7,10 @@ namespace {
 using radix::Node;
 using radix::Place;
 
-// Compares `key` with the compressed path of `node`, which is the bytes [from, node.depth) that all
-// keys under the node share. The bytes before `from` are known to be equal. Returns a negative
-// number if all keys under the node sort before `key`, a positive number if they all sort after it,
-// and zero if `key` matches the compressed path.
+// All keys under `node` have the same bytes at the indexes [from, node.depth). This function
+// compares those bytes with the corresponding bytes of `key`. The bytes before `from` are known to
+// be equal. Returns zero if `key` matches. Otherwise returns a negative number if all keys under
+// the node sort before `key`, and a positive number if they all sort after `key`.
 int CompareSkipped(const Node& node, std::string_view key, std::uint32_t from) {
   if (node.depth == from) return 0;
   const std::string_view skipped(node.shared_end() - (node.depth - from), node.depth - from);
@@ -62,7 +62,8 @@ void RadixTree::Iterator::ToPreviousKey() {
 
 bool RadixTree::Iterator::ToKeyAtLeast(std::string_view key) {
   depth_ = 0;
-  std::uint32_t spelled = 0;  // number of bytes of `key` that the descent has matched so far
+  // number of bytes of `key` that the search from the root has matched so far
+  std::uint32_t spelled = 0;
   Ref ref = tree_->root_.load(std::memory_order_acquire);
   while (!ref.none() && !ref.is_entry()) {
     const Node& node = *ref.node();
@@ -89,9 +90,9 @@ bool RadixTree::Iterator::ToKeyAtLeast(std::string_view key) {
     }
     ++spelled;
   }
-  // The descent ended at an empty slot, or at an entry that matches `key` in all bytes examined so
-  // far. That entry is the result if its full key is at least `key`. In every other case, the
-  // result is the next key in the tree.
+  // The search has reached either a null child pointer or an entry. An entry is known to match
+  // `key` only in the bytes examined so far, so compare the full keys. If the entry's key is at
+  // least `key`, the entry is the result. Otherwise, move on to the next key in the tree.
   if (!ref.none()) {
     newest_ = ref.entry();
     const int order = newest_->key().compare(key);

@@ -1,5 +1,6 @@
-// An immutable snapshot of a memtable's range tombstones. Most of them are in a sorted set, and the
-// newest few are in a short list, so that adding one does not require sorting them all again.
+// An immutable set of a memtable's range tombstones. Most of the tombstones are kept sorted. The
+// newest few are in a short unsorted list, so that adding a tombstone does not require sorting all
+// of them again.
 //
 // Thread safety: immutable, and therefore thread-safe.
 // Lifetime: the keys are views of bytes that the memtable owns. Copies share the sorted set.
@@ -24,9 +25,10 @@ class RangeSet {
   static constexpr std::size_t kRecentMax = 32;
 
   // Builds a set from `all`, which lists the range tombstones in the order in which they were
-  // added. `before` is the memtable's previous set, or nullptr. If at most kRecentMax tombstones
-  // were added since the sorted part of `before` was built, the new set shares that part and keeps
-  // the additions in an unsorted list. Otherwise it sorts all tombstones again.
+  // added. `before` is the memtable's previous set, or nullptr. To avoid sorting, the new set
+  // shares the sorted tombstones of `before`, and keeps the newer tombstones in an unsorted list.
+  // If that list would have more than kRecentMax elements, the constructor sorts all tombstones
+  // again instead.
   RangeSet(std::span<const RangeTombstone> all, const RangeSet* before) {
     if (before != nullptr && all.size() - before->sorted_->size() <= kRecentMax) {
       sorted_ = before->sorted_;
@@ -74,8 +76,9 @@ class RangeSet {
   }
 
   std::size_t MemoryUsage() const { return sorted_->MemoryUsage() + RecentMemory(); }
-  // Returns the number of bytes that destroying this set would free. The result excludes the sorted
-  // tombstones if the set `kept` shares them.
+  // Returns the number of bytes that destroying this set would free while the set `kept` stays
+  // alive. If both sets share their sorted tombstones, the result does not include those
+  // tombstones.
   std::size_t MemoryBeside(const RangeSet& kept) const {
     return kept.sorted_ == sorted_ ? RecentMemory() : MemoryUsage();
   }

@@ -5,7 +5,8 @@
 namespace beachdb {
 namespace {
 
-// Allocates the head node. It cannot use NewEntry, which rejects an empty key.
+// Allocates the skip list's sentinel node, which has no key. NewEntry cannot be used for this,
+// because it rejects an empty key.
 Entry* NewHead(Arena& arena) {
   constexpr std::size_t kTower = SkipList::kMaxHeight * sizeof(std::atomic<Entry*>);
   char* room = arena.AllocateAligned(kTower + sizeof(Entry));
@@ -39,8 +40,8 @@ void SkipList::Add(std::string_view key, std::uint64_t trailer, std::string_view
   const int height = RandomHeight();
   int top = height_.load(std::memory_order_relaxed);
   if (height > top) {
-    // It is safe for a reader to see the new height before the new links. It finds the head's upper
-    // links empty and moves down a level.
+    // A reader may see the new height before the new node has been linked in. That is safe, because
+    // the reader finds null pointers on the new top levels of head_ and simply moves down a level.
     height_.store(height, std::memory_order_relaxed);
     top = height;
   }
@@ -65,7 +66,8 @@ void SkipList::Add(std::string_view key, std::uint64_t trailer, std::string_view
 SkipList::Place SkipList::Locate(std::string_view key, std::uint64_t trailer) const {
   Place place{head_, nullptr};
   for (int level = height_.load(std::memory_order_relaxed) - 1; level >= 0; --level) {
-    // The search on the level above stopped at this entry, so there is no need to compare it again.
+    // The search on the level above stopped at the entry `stopped_above`, so that entry is known to
+    // be at or after the target. The loop can stop there without comparing keys again.
     const Entry* stopped_above = place.at_or_after;
     const Entry* next = Next(place.before, level);
     while (next != nullptr && next != stopped_above && IsBefore(next, key, trailer)) {

@@ -24,7 +24,8 @@ namespace beachdb {
 class SkipList {
  public:
   static constexpr int kMaxHeight = 12;
-  static constexpr std::uint64_t kBranching = 4;  // one node in four reaches the next level
+  // on average, one in kBranching nodes of a level is also in the level above
+  static constexpr std::uint64_t kBranching = 4;
 
   // Creates an empty list. `seed` seeds the random node heights, which affect only performance.
   SkipList(Arena& arena, std::uint64_t seed);
@@ -34,7 +35,8 @@ class SkipList {
   // Adds one version of `key`. REQUIRES: the list has no entry with this key and seqno.
   void Add(std::string_view key, std::uint64_t trailer, std::string_view value);
 
-  // Returns the newest version of `key` whose trailer is at most `trailer`, or nullptr.
+  // Returns the newest version of `key` whose trailer (packed seqno and kind) is at most `trailer`,
+  // or nullptr if there is none.
   const Entry* Find(std::string_view key, std::uint64_t trailer) const;
 
   class Iterator;
@@ -42,7 +44,8 @@ class SkipList {
  private:
   using Link = std::atomic<Entry*>;
 
-  // A node's links are stored before its entry, with level 0 closest to the entry.
+  // Returns the pointer from `entry` to the next entry on `level`. These pointers are stored in
+  // memory just before the entry, with the pointer for level 0 closest to it.
   static Link& NextOf(Entry* entry, int level) {
     return reinterpret_cast<Link*>(entry)[-1 - level];
   }
@@ -59,15 +62,16 @@ class SkipList {
   Entry* NewNode(int height, std::string_view key, std::uint64_t trailer, std::string_view value);
   int RandomHeight();
 
-  // The result of Locate, which is the two entries on either side of an internal key. Locate
-  // returns both, because a caller that followed the link from `before` later could get an entry
-  // that the writer has inserted in the meantime.
+  // The two adjacent entries on either side of an internal key, as found by Locate. Locate returns
+  // both entries, because the caller cannot reliably get the second from the first. The writer may
+  // have inserted a new entry between them in the meantime.
   struct Place {
-    const Entry* before;       // the last entry before the key, or the head
+    const Entry* before;  // the last entry before the key, or the sentinel head_ if there is none
     const Entry* at_or_after;  // the first entry at or after the key, or nullptr
   };
   Place Locate(std::string_view key, std::uint64_t trailer) const;
-  const Entry* Last() const;  // returns the head if the list is empty
+  // Returns the last entry, or the sentinel node head_ if the list is empty.
+  const Entry* Last() const;
 
   Arena& arena_;
   Random random_;      // used only by the writer

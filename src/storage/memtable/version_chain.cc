@@ -21,10 +21,10 @@ Entry* PushVersion(Arena& arena, const Entry* newest, std::string_view key, std:
   const VersionLinks head = LinksOrRoot(newest);
   const VersionLinks first = LinksOrRoot(head.jump);
   const VersionLinks second = LinksOrRoot(first.jump);
-  // Choose the target of the new entry's `jump` pointer, which lets searches skip versions.
-  // Starting at `newest`, follow two `jump` pointers. If both skip the same number of versions, the
-  // new pointer goes to where the second one ends. Otherwise it goes to `newest`. This rule keeps
-  // searches at O(log n) steps.
+  // Choose the target of the new entry's `jump` pointer, which lets searches skip many versions at
+  // once. Consider the two consecutive jumps that start at `newest`. If both skip the same number
+  // of versions, the new pointer leads to the destination of the second jump. Otherwise the new
+  // pointer leads to `newest`. This rule limits a search to O(log n) steps.
   const bool merge = head.length - first.length == first.length - second.length;
   new (reinterpret_cast<char*>(entry) - sizeof(VersionLinks))
       VersionLinks{newest, merge ? first.jump : newest, head.length + 1};

@@ -20,7 +20,7 @@ namespace beachdb {
 struct VersionLinks {
   const Entry* older;
   const Entry* jump;
-  std::uint64_t length;  // number of versions from this one to the oldest
+  std::uint64_t length;  // number of versions in the list, counting this version and all older ones
 };
 static_assert(sizeof(VersionLinks) == 24);
 
@@ -39,8 +39,8 @@ inline const Entry* OlderVersion(const Entry* entry) {
 Entry* PushVersion(Arena& arena, const Entry* newest, std::string_view key, std::uint64_t trailer,
                    std::string_view value);
 
-// Returns the newest version whose trailer is at most `trailer`, or nullptr if all versions are
-// newer.
+// Searches the versions of one key, starting at `entry`. Returns the newest version whose trailer
+// (packed seqno and kind) is at most `trailer`, or nullptr if all versions are newer.
 inline const Entry* NewestAtMost(const Entry* entry, std::uint64_t trailer) {
   while (entry->trailer > trailer) {
     if (!entry->has_older) return nullptr;
@@ -50,8 +50,8 @@ inline const Entry* NewestAtMost(const Entry* entry, std::uint64_t trailer) {
   return entry;
 }
 
-// Returns the oldest version whose trailer is at least `trailer`, or nullptr if all versions are
-// older.
+// Searches the versions of one key, starting at `entry`. Returns the oldest version whose trailer
+// (packed seqno and kind) is at least `trailer`, or nullptr if all versions are older.
 inline const Entry* OldestAtLeast(const Entry* entry, std::uint64_t trailer) {
   if (entry->trailer < trailer) return nullptr;
   while (entry->has_older) {

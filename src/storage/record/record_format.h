@@ -12,11 +12,11 @@
 //       16     n  payload
 //     16+n   0-7  zero       padding, so that each record starts at a multiple of 8
 //
-// The checksum covers the length, so a corrupt length is always detected. It also covers the file
-// identity and the offset, so a leftover record in a recycled file or a record from a misdirected
-// write fails the check. The checksum does not cover the padding, which readers simply require to
-// be zero. The padding is in the same aligned 8-byte word as the end of the payload, so a torn
-// write cannot store one without the other.
+// The checksum covers the length, so a corrupt length is always detected. The checksum also covers
+// the file identity and the offset, so it fails for a leftover record in a recycled file and for a
+// record that was written to the wrong place. The padding is not checksummed, but readers require
+// it to be zero. The padding is in the same aligned 8-byte word as the end of the payload, so a
+// torn write stores either both or neither.
 #pragma once
 
 #include <cstddef>
@@ -58,11 +58,11 @@ struct RecordHeader {
 // Decodes the header at `p` without validating it. REQUIRES: kRecordHeaderSize bytes are readable.
 RecordHeader LoadRecordHeader(const char* p);
 
-// The reason why no record can be read at an offset. The first three values are normal at the end
-// of an intact file. After any fault, valid records may still follow at a later offset (see
-// RecordReader::FindNextValid).
+// The reason why no record can be read at some offset of a file. kEndOfFile, kZeros and kStale are
+// normal at the end of an intact file. Whatever the reason, valid records may still follow at a
+// later offset (see RecordReader::FindNextValid).
 enum class RecordFault : std::uint8_t {
-  kEndOfFile,    // the remaining bytes, if any, are all zero and too few for a header
+  kEndOfFile,    // too few bytes remain for a record header, and any remaining bytes are zero
   kZeros,        // the header is all zeros, so nothing was written here
   kStale,        // The header has the wrong file number, as leftover records in a recycled file do.
   kCutShort,     // the file ends inside the record
@@ -75,8 +75,8 @@ enum class RecordFault : std::uint8_t {
 // Returns a description of `fault` for error messages, such as "record checksum mismatch".
 std::string_view RecordFaultName(RecordFault fault);
 
-// Returns whether `fault` indicates unused space after the last record, which is how an intact file
-// ends.
+// Returns true if `fault` only means that the reader has reached the unused space after the last
+// record, which is normal in an intact file.
 inline bool IsCleanEnd(RecordFault fault) { return fault <= RecordFault::kStale; }
 
 // Validates the fields of a record header without reading the payload. Returns the fault if a field

@@ -67,9 +67,9 @@ Result<const char*> RecordReader::View(std::uint64_t offset, std::uint64_t size)
   if (offset >= buffer_offset_ && offset + size <= end) {
     return static_cast<const char*>(buffer_.data() + (offset - buffer_offset_));
   }
-  // The buffer does not hold the whole requested range. Move the part that it does hold to the
-  // front, and read the rest. To save system calls, fill the buffer with at least kChunkSize bytes,
-  // unless the file ends first.
+  // The buffer does not hold the whole requested range. Move any requested bytes that are already
+  // buffered to the start of the buffer, and read the rest from the file. To save system calls,
+  // fill the buffer with at least kChunkSize bytes, unless the file ends first.
   const std::uint64_t wanted =
       std::min(std::max<std::uint64_t>(size, kChunkSize), file_size_ - offset);
   std::uint64_t kept = 0;
@@ -158,8 +158,8 @@ Result<std::optional<std::uint64_t>> RecordReader::FindNextValid(std::uint64_t f
   std::uint64_t at = (from + kRecordAlignment - 1) / kRecordAlignment * kRecordAlignment;
   std::uint64_t budget = kScanBudget;
   if (at < file_size_) budget += 8 * (file_size_ - at);
-  // Returns whether the buffer is empty or ends in zeros, which suggests that unwritten space
-  // follows.
+  // Returns whether the read buffer is empty or ends in zeros. Zeros suggest that the next part of
+  // the file was preallocated but never written, and can be skipped.
   const auto zeros_before = [&] {
     constexpr std::uint64_t kSome = 64;
     const auto last = buffer_.begin() + static_cast<std::ptrdiff_t>(buffer_size_);
@@ -168,9 +168,10 @@ Result<std::optional<std::uint64_t>> RecordReader::FindNextValid(std::uint64_t f
   };
   while (at < file_size_ && file_size_ - at >= kRecordHeaderSize) {
     if (at + kRecordHeaderSize > buffer_offset_ + buffer_size_ && zeros_before()) {
-      // Skip the space that the WAL preallocated but never wrote, which reads as zeros. A valid
-      // header may begin with zero bytes but is never all zeros. The search therefore resumes at
-      // the first aligned offset at which a header would include `data`, the next written byte.
+      // Skip the space that the WAL preallocated but never wrote, which reads as zeros. `data` is
+      // the offset of the next written byte. A valid record header may begin with zero bytes, so it
+      // may start shortly before `data`. However, a header is never all zeros. The search therefore
+      // resumes at the first aligned offset at which a header would include the byte at `data`.
       const std::uint64_t data = file_->SkipUnwritten(at);
       if (data >= at + kRecordHeaderSize) {
         at = (data - kRecordHeaderSize) / kRecordAlignment * kRecordAlignment + kRecordAlignment;
@@ -180,8 +181,9 @@ Result<std::optional<std::uint64_t>> RecordReader::FindNextValid(std::uint64_t f
     ASSIGN_OR_RETURN(const char* p, View(at, kRecordHeaderSize));
     // Search only the buffered bytes. A later iteration of the loop reads the next chunk.
     const std::uint64_t size = buffer_offset_ + buffer_size_ - at;
-    // Advance to the next offset at which a header would contain this file's number. This cheap
-    // test rejects nearly every offset before the full header is checked.
+    // Every valid record header contains the file's number, so skip the offsets at which that field
+    // does not match. This cheap test rejects nearly every offset before the full header is
+    // checked.
     std::uint64_t i = 0;
     while (i + kRecordHeaderSize <= size && LoadFixed32(p + i + 12) != number) {
       i += kRecordAlignment;

@@ -1,7 +1,7 @@
-// Reads the records of one file sequentially, in large chunks. At the first invalid record, it
-// stops and reports the offset and the reason. The caller decides whether that means a torn write,
-// corruption or the normal end of the file. FindNextValid helps by searching for later valid
-// records.
+// Reads the records of one file sequentially, in large chunks. At the first invalid record, the
+// reader stops and reports the offset and the reason. The caller decides whether the cause is a
+// torn write, corruption or the normal end of the file. To help with that decision, FindNextValid
+// searches for valid records later in the file.
 //
 // A method returns an error when the file cannot be read. Invalid bytes are reported as a
 // RecordStop instead.
@@ -43,15 +43,16 @@ struct RecordStop {
   std::string message;
 };
 
-// Returns the length of the longest prefix of `bytes` that consists of valid records, assuming that
-// `bytes` is stored at `offset` of the file `identity`.
+// Returns the length of the longest prefix of `bytes` that consists of valid records. Record
+// checksums depend on where a record is stored, so the function verifies them as if `bytes` were at
+// `offset` in the file that `identity` describes.
 std::size_t ValidRecordBytes(const FileIdentity& identity, std::uint64_t offset,
                              std::string_view bytes);
 
 class RecordReader {
  public:
-  // Returns a reader whose first record is at offset `start`. The reader gets the file size once,
-  // here, and ignores data that is appended later.
+  // Returns a reader whose first record is at offset `start`. Open determines the file size once,
+  // so the reader ignores data that is appended later.
   static Result<RecordReader> Open(File& file, const FileIdentity& identity, std::uint64_t start);
 
   // Reads the next record into `record` and returns true. Returns false if there is no valid record
@@ -70,11 +71,11 @@ class RecordReader {
   // Searches every multiple of kRecordAlignment at or after `from` for a valid record. Moves the
   // reader to the first one and returns its offset, or returns nullopt if there is none.
   //
-  // A cheap header check rejects almost every offset, and only the remaining ones need a checksum.
-  // However, user values may contain any number of overlapping byte sequences that look like record
-  // headers. To bound its running time, the search checksums at most kScanBudget bytes plus 8 times
-  // the size of the searched range. If it reaches that limit, it returns kCorruption, because it
-  // cannot tell whether valid records follow.
+  // A cheap check of the header fields rejects almost every offset, so the search computes few
+  // checksums. However, user values may contain any number of overlapping byte sequences that look
+  // like record headers. The total number of bytes to checksum is therefore limited to kScanBudget
+  // plus 8 times the size of the searched range. If the search reaches that limit, it cannot tell
+  // whether valid records follow, and returns kCorruption.
   Result<std::optional<std::uint64_t>> FindNextValid(std::uint64_t from);
 
   static constexpr std::size_t kChunkSize = 1u << 20;      // bytes
@@ -87,7 +88,8 @@ class RecordReader {
   // Returns a pointer to the file's bytes in [offset, offset + size), and reads them into the
   // buffer if necessary. REQUIRES: the range is within the file.
   Result<const char*> View(std::uint64_t offset, std::uint64_t size);
-  // Reads the record at `offset` into `record` and returns nullopt, or returns the record's fault.
+  // Reads the record at `offset` into `record`. Returns nullopt if the record is valid, and
+  // otherwise the reason why it is invalid.
   Result<std::optional<RecordFault>> ReadAt(std::uint64_t offset, Record& record);
   std::string Describe(RecordFault fault, std::uint64_t offset) const;
 

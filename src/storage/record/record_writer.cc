@@ -12,8 +12,9 @@ char* RecordWriter::Encode(char* out, std::uint64_t offset, RecordType type, std
   const std::size_t length = head.size() + body.size();
   CHECK(length <= kMaxRecordPayload && offset % kRecordAlignment == 0);
   const std::size_t size = RecordSize(length);
-  // Write the padding by zeroing the last 8 bytes of the record. The header and the payload, which
-  // are written next, overwrite those of the 8 bytes that are not padding.
+  // A record ends with 0 to 7 bytes of zero padding. Write the padding by zeroing the last 8 bytes
+  // of the record. The code below then overwrites any of these bytes that belong to the header or
+  // the payload.
   std::memset(out + size - kRecordAlignment, 0, kRecordAlignment);
   StoreFields(out, length, type);
   char* p = out + kRecordHeaderSize;

@@ -43,17 +43,17 @@ class BlockBatch {
   std::size_t Add(BlockLoader& table, std::uint32_t i);
   // Reads all blocks that were added.
   void Read();
-  // Returns the block at position `place`, or the error from reading it. It may be called several
-  // times for one position. The first call counts as a cache miss and the others as hits, as if the
-  // lookups had run one after another.
+  // Returns the block for which Add returned the position `place`, or the error from reading that
+  // block. Take may be called several times for one position. The first call counts as a cache miss
+  // and later calls count as cache hits, as if the lookups had run one after another.
   Result<BlockRef> Take(std::size_t place);
 
  private:
   struct Item {
     BlockLoader* table = nullptr;
     std::uint32_t number = 0;
-    // With direct I/O, the read must cover an aligned range around the block, and this field points
-    // to the buffer that receives that range. It is nullptr if the read goes straight into `block`.
+    // The buffer that receives the read when the file uses direct I/O, which must read a larger,
+    // aligned range around the block. This field is nullptr if the read goes straight into `block`.
     char* memory = nullptr;
     Result<BlockRef> block = BlockRef();
     bool taken = false;

@@ -23,8 +23,8 @@ struct FreeDecompressor {
   void operator()(ZSTD_DCtx* context) const { ZSTD_freeDCtx(context); }
 };
 
-// Returns this thread's decompression context. It is reused, because creating one costs more than
-// decompressing a block.
+// Returns this thread's Zstandard decompression context. Each thread reuses one context, because
+// creating a context costs more than decompressing a block.
 ZSTD_DCtx* ThreadDecompressor() {
   thread_local std::unique_ptr<ZSTD_DCtx, FreeDecompressor> context;
   if (context == nullptr) {

@@ -39,7 +39,8 @@ class BlockCompressor {
   std::unique_ptr<ZstdContext> zstd_;
   std::string out_;
   unsigned in_vain_ = 0;  // consecutive attempts that did not shrink the block
-  // Counts the blocks since compression stopped paying off, so that WorthATry can pick every 16th.
+  // Counts the calls to WorthATry since the data turned out to be incompressible, so that it can
+  // try to compress only every 16th block.
   unsigned passed_ = 0;
 };
 

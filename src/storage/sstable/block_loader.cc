@@ -28,10 +28,10 @@ void BlockLoader::SetIndex(TableIndex index) {
 }
 
 void BlockLoader::OnManyReads(std::function<void()> tell) {
-  // Run the callback, which prefetches the whole file, after one single-block read per MiB of the
-  // file. Reading 1 MiB takes a device about as long as eight single-block reads, so the break-even
-  // point would be eight reads per MiB. The threshold is lower than that, because the prefetch runs
-  // in the background and no reader waits for it.
+  // Decide how many single-block reads trigger the callback, which prefetches the whole file. The
+  // threshold is one such read per MiB of file size. A device reads 1 MiB in about the time of
+  // eight single-block reads, so the break-even point would be eight reads per MiB. A lower
+  // threshold is better, because the prefetch runs in the background and no reader waits for it.
   constexpr std::uint64_t kBytesForARead = 1u << 20;
   constexpr std::uint64_t kReadsMin = 16;
   if (size() == 0) return;
@@ -46,16 +46,17 @@ void BlockLoader::CountSingleRead() const {
   }
 }
 
-// Offer applies the cache's admission policy only to files that are read through the page cache. A
-// block that was read with direct I/O is always inserted, because reading it again would cost
-// another device read.
+// The block cache may reject a block (BlockCache::Admits) only if the file is read through the
+// kernel's page cache, from which the block is cheap to read again. A block that was read with
+// direct I/O is always inserted, because reading it again would cost another device read.
 BlockRef BlockLoader::Offer(std::uint32_t i, BlockRef block, CachePriority priority) {
   if (file_->alignment() == 1 && !cache_.Admits(handle(i).size)) return block;
   return cache_.Insert(slots_[i], std::move(block), priority);
 }
 
-// LackingAround extends the range only within the aligned group of eight blocks that contains block
-// i. Cache misses on nearby blocks thus pick the same group instead of overlapping ranges.
+// The table's blocks are divided into fixed groups of eight, and LackingAround returns only blocks
+// from the group that contains block i. Cache misses on nearby blocks therefore load the same group
+// instead of partly overlapping ranges.
 std::pair<std::uint32_t, std::uint32_t> BlockLoader::LackingAround(std::uint32_t i) const {
   constexpr std::uint32_t kGroup = 8;
   constexpr std::size_t kBytesMax = 64u << 10;
@@ -68,8 +69,9 @@ std::pair<std::uint32_t, std::uint32_t> BlockLoader::LackingAround(std::uint32_t
   return {first, last};
 }
 
-// LoadAround reads up to eight blocks at once, because a device reads 32 KiB almost as fast as 4
-// KiB. After startup or a compaction, the cache therefore warms up with an eighth as many reads.
+// LoadAround reads up to eight adjacent blocks at once, because a device reads 32 KiB almost as
+// fast as 4 KiB. After startup or a compaction, filling the cache then takes one eighth as many
+// reads as loading each block separately.
 void BlockLoader::LoadAround(std::uint32_t i, LoadLimit* limit) {
   const auto [first, last] = LackingAround(i);
   if (first == last) return;
@@ -83,7 +85,8 @@ void BlockLoader::LoadAround(std::uint32_t i, LoadLimit* limit) {
     const CoveringRange range(*file_, handle(j).offset, handle(j).size);
     const std::size_t before = range.begin - all.begin;
     auto block = Copy(j, range, buffer.data() + before, *got - std::min(*got, before), limit);
-    // Skip a corrupt block. A reader that needs it will read it again and get the error.
+    // Ignore a corrupt block here. If a reader needs that block, the reader will load it again and
+    // get the error.
     if (block.ok()) Warm(j, *std::move(block));
   }
 }

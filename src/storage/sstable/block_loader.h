@@ -1,7 +1,7 @@
-// Loads the data blocks of an open table, either from the block cache, where each block has a slot,
-// or from the file. Every byte read from the file is verified. A corrupt block returns kCorruption
-// with the file, the offset, and the expected and actual values. It is not cached, and the other
-// blocks remain readable.
+// Loads the data blocks of an open table, either from the block cache or from the file. Every byte
+// read from the file is verified. Reading a corrupt block returns kCorruption with the file, the
+// offset, and the expected and actual values. The corrupt block is not cached, and the other blocks
+// remain readable.
 //
 //   Lookup, Peek   Use only the block cache.
 //   Load           Serves a point lookup. Reads the block if necessary and offers it to the cache.
@@ -55,8 +55,8 @@ class BlockLoader {
 
   // Sets the table's index. Call it before any of the functions below.
   void SetIndex(TableIndex index);
-  // Registers a callback that runs once, when the table has had so many single-block reads that
-  // prefetching the whole file is worthwhile.
+  // Registers the callback `tell`. It runs once, after so many blocks of this table have been read
+  // individually that prefetching the whole file is worthwhile.
   void OnManyReads(std::function<void()> tell);
 
   File& file() const { return *file_; }
@@ -66,13 +66,14 @@ class BlockLoader {
   const TableIndex& index() const { return index_; }
   std::uint32_t size() const { return index_.blocks(); }
   BlockHandle handle(std::uint32_t i) const { return index_.block(i); }
-  // Returns the bytes used by the index and the cache slots.
+  // Returns the number of bytes of memory used by the table's index and by its array of pointers to
+  // cached blocks.
   std::size_t memory_usage() const {
     return index_.memory_usage() + size() * sizeof(BlockCache::Slot);
   }
 
-  // Returns the number of the only block that can hold (key, trailer), and prefetches its cache
-  // slot.
+  // Returns the number of the only data block that can hold the internal key (key, trailer). Also
+  // prefetches that block's element of slots_, the array of pointers to cached blocks.
   std::uint32_t Find(std::string_view key, std::uint64_t trailer) const {
     return index_.Find(key, trailer, slots_.get());
   }
@@ -81,37 +82,41 @@ class BlockLoader {
   // Returns block i if it is cached, or else nullptr.
   // REQUIRES: the caller holds an EpochGuard for as long as it uses the block.
   CachedBlock* Lookup(std::uint32_t i) const { return cache_.Lookup(slots_[i]); }
-  // Works like Lookup, but does not count as an access to the block.
+  // Works like Lookup, but does not mark the block as recently used or update the cache statistics.
   CachedBlock* Peek(std::uint32_t i) const { return BlockCache::Peek(slots_[i]); }
 
-  // Load and Read both read block i from the file, verify it and return it. Load also offers the
-  // block to the block cache, while Read bypasses the cache. If `limit` is given, they charge the
-  // block's decompressed size to it, and the caller must charge its size in the file.
+  // Load and Read both read block i from the file, verify it and return it. Load may also add the
+  // block to the block cache, while Read bypasses the cache. If `limit` is given, both count the
+  // block's decompressed size against that limit. The caller must count the block's on-disk size
+  // against the limit itself.
   // REQUIRES: the caller holds no EpochGuard, because these functions may block on I/O.
   Result<BlockRef> Load(std::uint32_t i, LoadLimit* limit = nullptr);
   Result<BlockRef> Read(std::uint32_t i, LoadLimit* limit = nullptr) const;
-  // Returns block i if it can be read from the kernel's page cache. Returns an empty reference if
-  // it cannot, or if it is corrupt. The caller can then call Read to get the block or the error.
+  // Returns block i if the block can be read from the kernel's page cache. Returns an empty
+  // reference if the block is not in the page cache or is corrupt. The caller can then call Read to
+  // get the block or the error.
   BlockRef ReadCached(std::uint32_t i, LoadLimit* limit = nullptr) const;
-  // Works like ReadCached, but may use a system call that never waits for the device.
+  // Reads block i from the kernel's page cache, as ReadCached does. ReadCached makes no system
+  // call, whereas this function may make a non-blocking read call, which fails instead of waiting
+  // for the device.
   BlockRef ReadWithoutWaiting(std::uint32_t i, LoadLimit* limit = nullptr) const;
 
-  // Inserts block i into the cache before any reader has asked for it. The block is among the first
-  // to be evicted until a reader uses it.
+  // Inserts block i into the block cache before any reader has asked for it. The block gets a low
+  // priority, so it is evicted early unless a reader uses it.
   void Warm(std::uint32_t i, BlockRef block) {
     cache_.Insert(slots_[i], std::move(block), CachePriority::kScan);
   }
-  // Offers block i, which was just read, to the cache. Returns the cached block if the cache admits
-  // it, and otherwise `block` itself.
+  // Inserts block i, which was just read, into the block cache if the cache's admission policy
+  // accepts it. Returns the cached block in that case, and otherwise returns `block` itself.
   BlockRef Offer(std::uint32_t i, BlockRef block, CachePriority priority);
 
   // ---- For callers that read the file themselves -----------------------------------------------
 
-  // Returns kCorruption if the stored size of block i exceeds the limit. Call it before allocating
-  // memory for the block.
+  // Returns kCorruption if the index gives block i an on-disk size that is larger than any valid
+  // block. Call this function before allocating memory for the block.
   Status CheckSize(std::uint32_t i) const;
-  // Allocates memory for the stored bytes of block i. If the block is not compressed, this memory
-  // becomes the block itself.
+  // Allocates a buffer into which the caller can read block i from the file. If the block is not
+  // compressed, Adopt later uses this buffer as the block without copying it.
   BlockRef AllocateStored(std::uint32_t i) const;
   // Verifies and returns block i, which the caller has read into `stored`, a buffer from
   // AllocateStored. `got` is the result of that read, which is a byte count or an error.
@@ -122,13 +127,15 @@ class BlockLoader {
   // an error.
   Result<BlockRef> Copy(std::uint32_t i, const CoveringRange& range, const char* memory,
                         const Result<std::size_t>& got, LoadLimit* limit = nullptr) const;
-  // Verifies and decompresses the stored bytes of block i, and returns the block.
+  // Verifies and decompresses `stored`, the bytes of block i as they are in the file, and returns
+  // the resulting block.
   Result<BlockRef> Make(std::uint32_t i, std::string_view stored, LoadLimit* limit = nullptr) const;
-  // Verifies the checksum of `stored`, the bytes of block i in the file, and returns the block's
-  // contents, compression type and uncompressed size. Callers that supply their own memory call
-  // Open, Expand and Validate, in that order, instead of Make.
+  // Verifies the checksum of `stored`, the bytes of block i in the file. Returns the block's
+  // contents, compression type and uncompressed size. To decompress a block into its own buffer, a
+  // caller uses Open, Expand and Validate, in that order, instead of Make.
   Result<StoredBlock> Open(std::uint32_t i, std::string_view stored) const;
-  // Decompresses the block into `raw`, which must hold its raw size plus kBlockSlack bytes.
+  // Decompresses block i into the buffer `raw`, which must have space for stored.raw_size +
+  // kBlockSlack bytes.
   Status Expand(std::uint32_t i, const StoredBlock& stored, char* raw) const;
   // Checks the structure of the decompressed contents (DataBlock::Validate).
   Status Validate(std::uint32_t i, std::string_view contents) const;
@@ -145,8 +152,9 @@ class BlockLoader {
   // Tries to load block i and its neighbours into the cache with one read. It does so only while
   // the cache has free space, and it ignores errors.
   void LoadAround(std::uint32_t i, LoadLimit* limit);
-  // Returns the numbers of the first and last of the consecutive uncached blocks around block i.
-  // Returns {i, i} if loading the neighbouring blocks is not worthwhile.
+  // Returns the first and last block numbers of a run of uncached blocks that includes block i.
+  // LoadAround fetches these blocks with one read. Returns {i, i} if loading the neighbouring
+  // blocks is not worthwhile.
   std::pair<std::uint32_t, std::uint32_t> LackingAround(std::uint32_t i) const;
 
   const std::unique_ptr<File> file_;

@@ -16,9 +16,9 @@ constexpr int kRunBeforePieces = 2;
 constexpr std::size_t kFirstPiece = 16u << 10;
 constexpr std::size_t kLargestPiece = 256u << 10;
 constexpr std::size_t kCompactPiece = 512u << 10;
-// One read-ahead request may span blocks that are already cached, but at most this many bytes of
-// them in a row. Up to this size, reading them again is cheaper than a second request to the
-// device.
+// One read-ahead request may include blocks that are already cached, but at most this many bytes of
+// consecutive cached blocks. Up to this size, reading the cached blocks again is cheaper than
+// splitting the request in two.
 constexpr std::size_t kLargestGap = 64u << 10;
 
 }  // namespace
@@ -32,7 +32,8 @@ void BlockScanner::Resize(BlockCache& cache, AlignedBuffer& buffer, std::size_t 
   // Reallocate if the buffer is too small, or if a very large block has left it far too big.
   const std::size_t before = buffer.size();
   if (before >= size && before <= std::max(4 * size, 4 * kCompactPiece)) return;
-  buffer = AlignedBuffer();  // free the old buffer first, so that both never exist at once
+  // free the old buffer before allocating the new one, to limit peak memory use
+  buffer = AlignedBuffer();
   cache.Charge(-static_cast<std::int64_t>(before));
   buffer = AlignedBuffer(size);
   cache.Charge(static_cast<std::int64_t>(buffer.size()));
@@ -95,9 +96,8 @@ Result<DataBlock> BlockScanner::FetchFromPiece(std::uint32_t i, ScanStep step) {
 }
 
 // Returns the number of the last block to include in a read-ahead request that begins at block i.
-// That is the furthest uncached block in the direction of the scan that keeps the request within
-// `wanted` bytes. The request also stops before more than kLargestGap bytes of consecutive cached
-// blocks.
+// The request extends in the direction of the scan, ends with an uncached block, and stays within
+// `wanted` bytes. It also never includes more than kLargestGap bytes of consecutive cached blocks.
 std::uint32_t BlockScanner::EndOfPiece(std::uint32_t i, ScanStep step, std::size_t wanted) const {
   const BlockHandle first = blocks_->handle(i);
   const bool back = step == ScanStep::kBackward;
@@ -115,8 +115,8 @@ std::uint32_t BlockScanner::EndOfPiece(std::uint32_t i, ScanStep step, std::size
   return end;
 }
 
-// Reads block i into the read-ahead buffer piece_, together with as many of the next blocks in the
-// direction of the scan as fit in the current read-ahead size.
+// Reads block i into the read-ahead buffer piece_. The same read also fetches the blocks that the
+// scan will need next, up to the current read-ahead size.
 Status BlockScanner::ReadPiece(std::uint32_t i, ScanStep step) {
   const BlockHandle handle = blocks_->handle(i);
   File& file = blocks_->file();

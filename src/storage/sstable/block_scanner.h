@@ -1,11 +1,12 @@
 // Fetches the data blocks of one table, one after another, for an iterator.
 //
-// A cached block is used in place. If the block that a seek lands in or the two blocks after it are
-// not cached, they are read one at a time. After that, the scanner reads ahead. Each read-ahead
-// request, called a "piece", is larger than the last, from 16 KiB up to 256 KiB, so a long scan in
-// either direction needs few reads. Compactions read 512 KiB pieces from the start. A piece runs
-// from one uncached block to another and includes any cached blocks in between. Otherwise a scan of
-// a mostly cached table would need one read for each missing block.
+// A cached block is used without being copied. After a seek, the first three blocks are read one at
+// a time if they are not cached. From then on, the scanner reads ahead. Each read-ahead request,
+// called a "piece", is larger than the previous one, from 16 KiB up to 256 KiB. A long scan in
+// either direction therefore needs few reads. Compactions always read 512 KiB pieces.
+//
+// A piece begins and ends with an uncached block, but includes any cached blocks in between.
+// Otherwise a scan of a mostly cached table would need one read for each missing block.
 //
 // Thread safety: not thread-safe.
 // Lifetime: the block that Fetch returns is valid until the next Fetch, or longer if KeepsBehind is
@@ -32,14 +33,14 @@ enum class ScanKind : std::uint8_t {
   kCompact,  // a background job; makes large reads and never fills the cache
 };
 
-// The iterator operation that needs the block.
+// The kind of iterator movement for which BlockScanner::Fetch is called.
 enum class ScanStep : std::uint8_t { kSeek, kForward, kBackward };
 
 // Statistics about the work that a scan has done so far. They are always collected, which is cheap
 // because they are updated only once per block.
 struct ScanCost {
-  // The number of tables that the scan has visited. BlockScanner does not set this field. The
-  // iterator that moves from table to table does.
+  // The number of tables that the scan has visited. This field is set by the iterator that moves
+  // from table to table, and not by BlockScanner.
   std::uint64_t tables = 0;
   std::uint64_t blocks_cached = 0;
   std::uint64_t blocks_read = 0;
@@ -60,7 +61,8 @@ class BlockScanner {
  public:
   BlockScanner(BlockLoader& blocks, ScanKind kind) : blocks_(&blocks), kind_(kind) {}
   ~BlockScanner();
-  // The new object takes over the buffers, and with them their charge against the cache's budget.
+  // Moving a scanner transfers its buffers, so the new object is responsible for releasing their
+  // memory from the block cache's budget.
   BlockScanner(BlockScanner&&) noexcept = default;
 
   std::uint32_t blocks() const { return blocks_->size(); }
@@ -74,11 +76,12 @@ class BlockScanner {
   // Returns whether the last fetched block came from the cache. REQUIRES: ScanKind::kCompact.
   bool from_cache() const { return static_cast<bool>(block_); }
   const ScanCost& cost() const { return cost_; }
-  // Returns whether the block that Fetch returned last will remain valid after the next call to
-  // Fetch, provided that the call passes ScanStep::kBackward.
+  // Returns true if the current block will stay valid while the caller fetches one more block with
+  // ScanStep::kBackward. The current block is the one that Fetch returned last.
   bool KeepsBehind() const { return static_cast<bool>(block_); }
-  // Returns data block i, after verifying it. The call invalidates the previously fetched block,
-  // even if it fails. The exception is a backward step for which KeepsBehind() returned true.
+  // Returns data block i, after verifying it. Each call invalidates the block that the previous
+  // call returned, even if the new call fails. However, the previous block stays valid if `step` is
+  // kBackward and KeepsBehind() was true before the call.
   Result<DataBlock> Fetch(std::uint32_t i, ScanStep step);
 
  private:
@@ -98,16 +101,17 @@ class BlockScanner {
   int run_ = 0;  // blocks fetched since the last seek
   ScanCost cost_;
   BlockRef block_;
-  // In a reverse scan, the previously fetched block. The caller may still be using one of its
-  // values.
+  // Keeps the previously fetched block in memory during a reverse scan, because the caller may
+  // still be using a value from that block.
   BlockRef behind_;
 
   AlignedBuffer piece_;  // read-ahead buffer with the file's bytes [piece_begin_, piece_end_)
   std::uint64_t piece_begin_ = 0;
   std::uint64_t piece_end_ = 0;
-  std::size_t piece_size_ = 0;  // bytes to request in the next read
+  std::size_t piece_size_ = 0;  // size in bytes of the next read-ahead request
 
-  AlignedBuffer raw_;  // the current block of the read-ahead buffer, after decompression
+  // holds the current block after it was decompressed from the read-ahead buffer
+  AlignedBuffer raw_;
 };
 
 }  // namespace beachdb

@@ -12,8 +12,8 @@
 namespace beachdb {
 namespace {
 
-// The number of bytes that SearchBlock reads at first. It reads more if it finds no end of a block
-// in them.
+// The size in bytes of SearchBlock's first read. If the block does not end within these bytes,
+// SearchBlock reads more.
 constexpr std::uint64_t kFirstWindow = 16u << 10;
 
 // Returns the stored size of the block at the start of `bytes`, or 0 if no block ends within

@@ -1,5 +1,6 @@
-// Finds the end of a block without using the index. Blocks are stored contiguously, so a block ends
-// at the first position where a trailer's checksum matches the bytes before it.
+// Finds the end of a table's block without using the table's index. Every block ends with a trailer
+// that contains its checksum. The search therefore looks for the first trailer whose checksum
+// matches the bytes from the start of the block up to that trailer.
 //
 // Thread safety: not thread-safe.
 // Memory: reads a window of about `window_max` bytes at most. A larger block is not found.

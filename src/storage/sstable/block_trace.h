@@ -18,9 +18,11 @@ struct BlockTrace {
   BlockHandle handle;
   bool cached = false;
   std::uint32_t entries = 0;
-  // number of 4-byte key prefixes that the search in the block compared
+  // The number of comparisons that the binary search within the block made. Each compares 4 bytes
+  // of a key.
   std::uint32_t compared = 0;
-  std::uint32_t newer = 0;  // versions of the key that are newer than the snapshot
+  // number of versions of the key that were skipped as too new for the snapshot
+  std::uint32_t newer = 0;
 };
 
 // The place where a lookup found the block.

@@ -58,9 +58,9 @@ Result<Shape> ReadShape(std::string_view raw) {
   return shape;
 }
 
-// Checks one encoded entry of a data block. `head` holds the 4 key bytes that follow the block's
-// common prefix, which are stored apart from the entry. Returns a description of the fault, or
-// nullptr if the entry is well formed.
+// Checks one encoded entry of a data block. Returns a description of the problem, or nullptr if the
+// entry is well formed. `head` holds the 4 bytes of the entry's key that follow the block's common
+// prefix. The block stores those bytes in a separate array and not in the entry.
 const char* EntryFault(std::string_view entry, std::uint32_t head, std::uint32_t prefix_size) {
   std::uint32_t remainder = 0;
   if (!GetVarint32(entry, remainder)) return "has a malformed key size";
@@ -140,9 +140,11 @@ int DataBlock::Compare(std::uint32_t i, std::string_view rest, std::uint64_t tra
   return entry.trailer > trailer ? -1 : entry.trailer < trailer ? 1 : 0;
 }
 
-// Returns the index of the first entry i for which Head(i), the first 4 key bytes after the block's
-// common prefix, is at least `head`. The binary search avoids unpredictable branches by turning
-// each comparison into a bit mask. Compilers would emit a branch for a plain conditional addition.
+// Returns the index of the first entry i for which Head(i) >= head. Head(i) is the first 4 bytes of
+// the entry's key after the block's common prefix.
+//
+// The binary search turns each comparison into a bit mask. For a plain `if`, compilers would emit a
+// branch, which the CPU would often mispredict.
 std::uint32_t DataBlock::FirstByHead(std::uint32_t head) const {
   std::uint32_t first = 0;
   for (std::uint32_t length = size_; length > 1;) {
@@ -196,9 +198,9 @@ std::uint32_t DataBlock::LowerBound(std::uint32_t aim, std::string_view key,
 }
 
 // Returns the index of the first entry at or after the search target. `first` is the first entry
-// that matches the target in the 4 key bytes after the block's common prefix, and is usually the
-// answer. If it is not, the function does a binary search, because thousands of entries (such as
-// the versions of one key) may match in those bytes.
+// whose Head(), the 4 key bytes after the block's common prefix, matches the target. That entry is
+// usually the answer. Otherwise the function does a binary search, because thousands of entries
+// (such as the versions of one key) may have the same Head().
 std::uint32_t DataBlock::LowerBoundAmongEqualHeads(std::uint32_t first, std::string_view rest,
                                                    std::uint64_t trailer) const {
   if (Compare(first, rest, trailer) >= 0) return first;

@@ -19,10 +19,11 @@
 //   8            trailer         seqno << 8 | kind
 //   rest         value
 //
-// A search compares the prefix once and then does a binary search in the array of heads (the next 4
-// bytes of each key), which takes two or three cache lines in a 4 KiB block. It reads only the
-// entries whose head equals that of the key it is looking for. The layout is a slotted page with
-// "poor man's normalized keys" (Graefe and Larson 2001).
+// A search first compares the key with the block's prefix. It then does a binary search in the
+// array of heads, which holds the next 4 bytes of each key. In a 4 KiB block, that array takes only
+// two or three CPU cache lines. The search reads an entry only if the entry's head matches the
+// wanted key. The layout is a slotted page with "poor man's normalized keys" (Graefe and Larson
+// 2001).
 #pragma once
 
 #include <bit>
@@ -48,7 +49,7 @@ class DataBlock {
  public:
   struct Entry {
     std::uint32_t remainder_size;  // key length without the block's common prefix
-    const char* tail;              // the key without the common prefix and the 4 bytes after it
+    const char* tail;  // the rest of the key, after the block's common prefix and the next 4 bytes
     std::uint64_t trailer;
     std::string_view value;
 
@@ -65,9 +66,11 @@ class DataBlock {
         offsets_(heads_ + std::size_t{4} * size_) {}
 
   // Checks the structure of the block `raw` in one pass: its sizes, offsets, key lengths and entry
-  // kinds. If the check succeeds, no DataBlock method can read outside the block. Validate does not
-  // check the order of the keys. The caller has already verified the checksum, so only a bug could
-  // cause a wrong order. Such a block would give wrong results, and Table::Verify detects it.
+  // kinds. If the check succeeds, no DataBlock method can read outside the block.
+  //
+  // Validate does not check the order of the keys. The caller has already verified the checksum, so
+  // only a bug could cause a wrong order. Lookups in a block with misordered keys would give wrong
+  // results, but Table::Verify detects this problem.
   static Status Validate(std::string_view raw);
 
   std::uint32_t size() const { return size_; }  // number of entries
@@ -94,32 +97,34 @@ class DataBlock {
   // Returns the address of the first entry.
   const char* entries() const { return base_ + Offset(0); }
 
-  // Prefetches the start of the block at `base`, which a search reads first. It holds the header
-  // and the arrays of 4-byte key prefixes and entry offsets. `base` need not point to valid memory.
+  // Prefetches the start of the block at `base` into the CPU cache. A search reads that part first,
+  // because it holds the header, the 4-byte key prefixes and the entry offsets. `base` need not
+  // point to valid memory.
   static void Prefetch(const char* base) {
     constexpr int kLines = 4;
     for (int line = 0; line < kLines; ++line) __builtin_prefetch(base + 64 * line);
   }
 
-  // Prefetches the entries from i on, at the start of a forward scan. The hardware prefetcher
-  // recognises a scan only after several cache misses.
+  // Prefetches entry i and the entries after it into the CPU cache, at the start of a forward scan.
+  // The CPU's own prefetcher would start only after several cache misses.
   void PrefetchFrom(std::uint32_t i) const {
     constexpr std::ptrdiff_t kLines = 8;
     const char* entry = base_ + Offset(i);
     for (std::ptrdiff_t line = 0; line < kLines; ++line) __builtin_prefetch(entry + 64 * line);
   }
 
-  // Prefetches the cache lines before entry i (or before the block's end if i is size()), for a
-  // reverse scan. The hardware prefetcher predicts only forward scans.
+  // Prefetches the 1 KiB of the block that precedes entry i into the CPU cache. If i is size(),
+  // that is the end of the block. A reverse scan needs this, because the CPU's own prefetcher
+  // predicts only forward scans.
   void PrefetchBefore(std::uint32_t i) const {
     constexpr std::ptrdiff_t kLines = 16;
     const char* entry = base_ + Offset(i);
     for (std::ptrdiff_t line = 1; line <= kLines; ++line) __builtin_prefetch(entry - 64 * line);
   }
 
-  // Returns whether the block has at most kSparse entries, which usually means that they are large.
-  // Callers prefetch the entries of such a block explicitly, because the hardware prefetcher cannot
-  // predict where each one begins.
+  // Returns whether the block has at most kSparse entries, which usually means that the entries are
+  // large. The CPU's own prefetcher cannot predict where each large entry begins, so callers use
+  // PrefetchEntries for such a block.
   bool sparse() const { return size_ <= kSparse; }
   // Prefetches the beginning of every entry. REQUIRES: sparse().
   void PrefetchEntries() const {
@@ -130,8 +135,8 @@ class DataBlock {
     }
   }
 
-  // Copies the complete user key of entry i into `key`. This function is meant for tools. Iterators
-  // do not use it, because it copies the block's common key prefix again for every entry.
+  // Copies the complete user key of entry i into `key`. This function is meant for tools. It is too
+  // slow for iterators, because every call copies the block's common key prefix again.
   void CopyKey(std::uint32_t i, std::string* key) const;
 
   // Aim and Find split a lookup into two steps, so that the caller can do other work while the CPU
@@ -147,10 +152,12 @@ class DataBlock {
   // Returns the first entry at or after (key, trailer) in internal key order, or size() if there is
   // none.
   std::uint32_t LowerBound(std::string_view key, std::uint64_t trailer) const;
-  // Works like the overload above, but continues from `aim`, the result of Aim(key).
+  // Works like LowerBound(key, trailer), but starts the search at the entry index `aim`, which must
+  // be the result of Aim(key).
   std::uint32_t LowerBound(std::uint32_t aim, std::string_view key, std::uint64_t trailer) const;
-  // Returns the number of 4-byte key prefixes that a search in this block compares, which is one
-  // for each step of the binary search plus one at the end. Lookup traces report this number.
+  // Returns the number of comparisons that the binary search in this block makes, each on 4 bytes
+  // of a key. There is one comparison for each step of the search and one at the end. Lookup traces
+  // report this number.
   std::uint32_t HeadsCompared() const {
     return static_cast<std::uint32_t>(std::bit_width(size_ - 1)) + 1;
   }

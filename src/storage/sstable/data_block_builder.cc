@@ -10,7 +10,8 @@
 namespace beachdb {
 namespace {
 
-constexpr std::size_t kNarrowLimit = 1u << 16;  // bytes that 2-byte offsets can address
+// a block smaller than this many bytes can use 2-byte entry offsets
+constexpr std::size_t kNarrowLimit = 1u << 16;
 
 struct Layout {
   std::size_t prefix_size = 0;
@@ -126,8 +127,9 @@ std::string_view DataBlockBuilder::Copy(std::string_view bytes) {
 // Allocates a new buffer of at least `at_least` bytes for copies of keys and values. The earlier
 // buffers are kept, because entries_ still points into them.
 void DataBlockBuilder::NewChunk(std::size_t at_least) {
-  // The size of the first buffer. It is twice the default block size, because the buffer holds full
-  // keys while a block stores their common prefix only once.
+  // The size in bytes of the first buffer for keys and values. The buffer is twice the default
+  // block size, because it holds full keys, whereas a block stores the keys' common prefix only
+  // once.
   constexpr std::size_t kFirst = 8192;
   const std::size_t size = std::max({at_least, 2 * chunk_size_, kFirst});
   chunks_.push_back(std::make_unique_for_overwrite<char[]>(size));

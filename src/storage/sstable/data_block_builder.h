@@ -62,9 +62,9 @@ class DataBlockBuilder {
   std::vector<EntryView> entries_;  // keys and values point into chunks_
   // Buffers that hold the copies of the keys and values. Each is larger than the previous one.
   std::vector<std::unique_ptr<char[]>> chunks_;
-  std::size_t chunk_size_ = 0;  // size of the last chunk
-  char* free_ = nullptr;        // start of the last chunk's free space
-  char* end_ = nullptr;         // end of the last chunk
+  std::size_t chunk_size_ = 0;  // size in bytes of the last buffer in chunks_
+  char* free_ = nullptr;        // start of the free space in the last buffer of chunks_
+  char* end_ = nullptr;         // end of the last buffer in chunks_
   Totals totals_;
   std::size_t size_ = 0;
 };

@@ -13,17 +13,17 @@ namespace beachdb {
 namespace {
 
 constexpr std::size_t kBitsPerLine = kFilterLineSize * 8;
-// The maximum number of 64-byte lines in a Bloom filter, which must fit in one block. If a table
-// has so many keys that it would need more lines, its false positive rate is higher than
-// configured.
+// The maximum size of a Bloom filter, in units of 64-byte cache lines. The limit exists because the
+// filter must fit in one block. If a table has too many keys for this size, its filter has a higher
+// false positive rate than configured.
 constexpr std::size_t kMaxLines = (kMaxBlockSize - kFilterHeaderSize) / kFilterLineSize;
 
 }  // namespace
 
 // The number of bits to set per key is 0.6 * bits_per_key. For a classic Bloom filter, the best
-// factor is ln 2 (0.69). This filter keeps all bits of a key in one cache line, and some lines get
-// more keys than average, so a slightly lower factor gives fewer false positives. The measurements
-// are in docs/internals/decisions/0004-block-layout.md.
+// factor is ln 2 (0.69). This filter keeps all bits of a key in one 64-byte cache line, and some
+// cache lines get more keys than average. A slightly lower factor therefore gives fewer false
+// positives. The measurements are in docs/internals/decisions/0004-block-layout.md.
 int FilterProbes(int bits_per_key) {
   return std::clamp(bits_per_key * 6 / 10, 1, kMaxFilterProbes);
 }

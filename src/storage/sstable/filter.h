@@ -8,10 +8,16 @@
 //       12     4  zero
 //       16   64n  lines               512 bits each; bit b of a line is bit b%8 of its byte b/8
 //
-// This is a blocked Bloom filter (Putze, Sanders and Singler 2007). A key with the hash h =
-// Hash64(user key) uses line (h * n) >> 64. Its bit positions are the top 9-bit fields of product =
-// h * kProbeMultiplier mod 2^64. Field i is (product >> (55 - 9i)) & 511 for i = 0 to 6. Fields 7
-// to 13 come from product * kProbeMultiplier in the same way.
+// This is a blocked Bloom filter (Putze, Sanders and Singler 2007), in which all bits of one key
+// are in the same 64-byte line. The key's line and its bit positions within that line are computed
+// as follows:
+//
+//  h        = Hash64(user key)
+//  line     = (h * n) >> 64
+//  product  = h * kProbeMultiplier mod 2^64
+//  bit i    = (product >> (55 - 9i)) & 511, for i = 0 to 6
+//
+// Bits 7 to 13 come from product * kProbeMultiplier in the same way.
 //
 // Thread safety: a Filter is immutable and thread-safe. A FilterBuilder is not thread-safe.
 #pragma once
@@ -39,9 +45,9 @@ __extension__ using Uint128 = unsigned __int128;
 // minimise false positives, given a filter size of `bits_per_key` bits per key.
 int FilterProbes(int bits_per_key);
 
-// Calls `visit(bit)` for each bit position that the key with this hash uses within its 512-bit line
-// of the filter. Stops and returns false as soon as `visit` returns false, and otherwise returns
-// true.
+// Calls `visit(bit)` for each Bloom filter bit that belongs to the key with this hash. All of a
+// key's bits are in one 64-byte part of the filter, so `bit` is between 0 and 511. Stops and
+// returns false as soon as `visit` returns false, and otherwise returns true.
 template <typename Visit>
 inline bool VisitFilterBits(std::uint64_t hash, int probes, Visit visit) {
   std::uint64_t product = hash * kProbeMultiplier;
@@ -75,8 +81,8 @@ class Filter {
  public:
   // Creates an empty filter, for which MayContain is always true.
   Filter() = default;
-  // Checks a filter block and returns the filter, with its bits copied into cache-line-aligned
-  // memory.
+  // Validates the Bloom filter block `contents` and returns the filter. The filter's bits are
+  // copied into memory that is aligned to 64-byte cache lines.
   static Result<Filter> Decode(std::string_view contents);
 
   void Prefetch(std::uint64_t hash) const {

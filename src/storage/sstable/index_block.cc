@@ -29,9 +29,9 @@ void IndexBlockBuilder::AddSeparator(std::string_view last_key, std::uint64_t la
                                      std::string_view first_key) {
   separator_.clear();
   const bool continues = !first_key.empty() && last_key == first_key;
-  // Normally, the separator is the shortest prefix of first_key that is greater than last_key,
-  // which is their common prefix plus one byte. If both are the same key, the separator is the
-  // whole key.
+  // Compute the length of the index key that separates the two blocks. Normally, that key is the
+  // shortest prefix of first_key that is greater than last_key, which is their common prefix plus
+  // one byte. If first_key equals last_key, the whole key is used.
   const std::size_t size =
       continues || first_key.empty() ? first_key.size() : SharedPrefix(last_key, first_key) + 1;
   PutVarint32(separator_, static_cast<std::uint32_t>(size << 1 | (continues ? 1 : 0)));

@@ -37,9 +37,9 @@ inline constexpr std::size_t kIndexHeaderSize = 8;
 struct IndexEntry {
   std::uint32_t stored_size = 0;  // size of the data block in the file
   std::string_view separator;
-  // True if the versions of one user key continue from the previous block into this block. The
-  // separator is then that key, and `trailer` says which version divides the two blocks. If false,
-  // the separator sorts before all versions of its key.
+  // True if the previous block ends with the same user key that this block starts with. `separator`
+  // is then that key, and `trailer` marks the boundary between its versions in the two blocks. If
+  // `continues` is false, the separator sorts before all versions of the key `separator`.
   bool continues = false;
   std::uint64_t trailer = UINT64_MAX;
 };
@@ -47,12 +47,13 @@ struct IndexEntry {
 class IndexBlockBuilder {
  public:
   IndexBlockBuilder();
-  // Starts the index entry of a data block. `last_key` and `last_trailer` are the last entry of the
-  // previous block, and `first_key` is the first user key of this block. For the table's first
-  // block, both keys must be empty.
+  // Starts the index entry of a new data block. `last_key` and `last_trailer` identify the last
+  // entry of the previous block, and `first_key` is the first user key of the new block. For the
+  // table's first block, both keys must be empty.
   void AddSeparator(std::string_view last_key, std::uint64_t last_trailer,
                     std::string_view first_key);
-  // Completes the entry that AddSeparator started, once the block's stored size is known.
+  // Completes the index entry that AddSeparator started, by adding the data block's size in the
+  // file.
   void AddSize(std::uint32_t stored_size);
 
   std::uint32_t blocks() const { return blocks_; }
@@ -62,12 +63,13 @@ class IndexBlockBuilder {
 
  private:
   std::string block_;
-  std::string separator_;  // the encoded separator that is waiting for AddSize
+  // the encoded key of the index entry that AddSeparator started and AddSize will complete
+  std::string separator_;
   std::uint32_t blocks_ = 0;
 };
 
-// Iterates over an index block that was read from a file. It checks the count, the sizes and the
-// order of the separators.
+// Iterates over an index block that was read from a file. The reader checks the entry count and the
+// sizes, and that the index keys are in ascending order.
 class IndexBlockReader {
  public:
   explicit IndexBlockReader(std::string_view contents) : rest_(contents) {}

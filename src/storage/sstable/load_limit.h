@@ -1,4 +1,5 @@
-// Limits the bytes that the lookups of one call may read from files and decompress.
+// Limits how many bytes one API call may read from table files and decompress, summed over all of
+// its lookups.
 //
 // Thread safety: not thread-safe.
 #pragma once
@@ -10,8 +11,9 @@
 namespace beachdb {
 
 struct LoadLimit {
-  // Charges `bytes` to the limit, or returns kBusy if that would exceed it. Call it before
-  // allocating the memory. Always succeeds if `limit` is nullptr.
+  // Adds `bytes` to limit->bytes_loaded, or returns kBusy if the total would exceed
+  // limit->bytes_max. Call this function before allocating the memory for those bytes. Always
+  // succeeds if `limit` is nullptr.
   static Status Take(LoadLimit* limit, std::uint64_t bytes) {
     if (limit == nullptr) return OkStatus();
     if (bytes > limit->bytes_max - limit->bytes_loaded)

@@ -14,9 +14,10 @@
 namespace beachdb {
 namespace {
 
-// Verifies a metadata block (filter, index, range tombstones or properties) and returns its
-// contents. Metadata blocks are never compressed, and this function rejects one that is. A corrupt
-// file therefore cannot make Open allocate more memory for a block than the file's size.
+// Verifies a metadata block (Bloom filter, index, range tombstones or properties) and returns its
+// contents. Metadata blocks are never compressed, so this function rejects a compressed one.
+// Because nothing is decompressed, a corrupt file cannot make Table::Open allocate a block that is
+// larger than the file.
 Result<std::string_view> OpenMetaBlock(std::string_view stored, BlockType type, std::uint32_t seed,
                                        std::uint64_t offset) {
   ASSIGN_OR_RETURN(const StoredBlock block, OpenBlock(stored, type, seed, offset));
@@ -78,8 +79,8 @@ Status Table::Load(const FileIdentity& identity, std::uint64_t file_size) {
   return OkStatus();
 }
 
-// Loads the filter, index, range tombstones and properties. They are adjacent, so one read fetches
-// them all.
+// Loads the table's Bloom filter, index, range tombstones and properties. These blocks are adjacent
+// in the file, so one read fetches them all.
 Status Table::LoadMeta(const Footer& footer) {
   data_end_ = footer.filter.size != 0 ? footer.filter.offset : footer.index.offset;
   std::string meta(file_size_ - kFooterSize - data_end_, '\0');
@@ -154,9 +155,9 @@ Result<bool> Table::GetFromFile(std::uint32_t number, std::string_view key, Seqn
                    fill_cache ? blocks_.Load(number, limit) : blocks_.Read(number, limit));
   notes.Search(blocks_.handle(number), DataBlock(block.block()->data()), key, trailer);
   const bool found = Search(block.block(), key, trailer, hit);
-  // Store the block reference in hit->pin only if the key was found. Otherwise the caller reuses
-  // `hit` for the next table, and would wrongly assume that the leftover reference keeps that
-  // table's value in memory.
+  // Store the block reference in hit->pin only if the key was found. After a miss, the caller
+  // reuses `hit` for the next table. If hit->pin still referred to this block, the caller would
+  // wrongly assume that it keeps the next table's value in memory.
   if (found) hit->pin = std::move(block);
   if (!found) RARE_BRANCH("get_reads_block_in_vain");
   return found;
@@ -198,8 +199,8 @@ template Result<bool> Table::GetFromFile(std::uint32_t, std::string_view, Seqno,
                                          BlockNotes, LoadLimit*);
 
 // Searches `block` for the newest version of `key` whose trailer is at most `trailer`, and returns
-// whether it found one. No other block needs to be searched, because the index always selects the
-// block that holds that version if the table has it (index_block.h).
+// whether there is one. No other block needs to be searched. If the table has the wanted version,
+// the index always selects the block that holds it (index_block.h).
 bool Table::Search(CachedBlock* block, std::string_view key, std::uint64_t trailer,
                    TableHit* hit) const {
   const DataBlock data(block->data());

@@ -30,8 +30,9 @@
 
 namespace beachdb {
 
-// The result of a point lookup. If the block was cached, `value` is valid while the caller holds
-// the lookup's EpochGuard. Otherwise `pin` is set, and `value` is valid as long as `pin` exists.
+// The result of a point lookup in a table. If the block was cached, `value` is valid while the
+// caller holds the EpochGuard under which it did the lookup. Otherwise `pin` holds a reference to
+// the block, and `value` is valid as long as `pin` exists.
 struct TableHit {
   std::uint64_t trailer = 0;
   std::string_view value;
@@ -45,10 +46,11 @@ class Table : public std::enable_shared_from_this<Table> {
  public:
   // Opens the table and verifies its header, footer, index, filter and properties.
   //
-  // `file_size` is the size recorded in the manifest, or 0 if it is unknown. Open returns
-  // kCorruption if the file has a different size. `counters` may be nullptr. `base_seqno` is added
-  // to the seqno of every entry as it is read. It is nonzero for ingested tables, which were
-  // written before their sequence number was assigned (see FileMetadata::origin).
+  // `file_size` is the size recorded in the manifest, or 0 if the size is unknown. Open returns
+  // kCorruption if the file has a different size. `counters` may be nullptr. Readers add
+  // `base_seqno` to the seqno of every entry in the file. `base_seqno` is nonzero only for ingested
+  // tables, which were written before their sequence number was assigned (see
+  // FileMetadata::origin).
   static Result<std::unique_ptr<Table>> Open(std::unique_ptr<File> file,
                                              const FileIdentity& identity, std::uint64_t file_size,
                                              BlockCache& cache, TableCounters* counters,
@@ -58,15 +60,16 @@ class Table : public std::enable_shared_from_this<Table> {
   Table& operator=(const Table&) = delete;
 
   // Prefetches the part of the Bloom filter that MayContain will read for this key. A lookup should
-  // call it on all candidate tables before it calls MayContain on any, so that the CPU cache misses
-  // overlap.
+  // prefetch the filters of all candidate tables before it calls MayContain on any of them, so that
+  // the CPU cache misses overlap.
   void PrefetchFilter(std::uint64_t key_hash) const { filter_.Prefetch(key_hash); }
-  // Returns false if the key is certainly absent. Always returns true if the table has no filter.
+  // Checks the table's Bloom filter, and returns false if the key with this hash is certainly
+  // absent. Always returns true if the table has no Bloom filter.
   bool MayContain(std::uint64_t key_hash) const { return filter_.MayContain(key_hash); }
 
   // Looks up the newest version of `key` with seqno <= snapshot, which may be a tombstone. Returns
-  // true and fills `hit` if there is one. It does not consult the filter. Pass BlockNotes as
-  // `notes` to trace the lookup (block_trace.h).
+  // true and fills `hit` if there is such a version. Get does not check the Bloom filter. To trace
+  // the lookup, pass a BlockNotes object as `notes` (block_trace.h).
   // REQUIRES: the caller holds a reference to the table.
   template <typename Notes = NoBlockNotes>
   Result<bool> Get(std::string_view key, Seqno snapshot, bool fill_cache, TableHit* hit,
@@ -108,19 +111,20 @@ class Table : public std::enable_shared_from_this<Table> {
   // Returns the properties as stored in the file. The `base_seqno` that was passed to Open has not
   // been added to their sequence numbers.
   const TableProperties& properties() const { return properties_; }
-  // Returns the bytes charged to the cache for the index, filter, properties and cache slots.
+  // Returns the number of bytes that this table counts against the block cache's memory budget.
+  // They hold the table's index, Bloom filter, properties and array of pointers to cached blocks.
   std::size_t memory_usage() const { return memory_usage_; }
   const std::string& path() const { return blocks_.path(); }
   std::uint64_t file_size() const { return file_size_; }
   BlockLoader& blocks() { return blocks_; }
-  // Returns the amount that readers must add to the trailer (seqno << 8 | kind) of every stored
-  // entry. It is the `base_seqno` that was passed to Open, shifted left by 8 bits, and is nonzero
-  // only for ingested tables.
+  // Returns the amount that readers must add to the trailer (seqno << 8 | kind) of every entry in
+  // the file. The amount is the `base_seqno` that was passed to Open, shifted left by 8 bits. It is
+  // nonzero only for ingested tables.
   std::uint64_t base_trailer() const { return base_trailer_; }
 
   // Verify reads and checks every byte of the file. It checks all blocks, the order of the entries,
-  // that the filter has no false negatives, and that the properties are correct. It adds one line
-  // to `problems` for each problem, and continues after a corrupt block.
+  // that the Bloom filter has no false negatives, and that the table properties are correct. It
+  // adds one message to `problems` for each problem, and continues after a corrupt block.
   struct VerifyResult {
     std::uint64_t bytes = 0, blocks = 0, entries = 0;
     std::uint32_t file_checksum = 0;  // CRC-32C of the whole file, to compare with the manifest's
@@ -129,13 +133,13 @@ class Table : public std::enable_shared_from_this<Table> {
   };
   VerifyResult Verify();
 
-  // Returns a summary of the expiry times of the table's entries. It reads the entries themselves
-  // and bypasses the cache. It first samples some blocks, and if they contain no entry with a TTL,
-  // it assumes that the table has none.
+  // Reads the table's entries, bypassing the block cache, and returns a summary of their expiry
+  // times. The function first reads a sample of the blocks. If no entry in the sample has a TTL,
+  // the function assumes that no entry in the table has one.
   Result<Endings> FindEndings();
 
  private:
-  friend class TableProbe;     // performs Get in separate steps
+  friend class TableProbe;     // performs a point lookup like Get, but in separate steps
   friend class TableVerifier;  // implements Verify
 
   Table(std::unique_ptr<File> file, const FileIdentity& identity, BlockCache& cache,
@@ -147,17 +151,17 @@ class Table : public std::enable_shared_from_this<Table> {
   bool Search(CachedBlock* block, std::string_view key, std::uint64_t trailer, TableHit* hit) const;
   bool FindIn(const DataBlock& data, std::uint32_t aim, std::string_view key, std::uint64_t trailer,
               CachedBlock* block, TableHit* hit) const;
-  // Converts the trailer of a search target so that it can be compared with the trailers in the
-  // file, which do not include the table's base seqno. If the target is older than the base seqno,
-  // no entry of the table is visible to it. The result is then 0, which sorts after all versions of
-  // a key.
+  // Converts the trailer (seqno << 8 | kind) of a search target to the numbering that the file
+  // uses. An ingested table stores its seqnos relative to a base seqno, so the function subtracts
+  // that base. If the target is older than the base seqno, the search must not find any entry. The
+  // result is then 0, which sorts after all versions of a key.
   std::uint64_t StoredTrailer(std::uint64_t trailer) const {
     return trailer >= base_trailer_ ? trailer - base_trailer_ : 0;
   }
 
   const std::uint64_t base_trailer_;
-  // Whether the table has range tombstones. Every lookup checks this field, so it is placed in the
-  // same cache line as the other fields that lookups read.
+  // True if the table has range tombstones. Every lookup checks this field, so it is declared here
+  // to share a CPU cache line with the other fields that lookups read.
   bool has_ranges_ = false;
   BlockLoader blocks_;
   Filter filter_;

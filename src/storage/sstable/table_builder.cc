@@ -15,17 +15,17 @@
 namespace beachdb {
 namespace {
 
-// The upper limit for TableOptions::block_size. Larger settings are reduced to it, because larger
-// blocks would only waste memory.
+// The upper limit for TableOptions::block_size. A larger setting is reduced to this limit, because
+// larger blocks would only waste memory.
 constexpr std::size_t kMaxBlockTarget = 64u << 20;
-// The scratch buffer is reused for the next block unless a very large block has grown it beyond
-// this size.
+// The builder reuses its scratch_ buffer from block to block. If a very large block has grown the
+// buffer beyond this many bytes, the buffer is freed instead.
 constexpr std::size_t kMaxScratch = 4u << 20;
 
 // Returns the maximum size of a block's contents for the configured block size `target`. In the
 // block cache, a block also needs a CachedBlock header and kBlockSlack spare bytes. If `target` is
-// at least one page, the result leaves space for this overhead. A 4 KiB block then fits in exactly
-// one page of memory, so a lookup in it causes only one TLB miss.
+// at least 4 KiB, the function subtracts this overhead from `target`. With a 4 KiB target, a cached
+// block then fits in exactly one page of memory, so a lookup in the block causes only one TLB miss.
 std::size_t LargestBlock(std::size_t target) {
   constexpr std::size_t kPage = 4096;
   constexpr std::size_t kBeside = sizeof(CachedBlock) + kBlockSlack;
@@ -129,8 +129,8 @@ Error TableBuilder::WhyNot(const EntryView& entry) const {
 
 Status TableBuilder::AddToNextBlock(const EntryView& entry, bool warm) {
   RETURN_IF_ERROR(FlushBlock());
-  // An entry that fills a block by itself is encoded straight from the caller's memory, which saves
-  // a copy.
+  // If the value is large enough to fill a block by itself, write that block straight from the
+  // caller's memory. This avoids copying the value into block_ first.
   if (entry.value.size() >= largest_block_) {
     warm_balance_ = warm ? 1 : 0;
     return WriteDataBlock({&entry, 1});

@@ -50,7 +50,7 @@ class TableBuilder {
   TableBuilder(std::unique_ptr<File> file, const FileIdentity& identity,
                const TableOptions& options, TableJob job, std::uint64_t created_micros,
                BlockCache* cache = nullptr);
-  ~TableBuilder();  // if Finish has not succeeded, the caller must remove the file
+  ~TableBuilder();  // if Finish has not succeeded, the caller must remove the incomplete table file
 
   TableBuilder(const TableBuilder&) = delete;
   TableBuilder& operator=(const TableBuilder&) = delete;
@@ -59,8 +59,9 @@ class TableBuilder {
   // or if its key or value exceeds the size limits. These checks stop corrupt input that passed its
   // checksums from spreading to new tables.
   //
-  // Pass true for `warm` if the entry was read from a block in the block cache. If that is true for
-  // most entries of a new block, the builder keeps a copy of the block to insert into the cache.
+  // Pass true for `warm` if the entry was read from a block in the block cache. If most entries of
+  // a new block were added with `warm` set, the builder keeps a copy of that block, which the
+  // caller can later insert into the cache.
   Status Add(std::string_view user_key, std::uint64_t trailer, std::string_view value,
              bool warm = false);
 
@@ -71,10 +72,10 @@ class TableBuilder {
 
   // Writes the rest of the table, syncs and closes the file, and returns the table's summary.
   //
-  // `ranges` are the table's range tombstones, in the order of StoredBefore
-  // (kv/range_tombstones.h). The table's recorded key range is extended to include them. `reach` is
-  // the largest key that the tombstones can cover, and caps that extension even if their end keys
-  // are larger. Pass an empty `reach` if that key is unknown.
+  // `ranges` are the table's range tombstones, sorted by StoredBefore (kv/range_tombstones.h). The
+  // key range in the table's properties is extended to include them. `reach` is the largest key
+  // that any of the tombstones can cover, or empty if that key is unknown. The key range is not
+  // extended beyond `reach`, even if a tombstone has a larger end key.
   //
   // Every table needs at least one entry. If there are only range tombstones, Finish adds a
   // redundant point tombstone for the first key of the first range.
@@ -112,16 +113,19 @@ class TableBuilder {
   IndexBlockBuilder index_;
   FilterBuilder filter_;
   TableProperties properties_;
-  std::vector<std::uint64_t> ends_;   // expiry times of the values with a TTL, in seconds
-  std::uint64_t estimated_size_ = 0;  // file size without the current block
+  // expiry times, in seconds, of the added entries that have a TTL
+  std::vector<std::uint64_t> ends_;
+  // estimated size of the file, not counting the data block that is being built
+  std::uint64_t estimated_size_ = 0;
   // The key and trailer of the last entry in the previous block. They are needed to compute the
   // index key that separates that block from the current one.
   std::string previous_block_key_;
   std::uint64_t previous_block_trailer_ = 0;
-  std::string scratch_;  // a block before compression
+  std::string scratch_;  // buffer in which a data block is encoded before it is compressed
   WarmBlocks warm_blocks_;
-  // The number of entries in the current block that came from cached blocks, minus the number that
-  // did not. If it is positive, the finished block is kept for the cache.
+  // The number of entries in the current block that were read from cached blocks, minus the number
+  // of other entries. If this balance is positive when the block is finished, the builder keeps a
+  // copy of the block for the block cache.
   int warm_balance_ = 0;
   bool has_millisecond_ttl_ = false;
   Status status_;

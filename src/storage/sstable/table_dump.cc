@@ -112,11 +112,11 @@ class TableDumper {
     if (footer->ranges.size != 0) DumpRanges(footer->ranges);
   }
 
-  // Prints the file header, and sets seed_, which is needed to verify block checksums. The seed
-  // comes from the database identity and file number in the header, even if the header is corrupt.
-  // If those fields are damaged, every checksum in the file fails and is reported.
-  // options_.identity does not affect the seed. It is only compared with the header, and a mismatch
-  // is reported.
+  // Prints the file header, and sets seed_, the initial value for verifying block checksums. seed_
+  // is computed from the database ID and file number in the header, even if the header is corrupt.
+  // If those two fields are damaged, every checksum in the file fails and is reported.
+  // options_.identity does not affect seed_. The function only reports a problem if
+  // options_.identity differs from the header.
   void DumpHeader() {
     char bytes[kFileHeaderSize];
     if (const Status read = ReadExactly(file_, 0, bytes); !read.ok()) {
@@ -206,8 +206,8 @@ class TableDumper {
     hex_shown_ = true;
     return true;
   }
-  // Prints the hex dump of `part` if it was requested, even if the part is corrupt. Call it after
-  // printing the part's other lines.
+  // Prints the hex dump of `part` if options_.hex asks for it, even if the part is corrupt. Call
+  // this function after printing all other output for that part.
   void DumpHex(const BlockHandle& handle, const TablePart& part) {
     if (!WantsHex(part) || !ReadStored(handle).ok()) return;
     LabelStoredBlock(out_.sink(), handle.offset, buffer_, TypeOf(part.kind), seed_);
@@ -226,8 +226,8 @@ class TableDumper {
     TellFilterBits(*contents);
   }
 
-  // Prints how many bits of the Bloom filter are set, in total and per line, as the options
-  // request.
+  // Prints how many bits of the Bloom filter are set, if the options ask for the filter. With
+  // options_.filter_lines, the function also prints the count for each 64-byte part of the filter.
   // REQUIRES: Filter::Decode has accepted `contents`.
   void TellFilterBits(std::string_view contents) {
     const std::uint32_t lines = LoadFixed32(contents.data() + 8);
@@ -404,7 +404,8 @@ class TableDumper {
     }
   }
 
-  // Finds and dumps the data blocks by their checksums, for files without a usable index.
+  // Finds and dumps the data blocks of a file whose index is unusable. The end of each block is
+  // found by searching for a matching checksum (block_search.h).
   void SearchBlocks() {
     out_.Tell(
         DumpLine("search").Number("offset", kFileHeaderSize).Words("what", "for data blocks"));

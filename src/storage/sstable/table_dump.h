@@ -66,8 +66,8 @@ struct TableDumpOptions {
 };
 
 // Dumps the table to `out` and returns the number of problems found. Returns an error if the file
-// cannot be read, or kInvalidArgument if the file is intact but does not have the part that
-// `options.hex` names.
+// cannot be read. Returns kInvalidArgument if `options.hex` asks for a hex dump of a part that this
+// table does not have, provided that the file is intact.
 Result<std::uint64_t> DumpTable(File& file, const TableDumpOptions& options, const DumpSink& out);
 
 }  // namespace beachdb

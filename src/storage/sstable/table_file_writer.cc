@@ -17,8 +17,8 @@ constexpr std::size_t kPiece = 1u << 20;  // bytes per write
 
 }  // namespace
 
-// The writer flushes its buffer once it holds kPiece bytes. The buffer is a quarter larger than
-// that, so that the block that crosses this threshold usually fits without a reallocation.
+// The buffer is written to the file once it holds kPiece bytes. Its capacity is 25% larger than
+// kPiece, so that the last block before a write usually fits without a reallocation.
 TableFileWriter::TableFileWriter(std::unique_ptr<File> file)
     : file_(std::move(file)), buffer_(kPiece + kPiece / 4) {
   CHECK(AlignedBuffer::kAlignment % file_->alignment() == 0);
@@ -49,9 +49,9 @@ Status TableFileWriter::Append(std::string_view bytes) {
   return Commit(bytes.size());
 }
 
-// AddFeature rewrites the file header, but need not update checksum_, the CRC of the whole file. A
-// header ends with its own CRC, and the CRC of any data followed by its own CRC is a constant.
-// Every valid header therefore contributes the same value to checksum_.
+// AddFeature rewrites the file header, but need not update checksum_, the CRC of the whole file.
+// The header ends with its own CRC, and any data followed by its own CRC always has the same CRC.
+// The checksum of the file is therefore the same for every valid header.
 Status TableFileWriter::AddFeature(std::uint32_t feature) {
   const auto patch = [feature](char* bytes) -> Status {
     ASSIGN_OR_RETURN(FileHeader header, DecodeFileHeader({bytes, kFileHeaderSize}, kTableMagic));
@@ -73,15 +73,15 @@ Status TableFileWriter::WritePiece(std::size_t size) {
   return file_->WriteAt(written_, {buffer_.data(), size});
 }
 
-// Writes the first `size` bytes of the buffer, and moves the remainder (less than kPiece) to the
-// front.
+// Writes the first `size` bytes of the buffer to the file, and moves the remaining bytes (fewer
+// than kPiece) to the start of the buffer.
 Status TableFileWriter::WriteFront(std::size_t size) {
   RETURN_IF_ERROR(WritePiece(size));
   RETURN_IF_ERROR(file_->StartWriteback(written_, size));
   written_ += size;
   used_ -= size;
   std::memmove(buffer_.data(), buffer_.data() + size, used_);
-  if (buffer_.size() > 4 * kPiece) {  // release the memory that a very large block needed
+  if (buffer_.size() > 4 * kPiece) {  // shrink the buffer again if a very large block has grown it
     AlignedBuffer buffer(kPiece + kPiece / 4);
     std::memcpy(buffer.data(), buffer_.data(), used_);
     buffer_ = std::move(buffer);

@@ -23,15 +23,16 @@ class TableFileWriter {
  public:
   explicit TableFileWriter(std::unique_ptr<File> file);
 
-  // Returns buffer space for the `size` bytes at file position offset(). The pointer is valid until
-  // Commit.
+  // Returns a buffer in which the caller can build the next `size` bytes of the file. The pointer
+  // is valid until the next call to Commit.
   char* Reserve(std::size_t size);
-  // Appends the first `size` reserved bytes to the file. It issues a write once enough data is
-  // buffered.
+  // Appends the first `size` bytes of the buffer that Reserve returned. The bytes are written to
+  // the file once enough data has been buffered.
   Status Commit(std::size_t size);
   Status Append(std::string_view bytes);
 
-  // Sets an incompatible feature bit in the file header. REQUIRES: a table's header was appended.
+  // Sets an incompatible feature bit in the file header.
+  // REQUIRES: the caller has already appended a table file header.
   Status AddFeature(std::uint32_t feature);
 
   // Writes the remaining data, truncates the file to its real size, and syncs and closes it.

@@ -25,8 +25,8 @@ bool AllZero(std::string_view bytes) {
   return bytes.find_first_not_of('\0') == std::string_view::npos;
 }
 
-// Checks that the filter, index, range tombstones and properties are contiguous, in this order, and
-// end at the footer.
+// Checks that the Bloom filter, index, range tombstone and properties blocks follow each other in
+// that order without gaps, and that the last one ends where the footer begins.
 Status CheckPlaces(const Footer& footer, std::uint64_t footer_offset) {
   const std::uint64_t meta = footer.filter.size != 0 ? footer.filter.offset : footer.index.offset;
   if (meta <= kFileHeaderSize || meta > footer_offset) {
@@ -56,9 +56,9 @@ Status CheckPlaces(const Footer& footer, std::uint64_t footer_offset) {
 }
 
 // Returns the highest compression ratio that the algorithm can achieve. LZ4 needs at least one byte
-// of output per 255 bytes of input, and Zstandard needs at least four bytes per 128 KiB. A block
-// whose recorded uncompressed size implies a higher ratio is corrupt, and is rejected before memory
-// is allocated for it.
+// of output per 255 bytes of input, and Zstandard needs at least four bytes per 128 KiB. If a block
+// claims an uncompressed size that would need a higher ratio, the block is corrupt. Readers reject
+// it before they allocate that much memory.
 std::uint64_t MaxRatio(Compression compression) {
   switch (compression) {
     case Compression::kNone:
@@ -190,9 +190,9 @@ Result<Footer> DecodeFooter(std::string_view bytes, std::uint32_t seed, std::uin
     return Error(Code::kNotSupported, fmt::format("footer: format version {}, this build reads {}",
                                                   version, kFormatVersion));
   }
-  // Check that the footer's reserved bytes are zero. Format version 1 does not use them, and a
-  // later format that uses them must have a higher version number, so any other value is
-  // corruption.
+  // Check that the footer's reserved bytes are zero. Format version 1 does not use them, and any
+  // later format that uses them will have a higher version number. A nonzero reserved byte in a
+  // version 1 file is therefore corruption.
   const bool clean = AllZero(bytes.substr(12, 4)) && AllZero(bytes.substr(28, 4)) &&
                      AllZero(bytes.substr(44, 4)) && AllZero(bytes.substr(60, 4)) &&
                      AllZero(bytes.substr(76, 4)) && AllZero(bytes.substr(88, 36));

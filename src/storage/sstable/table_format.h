@@ -62,8 +62,8 @@ std::string_view CompressionName(Compression compression);
 inline constexpr std::size_t kBlockTrailerSize = 12;  // bytes
 inline constexpr std::size_t kHandleSize = 16;
 inline constexpr std::size_t kFooterSize = 128;
-// The maximum uncompressed size of a block, which is enough for the largest entry. Readers check it
-// before they allocate memory.
+// The maximum uncompressed size of a block, which is enough for the largest entry. Readers check a
+// block's recorded size against this limit before they allocate memory for the block.
 inline constexpr std::size_t kMaxBlockSize = kMaxValueSize + (1u << 20);
 
 struct BlockHandle {
@@ -81,7 +81,8 @@ struct StoredBlock {
   std::uint32_t raw_size = 0;
 };
 
-// Writes the block trailer after contents[0, size). `offset` is the block's position in the file.
+// Completes a block by appending its trailer (type, compression, uncompressed size and checksum)
+// after the first `size` bytes of `contents`. `offset` is the block's position in the file.
 // `contents` must have space for kBlockTrailerSize more bytes.
 void SealBlock(char* contents, std::size_t size, BlockType type, Compression compression,
                std::uint32_t raw_size, std::uint32_t seed, std::uint64_t offset);

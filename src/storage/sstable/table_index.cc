@@ -69,8 +69,8 @@ void TableIndex::BuildLevels(const std::vector<std::uint64_t>& heads) {
     std::vector<Node> nodes((level.size() + kFanout - 1) / kFanout);
     std::vector<std::uint64_t> greatest;
     for (std::size_t i = 0; i < nodes.size() * kFanout; ++i) {
-      // Fill the unused positions of the last node with UINT64_MAX. A search counts the values that
-      // are less than its target, so it never counts these.
+      // Fill the unused positions of the last node with UINT64_MAX. A search counts only the values
+      // that are less than its target, so this padding never affects the result.
       nodes[i / kFanout].heads[i % kFanout] = i < level.size() ? level[i] : UINT64_MAX;
     }
     for (std::size_t i = 0; i < nodes.size(); ++i) {
@@ -83,10 +83,13 @@ void TableIndex::BuildLevels(const std::vector<std::uint64_t>& heads) {
   }
 }
 
-// Returns how many separator keys have a head (their first 8 bytes after the common prefix) that is
-// less than `head`. It descends the B-tree and reads one cache line per level. If `slots` is given,
-// it also prefetches the block cache slots of the blocks under the leaf that it reaches. Those
-// slots take as many bytes as one cache line, so two prefetches cover them at any alignment.
+// Returns how many separator keys have a head that is less than `head`. A key's head is its first 8
+// bytes after the common prefix. The search descends the B-tree and reads one 64-byte node per
+// level.
+//
+// `slots` is the table's array of pointers to cached blocks, or nullptr. If it is given, the search
+// also prefetches the eight pointers that belong to the leaf that it reaches. These pointers take
+// 64 bytes and may straddle two cache lines, so two prefetches are needed.
 std::uint32_t TableIndex::CountLess(std::uint64_t head, const BlockCache::Slot* slots) const {
   static_assert(sizeof(BlockCache::Slot) * kFanout == sizeof(Node));
   std::size_t node = 0;

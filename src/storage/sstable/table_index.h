@@ -2,10 +2,12 @@
 //
 // The index holds one separator key for each data block, which is a lower bound for the keys in
 // that block. The common prefix of the separators is stored once. The next 8 bytes of each
-// separator, read as a number, are its "head". The heads are the leaves of a static B-tree without
-// pointers, in which each node is one cache line of 8 heads (the layout of Khuong and Morin 2017).
-// A search over 8000 blocks reads five cache lines, and the upper three are almost always in the
-// CPU cache. The rest of a separator is read only if its head equals that of the search key.
+// separator, read as a number, are called its "head". The heads are the leaves of a static B-tree
+// without pointers (the layout of Khuong and Morin 2017). Each node holds 8 heads and fills one
+// 64-byte cache line.
+//
+// A search among 8000 blocks reads five nodes, and the top three are almost always in the CPU
+// cache. The rest of a separator is read only if its head equals that of the search key.
 //
 // Thread safety: immutable after Decode, and therefore thread-safe.
 // Limits: accepts any valid index block, and uses at most a small multiple of that block's size in
@@ -28,8 +30,9 @@ namespace beachdb {
 
 class TableIndex {
  public:
-  // Builds the index from the `contents` of the index block. Returns kCorruption if they are
-  // malformed, or if the data blocks do not exactly fill [kFileHeaderSize, data_end).
+  // Builds the index from `contents`, the bytes of the index block. Returns kCorruption if the
+  // index block is malformed, or if the data blocks that it lists do not exactly fill the file
+  // range [kFileHeaderSize, data_end).
   static Result<TableIndex> Decode(std::string_view contents, std::uint64_t data_end);
 
   std::uint32_t blocks() const { return static_cast<std::uint32_t>(offsets_.size() - 1); }
@@ -41,8 +44,9 @@ class TableIndex {
   // at most `trailer`. If every entry of that block sorts before (key, trailer), the table has no
   // such version, and a seek continues at the first entry of the next block.
   //
-  // A caller that will look up the block in the block cache should pass the table's array of cache
-  // slots as `slots`. Find then prefetches the block's slot during the last step of the search.
+  // If the caller will look up the block in the block cache, it should pass `slots`, the table's
+  // array of pointers to cached blocks. Find then prefetches the block's element of that array
+  // during the last step of the search.
   std::uint32_t Find(std::string_view key, std::uint64_t trailer,
                      const BlockCache::Slot* slots = nullptr) const;
 
@@ -68,15 +72,18 @@ class TableIndex {
   std::uint32_t CountLess(std::uint64_t head, const BlockCache::Slot* slots) const;
   bool AtOrBefore(std::uint32_t i, std::string_view rest, std::uint64_t trailer) const;
 
-  std::vector<std::uint64_t> offsets_;  // start of each block, then the end of the last
-  // The common prefix of the separator keys, which are the lower bounds of the blocks. This field
-  // and the ones below omit the first block, which needs no lower bound.
+  // the file offset of each data block, followed by the end offset of the last block
+  std::vector<std::uint64_t> offsets_;
+  // The common prefix of all separator keys. A separator key is the lower bound of the keys in one
+  // data block. The first data block needs no lower bound, so it has no separator in prefix_,
+  // levels_, tail_at_ or tails_.
   std::string prefix_;
-  // The levels of the B-tree, leaves first. The leaves hold the first 8 bytes after prefix_ of each
-  // separator key, as integers. Each higher level holds the greatest value of every node in the
-  // level below.
+  // The levels of the B-tree, leaves first. For each separator key, the leaves hold the 8 bytes
+  // that follow prefix_, as an integer. Each higher level holds the greatest value of every node in
+  // the level below.
   std::vector<std::vector<Node>> levels_;
-  std::vector<std::uint32_t> tail_at_;  // start of each separator in tails_
+  // for each separator key, the offset in tails_ at which its remaining bytes are stored
+  std::vector<std::uint32_t> tail_at_;
   // The parts of the separator keys that the B-tree does not hold. Each separator is encoded as
   // follows:
   //   - a varint with the value (key length after prefix_) << 1 | IndexEntry::continues

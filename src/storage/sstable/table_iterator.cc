@@ -62,8 +62,8 @@ void TableIterator::SeekForPrev(std::string_view key, std::uint64_t trailer) {
   if (block_.sparse()) {
     LookAhead(ScanStep::kBackward);
   } else {
-    // Use a negative prefetch distance, because the hardware prefetcher does not follow a reverse
-    // scan.
+    // Make each step prefetch the memory before the current entry, by using a negative distance.
+    // The CPU's own prefetcher does not follow a reverse scan.
     ahead_ = 0 - 2 * kWithinBlock;
   }
   position_ = block_.LowerBound(std::exchange(aim_, size_), key, trailer);
@@ -107,10 +107,11 @@ void TableIterator::LookAhead(ScanStep step) {
   if (back ? block_index_ == 0 : block_index_ + 1 == scanner_.blocks()) return;
   const char* next = scanner_.Peek(back ? block_index_ - 1 : block_index_ + 1);
   if (next == nullptr) return;
-  // Prefetch the start of the next block, which holds the arrays that are needed to read any of its
-  // entries. A forward scan normally does not need this, because each step prefetches the matching
-  // position in the next block, beginning with its start. A reverse scan would reach that start
-  // last, and a block with few entries takes too few steps to cover it.
+  // Prefetch the start of the next block, which holds the key prefixes and offsets that are needed
+  // to read any of its entries. A forward scan normally does not need this extra prefetch. Its
+  // steps prefetch the next block piece by piece, from the start of that block onward. However, a
+  // reverse scan would prefetch the start last. A scan of a block with few entries would take too
+  // few steps to prefetch all of those arrays.
   if (back || block_.sparse()) DataBlock::Prefetch(next);
   ahead_ = reinterpret_cast<std::uintptr_t>(next) -
            reinterpret_cast<std::uintptr_t>(back ? block_.base() : block_.entries());

@@ -39,7 +39,8 @@ class TableIterator {
     return position_ > 0 || (block_index_ > 0 && scanner_.KeepsBehind());
   }
   Status status() const { return status_; }
-  // Returns whether the current block came from the cache. REQUIRES: ScanKind::kCompact.
+  // Returns whether the current block came from the block cache.
+  // REQUIRES: the iterator was created with ScanKind::kCompact.
   bool from_cache() const { return scanner_.from_cache(); }
   const ScanCost& cost() const { return scanner_.cost(); }
 
@@ -48,7 +49,8 @@ class TableIterator {
   //
   // Locate finds the block for the target of the next Seek or SeekForPrev.
   void Locate(std::string_view key, std::uint64_t trailer);
-  // Prefetches the start of the block that Locate found, which a search in that block reads first.
+  // Prefetches the start of the block that Locate found into the CPU cache, because a search in the
+  // block reads that part first.
   void Approach();
   // Aim and AimForPrev load the block that Locate found. They prefetch the entry for `key` and the
   // entries that a forward scan (Aim) or a reverse scan (AimForPrev) would read next.
@@ -95,7 +97,8 @@ class TableIterator {
  private:
   static constexpr std::uint32_t kNoBlock = UINT32_MAX;
   static constexpr std::uint32_t kShortRemainder = 128;
-  static constexpr std::uintptr_t kWithinBlock = 512;  // prefetch distance, in bytes
+  // how many bytes ahead of the current entry to prefetch within the same block
+  static constexpr std::uintptr_t kWithinBlock = 512;
 
   std::uint32_t BlockOf(std::string_view key, std::uint64_t trailer) {
     return located_ != kNoBlock ? std::exchange(located_, kNoBlock) : scanner_.Find(key, trailer);
@@ -106,11 +109,13 @@ class TableIterator {
   bool EnterLocated() { return located_ != kNoBlock && EnterBlock(located_, ScanStep::kSeek); }
   // Makes block i the current block. On an error, it invalidates the iterator and returns false.
   bool EnterBlock(std::uint32_t i, ScanStep step);
-  // Sets ahead_, which determines what each step prefetches, after the iterator has entered a
-  // block. For kSeek, it prefetches within the current block, where the scan most likely continues.
-  // For kForward and kBackward, it prefetches the adjacent block if that block is cached. If a seek
-  // lands in a block with few entries, the scan will probably leave that block soon, so the seek
-  // calls LookAhead again with the direction of the scan.
+  // Chooses the memory that each following step will prefetch, by setting ahead_. It is called
+  // after the iterator has entered a block. With kSeek, the steps prefetch within the current
+  // block, where the scan most likely continues. With kForward or kBackward, they prefetch the
+  // adjacent block in that direction, if that block is cached.
+  //
+  // If a seek lands in a block with few entries, the scan will probably leave that block soon. The
+  // seek then calls LookAhead a second time, with the direction of the scan.
   void LookAhead(ScanStep step);
   void NextBlock();
   void PrevBlock();
@@ -122,9 +127,9 @@ class TableIterator {
     if (entry.remainder_size >= kShortRemainder) [[unlikely]] {
       GrowKey(prefix_size_ + entry.remainder_size);
     }
-    // Copy the key in fixed-size pieces, which is faster than copying its exact length but may run
-    // past its end. That is safe, because both the key buffer and the block are followed by spare
-    // bytes.
+    // Copy the key in fixed-size pieces, which is faster than copying its exact length. The copy
+    // may run past the end of the key. That is safe, because both the key buffer and the block are
+    // followed by spare bytes.
     char* key = key_.get() + prefix_size_;
     const std::uint32_t head = __builtin_bswap32(block_.Head(position_));
     std::memcpy(key, &head, 4);
@@ -142,8 +147,9 @@ class TableIterator {
     // store-forwarding stall).
     value_ = {entry.value.data(), entry.value.size()};
   }
-  // Subtracts the table's base seqno from the trailer of a search target, so that it can be
-  // compared with the trailers in the file. This is the same conversion as Table::StoredTrailer.
+  // Converts the trailer (seqno << 8 | kind) of a search target to the numbering that the file
+  // uses. An ingested table stores its seqnos relative to a base seqno, so the function subtracts
+  // that base, as Table::StoredTrailer does.
   std::uint64_t Stored(std::uint64_t trailer) const {
     return trailer >= base_trailer_ ? trailer - base_trailer_ : 0;
   }
@@ -153,19 +159,21 @@ class TableIterator {
   DataBlock block_;
   std::uint32_t block_index_ = kNoBlock;
   std::uint32_t located_ = kNoBlock;
-  // The index of the entry at which the next seek starts its search, as computed by Aim. It equals
-  // size_ if Aim has not been called.
+  // The index of the entry in the current block at which the next seek starts its search. Aim
+  // computes this index. If Aim has not been called, aim_ equals size_.
   std::uint32_t aim_ = 0;
   std::uint32_t position_ = 0;
   std::uint32_t size_ = 0;  // entries in the current block; 0 if the iterator is invalid
   std::uint32_t prefix_size_ = 0;
   // The distance in bytes from the current entry to the address that each step prefetches. If the
-  // next block is cached, that address is the matching position in the next block. The hardware
-  // prefetcher would not load that block, because it does not cross page boundaries. If the next
-  // block is not cached, the address is a little further on in the current block.
+  // next block is in the block cache, each step prefetches the same relative position in that
+  // block. The CPU's own prefetcher would not reach that block, because it stops at page
+  // boundaries. If the next block is not cached, each step prefetches a little further on in the
+  // current block.
   std::uintptr_t ahead_ = 0;
 
-  std::unique_ptr<char[]> key_;  // the block's prefix, then the rest of the current key
+  // buffer for the current key; starts with the prefix that all keys of the block share
+  std::unique_ptr<char[]> key_;
   std::size_t key_capacity_ = 0;
   std::size_t key_size_ = 0;
   std::uint64_t trailer_ = 0;

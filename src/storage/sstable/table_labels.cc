@@ -30,8 +30,8 @@ void LabelEntry(ByteLabels& bytes, std::uint32_t i, const DataBlock::Entry& entr
   if (!entry.value.empty()) bytes.TakeText(entry.value.size(), name + ": value");
 }
 
-// Labels each field of a data block. An invalid block is printed as a single unreadable run of
-// bytes.
+// Prints a data block as a hex dump, with a description of each field. If the block is invalid, all
+// of its bytes are printed with the single label "not readable".
 void LabelDataBlock(ByteLabels& bytes) {
   const std::string_view raw = bytes.rest();
   if (const Status valid = DataBlock::Validate(raw); !valid.ok()) {
@@ -150,8 +150,9 @@ void LabelContents(ByteLabels& bytes, BlockType type) {
   }
 }
 
-// Prints the next 4 bytes, which are the stored checksum of the bytes `covered` at file position
-// `offset`. If the checksum is wrong, the label also shows the expected value.
+// Prints the next 4 bytes, which hold a stored checksum. `covered` is the data that the checksum
+// protects, and `offset` is the position of that data in the file. If the checksum is wrong, the
+// label also shows the expected value.
 void LabelChecksum(ByteLabels& bytes, std::string_view covered, std::uint64_t offset,
                    std::uint32_t seed) {
   const std::uint32_t found = LoadFixed32(bytes.rest().data());

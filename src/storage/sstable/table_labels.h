@@ -15,13 +15,15 @@
 
 namespace beachdb {
 
-// Prints the block that is stored at `offset`, including its trailer. `seed` is the file's
-// IdentityChecksum. For a compressed block, a "contents" line and the decompressed bytes follow,
-// with offsets counted from 0.
+// Prints an annotated hex dump of the block at file offset `offset`, including the block's trailer.
+// `seed` is the file's IdentityChecksum. If the block is compressed, the function then prints a
+// line labelled "contents" and a second hex dump of the decompressed bytes, with offsets counted
+// from 0.
 void LabelStoredBlock(const DumpSink& out, std::uint64_t offset, std::string_view stored,
                       BlockType type, std::uint32_t seed);
 
-// Prints `footer`, the last kFooterSize bytes of a file, which begin at `offset`.
+// Prints an annotated hex dump of `footer`, the last kFooterSize bytes of a table file. `offset` is
+// the footer's position in the file.
 void LabelFooter(const DumpSink& out, std::uint64_t offset, std::string_view footer,
                  std::uint32_t seed);
 

@@ -1,5 +1,6 @@
-// Looks up one key in one table, in steps that each end where the lookup would wait for memory. A
-// caller with many keys runs each step for all of them, so that their CPU cache misses overlap.
+// Looks up one key in one table, in several steps. Each step prefetches the memory that the next
+// step needs. A caller with many keys runs each step for all keys before it starts the next step,
+// so that their CPU cache misses overlap.
 //
 //   Aim          Searches the index for the block number.
 //   AskForBlock  Finds the block in the cache. If it is not there, the caller uses Miss and Take.
@@ -43,9 +44,10 @@ class TableProbe {
     return true;
   }
   bool missing() const { return block_ == nullptr; }
-  // Prepares the lookup to outlive the caller's EpochGuard. Takes a reference to the block, if it
-  // is cached, and returns a reference to the table. While the caller holds the returned reference,
-  // it may release its EpochGuard and take a new one.
+  // Keeps the table and the block in memory, so that the lookup can continue after the caller has
+  // released its EpochGuard. Takes a reference to the block if the block is cached, and returns a
+  // reference to the table. The caller must hold the returned reference while it releases its
+  // EpochGuard and takes a new one.
   std::shared_ptr<Table> Pin() {
     if (!missing()) {
       table_->blocks_.cache().CountHit(*block_);
@@ -62,7 +64,9 @@ class TableProbe {
     block_ = pin_.block();
     return OkStatus();
   }
-  // Finds and prefetches the entry. REQUIRES: AskForBlock or Take has provided the block.
+  // Finds the position of the key's entry in the data block, and prefetches that entry into the CPU
+  // cache.
+  // REQUIRES: AskForBlock or Take has provided the block.
   void AskForEntry() {
     if (!pin_) table_->blocks_.cache().CountHit(*block_);
     data_ = DataBlock(block_->data());

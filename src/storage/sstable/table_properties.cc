@@ -40,8 +40,8 @@ enum class Tag : std::uint32_t {
   kLastEnd = 25,
 };
 constexpr auto kLastTag = static_cast<std::uint32_t>(Tag::kLastEnd);
-// The largest valid value of the properties that are decoded into an int or an enum, such as the
-// output level and the filter's bits per key.
+// The largest value that the decoder accepts for a property of type int or enum, such as the output
+// level or the Bloom filter's bits per key.
 constexpr std::uint64_t kMaxSmallNumber = 1u << 20;
 
 Error BadProperties(std::uint32_t tag, const std::string& message) {
@@ -59,8 +59,8 @@ void PutNumber(std::string& out, Tag tag, std::uint64_t value) {
   PutTag(out, tag, {buffer, static_cast<std::size_t>(end - buffer)});
 }
 
-// Returns the field that holds the 64-bit property `tag`, or nullptr if the property has another
-// type.
+// Returns a pointer to the field of `p` that holds the property `tag`. Returns nullptr if that
+// property is not a 64-bit number.
 std::uint64_t* NumberOf(TableProperties& p, Tag tag) {
   switch (tag) {
     case Tag::kEntries:

@@ -52,13 +52,15 @@ struct TableProperties {
   Compression compression = Compression::kNone;
   std::uint64_t block_size = 0;
   TableJob job;
-  Endings endings;  // expiry times; not stored if no entry has a TTL
+  // summary of the entries' expiry times; omitted from the file if no entry has a TTL
+  Endings endings;
 };
 
 // Returns "flush", "compaction" or "ingest".
 std::string_view TableOriginName(TableOrigin origin);
 
-// Returns the name of a tag of the properties block, such as "entries", or "unknown".
+// Returns the name of the table property that `tag` identifies, such as "entries". Returns
+// "unknown" if the tag is not recognized.
 std::string_view TablePropertyName(std::uint32_t tag);
 
 std::string EncodeTableProperties(const TableProperties& properties);

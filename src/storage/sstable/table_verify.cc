@@ -28,8 +28,9 @@ class TableVerifier {
       if (!status.ok()) Report(table_.blocks_.BlockError(i, status.error()));
     }
     if (const Status meta = CheckMeta(); !meta.ok()) ReportHere(meta.error().message());
-    // Compare the totals with the table's properties only if every block was readable. Otherwise
-    // they cannot match, and the unreadable block has already been reported.
+    // Compare the counts from this scan with the table's stored properties only if every block was
+    // readable. An unreadable block would make the counts differ, and that block has already been
+    // reported as a problem.
     if (complete_) CheckSums();
     return std::move(result_);
   }
@@ -142,7 +143,8 @@ class TableVerifier {
     return OkStatus();
   }
 
-  // Extends the key and seqno bounds in sums_ to include the range tombstones.
+  // Extends the smallest and largest keys and seqnos that the verifier has computed (sums_), so
+  // that they include the table's range tombstones.
   void CountRanges() {
     for (std::size_t i = 0; i < table_.ranges_.size(); ++i) {
       const RangeTombstone& range = table_.ranges_[i];
@@ -154,10 +156,10 @@ class TableVerifier {
     }
   }
 
-  // Returns whether `key` is a valid value for the table's largest_key property. It must be at
-  // least as large as every key that the table holds or that its range tombstones cover. It must
-  // also be at most sums_.largest_key, which is the last entry's key or the largest end key of a
-  // range tombstone, whichever is greater.
+  // Returns whether `key` is a valid value for the table's largest_key property. `key` must not be
+  // less than any key that the table holds or that its range tombstones cover. `key` must also not
+  // exceed sums_.largest_key. That field is the last entry's key or the largest end key of a range
+  // tombstone, whichever is greater.
   bool MayBeLargest(std::string_view key) const {
     if (key < key_ || key > sums_.largest_key) return false;
     if (sums_.largest_key == key_) return true;
@@ -170,8 +172,9 @@ class TableVerifier {
     sums_.largest_key = key_;
     CountRanges();
     result_.endings = EndingsOf(ends_);
-    // Compare the expiry times only if the properties record them. Tables written by older releases
-    // do not, even if they contain entries with a TTL.
+    // Compare the expiry times with the table's properties only if the properties include expiry
+    // times. Older releases did not write these properties, even for tables that contain entries
+    // with a TTL.
     if (p.endings.count > 0 && p.endings != result_.endings) {
       ReportHere(
           fmt::format("properties block: {} entries that expire from {} to {}, found {}, {}, {}",

@@ -36,9 +36,11 @@ class WarmBlocks {
   WarmBlocks(const WarmBlocks&) = delete;
   WarmBlocks& operator=(const WarmBlocks&) = delete;
 
-  // Keeps a copy of the contents of data block i, if the budget allows.
+  // Keeps a copy of the contents of data block i. Does nothing if the copy does not fit in the
+  // block cache's memory budget.
   void Keep(std::uint32_t i, std::string_view contents);
-  // Moves the kept blocks into the cache slots of `table`, which leaves this object empty.
+  // Inserts the kept blocks into the block cache as blocks of `table`. This object is empty
+  // afterwards.
   void Publish(Table& table);
   bool empty() const { return blocks_.empty(); }
 
@@ -52,7 +54,8 @@ class WarmBlocks {
 
   BlockCache* cache_;
   std::vector<Block> blocks_;
-  std::size_t bytes_ = 0;  // bytes charged to the cache
+  // total size of the kept blocks, which counts against the block cache's memory budget
+  std::size_t bytes_ = 0;
 };
 
 }  // namespace beachdb

@@ -53,16 +53,18 @@ class LogDumper {
  private:
   Result<std::optional<FileIdentity>> DumpHeader();
   Result<std::optional<FileIdentity>> GuessIdentity(std::string_view block);
-  // Prints an annotated hex dump of the bytes before the first record, which are the header block
-  // and the staging area for small records (wal/log_stage.h).
+  // Prints an annotated hex dump of the start of the WAL file, up to its first record. That part
+  // holds the header block and the staging area in which small records are buffered
+  // (wal/log_stage.h).
   Status LabelFront() const;
-  // Replaces file_ with a view of the log that includes the records that are still in its staging
-  // area (wal/log_stage.h). The view shows each of them at the offset to which the writer would
-  // have copied it. Only records that belong to the file `identity` are included.
+  // The newest records of a WAL file may still be in its staging area (wal/log_stage.h), not yet
+  // copied to their final offset. This function replaces file_ with a view of the file that shows
+  // those records at their final offset. Records that were written for a file other than `identity`
+  // are left out.
   Status Unstage(const FileIdentity& identity);
   Status DumpRecords(const FileIdentity& identity);
-  // Reports why the reader stopped. Returns true if a valid record follows, and leaves the reader
-  // positioned at that record.
+  // Reports why `reader` could not read another record. If a valid record exists later in the file,
+  // moves the reader to that record and returns true.
   Result<bool> DumpStop(RecordReader& reader);
   Status DumpRecord(const Record& frame, const RecordHeader& header);
   void DumpEntry(const LogRecord& record, const RecordHeader& header);
@@ -113,9 +115,9 @@ Result<std::optional<FileIdentity>> LogDumper::DumpHeader() {
   return std::optional(header->identity);
 }
 
-// Extracts the database identity and the file number from a corrupt header. Record checksums cover
-// both, so the function returns them only if at least one record in the file is valid with them.
-// Otherwise it returns nullopt.
+// Extracts the database ID and the file number from a corrupt file header. Every record's checksum
+// depends on these two values, so one valid record proves that they are correct. Returns the values
+// if the file has such a record, and nullopt otherwise.
 Result<std::optional<FileIdentity>> LogDumper::GuessIdentity(std::string_view block) {
   if (block.size() < kFileHeaderSize) return std::optional<FileIdentity>();
   FileIdentity identity;

@@ -17,8 +17,8 @@
 //   total    the numbers of records, operations and problems
 //
 // If a record is unreadable, the dump reports why and continues with the next valid record, if
-// there is one. If the header is corrupt, the dump uses the identity in it only if a record's
-// checksum confirms that identity.
+// there is one. If the file header is corrupt, the dump still tries the database ID and file number
+// from that header. It uses them only if they make the checksum of some record match.
 //
 // Thread safety: not thread-safe.
 // Memory: holds the largest record.
@@ -38,10 +38,10 @@ struct LogDumpOptions {
   bool hex = false;         // print the bytes of the header and the records
 };
 
-// Dumps the log to `out` and returns the number of problems found, or an error if the file cannot
-// be read. An invalid record at the end of the log counts as a problem, although it may be only a
-// write that a crash interrupted. The dump sees just this one file, so it cannot rule out
-// corruption.
+// Dumps the WAL file to `out` and returns the number of problems found, or an error if the file
+// cannot be read. An invalid record at the end of the file counts as a problem, although it may be
+// only a write that a crash interrupted. Without the database's other WAL files, the dump cannot
+// tell an interrupted write from corruption.
 Result<std::uint64_t> DumpLog(FileSystem& fs, const std::string& path,
                               const LogDumpOptions& options, const DumpSink& out);
 

@@ -34,9 +34,9 @@ Result<std::unique_ptr<LogWriter>> LogFiles::Next(std::uint64_t capacity_min) {
   auto log = [&]() -> Result<std::unique_ptr<LogWriter>> {
     MutexLock lock(mu_);
     if (prepared_ != nullptr && prepared_->capacity() >= capacity_min) return std::move(prepared_);
-    // If a log was prepared in advance, it is too small for this request, so discard it and make a
-    // new one. It cannot be kept for a later call, because logs must be used in order of file
-    // number and the new log gets a higher number.
+    // Make a new log, because the log that was prepared in advance is either missing or too small.
+    // A prepared log that is too small must be discarded and cannot be kept for a later call. Logs
+    // must be used in order of file number, and the new log gets a higher number.
     overtaken = std::move(prepared_);
     return Make({std::max(capacity_, capacity_min), SizeOfNext(capacity_min)});
   }();

@@ -3,8 +3,8 @@
 //
 // A log is handed out only after its name is durable, which means that the file and then the
 // directory have been synced. Logs are handed out in increasing order of file number, so that
-// recovery can read them in that order. If a log with a higher number is handed out before the
-// prepared one, the prepared file is recycled under a new number.
+// recovery can read them in that order. To keep this order, the prepared log is never used once a
+// log with a higher number has been handed out. Its file is recycled under a new number instead.
 //
 // The initial size of a log depends on how much of the previous log was used, and the file grows as
 // it fills. A database with few writes therefore has small logs.
@@ -36,19 +36,20 @@ namespace beachdb {
 
 class LogFiles {
  public:
-  // `new_number` allocates the file number of each new log. It must return a number that is higher
-  // than that of every earlier file of any type, and it is called with this object's lock held.
+  // `new_number` allocates the file number of each new log, and is called with this object's lock
+  // held. Each number that it returns must be higher than those of all earlier files of any type.
   // `capacity` is the size of a full log in bytes.
   LogFiles(FileSystem& fs, Clock& clock, const Logger& logger, std::string directory,
            const DatabaseId& database, std::uint64_t capacity,
            std::function<std::uint64_t()> new_number);
 
-  // Returns a log that is ready for appends and has a capacity of at least `capacity_min` bytes
-  // (see LogWriter::CapacityFor; 0 accepts any log). It uses the prepared log if that is large
-  // enough, and otherwise makes one now.
+  // Returns a WAL file that is ready for appends and has a capacity of at least `capacity_min`
+  // bytes (see LogWriter::CapacityFor). Pass 0 if any capacity will do. If Prepare has already
+  // created a large enough file, Next returns that file. Otherwise Next creates or recycles a file
+  // now.
   Result<std::unique_ptr<LogWriter>> Next(std::uint64_t capacity_min = 0);
-  // Tells this object that the previous log used `bytes` bytes. New log files then start at twice
-  // that size, but never above the capacity.
+  // Reports that the previous WAL file used `bytes` bytes. New WAL files are then created with
+  // twice that size, but never larger than the capacity that was passed to the constructor.
   void Expect(std::uint64_t bytes);
   // Returns the initial size in bytes of the file that Next(capacity_min) would create if it were
   // called now.
@@ -56,7 +57,8 @@ class LogFiles {
     return std::max(expected_.load(std::memory_order_relaxed), std::max(kBytesMin, capacity_min));
   }
 
-  // Sets the incompatible features in the header of every log that Next returns from now on.
+  // Sets the incompatible feature bits (FileHeader::incompatible_features) for the header of every
+  // WAL file that Next returns from now on.
   void SetFeatures(std::uint32_t features);
 
   // Creates the next log file in advance, so that Next can return it without waiting for I/O. Does
@@ -64,11 +66,11 @@ class LogFiles {
   Status Prepare();
   bool prepared() const;
 
-  // Takes back an obsolete log and closes its file. The file is kept for recycling, or removed if
-  // there are enough spares. The LogWriter may continue to exist, and a late Sync or PrewriteAhead
-  // is harmless, but the caller must not append to it.
-  // REQUIRES: all of the log's records are durable in tables, and the MANIFEST's log number is
-  // higher than this log's.
+  // Closes the file of an obsolete WAL. The file is kept for recycling, or removed if enough files
+  // are already kept. The LogWriter object may continue to exist, and later calls to its Sync or
+  // PrewriteAhead are harmless, but the caller must not append to it.
+  // REQUIRES: all of the log's records are durable in tables, and the MANIFEST marks the log as
+  // obsolete (its log_number is higher than this log's number).
   void TakeBack(LogWriter& log);
 
   // Removes the prepared file and the files kept for recycling. Call it when the database closes.
@@ -91,8 +93,8 @@ class LogFiles {
   Result<std::unique_ptr<LogWriter>> Make(LogSize size) REQUIRES(mu_);
   Result<std::unique_ptr<LogWriter>> CreateOrRecycle(const FileIdentity& identity, LogSize size)
       REQUIRES(mu_);
-  // Keeps `log` for recycling and returns true, unless it is oversized or there are enough spares.
-  // If it returns false, the caller must remove the file.
+  // Keeps the obsolete WAL file `log` for recycling and returns true. Returns false instead if the
+  // file is too large or enough files are already kept, and the caller must then remove the file.
   bool KeepForReuse(const Reusable& log) EXCLUDES(mu_);
   void Remove(std::uint64_t number) const;
   std::string PathOf(std::uint64_t number) const;
@@ -107,9 +109,9 @@ class LogFiles {
 
   std::atomic<std::uint64_t> expected_{kBytesMin};  // initial size of the next log, in bytes
 
-  // Guards the fields below, and is held during the I/O that creates or recycles a log file. This
-  // costs nothing extra, because another thread that needs a log would have to wait for that file
-  // anyway.
+  // Guards the fields below. The mutex is also held during the I/O that creates or recycles a WAL
+  // file. That causes no extra delay, because another thread that needs a WAL file would have to
+  // wait for the same I/O anyway.
   mutable Mutex mu_;
   std::unique_ptr<LogWriter> prepared_ GUARDED_BY(mu_);
   std::uint32_t features_ GUARDED_BY(mu_) = 0;

@@ -46,7 +46,8 @@ struct LogRecord {
   Seqno first_seqno = 0;
   Seqno durable_seqno = 0;
   std::uint64_t applied_index = 0;
-  // The number of operations in the batch. It is 0 if the record only advances applied_index.
+  // The number of operations in the batch. The count is 0 for a record that was written only to
+  // store a new applied_index.
   std::uint32_t count = 0;
   std::string_view batch;
 
@@ -58,10 +59,10 @@ struct LogRecord {
 void StoreLogEntryHeader(char* out, Seqno first_seqno, Seqno durable_seqno,
                          std::uint64_t applied_index);
 
-// Decodes a record's payload. It checks the size, that the seqnos are in range, and that the
-// durable seqno is less than the first seqno, but it does not check the operations. Returns
-// kCorruption if a check fails. The record's checksum has already matched, so such a failure is not
-// a torn write. It means a bug, or bytes that another program wrote.
+// Decodes the payload of a WAL record. The function checks the payload's size, that the seqnos are
+// in range, and that the durable seqno is less than the first seqno. The batch's operations are not
+// checked. Returns kCorruption if a check fails. The record's checksum has already been verified,
+// so the cause cannot be a torn write. It must be a bug, or bytes that another program wrote.
 Result<LogRecord> ParseLogRecord(std::uint64_t offset, std::string_view payload);
 
 // Decodes the file header from `block`, the first kLogStageStart bytes of a log. It works like

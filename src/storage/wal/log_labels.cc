@@ -23,7 +23,8 @@ std::string_view RecordTypeName(std::uint8_t type) {
   }
 }
 
-// Labels a length-prefixed string. Returns false if it is malformed or truncated.
+// Prints a length-prefixed string as an annotated hex dump. Returns false if the string is
+// malformed or truncated.
 bool LabelSized(ByteLabels& bytes, std::string_view what) {
   const auto size = bytes.TakeVarint(fmt::format("{} size", what));
   if (!size.has_value()) return false;
@@ -48,7 +49,8 @@ std::string_view ValueName(Kind kind) {
   }
 }
 
-// Labels one operation of a batch. Returns false if the remaining bytes cannot be parsed.
+// Prints one operation of a batch as an annotated hex dump. Returns false if the remaining bytes
+// cannot be parsed.
 bool LabelOperation(ByteLabels& bytes) {
   const auto kind = static_cast<Kind>(bytes.rest().front());
   const std::string_view name = KindName(kind);

@@ -11,9 +11,10 @@
 
 namespace beachdb {
 
-// Labels the 16-byte header that precedes a record's payload.
+// Prints the 16-byte header of a WAL record as a hex dump, with a description of each field.
 void LabelRecordHeader(ByteLabels& bytes);
-// Labels a record's payload: the seqnos, the applied index and the batch.
+// Prints the payload of a WAL record (the seqnos, the applied index and the batch) as a hex dump,
+// with a description of each field.
 void LabelLogEntry(ByteLabels& bytes);
 
 }  // namespace beachdb

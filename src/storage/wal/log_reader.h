@@ -1,7 +1,7 @@
-// Reads one WAL file: first the header, then the batches in order. Staged records are returned as
-// if they were at their final offset. The reader knows nothing about other logs, so it does not
-// decide whether it stopped at a torn tail or at corruption. RecoverLogs (wal/log_recovery.h)
-// decides that.
+// Reads one WAL file: first the header, then the batches in order. Records that are still in the
+// file's staging area (wal/log_stage.h) are returned as if they were at their final offset. The
+// reader sees only this one file, so it cannot tell whether an invalid record is a torn write or
+// corruption. RecoverLogs (wal/log_recovery.h) decides that.
 //
 // Thread safety: not thread-safe.
 // Lifetime: a returned batch is a view that is valid until the next call.
@@ -26,8 +26,9 @@ namespace beachdb {
 
 class LogReader {
  public:
-  // Opens the file and reads its header. An invalid header does not make Open fail, so check
-  // header(). The reader accepts only records that belong to `identity`.
+  // Opens the WAL file and reads its header. Open succeeds even if the header is invalid, so the
+  // caller must check header(). The reader accepts only records that were written for the database
+  // ID and file number in `identity`.
   static Result<std::unique_ptr<LogReader>> Open(FileSystem& fs, const std::string& path,
                                                  const FileIdentity& identity);
 

@@ -23,10 +23,10 @@ struct Place {
   bool clean = true;  // true if this is a normal end of a log
 };
 
-// Returns whether the log with file number `number` may never have been used, given that `stop`
-// describes why its first record is unreadable. In an unused log, the place of the first record
-// holds zeros if the file is new. If the file was recycled, it holds a leftover record with a lower
-// file number.
+// Returns whether the WAL file with the given `number` may never have been appended to. `stop`
+// describes why its first record could not be read. A new, unused file contains zeros where the
+// first record would be. A recycled, unused file still contains an old record there, whose header
+// has a lower file number.
 bool MayBeUnused(const RecordStop& stop, std::uint64_t number) {
   if (stop.fault != RecordFault::kStale) return IsCleanEnd(stop.fault);
   RARE_BRANCH("log_recycled_before_its_first_record");
@@ -48,7 +48,7 @@ class Recovery {
         next_(last_seqno_in_tables + 1) {}
 
   Status ReadLog(std::uint64_t number);
-  // Returns the report. Call it after reading the last log.
+  // Returns the summary of the recovery. Call it after ReadLog has read the last WAL file.
   RecoveryReport Finish();
 
  private:
@@ -67,10 +67,11 @@ class Recovery {
   std::string NothingBefore() const;
   void EndLog(const RecordStop& stop, std::uint64_t number, std::uint64_t records);
 
-  // Returns whether a log whose first record has the seqno `first` continues the data recovered so
-  // far without a gap. That is true if `first` is the expected seqno, next_, or if all seqnos
-  // before `first` are already stored in tables. Once a record has been read, `first` must also be
-  // at least next_.
+  // Returns whether a WAL file whose first record has the seqno `first` continues the data
+  // recovered so far without a gap. That is true in two cases:
+  //  - `first` equals next_, the seqno that recovery expects next.
+  //  - All seqnos before `first` are already stored in tables. If recovery has already read a
+  //    record, `first` must also be greater than next_.
   bool Continues(Seqno first) const {
     if (first == next_) return true;
     return first <= in_tables_ + 1 && (first > next_ || !positioned_);
@@ -85,13 +86,16 @@ class Recovery {
 
   RecoveryReport report_;
   Seqno next_;  // expected first seqno of the next record
-  // True once a valid record has been read and has set next_. Before that, next_ is just the first
-  // seqno that is not in tables, and a log may legitimately begin with a lower one.
+  // True once recovery has read a valid record and has set next_ from it. Until then, next_ is only
+  // the first seqno that is not stored in tables, and it is normal for a WAL file to begin with a
+  // lower seqno.
   bool positioned_ = false;
   std::optional<Place> end_;  // where the most recent non-empty log ended
-  // The position of the first bad record or gap in the seqnos, if more records follow it.
+  // The position of the first unreadable record or gap in the seqnos. This field is set only if
+  // more records follow that position.
   std::optional<Place> hole_;
-  std::uint64_t dropped_ = 0;  // number of valid records after hole_, which are not replayed
+  // number of valid records that were not replayed because they follow a bad record or gap
+  std::uint64_t dropped_ = 0;
 };
 
 Status Recovery::ReadLog(std::uint64_t number) {
@@ -116,8 +120,8 @@ Status Recovery::ReadLog(std::uint64_t number) {
       return OkStatus();
     }
     if (!hole_.has_value()) hole_ = Place{LogName(number), stop.offset, stop.message, false};
-    // Count the bad record too, so that the next valid record is not mistaken for the first record
-    // of the log.
+    // Include the bad record in the count. If the count stayed at 0, the next valid record would be
+    // mistaken for the first record of the WAL file.
     ++records;
   }
 }
@@ -143,17 +147,18 @@ Result<bool> Recovery::IsUsable(LogReader& log, std::uint64_t number) {
                   fmt::format("{}: its header names file {}", log.path(), found.number));
 }
 
-// Decides whether a log whose header is invalid, or has the wrong file number, can be ignored.
-// Returns false (the log is not usable) if the log was never used. Returns kCorruption if it was
-// used, because its records would otherwise be lost.
+// Decides whether recovery can ignore a WAL file whose header is invalid or has the wrong file
+// number. Returns false, meaning "do not replay this file", if nothing was ever appended to the
+// file. Otherwise returns kCorruption, because ignoring the file would lose its records.
 //
-// A crash while a log is being created or recycled can leave such a header, but never a valid
-// record with the new file number. The place of the first record then normally holds zeros or a
-// record of the recycled log, and any other bytes there mean that the log was used.
+// A crash while a file is being created or recycled can leave a bad header, but never a valid
+// record with the new file number. After such a crash, the first record position normally contains
+// zeros or an old record from before the recycling. Any other bytes at that position mean that the
+// file was used.
 //
-// The caller passes kAnyGarbage to accept any invalid bytes in that place. It does so if the header
-// is all zeros or is the header of another log. The file may then not have been synced, so the
-// recycled log's records may be partly written too.
+// If `may_be` is kAnyGarbage, any invalid bytes are accepted at that position. The caller passes
+// kAnyGarbage if the header is all zeros or belongs to another WAL file. In those cases the file
+// may never have been synced, so even its old records may be only partly on disk.
 Result<bool> Recovery::IsUnused(LogReader& log, std::uint64_t number, FirstRecord may_be,
                                 const std::string& why) {
   ASSIGN_OR_RETURN(const bool found, log.SeekValid(kLogDataStart));
@@ -193,8 +198,8 @@ Status Recovery::CheckNotMisnamed(const FileIdentity& found, std::uint64_t numbe
   if (found.number < number) {
     LogRecord record;
     ASSIGN_OR_RETURN(const bool any, log->Next(record));
-    // If the file starts with exactly the seqno that recovery needs next, it is a live log that was
-    // renamed.
+    // If the file starts with exactly the seqno that recovery needs next, its records are still
+    // needed. A user must then have renamed the file.
     misnamed = any && record.first_seqno == next_;
   } else {
     ASSIGN_OR_RETURN(misnamed, log->SeekValid(kLogDataStart));
@@ -228,9 +233,9 @@ Status Recovery::TakeFirst(const LogRecord& record, std::uint64_t number) {
   return TakeNext(record, number);
 }
 
-// Returns the explanation for the error message when seqnos are missing before the first log that
-// has records. The text names the earlier logs that appeared to be unused, because one of them may
-// instead have lost its contents.
+// Returns part of the error message for seqnos that are missing before the first WAL file that has
+// records. The text lists any earlier WAL files that looked unused, because one of them may in fact
+// have lost its contents.
 std::string Recovery::NothingBefore() const {
   std::string why = "no log before it";
   for (const std::string& name : report_.never_used) {
@@ -251,9 +256,9 @@ Status Recovery::TakeNext(const LogRecord& record, std::uint64_t number) {
 
 Status Recovery::TakeBehindHole(const LogRecord& record, std::uint64_t number) {
   if (!positioned_) {
-    // The bad record or gap precedes the first valid record, so we do not know which seqnos are
-    // missing, and they may be lower than next_. We know only that they come before this record.
-    // Lower next_, if necessary, to the seqno just before this record.
+    // The bad record or gap comes before the first valid record, so we know only that the missing
+    // seqnos are lower than this record's first seqno. They may also be lower than next_, the seqno
+    // that recovery expects. Make sure that next_ is at most the seqno just before this record.
     next_ = std::min(next_, std::max<Seqno>(record.first_seqno, 2) - 1);
     positioned_ = true;
   }
@@ -293,9 +298,9 @@ Status Recovery::Replay(const LogRecord& record, std::uint64_t number) {
 
 void Recovery::EndLog(const RecordStop& stop, std::uint64_t number, std::uint64_t records) {
   const bool clean = IsCleanEnd(stop.fault);
-  // end_ records where the last log with records ended, so a log without records normally leaves it
-  // unchanged. The exception is a log whose first record is damaged. If the previous log ended
-  // cleanly, that damaged record becomes the end.
+  // Update end_, the position at which the last non-empty WAL file ended. A file without records
+  // normally leaves end_ unchanged. The exception is a file whose first record is damaged, when the
+  // previous file ended cleanly. In that case, end_ is set to the position of the damaged record.
   const bool silent = records == 0 && end_.has_value() && (clean || !end_->clean);
   if (!hole_.has_value() && !silent) {
     end_ = Place{LogName(number), stop.offset, stop.message, clean};

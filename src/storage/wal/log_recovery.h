@@ -43,15 +43,16 @@ struct TornTail {
   std::uint64_t offset = 0;
   Seqno first_missing = 0;
   std::string reason;
-  // The number of valid records that followed the damaged or missing record and were dropped. None
-  // of them was known to be durable.
+  // The number of valid records that recovery dropped because they came after the damaged or
+  // missing record. None of the dropped records was known to be durable.
   std::uint64_t dropped_records = 0;
 };
 
 struct RecoveryReport {
   // The highest seqno in the logs or the tables. The next write gets last_seqno + 1.
   Seqno last_seqno = 0;
-  std::uint64_t applied_index = 0;    // highest applied index of the replayed batches; 0 if none
+  // highest WriteOptions::applied_index among the replayed batches; 0 if none has one
+  std::uint64_t applied_index = 0;
   std::uint64_t records = 0;          // records replayed
   std::uint64_t skipped_records = 0;  // records skipped because they are already in tables
   std::uint64_t bytes = 0;            // total size of the replayed and skipped records
@@ -69,10 +70,10 @@ using ApplyBatch =
 // Returns kCorruption, with the file and offset, if a log is corrupt, and kNotSupported if a log
 // has a newer format. An error from `apply` is returned unchanged.
 //
-// The caller must flush the replayed data to tables before it acknowledges any later write, because
-// that data may not be on disk. If a sync failed in an earlier process, the kernel may have marked
-// the log's pages as clean without writing them. Recovery can then read them from the page cache,
-// but syncing the log again would not write them.
+// The caller must flush the replayed data to tables before it acknowledges any new write, because
+// the replayed data may not be on disk. If a sync failed in an earlier process, the kernel may have
+// marked the log's pages as clean without writing them. Recovery can still read those pages from
+// the page cache, but syncing the log again would not write them to disk.
 Result<RecoveryReport> RecoverLogs(FileSystem& fs, const std::string& directory,
                                    const DatabaseId& database,
                                    std::span<const std::uint64_t> log_numbers_ascending,

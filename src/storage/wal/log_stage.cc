@@ -43,10 +43,10 @@ std::string_view LogStage::WholePages() {
   return {records, whole};
 }
 
-// Clear zeroes the field at the start of the staging area that holds the destination offset of the
-// staged records. It ignores a failure to do so, because an outdated offset is harmless. Recovery
-// would find either the old records, which are already stored at that offset, or newer records,
-// which fail their checksums because they were encoded for a different offset.
+// The first 8 bytes of the staging area hold the file offset to which the staged records will be
+// copied. Clear sets that offset to zero. If this write fails, the failure is ignored, because an
+// outdated offset is harmless during recovery. Old staged records have already been copied to that
+// offset. Newer staged records were encoded for a different offset, so they fail their checksums.
 void LogStage::Clear() {
   size_ = 0;
   if (memory_ == nullptr) return StoreFixed64(mapped_, 0);

@@ -11,9 +11,9 @@
 namespace beachdb {
 namespace {
 
-// When appends overtake the zeros that PrewriteAhead writes ahead of them, they reserve the file
-// for themselves in steps of this many bytes (see Claim). PrewriteAhead cannot write to a reserved
-// range, so the step is small, which lets it get ahead of the appends again soon.
+// PrewriteAhead fills the file with zeros ahead of the appends. If the appends get past the zeros,
+// they reserve the next part of the file in steps of this many bytes (see Claim). PrewriteAhead
+// cannot write to a reserved range, so a small step lets it get ahead of the appends again soon.
 constexpr std::uint64_t kClaimStep = 64u << 10;
 // The number of zero bytes that PrewriteAhead writes and syncs in one step. A concurrent synced
 // commit may have to wait for one such step.
@@ -120,7 +120,7 @@ void LogWriter::SetUpStage() {
   stage_ =
       LogStage(*appends_.file, *mapping,
                StoresMayNeedRoom(path()) ? LogStage::Stores::kGuarded : LogStage::Stores::kPlain);
-  stage_.Clear();  // a recycled file may still hold records in its staging area
+  stage_.Clear();  // discard any old records that a recycled file still has in its staging area
 }
 
 Status LogWriter::WriteHeaderBlock(std::uint64_t created_micros, std::uint32_t features) {
@@ -270,7 +270,8 @@ Status LogWriter::Sync() {
 
 Status LogWriter::SyncLane(Lane& lane) {
   MutexLock lane_lock(lane.mu);
-  // Close was called, so the log is obsolete and its records are already durable in tables.
+  // A null file means that Close was called. The log is then obsolete and its records are already
+  // durable in tables, so there is nothing to sync.
   if (lane.file == nullptr) return OkStatus();
   // FAILPOINT: wal_sync
   Status synced = SyncStep("wal_sync", [&] { return lane.file->Sync(); });
@@ -278,13 +279,15 @@ Status LogWriter::SyncLane(Lane& lane) {
   CrashPoint("wal_after_sync");                            // FAILPOINT: wal_after_sync
   if (!synced.ok()) {
     MutexLock lock(failure_mu_);
-    // Always report kIoError. A sync can fail with kNoSpace, for example on a thin-provisioned
-    // volume, but that code would tell the caller that the log is intact and only needs free space.
+    // Report every sync failure as kIoError, even if the original code was kNoSpace, as it can be
+    // on a thin-provisioned volume. kNoSpace would wrongly tell the caller that the log is intact
+    // and only needs free space.
     if (sync_failure_.ok()) sync_failure_ = Error(Code::kIoError, synced.error().message());
     sync_failed_.store(true, std::memory_order_release);
   }
-  // Also fail if a sync on the log's other file descriptor has failed. Both descriptors refer to
-  // the same file, so the data lost in that failure may include writes made through this one.
+  // Return an error even if this sync succeeded but a sync on the log's other file descriptor has
+  // failed. Both descriptors refer to the same file, so that failure may have lost data that was
+  // written through this descriptor.
   return sync_failed_.load(std::memory_order_acquire) ? SyncFailure() : OkStatus();
 }
 
@@ -308,7 +311,8 @@ Status LogWriter::PrewriteAhead(const Consent& consent) {
       if (written.ok()) {
         written = Step("wal_prewrite", [&] { return zeros_.file->WriteZeros(begin, size); });
       }
-      // After an error, stop prewriting and leave the rest of the file to the appends.
+      // Advance claimed_ past the zeros. If the write failed, set claimed_ to the end of the log
+      // instead, so that PrewriteAhead writes no more zeros to this file.
       claimed_.store(written.ok() ? begin + size : capacity_, std::memory_order_release);
       RETURN_IF_ERROR(std::move(written));
     }

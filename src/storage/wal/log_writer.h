@@ -3,15 +3,16 @@
 // The file grows in large steps, and Reserve allocates its blocks before anything is appended to
 // them. A full disk is therefore detected between appends and leaves the log unchanged.
 //
-// Blocks are also written once before they are needed ("prewritten"). The file system marks newly
-// allocated blocks as unwritten, and a sync takes about 50% longer if it must update that metadata
-// too. The blocks of a recycled file have already been written. In a new file, PrewriteAhead writes
-// zeros ahead of the appends, by a distance that grows with the log up to a few MiB.
+// The writer also fills the file's blocks with zeros before they are needed ("prewriting"). The
+// file system marks newly allocated blocks as unwritten, and a sync takes about 50% longer if it
+// must also clear that mark. The blocks of a recycled file have already been written. In a new
+// file, PrewriteAhead writes zeros ahead of the appends. The distance grows with the log, up to a
+// few MiB.
 //
-// The first write to a page covers the whole page, with zeros after the records. Otherwise, a
-// partial write to a page of a recycled file that is not in the page cache would make the kernel
-// read that page from the device first. Appends of several MiB are not padded, so each may still
-// cause one or two such reads.
+// The first write to a page covers the whole page, with zeros after the records. This padding
+// matters for a recycled file. If only part of a page is written and the page is not in the page
+// cache, the kernel must first read it from the device. Appends of several MiB are not padded, so
+// each may still cause one or two such reads.
 //
 // Thread safety: only one thread at a time may call Reserve, Append and WriteStaged. Any thread may
 // call Sync, PrewriteAhead and the accessors, concurrently with appends and with each other.
@@ -49,8 +50,8 @@ struct LogEntry {
   std::string_view batch;           // a valid encoded batch (kv/batch_format.h)
 };
 
-// Selects how Append gets bytes into the file. The two methods can be mixed. With both, the data is
-// in the page cache, and so survives a process crash, as soon as Append returns.
+// Selects how Append writes records to the file. One log can use both methods. With either method,
+// the records are in the page cache when Append returns, so they survive a process crash.
 enum class LogPath : std::uint8_t {
   // Used for unsynced commits. Append copies the records into a memory-mapped staging area
   // (wal/log_stage.h), and an occasional pwrite moves many of them to their final offset at once.
@@ -60,16 +61,17 @@ enum class LogPath : std::uint8_t {
   kWritten,
 };
 
-// The sizes of a log in bytes, including the header. They are rounded up to whole pages.
+// The maximum size and the initial size of a WAL file. Both are in bytes, include the file header,
+// and are rounded up to whole pages.
 struct LogSize {
   std::uint64_t capacity;             // size at which the log is full
   std::uint64_t at_first = capacity;  // size allocated when the log is made
 };
 
-// The facts about an obsolete log that Recycle needs.
+// Describes an obsolete WAL file, so that LogWriter::Recycle can reuse the file for a new log.
 struct ReusableLog {
-  // The file's blocks before this offset have been written to the device at least once, so the next
-  // log in this file need not fill them with zeros in advance.
+  // The file offset up to which the file has been written to the device at least once. When the
+  // file is recycled, the new log need not fill this part with zeros in advance.
   std::uint64_t written_through = kLogDataStart;
   bool synced = true;           // true if the log was ever synced, or if that is unknown
   std::uint64_t allocated = 0;  // size of the file in bytes
@@ -77,10 +79,10 @@ struct ReusableLog {
 
 class LogWriter {
  public:
-  // Creates a log and returns its writer. It allocates the file, writes zeros to the first
-  // kPrewriteBytes, writes the header and syncs. The caller must call SyncDirectory to make the
-  // name durable. After an error, no file is left behind. `features` are the incompatible feature
-  // bits for the header.
+  // Creates a WAL file and returns its writer. The function allocates the file, fills its first
+  // kPrewriteBytes bytes with zeros, writes the header and syncs the file. The caller must call
+  // SyncDirectory to make the file's name durable. After an error, no file is left behind.
+  // `features` holds the incompatible feature bits to store in the header.
   static Result<std::unique_ptr<LogWriter>> Create(FileSystem& fs, const std::string& path,
                                                    const FileIdentity& identity, LogSize size,
                                                    std::uint64_t created_micros,
@@ -129,14 +131,14 @@ class LogWriter {
   bool IsReserved(std::size_t batch_bytes_total, std::size_t entries) const {
     return end_offset() + BytesNeeded(batch_bytes_total, entries) <= allocated();
   }
-  // A callback that can veto the growth of the log file. It receives the new size after the file
-  // has grown. If it returns an error, the file is truncated to its previous size. It runs after
-  // the allocation, because a decision that was made earlier could be out of date by the time the
-  // space is allocated.
+  // A callback that can veto the growth of the WAL file. It is called with the new file size, after
+  // the file has grown. If the callback returns an error, the file is truncated to its previous
+  // size. The callback does not run before the file grows, because its decision could be out of
+  // date by the time the space is allocated.
   using Consent = std::function<Status(std::uint64_t file_bytes)>;
-  // Grows the file, if necessary, so that the given batches fit. On a nearly full disk, the file
-  // grows only as much as required. After kNoSpace, nothing has changed and the call can be
-  // retried.
+  // Grows the file, if necessary, so that `entries` more batches with a total of
+  // `batch_bytes_total` bytes fit. On a nearly full disk, the file grows only as much as required.
+  // If the call returns kNoSpace, nothing has changed and the call can be retried.
   // REQUIRES: HasRoom is true for these batches.
   Status Reserve(std::size_t batch_bytes_total, std::size_t entries, const Consent& consent = {})
       EXCLUDES(claim_mu_);
@@ -153,33 +155,35 @@ class LogWriter {
   Status WriteStaged();
 
   // Makes every append that returned before this call durable.
-  // REQUIRES: the staging area (wal/log_stage.h) is empty, or there will be no more appends. It is
-  // empty after WriteStaged, and after an append with LogPath::kWritten. A record that is synced
-  // while it is in the staging area stays durable only until later appends overwrite that area.
+  // REQUIRES: either the staging area (wal/log_stage.h) is empty, or there will be no more appends.
+  // Otherwise a later append could overwrite the only durable copy of a staged record. The staging
+  // area is empty after WriteStaged, and after an append with LogPath::kWritten.
   Status Sync();
 
-  // Returns true if the file is known to have been removed, renamed or replaced, so that recovery
-  // would not find it. Only the appending thread may call it.
+  // Returns true if the WAL file is known to have been removed, renamed or replaced, in which case
+  // recovery would not find it. Only the appending thread may call this function.
   bool HasLostName(FileSystem& fs) const;
 
-  // Returns whether PrewriteAhead should run, which is when synced commits are getting close to
-  // blocks that have never been written.
+  // Returns whether it is time to call PrewriteAhead. That is the case when the log is being synced
+  // and its appends are about to reach the end of the space that has been filled with zeros.
   bool needs_prewrite() const {
     const std::uint64_t claimed = claimed_.load(std::memory_order_relaxed);
     return claimed < capacity_ && synced_.load(std::memory_order_relaxed) &&
            claimed < end_offset() + PrewriteGoal() / 2;
   }
-  // Writes and syncs zeros ahead of the appends, because later syncs are faster on blocks that have
-  // been written before. The zeros extend as far beyond the last record as the log is long, but at
-  // most kPrewriteAhead bytes. A background thread calls this function. If its sync fails, the log
-  // fails as it does after a failed Sync. Any other error only makes later syncs slower.
+  // Fills the part of the file after the last record with zeros and syncs it, because later syncs
+  // are faster on blocks that have been written before. The length of the zeroed part equals the
+  // number of bytes appended so far, up to kPrewriteAhead. A background thread calls this function.
+  //
+  // If the sync of the zeros fails, every later Append and Sync returns that error. Any other error
+  // only makes later syncs slower.
   Status PrewriteAhead(const Consent& consent = {});
 
   // Prevents PrewriteAhead from writing any more zeros, now or later, so that the file can be
   // recycled safely. Returns the information that Recycle needs.
   ReusableLog Finish();
-  // Closes the file of an obsolete log, so that removing it frees its space immediately. It waits
-  // for a running sync, and later syncs do nothing.
+  // Closes the file of an obsolete log, so that its disk space is freed as soon as the file is
+  // removed. Close waits for any running sync to finish. Later calls to Sync do nothing.
   // REQUIRES: Finish was called, and there will be no more appends.
   void Close();
 
@@ -197,10 +201,11 @@ class LogWriter {
   static constexpr std::uint64_t kPrewriteAhead = 4u << 20;
 
  private:
-  // An open file descriptor of the log. The log has two, one for appends and one for the zeros that
-  // PrewriteAhead writes concurrently. Each activity writes and syncs through its own descriptor,
-  // so that it cannot miss an I/O error. The kernel reports a writeback error only once per open
-  // file, and NFS may report the error only on the descriptor that did the write.
+  // An open file descriptor of the WAL file. The writer has two descriptors, one for appends and
+  // one for the zeros that PrewriteAhead writes concurrently. With a shared descriptor, one of the
+  // two could miss an I/O error, because the kernel reports a writeback error only once per open
+  // file. Each must also sync the descriptor that it wrote to, because NFS may report an error only
+  // on that descriptor.
   struct Lane {
     // Serializes the syncs on `file`. If two syncs ran concurrently, the kernel would report an I/O
     // error to only one of them.
@@ -243,10 +248,11 @@ class LogWriter {
   const std::uint64_t capacity_;
   // OpenLanes sets path_ and counts_links_.
   std::string path_;
-  // True if the file's link count shows whether it was deleted. Some file systems report a link
-  // count of zero for every file.
+  // True if a link count of zero can be trusted to mean that the WAL file was deleted. This field
+  // is false on file systems that report a link count of zero for every file.
   bool counts_links_ = false;
-  // The descriptor for appends. Only the appending thread writes to it, but any thread may sync it.
+  // The file descriptor for appends. Only the appending thread writes to it, but any thread may
+  // sync it.
   Lane appends_;
   Lane zeros_;
 
@@ -258,17 +264,19 @@ class LogWriter {
   // The offset after the last append. Only the appending thread writes it.
   std::atomic<std::uint64_t> end_{kLogDataStart};
 
-  // claimed_ is the file offset that keeps PrewriteAhead from overwriting records with zeros.
-  // Appends write only below it, and advance it first if necessary. PrewriteAhead writes zeros only
-  // from claimed_ on, and then advances it past them. claimed_ changes only while claim_mu_ is
-  // held, and PrewriteAhead holds that mutex while it writes. An append that catches up with the
-  // zeros therefore waits until the current write of zeros is complete.
+  // claimed_ is a file offset that keeps PrewriteAhead from overwriting records with zeros. Appends
+  // write only below this offset, and raise it first if they need more space. PrewriteAhead writes
+  // zeros only from this offset on, and then raises the offset past the zeros.
+  //
+  // claimed_ changes only while claim_mu_ is held, and PrewriteAhead holds that mutex while it
+  // writes. An append that needs to raise claimed_ therefore waits until the current write of zeros
+  // is complete.
   Mutex claim_mu_;
   std::atomic<std::uint64_t> claimed_;
   std::atomic<std::uint64_t> allocated_{0};  // file size in bytes; changes only under claim_mu_
 
-  // The number of bytes at the start of the file that had been written when this log was created or
-  // recycled.
+  // The file offset up to which the file's blocks had already been written to the device when this
+  // log was created or recycled.
   const std::uint64_t written_at_first_;
   std::atomic<bool> ever_synced_{false};
   std::atomic<bool> synced_{false};  // whether Sync was called since the last PrewriteAhead
