@@ -33,12 +33,14 @@ Arena::~Arena() {
 
 char* Arena::AllocateSlow(std::size_t bytes, std::size_t align) {
   CHECK(align <= kPage && (align & (align - 1)) == 0);
-  // If the pool has a free 2 MiB page, switch to that chunk size now. The page is already in
-  // memory, so reusing it is cheaper than mapping new memory for several small chunks.
+  // If the PagePool has a free 2 MiB page, raise the chunk size to 2 MiB now so that the page gets
+  // used. The page is already in memory, so reusing it is cheaper than mapping several small
+  // chunks.
   if (chunk_size_ < kChunkMax && pool_ != nullptr && pool_->HasKept()) chunk_size_ = kChunkMax;
-  // Starting a new chunk wastes the unused end of the current one, which can be almost as large as
-  // the request. To limit that waste to a quarter of a chunk, grow the chunk size until the request
-  // fits in a quarter. A request that is still too large gets a separate chunk.
+  // Starting a new chunk wastes the unused end of the current chunk, and that waste can be almost
+  // as large as the request. To keep the waste small, double the chunk size until the request fits
+  // in a quarter of a chunk. A request that exceeds a quarter of the largest chunk size gets its
+  // own chunk.
   while (bytes > chunk_size_ / 4 && chunk_size_ < kChunkMax) chunk_size_ *= 2;
   if (bytes > chunk_size_ / 4) {
     CountUsed(bytes);

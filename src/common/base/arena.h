@@ -1,9 +1,10 @@
-// A bump allocator for one memtable. All of its memory is freed at once, when it is destroyed.
+// A bump allocator for one memtable. The arena frees all of its memory at once when it is
+// destroyed.
 //
-// The arena maps its chunks with mmap. The first chunk is 16 KiB, and each later one is twice as
-// large, up to 2 MiB. The 2 MiB chunks are aligned and request huge pages, which avoids TLB misses
-// when searching a large memtable. They can be taken from and returned to a PagePool. If the pool
-// has a page ready, the arena starts with that page and skips the small chunks.
+// The arena allocates from chunks of memory that it maps with mmap. The first chunk is 16 KiB, and
+// each later chunk is twice as large, up to 2 MiB. The 2 MiB chunks are aligned and request huge
+// pages, which avoids TLB misses when searching a large memtable. A PagePool can recycle the 2 MiB
+// chunks. If the pool has a page ready, the arena starts with that page and skips the small chunks.
 //
 // There is no size limit. A request that would waste much of a chunk gets a chunk of its own. A
 // failed allocation throws std::bad_alloc and leaves the arena usable.
@@ -49,12 +50,12 @@ class Arena {
     return Take(padding, bytes);
   }
 
-  // Returns the total size of the chunks, in bytes. This amount counts against the database's
-  // memory budget. The first chunks are small, so a nearly empty memtable uses little of that
-  // budget.
+  // Returns the total size, in bytes, of the memory chunks that the arena has mapped. This amount
+  // counts against the database's memory budget. The first chunks are small, so a nearly empty
+  // memtable uses little of that budget.
   std::size_t MemoryUsage() const { return usage_.load(std::memory_order_relaxed); }
-  // Returns the number of bytes allocated, including padding. This number decides when a memtable
-  // is full.
+  // Returns the number of bytes that the arena has handed out, including padding. The engine uses
+  // this number to decide when a memtable is full.
   std::size_t BytesUsed() const { return used_.load(std::memory_order_relaxed); }
 
  private:
@@ -79,8 +80,8 @@ class Arena {
   char* NewChunk(std::size_t size);
 
   PagePool* const pool_;
-  // A placeholder that next_ points to until the first chunk exists, so that Allocate(0) does not
-  // return nullptr.
+  // A dummy byte. next_ points to this byte until the first chunk is allocated, so that Allocate(0)
+  // does not return nullptr.
   char nothing_ = 0;
   char* next_ = &nothing_;
   char* end_ = &nothing_;

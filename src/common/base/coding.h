@@ -50,9 +50,10 @@ bool GetVarint32(std::string_view& in, std::uint32_t& v);
 bool GetVarint64(std::string_view& in, std::uint64_t& v);
 bool GetLengthPrefixed(std::string_view& in, std::string_view& bytes);
 
-// KeyHead32 and KeyHead64 return the first 4 or 8 bytes of `key` as a big-endian integer, so that
-// comparing two results compares those bytes. A shorter key is padded with zeros. Equal results do
-// not imply equal keys, so the caller must then compare the keys in full.
+// KeyHead32 and KeyHead64 return the first 4 or 8 bytes of `key` as a big-endian integer. Comparing
+// two such integers gives the same order as comparing the bytes. A shorter key is padded with
+// zeros. If the integers of two keys are equal, the keys may still differ, so the caller must
+// compare the full keys.
 inline std::uint32_t KeyHead32(std::string_view key) {
   if (key.size() >= 4) [[likely]]
     return __builtin_bswap32(LoadFixed32(key.data()));

@@ -1,7 +1,7 @@
-// A thread-safe counter that avoids cache line contention by keeping several partial counts, called
-// cells. Each of the first 16 threads has its own cell in its own cache line, so it can add with a
-// plain load and store. All further threads share one more cell, which they update atomically. Sum
-// returns the total of all cells.
+// A thread-safe counter that avoids cache line contention by keeping several partial counts. Each
+// of the first 16 threads has its own partial count in its own cache line, and updates it with a
+// plain load and store. All other threads share one additional partial count, which they update
+// atomically. Sum returns the total of all partial counts.
 #pragma once
 
 #include <algorithm>
@@ -17,8 +17,8 @@ namespace beachdb {
 class Counter {
  public:
   // Adds `n` to the counter. Returns the calling thread's partial count, not the total. The
-  // addition has release ordering: a thread whose call to Sum includes it also sees the caller's
-  // earlier writes.
+  // addition has release ordering. If another thread's call to Sum sees this addition, that thread
+  // also sees everything that the caller wrote before the addition.
   std::uint64_t Add(std::uint64_t n) {
     const std::size_t number = ThreadNumber();
     std::atomic<std::uint64_t>& value = cells_[std::min(number, kOwnCells)].value;

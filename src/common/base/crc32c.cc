@@ -20,8 +20,8 @@ namespace {
 // parallel, but each call has a startup cost of 13 ns.
 constexpr std::size_t kLong = 256;
 
-// Computes the CRC with SSE 4.2 instructions. Like ISA-L's crc32_iscsi, it inverts neither the
-// initial nor the final value.
+// Computes the CRC with SSE 4.2 instructions. Standard CRC-32C inverts the bits of the initial and
+// the final value, but this function does not. In that respect it matches ISA-L's crc32_iscsi.
 std::uint32_t ExtendShort(std::uint32_t crc, std::string_view data) {
   const char* p = data.data();
   const char* const end = p + data.size();
@@ -43,10 +43,10 @@ std::uint32_t Extend(std::uint32_t crc, std::string_view data) {
 #if defined(__SSE4_2__)
   if (data.size() < kLong) return ~ExtendShort(~crc, data);
 #endif
-  // The loop below adapts to three quirks of ISA-L's crc32_iscsi. The function takes the length as
-  // an int, so long inputs are split. It does not invert the initial and final CRC as standard
-  // CRC-32C requires, so that is done here. It takes a non-const pointer but does not write through
-  // it, so the const_cast is safe.
+  // The code below works around three quirks of ISA-L's crc32_iscsi. First, the length parameter is
+  // an int, so long inputs are split into pieces. Second, crc32_iscsi does not invert the initial
+  // and final CRC as standard CRC-32C requires, so we invert them here. Third, the data pointer is
+  // not const, so a const_cast is needed. The cast is safe because the data is only read.
   constexpr std::size_t kPieceMax = 1u << 30;
   crc = ~crc;
   while (!data.empty()) {

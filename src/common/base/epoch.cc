@@ -23,16 +23,17 @@ namespace {
 struct Retired {
   void* object;
   void (*free)(void*);
-  std::uint64_t tag;  // the global epoch number at the time when the object was retired
+  std::uint64_t tag;  // the global epoch number when the object was passed to Retire
 };
 
-// Limits on the number of objects that are retired but not yet freed. To slow its callers down,
-// Retire yields the CPU once there are kPendingMany such objects, and sleeps at kPendingTooMany.
+// Limits on the number of objects that have been passed to Retire but not yet freed. When
+// kPendingMany objects are waiting, Retire slows its caller down by yielding the CPU. When
+// kPendingTooMany objects are waiting, Retire sleeps instead.
 constexpr std::uint64_t kPendingMany = 1024;
 constexpr std::uint64_t kPendingTooMany = 16 * kPendingMany;
 
-// The process-wide state of epoch-based reclamation. It holds the list of per-thread slots and the
-// objects that wait to be freed. Readers normally do not access it when they create an EpochGuard.
+// The process-wide state of epoch-based reclamation. It holds the record (Slot) of each thread and
+// the objects that wait to be freed. Creating an EpochGuard normally does not access this state.
 //
 // Invariants:
 //   1. `shared.epoch` changes only under `mu`, and Retire tags each object with the epoch under
@@ -42,32 +43,34 @@ constexpr std::uint64_t kPendingTooMany = 16 * kPendingMany;
 struct Domain {
   Domain() { waiting.reserve(kPendingMany); }
 
-  // The head of the linked list of all threads' slots. Slots are added but never removed.
+  // The head of the linked list of per-thread epoch records (Slot). The list only ever grows.
   std::atomic<Slot*> slots{nullptr};
   Mutex mu;
-  // The retired objects that wait to be freed, oldest first. The constructor reserves capacity, so
-  // that Retire rarely allocates.
+  // The objects that were passed to Retire and wait to be freed, oldest first. The constructor
+  // reserves capacity in this vector, so that Retire rarely allocates.
   std::vector<Retired> waiting GUARDED_BY(mu);
-  std::uint64_t retired GUARDED_BY(mu) = 0;  // total number of objects retired
-  // The value that `retired` had after the most recent nested Retire call, meaning a call from
-  // inside the `free` function of another object. DrainRetired uses it to find out whether freeing
-  // objects has retired new ones.
+  std::uint64_t retired GUARDED_BY(mu) = 0;  // total number of objects passed to Retire
+  // Freeing an object can call Retire for further objects. This field holds the value of the
+  // counter `retired` just after the most recent such call. DrainRetired reads the field to find
+  // out whether it has to wait for more objects.
   std::uint64_t retired_by_free GUARDED_BY(mu) = 0;
   std::size_t gathered_objects GUARDED_BY(mu) = 0;
   std::size_t gathered_bytes GUARDED_BY(mu) = 0;
   std::atomic<std::uint64_t> pending{0};  // the number of objects that wait to be freed
   std::atomic<std::uint64_t> freed{0};    // total number of objects freed
-  // The number of Collect calls that have not been served yet. The thread that raises the count
-  // from 0 frees objects on behalf of all these callers.
+  // The number of Collect calls whose request to free objects is still outstanding. The thread that
+  // increments this count from 0 does the freeing for all of these calls.
   std::atomic<std::uint32_t> requests{0};
 };
 
 constinit thread_local bool collecting = false;
 
 // Slows down a caller of Retire if many objects (`pending`) are waiting to be freed. Only one
-// thread frees objects at a time, so many threads could otherwise retire them faster than that and
-// exhaust memory. The function only yields or sleeps briefly. Waiting for the backlog to shrink
-// could deadlock, because the caller's own EpochGuard may be what keeps the objects from being
+// thread frees objects at a time. Without this delay, many threads could retire objects faster than
+// one thread frees them, and memory would run out.
+//
+// The function only yields or sleeps briefly, and does not wait for the backlog to shrink. Such a
+// wait could deadlock, because the caller's own EpochGuard may be preventing the objects from being
 // freed.
 void GiveWay(std::uint64_t pending) {
   if (pending < kPendingMany || collecting) return;
@@ -85,42 +88,43 @@ Domain& TheDomain() {
   return domain.Get();
 }
 
-// Resets the epoch state in a forked child. The parent's other threads do not exist in the child,
-// so their guards would never end and no object could ever be freed. The objects that the parent
-// retired are never freed in the child.
+// Resets the epoch state in a forked child. The parent's other threads do not exist in the child.
+// Without the reset, their EpochGuards would never end, and the child could never free an object.
+// The child does not free the objects that the parent passed to Retire.
 void ForgetParent() {
   this_slot = nullptr;
   collecting = false;
   shared.awaited.store(0, std::memory_order_relaxed);
 }
 
-// A thread-local object whose destructor frees the thread's epoch slot for reuse when the thread
-// exits.
+// A thread-local object whose destructor runs when the thread exits. The destructor releases the
+// thread's epoch record (Slot), so that another thread can reuse the record.
 struct SlotOwner {
   SlotOwner() = default;
   SlotOwner(const SlotOwner&) = delete;
   SlotOwner& operator=(const SlotOwner&) = delete;
   ~SlotOwner() {
     Slot* const slot = std::exchange(this_slot, nullptr);
-    // The slot is null in a forked child, unless this thread has created an EpochGuard since the
-    // fork.
+    // There may be no epoch record to release. A fork resets the thread's record pointer to null in
+    // the child, and the pointer stays null until the thread creates another EpochGuard.
     if (slot == nullptr) return;
     CHECK(slot->depth == 0);
     slot->owned.store(false, std::memory_order_release);
   }
 };
 
-// Scans the slots of all threads, and returns the oldest epoch in which an active EpochGuard began,
-// or UINT64_MAX if there is no guard. The scan may miss a guard that begins concurrently. That is
-// safe, because such a guard sees all writes made before this call, and so cannot reach an object
-// that was already unlinked.
+// Returns the epoch in which the oldest active EpochGuard of any thread began, or UINT64_MAX if no
+// EpochGuard is active. The function may miss an EpochGuard that begins during the call, which is
+// safe. That guard's thread sees all writes made before this call, so the thread cannot reach an
+// object that was already unlinked.
 std::uint64_t OldestGuard(const Domain& domain) {
   std::uint64_t oldest = UINT64_MAX;
   Slot* slot = domain.slots.load(std::memory_order_seq_cst);
   for (; slot != nullptr; slot = slot->next) {
-    // Read the slot with fetch_add(0) rather than a load, which orders this access with the
-    // exchange that starts a guard. If the exchange comes first, this thread sees the guard. If it
-    // comes second, the guard's thread sees all earlier writes of this thread.
+    // Read the other thread's epoch with fetch_add(0) rather than with a plain load. This orders
+    // the read with the atomic exchange that starts an EpochGuard. If the exchange comes first, we
+    // see the guard. If the exchange comes second, the guard's thread sees all of our earlier
+    // writes.
     const std::uint64_t epoch = slot->epoch.fetch_add(0, std::memory_order_seq_cst);
     if (epoch != 0) oldest = std::min(oldest, epoch);
   }
@@ -134,9 +138,10 @@ void CollectOnce(Domain& domain) {
     if (domain.waiting.empty()) return;
     now = shared.epoch.load(std::memory_order_relaxed);
   }
-  // Ask all older guards to call Collect when they end, by setting `awaited` before the slots are
-  // scanned. This order ensures that no guard is overlooked. A guard that ends concurrently is
-  // either seen as ended by the scan, or sees `awaited` and calls Collect itself.
+  // Setting `awaited` asks every EpochGuard from an earlier epoch to call Collect when the guard
+  // ends. Set `awaited` before OldestGuard looks for active guards, so that a guard that is just
+  // ending cannot be missed. Either OldestGuard sees that the guard has ended, or the guard sees
+  // `awaited` and calls Collect itself.
   shared.awaited.store(now - 1, std::memory_order_seq_cst);
   const std::uint64_t limit = std::min(now, OldestGuard(domain));
   // Free the objects in batches, using an array on the stack. A vector would have to allocate, and
@@ -154,8 +159,9 @@ void CollectOnce(Domain& domain) {
       }
       domain.waiting.erase(domain.waiting.begin(),
                            domain.waiting.begin() + static_cast<std::ptrdiff_t>(count));
-      // If the oldest remaining object is still blocked by guards, publish its epoch in `awaited`.
-      // Those guards then call Collect when they end, and newer guards skip that work.
+      // If an EpochGuard still prevents the oldest waiting object from being freed, store that
+      // object's epoch in `awaited`. Only the guards that began in that epoch or earlier will then
+      // call Collect when they end.
       const bool delayed = !domain.waiting.empty() && domain.waiting.front().tag < now;
       shared.awaited.store(delayed ? domain.waiting.front().tag : 0, std::memory_order_seq_cst);
     }
@@ -191,17 +197,17 @@ Slot* AcquireSlot() {
     while (!domain.slots.compare_exchange_weak(slot->next, slot, std::memory_order_seq_cst)) {
     }
   }
-  // SlotOwner releases the slot when the thread exits. Create it only after the slot has been
-  // obtained, because the allocation above can throw.
+  // SlotOwner releases the thread's epoch record (`slot`) when the thread exits. Create the
+  // SlotOwner only now, because allocating the record above can throw.
   thread_local const SlotOwner owner;
   this_slot = slot;
   return slot;
 }
 
-// Frees the retired objects that no guard can still see. Only one thread does this at a time. A
-// thread that finds a collection in progress increments `requests` and returns, and the collecting
-// thread then runs another round for it. As a result, no caller blocks, no request is lost, and an
-// object's `free` function may call Retire.
+// Frees the objects that were passed to Retire and that no EpochGuard can still see. Only one
+// thread frees objects at a time. If another thread is already doing so, the caller just increments
+// `requests` and returns, and the other thread repeats its work once more. As a result, no caller
+// blocks, no request is lost, and an object's `free` function may call Retire.
 //
 // If a `free` function throws because memory is exhausted, the process terminates, since a partly
 // freed object cannot be recovered.
@@ -246,8 +252,8 @@ namespace {
 using Deadline = std::chrono::steady_clock::time_point;
 
 // Calls Collect repeatedly until the total number of freed objects reaches `target`, or until the
-// deadline `until`. Polling is acceptable because the guards that block the objects last only
-// microseconds.
+// deadline `until`. Polling is acceptable here, because an EpochGuard delays the freeing of an
+// object for only microseconds.
 void AwaitFreed(epoch_internal::Domain& domain, std::uint64_t target,
                 Deadline until = Deadline::max()) {
   for (int round = 0;; ++round) {
@@ -280,8 +286,8 @@ void DrainRetired() {
     }
     AwaitFreed(domain, target);
     MutexLock lock(domain.mu);
-    // Freeing an object can retire further objects. Run another round if that has added objects
-    // which this round did not wait for.
+    // Freeing an object can pass further objects to Retire. If that happened after `target` was
+    // read, repeat the loop to wait for the new objects too.
     more = domain.retired_by_free > target;
   }
 }

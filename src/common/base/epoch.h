@@ -1,9 +1,9 @@
 // Epoch-based memory reclamation (Fraser 2004), which lets readers use shared objects without locks
-// or reference counts. A reader creates an EpochGuard, which costs one uncontended store to a
-// per-thread slot. A writer first makes an object unreachable, and then "retires" it by passing it
-// to Retire. The object is freed only after all guards that might still see it have ended. One
-// guard protects everything that a database read uses: the list of memtables and tables, the tables
-// themselves, and the cached blocks.
+// or reference counts. A reader creates an EpochGuard (a "guard"), which costs one uncontended
+// store to a per-thread record (a "slot"). A writer first makes an object unreachable, and then
+// "retires" the object by passing it to Retire. The object is freed only after all guards that
+// might still see it have ended. One guard protects everything that a database read uses: the list
+// of memtables and tables, the tables themselves, and the cached blocks.
 //
 // A global epoch number increases over time. A guard records the current epoch in its thread's
 // slot, and a retired object is tagged with the epoch of its retirement. The object is freed once
@@ -28,27 +28,32 @@ namespace beachdb {
 
 namespace epoch_internal {
 
-// The per-thread record that tells other threads whether this thread holds an EpochGuard, and since
-// which epoch. Slots are never freed. When a thread exits, a later thread reuses its slot.
+// The per-thread record that tells other threads whether this thread holds an EpochGuard, and in
+// which epoch the guard began. These records are never freed. When a thread exits, a later thread
+// reuses its record.
 struct alignas(64) Slot {
   // The epoch in which the thread's outermost EpochGuard began, or 0 if the thread has no guard.
   std::atomic<std::uint64_t> epoch{0};
-  std::uint32_t depth = 0;  // number of nested guards; accessed only by the owning thread
+  std::uint32_t depth = 0;  // number of nested EpochGuards; only the owning thread uses it
   std::atomic<bool> owned{true};
-  Slot* next = nullptr;  // the next slot in the list; set before other threads can see this slot
+  // The next thread's record in the linked list. The pointer is set before this record is added to
+  // the list.
+  Slot* next = nullptr;
 };
 
 struct alignas(64) Shared {
   std::atomic<std::uint64_t> epoch{1};
-  // An EpochGuard that began in this epoch or earlier keeps the oldest retired object from being
-  // freed, so it must call Collect when it ends. The value is 0 if no object is blocked.
+  // The epoch of the oldest object that cannot be freed yet because of an active EpochGuard, or 0
+  // if there is no such object. A guard that began in this epoch or earlier must call Collect when
+  // it ends, so that the object gets freed.
   std::atomic<std::uint64_t> awaited{0};
 };
 
 inline constinit Shared shared;
 inline constinit thread_local Slot* this_slot = nullptr;
 
-// Assigns an epoch slot to the calling thread and returns it. The thread must not have a slot yet.
+// Assigns an epoch record (Slot) to the calling thread and returns the record. The thread must not
+// have one yet.
 Slot* AcquireSlot();
 // Frees every object that was passed to Retire and that no active EpochGuard can still see.
 void Collect() noexcept;
@@ -85,9 +90,9 @@ class EpochGuard {
     }
   }
 
-  // Stores `epoch` in the thread's slot. The store must be visible to the thread that frees objects
-  // before this thread loads any shared pointer. An exchange is used because it acts as the full
-  // memory barrier that this requires.
+  // Publishes the epoch of this thread's EpochGuard, or 0 if the guard has ended. The thread that
+  // frees objects must be able to see the new value before this thread loads any shared pointer.
+  // That requires a full memory barrier, which the atomic exchange provides.
   void Announce(std::uint64_t epoch) { slot_->epoch.exchange(epoch, std::memory_order_seq_cst); }
 
   epoch_internal::Slot* slot_;
@@ -109,13 +114,13 @@ class EpochPause {
 };
 
 // Retire schedules `free(object)` to run after all EpochGuards that exist now have ended. `free`
-// runs on whichever thread later retires an object, ends a guard or calls DrainRetired. It must not
-// block, but may call Retire.
+// runs on whichever thread later calls Retire, ends an EpochGuard or calls DrainRetired. `free`
+// must not block, but may call Retire.
 //
 // By default, an object is freed as soon as the last guard that might see it ends. However,
-// checking for guards reads the slot of every thread, which causes a cache miss for every reader. A
-// caller that retires many small objects should therefore pass the object's size in `bytes`. The
-// check is then deferred until 64 objects or 256 KiB have accumulated.
+// checking for active guards reads every thread's epoch record, which causes a cache miss for every
+// reader. A caller that retires many small objects should therefore pass the object's size in
+// `bytes`. The check is then deferred until 64 objects or 256 KiB have accumulated.
 //
 // When thousands of objects are pending, Retire yields or sleeps briefly. This backpressure keeps
 // many threads from retiring objects faster than one thread can free them.
@@ -125,10 +130,10 @@ inline constexpr std::size_t kRetireGatherBytes = 256u << 10;
 inline constexpr std::size_t kRetireGatherObjects = 64;
 void Retire(void* object, void (*free)(void*), std::size_t bytes = kRetireGatherBytes);
 
-// Frees all objects that were passed to Retire before this call, and all objects that their `free`
-// functions retire in turn. It blocks until the EpochGuards that might see these objects have
-// ended. Closing a database calls this function, so that none of the database's objects outlives
-// it. Do not call it while holding a guard or from a `free` function.
+// Frees all objects that were passed to Retire before this call. If their `free` functions pass
+// further objects to Retire, those are freed too. The call blocks until the EpochGuards that might
+// see these objects have ended. Closing a database calls this function, so that no object outlives
+// its database. Do not call this function while holding an EpochGuard or from a `free` function.
 void DrainRetired();
 // Works like DrainRetired, with two differences. It gives up after the time `longest`, and it does
 // not wait for objects that are retired during the call.

@@ -16,14 +16,15 @@
 namespace beachdb {
 namespace {
 
-// The configuration and the counters of one failpoint. Arming the failpoint changes them under
-// Registry::mu. They are atomic because Pass reads them without that lock.
+// The configuration and the counters of one failpoint. The fields are changed under Registry::mu
+// when the failpoint is armed. They are atomic because the function Pass reads them without that
+// lock.
 struct Slot {
   std::atomic<FailpointAction> action{FailpointAction::kNone};
   std::atomic<Code> code{Code::kIoError};
   std::atomic<std::uint64_t> after{0};
   std::atomic<std::uint64_t> times{0};
-  // The number of times that the failpoint was reached since it was armed or since counting began.
+  // How often execution has reached the failpoint since it was armed or CountFailpoints was called.
   std::atomic<std::uint64_t> passes{0};
   std::atomic<std::uint64_t> hits{0};
 };

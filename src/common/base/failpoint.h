@@ -67,17 +67,19 @@ struct FailpointOrder {
   static constexpr std::uint64_t kAlways = UINT64_MAX;
 
   FailpointAction action = FailpointAction::kNone;
-  Code code = Code::kIoError;     // the error code for kError
-  std::uint64_t after = 0;        // how often the failpoint is reached before it triggers
-  std::uint64_t times = kAlways;  // how often the failpoint triggers after that
+  Code code = Code::kIoError;  // the error code that the action kError injects
+  // The number of times that the failpoint is reached without effect before it first triggers.
+  std::uint64_t after = 0;
+  // The maximum number of times that the failpoint triggers its action.
+  std::uint64_t times = kAlways;
 };
 
-// Arms the failpoint `name`, so that it performs the action in `order` when it is reached. Returns
-// kInvalidArgument if the name is unknown, or if this kind of failpoint does not support the
-// action.
+// Arms the failpoint `name`. The argument `order` specifies which action the failpoint performs
+// when it is reached, and how often. Returns kInvalidArgument if the name is unknown, or if this
+// kind of failpoint does not support the action.
 Status ArmFailpoint(std::string_view name, const FailpointOrder& order);
-// Arms the failpoints in `specification`, which has the syntax of BEACHDB_FAILPOINTS. If it returns
-// an error, it has armed none of them.
+// Arms the failpoints in `specification`, which has the syntax of the environment variable
+// BEACHDB_FAILPOINTS. If the function returns an error, it has not armed any of the failpoints.
 Status ArmFailpoints(std::string_view specification);
 // Arms the failpoints that the environment variable BEACHDB_FAILPOINTS specifies. Only the first
 // call in a process reads the variable, and later calls return the same result.
@@ -86,19 +88,19 @@ Status ArmFailpointsFromEnvironment();
 void DisarmFailpoints();
 
 // Resets the counters of all failpoints, and starts counting how often each failpoint is reached.
-// Counting continues until DisarmFailpoints is called. It is also active whenever any failpoint is
-// armed.
+// Counting continues until DisarmFailpoints is called. Even without this call, counting is on while
+// any failpoint is armed.
 void CountFailpoints();
 std::uint64_t FailpointPasses(Failpoint point);
 // Returns how many times the failpoint has triggered its action, such as returning an error.
 std::uint64_t FailpointHits(Failpoint point);
 
 namespace failpoint_detail {
-// The number of armed failpoints, plus one while CountFailpoints is in effect. When it is 0, every
-// failpoint skips all further work.
+// The number of armed failpoints, plus one while CountFailpoints is in effect. Every failpoint
+// checks this value first, and does nothing if the value is 0.
 inline constinit std::atomic<std::uint32_t> live{0};
-// Records that `point` was reached, and returns the action that the caller must simulate. If the
-// action is kCrash, it kills the process instead of returning.
+// Records that the failpoint `point` was reached, and returns the action that the caller must
+// simulate. If the action is kCrash, this function kills the process instead of returning.
 FailpointAction Pass(Failpoint point);
 [[noreturn]] void Die();
 Error InjectedError(Failpoint point);

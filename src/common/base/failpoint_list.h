@@ -22,8 +22,8 @@ enum class FailpointKind : std::uint8_t {
   // through Step. A test can make the operation fail, or kill the process before or after it.
   kStep,
   // A sync, or another operation whose order matters for recovery, that the code runs through
-  // SyncStep. It supports the same actions as kStep. A test can also skip the operation silently,
-  // to check that the power-cut tests notice that it is missing.
+  // SyncStep. A test can inject the same failures as for kStep. A test can also skip the operation
+  // silently, to prove that the power-cut tests would detect a missing sync.
   kSync,
 };
 
@@ -31,9 +31,9 @@ struct FailpointInfo {
   std::string_view name;
   FailpointKind kind;
   std::string_view file;  // the source file that contains the failpoint, relative to src/
-  // A one-line description of the failpoint. For a crash point, it gives the state of the files at
-  // that moment. For a step, it says what the step does. For a sync, it says what the sync
-  // guarantees.
+  // A one-line description of the failpoint. For a kCrash failpoint, it describes the state of the
+  // files at that moment. For kStep, it says what the file operation does. For kSync, it says what
+  // the sync guarantees.
   std::string_view meaning;
 };
 

@@ -31,8 +31,9 @@ class Histogram {
   std::uint64_t Min() const { return count_ == 0 ? 0 : min_; }
   std::uint64_t Max() const { return max_; }
   double Mean() const { return count_ == 0 ? 0 : sum_ / static_cast<double>(count_); }
-  // Returns the given percentile, rounded up to the end of its bucket but never above Max().
-  // Returns 0 if the histogram is empty. REQUIRES: 0 <= percent <= 100.
+  // Returns the given percentile. The result is rounded up to the upper bound of its histogram
+  // bucket, but is never above Max(). Returns 0 if the histogram is empty. REQUIRES: 0 <= percent
+  // <= 100.
   std::uint64_t Percentile(double percent) const;
 
  private:

@@ -13,15 +13,15 @@ namespace beachdb {
 namespace home_process_internal {
 namespace {
 
-// The most recently assigned generation number, which is what distinguishes a process from the
-// processes that it was forked from. A child inherits this counter and increments it, so its number
-// differs from those of all its ancestors.
+// The most recently assigned generation number. A generation number distinguishes a forked child
+// from its ancestor processes. The child inherits this counter and increments it to get its own
+// number, which therefore differs from the number of every ancestor.
 constinit std::atomic<std::uint32_t> last_number{0};
 
 void EmptyInChildren() {
-  // Ask the kernel to zero `page` in every forked child. The call fails before Linux 4.14, and if
-  // the page is not private anonymous memory. For those cases, the fork handler below zeroes the
-  // number too.
+  // Ask the kernel to zero `page`, which holds this process's generation number, in every forked
+  // child. madvise fails before Linux 4.14, or if the page is not private anonymous memory. As a
+  // fallback, the fork handler below also zeroes the number.
   ::madvise(&page, sizeof page, MADV_WIPEONFORK);
   ForgetInChildren([] { page.running.store(0, std::memory_order_relaxed); });
 }

@@ -27,8 +27,8 @@ namespace beachdb {
 namespace home_process_internal {
 
 inline constexpr std::size_t kPageBytes = 4096;
-// Holds the generation number, which distinguishes this process from the one that it was forked
-// from. It is 0 until a number is assigned, and is reset to 0 in a forked child.
+// A memory page that holds the process's generation number, which distinguishes a forked child from
+// its parent. The number is 0 until one is assigned, and is reset to 0 in a forked child.
 struct alignas(kPageBytes) Page {
   std::atomic<std::uint32_t> running{0};
 };
@@ -71,8 +71,8 @@ void DestroyAtHome(std::unique_ptr<T> object) noexcept {
   if (object != nullptr && !object->IsHere()) LetBe(std::move(object));
 }
 
-// Registers `forget` as a fork handler, which runs in every later child as soon as fork(2) has
-// created it. It is meant for resetting thread-local state. REQUIRES: `forget` only writes to
+// Registers `forget` as a fork handler, which runs in each child process immediately after fork(2).
+// Use the handler to reset thread-local state. REQUIRES: `forget` does nothing except write to
 // memory.
 void ForgetInChildren(void (*forget)());
 

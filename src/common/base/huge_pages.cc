@@ -18,9 +18,9 @@ namespace {
 constexpr std::size_t kRangeMin = 32u << 20;
 constexpr std::size_t kRangeMax = 1u << 30;
 
-// Allocates huge pages from large address ranges, which it first reserves as inaccessible memory.
-// It makes the pages of a range accessible one by one from the start. The kernel therefore needs
-// only two mappings per range, one for the accessible part and one for the rest.
+// Allocates huge pages from large address ranges. Each range is first reserved as inaccessible
+// memory, and its pages are then made accessible one by one, in address order. The kernel therefore
+// needs only two memory mappings per range, one for the accessible part and one for the rest.
 class HugePages {
  public:
   char* Take() {
@@ -47,8 +47,8 @@ class HugePages {
   }
 
  private:
-  // Reserves a new address range and returns whether it succeeded. If the address space is limited
-  // (ulimit -v), it retries with smaller sizes.
+  // Reserves a new address range for huge pages, and returns true on success. If the address space
+  // is limited (ulimit -v) and the reservation fails, the function retries with a smaller range.
   bool Reserve() REQUIRES(mu_) {
     for (std::size_t size = std::clamp(reserved_, kRangeMin, kRangeMax); size >= kHugePage;
          size /= 2) {
@@ -88,8 +88,8 @@ char* MapPages(std::size_t size) {
   return p == MAP_FAILED ? nullptr : static_cast<char*>(p);
 }
 
-// mmap does not align to huge pages, so this function maps one huge page more than `size`. It then
-// unmaps the parts before and after the aligned range.
+// mmap does not align its result to a huge page boundary. This function therefore maps `size` bytes
+// plus one extra huge page, and then unmaps the parts before and after the aligned range.
 char* MapHugePages(std::size_t size) {
   char* mapped = MapPages(size + kHugePage);
   if (mapped == nullptr) return nullptr;
@@ -101,10 +101,10 @@ char* MapHugePages(std::size_t size) {
   return aligned;
 }
 
-// Unmaps the pages, or at least frees their memory. munmap can fail when the process has reached
-// its limit on mappings, because the kernel merges adjacent mappings, and removing a piece can
-// split one mapping in two. In that case, the memory is freed with MADV_DONTNEED and the addresses
-// stay mapped.
+// Unmaps the pages, or at least frees their memory. The kernel merges adjacent mappings, so
+// unmapping these pages may split one mapping in two. munmap can therefore fail if the process has
+// already reached its limit on the number of mappings. In that case, MADV_DONTNEED frees the memory
+// and the addresses stay mapped.
 void UnmapPages(char* pages, std::size_t size) {
   if (::munmap(pages, size) != 0) ::madvise(pages, size, MADV_DONTNEED);
 }

@@ -1,10 +1,10 @@
 // Allocates memory directly from the operating system, in huge pages if they are available. Huge
 // pages avoid TLB misses on random accesses.
 //
-// By default a process may have only 65,530 mappings (vm.max_map_count), and once they are used up,
-// malloc fails for the whole process. A large cache needs many single huge pages, so they are taken
-// from a few large address ranges. Giving back such a page frees its memory but keeps its address
-// reserved.
+// By default a process may have only 65,530 memory mappings (vm.max_map_count). Once they are used
+// up, malloc fails for the whole process. A large cache needs many individual huge pages, so
+// TakeHugePage allocates them from a few large address ranges instead of mapping each page
+// separately. GiveBackHugePage frees a page's memory but keeps its address reserved.
 //
 // All functions are thread-safe. They return nullptr if the system is out of memory, and may throw
 // std::bad_alloc if their own bookkeeping cannot be allocated.
@@ -20,7 +20,8 @@ inline constexpr std::size_t kHugePage = 2u << 20;
 char* TakeHugePage();
 void GiveBackHugePage(char* page);
 
-// Returns `size` zeroed bytes in a mapping of their own. REQUIRES: `size` is a multiple of 4096.
+// Creates a new memory mapping of `size` zeroed bytes and returns its address. REQUIRES: `size` is
+// a multiple of 4096.
 char* MapPages(std::size_t size);
 // Works like MapPages, but aligns the mapping to kHugePage and requests huge pages for it.
 char* MapHugePages(std::size_t size);

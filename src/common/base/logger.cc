@@ -17,8 +17,9 @@ namespace {
 //   [2026-01-02 03:04:05.006] [beachdb] [warning] text
 //
 // Each line is written with a single fwrite, so lines from different threads do not interleave. The
-// function deliberately relies on the lock of stderr instead of its own mutex. A mutex could stay
-// locked forever in a forked child, whereas the C library resets the lock of stderr there.
+// function deliberately relies on the C library's lock on stderr instead of a mutex of its own. Our
+// own mutex could stay locked forever in a forked child, whereas the C library resets its lock
+// after a fork.
 void LogToStderr(LogLevel level, std::string_view text) {
   if (level < LogLevel::kWarning) return;
   const auto now = std::chrono::system_clock::now().time_since_epoch();

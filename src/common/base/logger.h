@@ -15,7 +15,8 @@ namespace beachdb {
 class Logger {
  public:
   using Sink = std::function<void(LogLevel, std::string_view)>;
-  // If `sink` is empty, warnings and errors go to stderr, and other lines are dropped.
+  // `sink` is the callback that receives the log lines. If no callback is given, warnings and
+  // errors go to stderr, and other lines are dropped.
   explicit Logger(Sink sink);
 
   void Log(LogLevel level, std::string_view line) const noexcept;

@@ -83,9 +83,9 @@ class SCOPED_CAPABILITY MutexLock {
 class SCOPED_CAPABILITY MutexUnlock {
  public:
   explicit MutexUnlock(Mutex& mu) RELEASE(mu) : mu_(mu) { mu_.Unlock(); }
-  // The destructor locks the mutex again, although it is annotated with RELEASE. On the destructor
-  // of a scoped class, clang reads RELEASE as "undoes the constructor", and this constructor
-  // unlocks.
+  // The destructor locks the mutex again, so the RELEASE annotation may look wrong. However, on the
+  // destructor of a scoped class, clang takes RELEASE to mean "undo what the constructor did". Here
+  // the constructor unlocked the mutex.
   ~MutexUnlock() RELEASE() { mu_.Lock(); }
   MutexUnlock(const MutexUnlock&) = delete;
   MutexUnlock& operator=(const MutexUnlock&) = delete;

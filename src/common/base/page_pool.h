@@ -1,5 +1,5 @@
-// Keeps freed 2 MiB huge pages for reuse by an Arena. The kernel has to zero every new page, which
-// takes longer than a writer needs to fill it. Reusing a page avoids that cost.
+// Keeps freed 2 MiB huge pages for reuse by an Arena. The kernel has to zero every newly mapped
+// page, and that takes longer than filling the page with data. Reusing a page avoids the cost.
 //
 // The pool keeps at most `keep_max` bytes, and returns further pages to the system immediately. It
 // is thread-safe, and must outlive all users of its pages.
@@ -16,8 +16,8 @@ namespace beachdb {
 
 class PagePool {
  public:
-  // The pool calls `kept_changed` whenever it grows or shrinks, and passes the change in bytes. The
-  // owner can use this to count the pool against a memory budget.
+  // The pool calls `kept_changed` whenever the pool grows or shrinks, with the size difference in
+  // bytes. The owner can use this callback to charge the pool's memory to a memory budget.
   explicit PagePool(
       std::size_t keep_max, std::function<void(std::int64_t)> kept_changed = [](std::int64_t) {})
       : keep_max_(keep_max), kept_changed_(std::move(kept_changed)) {}

@@ -1,7 +1,8 @@
 // Holds a process-wide singleton that is created on first use and never destroyed.
 //
-// A forked child gets a new instance. Its copy of the parent's instance may be in the middle of an
-// update, or locked by a thread that does not exist in the child.
+// A forked child gets a new instance, because the instance inherited from the parent is unsafe to
+// use. The fork may have happened in the middle of an update, or while another thread held the
+// instance's lock.
 //
 // This class is thread-safe. If several threads race on first use, each may construct an instance,
 // but only one instance is kept.

@@ -4,8 +4,8 @@
 //     RARE_BRANCH("merge_same_key");
 //
 // In test builds (BEACHDB_INVARIANTS), each RARE_BRANCH records that it was reached. In other
-// builds, the macro does nothing. If the environment variable BEACHDB_RARE_BRANCHES names a file, a
-// process appends the names of the branches that it reached to that file when it exits.
+// builds, the macro does nothing. The environment variable BEACHDB_RARE_BRANCHES can name a file.
+// At exit, each process appends the names of the branches that it reached to that file.
 // scripts/check-rare-branches then reports the branches that no process of a test run reached.
 //
 // The macro is thread-safe. The idea comes from FoundationDB's code probes ("TEST" macros).

@@ -1,8 +1,8 @@
-// A shared_ptr with a sharded reference count. It is for objects that many threads acquire and
-// release constantly, such as the set of tables that every scan uses. A single count would be a
-// contended cache line. This class keeps several copies of the pointer, each with its own count in
-// its own cache line, and a thread picks a copy by its thread number. The object is destroyed when
-// the last reference to any copy is released.
+// A shared_ptr with a sharded reference count. Use it for objects that many threads acquire and
+// release constantly, such as the set of tables that every scan uses. With a single reference
+// count, all threads would contend for one cache line. This class therefore keeps several copies of
+// the pointer, each with its own count in its own cache line. A thread's number determines which
+// copy the thread uses. The object is destroyed when no copy has any references left.
 //
 // Take is thread-safe, and the references that it returns may be released on any thread.
 #pragma once

@@ -14,8 +14,9 @@ constexpr char kHexDigits[] = "0123456789abcdef";
 
 std::string EscapeBytes(std::string_view bytes, std::size_t limit) {
   std::string out;
-  // True if `out` ends in a literal backslash. That backslash must be doubled if the next piece
-  // would make it look like the start of an escape.
+  // True if `out` ends in a literal backslash. If a backslash or an 'x' is appended next, the
+  // backslash in `out` is doubled first. Otherwise that backslash would look like the start of an
+  // escape sequence.
   bool after_backslash = false;
   const auto add = [&](std::string_view piece) {
     if (after_backslash && (piece[0] == '\\' || piece[0] == 'x')) out += '\\';

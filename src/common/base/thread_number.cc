@@ -10,8 +10,9 @@
 namespace beachdb::thread_number_internal {
 namespace {
 
-// Records which thread numbers are in use. It uses std::mutex instead of our Mutex, because the
-// test scheduler intercepts Mutex, and it must not do so while a thread starts or exits.
+// Records which thread numbers are in use. The pool uses std::mutex instead of our Mutex class. In
+// simulation tests, the scheduler intercepts every Mutex operation, and that must not happen while
+// a thread is starting or exiting.
 struct Pool {
   std::mutex mu;
   std::vector<bool> taken;  // guarded by mu
@@ -26,8 +27,8 @@ Pool& ThePool() {
 
 struct Owner {
   ~Owner() {
-    // A fork resets the thread's number. There is nothing to release unless the thread has taken a
-    // new number in the child.
+    // The thread may have no number to release. A fork clears the thread's number in the child, and
+    // the thread may not have asked for a new one since.
     if (mine == kNone) return;
     Pool& pool = ThePool();
     const std::lock_guard lock(pool.mu);
@@ -51,7 +52,8 @@ std::uint32_t Take() {
     } else {
       *free = true;
     }
-    // Record the number last, so that the thread stays unnumbered if push_back throws.
+    // Set the thread's number (`mine`) last, so that the thread has no number if the push_back
+    // above throws.
     mine = number;
   }
   thread_local const Owner owner;

@@ -12,8 +12,8 @@ namespace beachdb {
 
 thread_local ReadBuffer::Memory ReadBuffer::spare;
 
-// Takes the calling thread's spare buffer. Allocates a new buffer if the thread has no spare,
-// either because this is its first read or because another ReadBuffer is using it.
+// Takes the buffer that the calling thread keeps for reuse. Allocates a new buffer if this is the
+// thread's first read, or if another ReadBuffer is already using the thread's buffer.
 ReadBuffer::ReadBuffer() : memory_(std::move(spare)) {
   if (memory_ != nullptr) return;
   memory_.reset(static_cast<char*>(::operator new(kReadBufferSize, kAlignment)));

@@ -51,8 +51,8 @@ struct CoveringRange {
         wanted(bytes),
         size((skip + bytes + file.alignment() - 1) / file.alignment() * file.alignment()) {}
 
-  // Returns how many of the requested bytes are available after reading `got` bytes of the aligned
-  // range.
+  // Returns how many of the bytes that the caller asked for are available, given that a read of the
+  // enclosing aligned range returned `got` bytes.
   std::size_t WantedOf(std::size_t got) const {
     return got <= skip ? 0 : std::min(got - skip, wanted);
   }
@@ -68,8 +68,8 @@ struct CoveringRange {
 Result<std::size_t> ReadUnaligned(File& file, std::uint64_t offset, std::span<char> out);
 // Works like ReadUnaligned, but returns kCorruption if the file ends before `out` is full.
 Status ReadExactly(File& file, std::uint64_t offset, std::span<char> out);
-// Checks that a read of `size` bytes at `offset` returned all of them. `got` is the result of that
-// read. Returns the read's error if it failed, and kCorruption if it returned too few bytes.
+// Checks that a read of `size` bytes at `offset` was complete. `got` is the result of that read.
+// Returns the read's error if the read failed, and kCorruption if the read returned too few bytes.
 Status CheckComplete(std::uint64_t offset, std::size_t size, const Result<std::size_t>& got);
 
 }  // namespace beachdb

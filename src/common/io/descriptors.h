@@ -15,8 +15,9 @@
 
 namespace beachdb {
 
-// A callback that closes unused files and returns whether it closed any. It must not wait for a
-// lock, because any thread that opens a file may call it while holding locks.
+// A callback that closes unused files and returns whether it closed any. The callback must not wait
+// for a lock, because any thread that opens a file may call it, and that thread may already hold
+// locks.
 using CloseUnusedFiles = bool (*)();
 // The callback that closes unused files when the process runs out of file descriptors. All
 // databases share it, and tree/open_tables.h installs it.

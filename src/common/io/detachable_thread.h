@@ -1,6 +1,6 @@
-// An operating system thread for work that may block forever. Its owner can detach it instead of
-// waiting for it. It is a real thread even in simulation tests. REQUIRES: Join or Detach is called
-// before the destructor.
+// An operating system thread for work that may block forever. The owner can detach the thread
+// instead of waiting for it. Even simulation tests use a real thread for this class. REQUIRES: Join
+// or Detach is called before the destructor.
 #pragma once
 
 #include <pthread.h>

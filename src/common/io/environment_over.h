@@ -1,5 +1,6 @@
-// An Environment that replaces the file system of a base environment and forwards all other calls
-// to it. It is as thread-safe as the base environment, which must outlive it.
+// An Environment that wraps a base environment. It supplies a different file system, and forwards
+// all other calls to the base environment. The wrapper is as thread-safe as the base environment.
+// The base environment must outlive the wrapper.
 #pragma once
 
 #include <cstdint>
@@ -15,8 +16,8 @@ template <typename Files>
 class EnvironmentOver : public Environment {
  public:
   explicit EnvironmentOver(Environment& base) : EnvironmentOver(base, base.file_system()) {}
-  // Builds the replacement file system on top of `below`, instead of on top of the file system of
-  // `base`.
+  // Creates an environment whose `Files` object wraps the file system `below`, instead of wrapping
+  // the file system of `base`.
   template <typename Below>
   EnvironmentOver(Environment& base, Below&& below)
       : base_(base), files_(std::forward<Below>(below)) {}

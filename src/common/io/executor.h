@@ -17,7 +17,8 @@
 namespace beachdb {
 
 enum class Lane : std::uint8_t {
-  // Prepares the next WAL file. It has its own thread, so that this never waits for other work.
+  // Prepares the next WAL file. This task has its own thread, so that it never waits for other
+  // background work.
   kLog,
   kFlush,  // Flushes memtables, on one thread.
   // Closes and deletes obsolete tables, on one thread. A deletion can take milliseconds, but no
@@ -29,8 +30,8 @@ enum class Lane : std::uint8_t {
 };
 inline constexpr std::size_t kLanes = 6;
 // The number of background threads that build tables for a bulk load, in addition to the caller's
-// thread. With two, one can compute while the other waits for the device. In a measurement, a load
-// reached 57% of the device's throughput with one background thread, 64% with two and 67% with
+// thread. With two threads, one can compute while the other waits for the disk. In a benchmark, a
+// load reached 57% of the disk's throughput with one background thread, 64% with two and 67% with
 // three.
 inline constexpr int kLoadThreads = 2;
 
@@ -49,13 +50,14 @@ class Executor {
   // Waits until every scheduled task has run.
   virtual ~Executor() = default;
 
-  // Queues `task` to run once on a thread of `lane`. Each lane is a separate task queue with its
-  // own threads, and its tasks start in the order in which they were scheduled.
+  // Queues `task` to run once on a thread of `lane`. A lane is a task queue that has its own
+  // threads. The tasks of one lane start in the order in which they were scheduled.
   virtual void Schedule(Lane lane, std::function<void()> task) = 0;
 
-  // Sets a timer that runs the callback `ring` on Lane::kLog after `nanos` nanoseconds. Setting
-  // another timer or destroying the executor cancels it. The default implementation does nothing,
-  // which suits test environments in which time does not pass.
+  // Sets a timer that runs the callback `ring` after `nanos` nanoseconds, on the thread that
+  // prepares WAL files (Lane::kLog). Setting another timer or destroying the executor cancels the
+  // timer. The default implementation does nothing, which suits test environments in which time
+  // does not pass.
   virtual void SetAlarm(std::uint64_t /*nanos*/, const std::function<void()>& /*ring*/) {}
 
   // Releases `mu`, waits for a NotifyAll on `cv` or a spurious wake-up, and locks `mu` again.
@@ -67,18 +69,21 @@ class Executor {
                          WaitFor what = WaitFor::kDevice) = 0;
   virtual void WakeAll(std::atomic<std::uint32_t>& word) = 0;
 
-  // Yields the CPU to other runnable threads. Returns false if that took longer than waking a
-  // sleeping thread would, which indicates that there are more runnable threads than CPUs.
+  // Yields the CPU to other runnable threads. Returns false if the yield took longer than it takes
+  // to wake a sleeping thread. Such a slow yield indicates that there are more runnable threads
+  // than CPUs.
   virtual bool Yield() = 0;
 };
 
 // Returns an executor that uses real threads, of which at most `compaction_threads` run
-// compactions. It starts the thread that prepares WAL files (Lane::kLog) immediately, and returns
-// an error if it cannot. Other threads start when there is work for them.
+// compactions. The thread that prepares WAL files (Lane::kLog) starts immediately, and the function
+// returns an error if that thread cannot be started. Other threads start when there is work for
+// them.
 //
 // The system may refuse to create more threads, for example at a container's task limit. The kLog
-// thread then also runs the tasks of every lane that has no thread. The database keeps working, but
-// a flush or a new WAL file may have to wait for a compaction, which can stall writers.
+// thread then also runs the tasks of every task queue that has no thread. The database keeps
+// working, but a flush or a new WAL file may have to wait for a compaction. That wait can stall
+// writers.
 Result<std::unique_ptr<Executor>> MakeThreadExecutor(int compaction_threads);
 
 }  // namespace beachdb

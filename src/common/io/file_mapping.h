@@ -10,9 +10,9 @@
 
 namespace beachdb {
 
-// The maximum number of FileMapping objects in a process. It is a quarter of Linux's default limit
-// on mappings (vm.max_map_count), because reaching that limit would make malloc fail for the whole
-// program.
+// The maximum number of FileMapping objects in a process. The value is only a quarter of Linux's
+// default limit on memory mappings (vm.max_map_count). If the process reached the Linux limit,
+// malloc would fail for the whole program.
 inline constexpr int kMappingsMax = 16 << 10;
 
 class FileMapping {

@@ -44,9 +44,9 @@ enum class IoMode : std::uint8_t {
   // Uses direct I/O, which bypasses the page cache. If the file system does not support that, the
   // file uses buffered I/O and File::alignment() returns 1.
   kDirect,
-  // Reads through a memory mapping and keeps no file descriptor open. This mode is read-only, and
-  // is slower for data that is not in the page cache. If the mapping fails, the file uses kBuffered
-  // instead.
+  // Reads through a memory mapping and keeps no file descriptor open. This mode is read-only. It is
+  // slower than kBuffered for data that is not in the page cache. If the file cannot be mapped,
+  // kBuffered is used instead.
   kMapped,
 };
 
@@ -63,13 +63,14 @@ class File {
   // Writes all of `data` at `offset`, and extends the file if necessary. After an error, any part
   // of the data may have been written.
   [[nodiscard]] virtual Status WriteAt(std::uint64_t offset, std::string_view data) = 0;
-  // Writes `size` zeros at `offset`, to prepare the range for later small writes that are each
-  // synced. One large write can make the page cache use large folios (groups of pages), which slows
-  // down those later writes and syncs. An implementation may therefore write the zeros in small
-  // pieces. The default implementation makes one call to WriteAt.
+  // Writes `size` zeros at `offset`, to prepare the range for small, synced writes later. An
+  // implementation may write the zeros in small pieces. The reason is that one large write can make
+  // the page cache use large folios (groups of pages), which slow down the later small writes and
+  // syncs. The default implementation makes one call to WriteAt.
   [[nodiscard]] virtual Status WriteZeros(std::uint64_t offset, std::uint64_t size);
-  // Starts writing [offset, offset + size) to the device, so that a later Sync has less to do. It
-  // makes nothing durable. An error means that the write to the device has failed.
+  // Starts writing the range [offset, offset + size) from the page cache to the disk, so that a
+  // later Sync has less to do. The call does not make the data durable. An error means that the
+  // write to the disk has failed.
   [[nodiscard]] virtual Status StartWriteback(std::uint64_t /*offset*/, std::uint64_t /*size*/) {
     return OkStatus();
   }
@@ -86,8 +87,8 @@ class File {
   [[nodiscard]] virtual Result<std::uint64_t> Size() = 0;
   // Returns true if the file is known to have been deleted. The default always returns false.
   virtual bool IsUnlinked() { return false; }
-  // Maps the first `size` bytes as shared and writable. The mapping is valid until the File is
-  // destroyed.
+  // Maps the first `size` bytes of the file into memory, as a shared and writable mapping. The
+  // mapping is valid until the File is destroyed.
   // REQUIRES: the file is open for writing, has at least `size` allocated bytes, and has no
   // mapping.
   [[nodiscard]] virtual Result<std::span<char>> Map(std::uint64_t size) = 0;
@@ -99,9 +100,9 @@ class File {
   // after a read has returned zeros. REQUIRES: `offset` is within the file.
   virtual std::uint64_t SkipUnwritten(std::uint64_t offset) { return offset; }
   // Tries to copy the data at `offset` from the page cache into `out`, without a system call.
-  // Returns false if it cannot, and the caller then uses ReadAt. The caller must verify the
-  // checksum of the data. If the checksum is wrong, the caller must read the range again with
-  // ReadAt before it reports corruption.
+  // Returns false if that is not possible, and the caller should then use ReadAt. The caller must
+  // verify the checksum of the copied data. If the checksum is wrong, the caller must read the
+  // range again with ReadAt before reporting corruption.
   // REQUIRES: the file is complete and is no longer modified.
   virtual bool ReadCached(std::uint64_t /*offset*/, std::span<char> /*out*/) { return false; }
   // Tries to fill `out` from `offset` without waiting for the disk, and returns whether it
@@ -114,7 +115,7 @@ class File {
   // Tries to load [offset, offset + size) into the page cache, and may block while doing so.
   // `offset` must be page-aligned.
   virtual void Fetch(std::uint64_t offset, std::uint64_t size) { Prefetch(offset, size); }
-  // Returns whether at least three quarters of the file is known to be in the page cache.
+  // Returns true if the page cache is known to hold at least three quarters of the file.
   // REQUIRES: the file is complete and is no longer modified.
   virtual bool IsMostlyCached() { return false; }
 
@@ -149,12 +150,12 @@ class FileSystem {
  public:
   virtual ~FileSystem() = default;
 
-  // Returns a FileSystem, called a view, that holds `directory` open. In the view, a path that
-  // starts with `directory` always refers to that same directory. That remains true if the
-  // directory is renamed, or if a symbolic link or the working directory changes. Other paths are
-  // resolved as usual. If `directory` is empty, the view resolves all relative paths in the
-  // directory that is now the working directory. Returns kInvalidArgument if `directory` is not a
-  // directory.
+  // Opens `directory` and returns a FileSystem, called a view, that is tied to the open directory.
+  // In the view, a path that starts with `directory` always leads into that same directory. That
+  // remains true if the directory is renamed, or if a symbolic link or the working directory
+  // changes. Other paths are resolved as usual. If `directory` is an empty string, the view
+  // resolves all relative paths against the working directory at the time of this call. Returns
+  // kInvalidArgument if `directory` is not a directory.
   //
   // The default implementation returns this file system itself. That is correct for a file system
   // in which a path always refers to the same directory.
@@ -193,19 +194,21 @@ class FileSystem {
   // Returns kNotSupported if `to` is on another file system or if hard links are not available.
   [[nodiscard]] virtual Status Link(const std::string& from, const std::string& to) = 0;
   // Creates a hard link like Link, but resolves the path `to` through the FileSystem `there`.
-  // `there` must be this file system, or another one that Enter created from the same original. The
-  // default implementation calls Link, which is enough if Enter returns the file system itself.
+  // `there` must be this file system, or a file system that Enter created from the same original
+  // file system. The default implementation just calls Link. That is correct for file systems that
+  // do not override Enter.
   [[nodiscard]] virtual Status LinkInto(FileSystem& there, const std::string& from,
                                         const std::string& to);
-  // Locks the file `path`, creating it if necessary, and writes a description of this process into
-  // it. The lock excludes other processes and other callers in this process. It is released
-  // automatically if the process dies. If the file is already locked, returns kBusy with a message
-  // that names the process that holds the lock.
+  // Locks the file `path`, creating the file if necessary, and writes a description of this process
+  // into the file. The lock excludes other processes and other callers in this process. The lock is
+  // released automatically if the process dies. If the file is already locked, returns kBusy with a
+  // message that names the process that holds the lock.
   [[nodiscard]] virtual Result<std::unique_ptr<FileLock>> Lock(const std::string& path) = 0;
-  // Takes a second lock on the directory that contains `path`. This lock still keeps other
-  // processes out if someone deletes the lock file that Lock uses. `path` must be an existing file,
-  // and is not modified. Returns kBusy if the second lock is already held. Returns nullptr if the
-  // file system does not support such a lock, which is what the default implementation does.
+  // Takes a second lock on the directory that contains `path`, in addition to the lock on the LOCK
+  // file. The second lock keeps other processes out even if someone deletes the LOCK file. `path`
+  // must be an existing file, and is not modified. Returns kBusy if the second lock is already
+  // held. Returns nullptr if the file system does not support such a lock. The default
+  // implementation always returns nullptr.
   [[nodiscard]] virtual Result<std::unique_ptr<FileLock>> LockBeside(const std::string& path);
   // Returns the free space in bytes on the file system that contains `path`, or UINT64_MAX if it is
   // unknown.

@@ -11,9 +11,9 @@
 
 namespace beachdb::guarded_copy_internal {
 
-// Copy is the assembly routine defined below. If it raises SIGBUS, the signal handler makes it
-// continue at the label kFailed, which returns false. That jump is safe from any instruction,
-// because the routine has no stack frame.
+// Copy is the assembly routine defined below. If the routine raises SIGBUS, the signal handler
+// jumps to the label kFailed, which makes the routine return false. That jump is safe from any
+// instruction, because the routine has no stack frame.
 [[gnu::visibility("hidden")]] bool Copy(char* to, const char* from,
                                         std::size_t size) asm("beachdb_copy");
 [[gnu::visibility("hidden")]] extern const char kBegin[] asm("beachdb_copy_begin");
@@ -22,9 +22,9 @@ namespace beachdb::guarded_copy_internal {
 
 }  // namespace beachdb::guarded_copy_internal
 
-// Copies 64-byte chunks and then 16-byte chunks, from the front. The last chunk ends at the end of
-// the data and may overlap bytes that are already copied. Inputs of fewer than 16 bytes are copied
-// byte by byte.
+// Copies the data from front to back, in 64-byte chunks and then in 16-byte chunks. The last chunk
+// is positioned to finish exactly at the last byte, so it may overlap bytes that are already
+// copied. Inputs of fewer than 16 bytes are copied byte by byte.
 asm(R"(
   .pushsection .text
   .hidden beachdb_copy, beachdb_copy_begin, beachdb_copy_end, beachdb_copy_failed
@@ -100,8 +100,9 @@ bool HasHandler(const struct sigaction& action) {
 // Returns whether the signal was sent asynchronously, rather than caused by a failed memory access.
 bool IsSent(const siginfo_t& info) { return info.si_code <= 0 || info.si_code == BUS_MCEERR_AO; }
 
-// Forwards a SIGBUS that our copy routine did not cause to the previous handler or action, so that
-// the application behaves as if our handler had not been installed.
+// Handles a SIGBUS that our copy routine did not cause, by forwarding the signal to the previously
+// installed handler or action. The application then behaves as if our handler had not been
+// installed.
 void PassOn(int signal, siginfo_t* info, void* context) {
   if (before.sa_handler == SIG_IGN && IsSent(*info)) return;
   if (!HasHandler(before) || (before.sa_flags & SA_RESETHAND) != 0) {
@@ -110,11 +111,11 @@ void PassOn(int signal, siginfo_t* info, void* context) {
     ::sigaction(signal, &none, nullptr);
   }
   if (!HasHandler(before)) {
-    // If the signal came from kill or similar, raise it again. It is delivered, with the default
-    // action, when this handler returns.
+    // If the signal was sent by kill(2) or a similar call, raise the signal again. When this
+    // handler returns, the kernel delivers the new signal and takes the default action.
     if (IsSent(*info)) ::raise(signal);
-    // If a memory access caused the signal, returning repeats the access. It faults again, and the
-    // default action now ends the process.
+    // If a memory access caused the signal, returning from the handler repeats the access. The
+    // access faults again, and this time the default action ends the process.
     return;
   }
   if ((before.sa_flags & SA_SIGINFO) == 0) return before.sa_handler(signal);
@@ -136,8 +137,8 @@ bool HandleBusErrors() {
   if (::sigaction(SIGBUS, nullptr, &before) != 0) return false;
   struct sigaction action {};
   action.sa_sigaction = OnBusError;
-  // Copy the signal mask and flags of the previous SIGBUS handler, so that it runs under the same
-  // conditions when we forward a signal to it.
+  // Give our SIGBUS handler the signal mask and flags of the previous handler. When we forward a
+  // signal, the previous handler then runs under the conditions that it expects.
   action.sa_mask = before.sa_mask;
   action.sa_flags = SA_SIGINFO | SA_ONSTACK |
                     (HasHandler(before) ? before.sa_flags & (SA_RESTART | SA_NODEFER) : SA_RESTART);
@@ -156,8 +157,8 @@ bool IsHeard() {
          (now.sa_flags & SA_SIGINFO) != 0 && now.sa_sigaction == OnBusError;
 }
 
-// How often each thread rechecks (with IsHeard) that our SIGBUS handler is still effective. The
-// unit is ticks of the CPU's time stamp counter, and the value corresponds to 13 to 33
+// The interval at which each thread calls IsHeard to check that a SIGBUS would still reach our
+// handler. The unit is ticks of the CPU's time stamp counter, and the value corresponds to 13 to 33
 // microseconds.
 constexpr std::uint64_t kTicksBetweenLooks = 1u << 16;
 

@@ -24,9 +24,10 @@
 
 namespace beachdb {
 
-// Copies `size` bytes at about the cost of memcpy. Either side may be in a mapped file. Returns
-// false if the copy failed, which leaves the bytes at `to` unspecified. The caller should then use
-// a system call, which also reports the reason for a failure.
+// Copies `size` bytes at about the cost of memcpy. The source or the destination may be in a
+// memory-mapped file. Returns false if the copy failed, and the bytes at `to` are then unspecified.
+// After a failure, the caller should read or write the file with a system call, which can report
+// the reason.
 [[nodiscard]] bool GuardedCopy(char* to, const char* from, std::size_t size);
 
 // Works like GuardedCopy, but uses a system call and so does not depend on signal handling. It is

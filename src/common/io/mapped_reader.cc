@@ -15,21 +15,23 @@
 namespace beachdb {
 namespace {
 
-// The minimum number of calls to Copy between two refreshes of the bitmap of cached pages. A
-// refresh (Look) costs up to 50 ns per page of the file. To spread that cost, the interval equals
-// the number of pages in the file if that is larger.
+// The minimum number of calls to Copy between two refreshes of the bitmap that records which pages
+// are in the page cache. A refresh costs up to 50 ns per page of the file, so large files are
+// refreshed less often. If the file has more pages than this constant, the number of pages is used
+// as the interval.
 constexpr std::size_t kLookEveryMin = 1024;
-// A call to Copy that finds an uncached page counts as this many calls toward the next refresh of
-// the bitmap of cached pages. After such a call, the caller reads the page with a system call. That
-// loads it into the page cache, so the bitmap becomes out of date sooner.
+// The bitmap of cached pages is refreshed after a certain number of calls to Copy. A call that
+// fails because a page is not cached counts as this many calls, so that the refresh comes sooner.
+// The reason is that the caller then loads the page with a system call, which makes the bitmap out
+// of date.
 constexpr std::int64_t kRefusal = 16;
 constexpr std::size_t kPagesInWord = 64;
 
 const int kPageBits = std::countr_zero(static_cast<std::size_t>(::sysconf(_SC_PAGESIZE)));
 
-// Returns true if mincore(2) reports accurately which pages of this file are cached. It does so
-// only if the user owns the file or may write to it. For other users, it reports every page as
-// cached.
+// Returns true if mincore(2) reports accurately which pages of this file are in the page cache.
+// mincore is accurate only if the user owns the file or may write to it. For other users, mincore
+// reports every page as cached.
 bool IsToldWhatIsCached(int fd) {
   struct stat info {};
   return (::fstat(fd, &info) == 0 && info.st_uid == ::geteuid()) ||
@@ -54,7 +56,7 @@ double MappedReader::Look() {
   until_look_.store(static_cast<std::int64_t>(std::max(pages_, kLookEveryMin)),
                     std::memory_order_relaxed);
   const std::span<const char> file = file_->bytes();
-  // If mincore fails, the vector stays zero and no page counts as cached.
+  // If mincore fails, `pages` stays filled with zeros, so no page is treated as cached.
   std::vector<unsigned char> pages(cached_.size() * kPagesInWord);
   ::mincore(const_cast<char*>(file.data()), file.size(), pages.data());
   double count = 0;

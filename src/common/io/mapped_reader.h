@@ -34,8 +34,8 @@ class MappedReader {
   // Fills `out` from `offset`. Returns false if the caller must read the range with a system call
   // instead.
   bool Copy(std::uint64_t offset, std::span<char> out);
-  // Asks the kernel which pages are cached and records the answer. Returns the cached fraction of
-  // the file.
+  // Asks the kernel which pages of the file are in the page cache, and stores the answer in
+  // `cached_`. Returns the fraction of the file that is cached.
   double Look();
 
  private:
@@ -44,8 +44,8 @@ class MappedReader {
 
   const std::unique_ptr<FileMapping> file_;
   const std::size_t pages_;
-  // A bitmap with one bit per page of the file. A bit is set if the page was in the page cache at
-  // the last call to Look.
+  // A bitmap with one bit per page of the file. A bit is set if the page was in the page cache when
+  // the method Look last asked the kernel.
   std::vector<std::atomic<std::uint64_t>> cached_;
   // The number of calls to Copy that remain until the bitmap `cached_` is refreshed. Concurrent
   // decrements may be lost, which only delays the refresh.

@@ -61,7 +61,8 @@ int OpenFlags(OpenMode mode) {
 
 // Returns true if kDirectAlignment satisfies the alignment that direct I/O requires on `fd`.
 // Kernels before 6.1 and many file systems do not report their requirement, and the function then
-// assumes true. If that turns out to be wrong, RetryBuffered switches the file to buffered I/O.
+// returns true. If an I/O call later fails because of its alignment, RetryBuffered switches the
+// file to buffered I/O.
 bool TakesDirectAlignment([[maybe_unused]] int fd) {
 #ifdef STATX_DIOALIGN
   struct statx info {};
@@ -214,9 +215,9 @@ Status PosixFile::WriteZeros(std::uint64_t offset, std::uint64_t size) {
   return WriteZeroPieces(offset, size);
 }
 
-// Writes the zeros with one system call per page. The kernel may cache the data of one large write
-// in a single large folio (a group of pages). ext4 then iterates over all blocks of that folio on
-// every later write to it, which makes small writes slow.
+// Writes the zeros with one system call per page, instead of with one large write. The kernel may
+// cache the data of a large write in a single large folio (a group of pages). Every later write to
+// that folio makes ext4 iterate over all of the folio's blocks, which slows down small writes.
 Status PosixFile::WriteZeroPieces(std::uint64_t offset, std::uint64_t size) {
   alignas(kZeroPiece) static constexpr std::array<char, kZeroPiece> kZeros{};
   const std::uint64_t end = offset + size;
@@ -228,9 +229,9 @@ Status PosixFile::WriteZeroPieces(std::uint64_t offset, std::uint64_t size) {
   return OkStatus();
 }
 
-// Starts the writeback without waiting for it. The SYNC_FILE_RANGE_WAIT flags are deliberately not
-// used. The kernel reports each write error only once, so waiting here could hide an error that
-// Sync must report.
+// Starts writing the range to the disk, but does not wait for the write to finish. The
+// SYNC_FILE_RANGE_WAIT flags are deliberately not used. The kernel reports each write error only
+// once, so waiting here could consume an error that Sync must report.
 Status PosixFile::StartWriteback(std::uint64_t offset, std::uint64_t size) {
   if (alignment_ != 1) return OkStatus();
   const int failed = ::sync_file_range(fd_, static_cast<off_t>(offset), static_cast<off_t>(size),
@@ -249,8 +250,8 @@ Status PosixFile::Sync() {
   return OkStatus();
 }
 
-// Linux has no fdatasync for a range of a file, so this method maps the range and calls msync,
-// which has the same effect.
+// Linux has no fdatasync for a byte range. This method gets the same effect by mapping the range
+// into memory and calling msync.
 Status PosixFile::SyncRange(std::uint64_t offset, std::uint64_t size) {
   void* p = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, fd_, static_cast<off_t>(offset));
   // If the file system does not support mmap, sync the whole file instead.
@@ -312,8 +313,9 @@ Result<std::span<char>> PosixFile::Map(std::uint64_t size) {
 // not track unwritten blocks, or if the call fails, the method returns `offset`, so the caller
 // skips nothing.
 std::uint64_t PosixFile::SkipUnwritten(std::uint64_t offset) {
-  // SEEK_DATA treats every cached page as data, and readahead may have cached unwritten pages. Drop
-  // the cached pages first. Dirty pages stay in the cache, so no written data is skipped.
+  // Drop the pages that follow `offset` from the page cache before calling lseek. SEEK_DATA treats
+  // every cached page as data, and readahead may have cached pages that were never written. The
+  // kernel does not drop dirty pages, so lseek still finds all written data.
   const auto from = static_cast<::off_t>(offset);
   ::posix_fadvise(fd_, from / kPageSize * kPageSize, kReadAheadMax, POSIX_FADV_DONTNEED);
   const ::off_t data = ::lseek(fd_, from, SEEK_DATA);
@@ -349,9 +351,9 @@ void PosixFile::Prefetch(std::uint64_t offset, std::uint64_t size) {
   ::posix_fadvise(fd_, static_cast<off_t>(offset), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
 }
 
-// Loads the range into the page cache by mapping it and populating the mapping. Unlike
-// posix_fadvise, this lets the kernel use huge pages if the file system supports them. That takes a
-// tenth of the CPU time and also makes later reads cheaper.
+// Loads the range into the page cache by mapping the range and populating the mapping. Unlike
+// posix_fadvise, this method lets the kernel use huge pages if the file system supports them. With
+// huge pages, loading takes a tenth of the CPU time, and later reads are cheaper too.
 void PosixFile::Fetch(std::uint64_t offset, std::uint64_t size) {
   if (alignment_ != 1) return;
   // The value of MADV_POPULATE_READ, which Linux has had since 5.14. That advice loads the pages of

@@ -50,9 +50,10 @@ std::string HolderOf(int fd) {
   return EscapeBytes(line.substr(0, line.find('\n')), 200);
 }
 
-// Returns true if we may overwrite the file with a description of this process. That is the case if
-// the file is empty, holds only zeros, or starts with "pid " as our lock files do. Any other file
-// may belong to another program, so it is locked but its contents are left unchanged.
+// Returns true if it is safe to overwrite the lock file with a description of this process.
+// Overwriting is safe if the file is empty, holds only zeros, or starts with "pid " as our lock
+// files do. Any other file may belong to another program, so we lock that file but leave its
+// contents unchanged.
 bool TakesNames(int fd) {
   constexpr std::string_view kBegin = "pid ";
   char front[kBegin.size()] = {};

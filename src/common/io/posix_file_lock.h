@@ -16,9 +16,9 @@
 
 namespace beachdb {
 
-// Releases the lock on `fd` and closes it. Closing alone is not enough, because the lock stays held
-// while any copy of the descriptor is open. A child process that was created without calling
-// fork(2), and so ran no fork handlers, may have such a copy.
+// Releases the lock on `fd` and closes `fd`. Closing alone is not enough, because the lock stays
+// held while any copy of the descriptor is open. Our fork handler normally closes such copies in
+// child processes, but the handler does not run if a child is created without fork(2).
 void UnlockAndClose(int fd);
 
 class PosixFileLock final : public FileLock {

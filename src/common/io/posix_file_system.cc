@@ -70,8 +70,8 @@ class RealFileSystem final : public FileSystem {
   Result<std::shared_ptr<FileSystem>> Enter(const std::string& directory) override {
     const std::string named = directory.empty() ? "." : directory;
     const PosixPath path = At(named);
-    // Open the directory with O_PATH, which needs no permission to list it. Permission to access
-    // the files in it is enough.
+    // Open the directory with O_PATH, which works even if the user may not list the directory. The
+    // user only needs permission to access the files inside it.
     const int fd = OpenDescriptor(path, O_PATH | O_DIRECTORY);
     if (fd >= 0) return std::shared_ptr<FileSystem>(new RealFileSystem(fd, directory));
     const int error_number = errno;
@@ -256,8 +256,8 @@ class RealFileSystem final : public FileSystem {
     return PosixError("mkdir " + path, error_number);
   }
 
-  // If Enter created this object, this is the open descriptor of the entered directory, whose path
-  // is `prefix_`. Otherwise it is -1.
+  // The open descriptor of the directory that was passed to the method Enter, or -1 if Enter did
+  // not create this object. `prefix_` is the path of that directory.
   const int entered_ = -1;
   const std::string prefix_;
 };

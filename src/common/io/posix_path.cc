@@ -39,8 +39,8 @@ int OpenDescriptor(const PosixPath& path, int flags) {
   const int fd = OpenOnce(path, flags | O_CLOEXEC | O_NONBLOCK);
   if (fd >= 0 || errno != EWOULDBLOCK) return fd;
   // EWOULDBLOCK means that another process, such as a file server, holds a lease on the file (see
-  // fcntl(2)). The kernel has now asked that process to release it. If this is a regular file, open
-  // it again without O_NONBLOCK, which waits for the release.
+  // fcntl(2)). The kernel has now asked that process to release the lease. If the path is a regular
+  // file, repeat the open without O_NONBLOCK, so that the call waits until the lease is released.
   struct stat info {};
   if (::fstatat(path.directory, path.path, &info, 0) != 0 || !S_ISREG(info.st_mode)) {
     errno = EWOULDBLOCK;

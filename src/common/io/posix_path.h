@@ -9,7 +9,8 @@
 
 namespace beachdb {
 
-// A PosixPath points into the string that it was created from, which must outlive it.
+// A PosixPath points into the string that was passed to its constructor, so the string must outlive
+// the PosixPath.
 struct PosixPath {
   // Resolves `name` in the usual way, relative to the working directory.
   PosixPath(const std::string& name) : path(name.c_str()), whole(name) {}  // NOLINT(*-explicit-*)
@@ -24,8 +25,9 @@ struct PosixPath {
 };
 
 // Opens `path` like openat(2) and returns the descriptor, or -1 with errno set. The descriptor is
-// close-on-exec and is never 0, 1 or 2. The call is retried after EINTR. It also sets O_NONBLOCK,
-// which has no effect on I/O to regular files but prevents blocking if the path is a named pipe.
+// close-on-exec and is never 0, 1 or 2. The open is retried after EINTR. The function adds
+// O_NONBLOCK to `flags`, so that opening a named pipe does not block. That flag has no effect on
+// I/O to regular files.
 int OpenDescriptor(const PosixPath& path, int flags);
 
 }  // namespace beachdb

@@ -50,8 +50,9 @@ void KeepPrivate(int fd) {
   ours[word].fetch_or(BitOf(fd));
 }
 
-// Unregisters `fd` and closes it. It must be unregistered first, because another thread may get the
-// same descriptor number immediately after the close.
+// Removes `fd` from the set of descriptors that are closed in forked children, and then closes
+// `fd`. The order matters, because another thread may get the same descriptor number immediately
+// after the close.
 void ClosePrivate(int fd) {
   if (WordOf(fd) < kWords) ours[WordOf(fd)].fetch_and(~BitOf(fd));
   ::close(fd);

@@ -33,8 +33,8 @@ void ReadRing::Open() {
   const StreamGuard guard;
   open_ = io_uring_queue_init(kDepth, &ring_, kFlags) == 0 ||
           io_uring_queue_init(kDepth, &ring_, 0) == 0;
-  // Keep the ring's queues, which are shared memory, from being mapped in forked children. If a
-  // child used the ring by mistake, it would then crash instead of mixing its reads with the
+  // Prevent forked children from inheriting the shared memory that holds the io_uring queues. A
+  // child that uses the ring by mistake then crashes, instead of mixing its reads with the
   // parent's.
   if (open_ && io_uring_ring_dontfork(&ring_) != 0) Close();
 }
@@ -58,8 +58,8 @@ void ReadRing::Run(std::span<Read> reads) {
   const auto wanted = static_cast<unsigned>(reads.size());
   const int started = io_uring_submit_and_wait(&ring_, wanted);
   for (int i = 0; i < started; ++i) WaitForOne();
-  // Close the ring if the kernel did not accept all of the reads. The remaining reads are still in
-  // the submission queue, and the next call would submit them by mistake.
+  // Close the io_uring instance if the kernel did not accept all of the reads. The remaining reads
+  // are still in the submission queue, and the next call to Run would submit them by mistake.
   if (started != static_cast<int>(wanted)) Close();
 }
 
@@ -69,8 +69,9 @@ void ReadRing::WaitForOne() {
   do {
     result = io_uring_wait_cqe(&ring_, &completion);
   } while (result == -EINTR);
-  // Abort if waiting has failed. The read may still be in progress, so after a return the kernel
-  // could write to a buffer that the caller has freed.
+  // Abort the process if waiting for the read has failed. The read may still be in progress. If
+  // this function returned, the caller might free the buffer while the kernel is still writing to
+  // it.
   CHECK(result == 0);
   auto* read = static_cast<Read*>(io_uring_cqe_get_data(completion));
   if (completion->res > 0) read->done = static_cast<std::size_t>(completion->res);

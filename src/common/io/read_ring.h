@@ -40,9 +40,9 @@ class ReadRing {
   ReadRing(const ReadRing&) = delete;
   ReadRing& operator=(const ReadRing&) = delete;
 
-  // Submits `reads` and returns when none of them is still in progress. Each read may be complete,
-  // partial or not started. A failure may close the ring, so call OfThread again before the next
-  // Run.
+  // Submits `reads` and returns when none of them is still in progress. On return, each read may be
+  // complete, partial or not started. A failure may close this io_uring instance, so get the ring
+  // from OfThread again before each call to Run.
   // REQUIRES: there are at most kDepth reads.
   void Run(std::span<Read> reads);
 

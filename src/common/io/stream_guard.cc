@@ -8,9 +8,9 @@
 namespace beachdb {
 namespace {
 
-// Returns whether the standard stream `stream` (0, 1 or 2) is open. Another StreamGuard may have
-// temporarily filled that number with an O_PATH descriptor. The stream then counts as closed,
-// because that descriptor will be closed shortly.
+// Returns whether the standard stream `stream` (0, 1 or 2) is open. An O_PATH descriptor with that
+// number does not count as open. Such a descriptor is only a placeholder that another StreamGuard
+// has opened and will close shortly.
 bool IsOpen(int stream) {
   const int flags = ::fcntl(stream, F_GETFL);
   return flags >= 0 && (flags & O_PATH) == 0;
@@ -34,7 +34,8 @@ StreamGuard::StreamGuard() {
 }
 
 StreamGuard::~StreamGuard() {
-  // Preserve errno, because the caller may still need it from its open call.
+  // Preserve errno, because the caller may still need the error of the open(2) call that it has
+  // just made.
   const int error = errno;
   while (count_ > 0) ::close(held_[--count_]);
   errno = error;

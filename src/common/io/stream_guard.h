@@ -31,18 +31,18 @@ class StreamGuard {
  private:
   static constexpr std::size_t kStreams = 3;
 
-  // Holds a process-wide mutex while this guard occupies the free descriptor numbers below 3.
-  // Without the mutex, one guard could release such a number just as another thread opens a file,
-  // and the file would get that number.
+  // A lock on a process-wide mutex, held while this StreamGuard keeps placeholder descriptors in
+  // the free numbers below 3. Without the mutex, one StreamGuard could close a placeholder just as
+  // another thread opens a file. That file would then get the placeholder's number.
   std::unique_lock<std::mutex> alone_;
   std::array<int, kStreams> held_{};
   std::size_t count_ = 0;
 };
 
-// If `fd` is 0, 1 or 2, moves it to a higher number. Returns the resulting descriptor. This handles
-// a race that StreamGuard cannot prevent. The C library may briefly use one of these numbers for a
-// file of its own, so that the guard sees it as taken, and then close the file just before our
-// open.
+// If `fd` is 0, 1 or 2, moves the descriptor to a higher number. Returns the resulting descriptor.
+// This function handles a race that StreamGuard cannot prevent. The C library may briefly open a
+// file of its own under one of these numbers, so StreamGuard sees the number as taken. If the C
+// library closes its file just before we open ours, our file gets that number.
 int AboveStreams(int fd);
 
 }  // namespace beachdb

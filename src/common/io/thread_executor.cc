@@ -30,10 +30,10 @@ namespace {
 // Returns the amount to add to the nice value of the threads that run the tasks of `lane`.
 //
 // The threads that prepare WAL files or load tables into the page cache keep normal priority,
-// because user operations wait for them. Compaction threads keep it too, because read performance
-// may come to depend on any compaction, and a thread cannot raise its priority again after lowering
-// it. Flushes can run at a lower priority. If they fall behind, writers are delayed, which frees
-// the CPU for the flushes.
+// because user operations wait for them. Compaction threads also keep normal priority. Any
+// compaction may become urgent for read performance, and a thread cannot raise its priority again
+// after lowering it. Flushes can run at a lower priority. If flushes fall behind, the engine delays
+// the writers, and that frees the CPU for the flushes.
 int NiceOf(Lane lane) {
   switch (lane) {
     case Lane::kLog:
@@ -49,8 +49,8 @@ int NiceOf(Lane lane) {
   __builtin_unreachable();
 }
 
-// Lowers the calling thread's priority for `lane`. A failure is ignored, because it affects only
-// performance.
+// Lowers the calling thread's priority by the amount that NiceOf specifies for the task queue
+// `lane`. A failure is ignored, because it affects only performance.
 void GiveWay(Lane lane) {
   if (NiceOf(lane) == 0) return;
   errno = 0;
@@ -65,8 +65,8 @@ void CpuRelax() {
 #endif
 }
 
-// Returns the maximum number of threads for `lane`. It is not used for Lane::kCompact, whose number
-// of threads is configurable.
+// Returns the maximum number of threads for the task queue `lane`. The function is not used for
+// Lane::kCompact, whose number of threads is configurable.
 int ThreadsOf(Lane lane) { return lane == Lane::kLoad ? kLoadThreads : 1; }
 
 const char* NameOf(Lane lane) {
@@ -87,9 +87,10 @@ const char* NameOf(Lane lane) {
   __builtin_unreachable();
 }
 
-// Blocks signals in the calling thread for a scope, so that threads started in that scope inherit
-// the blocked mask. Signals then go to the application's own threads, and its handlers never run on
-// our stacks. Signals caused by the thread's own faults, and the profiling signal, stay unblocked.
+// Blocks signals in the calling thread for the duration of a scope, so that threads started in that
+// scope inherit the signal mask. Signals are then delivered to the application's own threads, and
+// the application's handlers never run on our threads. Signals caused by a thread's own faults, and
+// the profiling signal, stay unblocked.
 class WithoutSignals {
  public:
   WithoutSignals() {
@@ -130,7 +131,8 @@ class ThreadExecutor final : public Executor {
     for (std::thread& thread : threads) thread.join();
   }
 
-  // Starts the thread of Lane::kLog, which must always exist. Call this method before any other.
+  // Starts the thread that prepares WAL files (Lane::kLog). That thread must always exist, so call
+  // this method before any other.
   Status Start() {
     MutexLock lock(mu_);
     const int error = StartThread(Lane::kLog);
@@ -144,8 +146,8 @@ class ThreadExecutor final : public Executor {
     LaneQueue& queue = QueueOf(lane);
     queue.tasks.push_back(std::move(task));
     ++unfinished_;
-    // Start another thread if there are more queued tasks than idle threads. A failure can be
-    // ignored, because an existing thread then runs the task.
+    // Start another thread if there are more queued tasks than idle threads. If no thread can be
+    // started, an existing thread runs the task later, so the error is ignored.
     if (queue.tasks.size() > queue.idle && !stopping_) StartThread(lane);
     (queue.threads > 0 ? queue : QueueOf(Lane::kLog)).changed.NotifyAll();
   }
@@ -183,7 +185,7 @@ class ThreadExecutor final : public Executor {
     std::deque<std::function<void()>> tasks;
     CondVar changed;
     int threads = 0;
-    std::size_t idle = 0;  // number of this lane's threads that are waiting for work
+    std::size_t idle = 0;  // number of this queue's threads that are waiting for work
   };
 
   LaneQueue& QueueOf(Lane lane) REQUIRES(mu_) { return lanes_[static_cast<std::size_t>(lane)]; }
@@ -192,8 +194,9 @@ class ThreadExecutor final : public Executor {
     for (LaneQueue& lane : lanes_) lane.changed.NotifyAll();
   }
 
-  // Starts another thread for `lane` unless the lane is at its limit. Returns 0 or an errno value.
-  // It must not throw, because Schedule has already queued the task.
+  // Starts another thread for the task queue `lane`, unless the queue already has its maximum
+  // number of threads. Returns 0 or an errno value. This method must not throw, because its caller
+  // Schedule has already queued the task.
   int StartThread(Lane lane) noexcept REQUIRES(mu_) {
     const int most = lane == Lane::kCompact ? compaction_threads_ : ThreadsOf(lane);
     int& count = QueueOf(lane).threads;
@@ -209,8 +212,8 @@ class ThreadExecutor final : public Executor {
     // Thread names fit in std::string's inline buffer, so building the name cannot throw.
     std::string name = NameOf(lane);
     if (name.back() == '-') name += std::to_string(count);
-    // pthread_setname_np opens a file in /proc. The guard keeps that file from getting descriptor
-    // 0, 1 or 2.
+    // pthread_setname_np opens a file in /proc. The StreamGuard keeps that file from getting
+    // descriptor 0, 1 or 2.
     const StreamGuard guard;
     ::pthread_setname_np(threads_.back().native_handle(), name.c_str());
     ++count;
@@ -241,8 +244,8 @@ class ThreadExecutor final : public Executor {
     if (--unfinished_ == 0 && stopping_) WakeThreads();
   }
 
-  // The main loop of a worker thread. During shutdown, the thread exits only when all lanes are
-  // idle, because a running task may schedule another one.
+  // The main loop of a worker thread. During shutdown, the thread exits only when no task is queued
+  // or running on any thread, because a running task may schedule another task.
   void Work(Lane lane) {
     GiveWay(lane);
     MutexLock lock(mu_);
@@ -265,7 +268,8 @@ class ThreadExecutor final : public Executor {
       {
         MutexUnlock unlock(mu_);
         task();
-        // Destroy the objects that the task has captured before the task counts as finished.
+        // Destroy the task's closure, including all captured objects, before counting the task as
+        // finished.
         task = nullptr;
       }
       if (--unfinished_ == 0 && stopping_) WakeThreads();
@@ -274,21 +278,23 @@ class ThreadExecutor final : public Executor {
 
   WordSleepers sleepers_;
 
-  // The number of times that WaitWhile yields the CPU before it sleeps. A writer that sleeps during
-  // a group commit must be woken up, and by the time it runs, the next group has already started.
-  // Yielding keeps the writer runnable, and gives the CPU to the thread that it is waiting for. The
-  // value was chosen by benchmarking values from 0 to 500.
+  // The number of times that WaitWhile yields the CPU before it puts the thread to sleep. Sleeping
+  // is costly for a writer in a group commit, because the next group has already started by the
+  // time the writer wakes up. Yielding keeps the writer runnable, and still gives the CPU to the
+  // thread that the writer is waiting for. The value was chosen by benchmarking values from 0 to
+  // 500.
   static constexpr int kYields = 20;
 
-  // The number of iterations for which WaitWhile spins before it yields or sleeps. They take about
-  // 2 microseconds, which is enough for a nearly finished commit to complete. It is 0 on a single
-  // core, where spinning would only delay the thread that is being waited for.
+  // The number of iterations for which WaitWhile spins before it yields or sleeps. The spinning
+  // takes about 2 microseconds, which is enough for a nearly finished commit to complete. On a
+  // single core the value is 0, because spinning would only take the CPU away from the thread that
+  // we are waiting for.
   const int spins_ = std::thread::hardware_concurrency() > 1 ? 50 : 0;
 
   const int compaction_threads_;
   Mutex mu_;
   std::array<LaneQueue, kLanes> lanes_ GUARDED_BY(mu_);
-  std::size_t unfinished_ GUARDED_BY(mu_) = 0;  // queued and running tasks in all lanes
+  std::size_t unfinished_ GUARDED_BY(mu_) = 0;  // queued and running tasks in all task queues
   bool stopping_ GUARDED_BY(mu_) = false;
   // The callback of the timer that SetAlarm has set, or an empty function if no timer is set.
   std::function<void()> alarm_ GUARDED_BY(mu_);

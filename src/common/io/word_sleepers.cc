@@ -31,9 +31,10 @@ void WordSleepers::SleepWhile(const std::atomic<std::uint32_t>& word, std::uint3
   sleepers.fetch_sub(1, std::memory_order_relaxed);
 }
 
-// Skips the futex system call if no thread is waiting. The waiter count is read with fetch_add(0),
-// which orders the read after the caller's store to `word`. So no wake-up is lost: either this
-// function sees the waiter in the count, or the waiter sees the new value of `word`.
+// Wakes the threads that wait on `word`, but skips the futex system call if there are none. The
+// number of waiters is read with fetch_add(0), which orders the read after the caller's store to
+// `word`. As a result, no wake-up is lost. Either this function sees the waiter, or the waiter sees
+// the new value of `word`.
 void WordSleepers::WakeAll(const std::atomic<std::uint32_t>& word) {
   if (SleepersOf(word).fetch_add(0, std::memory_order_seq_cst) == 0) return;
   Wake(word);

@@ -27,9 +27,9 @@ class WordSleepers {
   };
   static constexpr std::size_t kCounts = 16;
 
-  // Returns the counter of the threads that are waiting on `word`. The counter is chosen by a hash
-  // of the address, so several words may share one. At worst, that causes an unnecessary system
-  // call.
+  // Returns the counter of the threads that are waiting on `word`. A hash of the address of `word`
+  // selects the counter, so several futex words may share one counter. At worst, the sharing causes
+  // an unnecessary system call.
   SharedAtomic<std::uint32_t>& SleepersOf(const std::atomic<std::uint32_t>& word) {
     const auto address = reinterpret_cast<std::uintptr_t>(&word);
     return sleepers_[(address >> 6 ^ address >> 2) % kCounts].count;

@@ -1,7 +1,8 @@
 // The interface through which servers and clients use sockets, threads and the clock. All network
 // I/O and all waiting go through it, so the simulation can replace the real network.
 //
-// Network and Poller::Wake are thread-safe. Only one thread at a time may use anything else.
+// Network and Poller::Wake are thread-safe. Every other object declared in this file may be used by
+// only one thread at a time.
 //
 // Failures are returned as kIoError with the operating system's reason. kShutDown means that the
 // peer has closed its side of the connection.
@@ -42,14 +43,13 @@ class Stream {
 
   virtual int descriptor() const = 0;
   virtual std::string peer() const = 0;
-  // Returns the address of this end, or an empty string if it has none.
+  // Returns the local address of the connection, or an empty string if there is none.
   virtual std::string local() const { return {}; }
   // Returns true while the TLS handshake is in progress. During that time, each call to Read
   // continues the handshake and may use much CPU time, and the caller must not call Write.
   virtual bool shaking_hands() const { return false; }
-  // Returns true if the TLS handshake has data to send and is waiting for the socket to become
-  // writable. The caller must then call Read, which continues the handshake, once the socket is
-  // writable.
+  // Returns true if the TLS handshake has data to send but the socket is not writable yet. Once the
+  // socket becomes writable, the caller must call Read to continue the handshake.
   virtual bool handshake_wants_to_write() const { return false; }
   // Checks the client's TLS certificate against the certificate authorities (CAs) that the server
   // currently trusts. Returns an error with the reason if the certificate is not trusted. The
@@ -66,8 +66,8 @@ class Listener {
   // Returns the next pending connection, or nullptr if there is none.
   virtual Result<std::unique_ptr<Stream>> Accept() = 0;
   virtual int descriptor() const = 0;
-  // Returns the address that this listener is bound to. If port 0 was requested, it has the port
-  // that the system assigned.
+  // Returns the address that this listener is bound to. If port 0 was requested, the address
+  // contains the port that the system assigned.
   virtual const Address& address() const = 0;
 };
 
@@ -77,8 +77,9 @@ struct Interest {
   friend bool operator==(Interest, Interest) = default;
 };
 
-// Reports which descriptors are ready. A poller is level-triggered, so it reports a descriptor for
-// as long as it stays ready. A descriptor with an error counts as both readable and writable.
+// Reports which file descriptors are ready for I/O. A poller is level-triggered, so it keeps
+// reporting a descriptor for as long as the descriptor stays ready. A descriptor with an error
+// counts as both readable and writable.
 class Poller {
  public:
   struct Ready {
@@ -88,7 +89,7 @@ class Poller {
 
   virtual ~Poller() = default;
   // Sets the events to wait for on `descriptor`, replacing any earlier setting. When the descriptor
-  // is ready, Wait identifies it by returning `tag`.
+  // is ready, Wait reports `tag` to identify the descriptor.
   virtual Status Watch(int descriptor, std::uint64_t tag, Interest interest) = 0;
   // Waits until a descriptor is ready, Wake is called or `nanos` have passed, and may also return
   // earlier. Returns the ready descriptors, which stay valid until the next call.
@@ -106,7 +107,7 @@ class Network {
   virtual ~Network() = default;
 
   // Starts listening on `address`. Port 0 selects any free port. Returns kBusy if the address is in
-  // use, and kNotSupported if this machine does not have the address.
+  // use, and kNotSupported if the address does not belong to this machine.
   virtual Result<std::unique_ptr<Listener>> Listen(const Address& address) = 0;
   virtual Result<std::unique_ptr<Stream>> Connect(const Address& address, std::uint64_t nanos) = 0;
   virtual Result<std::unique_ptr<Poller>> NewPoller() = 0;

@@ -193,8 +193,8 @@ class PosixListener final : public Listener {
 class Epoll final : public Poller {
  public:
   Status Open() {
-    // Register the eventfd that Wake writes to. It is edge-triggered, so every write causes a
-    // wake-up, and its counter never has to be read and reset.
+    // Register the eventfd that Wake writes to, in edge-triggered mode. Every write to the eventfd
+    // then causes a wake-up, so we never have to read the eventfd to reset its counter.
     epoll_event event{.events = EPOLLIN | EPOLLET, .data = {.u64 = kWakeTag}};
     if (epoll_.get() < 0 || wake_.get() < 0 ||
         ::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, wake_.get(), &event) != 0) {
@@ -220,8 +220,8 @@ class Epoll final : public Poller {
   std::span<const Ready> Wait(std::uint64_t nanos) override {
     std::array<epoll_event, kEventsMax> events;
     int count = -1;
-    // Timeouts below a millisecond need epoll_pwait2, which Linux has since 5.11. Older kernels
-    // fall back to epoll_wait, and wait a full millisecond.
+    // Timeouts below a millisecond need epoll_pwait2, which is available since Linux 5.11. On older
+    // kernels, the code falls back to epoll_wait and waits a full millisecond.
     if (nanos > 0 && nanos < 1'000'000) {
       const timespec exactly{.tv_nsec = static_cast<long>(nanos)};
       count = ::epoll_pwait2(epoll_.get(), events.data(), kEventsMax, &exactly, nullptr);
@@ -239,9 +239,9 @@ class Epoll final : public Poller {
   void Wake() override { ::eventfd_write(wake_.get(), 1); }
 
  private:
-  // The maximum number of events that one call to Wait returns. It is small, so that the server
-  // sends the first replies early. Those clients can then proceed while the server reads the
-  // remaining requests.
+  // The maximum number of events that one call to Wait returns. The limit is small so that the
+  // server replies to the first few clients early. Those clients can then continue while the server
+  // reads the requests of other clients.
   static constexpr int kEventsMax = 16;
   static constexpr std::uint64_t kWakeTag = UINT64_MAX;
 

@@ -13,14 +13,16 @@
 
 namespace beachdb::net {
 
-// Holds the current OpenSSL context, which a reload can replace. This class is thread-safe.
+// Holds the current OpenSSL context, which is replaced when the certificates are reloaded. This
+// class is thread-safe.
 class TlsCredentials {
  public:
   explicit TlsCredentials(std::shared_ptr<SSL_CTX> context) : context_(std::move(context)) {}
 
-  // Returns a version number that increases whenever Set replaces the context. Read the number
-  // before calling Get. If Set runs between the two calls, the saved number is then out of date,
-  // and the next check notices the change.
+  // Returns a version number that increases whenever Set replaces the OpenSSL context. Callers
+  // compare it with a saved number to detect a replacement. Call this method before Get, not after.
+  // If Set runs between the two calls, the saved number is then the old one, so the replacement is
+  // still detected later.
   std::uint64_t generation() const { return generation_.load(); }
   std::shared_ptr<SSL_CTX> Get() const EXCLUDES(mu_) {
     MutexLock lock(mu_);
@@ -88,9 +90,9 @@ bool IsIpAddress(const std::string& host) {
   return host.find(':') != std::string::npos || ::inet_pton(AF_INET, host.c_str(), &number) == 1;
 }
 
-// Verifies the certificate that the client sent in the completed handshake of `ssl`. Returns an
-// error unless the certificate authorities of `context` trust it, or `context` requires no
-// certificate and the client sent none.
+// Verifies the certificate that the client sent in the completed handshake of `ssl`. Returns OK if
+// the certificate authorities of `context` trust the certificate. Also returns OK if the client
+// sent no certificate and `context` does not require one. Returns an error in all other cases.
 Status VerifyClient(const SSL* ssl, const SSL_CTX* context) {
   X509* const certificate = SSL_get0_peer_certificate(ssl);
   if (certificate == nullptr) {
@@ -130,8 +132,8 @@ class TlsStream final : public Stream {
     SSL_set_bio(stream->ssl(), bio, bio);
     return stream;
   }
-  // Sends close_notify if that is possible without blocking, so that the peer can distinguish a
-  // clean close from a truncation.
+  // Sends the TLS close_notify alert if that is possible without blocking. The alert lets the peer
+  // distinguish a clean close from a truncated connection.
   ~TlsStream() override { SendCloseNotify(); }
 
   SSL* ssl() const { return ssl_.get(); }
@@ -190,8 +192,8 @@ class TlsStream final : public Stream {
     const int size =
         ASN1_STRING_to_UTF8(&utf8, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)));
     if (size < 0) {
-      // The name cannot be converted to UTF-8, so it cannot match any user. Discard OpenSSL's error
-      // and return no name.
+      // The certificate's common name cannot be converted to UTF-8, so it cannot match any user
+      // name. Discard OpenSSL's error and return an empty name.
       ERR_clear_error();
       return {};
     }
@@ -266,11 +268,12 @@ class TlsStream final : public Stream {
   std::unique_ptr<Stream> plain_;
   std::unique_ptr<SSL, decltype(&SSL_free)> ssl_{nullptr, SSL_free};
   std::shared_ptr<TlsCredentials> credentials_;
-  // The version of the certificate authorities (see TlsCredentials::generation) against which the
-  // peer was last verified. peer_verdict_ holds the result.
+  // The version number that the trusted certificate authorities had when the peer's certificate was
+  // last verified (see TlsCredentials::generation). peer_verdict_ caches the result of that
+  // verification.
   std::uint64_t checked_generation_ = kUnchecked;
   Status peer_verdict_;
-  // True after a fatal TLS error, after which OpenSSL forbids calling SSL_shutdown.
+  // True once a fatal TLS error has occurred. OpenSSL then forbids calling SSL_shutdown.
   bool broken_ = false;
   bool has_read_ = false;
   Status failure_;  // the most recent error of the underlying stream
@@ -309,8 +312,9 @@ Result<std::unique_ptr<Stream>> TlsContext::Connect(std::unique_ptr<Stream> plai
   if (host.empty() || SSL_set1_host(stream->ssl(), host.c_str()) != 1) {
     return Error(Code::kInvalidArgument, "TLS needs a host name or an IP address");
   }
-  // Send the host as the server name (SNI), unless it is an IP address, which RFC 6066 forbids.
-  // SSL_ctrl is called directly because OpenSSL's macro for this call contains a C-style cast.
+  // Send the host as the server name (SNI), unless the host is an IP address. RFC 6066 forbids IP
+  // addresses in SNI. SSL_ctrl is called directly because OpenSSL's macro for this call contains a
+  // C-style cast.
   std::string name = host;
   if (!IsIpAddress(host) && SSL_ctrl(stream->ssl(), SSL_CTRL_SET_TLSEXT_HOSTNAME,
                                      TLSEXT_NAMETYPE_host_name, name.data()) != 1) {

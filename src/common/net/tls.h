@@ -26,7 +26,8 @@ struct TlsFiles {
   std::string authority;
 };
 
-// Selects how a server that requires client certificates treats a client without a trusted one.
+// Selects what a server does if it requires client certificates and a client does not present a
+// trusted certificate.
 enum class UntrustedClient : std::uint8_t {
   kRefuse,  // The TLS handshake with an untrusted client fails.
   // The TLS handshake succeeds, but Stream::CheckPeer then returns an error that says why the

@@ -25,9 +25,9 @@ struct DiskImage {
 };
 
 enum class DiskOp : std::uint8_t {
-  kMark,  // changes nothing; marks a point in time for a test
-  // A write to a file. Writes through a memory mapping are recorded when the next call to the disk
-  // detects them.
+  kMark,  // a marker that a test adds to note a point in time; it changes nothing
+  // A write to a file. A write through a memory mapping is not recorded immediately. The simulated
+  // disk detects and records such a write during the next file system call.
   kWrite,
   kResize,  // a truncation or an allocation
   // The start of a file sync. The writes before this event become durable at the matching kSyncEnd
@@ -59,8 +59,10 @@ struct DiskEvent {
   // For kSyncData, it is the number of bytes synced, or 0 for the whole file. For kResize, it is
   // the new file size. For kSyncEnd, it is the journal index of the event that started the sync.
   std::uint64_t size = 0;
-  std::string data;    // the bytes of a kWrite; empty if they are all zero
-  std::string path;    // the path that the file was opened with, or that the operation names
+  std::string data;  // the bytes of a kWrite; empty if they are all zero
+  // The path that the operation names. For an operation on an open file, it is the path that the
+  // file was opened with.
+  std::string path;
   std::string target;  // the new path, for kRename and kLink
 
   // Returns a description such as "write /db/000004.wal 4096+113".
@@ -72,8 +74,8 @@ struct DiskJournal {
   std::vector<DiskEvent> events;
 };
 
-// Assigns a number to each distinct file of `image`. SimDisk and DiskHistory both use this
-// function, so that they agree on the file numbers in the journal.
+// Assigns a number, like an inode number, to each distinct file of `image`. SimDisk writes these
+// numbers into the journal and DiskHistory reads them, so both must use this function.
 std::map<const SparseBytes*, std::uint32_t> NumberFiles(const DiskImage& image);
 
 // Returns the directory that contains `path`, such as "/a" for "/a/b" and "/" for "/a".

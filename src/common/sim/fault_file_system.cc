@@ -53,8 +53,8 @@ std::string FileCall::ToString() const {
   return text;
 }
 
-// Wraps a File. Before it forwards a call, it lets the FaultFileSystem count the call and inject an
-// error.
+// Wraps a File. The FaultFileSystem sees each call first, so that it can count the call and inject
+// an error. If no error is injected, the call is forwarded to the wrapped File.
 class FaultFile final : public File {
  public:
   FaultFile(FaultFileSystem& fs, std::unique_ptr<File> base)

@@ -42,7 +42,7 @@
 namespace beachdb {
 
 enum class FileOp : std::uint8_t {
-  // The operations from here to kMap are methods of File.
+  // The operations from kRead through kMap correspond to methods of File.
   kRead,
   kWrite,
   kSync,
@@ -67,7 +67,7 @@ inline constexpr std::size_t kFileOpCount = static_cast<std::size_t>(FileOp::kFr
 // Returns the name of `op` for test messages, such as "write" or "sync".
 std::string_view FileOpName(FileOp op);
 
-// Records one call and its arguments.
+// Describes one file system call and its arguments.
 struct FileCall {
   FileOp op;
   std::string path;
@@ -76,8 +76,8 @@ struct FileCall {
   // For kRead, kWrite and a partial kSync, this is the length of the byte range. For kAllocate,
   // kTruncate and kMap, it is the requested size.
   std::uint64_t size = 0;
-  // True if FaultFileSystem made the call fail. An error from the wrapped file system does not set
-  // it.
+  // True if FaultFileSystem injected a failure into the call. The flag stays false if the wrapped
+  // file system itself returned an error.
   bool failed = false;
 
   // Returns a description without directory names, such as "write 000007.sst 4096+8192" or "rename
@@ -94,11 +94,12 @@ struct Fault {
   // string. For Rename and Link, either the old or the new name may match. An empty string matches
   // every file.
   std::string name;
-  std::uint64_t skip = 0;         // number of matching calls to let through first
+  std::uint64_t skip = 0;         // number of matching calls that succeed before the first failure
   std::uint64_t times = kAlways;  // number of matching calls that fail after the skipped ones
   Code code = Code::kIoError;     // the error code to return; kNoSpace simulates a full disk
   std::size_t partial_bytes = 0;  // number of bytes that a failing write still stores
-  // If true, a failing read returns `partial_bytes` bytes and no error, as if the file ended there.
+  // If true, the fault makes a read return only `partial_bytes` bytes instead of an error, as if
+  // the file ended there.
   bool short_read = false;
   // A callback that runs for each failed call, with no lock held. Tests use it to simulate how a
   // failed sync affects the page cache (see SimDisk::DropDirty).
@@ -112,8 +113,8 @@ class FaultFileSystem final : public FileSystem {
   // Inject adds a fault and returns an ID that can be passed to Remove.
   using FaultId = std::uint64_t;
   FaultId Inject(Fault fault) EXCLUDES(mu_);
-  // Sets a default callback that runs after each injected failure. It applies to faults that are
-  // injected from now on and do not set Fault::then themselves.
+  // Sets the default for Fault::then, the callback that runs after an injected failure. The default
+  // applies to faults that are injected after this call and have no callback of their own.
   void ByDefault(std::function<void(const FileCall&)> then) EXCLUDES(mu_);
   void Remove(FaultId id) EXCLUDES(mu_);
   // Restores normal operation. It removes all injected faults, and undoes Freeze and LimitSpace.
@@ -166,8 +167,8 @@ class FaultFileSystem final : public FileSystem {
  private:
   friend class FaultFile;
 
-  // Constructs the object that Enter returns. It forwards calls to `entered`, but shares the
-  // faults, the counters and the call log of `origin`.
+  // Constructs the FaultFileSystem that the method Enter returns. The new object forwards calls to
+  // `entered`, but shares the injected faults, the counters and the call log with `origin`.
   FaultFileSystem(FaultFileSystem& origin, std::shared_ptr<FileSystem> entered)
       : entered_(std::move(entered)), base_(*entered_), origin_(origin.origin_) {}
 
@@ -189,7 +190,8 @@ class FaultFileSystem final : public FileSystem {
   void GiveSpace(std::uint64_t bytes) EXCLUDES(mu_);
   Error NoSpaceError(const FileCall& call) EXCLUDES(mu_);
 
-  // Owns the wrapped file system if Enter created this object. It is nullptr otherwise.
+  // Owns the wrapped file system if this object was created by the method Enter. Otherwise the
+  // pointer is null.
   const std::shared_ptr<FileSystem> entered_;
   FileSystem& base_;
   FaultFileSystem& origin_;
@@ -197,8 +199,9 @@ class FaultFileSystem final : public FileSystem {
   std::vector<Active> faults_ GUARDED_BY(mu_);
   FaultId next_id_ GUARDED_BY(mu_) = 1;
   std::function<void(const FileCall&)> then_ GUARDED_BY(mu_);  // the default for Fault::then
-  // The number of modifying calls that may still succeed before all of them fail (see FreezeAfter).
-  // It is empty if there is no such limit.
+  // The number of modifying calls that may still succeed before the simulated crash (see
+  // FreezeAfter). After that, every modifying call fails. The value is nullopt if no crash has been
+  // requested.
   std::optional<std::uint64_t> changes_left_ GUARDED_BY(mu_);
   std::optional<std::uint64_t> space_left_ GUARDED_BY(mu_);
   std::array<std::uint64_t, kFileOpCount> counts_ GUARDED_BY(mu_){};

@@ -25,16 +25,16 @@ Range Touched(const DiskEvent& event, std::uint64_t size) {
   return {std::min(event.size, size), std::max(event.size, size)};
 }
 
-// Returns true if the sync event `sync` makes the write or resize `change` durable. A sync of a
-// byte range covers only the writes in that range. It covers every resize, because any sync writes
-// the file's metadata.
+// Returns true if the sync event `sync` makes `change` durable. `change` is a write or a resize. A
+// sync of a byte range makes only the writes in that range durable. Any sync makes a resize
+// durable, because every sync writes the file's metadata.
 bool Covers(const DiskEvent& sync, const DiskEvent& change) {
   if (sync.size == 0 || change.op == DiskOp::kResize) return true;
   const std::uint64_t end = sync.offset + sync.size;
   const std::uint64_t change_end = change.offset + change.size;
   if (change_end <= sync.offset || end <= change.offset) return false;
-  // The write overlaps the synced range, so it must be entirely inside it. The simulation does not
-  // support syncing part of a write.
+  // The simulation cannot sync only part of a write. Check that this write, which overlaps the
+  // synced range, is entirely inside that range.
   CHECK(sync.offset <= change.offset && change_end <= end);
   return true;
 }
@@ -48,10 +48,9 @@ void ApplyPart(SparseBytes& bytes, const DiskEvent& event, std::uint64_t begin, 
   }
 }
 
-// Returns the smallest range within [begin, end) that contains all bytes to which the write `event`
-// gives a new value. Only those bytes can be damaged by a torn write. The device always writes
-// whole sectors, so it cannot tell a byte that is rewritten with its old value from a byte that is
-// not written at all.
+// Returns the smallest range within [begin, end) that contains all bytes whose value the write
+// `event` changes. A torn write can damage only those bytes. The disk always writes whole sectors,
+// so rewriting a byte with its old value is the same as not writing that byte.
 Range Changed(const SparseBytes& bytes, const DiskEvent& event, std::uint64_t begin,
               std::uint64_t end) {
   std::string before(end - begin, '\0');
@@ -162,13 +161,14 @@ void DiskHistory::EndSync(const DiskEvent& begin, std::size_t begun_at) {
     }
     const DiskEvent& event = At(pending.event);
     Range fresh = Touched(event, file.durable.size());
-    // If the event is a truncation, treat everything beyond the new end of the file as changed. The
-    // code below then also discards the writes there that an earlier failed sync left behind.
+    // If the event is a truncation, treat everything beyond the new end of the file as changed. As
+    // a result, the code below discards any writes beyond the new end that are still pending from a
+    // failed sync.
     if (event.op == DiskOp::kResize && event.size <= file.durable.size()) fresh.end = UINT64_MAX;
     ApplyData(file.durable, event);
-    // A write whose sync failed stays in the pending list, because it may have reached the disk.
-    // Remove such writes if the change that just became durable overlaps them, so that a simulated
-    // power cut cannot bring their old data back.
+    // A write whose sync failed stays in the pending list, because the write may still have reached
+    // the disk. Remove such a write if the newly durable change overlaps it. Otherwise a simulated
+    // power cut could overwrite the durable data with the older write.
     std::erase_if(later, [&](const Pending& old) {
       const Range range = Touched(At(old.event), file.durable.size());
       return old.dropped && range.begin < fresh.end && fresh.begin < range.end;
@@ -273,8 +273,8 @@ SparseBytes DiskHistory::CompleteBySector(const FileState& file, std::uint64_t s
   const std::size_t count = file.pending.size();
   const std::uint64_t salt = random.Next();
   // Chooses at random how many of the unsynced writes had reached sector `index` when the power
-  // failed. For half of the sectors, the answer is forced to be all or none. With many unsynced
-  // writes, a uniform choice would rarely produce these two cases.
+  // failed. For half of the sectors, the function picks either all of the writes or none of them.
+  // If there are many unsynced writes, a uniform choice would rarely produce these two cases.
   const auto moment = [&](std::uint64_t index) -> std::size_t {
     Random mixed(salt ^ (index * 0x9e3779b97f4a7c15u));
     if (mixed.OneIn(2)) return mixed.OneIn(2) ? count : 0;
@@ -320,8 +320,8 @@ SparseBytes DiskHistory::CompleteTorn(const FileState& file, DataFate fate, Rand
     case DataFate::kTornNoise:
       bytes.Write(torn.begin, Noise(torn.end - torn.begin, random));
       break;
-    // For kTornOld, the sector has the new bytes up to the offset `cut`, and keeps its old bytes
-    // after that.
+    // Simulate a torn write (DataFate::kTornOld). The sector gets the new bytes up to the offset
+    // `cut`, and keeps its old bytes after that offset.
     default:
       ApplyPart(bytes, event, sector_begin, cut);
       break;
@@ -333,8 +333,8 @@ DiskHistory::Names DiskHistory::CompleteNames(NameFate fate, Random& random) con
   Names names = names_;
   const std::size_t prefix =
       fate == NameFate::kPrefix ? random.Uniform(pending_names_.size() + 1) : 0;
-  // The paths for which a directory change has been lost. All later changes to these paths are lost
-  // too.
+  // The paths for which the power cut has lost a directory change, such as a creation or a rename.
+  // All later changes to these paths must be lost too.
   std::set<std::string> lost;
   for (std::size_t i = 0; i < pending_names_.size(); ++i) {
     const DiskEvent& event = At(pending_names_[i]);

@@ -35,19 +35,20 @@ enum class DataFate : std::uint8_t {
   kLost,       // no unsynced data survives
   kKept,       // all unsynced data survives
   kSomeFiles,  // each file keeps either all or none of its unsynced data
-  // Each 512-byte sector keeps its unsynced writes up to a random point, which is chosen separately
-  // for each sector.
+  // Each 512-byte sector keeps the first N of its unsynced writes and loses the rest. N is chosen
+  // at random for each sector.
   kSectors,
-  // Each 4 KiB page keeps its unsynced writes up to a random point, like the sectors of kSectors.
+  // Each 4 KiB page keeps the first N of its unsynced writes and loses the rest. N is chosen at
+  // random for each page.
   kPages,
-  // The unsynced writes survive up to a random one, which is only partly written (torn). The rest
-  // of its range keeps the old bytes.
+  // One unsynced write is chosen at random and is torn, so only its first part reaches the disk.
+  // The rest of its range keeps the old bytes. Earlier writes survive, and later writes are lost.
   kTornOld,
-  // Works like kTornOld, but in the sector where the write is torn, the bytes that it would have
-  // changed become zeros.
+  // One unsynced write is torn, as with kTornOld. In addition, the sector where the write stopped
+  // is damaged: the bytes that the write would have changed there become zeros.
   kTornZeros,
-  // Works like kTornOld, but in the sector where the write is torn, the bytes that it would have
-  // changed become random.
+  // One unsynced write is torn, as with kTornOld. In addition, the sector where the write stopped
+  // is damaged: the bytes that the write would have changed there become random.
   kTornNoise,
   kReordered,  // the last unsynced write survives, and each earlier one may be lost
 };
@@ -55,7 +56,7 @@ enum class DataFate : std::uint8_t {
 enum class NameFate : std::uint8_t {
   kLost,
   kKept,
-  kPrefix,  // the unsynced directory changes survive up to a random point
+  kPrefix,  // the first N unsynced directory changes survive, for a random N
   kSubset,  // a random subset of the unsynced directory changes survives
 };
 
@@ -70,12 +71,12 @@ class DiskHistory {
  public:
   explicit DiskHistory(const DiskJournal& journal);
 
-  // Replays the journal up to, but not including, the event at index `event`. It cannot go
-  // backwards.
+  // Replays the journal up to, but not including, the event at index `event`. `event` must not be
+  // less than the current position.
   void AdvanceTo(std::size_t event);
   std::size_t position() const { return position_; }
-  // Returns true if all changes replayed so far are durable. A power cut at this point then leaves
-  // the same disk contents with every CutPolicy.
+  // Returns true if all changes replayed so far are durable. In that case, a power cut at this
+  // point loses nothing, regardless of the CutPolicy.
   bool settled() const;
 
   DiskImage Cut(const CutPolicy& policy, std::uint64_t seed) const;

@@ -47,9 +47,9 @@ class SimDisk final : public FileSystem {
   explicit SimDisk(const DiskImage& image);
   ~SimDisk() override;
 
-  // Adds a marker event to the journal and returns its index. A test can use the index to tell
-  // whether a simulated power cut comes before this moment, which it does if its index is less than
-  // or equal to the marker's.
+  // Adds a marker event to the journal and returns the marker's index. A test can compare this
+  // index with the journal index of a simulated power cut. If the power cut's index is less than or
+  // equal to the marker's index, the power failed before this call.
   std::uint64_t Mark() EXCLUDES(mu_);
   std::uint64_t event_count() const EXCLUDES(mu_);
   // Returns the journal of all operations so far. The journal is moved out, so the disk must not be
@@ -58,9 +58,9 @@ class SimDisk final : public FileSystem {
 
   // Simulates a power cut and a restart now. REQUIRES: no file is open and no lock is held.
   void CutPower(const CutPolicy& policy, std::uint64_t seed) EXCLUDES(mu_);
-  // DropDirty simulates a failed sync, after which the file's unsynced writes are never written
-  // back. With kStays, reads still return that data from the page cache. With kGone, reads return
-  // the durable contents.
+  // DropDirty simulates a failed sync, after which the file's unsynced writes are never written to
+  // the disk. With kStays, the unsynced data stays in the simulated page cache, so reads still
+  // return it. With kGone, reads return only the durable contents.
   enum class Dropped : std::uint8_t { kStays, kGone };
   void DropDirty(const std::string& path, Dropped how) EXCLUDES(mu_);
 
@@ -93,8 +93,8 @@ class SimDisk final : public FileSystem {
   InodeRef Find(const std::string& path) const REQUIRES(mu_);
   bool IsDirectory(const std::string& path) const REQUIRES(mu_);
   Status CheckParent(const std::string& operation, const std::string& path) const REQUIRES(mu_);
-  // Appends `event` to the journal and returns its index. It first records any new writes through
-  // memory mappings, so that the journal has them in the right order.
+  // Appends `event` to the journal and returns the event's index. Any new writes through memory
+  // mappings are appended first, so that the journal has all events in the right order.
   std::uint64_t Note(DiskEvent event) REQUIRES(mu_);
   void NoticeMappedStores() REQUIRES(mu_);
   void NoticeMappedStores(Inode& inode) REQUIRES(mu_);

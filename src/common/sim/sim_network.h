@@ -26,11 +26,12 @@ class SimNetwork final : public net::Network {
   // Creates a network for the simulation `world`, which must use Threads::kInterleaved.
   explicit SimNetwork(SimWorld& world) : world_(world), random_(world.Seed()) {}
 
-  // Makes each later write reset its connection with a probability of 1 in `writes`. Bytes that the
-  // peer has not read yet are then lost. Pass 0 to turn these failures off.
+  // Injects connection resets. After this call, each write resets its connection with a probability
+  // of 1 in `writes`. A reset loses the bytes that the peer has not read yet. Pass 0 to turn the
+  // resets off.
   void BreakOneIn(std::uint64_t writes) { break_one_in_ = writes; }
-  // Makes the next `times` connection accepts fail, as if the process had run out of file
-  // descriptors.
+  // Makes the next `times` attempts to accept a connection fail, as if the process had run out of
+  // file descriptors.
   void FailAccepts(int times) { failing_accepts_ = times; }
 
   Result<std::unique_ptr<net::Listener>> Listen(const net::Address& address) override;

@@ -18,13 +18,15 @@ namespace {
 thread_local SimScheduler* current = nullptr;
 
 constexpr std::uint64_t kSwitchOneIn[] = {1, 2, 3, 8, 32};
-// Each run picks one of these values, N, and then switches threads at about one in N lock or atomic
-// accesses (see Point). Such accesses are much more frequent than I/O calls, so the values are
-// larger than those of kSwitchOneIn. The last value practically disables these switches.
+// Each simulation run picks one value N from this list. The scheduler then switches threads at
+// about one in N mutex locks and atomic accesses. These operations are much more frequent than I/O
+// calls, so the values are larger than those for I/O in kSwitchOneIn. The last value practically
+// disables such switches.
 constexpr std::uint64_t kPointSwitchOneIn[] = {4, 16, 64, 256, 1u << 30};
 constexpr std::uint64_t kSpuriousOneIn = 64;
 constexpr std::uint64_t kTurns[] = {1, 1, 8, 64};
-// The threads get new random scheduling weights about once in this many scheduling decisions.
+// On average, the scheduler assigns new random weights to the threads once in this many scheduling
+// decisions. A thread with a higher weight is chosen to run more often.
 constexpr std::uint64_t kNewTurnsOneIn = 512;
 
 }  // namespace
@@ -44,9 +46,9 @@ void SimScheduler::Enter() {
   meeting_hook = this;
 }
 
-// Blocks until the scheduler lets the thread `self` run, which it signals by setting `self.baton`.
-// The acquire here pairs with the release in GiveBaton, so the thread sees all writes of the thread
-// that ran before it.
+// Blocks until the scheduler lets the thread `self` run. The scheduler signals that by setting
+// `self.baton`. The acquire here pairs with the release in GiveBaton, so `self` sees all writes of
+// the thread that ran previously.
 void SimScheduler::AwaitBaton(Thread& self) {
   while (self.baton.exchange(0, std::memory_order_acquire) == 0) {
     ::syscall(SYS_futex, &self.baton, FUTEX_WAIT_PRIVATE, 0, nullptr, nullptr, 0);
@@ -92,7 +94,8 @@ SimScheduler::ThreadId SimScheduler::Spawn(std::string name, std::function<void(
     AwaitBaton(self);
     Enter();
     run();
-    // Destroy the objects that the function has captured before marking the thread as done.
+    // Destroy the thread's closure, including all captured objects, before marking the thread as
+    // done.
     run = nullptr;
     self.done = true;
     current = nullptr;
@@ -140,8 +143,8 @@ void SimScheduler::Point() {
   if (!StoodStill() && random_.OneIn(point_switch_one_in_)) PassBaton();
 }
 
-// Lets other threads run while the caller spins. Threads that StandStillAt has paused are resumed
-// first, because the caller may be waiting for one of them.
+// Lets other threads run while the caller is in a spin loop. First resumes any thread that a test
+// has paused with StandStillAt, because the caller may be waiting for that thread.
 void SimScheduler::GiveWay() {
   EndStandstills();
   PassBaton();
@@ -240,8 +243,8 @@ std::size_t SimScheduler::PickNext() {
 }
 
 void SimScheduler::PassBaton() {
-  // Look up the calling thread before the switch. Once another thread runs, it may spawn threads
-  // and so reallocate threads_.
+  // Get the calling thread's entry in threads_ before switching to another thread. The other thread
+  // may spawn new threads, which can reallocate threads_.
   Thread& self = *threads_[running_];
   const std::size_t next = PickNext();
   if (next == running_) return;

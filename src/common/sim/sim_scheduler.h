@@ -65,9 +65,9 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   ThreadId Spawn(std::string name, std::function<void()> body);
   void Join(ThreadId thread);
 
-  // Blocks the calling thread until `reached` returns true. Any simulated thread may evaluate
-  // `reached`, so it must be cheap and must depend only on the actions of simulated threads. `what`
-  // describes the wait in a deadlock report.
+  // Blocks the calling thread until the predicate `reached` returns true. Any simulated thread may
+  // evaluate the predicate. The predicate must therefore be cheap, and must depend only on what
+  // simulated threads do. `what` describes the wait in a deadlock report.
   void WaitUntil(const char* what, Condition reached);
   // Works like CondVar::Wait, including occasional spurious wake-ups.
   void Wait(Mutex& mu, CondVar& cv) REQUIRES(mu);
@@ -86,8 +86,8 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   // the calling thread is not a simulated thread.
   static void Yield();
 
-  // Returns the simulated time in nanoseconds since the start. Time advances by a small step on
-  // each call, and when all threads sleep.
+  // Returns the simulated time in nanoseconds since the start of the simulation. Each call advances
+  // the time by a small step. The time also jumps forward when all threads are sleeping.
   std::uint64_t Now() { return now_ += kNanosPerLook; }
   std::uint64_t switches() const { return switches_; }
 
@@ -107,7 +107,8 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
     Condition reached;             // if blocked, the condition that unblocks the thread
     const void* object = nullptr;  // the mutex, condition variable or futex being waited for
     std::uint64_t wakes_at = 0;    // wake-up time; 0 if the thread is not sleeping
-    // True while StandStillAt keeps the thread paused, which lasts until no other thread can run.
+    // True while this thread is paused because a test called StandStillAt. The pause lasts until no
+    // other thread can run.
     bool still = false;
     bool done = false;
   };
@@ -127,8 +128,8 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   void GiveBaton(std::size_t next);
   std::uint64_t DrawTurns();
   bool CanGoOn(const Thread& thread) const;
-  // Pauses the running thread if it has reached the point at which StandStillAt asked to pause it.
-  // Returns true if the thread was paused.
+  // Pauses the running thread if a test has called StandStillAt to request a pause at the current
+  // point. Returns true if the thread was paused.
   bool StoodStill();
   // Resumes all threads that StandStillAt has paused. Returns whether there were any.
   bool EndStandstills();
@@ -142,24 +143,26 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
 
   const std::uint64_t seed_;
   Random random_;
-  // On average, one in this many calls to Yield (I/O operations) lets the scheduler switch threads.
+  // The scheduler may switch threads at one in this many I/O operations (calls to Yield), on
+  // average.
   const std::uint64_t switch_one_in_;
-  // On average, one in this many calls to Point (locks and atomic accesses) lets the scheduler
-  // switch threads.
+  // The scheduler may switch threads at one in this many mutex locks and atomic accesses (calls to
+  // Point), on average.
   const std::uint64_t point_switch_one_in_;
   const bool some_are_slow_;
   std::uint64_t now_ = 0;
   std::uint64_t switches_ = 0;
   std::string stops_;  // name of the thread that StandStillAt will pause
-  // The number of points at which the thread `stops_` could be switched out before StandStillAt
-  // pauses it. It is 0 if no pause is requested.
+  // A countdown to the pause that StandStillAt has requested for the thread named `stops_`. The
+  // count decreases each time that thread reaches a point where the scheduler may switch threads.
+  // The value is 0 if no pause is requested.
   std::uint64_t stops_in_ = 0;
   std::uint64_t standstills_ = 0;
 
   std::vector<std::unique_ptr<Thread>> threads_;
   std::size_t running_ = 0;
-  // The indexes of the runnable threads. Only PickNext uses it, and it is a member so that its
-  // memory is reused.
+  // The indexes of the runnable threads. This vector is scratch space for PickNext, and is a member
+  // only to avoid allocating on every call.
   std::vector<std::size_t> ready_;
 };
 

@@ -22,9 +22,9 @@ struct SimAlarm {
   std::function<void()> ring;  // the timer's callback; empty if no timer is set
 };
 
-// An Executor that runs background tasks on simulated threads, with separate threads for each lane
-// (task queue). A thread starts only when it is first needed, because many are never needed. For
-// example, most simulated databases do not live long enough to run a compaction.
+// An Executor that runs background tasks on simulated threads. Each task queue (lane) has its own
+// threads. A thread is started only when there is a task for it, because many threads are never
+// needed. For example, most simulated databases do not live long enough to run a compaction.
 class InterleavedExecutor final : public Executor {
  public:
   InterleavedExecutor(SimScheduler& scheduler, int compaction_threads) : scheduler_(scheduler) {
@@ -95,7 +95,8 @@ class InterleavedExecutor final : public Executor {
       std::function<void()> task = std::move(lane.tasks.front());
       lane.tasks.pop_front();
       task();
-      // Destroy the objects that the task has captured before the task counts as finished.
+      // Destroy the task's closure, including all captured objects, before counting the task as
+      // finished.
       task = nullptr;
       --unfinished_;
     }
@@ -144,9 +145,9 @@ class SimWorld::SimClock final : public Clock {
   std::uint64_t now_ = 0;
 };
 
-// An Executor without threads. Whenever the caller would block, it runs queued tasks directly on
-// the caller's stack. A task can itself wait, so tasks can be nested. The number of nested tasks of
-// one lane (task queue) is limited to the number of threads that the lane has in the real executor.
+// An Executor without threads. Whenever the caller would block, the executor runs queued tasks on
+// the caller's stack instead. If a task blocks too, further tasks run nested inside that task. Each
+// task queue (lane) may have only as many tasks in progress as it has threads in the real executor.
 class SimWorld::InlineExecutor final : public Executor {
  public:
   InlineExecutor(SimWorld& world, int compaction_threads) : world_(world) {

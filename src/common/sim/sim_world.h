@@ -6,8 +6,8 @@
 //   SimWorld world(disk, seed, SimWorld::Threads::kInterleaved);
 //   world.Run([&] { auto db = Db::Open("/db", {.environment = &world}); ... });
 //
-// Only simulated threads may call its methods. It must outlive its databases, and the file system
-// must outlive it.
+// Only simulated threads may call the methods of a SimWorld. The SimWorld must outlive its
+// databases, and the file system must outlive the SimWorld.
 #pragma once
 
 #include <cstdint>
@@ -25,29 +25,29 @@ namespace beachdb {
 class SimWorld final : public Environment {
  public:
   enum class Threads : std::uint8_t {
-    // Background tasks run on the threads of a SimScheduler and are interleaved with the test's own
-    // threads, which are started with Run and scheduler().
+    // Background tasks run on the simulated threads of a SimScheduler, interleaved with the test's
+    // own threads. The test starts its threads with Run and scheduler().
     kInterleaved,
-    // No background threads are used, which is cheaper. A single thread uses the database and also
-    // runs the background tasks. It runs them whenever it would block, when it calls RunTasks, and
-    // when the executor is destroyed.
+    // There are no background threads, which makes the simulation faster. The one thread that uses
+    // the database also runs the background tasks. The tasks run whenever that thread would block,
+    // when it calls RunTasks, and when the executor is destroyed.
     kInline,
   };
 
   SimWorld(FileSystem& fs, std::uint64_t seed, Threads threads);
   ~SimWorld() override;
 
-  // Runs `body` as the first simulated thread, and returns when all threads have finished. With
-  // kInline, it simply calls `body`.
+  // Runs `body` as the first simulated thread, and returns when all threads have finished. In the
+  // single-threaded mode (Threads::kInline), this method simply calls `body`.
   void Run(const std::function<void()>& body);
   // Returns the thread scheduler. REQUIRES: this SimWorld was created with Threads::kInterleaved.
   SimScheduler& scheduler() { return *scheduler_; }
   // Runs the queued background tasks until none is left, if the mode is Threads::kInline. With
   // Threads::kInterleaved, the tasks have their own threads and this method does nothing.
   void RunTasks();
-  // Lets one second of simulated time pass, so that the databases do the background work that they
-  // start when they are idle. With Threads::kInline, timers (see Executor::SetAlarm) fire only
-  // during this call.
+  // Advances the simulated time by one second, so that the databases run their idle-time background
+  // work. In the single-threaded mode (Threads::kInline), timers set with Executor::SetAlarm fire
+  // only during this call.
   void Pause();
 
   FileSystem& file_system() override { return fs_; }

@@ -2,8 +2,8 @@
 // An image of a whole disk can therefore be copied in microseconds, and a preallocated WAL file
 // uses memory only for the pages that were written.
 //
-// This class is not thread-safe. Copies share pages, so two threads must not use two copies
-// concurrently either.
+// This class is not thread-safe. Even two different SparseBytes objects must not be used
+// concurrently if one is a copy of the other, because copies share pages.
 #pragma once
 
 #include <array>

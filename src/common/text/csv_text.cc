@@ -19,9 +19,10 @@ std::vector<std::string> FieldsOf(std::string_view line, char separator) {
   return record.fields();
 }
 
-// Returns true if a spreadsheet would evaluate `field` as a formula. The writer escapes such a
-// field by adding an apostrophe in front. Leading apostrophes are ignored in this test, so a field
-// like '=1 is escaped too. Otherwise the reader could not tell it from an escaped =1.
+// Returns true if a spreadsheet would evaluate `field` as a formula. The CSV writer escapes such a
+// field by putting an apostrophe in front. This function ignores leading apostrophes, so that a
+// field such as '=1 is escaped too. Otherwise the CSV reader could not distinguish the literal text
+// '=1 from the escaped form of =1.
 bool IsComputed(std::string_view field) {
   constexpr std::string_view kSigns = "=+-@\t\r";
   const std::size_t first = field.find_first_not_of('\'');
@@ -173,8 +174,9 @@ Result<CsvColumns> FirstTwoColumns(std::string_view line, std::string_view separ
   for (const char separator : separators) {
     const std::vector<std::string> fields = FieldsOf(line, separator);
     most = std::max(most, fields.size());
-    // Skip this separator unless it splits the line into exactly two fields. Also skip it if only
-    // one of the fields ends in a quote, which suggests that it has cut a quoted field in two.
+    // Reject this candidate separator unless it splits the line into exactly two fields. Also
+    // reject the separator if only one of the fields ends in a quote, which suggests that the split
+    // is inside a quoted field.
     if (fields.size() != 2 || fields[0].ends_with('"') != fields[1].ends_with('"')) continue;
     if (found) {
       return Error(Code::kInvalidArgument,

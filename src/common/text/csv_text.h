@@ -23,8 +23,9 @@ inline constexpr std::string_view kCsvSeparators = ",;\t|";
 
 inline constexpr std::string_view kCsvHeader = "key,value";
 
-// Returns one CSV row for the columns of kCsvHeader, without a trailing newline. Returns
-// kInvalidArgument if the key or value is binary data, which CSV cannot represent.
+// Returns the key and the value as one CSV row, in the column order of kCsvHeader and without a
+// trailing newline. Returns kInvalidArgument if the key or value is binary data, which CSV cannot
+// represent.
 Result<std::string> ToCsvLine(std::string_view key, std::string_view value);
 
 // Parses one CSV record into its fields. A record can span several lines.
@@ -39,9 +40,9 @@ class CsvRecord {
   const std::vector<std::string>& fields() const { return fields_; }
   // Returns whether all fields are empty. Spreadsheets often export such rows.
   bool blank() const;
-  // Returns true if some field has text after its closing quote. In that case, the opening quote
-  // was probably meant as an ordinary character, and the parser may have wrongly read the following
-  // rows into the field.
+  // Returns true if some field has text after its closing quote. In that case, the field's opening
+  // quote was probably meant as an ordinary character. The parser may then have wrongly included
+  // the following rows in the field.
   bool has_stray_quote() const { return stray_quote_; }
 
  private:
@@ -63,10 +64,11 @@ struct CsvColumns {
   bool whole_row = false;  // if true, the value is the text of the whole row
 };
 
-// Finds the separator and the key and value columns in the header line of a CSV file. `key` and
-// `value` are the names of those columns. If `value` is empty, the column named "value" is used. If
-// there is no such column either, the whole row becomes the value. Returns kInvalidArgument if a
-// name is missing or appears twice, with a message that lists the columns of the header.
+// Parses the header line of a CSV file to find the separator, the key column and the value column.
+// `key` and `value` are the names of those columns. If `value` is empty, the column named "value"
+// is used. If `value` is empty and no column has that name, the whole row becomes the value.
+// Returns kInvalidArgument if a column name is missing from the header or appears twice. The error
+// message lists the header's columns.
 Result<CsvColumns> ColumnsByName(std::string_view header, std::string_view key,
                                  std::string_view value,
                                  std::string_view separators = kCsvSeparators);

@@ -13,8 +13,8 @@ namespace beachdb {
 // or a character is not a hex digit.
 std::optional<std::string> HexDecode(std::string_view text);
 
-// Converts Windows-1252 to UTF-8. Each of its five unassigned bytes becomes the code point of the
-// same number.
+// Converts Windows-1252 text to UTF-8. Windows-1252 leaves five byte values unassigned, and each of
+// those is converted to the Unicode code point with the same number.
 std::string FromWindows1252(std::string_view bytes);
 
 // Returns `lines` in a form that is safe to print to a terminal. Control characters and invalid

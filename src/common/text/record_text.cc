@@ -29,9 +29,10 @@ Error ExpectedOnce(const std::string& field) {
   return Expected("each field once", fmt::format("two of \"{}\"", EscapeBytes(field)));
 }
 
-// Estimates the length of `bytes` as a JSON string, for comparison with kJsonTextMax. Escaping
-// turns one byte into at most six characters. If the value is too short to reach the limit even
-// then, the function skips the scan and returns the unescaped size.
+// Estimates the length of `bytes` as a JSON string. The estimate only has to show whether the
+// length exceeds kJsonTextMax. Escaping turns one byte into at most six characters. If six times
+// the size is still within the limit, the function returns the unescaped size without scanning the
+// bytes.
 std::size_t LengthInJson(std::string_view bytes) {
   if (bytes.size() <= kJsonTextMax / 6) return bytes.size();
   std::size_t length = bytes.size();
@@ -71,9 +72,10 @@ std::string JsonTextOf(std::string_view line, const std::string& name) {
   return std::string(line.substr(begin, line.find_last_not_of(" \t\r\n", i - 1) + 1 - begin));
 }
 
-// Extracts the key or the value of a record from a JSON object. The object must have either a field
-// `name` with plain text, or a field with the suffix "_base64", which is decoded. If a plain
-// "value" field is not a string, its JSON text is returned.
+// Extracts the key or the value of a record from a JSON object. `name` is the name of the field to
+// read. The object must have either that field, with plain text, or the same field with the suffix
+// "_base64", which is decoded. If the field "value" is not a JSON string, the function returns the
+// field's JSON text.
 Result<std::string> TakeField(std::string_view line, const nlohmann::json& object,
                               const std::string& name) {
   const auto plain = object.find(name);

@@ -48,15 +48,16 @@ Result<TextRecord> ParseTsvLine(std::string_view line);
 // not a whole second, and 0 otherwise. Use MillisecondEnd to compute it.
 std::string ToJsonLine(std::string_view key, std::string_view value, std::uint64_t expires_at,
                        std::uint64_t expires_at_ms = 0);
-// Returns the `expires_at_ms` argument for ToJsonLine. It is the given time if that has a fraction
-// of a second. It is 0 if the time in whole seconds is enough, or if the given time is UINT64_MAX.
+// Computes the `expires_at_ms` argument for ToJsonLine from an expiry time in milliseconds. Returns
+// the time unchanged if it includes a fraction of a second. Returns 0, which omits the field, if
+// the time is a whole number of seconds or is UINT64_MAX.
 inline std::uint64_t MillisecondEnd(std::uint64_t expires_at_ms) {
   return expires_at_ms % 1000 != 0 && expires_at_ms != UINT64_MAX ? expires_at_ms : 0;
 }
 Result<TextRecord> ParseJsonLine(std::string_view line);
 
-// Names the fields from which to take the key and the value, when importing JSON objects that
-// another program has written.
+// The names of the JSON fields that hold the key and the value. They are used to import JSON
+// objects that another program has written.
 struct JsonFields {
   std::string key;
   // The name of the field that holds the value. If it is empty, the original text of the whole

@@ -110,8 +110,8 @@ void Declare(CLI::App& app, CommandLine& line, const char* version) {
   CLI::Option* directory = app.add_option("--db", line.common.directory,
                                           "directory of the database (REQUIRED, or --connect)")
                                ->option_text("DIR");
-  // `version` is null for a command typed in the repl. Such a command uses the session's database,
-  // so the options below are added only for the real command line.
+  // Add --version, --man, BEACH_DB and the server options only for the real command line. A command
+  // typed in the repl always uses the session's database. For such a command, `version` is null.
   if (version != nullptr) {
     app.set_version_flag("--version", std::string("beach ") + version);
     AddManFlag(app, "read, write and inspect a BeachDB database", std::string("beach ") + version);
@@ -164,9 +164,9 @@ std::string_view NearestCommand(std::string_view word, const std::vector<std::st
   return NearestWord(word, commands);
 }
 
-// Finds the command name in `words`, for example "backup create", and stores it in `path`. Throws
-// an error that names the word if the command is unknown. Without this check, CLI11 would only
-// report that a command is missing.
+// Finds the command name in `words`, for example "backup create", and stores the name in `path`. If
+// the command is unknown, throws an error that quotes the unknown word. Without this check, CLI11
+// would only report that a command is missing.
 void FindCommand(const CLI::App& app, const std::vector<std::string>& words, std::string& path) {
   const CLI::App* at = &app;
   for (std::size_t i = 0; i < words.size() && words[i] != "--"; ++i) {
@@ -180,7 +180,8 @@ void FindCommand(const CLI::App& app, const std::vector<std::string>& words, std
       known.push_back(below->get_name());
       if (below->get_name() == words[i]) found = below;
     }
-    if (known.empty()) break;  // Without subcommands, the remaining words are arguments.
+    // If the command has no subcommands, the remaining words are its arguments.
+    if (known.empty()) break;
     if (found == nullptr) {
       const std::string_view nearest =
           at == &app ? NearestCommand(words[i], known) : NearestWord(words[i], known);
@@ -194,8 +195,8 @@ void FindCommand(const CLI::App& app, const std::vector<std::string>& words, std
   }
 }
 
-// Rejects arguments that cannot work in a repl session. A command there cannot use a different
-// database or read from standard input.
+// Rejects arguments that cannot work in a repl session. A command in the repl cannot switch to a
+// different database or read from standard input.
 Status CheckInSession(const Common& session, const CommandLine& line) {
   if (line.common.directory != session.directory) {
     return Error(Code::kInvalidArgument,
@@ -225,8 +226,8 @@ ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string
         throw CLI::ExcludesError("--connect", "--db");
       line.common.directory = line.common.server;
     }
-    // --select is valid only with a server. An empty --connect value, for example from an unset
-    // shell variable, counts as no server, and --db is used instead.
+    // Reject --select if no server was given with --connect. An empty --connect value, for example
+    // from an unset shell variable, counts as no server. The local database from --db is then used.
     if (session == nullptr && line.common.server.empty() && app.count("--select") > 0) {
       throw CLI::RequiresError("--select", "--connect");
     }

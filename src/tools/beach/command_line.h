@@ -23,8 +23,8 @@ int RunBeach(int argc, char** argv, const char* version);
 ExitCode RunInSession(const Common& session, const std::vector<std::string>& words,
                       Console& console);
 
-// Builds a CLI11 parser with all commands and options of `beach`, and passes it to `look` for
-// inspection.
+// Builds a CLI11 parser with all commands and options of `beach`, and calls the callback `look`
+// with that parser.
 void DescribeBeach(const std::function<void(const CLI::App& app)>& look);
 
 }  // namespace beachdb::tools

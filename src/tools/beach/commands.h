@@ -31,8 +31,9 @@ struct Common {
   bool read_only = false;        // reject commands that write
   std::uint64_t wait = 0;        // seconds to wait for another process to close the database
   KeptDatabase* kept = nullptr;  // the repl's open database; nullptr outside the repl
-  // The server address from --connect. If it is set, `directory` also holds this address, so that
-  // messages can name the database in the same way in both cases.
+  // The server address from --connect. If a server is given, `directory` holds the same address.
+  // Messages can therefore always print `directory` to identify the database, whether it is local
+  // or remote.
   std::string server;
   ClientOptions client;
   Remote* remote = nullptr;  // the connection to `server`, or nullptr
@@ -60,14 +61,14 @@ struct DeleteArguments {
 struct DeleteRangeArguments {
   std::string from;    // the first key to delete (inclusive)
   std::string to;      // the end of the range (exclusive)
-  std::string prefix;  // if set, deletes all keys with this prefix instead
+  std::string prefix;  // if set, delete all keys with this prefix and ignore `from` and `to`
 };
 
 enum class ScanFormat : std::uint8_t { kText, kHex, kTsv, kJsonl, kCsv };
 
 struct ScanArguments {
-  std::string from;  // the inclusive lower bound; empty for none
-  std::string to;    // the exclusive upper bound; empty for none
+  std::string from;  // the first key to scan (inclusive); empty for no lower bound
+  std::string to;    // the end of the scan (exclusive); empty for no upper bound
   std::string prefix;
   bool reverse = false;
   std::uint64_t limit = 0;  // the maximum number of records; 0 for no limit
@@ -77,14 +78,17 @@ struct ScanArguments {
 struct DiffArguments {
   std::string first;  // the directory of the first database to compare
   std::string second;
-  ScanArguments scan;  // the range to compare; its limit applies to differing keys
+  // The key range to compare. `scan.limit` is the maximum number of differing keys to report.
+  ScanArguments scan;
   bool count = false;  // print only the number of differences
 };
 
 struct LoadArguments {
   LoadSource source;
   bool sorted = false;  // write table files directly, bypassing the WAL
-  std::string ack_log;  // a file that gets one line per durable batch; empty for none
+  // The path of a file to which the load appends one line after each durable batch (--ack-log). The
+  // path is empty if no such file is wanted.
+  std::string ack_log;
   bool resume = false;  // continue an interrupted load
 };
 
@@ -112,7 +116,7 @@ struct TreeArguments {
 
 struct EventsArguments {
   bool follow = false;     // keep printing new events until interrupted
-  std::string kind;        // the only event kind to print; empty for all kinds
+  std::string kind;        // print only events of this kind; empty for all kinds
   std::uint64_t last = 0;  // print only the last N existing events; 0 for all
 };
 
@@ -126,10 +130,11 @@ struct CheckpointArguments {
 
 struct BackupArguments {
   std::string repository;
-  // The ID of the backup. With 0, restore uses the newest backup and verify checks all backups.
+  // The ID of the backup. If the ID is 0, `backup restore` uses the newest backup, and `backup
+  // verify` checks all backups.
   std::uint64_t id = 0;
-  std::string directory;   // the target of a restore
-  std::uint64_t keep = 0;  // the number of backups that prune keeps
+  std::string directory;   // the directory into which the backup is restored
+  std::uint64_t keep = 0;  // the number of backups that `backup prune` keeps
 };
 
 struct VerifyArguments {
@@ -143,7 +148,7 @@ struct SalvageArguments {
 
 struct DumpArguments {
   DumpRequest request;
-  bool entries = false;  // also print each put and delete
+  bool entries = false;  // print the individual puts and deletes in each file
 };
 
 struct CompletionArguments {
@@ -151,8 +156,8 @@ struct CompletionArguments {
 };
 
 struct CompactArguments {
-  std::string from;  // the inclusive lower bound; empty for none
-  std::string to;    // the inclusive upper bound; empty for none
+  std::string from;  // the first key to compact (inclusive); empty for no lower bound
+  std::string to;    // the last key to compact (inclusive); empty for no upper bound
 };
 
 using Outcome = Result<ExitCode>;
@@ -162,9 +167,11 @@ Outcome Get(const Common& common, const GetArguments& arguments, Console& consol
 Outcome Delete(const Common& common, const DeleteArguments& arguments, Console& console);
 Outcome DeleteRange(const Common& common, const DeleteRangeArguments& arguments, Console& console);
 Outcome Scan(const Common& common, const ScanArguments& arguments, Console& console);
-// Prints the number and total size of the records in a range. Only the bounds of `scan` are used.
+// Prints the number and total size of the records in a key range. `scan` supplies only the range,
+// and its other fields are ignored.
 Outcome Count(const Common& common, const ScanArguments& scan, Console& console);
-// Prints the differences between two databases. Returns kExitNotFound if there are any.
+// Prints the differences between two databases. Returns the exit code 1 (kExitNotFound) if the
+// databases differ.
 Outcome Diff(const Common& common, const DiffArguments& arguments, Console& console);
 Outcome Export(const Common& common, const ExportArguments& arguments, Console& console);
 Outcome Load(const Common& common, const LoadArguments& arguments, Console& console);

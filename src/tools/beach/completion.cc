@@ -32,8 +32,8 @@ std::vector<Place> PlacesOf(const CommandModel& program) {
   return places;
 }
 
-// Returns the words that may follow a command: its subcommands and argument choices, then its
-// options, then the global options.
+// Returns the words that tab completion offers after `command`. The list has the command's
+// subcommands and allowed argument values first, then its options, and then the global options.
 std::vector<std::string> WordsAt(const CommandModel& program, const CommandModel& command) {
   std::vector<std::string> words;
   for (const CommandModel& below : command.commands) words.push_back(below.name);
@@ -62,8 +62,9 @@ std::string Joined(const std::vector<std::string>& words) {
   return fmt::format("{}", fmt::join(words, " "));
 }
 
-// Calls `visit` for every option that takes a value. It also passes a shell pattern that matches
-// the text "COMMAND OPTION". For a global option, the pattern matches with any command.
+// Calls `visit` for every command-line option that takes a value. `visit` receives a shell pattern
+// and the option. The pattern matches the command name followed by the option name. For a global
+// option, the pattern matches any command name.
 template <typename Visit>
 void VisitValues(const CommandModel& program, Visit visit) {
   for (const Place& place : PlacesOf(program)) {
@@ -77,8 +78,9 @@ void VisitValues(const CommandModel& program, Visit visit) {
   }
 }
 
-// Returns a shell `case` statement for the bash and zsh completion scripts. They run it on each
-// typed word to determine the current command, skipping the values of options.
+// Returns a shell `case` statement for the bash and zsh completion scripts. A script runs the
+// statement on each word typed so far, to find out which command the user is completing. The
+// statement skips words that are the values of options.
 std::string FindPath(const CommandModel& program, std::string_view indent) {
   std::string values;
   VisitValues(program, [&](const std::string& pattern, const OptionModel&) {
@@ -96,8 +98,9 @@ std::string FindPath(const CommandModel& program, std::string_view indent) {
   return text + fmt::format("{}esac\n", indent);
 }
 
-// Returns a `case` statement that completes option values. `list`, `directories` and `files` are
-// the shell commands that offer each kind of value.
+// Returns a shell `case` statement that completes the value of an option. `list`, `directories` and
+// `files` are the shell commands that complete a word from a fixed list, a directory name and a
+// file name.
 std::string CompleteValues(const CommandModel& program, std::string_view list,
                            std::string_view directories, std::string_view files) {
   std::string text = "  case \"$path $prev\" in\n";
@@ -272,8 +275,8 @@ std::vector<std::string> CompletionsOf(const std::vector<std::string>& words,
       candidates = option.choices;
     }
   }
-  // If no option value is being completed, offer the command's options and subcommands. Database
-  // keys are completed by the caller.
+  // If the word is not the value of an option, offer the command's options and subcommands. This
+  // function does not offer database keys, because its caller does that.
   if (candidates.empty() && (word.starts_with('-') || !command->commands.empty())) {
     candidates = WordsAt(program, *command);
   }

@@ -20,8 +20,8 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-// Until its first write, a repl session reads through a read-only handle of the database. The
-// handle is reopened once it is this old, so that the session sees the writes of other processes.
+// The maximum age of the read-only database handle that a repl session uses until its first write.
+// An older handle is reopened, so that the session sees the writes of other processes.
 constexpr std::chrono::seconds kViewAge(1);
 
 Options OptionsOf(IfMissing if_missing) {

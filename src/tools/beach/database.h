@@ -19,9 +19,10 @@ enum class IfMissing : std::uint8_t {
 
 // The database handles that the repl keeps open between commands.
 struct KeptDatabase {
-  std::optional<Db> db;  // opened for writing by the first command that writes
-  // A read-only handle that serves reads until `db` is opened. It is reopened after a short time,
-  // so that the session sees the writes of other processes.
+  // The writable handle. It is opened when the first repl command writes to the database.
+  std::optional<Db> db;
+  // A read-only handle that serves reads until the writable handle `db` is opened. The read-only
+  // handle is reopened after a short time, so that the session sees the writes of other processes.
   std::optional<Db> view;
   std::chrono::steady_clock::time_point viewed;
 };
@@ -29,13 +30,14 @@ struct KeptDatabase {
 // Opens the database for writing. Fails with kInvalidArgument if --read-only was given, and with
 // kBusy if another process still has the database open after Common::wait seconds.
 Result<DatabaseUse> OpenDatabase(const Common& common, IfMissing if_missing);
-// Returns whether the error says that a beachd has the database open.
+// Returns whether the error says that the database is locked by a beachd server.
 bool IsHeldByServer(const Error& error);
 // Opens the database for reading. This takes no lock and changes no file, so it works while another
 // process writes.
 Result<DatabaseUse> OpenToRead(const Common& common);
 
-// Returns the bytes of a key, value or bound from the command line, hex-decoded with --hex.
+// Returns the bytes of a key, value or range bound that was given on the command line. With --hex,
+// the text is decoded from hex digits.
 Result<std::string> ArgumentBytes(const Common& common, const std::string& text);
 
 }  // namespace beachdb::tools

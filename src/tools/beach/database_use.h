@@ -1,5 +1,6 @@
-// Gives the `beach` commands one interface to their database, whether the command opened it, the
-// repl keeps it open, or it is on a server. The methods behave like those of Db.
+// Gives the `beach` commands one interface to their database. The database may have been opened by
+// the command itself, may be kept open by the repl, or may be on a server. The methods behave like
+// those of Db.
 #pragma once
 
 #include <cstdint>
@@ -65,9 +66,10 @@ class DatabaseUse {
   };
   Result<TableSizes> Tables();
 
-  // Returns the local database. It must not be called when the command uses a server.
+  // Returns the local database. Do not call this method if the command is connected to a server.
   Db& local() { return own_ ? *own_ : *kept_; }
-  // Closes the database if this command opened it. The repl's database stays open.
+  // Closes the database if this command opened it. A database that the repl keeps open between
+  // commands is not closed.
   Status Close() { return own_ ? own_->Close() : OkStatus(); }
 
  private:

@@ -40,7 +40,8 @@ struct CommandLine {
   DumpArguments dump;
   CompletionArguments completion;
   bool needs_database = true;
-  // Runs the chosen command. The parser sets this when it recognizes the command.
+  // The function that runs the chosen command. The parser sets this field when it recognizes the
+  // command's name.
   std::function<Outcome(Console&)> run;
 };
 

@@ -13,8 +13,8 @@ Status DeletePrefix(const std::string& prefix, WriteBatch& batch) {
     end.back() = static_cast<char>(end.back() + 1);
     return batch.DeleteRange(prefix, end);
   }
-  // The prefix is all 0xff bytes, so no key can serve as an exclusive upper bound. Delete up to the
-  // largest possible key, and then delete that key separately.
+  // The prefix consists only of 0xff bytes, so no larger key exists to serve as an exclusive upper
+  // bound. Delete the range up to the largest possible key, and then delete that key separately.
   const std::string last(kMaxKeySize, '\xff');
   if (prefix < last) RETURN_IF_ERROR(batch.DeleteRange(prefix, last));
   return batch.Delete(last);

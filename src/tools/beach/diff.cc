@@ -27,7 +27,8 @@ struct Differences {
   std::uint64_t All() const { return only_first + only_second + other_values; }
 };
 
-// Returns the record as `scan` would print it, marked with `side` ('-' or '+').
+// Returns the record as `beach scan` would print it, marked with `side`. `side` is '-' for the
+// first database and '+' for the second.
 Result<std::string> ToLine(ScanFormat format, char side, const Records& at) {
   ASSIGN_OR_RETURN(const std::string line, ToLine(format, at));
   switch (format) {
@@ -44,10 +45,10 @@ Result<std::string> ToLine(ScanFormat format, char side, const Records& at) {
   return line;
 }
 
-// Compares the current keys of the two iterators. Returns a negative number if the smaller key is
-// only in `first`, 0 if both have the same key, and a positive number if the smaller key is only in
-// `second`. Returns an error if either iterator failed, because its remaining keys would otherwise
-// be reported as missing.
+// Compares the current keys of the two iterators. Returns a negative number if the key of `first`
+// comes next in key order, a positive number if the key of `second` comes next, and 0 if the keys
+// are equal. Returns an error if either iterator has failed. Otherwise the failed iterator's
+// remaining keys would be reported as missing.
 Result<int> WhoIsNext(const Records& first, const Records& second) {
   if (!first.Valid()) RETURN_IF_ERROR(first.status());
   if (!second.Valid()) RETURN_IF_ERROR(second.status());
@@ -65,8 +66,8 @@ Result<Differences> Compare(Records& first, Records& second, const DiffArguments
     console.Write("\n");
     return OkStatus();
   };
-  // Show a progress line only if no differences are printed to the terminal, because the two would
-  // garble each other.
+  // Show a progress line only if the differences are not printed to the terminal. Otherwise the
+  // progress line and the differences would garble each other.
   std::optional<Progress> progress;
   if (arguments.count || !console.out_is_terminal()) progress.emplace(console, "comparing", "keys");
   std::uint64_t keys = 0;
@@ -118,8 +119,8 @@ Outcome Diff(const Common& common, const DiffArguments& arguments, Console& cons
   ASSIGN_OR_RETURN(const IteratorOptions options, OptionsOf(common, arguments.scan, bounds));
   ASSIGN_OR_RETURN(DatabaseUse first, OpenBeside(arguments.first));
   ASSIGN_OR_RETURN(DatabaseUse second, OpenBeside(arguments.second));
-  // Give both databases the same fixed time. Otherwise, a value that expires between the two reads
-  // would be reported as a difference.
+  // Set the clocks of both databases to the same fixed time. Otherwise a key could expire after one
+  // database has read it but before the other does, and would be reported as a difference.
   const auto now = static_cast<std::uint64_t>(std::time(nullptr));
   RETURN_IF_ERROR(first.local().SetClock([now] { return now; }));
   RETURN_IF_ERROR(second.local().SetClock([now] { return now; }));

@@ -17,7 +17,8 @@
 namespace beachdb::tools {
 namespace {
 
-// Returns the type of the file from its magic bytes, or from its name if those are corrupt.
+// Determines the file's type from its magic bytes. If the magic bytes are corrupt, the file name
+// determines the type.
 Result<FileType> TypeOf(File& file, const std::string& path) {
   std::array<char, kWalMagic.size()> bytes{};
   ASSIGN_OR_RETURN(const std::size_t got, file.ReadAt(0, bytes));

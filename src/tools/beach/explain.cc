@@ -20,11 +20,11 @@ void Print(const Common& common, const std::string& text, const std::string& jso
   }
 }
 
-// Returns advice to run a compaction if the trace shows that it would speed up the scan. Otherwise
-// returns an empty string.
+// Returns a hint to run `beach compact` if the scan's trace shows that a compaction would make the
+// scan faster. Otherwise returns an empty string.
 std::string Conclusion(const ScanExplanation& scan) {
-  // Advise a compaction from this many sorted runs in level 0, because a scan must merge all of
-  // them at every step.
+  // Suggest a compaction if level 0 has at least this many sorted runs. Each run slows the scan
+  // down, because the scan must merge all runs at every step.
   constexpr std::uint64_t kManyRuns = 4;
   constexpr std::uint64_t kManyDead = 1000;
   const auto runs = static_cast<std::uint64_t>(

@@ -60,7 +60,7 @@ class Output {
     return buffer_.size() < kBuffer ? OkStatus() : Flush();
   }
 
-  // Flushes the output. For a file, it also syncs the contents and the directory entry.
+  // Flushes the output. If the output is a file, also syncs the file and its directory.
   Status Finish() {
     if (path_.empty()) return console_.Flush();
     RETURN_IF_ERROR(Flush());
@@ -70,8 +70,8 @@ class Output {
     return PosixFileSystem().SyncDirectory(parent);
   }
 
-  // Removes the output file. A partial file could be mistaken for a complete export, and would make
-  // the next export to that name fail.
+  // Removes the output file of a failed export. A partial file could be mistaken for a complete
+  // export, and would make the next export to the same path fail.
   Status Discard() { return path_.empty() ? OkStatus() : PosixFileSystem().RemoveFile(path_); }
 
   bool to_file() const { return !path_.empty(); }
@@ -106,7 +106,7 @@ Result<DatabaseId> IdentityOf(const Common& common) {
 
 struct Exported {
   std::uint64_t records = 0;
-  std::uint64_t ends_lost = 0;  // records whose TTL the format cannot store
+  std::uint64_t ends_lost = 0;  // number of records whose TTL was dropped by the export format
 };
 
 // Writes all records of the iterator in the given format, and returns their counts.
@@ -126,8 +126,8 @@ Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId
       case ExportFormat::kTsv: {
         const std::string line = ToTsvLine(it.key(), it.value());
         if (exported.records == 0) {
-          // If the first record looks like a header line, write a real header above it. Otherwise
-          // `beach load` would take the record for the header and skip it.
+          // If the first record looks like a TSV header line, write a real header above it.
+          // Otherwise `beach load` would mistake the record for the header and skip it.
           RETURN_IF_ERROR(
               out.Write(TsvHeaderColumns(line) ? "Key\tValue\n" : ByteOrderMarkFor(line)));
         }

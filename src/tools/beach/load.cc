@@ -30,8 +30,9 @@ namespace {
 constexpr std::uint32_t kBatchRecords = 1000;
 constexpr std::size_t kBatchBytes = 1u << 20;
 
-// Implements --ack-log. After each durable batch, it appends the number of the last input line in
-// that batch. Each entry is one unbuffered write(2), so it survives if this process is killed.
+// Implements --ack-log. After each batch becomes durable, this class appends the number of the
+// batch's last input line to the log file. Each entry is written with one unbuffered write(2), so
+// the entry survives if this process is killed.
 class AckLog {
  public:
   AckLog() = default;
@@ -62,8 +63,9 @@ class AckLog {
   std::string path_;
 };
 
-// Writes the batch to a server. A WriteBatch cannot hold the empty key, so the input uses the
-// placeholder kStoredEmptyKey for it. Records with that key are sent separately with SET.
+// Writes the batch to a server. A server allows the empty key but a WriteBatch does not, so the
+// batch contains the placeholder kStoredEmptyKey instead. Records with the placeholder are sent
+// separately, as SET commands for the empty key.
 Status WriteToServer(Remote& server, const WriteBatch& batch) {
   if (batch.bytes().find(kStoredEmptyKey) == std::string_view::npos)
     return server.client().Write(batch);
@@ -97,13 +99,14 @@ Status WriteToServer(Remote& server, const WriteBatch& batch) {
 
 class Loader {
  public:
-  // The loader saves its progress in `position`, unless that is nullptr.
+  // If `position` is not null, the loader saves its progress in that file, for use by --resume.
   Loader(DatabaseUse& db, Remote* server, LoadInput& input, LoadPositionFile* position)
       : db_(db), server_(server), input_(input), position_(position) {}
 
   Status OpenAckLog(const std::string& path) { return ack_log_.Open(path); }
 
-  // Skips the input that an earlier load already stored. Fails if those bytes have changed since.
+  // Skips the part of the input that an earlier, interrupted load has already stored. Fails if that
+  // part of the input has changed since the earlier load.
   Status SkipTo(const LoadPosition& stored) {
     while (done_.offset < stored.offset) {
       ASSIGN_OR_RETURN(const bool more, input_.Next());
@@ -164,8 +167,9 @@ class Loader {
 
  private:
   Status Take() {
-    // If the next piece of input is large, commit the pending records first. A batch from an export
-    // file may already have the maximum size, so it might not fit together with them.
+    // If the next piece of input is large, commit the pending records first. The piece may be a
+    // batch from an export file that already has the maximum batch size. Adding it to the pending
+    // records would then exceed that size.
     if (input_.size() > kBatchBytes) RETURN_IF_ERROR(Commit());
     RETURN_IF_ERROR(input_.AddTo(batch_));
     Advance(read_);
@@ -201,15 +205,15 @@ class Loader {
   LoadPositionFile* position_;
   AckLog ack_log_;
   WriteBatch batch_;
-  LoadPosition read_;  // the input position after the pending batch
-  LoadPosition done_;  // the input position after the last durable batch
+  LoadPosition read_;  // how far the input has been read, including uncommitted records
+  LoadPosition done_;  // how far the input has been durably stored in the database
   std::uint64_t committed_ = 0;
   RepeatedKeys keys_;
   std::uint64_t expired_ = 0;
 };
 
-// Prints a note if the first key is in quotes. A spreadsheet probably added them, but TSV treats
-// them as part of the key.
+// Prints a note if the first key is enclosed in quotes. A spreadsheet probably added the quotes,
+// but in TSV they become part of the key.
 void NoteQuotes(const WriteBatch& batch) {
   BatchReader reader(batch.bytes());
   BatchOp first;
@@ -222,9 +226,9 @@ void NoteQuotes(const WriteBatch& batch) {
 // Validates the input before the database is opened, so that a rejected file changes nothing and
 // creates no database.
 //
-// In two cases, only the first line or batch is checked. A pipe can be read only once. With
-// --resume, the load should store the records before an error, so that it can later continue from
-// there.
+// Normally the whole input is checked, but in two cases only the first line or batch is. The first
+// case is a pipe, which can be read only once. The second case is --resume. There the load should
+// store the records that precede an error, so that a later run can continue from that point.
 Status CheckBefore(LoadInput& input, const LoadArguments& arguments, const Console& console) {
   const bool whole = input.is_file() && !arguments.resume;
   Progress progress(console, "checking ", "records");
@@ -258,18 +262,18 @@ Status CheckBefore(LoadInput& input, const LoadArguments& arguments, const Conso
   return whole ? input.Rewind() : OkStatus();
 }
 
-// Returns the file in which --resume saves its progress. It is normally in the database directory.
-// When loading into a server, that directory is not accessible, so the file is in the working
-// directory. Its name then identifies the server and the database number, so that a load into a
-// different database does not pick it up and skip records.
+// Returns the file in which --resume saves its progress. The file is normally in the database
+// directory. A server's database directory is not accessible, so a load into a server keeps the
+// file in the working directory. The file name then includes the server and the database number.
+// Otherwise a load into a different database could use the same file and wrongly skip records.
 LoadPositionFile PositionFileOf(const Common& common) {
   if (common.remote == nullptr) return LoadPositionFile(common.directory);
   return LoadPositionFile(
       ".", fmt::format("-{:08x}-{}", crc32c::Value(common.server), common.client.database));
 }
 
-// Runs a load with --resume. It skips to the saved position, loads the rest, and then removes the
-// position file.
+// Runs a load with --resume. Skips the input up to the saved position, loads the rest of the input,
+// and then removes the file that holds the position.
 Status LoadOn(Loader& loader, LoadPositionFile& position, LoadPosition& resumed_at,
               Progress& progress) {
   ASSIGN_OR_RETURN(const auto stored, position.Read());

@@ -33,7 +33,8 @@ Status VisitUnit(LoadInput& input, WriteBatch& batch, Add add) {
   return OkStatus();
 }
 
-// Checks the first line or batch, so that a file of the wrong format creates no empty database.
+// Validates the first line or batch of the input before the database is opened. This way, an input
+// file in the wrong format does not leave an empty database behind.
 Status CheckFirst(LoadInput& input) {
   ASSIGN_OR_RETURN(const bool more, input.Next());
   if (!more) return OkStatus();
@@ -44,8 +45,9 @@ Status CheckFirst(LoadInput& input) {
   return OkStatus();
 }
 
-// Replaces BulkLoad when the database is on a server. A server does not accept table files from a
-// client, so all records are sent in one batch, which keeps the load atomic.
+// Takes the place of BulkLoad when the database is on a server. A server does not accept table
+// files from a client, so this class sends all records in one batch. Using a single batch keeps the
+// load atomic.
 class LoadInOneBatch {
  public:
   explicit LoadInOneBatch(DatabaseUse& db) : db_(db) {}

@@ -18,8 +18,8 @@
 namespace beachdb::tools {
 namespace {
 
-// Returns the Unix time that is `seconds` from now. The sum saturates at the largest value, which
-// means that the key never expires.
+// Returns the Unix time that is `seconds` from now. If the sum would overflow, returns the largest
+// possible time, which means that the key never expires.
 std::uint64_t SecondsFromNow(std::uint64_t seconds) {
   const auto now = std::chrono::duration_cast<std::chrono::seconds>(
       std::chrono::system_clock::now().time_since_epoch());

@@ -10,8 +10,8 @@
 
 namespace beachdb::tools {
 
-// Owns the decoded key bounds of a scan. The IteratorOptions that OptionsOf returns point into this
-// object, so it must outlive them.
+// Owns the decoded key bounds of a scan. OptionsOf returns IteratorOptions that point into this
+// object, so the object must outlive those options.
 struct Bounds {
   std::string from;
   std::string to;
@@ -20,8 +20,8 @@ struct Bounds {
 Result<IteratorOptions> OptionsOf(const Common& common, const ScanArguments& arguments,
                                   Bounds& bytes);
 
-// Returns the current record as a line without a newline. Fails with kInvalidArgument if the format
-// is CSV and the record is not text.
+// Formats the current record as one line of output, without a trailing newline. Fails with
+// kInvalidArgument if the format is CSV and the record contains binary data.
 Result<std::string> ToLine(ScanFormat format, const Records& at);
 
 }  // namespace beachdb::tools

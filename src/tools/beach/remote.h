@@ -16,15 +16,16 @@ namespace beachdb::tools {
 
 class Remote {
  public:
-  // Connects and logs in. The password comes from BEACH_PASSWORD, because other users can read the
-  // command line of a process.
+  // Connects to the server and logs in. The password is taken from the environment variable
+  // BEACH_PASSWORD rather than from an option, because other users can read a process's command
+  // line.
   static Result<std::unique_ptr<Remote>> Connect(const Common& common);
 
   Client& client() { return client_; }
   Result<Answer> Ask(const Client::Words& words);
   Result<std::string> AskText(const Client::Words& words);
-  // Returns a read-only file system that shows the server's database directory. It ignores the
-  // directory part of a path and uses only the file name.
+  // Returns a read-only file system that gives access to the files in the server's database
+  // directory. The file system looks files up by name, and ignores the directory part of a path.
   FileSystem& files() { return *files_; }
 
  private:
@@ -36,7 +37,7 @@ class Remote {
 
 // Returns the file system that holds the database: the server's, or the local one.
 FileSystem& FilesOf(const Common& common);
-// Parses a JSON object that a server sent. Fails with kIoError if the text is anything else.
+// Parses a JSON object that a server sent. Fails with kIoError if the text is not a JSON object.
 Result<nlohmann::json> ParseReport(const std::string& text);
 
 }  // namespace beachdb::tools

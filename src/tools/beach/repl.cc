@@ -46,7 +46,8 @@ class Session {
   }
 
   // Runs commands until the session ends. If the commands come from a file or a pipe, returns the
-  // exit code of the first one that failed. An interactive session always returns kExitDone.
+  // exit code of the first command that failed. An interactive session always returns success
+  // (kExitDone).
   Outcome Run() {
     ASSIGN_OR_RETURN(Prompt prompt,
                      Prompt::Open(console_, "beach> ", HistoryFile(),

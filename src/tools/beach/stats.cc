@@ -14,8 +14,8 @@
 namespace beachdb::tools {
 namespace {
 
-// Copies the flush and compaction counters of the process that has the database open into `stats`.
-// The counters were reconstructed from that process's entries in the event log.
+// Copies the flush and compaction counters from `work` into `stats`. `work` describes another
+// process that has the database open for writing, and was reconstructed from the event log.
 void AddWork(const WriterWork& work, Stats& stats) {
   stats.flushes = work.flushes;
   for (LevelStats& level : stats.levels) {
@@ -28,9 +28,9 @@ void AddWork(const WriterWork& work, Stats& stats) {
   }
 }
 
-// Returns the statistics as JSON for a database that another process has open for writing. It
-// includes only values that can be derived from the database files and the event log, because the
-// other process's in-memory counters are not accessible.
+// Returns the statistics as JSON when another process has the database open for writing. That
+// process's in-memory counters are not accessible. The JSON therefore includes only values that can
+// be derived from the database files and the event log.
 std::string JsonBeside(const RunningWriter& writer, const Stats& stats) {
   using Json = nlohmann::ordered_json;
   constexpr std::array<std::string_view, 8> kOfTheFiles = {"levels",
@@ -115,8 +115,8 @@ Outcome PrintStats(const Common& common, Console& console) {
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
   Stats stats = db.local().GetStats();
   RETURN_IF_ERROR(db.Close());
-  // If this repl session has the database open for writing, `stats` is already complete, and there
-  // is no other writing process to look for.
+  // Look for another writing process only if this repl session does not have the database open for
+  // writing itself. If the session is the writer, `stats` is already complete.
   const bool is_own = common.kept != nullptr && common.kept->db;
   std::optional<RunningWriter> writer;
   if (!is_own) {

@@ -33,7 +33,7 @@ NamedContent ContentByName(std::string_view name) {
   return content;
 }
 
-// Returns the values that `beach export --format` accepts, each with its format.
+// Returns the format names that `beach export --format` accepts, each paired with its ExportFormat.
 Choices<ExportFormat> ExportFormats() {
   return {{"tsv", ExportFormat::kTsv},
           {"jsonl", ExportFormat::kJsonl},

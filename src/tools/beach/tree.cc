@@ -17,7 +17,8 @@ namespace {
 
 constexpr std::size_t kJobsShown = 5;
 
-// Returns the most recent flushes, compactions, moves and ingestions as text, oldest first.
+// Returns a text that lists the most recent flushes, compactions, moves of tables between levels
+// and ingestions, oldest first.
 Result<std::string> LatestJobs(const Common& common, const PictureOptions& options) {
   ASSIGN_OR_RETURN(EventFile file, EventFile::Open(FilesOf(common), common.directory));
   std::deque<std::string> lines;

@@ -153,8 +153,8 @@ Outcome Why(const Common& common, const WhyArguments& arguments, Console& consol
   std::optional<TableProperties> properties;
   if (exists) {
     auto read = ReadTableProperties(FilesOf(common), path);
-    // Tolerate an I/O error, because the process that has the database open may have just deleted
-    // the table file. In that case, only the file's events are reported.
+    // Ignore an I/O error, because the process that has the database open may have just deleted the
+    // table file. In that case, the command prints only what the event log says about the file.
     if (!read.ok() && read.error().code() != Code::kIoError) return read.error();
     if (read.ok()) properties = *std::move(read);
   }

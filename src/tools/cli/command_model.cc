@@ -8,7 +8,8 @@
 namespace beachdb::tools {
 namespace {
 
-// Splits a text such as "text|hex|tsv" into its choices. Returns none if the text has no '|'.
+// Splits a text such as "text|hex|tsv" into its choices. Returns an empty list if the text has no
+// '|'.
 std::vector<std::string> ChoicesIn(const std::string& text) {
   if (text.find('|') == std::string::npos) return {};
   std::vector<std::string> choices;

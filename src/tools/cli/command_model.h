@@ -13,7 +13,9 @@ namespace beachdb::tools {
 
 struct OptionModel {
   std::vector<std::string> names;  // for example "--from" or "-h"
-  std::string value;               // the placeholder for its value, such as "DIR"; empty for a flag
+  // The name that --help shows for the option's value, such as "DIR". It is empty if the option
+  // takes no value.
+  std::string value;
   std::vector<std::string> choices;  // the allowed values; empty if any value is allowed
   std::string about;
 };

@@ -19,9 +19,10 @@ namespace {
 constexpr std::size_t kBufferBytes = 64u << 10;
 
 // Makes sure that file descriptors 0 to 2 are open, and returns false if that fails. If a standard
-// stream is closed (`beach scan >&-`), the next file to be opened gets its number, and output could
-// overwrite a table file. Each closed stream is therefore opened on /dev/null. Standard input is
-// opened write-only and the others read-only, so that using them still fails.
+// stream is closed (`beach scan >&-`), the next file to be opened gets the stream's descriptor
+// number. Printed output could then overwrite a table file. To prevent that, the function opens
+// /dev/null in place of each closed stream. Standard input is opened write-only and the output
+// streams read-only, so that any attempt to use them still fails.
 bool KeepStandardStreams() {
   for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; ++fd) {
     if (::fcntl(fd, F_GETFD) >= 0) continue;

@@ -1,7 +1,7 @@
-// Buffers the standard output of a command. Only results go there. Progress and errors go to
-// stderr.
+// Buffers the standard output of a command. Only the command's results go to standard output.
+// Progress and errors go to stderr.
 //
-// Thread safety: none.
+// This class is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -28,8 +28,8 @@ class Console {
     Write(text);
     Write("\n");
   }
-  // Writes a key or value unchanged. On a terminal, control characters are escaped (see
-  // ForTerminal).
+  // Writes the bytes of a key or value. If the output is a terminal, control characters are escaped
+  // (see ForTerminal). Otherwise the bytes are written unchanged.
   void WriteBytes(std::string_view bytes);
   bool closed() const { return closed_; }
   // Writes the buffer to standard output. Fails with kIoError if any output could not be written.

@@ -8,8 +8,8 @@
 namespace beachdb::tools {
 namespace {
 
-// Returns whether to retry the call that just failed. On EAGAIN, it first waits until `fd` is
-// ready.
+// Returns whether the read or write that just failed should be retried. If the error was EAGAIN,
+// the function waits until `fd` is ready before returning.
 bool TryAgain(int fd, short events) {
   if (errno == EINTR) return true;
   if (errno != EAGAIN) return false;

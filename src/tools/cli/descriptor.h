@@ -1,7 +1,7 @@
-// Blocking read(2) and write(2) for inherited file descriptors. The parent process may have made
-// them non-blocking, so these functions wait on EAGAIN instead of failing.
+// Blocking versions of read(2) and write(2) for inherited file descriptors. The parent process may
+// have made such a descriptor non-blocking, so these functions wait on EAGAIN instead of failing.
 //
-// Thread safety: none.
+// These functions are not thread-safe.
 #pragma once
 
 #include <sys/types.h>

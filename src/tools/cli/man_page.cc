@@ -80,7 +80,7 @@ class Page {
     text_ += std::string(line) + "\n";
   }
 
-  // Adds the lines without reflowing them.
+  // Adds the lines to the manual page as preformatted text, which keeps their line breaks.
   void Verbatim(const std::vector<std::string>& lines) {
     if (lines.empty()) return;
     Line(".PP");
@@ -88,7 +88,8 @@ class Page {
     for (const std::string& line : lines) Line(line.empty() ? "\\&" : RoffText(line));
     Line(".fi");
   }
-  // Adds the lines as reflowed paragraphs. Indented lines keep their layout.
+  // Adds the lines to the manual page as paragraphs that man may rewrap. Indented lines keep their
+  // layout.
   void Prose(const std::vector<std::string>& lines) {
     bool open = false;
     for (std::size_t i = 0; i < lines.size(); ++i) {
@@ -156,7 +157,8 @@ void AddCommand(Page& page, const std::string& path, const CommandModel& command
   std::copy_if(command.options.begin(), command.options.end(), std::back_inserter(own),
                [&](const OptionModel& option) {
                  return std::none_of(common.begin(), common.end(), [&](const OptionModel& known) {
-                   // Skip global options such as --help, which are listed only once.
+                   // Skip global options such as --help. The manual page lists them once, rather
+                   // than under every command.
                    return known.names == option.names;
                  });
                });

@@ -110,7 +110,8 @@ std::string_view NearestWord(std::string_view word, const std::vector<std::strin
   constexpr std::size_t kLongest = 40;
   if (word.size() > kLongest) return {};
   std::string_view nearest;
-  // The edit distance to beat. It starts at the limit below which a word counts as a typo.
+  // The smallest edit distance found so far. The initial value is a threshold: only a candidate
+  // with a smaller distance is similar enough to be suggested.
   std::size_t least = std::min<std::size_t>(3, (word.size() + 2) / 2);
   for (const std::string& candidate : known) {
     const std::size_t distance = Distance(word, candidate);

@@ -16,7 +16,8 @@ class Option;
 
 namespace beachdb::tools {
 
-// Adds an option that takes an integer of at least `least`, in decimal or with the prefix 0x.
+// Adds an option whose value is an integer, written in decimal or in hex with the prefix 0x.
+// `least` is the minimum allowed value.
 CLI::Option* AddNumber(CLI::App& app, const std::string& name, std::uint64_t least,
                        const std::string& about, std::function<void(std::uint64_t)> take);
 CLI::Option* AddNumber(CLI::App& app, const std::string& name, std::uint64_t least,
@@ -26,7 +27,8 @@ CLI::Option* AddNumber(CLI::App& app, const std::string& name, std::uint64_t lea
 CLI::Option* AddSeconds(CLI::App& app, const std::string& name, const std::string& about,
                         std::function<void(std::uint64_t)> take);
 
-// Adds an option that takes one of `words`. `take` receives the index of the chosen word.
+// Adds an option whose value must be one of `words`. The callback `take` receives the index of the
+// chosen word.
 CLI::Option* AddWord(CLI::App& app, const std::string& name, std::vector<std::string> words,
                      const std::string& about, std::function<void(std::size_t)> take);
 
@@ -42,8 +44,8 @@ CLI::Option* AddChoice(CLI::App& app, const std::string& name, const Choices<T>&
                  [choices, &choice](std::size_t i) { choice = choices[i].second; });
 }
 
-// Returns the entry of `known` that the misspelled `word` most likely means, or "" if none is
-// close.
+// Suggests a correction for the misspelled `word`. Returns the most similar entry of `known`, or ""
+// if no entry is similar enough.
 std::string_view NearestWord(std::string_view word, const std::vector<std::string>& known);
 
 }  // namespace beachdb::tools

@@ -23,8 +23,9 @@ Prompt::Complete& Completer() {
   return complete;
 }
 
-// Converts the candidates to the array that libedit expects. The first entry is their common
-// prefix, and nullptr ends the array. All memory comes from malloc, because libedit frees it.
+// Converts the completion candidates to the array that libedit expects. The first entry is the
+// common prefix of all candidates, and a null pointer ends the array. The array and its strings are
+// allocated with malloc, because libedit frees them.
 char** ToMatches(const std::vector<std::string>& candidates) {
   if (candidates.empty()) return nullptr;
   std::string common = candidates.front();
@@ -38,7 +39,7 @@ char** ToMatches(const std::vector<std::string>& candidates) {
   const std::size_t count = candidates.size() == 1 ? 1 : candidates.size() + 1;
   auto** matches = static_cast<char**>(std::malloc((count + 1) * sizeof(char*)));
   if (matches == nullptr) return nullptr;
-  // A unique match completes the word, so append a space.
+  // If there is only one candidate, the word is now complete, so append a space after it.
   if (candidates.size() == 1) common += ' ';
   matches[0] = ::strdup(common.c_str());
   for (std::size_t i = 1; i < count; ++i) matches[i] = ::strdup(candidates[i - 1].c_str());

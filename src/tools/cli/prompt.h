@@ -2,7 +2,8 @@
 // From a pipe or a file, lines are read as they are. Only one Prompt may exist at a time, because
 // libedit has global state.
 //
-// Thread safety: none. The `complete` callback must stay valid until the Prompt is destroyed.
+// This class is not thread-safe. The `complete` callback must stay valid until the Prompt is
+// destroyed.
 #pragma once
 
 #include <functional>
@@ -42,7 +43,7 @@ class Prompt {
 
   std::string name_;
   std::string history_;
-  std::optional<LineReader> reader_;  // set if the session is not on a terminal
+  std::optional<LineReader> reader_;  // reads the lines if the session is not on a terminal
   bool active_ = false;               // true while this object uses libedit
 };
 

@@ -1,5 +1,5 @@
-// Crash tests for backups. A worker calls BackUp for OpKind::kBackup, and FaultsOfBackups checks
-// the files that remain after the worker was killed at any point.
+// Crash tests for backups. The worker process calls BackUp to perform a backup operation, and may
+// be killed at any point. FaultsOfBackups then checks the files that the worker left behind.
 //
 // For the database `new/db`, the repository is `new/db-backups`, and each restore writes to its own
 // directory `new/db-restored-<op>`.
@@ -14,12 +14,13 @@
 
 namespace beachdb::tools::crash {
 
-// Creates a backup, prunes all older ones, and restores the new backup into its own directory.
+// Creates a backup, deletes all older backups, and restores the new backup into a new directory.
 Status BackUp(Db& db, const std::string& directory, std::uint64_t op);
 
-// Checks that every backup is intact and that the newest one can be restored. Each restored
-// directory must either be a valid database or fail to open, and is then removed. Returns one
-// message per violation.
+// Checks the backups that remain after a crash. Every backup must be intact, and the newest backup
+// must be restorable. Each directory that the worker restored into must either be a valid database
+// or fail to open. The function removes those directories after checking them. Returns one message
+// per violation.
 std::vector<std::string> FaultsOfBackups(const std::string& directory, const Options& options);
 
 }  // namespace beachdb::tools::crash

@@ -10,9 +10,10 @@
 namespace beachdb::tools::crash {
 namespace {
 
-// Some failpoints are in error-handling code, so they are reached only after another failure. A
-// Prelude lists the extra `failpoints` that cause that failure when `point` is tested. They are
-// armed from the test cycle with index `from` onwards.
+// Some failpoints are in error-handling code, so they are reached only after another failure has
+// occurred. A Prelude describes how to cause that first failure. To test the failpoint `point`, the
+// harness also arms the failpoints in `failpoints`. It arms them in the test cycle with index
+// `from` and in the cycles after that.
 struct Prelude {
   std::string_view point;
   std::string_view failpoints;
@@ -53,10 +54,10 @@ class Planner {
  public:
   explicit Planner(const CampaignOptions& options) : options_(options), random_(options.seed) {}
 
-  // Returns a scenario that tests one failpoint. It starts with an empty directory, and opens and
-  // writes to the database in four cycles. The failpoint is armed in the first three: the first
-  // closes the database normally, the second is killed and leaves WAL files, and the third recovers
-  // them. The fourth cycle runs without failpoints.
+  // Returns a scenario that tests one failpoint. The scenario starts with an empty directory and
+  // has four cycles, each of which opens the database and writes to it. The first cycle closes the
+  // database normally. The second cycle is killed and leaves WAL files, and the third cycle
+  // recovers those files. The failpoint is armed in these three cycles, but not in the fourth.
   Scenario ForPoint(const std::string& point, const std::string& order) {
     Scenario scenario = Begin(point + "=" + order, point);
     for (std::size_t i = 0; i < 4; ++i) {
@@ -83,9 +84,9 @@ class Planner {
     return scenario;
   }
 
-  // Returns a scenario that crashes not the first time that the failpoint is reached, but a random
-  // later time. The workload may not reach it that often, so the scenario passes even if the crash
-  // never happens.
+  // Returns a scenario that crashes when the failpoint is reached for the N-th time, for a random N
+  // of at least 2. The workload may reach the failpoint fewer than N times, so the scenario passes
+  // even if the crash never happens.
   Scenario ForLaterPass(const std::string& point) {
     Scenario scenario = ForPoint(point, fmt::format("crash:{}", 2 + random_.Uniform(12)));
     scenario.point.clear();
@@ -147,8 +148,8 @@ class Planner {
       end_with(OpKind::kBackup);
     }
     if (scenario.point.starts_with("ingest_") || scenario.point.starts_with("table_file_")) {
-      // Turn one of the last two operations into an ingestion. Choose the one with an even ID,
-      // because the worker uses IngestMode::kMove for even IDs.
+      // Turn one of the last two operations into an ingestion. Choose the operation with an even
+      // ID, because for an even ID the worker moves the file into the database (IngestMode::kMove).
       Op& op = cycle.ops[cycle.ops.size() - 1 - (next_op_ + cycle.ops.size() - 1) % 2];
       op.kind = OpKind::kIngest;
       op.sync = true;
@@ -203,7 +204,8 @@ std::vector<Scenario> PlanCampaign(const CampaignOptions& options) {
     }
     if (wanted(options.fault_points, point) && Can(info, "error")) {
       add("error:eio:1");
-      // Test a full disk separately, because writes then resume without reopening the database.
+      // Add a separate scenario for a full disk. Unlike with other I/O errors, the database then
+      // resumes writing without being reopened.
       if (info.kind == FailpointKind::kStep || info.kind == FailpointKind::kError) {
         add("error:enospc:2");
       }

@@ -1,9 +1,9 @@
-// The controller's handle to a worker process.
+// A handle through which the crash harness starts, talks to and kills one worker process.
 //
-// The destructor kills the process if it is still running, and waits for it, so that no worker
-// outlives its controller. No other process is ever signalled.
+// The destructor kills the worker if it is still running and waits for it to exit, so that no
+// worker outlives the harness. No other process is ever signalled.
 //
-// Thread safety: none.
+// This class is not thread-safe.
 #pragma once
 
 #include <sys/types.h>
@@ -32,8 +32,8 @@ class Child {
   bool Send(std::string_view text) const;
 
   enum class Read : std::uint8_t { kLine, kEnd, kTimeout };
-  // Reads the next line of the worker's output, without the newline. Returns kEnd once the output
-  // is closed, and discards an incomplete last line.
+  // Reads the next line of the worker's output, without the newline. Returns kEnd once the worker
+  // has closed its output. An incomplete last line is discarded.
   Read NextLine(std::string* line, std::uint64_t timeout_ms);
 
   void Kill();

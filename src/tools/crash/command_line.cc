@@ -97,7 +97,8 @@ Result<Workshop> OpenWorkshop(const Arguments& arguments) {
   return Workshop{.program = program.string(), .directory = directory};
 }
 
-// Fails if the directory holds files that the harness did not create, because it will be emptied.
+// Fails if the working directory of the harness holds files that the harness did not create. The
+// harness is about to empty the directory, which would delete those files.
 Status CheckDirectory(const Workshop& workshop) {
   std::error_code failed;
   if (!std::filesystem::exists(workshop.directory, failed)) return OkStatus();
@@ -128,8 +129,8 @@ void PrintSummary(const Tally& tally, std::uint64_t seed, double seconds) {
       CrashPoints().size(), tally.failed_at.size(), FaultPoints().size(), seconds);
 }
 
-// Runs one scenario. If it fails, saves the scenario and its result to a JSON file for `crash
-// replay`, and returns false.
+// Runs one scenario and returns whether it passed. A failed scenario is saved with its result in a
+// JSON file, which `crash replay` can run again.
 Result<bool> LiveOne(const Workshop& workshop, const Scenario& scenario, const Arguments& arguments,
                      Tally& tally) {
   ASSIGN_OR_RETURN(ScenarioResult result, RunScenario(workshop, scenario));

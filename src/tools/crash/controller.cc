@@ -35,7 +35,8 @@ class Run {
   Run(const Workshop& workshop, const Scenario& scenario)
       : workshop_(workshop),
         scenario_(scenario),
-        // Neither "new" nor "new/db" exists yet, so the test also covers their creation.
+        // The database is two levels below the working directory, and neither level exists yet. The
+        // test therefore also covers the creation of a missing parent directory.
         database_(workshop.directory + "/new/db"),
         copy_(workshop.directory + "/copy"),
         errors_(workshop.directory + "/workers.stderr") {}
@@ -103,8 +104,8 @@ Result<std::string> Run::LiveCycle(const Cycle& cycle, CycleResult& result) {
   return JudgeEnd(worker.Wait(), killed_, result);
 }
 
-// Records the worker's events until its output ends. If the cycle calls for a kill, it kills the
-// worker at the specified point.
+// Records the events that the worker process prints, until its output ends. If `cycle` specifies
+// that the worker must be killed, this method kills the worker at the specified point.
 std::string Run::Listen(const Cycle& cycle, Child& worker, CycleResult& result) {
   std::uint64_t answers = 0;
   std::string line;
@@ -180,8 +181,9 @@ std::vector<Fate> Run::FatesOf(const Cycle& cycle, const CycleResult& result) {
   return fates;
 }
 
-// Verifies the contents of the database after a cycle. It opens a copy, so that the original stays
-// as the crash left it and the next worker has to recover it with its own failpoints armed.
+// Verifies the contents of the database after a worker has run. The check opens a copy of the
+// database, so that the original stays as the crash left it. The next worker must then recover the
+// original with failpoints armed.
 Result<std::string> Run::Check(const Cycle& cycle, CycleResult& result) {
   std::error_code failed;
   std::filesystem::remove_all(copy_, failed);
@@ -233,7 +235,8 @@ std::string Run::Gather(Child& worker, State& found) {
   }
 }
 
-// Returns the end of the workers' stderr, which may hold a failed CHECK or a sanitizer report.
+// Returns the last part of what the workers wrote to stderr. That text may contain a failed CHECK
+// or a sanitizer report.
 std::string Run::LastWords() const {
   constexpr std::size_t kShown = 4000;  // the maximum number of bytes to return
   std::ifstream in(errors_);

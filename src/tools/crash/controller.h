@@ -1,6 +1,6 @@
-// Runs a crash scenario. For each cycle, it starts a worker process that writes to the database and
-// kills it as the scenario specifies. It then checks that the database holds the expected data,
-// using the Oracle class.
+// Runs a crash scenario, which is a sequence of cycles. In each cycle, the controller starts a
+// worker process that writes to the database, and kills the worker as the scenario specifies. The
+// controller then uses the Oracle class to check that the database holds the expected data.
 //
 // After each cycle, a new process opens a copy of the database and reports all its records. Forward
 // scans, reverse scans and lookups must agree, Verify must find no problem, and the Oracle must
@@ -17,11 +17,11 @@ namespace beachdb::tools::crash {
 
 struct Workshop {
   std::string program;    // the path of the `crash` executable, to start workers
-  std::string directory;  // holds the databases and logs; emptied before each scenario
+  std::string directory;  // the directory for databases and logs; emptied before each scenario
 };
 
-// Runs the scenario. A failed check is reported in the result. An error means that the harness
-// itself could not run.
+// Runs the scenario. If a check of the database fails, the returned ScenarioResult describes the
+// failure. The function returns an error only if the harness itself could not run.
 Result<ScenarioResult> RunScenario(const Workshop& workshop, const Scenario& scenario);
 
 }  // namespace beachdb::tools::crash

@@ -43,8 +43,8 @@ std::vector<std::string> Differences(const State& want, const State& found) {
   return {keys.begin(), keys.end()};
 }
 
-// The operations of one thread that were started, in order. Each is either acknowledged or
-// uncertain (it may or may not have been applied).
+// The operations that one thread started, in order. Each operation is either acknowledged or
+// uncertain. An uncertain operation may or may not have been applied to the database.
 struct ThreadOps {
   std::vector<std::pair<const Op*, Fate>> ops;
   std::size_t uncertain = 0;
@@ -63,9 +63,9 @@ State Outcome(State state, const ThreadOps& thread, unsigned choice) {
   return state;
 }
 
-// Returns a message that explains why `found` is not a valid state. It tries every subset of the
-// unacknowledged operations, picks the one whose result is closest to `found`, and reports the
-// first key that differs.
+// Returns a message that explains why `found` is not a valid database state. The function computes
+// the expected state for every subset of the unacknowledged operations. It picks the expected state
+// that is closest to `found`, and reports the first key that differs.
 std::string Explain(std::uint32_t number, const State& base, const ThreadOps& thread,
                     const State& found) {
   std::vector<std::string> nearest;

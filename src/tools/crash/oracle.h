@@ -4,11 +4,11 @@
 // not acknowledged, is "uncertain", and must be present completely or not at all. Nothing else may
 // be present, so neither a deleted key nor a key that was never written may appear.
 //
-// Each thread writes its own keys (workload.h), so each is checked separately. Its keys must match
-// the result of applying, in order, its acknowledged operations and some subset of its uncertain
-// ones.
+// Each thread writes its own keys (workload.h), so each thread is checked separately. A thread's
+// keys must match the result of applying all of its acknowledged operations and some subset of its
+// uncertain operations, in their original order.
 //
-// Thread safety: none.
+// This class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -25,12 +25,13 @@ using State = std::map<std::string, std::string>;
 
 enum class Fate : std::uint8_t {
   kNotStarted,
-  kUncertain,  // started but not acknowledged, or failed
+  kUncertain,  // the operation failed, or was started but never acknowledged
   kAcknowledged,
 };
 
-// The maximum number of failed or unacknowledged operations per thread. The Oracle must try every
-// subset of them, which takes exponential time, so a worker stops a thread that reaches this limit.
+// The maximum number of failed or unacknowledged operations per thread. A worker stops any thread
+// that reaches this limit. The limit is needed because the checker (Oracle) tries every subset of
+// these operations, which takes exponential time.
 inline constexpr std::size_t kUncertainMax = 8;
 
 class Oracle {
@@ -38,7 +39,7 @@ class Oracle {
   // Checks that `found` is a valid state of the database after `ops`, where `fates[i]` is the
   // outcome of `ops[i]`. Returns a description of the violation, or nullopt if the state is valid.
   // A valid state becomes the starting state for the next call. Each thread may have at most
-  // kUncertainMax uncertain operations.
+  // kUncertainMax operations that failed or were not acknowledged.
   std::optional<std::string> Judge(const std::vector<Op>& ops, const std::vector<Fate>& fates,
                                    const State& found);
 

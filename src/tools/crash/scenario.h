@@ -1,6 +1,7 @@
 // Defines a crash scenario and its result. A scenario is a fixed sequence of cycles on one
-// database. In each cycle, a worker opens the database, writes, and then is killed or closes it. A
-// scenario and its result are saved as a JSON "artifact", which `crash replay` can run again.
+// database. In each cycle, a worker process opens the database and writes to it. The worker then
+// either closes the database or is killed. A scenario and its result are saved as a JSON
+// "artifact", which `crash replay` can run again.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +19,7 @@
 
 namespace beachdb::tools::crash {
 
-// The database options of one cycle.
+// The database options that a worker process uses when it opens the database.
 struct Settings {
   std::uint64_t write_buffer = 64u << 10;  // the write buffer size, in bytes
   std::uint64_t table_size = 64u << 10;    // the target size of a table file, in bytes
@@ -35,15 +36,16 @@ Options ToOptions(const Settings& settings);
 enum class Ending : std::uint8_t {
   kClose,        // close the database and exit normally
   kKillAtEnd,    // SIGKILL after all operations have finished
-  kKillAtAck,    // SIGKILL shortly after `answers` operations have finished
-  kKillAtStart,  // SIGKILL shortly after the start, usually during recovery
+  kKillAtAck,    // SIGKILL shortly after Cycle::answers operations have finished
+  kKillAtStart,  // SIGKILL shortly after the worker starts, usually during recovery
 };
 
 struct Cycle {
   Settings settings;
   std::string failpoints;  // the value of BEACHDB_FAILPOINTS for the worker
   Ending ending = Ending::kClose;
-  std::uint64_t answers = 0;       // for kKillAtAck, the operations to wait for before the kill
+  // For Ending::kKillAtAck, the number of operations that must finish before the worker is killed.
+  std::uint64_t answers = 0;
   std::uint64_t delay_micros = 0;  // the delay before the kill, for kKillAtAck and kKillAtStart
   std::vector<Op> ops;
 
@@ -52,7 +54,7 @@ struct Cycle {
 
 struct Scenario {
   std::string name;   // for example "wal_after_append=crash"
-  std::string point;  // the failpoint that must be hit; empty if there is none
+  std::string point;  // the failpoint that this scenario must trigger; empty if none
   std::uint64_t seed = 0;
   std::uint32_t threads = 1;
   std::vector<Cycle> cycles;
@@ -65,7 +67,8 @@ struct Event {
   std::string kind;  // One of ready, start, ack, fail, open_failed, done, closed and close_failed.
   std::uint64_t op = 0;  // the operation ID, for start, ack and fail
   std::string message;   // the error message, if any
-  // How often each failpoint was hit. Set only in the events done and open_failed.
+  // How often each failpoint was triggered. The map is filled only if `kind` is "done" or
+  // "open_failed".
   std::map<std::string, std::uint64_t> hits;
 
   bool operator==(const Event&) const = default;
@@ -75,7 +78,7 @@ struct CycleResult {
   std::vector<Event> events;
   // How the worker ended: "killed by the harness", "died at a failpoint" or "exit 0".
   std::string end;
-  std::uint64_t entries = 0;  // the number of records found after the cycle
+  std::uint64_t entries = 0;  // number of records in the database after the worker ended
 
   bool operator==(const CycleResult&) const = default;
 };
@@ -83,7 +86,9 @@ struct CycleResult {
 struct ScenarioResult {
   std::vector<CycleResult> cycles;
   bool point_hit = false;
-  std::string failure;  // the first failure and its cycle; empty if there is none
+  // Describes the first failed check and the cycle in which it failed. The string is empty if the
+  // scenario passed.
+  std::string failure;
 
   bool operator==(const ScenarioResult&) const = default;
 };
@@ -100,9 +105,11 @@ Settings SettingsFromJson(const nlohmann::json& value);
 nlohmann::json ToJson(const Event& event);
 Event EventFromJson(const nlohmann::json& value);
 
-// Returns the artifact as JSON, with one line per cycle so that line-based tools can read it.
+// Returns a scenario and its result (`artifact`) as JSON. Each cycle of the scenario is on its own
+// line, so that line-based tools can read the file.
 std::string WriteArtifact(const Artifact& artifact);
-// Parses an artifact. Fails with kInvalidArgument if the text is not an artifact of this version.
+// Parses the JSON that WriteArtifact produces. Fails with kInvalidArgument if the text is malformed
+// or has a different format version.
 Result<Artifact> ReadArtifact(std::string_view text);
 
 }  // namespace beachdb::tools::crash

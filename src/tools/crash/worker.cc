@@ -35,7 +35,8 @@ struct Orders {
   std::vector<json> lines;
 };
 
-// Reads input lines up to {"go":true}. Returns nullopt if the input ends early or is not JSON.
+// Reads the worker's instructions from standard input, one JSON object per line, until the line
+// {"go":true}. Returns nullopt if the input ends early or is not JSON.
 std::optional<Orders> ReadOrders() {
   Orders orders;
   for (std::string line; std::getline(std::cin, line);) {
@@ -59,7 +60,7 @@ void Say(const json& event) {
   while (!rest.empty()) {
     const ssize_t written = write(STDOUT_FILENO, rest.data(), rest.size());
     if (written < 0 && errno == EINTR) continue;
-    // A write error means that the controller process has exited, so exit too.
+    // A write error means that the parent process, which reads our output, has exited. Exit too.
     if (written < 0) _exit(kExitIo);
     rest.remove_prefix(static_cast<std::size_t>(written));
   }
@@ -164,8 +165,8 @@ int Write(const Orders& orders) {
   for (std::thread& thread : threads) thread.join();
   if (!orders.head.at("close").get<bool>()) {
     Say(Event{.kind = "done", .op = 0, .message = {}, .hits = Hits()});
-    // Block on standard input until the controller kills this process. If the input ends first, the
-    // controller has exited, so exit too.
+    // Block on standard input until the parent process kills this worker. If the input ends first,
+    // the parent has exited, so exit too.
     while (std::cin.get() != std::char_traits<char>::eof()) {
     }
     _exit(kExitDone);
@@ -251,7 +252,7 @@ int Check(const Orders& orders) {
 }  // namespace
 
 int RunWorker() {
-  // Make the kernel kill this worker if the controller dies.
+  // Make the kernel kill this worker if its parent process dies.
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   const std::optional<Orders> orders = ReadOrders();
   if (!orders || orders->head.is_null()) return kExitUsage;

@@ -16,8 +16,8 @@
 //                   {"event":"problem","message":..}              one per problem
 //                   {"event":"checked"}
 //
-// If "close" is false, the writer waits to be killed. A thread stops after kUncertainMax failed
-// writes.
+// If "close" is false, a worker in the role "write" leaves the database open and waits to be
+// killed. A thread stops after kUncertainMax failed writes.
 #pragma once
 
 namespace beachdb::tools::crash {

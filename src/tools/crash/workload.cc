@@ -70,8 +70,8 @@ class Maker {
   }
 
  private:
-  // Returns a random key of the operation's thread. Some keys contain awkward bytes, such as NUL, a
-  // newline or invalid UTF-8, to test the escaping.
+  // Returns a random key from the set of keys that belongs to the thread of `op`. Some keys contain
+  // NUL, a newline or invalid UTF-8, to test that such bytes are escaped correctly.
   std::string Key(const Op& op) {
     static constexpr std::string_view kOdd[] = {std::string_view("\0", 1), "\n", "\xff\xfe",
                                                 "\"\\"};

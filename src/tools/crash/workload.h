@@ -43,8 +43,9 @@ struct Op {
   std::uint32_t thread = 0;
   OpKind kind = OpKind::kPut;
   bool sync = false;
-  // The keys that the operation writes. A put or delete has one change. A batch, load or ingestion
-  // has any number, and other operations have none.
+  // The keys and values that the operation writes. A put or a delete has exactly one entry here. A
+  // batch, a bulk load or an ingestion can have any number of entries. For other operations, the
+  // list is empty.
   std::vector<Change> changes;
 
   bool operator==(const Op&) const = default;
@@ -52,18 +53,21 @@ struct Op {
 
 struct WorkloadShape {
   std::uint32_t threads = 1;
-  std::uint64_t ops = 200;            // the number of operations, for all threads together
-  std::uint64_t keys = 100;           // the number of distinct keys per thread
-  std::uint64_t value_max = 300;      // the maximum size of a normal value, in bytes
-  std::uint64_t large_one_in = 150;   // one in this many values has `large_value` bytes; 0 for none
+  std::uint64_t ops = 200;   // the number of operations, for all threads together
+  std::uint64_t keys = 100;  // the number of distinct keys per thread
+  // The maximum size of a value in bytes, except for the occasional values of size `large_value`.
+  std::uint64_t value_max = 300;
+  // On average, one in this many values has the size `large_value`. 0 disables these large values.
+  std::uint64_t large_one_in = 150;
   std::uint64_t large_value = 40000;  // the size of a large value, in bytes
 };
 
-// Returns random operations whose IDs start at `first_id`. Each thread runs the operations that are
-// assigned to it in the returned order.
+// Returns a list of random operations whose IDs start at `first_id`. Each operation is assigned to
+// one thread, and a thread runs its operations in list order.
 std::vector<Op> MakeOps(const WorkloadShape& shape, std::uint64_t first_id, Random& random);
 
-// Returns the thread that owns a key, or nullopt if no thread writes such a key.
+// Returns the number of the thread that writes `key`, or nullopt if no thread of the workload
+// writes such a key.
 std::optional<std::uint32_t> ThreadOf(std::string_view key);
 
 // Returns the operation as JSON, with keys and values in base64.
@@ -72,7 +76,7 @@ nlohmann::json ToJson(const Op& op);
 // std::exception on invalid input, which the top-level caller converts to an error.
 Op OpFromJson(const nlohmann::json& value);
 
-// Convert between arbitrary bytes and a base64 JSON string.
+// These two functions convert arbitrary bytes to a base64 JSON string and back.
 nlohmann::json BytesToJson(std::string_view bytes);
 std::string BytesFromJson(const nlohmann::json& value);
 

@@ -2,9 +2,9 @@
 //
 //   {"line":"put","seqno":1001,"key":"conch","value":"spiral"}
 //
-// A key or value that is not UTF-8 is printed as base64, in a field whose name ends in "_base64".
-// If it is longer than the limit, it is truncated, and the field "NAME_bytes" gives its full
-// length.
+// A key or value that is not UTF-8 is printed as base64, in a field whose name ends in "_base64". A
+// key or value that is longer than --limit is truncated, and an extra field "NAME_bytes" gives its
+// full length.
 #pragma once
 
 #include <cstddef>

@@ -22,12 +22,13 @@ namespace {
 constexpr const char* kExitCodes =
     "\n\nExit codes: 0 intact; 1 corrupt; 2 invalid command line, or no such file; 4 I/O error.";
 
-// The default number of bytes to show of a key or value, in text and in JSON output. The JSON limit
-// is large enough that no key is truncated.
+// The default number of bytes that a dump shows of each key or value. kTextLimit applies to text
+// output and kJsonLimit to JSON output. kJsonLimit is large enough that no key is truncated.
 constexpr std::size_t kTextLimit = 64;
 constexpr std::size_t kJsonLimit = 64u << 10;
 
-// Fails unless `path` is a regular file. A pipe is not seekable, and a device may never end.
+// Fails unless `path` is a regular file. A dump cannot read a pipe, which is not seekable, or a
+// device, whose data may never end.
 Status CheckIsFile(const std::string& path) {
   struct stat info {};
   if (::stat(path.c_str(), &info) != 0) {

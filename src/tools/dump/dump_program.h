@@ -33,7 +33,8 @@ using DumpFunction = std::function<Result<std::uint64_t>(FileSystem& fs, const s
 struct DumpRequest {
   std::vector<std::string> files;
   bool json = false;
-  std::optional<std::uint64_t> limit;  // bytes to show of a key or value; nullopt for the default
+  // The maximum number of bytes to show of each key or value, or nullopt to use the default.
+  std::optional<std::uint64_t> limit;
 
   // Adds the argument FILE and the option --limit.
   void Declare(CLI::App& app);
@@ -49,9 +50,9 @@ struct DumpProgram {
   DumpFunction dump;
 };
 
-// Dumps each file in turn, and prefixes errors with `program`. Returns the highest exit code among
-// the files: kExitNotFound for a corrupt file, kExitUsage for a file that cannot be opened, and
-// kExitIo for a read error.
+// Dumps each file in turn. Error messages start with the name `program`. Each file gives an exit
+// code: kExitNotFound if it is corrupt, kExitUsage if it cannot be opened, and kExitIo after a read
+// error. The function returns the highest of these codes.
 ExitCode DumpFiles(const std::string& program, const DumpFunction& dump, const DumpRequest& request,
                    Console& console);
 

@@ -70,7 +70,8 @@ int RunManifestDump(int argc, char** argv, const char* version) {
 
 namespace {
 
-// The parts of a table that the command line selects. If none is selected, a summary is printed.
+// The parts of a table file that the user asked sst_dump to print. If no part is selected, sst_dump
+// prints a summary.
 struct TableQuestion {
   bool properties = false;
   bool filter = false;

@@ -23,8 +23,8 @@ Error Damaged(std::string_view why) {
 
 }  // namespace
 
-// Holds the state of the decompression library. Only the member for the format in use is set, and
-// the others are nullptr.
+// Holds the state of the gzip, zstd or lz4 library. Only the member for the input's compression
+// format is set, and the other members are null.
 struct Decompressor::Contexts {
   std::unique_ptr<inflate_state> gzip;
   ZSTD_DCtx* zstd = nullptr;
@@ -64,8 +64,8 @@ Decompressor::~Decompressor() = default;
 Decompressor::Decompressor(Decompressor&&) noexcept = default;
 
 Result<std::size_t> Decompressor::Expand(std::string_view& in, std::span<char> out) {
-  // The decompression library may still hold output that did not fit into the previous call's
-  // buffer, so call it even without new input.
+  // Call the decompression library even if there is no new input. The library may still hold output
+  // that did not fit into the buffer of the previous call.
   while (!in.empty() || !complete_) {
     const std::size_t before = in.size();
     const auto written = kind_ == FileKind::kGzip   ? ExpandGzip(in, out)

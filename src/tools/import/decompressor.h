@@ -1,9 +1,9 @@
 // Decompresses gzip, zstd and lz4 incrementally. Concatenated streams are read as one, as the
 // command-line tools of these formats do.
 //
-// Thread safety: none.
-// Memory: the window of the format, which is at most 128 MiB (for zstd).
-// Errors: kInvalidArgument if the data is corrupt or needs a larger window.
+// This class is not thread-safe. Its memory use is the size of the decompression window, which is
+// at most 128 MiB (for zstd). It returns kInvalidArgument if the data is corrupt or needs a larger
+// window.
 #pragma once
 
 #include <cstddef>
@@ -29,8 +29,8 @@ class Decompressor {
   // Consumes bytes from the front of `in`, and returns the number of bytes written to `out`.
   // Returns 0 if it needs more input.
   Result<std::size_t> Expand(std::string_view& in, std::span<char> out);
-  // Returns true if the decompressor is not in the middle of a compressed stream. If the input ends
-  // while this is false, the file is truncated.
+  // Returns true if every compressed stream that has started has also ended. If the input ends
+  // while this method returns false, the file is truncated.
   bool complete() const { return complete_; }
 
  private:

@@ -1,10 +1,9 @@
 // Reads an InputFile and decompresses it if necessary. gzip, zstd and lz4 are detected by their
 // magic bytes, and other files are read unchanged.
 //
-// Thread safety: none.
-// Errors: those of InputFile, and kInvalidArgument if the compressed data is corrupt or truncated.
-// A file of a known but unsupported type also gives kInvalidArgument, with a message that says how
-// to convert the file.
+// This class is not thread-safe. It returns the errors of InputFile, and kInvalidArgument if the
+// compressed data is corrupt or truncated. A file of a known but unsupported type also gives
+// kInvalidArgument, with a message that says how to convert the file.
 #pragma once
 
 #include <cstddef>
@@ -26,7 +25,8 @@ class ExpandedFile {
   // Opens the file without reading from it. The path "-" means standard input.
   static Result<ExpandedFile> Open(const std::string& path);
 
-  // Returns the number of bytes read, which may be less than requested. It is 0 at the end.
+  // Reads decompressed data into `out`. Returns the number of bytes read, which may be less than
+  // the size of `out`, or 0 at the end of the input.
   Result<std::size_t> Read(std::span<char> out);
   // Restarts from the beginning of the input. Requires is_file().
   Status Rewind();

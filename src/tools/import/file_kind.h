@@ -1,8 +1,9 @@
 // Detects compressed files and unsupported file types by their magic bytes.
 //
 // Keys can hold any bytes, so a TSV file could start with such magic bytes by chance. To make that
-// unlikely, the longest possible signature of each type is checked. If the first line of an export
-// would still match one, the export writes a byte order mark before it (see text_input.h).
+// unlikely, the longest possible signature of each file type is checked. If the first line of an
+// export would still match a signature, `beach export` writes a byte order mark before that line
+// (see text_input.h).
 #pragma once
 
 #include <cstdint>
@@ -15,8 +16,8 @@ enum class FileKind : std::uint8_t {
   kGzip,
   kZstd,
   kLz4,
-  kUnreadable,  // an unsupported type; see `what` and `remedy`
-  kUnsure,      // more bytes are needed to decide
+  kUnreadable,  // an unsupported file type; KnownKind::what and KnownKind::remedy explain it
+  kUnsure,      // more bytes of the file are needed to determine its type
 };
 
 struct KnownKind {

@@ -1,7 +1,7 @@
 // Reads a file or standard input sequentially.
 //
-// Thread safety: none.
-// Errors: kInvalidArgument if the file cannot be opened, and kIoError if a read fails.
+// This class is not thread-safe. It returns kInvalidArgument if the file cannot be opened, and
+// kIoError if a read fails.
 #pragma once
 
 #include <cstddef>
@@ -24,7 +24,8 @@ class InputFile {
   InputFile& operator=(const InputFile&) = delete;
   ~InputFile();
 
-  // Returns the number of bytes read, which may be less than requested. It is 0 at the end.
+  // Reads into `out`. Returns the number of bytes read, which may be less than the size of `out`,
+  // or 0 at the end of the input.
   Result<std::size_t> Read(std::span<char> out);
   // Restarts from the beginning of the input. Requires is_file().
   Status Rewind();
@@ -34,8 +35,8 @@ class InputFile {
   std::uint64_t bytes_read() const { return bytes_read_; }
   // Returns the size of the input, or 0 if it is unknown, as for a pipe.
   std::uint64_t total_bytes() const { return total_bytes_; }
-  // Returns whether the input is a regular file, which can be read twice. This includes standard
-  // input if it is redirected from a file.
+  // Returns whether the input is a regular file and can therefore be read twice. Standard input
+  // counts as a regular file if it is redirected from one.
   bool is_file() const { return is_file_; }
 
  private:
@@ -44,7 +45,7 @@ class InputFile {
   std::string name_;
   int fd_;
   bool is_file_ = false;
-  std::uint64_t begin_ = 0;  // the file offset when it was opened
+  std::uint64_t begin_ = 0;  // the read position that the file had when it was opened
   std::uint64_t total_bytes_ = 0;
   std::uint64_t bytes_read_ = 0;
 };

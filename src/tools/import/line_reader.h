@@ -1,8 +1,8 @@
 // Reads the lines of a file or of standard input, decoded by TextInput. It holds only the current
 // line and one buffer in memory.
 //
-// Thread safety: none.
-// Errors: as for TextInput. In addition, kInvalidArgument if a line violates the LineLimits.
+// This class is not thread-safe. It returns the errors of TextInput, and kInvalidArgument if a line
+// violates the LineLimits.
 #pragma once
 
 #include <cstdint>
@@ -29,7 +29,7 @@ class LineReader {
   static Result<LineReader> Open(const std::string& path, const LineLimits& limits = {});
 
   struct Line {
-    std::string_view text;  // without its newline; valid until the next call
+    std::string_view text;  // the line without its newline; valid until the next call to Next
     bool ended;             // false if the input ended without a newline
   };
   // Returns the next line, or nullopt at the end of the input.
@@ -41,8 +41,8 @@ class LineReader {
   const std::string& name() const { return input_.file().name(); }
   // Returns the number of the line that was read last, counted from 1.
   std::uint64_t line_number() const { return line_number_; }
-  // bytes_read() and total_bytes() count the bytes of the file before decompression. The total is 0
-  // for a pipe.
+  // bytes_read() and total_bytes() count the bytes of the file before decompression. total_bytes()
+  // returns 0 if the input is a pipe.
   std::uint64_t bytes_read() const { return input_.file().bytes_read(); }
   std::uint64_t total_bytes() const { return input_.file().total_bytes(); }
   bool is_file() const { return input_.file().is_file(); }

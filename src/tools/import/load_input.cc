@@ -172,7 +172,8 @@ Result<bool> LoadInput::NextLine() {
   first_line_ = lines_->line_number();
   size_ = line_.text.size() + (line_.ended ? 1 : 0);
   text_bytes_ += size_;
-  // Spreadsheets save empty rows as lines that hold only tabs, so these count as blank, too.
+  // Treat a line that holds only spaces or only tabs as blank. Spreadsheets save an empty row as a
+  // line of tabs.
   const std::string_view text = WithoutReturn(line_.text);
   blank_ = text.find_first_not_of(' ') == std::string_view::npos ||
            text.find_first_not_of('\t') == std::string_view::npos;
@@ -183,8 +184,9 @@ Result<bool> LoadInput::NextLine() {
 std::optional<CsvColumns> TsvHeaderColumns(std::string_view line) {
   line = line.substr(0, line.find_last_not_of('\t') + 1);
   const auto found = ColumnsByName(line, "key", "value", "\t");
-  // Treat the exact line "key<tab>value" as a record, not a header. New users often try `beach put
-  // key value` first, and an export of that database must load again.
+  // Treat the exact line "key<tab>value" as a record, not as a header. New users often start by
+  // running `beach put key value`. An export of their database contains this line, and loading the
+  // export must restore the record.
   if (!found.ok() || line == "key\tvalue") return std::nullopt;
   return *found;
 }
@@ -230,8 +232,8 @@ Result<bool> LoadInput::NextRow() {
   return true;
 }
 
-// Finds the separator and the columns from the first CSV line. Sets `blank_` if that line is not a
-// record.
+// Determines the separator and the key and value columns from the first line of a CSV file. Sets
+// `blank_` if that line holds no record, for example because it is a header.
 Status LoadInput::FindColumns() {
   std::string_view first = WithoutReturn(line_.text);
   // Some spreadsheets write a line such as "sep=;" above the table. Skip it.
@@ -266,8 +268,8 @@ Status LoadInput::AddTo(WriteBatch& batch) {
 
 Status LoadInput::AddRowTo(WriteBatch& batch) {
   const std::vector<std::string>& fields = row_.fields();
-  // Check for fields beyond the expected number of columns. Empty ones are allowed, because
-  // spreadsheets may write them at the end of a row.
+  // Check whether the row has more fields than the expected number of columns. Extra fields are
+  // allowed if they are empty, because spreadsheets may write empty fields at the end of a row.
   const auto past =
       fields.begin() + static_cast<std::ptrdiff_t>(std::min(columns_->count, fields.size()));
   const bool more =
@@ -352,9 +354,9 @@ Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
       Note("a row with an empty key was skipped");
       return OkStatus();
     }
-    // Accept an empty key only in the first record of a file that may be an export from a server.
-    // Servers allow the empty key, and it sorts first. Anywhere else, an empty key is treated as a
-    // missing cell.
+    // An empty key usually means that a cell is missing, so it is an error. The exception is the
+    // first record of a file that may have been exported from a server. Servers allow the empty
+    // key, and the empty key sorts first in an export.
     const bool may_be_export = source_.into_server || source_.format == LoadFormat::kJsonl;
     if (!may_be_export || first_line_ != first_record_line_ || !source_.key.empty()) {
       return Error(
@@ -379,8 +381,8 @@ Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
 }
 
 bool LoadInput::MayBeTruncatedExport() const {
-  // A file that was cut off by a full disk or an interrupted copy consists of whole disk blocks. A
-  // file smaller than one block is therefore assumed to be complete.
+  // Assume that a file smaller than one disk block is complete. A full disk or an interrupted copy
+  // cuts a file off at a block boundary, so a truncated file has at least one whole block.
   constexpr std::uint64_t kBlockBytes = 4096;
   return !is_file() || (keys_ascend_ && std::max(total_bytes(), text_bytes_) >= kBlockBytes);
 }
@@ -397,9 +399,9 @@ Status LoadInput::AddLineTo(WriteBatch& batch) {
          line.find('\t') + 1 < line.size()) {
     line.remove_suffix(1);
   }
-  // Reject a last TSV line without a newline if the file may have been truncated, because the line
-  // would load as a shorter value. JSON needs no such check, because a truncated line fails to
-  // parse.
+  // If the last TSV line has no newline and the file may have been truncated, reject the line.
+  // Otherwise a value that was cut off would be loaded as if it were complete. JSON needs no such
+  // check, because a truncated JSON line fails to parse.
   if (!line_.ended && source_.format == LoadFormat::kTsv && MayBeTruncatedExport()) {
     return Error(Code::kInvalidArgument,
                  "expected a newline at the end of the last line, found the end of the input: "

@@ -1,10 +1,9 @@
 // Reads the input of `beach load` one unit at a time. A unit is a line of TSV or JSON, a row of
 // CSV, or a batch of an export stream.
 //
-// Thread safety: none.
-// Memory: one unit.
-// Errors: a kInvalidArgument message gives the position in the input, and what was expected and
-// found. For common mistakes, it also suggests a command that works.
+// This class is not thread-safe. It holds only one unit in memory. For invalid input, it returns
+// kInvalidArgument with a message that gives the position, what was expected and what was found.
+// For common mistakes, the message also suggests a command that works.
 #pragma once
 
 #include <cstdint>
@@ -27,22 +26,24 @@ namespace beachdb::tools {
 
 enum class LoadFormat : std::uint8_t { kTsv, kJsonl, kCsv, kBatches };
 
-// The placeholder for the empty key. A server allows the empty key, but a WriteBatch cannot hold
-// it. The server stores the empty key under these same bytes in its database.
+// The bytes that represent the empty key in a WriteBatch. A server allows the empty key, but a
+// WriteBatch cannot hold an empty key. The server uses the same bytes to store the empty key in its
+// database.
 inline constexpr std::string_view kStoredEmptyKey(
     "\xff\xff"
     "d\0",
     4);
 
 // Returns the format of a regular file, guessed from its first line. Fails with kInvalidArgument if
-// the format is ambiguous or the input is a stream.
+// the format is ambiguous, or if the input is a pipe or another stream.
 Result<LoadFormat> GuessFormat(const std::string& path);
 
 struct LoadSource {
   std::string path;  // "-" is standard input
   LoadFormat format = LoadFormat::kTsv;
   bool hex = false;  // if true, TSV keys and values are hex-encoded
-  // The CSV columns or JSON fields to load. They default to "key" and "value" if empty.
+  // The names of the CSV columns or JSON fields that hold the key and the value. If these strings
+  // are empty, the names "key" and "value" are used.
   std::string key;
   std::string value;
   bool no_header = false;  // if true, the first CSV or TSV line is a record, not a header
@@ -65,15 +66,15 @@ class LoadInput {
   // Appends the records of the current line, row or batch of the input to `batch`. A blank line or
   // a header adds nothing. On an error, `batch` is unchanged.
   Status AddTo(WriteBatch& batch);
-  // Returns warnings about input that may have been loaded differently than the user expects, such
-  // as rows that were skipped. There is one message for each kind of problem.
+  // Returns warnings about parts of the input that may not have been loaded as the user expects,
+  // such as skipped rows. There is one warning for each kind of problem.
   std::vector<std::string> Notes() const;
   // Restarts from the beginning of the input. Requires is_file().
   Status Rewind();
 
-  // size(), Extend() and records() describe the current line, row or batch. size() returns its
-  // length in the input, including the newline. Extend() adds its bytes to a running CRC-32C, and
-  // records() counts its records.
+  // These three methods describe the current line, row or batch of the input. size() returns its
+  // length in bytes, including the newline. Extend() returns the CRC-32C `checksum` extended by its
+  // bytes. records() returns the number of its records.
   std::uint64_t size() const { return size_; }
   std::uint32_t Extend(std::uint32_t checksum) const;
   std::uint32_t records() const;
@@ -94,15 +95,17 @@ class LoadInput {
   Result<bool> NextLine();
   Result<bool> NextRow();
   Status FindColumns();
-  // Treats the first line of TSV as a header if it names the columns key and value.
+  // Treats the first line of a TSV file as a header if the line contains the column names "key" and
+  // "value".
   void FindTsvColumns(std::string_view line);
   Status AddLineTo(WriteBatch& batch);
   Status AddRowTo(WriteBatch& batch);
   Status AddRecordTo(WriteBatch& batch, const TextRecord& record);
   std::string CellText(std::string_view cell);
-  // Decides how to interpret a missing newline at the end of the input. Returns true if the input
-  // was probably truncated, and false if a text editor probably omitted the newline. Truncation is
-  // assumed for a pipe, and for a large file whose keys are sorted like an export.
+  // Guesses why the input does not end in a newline. Returns true if the input was probably
+  // truncated, and false if a text editor probably omitted the newline. The function assumes
+  // truncation for a pipe. It also assumes truncation for a large file with sorted keys, because
+  // such a file is probably an export.
   bool MayBeTruncatedExport() const;
   void NoteTsvLine(std::string_view line);
   // Records a warning about the current line or row, which Notes returns later. `text` must be a
@@ -118,8 +121,9 @@ class LoadInput {
   std::uint64_t first_record_line_ = 0;
 
   LoadSource source_;
-  std::optional<LineReader> lines_;      // set for the text formats
-  std::unique_ptr<ExpandedFile> file_;   // set for the batches format
+  std::optional<LineReader> lines_;  // set for the text formats
+  // the input file if the format is `batches` (a binary export)
+  std::unique_ptr<ExpandedFile> file_;
   std::optional<ExportReader> batches_;  // reads from file_
   std::uint64_t size_ = 0;
   bool blank_ = false;  // true if the current line or row holds no record
@@ -129,11 +133,12 @@ class LoadInput {
   LineReader::Line line_{};
   std::uint64_t first_line_ = 0;  // the number of the first line of the current record
   bool may_be_header_ = true;     // true while all lines so far have been blank
-  std::uint64_t text_bytes_ = 0;  // the size of the lines so far, after decompression
+  std::uint64_t text_bytes_ = 0;  // total size of the lines read so far, after decompression
   bool keys_ascend_ = true;
   std::string last_key_;  // the previous key; updated only while the keys are in ascending order
 
-  // The following fields are used for CSV. TSV with a header uses only `columns_`.
+  // The following fields are used for CSV input. A TSV file with a header line uses `columns_` too,
+  // but none of the other fields.
   std::optional<CsvColumns> columns_;  // set once the header or first row has been read
   bool has_export_header_ = false;
   CsvRecord row_{','};

@@ -16,8 +16,8 @@ namespace beachdb::tools {
 namespace {
 
 constexpr std::string_view kBegin = "beachdb-load 1 ";
-// The length of the line in bytes: the prefix, three counters and two checksums, each with its
-// separator.
+// The length in bytes of the single line in the file LOAD.position. The line consists of a fixed
+// prefix, three counters and two checksums, each followed by a separator.
 constexpr std::size_t kLineSize = 15 + 3 * 21 + 9 + 9;
 
 template <typename T>
@@ -49,8 +49,8 @@ std::optional<LoadPosition> DecodeLoadPosition(std::string_view line) {
       !TakeNumber(rest, 8, 16, position.checksum)) {
     return std::nullopt;
   }
-  // Validate the line by encoding the parsed position again and comparing the two. This verifies
-  // the line's checksum and its exact format.
+  // Encode the parsed position again, and check that the result equals the original line. The
+  // comparison verifies both the line's checksum and its exact format.
   return line == EncodeLoadPosition(position) ? std::optional(position) : std::nullopt;
 }
 

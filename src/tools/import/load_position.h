@@ -6,11 +6,12 @@
 // The three counters have 20 digits, and the checksums have 8 hex digits. The last checksum covers
 // the rest of the line. Because the length is fixed, one write replaces the line in place.
 //
-// The position is written only after a batch is durable, so it can lag behind the data but is never
-// ahead of it. After a crash, some records may be written again in the same order. That is harmless
-// unless another writer changed those keys in between.
+// The position is saved only after a batch is durable. The saved position can therefore lag behind
+// the stored data, but is never ahead of the data. After a crash, the resumed load may write some
+// records again, in the same order. That is harmless unless another writer changed those keys in
+// between.
 //
-// Thread safety: none.
+// This class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -34,7 +35,8 @@ struct LoadPosition {
 };
 
 std::string EncodeLoadPosition(const LoadPosition& position);
-// Returns the position, or nullopt if the line is corrupt, for example torn by a crash.
+// Parses a line of the file LOAD.position. Returns nullopt if the line is corrupt, for example
+// because a crash interrupted the write.
 std::optional<LoadPosition> DecodeLoadPosition(std::string_view line);
 
 class LoadPositionFile {

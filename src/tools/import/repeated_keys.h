@@ -1,9 +1,10 @@
 // Counts the records of a load that repeat an earlier key, using bounded memory.
 //
-// It keeps a 64-bit hash of each key. When the hashes fill their memory, it continues with a sample
-// of the keys, and the count becomes an estimate.
+// The class keeps a 64-bit hash of each key. When the hashes reach the memory limit, the class
+// keeps only the hashes of a sample of the keys, and the count becomes an estimate.
 //
-// Thread safety: none. Memory: 8 bytes times `capacity`, and one key.
+// This class is not thread-safe. It uses 8 bytes times `capacity` of memory, plus a copy of one
+// key.
 #pragma once
 
 #include <algorithm>
@@ -52,7 +53,7 @@ class RepeatedKeys {
 
   std::size_t capacity_;
   std::vector<std::uint64_t> hashes_;
-  std::uint64_t stride_ = 1;  // one key in this many is in the sample
+  std::uint64_t stride_ = 1;  // the sampling rate: the hash of one in this many keys is kept
   std::uint64_t repeats_ = 0;
   // True while all keys have arrived in strictly ascending order, which proves that none has
   // repeated.

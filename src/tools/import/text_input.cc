@@ -14,7 +14,7 @@ namespace {
 using std::string_literals::operator""s;
 
 constexpr std::size_t kTextPieceBytes = 256u << 10;
-// the maximum number of bytes inspected to detect the encoding
+// The maximum number of bytes that are inspected to detect a file's text encoding.
 constexpr std::size_t kLookMax = 64u << 10;
 
 constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
@@ -30,9 +30,9 @@ std::uint32_t UnitAt(std::string_view bytes, std::size_t at, ByteOrder order) {
   return order == ByteOrder::kLow ? first | second << 8 : first << 8 | second;
 }
 
-// Returns whether the first line of `bytes` looks like UTF-16 text in this byte order. The line
-// must contain no control characters, and its newline byte must be paired with a zero byte. Other
-// data rarely meets both conditions.
+// Returns whether the first line of `bytes` looks like UTF-16 text with the byte order `order`. The
+// line must contain no control characters, and must end in a UTF-16 newline, which is '\n' paired
+// with a zero byte. Other data rarely meets both conditions.
 bool IsUtf16Line(std::string_view bytes, ByteOrder order) {
   const std::size_t newline = bytes.find('\n');
   bool has_latin = false;

@@ -6,9 +6,8 @@
 // writes such lines must start its output with ByteOrderMarkFor, so that the first line is not
 // mistaken for one of the encodings above.
 //
-// Thread safety: none.
-// Errors: as for ExpandedFile. In addition, kInvalidArgument for UTF-16 that is invalid or has no
-// byte order mark.
+// This class is not thread-safe. It returns the errors of ExpandedFile, and kInvalidArgument for
+// UTF-16 that is invalid or has no byte order mark.
 #pragma once
 
 #include <cstddef>
@@ -28,7 +27,8 @@ class TextInput {
   // Opens the file without reading from it. The path "-" means standard input.
   static Result<TextInput> Open(const std::string& path);
 
-  // Returns the number of bytes read, which may be less than requested. It is 0 at the end.
+  // Reads converted text into `out`. Returns the number of bytes read, which may be less than the
+  // size of `out`, or 0 at the end of the input.
   Result<std::size_t> Read(std::span<char> out);
   // Restarts from the beginning of the input. Requires file().is_file().
   Status Rewind();
@@ -55,8 +55,9 @@ class TextInput {
   std::uint64_t translated_ = 0;  // the file offset at which input_ starts, for error messages
 };
 
-// Returns the prefix that a file starting with `line` needs so that TextInput reads it unchanged.
-// This is a UTF-8 byte order mark if the line looks like a file signature or UTF-16, and otherwise
+// Returns the prefix that a writer must put before `line`, the first line of a file, so that
+// TextInput reads the line back unchanged. If the line could be mistaken for UTF-16 or for the
+// magic bytes of another file type, the prefix is a UTF-8 byte order mark. Otherwise the prefix is
 // empty.
 std::string_view ByteOrderMarkFor(std::string_view line);
 

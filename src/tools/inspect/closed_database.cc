@@ -74,7 +74,8 @@ Status FindDatabase(const std::string& directory) {
 
 Result<ClosedDatabase> ClosedDatabase::Read(FileSystem& fs, const std::string& directory) {
   if (&fs == &PosixFileSystem()) RETURN_IF_ERROR(FindDatabase(directory));
-  // Retry once, because a writer may replace the MANIFEST after CURRENT has been read.
+  // If reading fails, retry once. A process that is writing to the database may have replaced the
+  // MANIFEST just after we read its name from CURRENT.
   auto database = ReadOnce(fs, directory);
   return database.ok() ? std::move(database) : ReadOnce(fs, directory);
 }

@@ -18,8 +18,8 @@ namespace beachdb::tools {
 // Fails with kInvalidArgument if `path` is a file or a broken symbolic link.
 Status CheckMayBeDirectory(const std::string& path);
 
-// Checks that the directory holds a database. Fails with kInvalidArgument if it does not, and with
-// kCorruption if it holds database files but CURRENT is missing.
+// Checks that the directory holds a database. Fails with kInvalidArgument if there is no database.
+// Fails with kCorruption if there are database files but the file CURRENT is missing.
 Status FindDatabase(const std::string& directory);
 
 struct ClosedDatabase {
@@ -31,7 +31,8 @@ struct ClosedDatabase {
   // database. If a file is corrupt, returns a kCorruption error that names the file and the offset.
   static Result<ClosedDatabase> Read(FileSystem& fs, const std::string& directory);
 
-  // Returns the levels and tables as Db::GetStats would. Runtime counters are 0.
+  // Returns the statistics of the levels and tables, in the same form as Db::GetStats. Counters
+  // that only an open database maintains are 0.
   Stats ToStats() const;
 };
 

@@ -46,7 +46,8 @@ std::string Duration(std::uint64_t micros) {
   return fmt::format("{}.{} s", micros / 1'000'000, micros % 1'000'000 / 100'000);
 }
 
-// Describes how many entries and bytes a job read, dropped and wrote.
+// Returns a text that says how many entries and bytes the flush or compaction in `event` read,
+// dropped and wrote.
 std::string Work(const Json& event) {
   std::string text = fmt::format(": {}", Counted(EventNumber(event, "entries"), "entry"));
   const std::uint64_t shadowed = EventNumber(event, "shadowed");
@@ -109,7 +110,8 @@ Result<std::uint64_t> EventFile::Read(
     const std::size_t end = piece.rfind('\n');
     if (end == std::string::npos) {
       if (got < kPiece) return events;
-      // The piece contains no newline. The engine never writes such a long line, so skip it.
+      // The chunk that was just read contains no newline, so the line is longer than a whole chunk.
+      // The engine never writes such a long line, so skip the chunk.
       offset_ += got;
       continue;
     }

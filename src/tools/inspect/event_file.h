@@ -20,8 +20,9 @@ class EventFile {
   // Opens the event log of a database. A missing file is treated as an empty log.
   static Result<EventFile> Open(FileSystem& fs, const std::string& directory);
 
-  // Calls `sink` with each event that was appended since the last call, and with its raw line.
-  // Returns the number of events.
+  // Reads the events that were appended to the log since the last call. For each event, calls
+  // `sink` with the parsed event and the line that it was parsed from. Returns the number of
+  // events.
   Result<std::uint64_t> Read(
       const std::function<void(const nlohmann::json& event, std::string_view line)>& sink);
 

@@ -19,7 +19,8 @@ namespace {
 using Json = nlohmann::json;
 
 // Returns the description of the process that holds the database lock (see io/posix_file_lock.h),
-// or nullopt if it is not locked. The lock is only queried, so this never blocks a writer.
+// or nullopt if the database is not locked. The function only queries the lock and does not take
+// it, so it never blocks a writer.
 std::optional<std::string> HolderOf(const std::string& directory) {
   const int fd = ::open(JoinPath(directory, kLockName).c_str(), O_RDONLY | O_CLOEXEC);
   if (fd < 0) return std::nullopt;
@@ -46,9 +47,9 @@ class Account {
     if (EventWord(event, "time").substr(0, since_.size()) < since_) return;
     const std::string kind = EventWord(event, "event");
     const std::string detail = EventWord(event, "detail");
-    // A "close" or "recovery" event means that all events so far came from the previous process, so
-    // discard them. They can get past the check above because the lock's timestamp has a resolution
-    // of one second.
+    // A "close" or "recovery" event shows that all events so far came from the previous process
+    // that had the database open, so discard them. The time check above can let such events
+    // through, because the time in the lock file has a resolution of only one second.
     if (kind == "close" || kind == "recovery") *this = Account(since_);
     heard_ = true;
     if (kind == "open") {
@@ -59,9 +60,11 @@ class Account {
       ++work_.long_stalls;
       work_.stall_micros_max = std::max(work_.stall_micros_max, EventNumber(event, "micros"));
       work_.stall_reason = detail;
-    } else if (kind == "failure") {  // `detail` is like "flush: no space: ...".
+    } else if (kind == "failure") {
+      // For a failure event, `detail` starts with the job's name, as in "flush: no space: ...".
       failing_[detail.substr(0, detail.find(':'))] = detail;
-    } else if (kind == "repair") {  // `detail` names the job, such as "flush".
+    } else if (kind == "repair") {
+      // For a repair event, `detail` is the name of the job that works again, such as "flush".
       failing_.erase(detail);
     } else if (kind == "read_only") {
       read_only_ = "read-only until it is opened again: " + detail;
@@ -93,7 +96,9 @@ class Account {
   bool heard_ = false;
   bool complete_ = false;  // true if the writing process's "open" event was seen
   WriterWork work_;
-  std::map<std::string, std::string> failing_;  // the error of each kind of job that is failing
+  // Maps each kind of background job that is currently failing, such as "flush", to its error
+  // message.
+  std::map<std::string, std::string> failing_;
   std::string read_only_;
 };
 
@@ -103,8 +108,8 @@ std::string SinceOf(const std::string& holder) {
   constexpr std::string_view kSince = " since ";
   constexpr std::size_t kToTheSecond = 19;
   const std::size_t since = holder.rfind(kSince);
-  // If the description has no timestamp, it is unknown which events belong to that process. Return
-  // "~", which sorts after every timestamp, so that all events are ignored.
+  // If the lock file has no timestamp, we cannot tell which events the process that holds the lock
+  // has logged. Return "~", which sorts after every timestamp, so that all events are ignored.
   return since == std::string::npos ? "~" : holder.substr(since + kSince.size(), kToTheSecond);
 }
 

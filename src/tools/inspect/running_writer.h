@@ -1,7 +1,8 @@
-// Describes the process that has a database open, using only the lock file and the events that the
-// process wrote to EVENTS.log. Its other statistics are not visible from outside.
+// Describes the process that has a database open for writing. The only sources are the lock file
+// and the events that the process wrote to EVENTS.log. The process's in-memory statistics are not
+// visible to other processes.
 //
-// Thread safety: none.
+// These types are not thread-safe.
 #pragma once
 
 #include <array>
@@ -37,14 +38,16 @@ struct WriterWork {
 struct RunningWriter {
   // Describes the process, for example "pid 4711 (server) on tidepool since 2026-01-02T03:04:05Z".
   std::string who;
-  // The writing process's current background error. It is an empty string if there is no error, and
-  // nullopt if that is unknown because the process has logged no events.
+  // The current background error of the process that has the database open. The value is an empty
+  // string if there is no error. The value is nullopt if the process has logged no events, so that
+  // its state is unknown.
   std::optional<std::string> background_error;
-  // The process's flush and compaction counters, or nullopt if the event log lacks its "open"
-  // event.
+  // The flush and compaction counters of the process that has the database open. The value is
+  // nullopt if the event log does not go back to the moment when that process opened the database.
   std::optional<WriterWork> work;
 
-  // Returns the writer, or nullopt if no process has the database open for writing.
+  // Returns a description of the process that has the database open for writing, or nullopt if
+  // there is no such process.
   static Result<std::optional<RunningWriter>> Of(const std::string& directory);
 };
 

@@ -15,7 +15,8 @@
 namespace beachdb::tools {
 namespace {
 
-// The maximum number of lines for the files of one level. Files that do not fit are only counted.
+// The maximum number of output lines that list the files of one level. If the level has more files,
+// the last line gives the number of files that are not shown.
 constexpr std::size_t kFilesDrawn = 6;
 constexpr std::size_t kBarCells = 20;
 constexpr std::size_t kNarrowest = 50;
@@ -50,7 +51,8 @@ class Painter {
       const auto files = FilesOf(stats_, level.level);
       if (files.empty()) continue;
       LevelLine(level, files.size());
-      // Level 0 files overlap, so their key ranges cannot be drawn on one line.
+      // Draw the files' key ranges side by side on one line. Skip level 0, because its files
+      // overlap.
       if (level.level > 0 && files.size() > 1) Strip(files);
       for (std::size_t i = 0; i < files.size(); ++i) {
         if (i + 1 == kFilesDrawn && files.size() > kFilesDrawn) {
@@ -83,8 +85,8 @@ class Painter {
     if (stats_.pending_compaction_bytes > 0) {
       Line("compactions still have to write about " + FormatBytes(stats_.pending_compaction_bytes));
     }
-    // Show memory usage only for an open database. The memory budget is 0 if the statistics were
-    // read from the files of a closed one.
+    // Show memory usage only for an open database. A memory budget of 0 means that the statistics
+    // were read from the files of a closed database.
     if (stats_.memory_budget > 0)
       Line(fmt::format("memtables {}, block cache {}, of a budget of {}",
                        FormatBytes(stats_.memtable_bytes), FormatBytes(stats_.block_cache_bytes),
@@ -92,8 +94,8 @@ class Painter {
     if (!stats_.background_error.empty()) Line("error: " + stats_.background_error);
   }
 
-  // Returns a bar that shows the size of the level relative to its target size, or relative to all
-  // levels if it has no target.
+  // Returns a bar that shows the level's size as a fraction of its target size. If the level has no
+  // target size, the bar shows its share of the total size of all levels.
   std::string Bar(const LevelStats& level) const {
     std::uint64_t whole = level.target_bytes;
     if (whole == 0) {
@@ -121,8 +123,8 @@ class Painter {
       text += ", " + Counted(level.range_tombstones, "range tombstone");
     }
     out_ += '\n';
-    // Truncate the text beside the bar rather than the whole line, because the bar contains colour
-    // codes that add bytes but take up no columns.
+    // Truncate only the text beside the bar, not the whole line. The bar contains colour codes,
+    // which add bytes but take up no columns, so the length of the whole line would be miscounted.
     const std::size_t beside = kIndent.size() + kBarCells + 4;
     const std::size_t room = line_max_ == std::string::npos ? line_max_ : line_max_ - beside;
     out_ += fmt::format("{:<4}{}  {}\n", fmt::format("L{}", level.level), Bar(level),
@@ -136,8 +138,8 @@ class Painter {
     return rank * (cells - 1) / (borders_.size() - 1);
   }
 
-  // Draws the key range of each file within the key range of all levels. Adjacent files use
-  // different characters.
+  // Draws one line that shows which part of the database's key range each file covers. Adjacent
+  // files are drawn with different characters, so that they can be told apart.
   void Strip(const std::vector<const TableStats*>& files) {
     const std::size_t cells = width_ - kIndent.size() - 2;
     std::string strip(cells, ' ');

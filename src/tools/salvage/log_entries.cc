@@ -38,7 +38,8 @@ void AddBatch(Seqno seqno, std::string_view batch, LogContents& contents) {
   }
 }
 
-// Reads the WAL files in order. It skips corrupt parts and reports each of them as a loss.
+// Reads the WAL files in order. The reader skips corrupt parts, and lists each of them as lost data
+// in the salvage report.
 class TolerantReader {
  public:
   TolerantReader(FileSystem& fs, const SalvageSource& source, SalvageReport& report)
@@ -98,8 +99,8 @@ class TolerantReader {
     }
   }
 
-  // Adds the entries of a WAL record. If its first sequence number is higher than expected, the
-  // records before it were lost, and that loss is reported.
+  // Collects the entries of one WAL record. If the record's first sequence number is higher than
+  // expected, some earlier records were lost, and the method adds that loss to the report.
   void Take(const LogRecord& record) {
     const bool gap = source_.has_manifest ? record.first_seqno > next_
                                           : positioned_ && record.first_seqno > next_ && hole_;
@@ -118,9 +119,9 @@ class TolerantReader {
     positioned_ = true;
   }
 
-  // Records that the bytes [begin, end) of the current WAL file are unreadable, or extends the
-  // unreadable range that is already open. The number of lost entries is known only once the next
-  // valid record is read.
+  // Records that the bytes [begin, end) of the current WAL file are unreadable. If the preceding
+  // bytes were unreadable too, the two ranges are combined. The number of lost entries is known
+  // only once the next valid record is read.
   void OpenHole(std::uint64_t begin, std::uint64_t end, std::string reason) {
     if (hole_ && hole_->file == name_) {
       hole_->end = end;
@@ -153,12 +154,12 @@ class TolerantReader {
   LogContents contents_;
   std::string name_;          // the name of the current WAL file
   std::optional<Loss> hole_;  // the unreadable bytes since the last valid record, if any
-  Seqno next_;                // the expected first seqno of the next record
-  bool positioned_ = false;   // true once a record has set next_
+  Seqno next_;                // the sequence number at which the next record should start
+  bool positioned_ = false;   // true once a valid WAL record has been read
 };
 
-// Reads the WAL files with normal recovery. Returns nullopt if there is no MANIFEST, or if recovery
-// finds corruption.
+// Reads the WAL files with the engine's ordinary crash recovery code. Returns nullopt if there is
+// no MANIFEST, or if that code finds corruption.
 std::optional<LogContents> ReadByTheRules(FileSystem& fs, const SalvageSource& source,
                                           SalvageReport& report) {
   if (!source.has_manifest) return std::nullopt;
@@ -187,7 +188,8 @@ LogContents ReadLogs(FileSystem& fs, const SalvageSource& source, SalvageReport&
   LogContents contents = read ? *std::move(read) : TolerantReader(fs, source, report).Run();
   std::vector<LogEntry>& entries = contents.entries;
   report.entries += entries.size();
-  // Reverse first, so that the stable sort puts the later of two equal entries first.
+  // Reverse the entries before the stable sort. If two entries have the same key and sequence
+  // number, the entry that was read later then comes first.
   std::reverse(entries.begin(), entries.end());
   std::stable_sort(entries.begin(), entries.end(), [](const LogEntry& a, const LogEntry& b) {
     const int order = a.key.compare(b.key);

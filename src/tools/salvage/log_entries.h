@@ -1,10 +1,10 @@
 // Reads all recoverable entries from the WAL files of a corrupt database.
 //
-// If the files are in a state that a crash can leave, normal recovery (wal/log_recovery.h) reads
-// them and nothing is lost. Otherwise, every record with a valid checksum is used, including
-// records after a corrupt one.
+// If the WAL files have only the kind of damage that a crash can cause, the engine's ordinary
+// recovery (wal/log_recovery.h) reads them and nothing is lost. Otherwise, every record with a
+// valid checksum is used, including records after a corrupt one.
 //
-// Memory: all entries are held in memory.
+// All entries are held in memory.
 #pragma once
 
 #include <cstdint>
@@ -26,8 +26,8 @@ struct LogEntry {
 };
 
 struct LogContents {
-  // Sorted by internal key. If two entries have the same key and seqno, the one from the later WAL
-  // comes first.
+  // The entries of all WAL files, sorted by key and then by descending sequence number. If two
+  // entries have the same key and sequence number, the entry from the later WAL file comes first.
   std::vector<LogEntry> entries;
   std::vector<SalvagedRange> ranges;
 };

@@ -14,23 +14,24 @@ struct Loss {
   std::string file;         // the file name without its directory
   std::uint64_t begin = 0;  // the lost bytes are at the offsets [begin, end)
   std::uint64_t end = 0;
-  std::string reason;  // what was expected, and what was found
-  // `from` and `to` are inclusive bounds on the keys that were lost. Each is the nearest readable
-  // key, or else the table's smallest or largest key. A bound is nullopt if it is unknown.
+  std::string reason;  // why the bytes are unreadable: what was expected and what was found
+  // The lost keys are between `from` and `to`, inclusive. Each bound is the nearest readable key on
+  // that side of the damage, or the table's smallest or largest key if there is no readable one. A
+  // bound is nullopt if it is unknown.
   std::optional<std::string> from;
   std::optional<std::string> to;
-  // the number of lost entries, including old versions and tombstones
+  // The number of lost entries, including old versions and tombstones, or nullopt if it is unknown.
   std::optional<std::uint64_t> entries;
 };
 
 struct SalvageReport {
-  std::vector<Loss> losses;        // sorted by file name, then by offset
+  std::vector<Loss> losses;        // the unreadable byte ranges, sorted by file name and offset
   std::vector<std::string> notes;  // problems that were worked around without data loss
   // The reasons why deleted keys or overwritten values may reappear in the new database. The list
   // is empty if that cannot happen.
   std::vector<std::string> may_reappear;
 
-  std::uint64_t tables = 0;  // table files that were read, completely or in part
+  std::uint64_t tables = 0;  // number of table files that were read, completely or in part
   std::uint64_t logs = 0;
   std::uint64_t blocks = 0;
   std::uint64_t entries = 0;  // entries read, including old versions and tombstones

@@ -47,8 +47,8 @@ class Input {
   std::optional<TableCursor> cursor_;
 };
 
-// Writes records to the new database in batches. The batches are not synced, because the result of
-// an interrupted salvage is discarded anyway.
+// Writes records to the new database in batches. The batches are not synced, because an interrupted
+// salvage leaves no usable database anyway.
 class Destination {
  public:
   explicit Destination(Db& db) : db_(db) {}
@@ -76,10 +76,12 @@ class Destination {
   std::uint64_t keys_ = 0;
 };
 
-// Merges the sorted inputs. If two entries have the same key and seqno, the earlier input wins.
+// Merges the sorted inputs. If two entries have the same key and sequence number, the entry from
+// the input that comes first in the list is used.
 class Merge {
  public:
-  // `deleted` gives the seqno of the newest range tombstone that covers each key.
+  // `deleted` maps each key to the sequence number of the newest range tombstone that covers the
+  // key.
   Merge(std::vector<Input> inputs, RangeCover deleted)
       : inputs_(std::move(inputs)), deleted_(std::move(deleted)) {}
 
@@ -110,8 +112,8 @@ class Merge {
     if (kind == Kind::kDelete || (deleted != 0 && deleted >= TrailerSeqno(input.trailer()))) {
       return OkStatus();
     }
-    // Skip a value whose stored expiry time is 0. It expired long ago, but PutExpiring would
-    // interpret 0 as "never expires".
+    // Skip a value whose stored expiry time is 0, because the value expired long ago. Copying it
+    // would be wrong, because PutExpiring interprets 0 as "never expires".
     if (IsExpiring(kind) && ExpiresAt(input.value()) == 0) return OkStatus();
     return out.Put(input.key(), kind, input.value());
   }
@@ -240,9 +242,9 @@ Result<SalvageReport> Salvage(const SalvageOptions& options) {
 
   std::vector<Input> inputs;
   inputs.emplace_back(logs.entries);
-  // Add newer tables first, because the earlier input wins if two entries have the same key and
-  // seqno. In that case the entry in the newer table was written by a compaction and supersedes the
-  // other.
+  // Add the tables from newest to oldest. If two entries have the same key and sequence number, the
+  // merge keeps the entry from the input that was added first. The entry in the newer table is the
+  // right one to keep, because a compaction wrote it to replace the older entry.
   for (auto table = tables.rbegin(); table != tables.rend(); ++table) {
     inputs.emplace_back(TableCursor(fs, *table));
   }

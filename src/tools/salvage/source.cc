@@ -22,8 +22,8 @@ namespace {
 
 constexpr std::uint64_t kTextFileMax = 4096;  // the maximum size of CURRENT and IDENTITY, in bytes
 
-// Fails with kBusy if a process holds the database lock. The lock is only queried, because taking
-// it would write to the source directory.
+// Fails with kBusy if a process holds the database lock. The function only queries the lock,
+// because taking the lock would write to the corrupt database's directory.
 Status CheckNotLocked(const std::string& directory) {
   const std::string path = JoinPath(directory, kLockName);
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -66,8 +66,8 @@ class Looker {
   void Note(std::string text) { report_.notes.push_back(std::move(text)); }
   std::string PathOf(std::string_view name) const { return JoinPath(source_.directory, name); }
 
-  // Reads the database ID from the file IDENTITY. If that fails, it uses the ID that appears most
-  // often in the headers of the other files.
+  // Reads the database ID from the file IDENTITY. If IDENTITY is unreadable, uses the ID that
+  // appears most often in the headers of the database's other files.
   Status FindIdentity() {
     const auto line = fs_.ReadFile(PathOf(kIdentityName), kTextFileMax);
     const auto id = line.ok() ? DecodeIdentity(*line) : Result<DatabaseId>(line.error());
@@ -149,9 +149,9 @@ class Looker {
     return true;
   }
 
-  // Adds the table files that the MANIFEST does not list. This is needed when the MANIFEST's last
-  // edit is incomplete or corrupt, because a table that this edit added may hold the only copy of
-  // some data.
+  // Adds the table files that the MANIFEST does not list to the set of files to salvage. This step
+  // is needed when the MANIFEST's last edit is incomplete or corrupt. A table that the unreadable
+  // edit added may hold the only copy of some data.
   void AddUnnamed(std::uint64_t manifest, const LoadedManifest& loaded,
                   std::map<std::uint64_t, FileRef>& live) {
     Note(

@@ -1,8 +1,9 @@
 // Determines which files of a corrupt database a salvage reads.
 //
-// The MANIFEST lists the live files. If CURRENT is unreadable, the newest MANIFEST is used, because
-// a new MANIFEST is complete before CURRENT points to it. If that MANIFEST is also unreadable, all
-// table and WAL files in the directory are used.
+// The MANIFEST lists the live files, and the file CURRENT names the MANIFEST. If CURRENT is
+// unreadable, the newest MANIFEST is used. That is safe because the engine finishes writing a new
+// MANIFEST before it updates CURRENT. If that MANIFEST is also unreadable, all table and WAL files
+// in the directory are used.
 #pragma once
 
 #include <cstdint>
@@ -32,8 +33,8 @@ struct SalvageSource {
   std::vector<std::uint64_t> logs;  // the WAL files that exist, sorted by number
 
   // Inspects the directory, and adds missing or unreadable files to the report. Fails with
-  // kInvalidArgument if the path is not a directory with database files, with kBusy if a process
-  // has the database open, and with kCorruption if no file has a readable database ID.
+  // kInvalidArgument if the path is not a directory with database files. Fails with kBusy if a
+  // process has the database open, and with kCorruption if no file has a readable database ID.
   static Result<SalvageSource> Look(FileSystem& fs, const std::string& directory,
                                     SalvageReport& report);
 };

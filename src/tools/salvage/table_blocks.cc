@@ -20,13 +20,15 @@
 namespace beachdb::tools {
 namespace {
 
-// After a corrupt block, the salvage searches for the next intact one by computing checksums at
-// likely positions. It checksums at most this many bytes plus 8 times the file size. Without a
-// limit, values that happen to look like block trailers could make the search very slow.
+// After a corrupt block, the salvage searches for the next intact block by computing checksums at
+// likely positions. The search stops once it has checksummed kSearchBudget bytes plus 8 times the
+// file size. Without a limit, values that happen to look like block trailers could make the search
+// very slow.
 constexpr std::uint64_t kSearchBudget = 64u << 20;
 
-// The maximum number of bytes that are read while searching for the end of one block, which also
-// bounds the search's memory. A larger block can be found only through the table's index.
+// The maximum number of bytes to read while searching for the end of one block. The limit also
+// bounds the search's memory. A block that is larger than this limit can be found only through the
+// table's index.
 constexpr std::uint64_t kWindowMax = 256u << 20;
 
 // Finds the blocks of a table without using its index.
@@ -35,19 +37,20 @@ class BlockFinder {
   BlockFinder(File& file, std::uint64_t size, std::uint32_t seed)
       : file_(file), size_(size), seed_(seed), budget_(kSearchBudget + 8 * size) {}
 
-  // Returns the intact block of any type that starts at `begin`. Its size is 0 if there is none.
+  // Returns the intact block, of any type, that starts at the offset `begin`. If no intact block
+  // starts there, the result has size 0.
   Result<FoundBlock> At(std::uint64_t begin) {
     return SearchBlock(file_, size_, seed_, begin, buffer_, kWindowMax);
   }
 
-  // Returns the first intact block after the offset `bad`. It tries each position that follows a
-  // possible block trailer.
+  // Returns the first intact block after the offset `bad`. The search looks for bytes that resemble
+  // a block trailer, and checks whether an intact block starts right after them.
   Result<FoundBlock> Behind(std::uint64_t bad) {
     constexpr std::uint64_t kWindow = 1u << 20;
     std::string window;
     for (std::uint64_t base = bad; base + kBlockTrailerSize < size_; base += kWindow) {
-      // Read slightly past the end of this window of the file, because a block trailer that starts
-      // inside the window may end after it.
+      // The file is searched in windows of kWindow bytes. Read a few bytes more than that, because
+      // a block trailer that starts inside the window may end after the window.
       window.resize(std::min(kWindow + kBlockTrailerSize - 1, size_ - base));
       RETURN_IF_ERROR(ReadExactly(file_, base, window));
       for (std::size_t i = 0; i + kBlockTrailerSize <= window.size() && i < kWindow; ++i) {
@@ -127,9 +130,10 @@ class Finder {
                               footer.filter.size != 0 ? footer.filter.offset : footer.index.offset);
   }
 
-  // Returns the identity (database ID and file number) in the table's header. If the header is
-  // corrupt, returns `own`, the identity that the file would have if this database had written it.
-  // The two differ for an ingested table, which keeps its original identity.
+  // Returns the database ID and file number that are stored in the table's header. If the header is
+  // corrupt, returns `own`, which holds this database's ID and the file's current number. The
+  // header differs from `own` for an ingested table, which keeps the ID and number that it was
+  // created with.
   FileIdentity ClaimedIdentity(const FileIdentity& own) const {
     std::string bytes(kFileHeaderSize, '\0');
     if (!ReadExactly(file_, 0, bytes).ok()) return own;
@@ -163,8 +167,8 @@ class Finder {
     found_.baseless = properties->job.origin == TableOrigin::kIngest;
   }
 
-  // Adds a data block to the list of readable blocks. If it cannot be read, records its bytes as
-  // lost instead.
+  // Adds a data block to the list of readable blocks. If the block cannot be read, records its byte
+  // range as lost instead.
   void Take(const BlockHandle& handle) {
     const auto raw = ReadDataBlock(file_, found_.seed, handle, buffer_);
     if (!raw.ok()) return Lose(handle.offset, handle.end(), raw.error().message());
@@ -209,7 +213,8 @@ class Finder {
       if (block->handle.size == 0) {
         return Lose(at, size_, fmt::format("no whole block from here on; and {}", why.message()));
       }
-      if (block->type != BlockType::kData) {  // This is the first block after the data blocks.
+      // This is not a data block, so the search has passed all data blocks.
+      if (block->type != BlockType::kData) {
         seen_all_ = true;
         return SearchRanges(finder, block->handle.end());
       }
@@ -232,8 +237,9 @@ class Finder {
   void CountLost() {
     if (!promised_ || found_.entries > *promised_) return;
     const std::uint64_t lost = *promised_ - found_.entries;
-    // If all expected entries were found, the unreadable bytes held no records, so do not report
-    // them as lost. The exception is if some range tombstones are missing.
+    // If all expected entries were found, the unreadable bytes held no entries, so remove them from
+    // the list of losses. Keep them in the list if some range tombstones are missing, because the
+    // unreadable bytes may have held those.
     if (lost == 0) {
       const bool ranges_lost =
           recorded_ != nullptr && recorded_->range_tombstones != found_.ranges.size();
@@ -251,15 +257,16 @@ class Finder {
   const std::string name_;
   TableBlocks found_;
   std::string buffer_;
-  // The key bounds to report for the next unreadable part of the table. `from_` is the last key
-  // that was read, or the table's smallest key. `largest_` is the table's largest key.
+  // Keys that are used to report the key range of the next unreadable part of the table. `from_` is
+  // the last key that was read, or the table's smallest key if none has been read yet. `largest_`
+  // is the table's largest key.
   std::optional<std::string> from_;
   std::optional<std::string> largest_;
   // The expected number of entries, according to the MANIFEST or the table's properties.
   std::optional<std::uint64_t> promised_;
   bool seen_all_ = false;  // true once the search has passed the last data block
-  // The number of entries of found_.losses whose upper key bound is final. The later entries get
-  // their bound from the next readable block.
+  // The number of unreadable ranges, at the front of found_.losses, whose upper key bound is
+  // already known. The remaining ranges get their upper bound from the next readable block.
   std::size_t closed_ = 0;
 };
 

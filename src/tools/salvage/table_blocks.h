@@ -1,12 +1,12 @@
 // Finds the readable data blocks of a table file, and reports the parts that are lost.
 //
-// Normally, the index locates the blocks. If the index is missing or corrupt, the file is scanned
-// for them. Each block ends in a trailer whose checksum covers the whole block and its offset, so a
-// wrong guess about a block's position is detected. After a corrupt block, the scan tries every
-// position that looks like the end of a block.
+// Normally, the table's index locates the blocks. If the index is missing or corrupt, the file is
+// scanned for blocks instead. Each block ends in a trailer whose checksum covers the whole block
+// and its offset, so a wrong guess about a block's position is detected. After a corrupt block, the
+// scan tries every position that looks like the end of a block.
 //
-// Memory: 16 bytes per block, plus one block. Scanning without an index uses up to 256 MiB, and
-// cannot find a block that is larger than that.
+// The search needs 16 bytes of memory per block, plus a buffer for one block. Scanning without an
+// index uses up to 256 MiB, and cannot find a block that is larger than 256 MiB.
 #pragma once
 
 #include <cstdint>
@@ -33,10 +33,11 @@ struct SalvagedRange {
 
 struct TableBlocks {
   std::string path;
-  std::uint32_t seed = 0;  // the checksum seed, from IdentityChecksum
-  Seqno base_seqno = 0;    // added to every seqno in the table
-  // True if the table was ingested but no MANIFEST records its base_seqno, so the age of its
-  // entries relative to other data is unknown.
+  std::uint32_t seed = 0;  // the seed of the table's block checksums (see IdentityChecksum)
+  Seqno base_seqno = 0;    // an offset that is added to every sequence number in the table
+  // True if the table was ingested from an external file, but no MANIFEST records the sequence
+  // number (base_seqno) that the ingestion assigned. It is then unknown whether the table's entries
+  // are older or newer than other data.
   bool baseless = false;
   std::vector<SalvagedRange> ranges;
   std::vector<BlockHandle> blocks;  // the intact blocks, in file order, which is also key order
@@ -50,8 +51,9 @@ struct TableBlocks {
 Result<std::string_view> ReadDataBlock(File& file, std::uint32_t seed, const BlockHandle& handle,
                                        std::string& buffer);
 
-// Returns the readable blocks of the table file `number`. `recorded` is its entry in the MANIFEST,
-// or nullptr. Corrupt data and read errors are both reported as losses.
+// Returns the readable blocks of the table file with the given `number`. `recorded` is the table's
+// entry in the MANIFEST, or nullptr if there is none. Parts that are corrupt or cause a read error
+// are listed as losses in the result.
 TableBlocks FindBlocks(FileSystem& fs, const std::string& directory, const DatabaseId& database,
                        std::uint64_t number, const FileMetadata* recorded);
 

@@ -1,8 +1,8 @@
 // Iterates over the entries in the readable blocks of one table, in key order.
 //
-// Thread safety: none.
-// Memory: one block. The file is reopened for each block, because a salvage may have thousands of
-// cursors and would run out of file descriptors.
+// This class is not thread-safe. It holds one block in memory. The cursor reopens the file for each
+// block. A salvage may have thousands of cursors, and would run out of file descriptors if each
+// kept its file open.
 #pragma once
 
 #include <cstdint>
