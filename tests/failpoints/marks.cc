@@ -22,12 +22,13 @@ constexpr struct {
   std::string_view file;
   std::string_view call;
 } kNotASite[] = {
-    {"write/write_path.cc", "log->Sync("},         // LogWriter::Sync has its own failpoints
-    {"write/write_path.cc", "active->Sync("},      // also calls LogWriter::Sync
-    {"wal/log_writer.cc", "fs.RemoveFile("},       // best-effort cleanup after an error
-    {"wal/log_writer.cc", "file.Truncate("},       // undoes a partial allocation on a full disk
-    {"tree/space_reserve.cc", "file->Truncate("},  // the reserve file holds no data
-    {"tree/space_reserve.cc", "file)->Truncate("}, {"tree/space_reserve.cc", "fs_.RemoveFile("},
+    {"storage/write/write_path.cc", "log->Sync("},     // LogWriter::Sync has its own failpoints
+    {"storage/write/write_path.cc", "active->Sync("},  // also calls LogWriter::Sync
+    {"storage/wal/log_writer.cc", "fs.RemoveFile("},   // best-effort cleanup after an error
+    {"storage/wal/log_writer.cc", "file.Truncate("},   // undoes a partial allocation on a full disk
+    {"storage/tree/space_reserve.cc", "file->Truncate("},  // the reserve file holds no data
+    {"storage/tree/space_reserve.cc", "file)->Truncate("},
+    {"storage/tree/space_reserve.cc", "fs_.RemoveFile("},
 };
 
 std::string Trimmed(const std::string& text) {

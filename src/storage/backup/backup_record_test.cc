@@ -77,7 +77,7 @@ TEST(BackupRecordTest, WhatHasARightChecksumAndMakesNoSenseIsRefused) {
     std::string lines;
     const char* want;
   } kCases[] = {
-      {"newer", "beachdb-backup 2\n", "version 2, this build reads 1"},
+      {"newer", "beachdb-backup 2\n", "version 2, but this build reads 1"},
       {"no number", "beachdb-backup 1\nid three\n", "line 2: want \"id <number>\""},
       {"leading zero", "beachdb-backup 1\nid 03\n", "line 2: want \"id <number>\""},
       {"missing manifest", begin, "line 9: want \"manifest ...\""},
