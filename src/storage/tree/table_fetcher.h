@@ -4,8 +4,8 @@
 // prefetching, readers would load it block by block even if the machine has free memory. Only the
 // kernel knows how much memory is available, especially in a container. Before each prefetch, the
 // fetcher therefore checks whether one of the tables that it fetched earlier is still cached,
-// taking those tables in rotation. If the kernel has evicted most of that table, memory is short
-// and the prefetch is skipped.
+// taking those tables in rotation. If the kernel has evicted over a quarter of that table, memory
+// is short and the prefetch is skipped.
 //
 // Thread safety: thread-safe.
 // Lifetime: the fetcher must outlive the executor. It holds a reference to a table only while it
