@@ -189,6 +189,10 @@ endif()
 function(beachdb_precompile target)
   if(BEACHDB_PRECOMPILE)
     target_precompile_headers(${target} REUSE_FROM beachdb_common_headers)
+    # With a precompiled header, GCC 12 reports false overflows inside std::string.
+    if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+      target_compile_options(${target} PRIVATE -Wno-array-bounds -Wno-stringop-overread)
+    endif()
   endif()
 endfunction()
 
