@@ -10,6 +10,7 @@
 #include <gtest/gtest.h>
 
 #include "beachdb/db.h"
+#include "tests/support/idle_world.h"
 
 namespace beachdb::test {
 
@@ -24,6 +25,7 @@ class DbTest : public testing::Test {
     return options;
   }
   Db Open(Options options = Quiet()) {
+    if (options.environment == nullptr) options.environment = &without_timers_;
     auto db = Db::Open(directory_, std::move(options));
     if (!db.ok()) throw std::runtime_error(db.error().ToString());
     return std::move(db).value();
@@ -36,6 +38,9 @@ class DbTest : public testing::Test {
   const testing::TestInfo& info_ = *testing::UnitTest::GetInstance()->current_test_info();
   const std::string directory_ =
       testing::TempDir() + "beachdb_" + info_.test_suite_name() + "_" + info_.name();
+  // With timers, a test that is descheduled for a moment would meet the compactions of an idle
+  // database. idle_test.cc covers those in a simulation.
+  IdleWorld without_timers_;
 };
 
 }  // namespace beachdb::test
