@@ -57,7 +57,11 @@ test: ## all tests under the address and undefined-behaviour sanitizers
 	@scripts/run-tests asan-ubsan -j $(TEST_JOBS)
 
 .PHONY: check
-check: ## format, shell and Python scripts, instruction counts, lint, the tests under the thread sanitizer
+check: check-code tsan ## check-code, then the tests under the thread sanitizer
+	@echo "make check: all passed"
+
+.PHONY: check-code
+check-code: ## format, shell and Python scripts, instruction counts, lint
 	@scripts/install-packages check
 	@scripts/install-ruff
 	@scripts/check-format
@@ -68,8 +72,6 @@ check: ## format, shell and Python scripts, instruction counts, lint, the tests 
 	@scripts/bench-instructions --self-test
 	@$(MAKE) bench-instructions
 	@$(MAKE) lint
-	@$(MAKE) tsan
-	@echo "make check: all passed"
 
 .PHONY: lint
 lint: ## clang-tidy, clang's thread-safety analysis, every header alone

@@ -54,10 +54,10 @@ ci() {  # takes the target that should fail; sets $status and $calls
   calls=$(xargs < "$work/calls")
 }
 ci none
-check "ci: all well" "0: check test" "$status: $calls"
-ci check
-check "ci: a failed make check fails it" "1: check" "$status: $calls"
+check "ci: all well" "0: check-code test" "$status: $calls"
+ci check-code
+check "ci: a failed make check-code fails it" "1: check-code" "$status: $calls"
 ci test
-check "ci: a failed make test fails it" "1: check test" "$status: $calls"
+check "ci: a failed make test fails it" "1: check-code test" "$status: $calls"
 
 [ "$failures" -eq 0 ] || exit 1
