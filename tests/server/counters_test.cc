@@ -156,5 +156,14 @@ SIM_TEST(CountersTest, ResetstatClearsInfoButNotTheMetrics) {
   EXPECT_THAT(InfoField(client, "cmdstat_get"), StartsWith("calls=1,"));
 }
 
+SIM_TEST(CountersTest, RemovingOrExtendingATtlExpiresNothing) {
+  RespClient client = Connect();
+  for (const char* command : {"GETEX k PERSIST", "PERSIST k", "GETEX k EX 9", "EXPIRE k 9"}) {
+    EXPECT_EQ(client.Ask("SET k v EX 100"), "OK");
+    client.Ask(command);
+    EXPECT_EQ(InfoField(client, "expired_keys"), "0") << command;
+  }
+}
+
 }  // namespace
 }  // namespace beachdb::server_test::counters_test

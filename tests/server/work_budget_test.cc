@@ -153,7 +153,8 @@ SIM_TEST(WorkBudgetTest, ATransactionBeyondTheLimitFailsAsAWhole) {
   for (int i = 0; i < 30; ++i) reads += "STRLEN big\n";
   RespClient client = Connect();
   EXPECT_THAT(client.Ask("MULTI\nINCR n\nSELECT 1\nSETRANGE big 3000000 x\nCLIENT SETNAME "
-                         "gone\nCONFIG SET idle-timeout 5m\n" +
+                         "gone\nCLIENT SETNAME too\nCONFIG SET idle-timeout 5m\n"
+                         "CONFIG SET idle-timeout 6m\n" +
                          reads + "EXEC"),
               HasSubstr("QUEUED, -ERR a command or transaction may process 64.0 MiB"));
   EXPECT_EQ(client.Ask("EXISTS n big\nCLIENT GETNAME"), "1, nil");
