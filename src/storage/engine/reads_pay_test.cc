@@ -10,24 +10,17 @@
 
 #include "base/random.h"
 #include "engine/db_test_util.h"
-#include "tests/support/idle_world.h"
 
 namespace beachdb::reads_pay_test {
 namespace {
 
 class ReadsPayTest : public test::DbTest {
  protected:
-  Db Open(Options options = Quiet()) {
-    options.environment = &world_;
-    return DbTest::Open(std::move(options));
-  }
   static void SeekOften(Db& db, int seeks, std::string_view target) {
     Iterator it = db.NewIterator();
     for (int i = 0; i < seeks; ++i) it.Seek(target);
     ASSERT_TRUE(it.Valid());
   }
-
-  IdleWorld world_;  // lets a test wait for the compactions that reads trigger
 };
 
 TEST_F(ReadsPayTest, ScansThatHavePaidEnoughGetLevel0Merged) {
@@ -47,7 +40,7 @@ TEST_F(ReadsPayTest, ScansThatHavePaidEnoughGetLevel0Merged) {
       for (rows.SeekToFirst(); rows.Valid(); rows.Next()) ++count;
       EXPECT_EQ(count, 1000);
     }
-    world_.AwaitIdle();
+    without_timers_.AwaitIdle();
     return db.GetStats().levels[0].files;
   };
   // Level 0 adds 160 microseconds to each scan, and the compaction costs just over 10 milliseconds.
@@ -71,7 +64,7 @@ TEST_F(ReadsPayTest, ScansOverDeletedKeysPayForTheMergeThatDropsThem) {
       EXPECT_FALSE(rows.Valid());
       EXPECT_TRUE(rows.status().ok());
     }
-    world_.AwaitIdle();
+    without_timers_.AwaitIdle();
     return db.GetStats().tables.size();
   };
   // Each scan skips 2000 entries, which costs 120 microseconds. The compaction costs 10
@@ -90,7 +83,7 @@ TEST_F(ReadsPayTest, GetsThatHavePaidEnoughGetLevel0Merged) {
   }
   const auto runs_after_gets = [&](int gets) {
     for (int i = 0; i < gets; ++i) EXPECT_TRUE(db.Get("key" + std::to_string(i % 100)).ok());
-    world_.AwaitIdle();
+    without_timers_.AwaitIdle();
     return db.GetStats().levels[0].files;
   };
   // Level 0 adds 80 nanoseconds to each get, and the compaction costs 10 milliseconds.
@@ -106,7 +99,7 @@ TEST_F(ReadsPayTest, Level0IsMergedAtFourRunsBesideManyReadsAndAtSixteenWithout)
     const auto runs_after_flush = [&] {
       EXPECT_TRUE(db.Put("conch", "spiral", {Durability::kBuffered}).ok());
       EXPECT_TRUE(db.Flush().ok());
-      world_.AwaitIdle();
+      without_timers_.AwaitIdle();
       return db.GetStats().levels[0].files;
     };
     for (std::uint64_t run = 1; run <= 3; ++run) EXPECT_EQ(runs_after_flush(), run);
@@ -129,7 +122,7 @@ TEST_F(ReadsPayTest, RunsThatAWriterLeftAreMergedForWhoReadsAfterIt) {
   ASSERT_EQ(db.GetStats().levels[0].files, 7u);
   // These gets cost 5.6 milliseconds, which is half the cost of the compaction.
   for (int i = 0; i < 20'000; ++i) ASSERT_TRUE(db.Get("conch").ok());
-  world_.AwaitIdle();
+  without_timers_.AwaitIdle();
   EXPECT_EQ(db.GetStats().levels[0].files, 0u);
 }
 
@@ -152,7 +145,7 @@ TEST_F(ReadsPayTest, ASmallRunIsNotSoonWorthARewriteOfTheLevelBelow) {
     write(100, "small");
     ASSERT_TRUE(db.Flush().ok());
     SeekOften(db, seeks, "5");
-    world_.AwaitIdle();
+    without_timers_.AwaitIdle();
     EXPECT_EQ(db.GetStats().levels[0].files, runs_left);
   }
 }
@@ -177,7 +170,7 @@ TEST_F(ReadsPayTest, SmallRunsBecomeOneLongBeforeTheLevelBelowIsRewritten) {
   // The three tables add 190 nanoseconds to each seek. Compacting them with each other costs 10
   // milliseconds, and compacting them into the level below costs 23.
   SeekOften(db, 70'000, "1");
-  world_.AwaitIdle();
+  without_timers_.AwaitIdle();
   EXPECT_EQ(db.GetStats().levels[0].files, 1u);
   EXPECT_EQ(db.Get(key(0)).value(), "new");
   EXPECT_FALSE(db.Get(key(200)).value().has_value())
@@ -244,7 +237,7 @@ TEST_F(ReadsPayTest, AMergeIsDueLaterWhereItHasManyEntriesOrCompresses) {
       ASSERT_TRUE(db.Flush().ok());
     }
     SeekOften(db, 60'000, "1");
-    world_.AwaitIdle();
+    without_timers_.AwaitIdle();
     EXPECT_EQ(db.GetStats().levels[0].files, c.runs_left);
   }
 }
