@@ -101,8 +101,8 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
     std::thread thread;
     std::atomic<std::uint32_t> baton{0};  // a futex word that is set to 1 when this thread may run
     std::uint64_t turns = 1;              // scheduling weight, relative to the other threads
-    // What the thread is blocked on, as text for deadlock reports. It is "" if the thread is not
-    // blocked.
+    // A description of the thread's current wait, for deadlock reports. It is "" if the thread is
+    // not blocked.
     const char* waits_for = "";
     Condition reached;             // if blocked, the condition that unblocks the thread
     const void* object = nullptr;  // the mutex, condition variable or futex being waited for
