@@ -67,6 +67,8 @@ struct Metrics {
   const CommandTable& table;
   std::vector<CommandMetrics> commands = std::vector<CommandMetrics>(table.all().size());
   std::array<Latencies, kRoutes> latencies;
+  // In a cluster, the time from proposing a log entry until the leader has applied it.
+  Latencies commit_latency;
   Relaxed connections, connections_accepted, connections_refused;
   Relaxed bytes_received, bytes_sent;
   Relaxed paused, dropped_stalled, dropped_idle, protocol_errors, logins_failed;

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/logger.h"
+#include "cluster/cluster_control.h"
 #include "cluster/commit_log.h"
 #include "cluster/served_db.h"
 #include "io/environment.h"
@@ -64,6 +65,9 @@ struct Service {
   Clock& clock;
   CommitLog& log;
   Host& host;
+  // The cluster that this server belongs to, or null for a standalone server. It is set before any
+  // thread uses the service.
+  cluster::ClusterControl* cluster = nullptr;
   const Logger logger;
   const std::uint64_t started = clock.MonotonicNanos();
   const std::uint64_t run_id = environment.Seed();

@@ -80,6 +80,42 @@ constexpr Setting kSettings[] = {
     Text("tls-client-ca", "FILE", &Settings::tls_client_ca, kByReload,
          "PEM file with CA certificates for mutual TLS. When this option is set, each client "
          "must present a certificate that one of these CAs has signed."),
+    Choice("cluster", "off|init|join", &Settings::cluster, kAtStart,
+           "Runs the server as a node of a cluster. With init, a directory that belongs to no "
+           "cluster starts a new one and keeps its data. With join, an empty directory joins the "
+           "cluster of cluster-peers. A directory that is already a member's accepts either value."),
+    Text("cluster-peers", "ADDRESSES", &Settings::cluster_peers, kAtStart,
+         "Peer addresses (host:port) of other nodes, separated by commas. A node uses them to join "
+         "a cluster, and to find the members again if their addresses have changed."),
+    Port("peer-port", &Settings::peer_port,
+         "TCP port for the other nodes of a cluster. A standalone server does not open it."),
+    Text("advertise-host", "HOST", &Settings::advertise_host, kAtStart,
+         "Host name or IP address at which other nodes and clients reach this node. The default is "
+         "the first host of bind, and the option is required if that is a wildcard address."),
+    Text("peer-secret-file", "FILE", &Settings::peer_secret_file, kAtStart,
+         "File with a secret of at least 16 bytes that all nodes of the cluster share. The nodes "
+         "use it to authenticate each other. It does not encrypt their traffic."),
+    Text("peer-ca", "FILE", &Settings::peer_ca, kAtStart,
+         "PEM file with CA certificates for mutual TLS between nodes. Each node presents tls-cert, "
+         "which one of these CAs must have signed for its advertise-host."),
+    Duration("election-timeout", &Settings::election_timeout, 30 * kMillisecond,
+             "Minimum time without a message from the leader after which a node starts an "
+             "election. Use at least ten times the round-trip time between the nodes."),
+    Size("raft-log-size", &Settings::raft_log_size, 64 * kKiB, kTiB, kAtStart,
+         "Size up to which a node keeps its Raft log for a member that is behind. A member that "
+         "is further behind fetches a snapshot."),
+    Size("snapshot-rate", &Settings::snapshot_rate, 64 * kKiB, kTiB, kAnyTime,
+         "Maximum number of bytes per second that a node sends in snapshots."),
+    Port("sentinel-port", &Settings::sentinel_port,
+         "TCP port on which a node of a cluster answers clients that use Redis Sentinel to find "
+         "the leader. The usual port is 26379."),
+    Text("sentinel-master-name", "NAME", &Settings::sentinel_master_name, kAtStart,
+         "Master name under which Sentinel clients find this cluster."),
+    Text("sentinel-password-hash", "HASH", &Settings::sentinel_password_hash, kByReload,
+         "Password hash for sentinel-port. Without it, that port needs no password."),
+    Choice("redis-cluster-mode", "no|yes", &Settings::redis_cluster_mode, kAtStart,
+           "Makes a node of a cluster answer clients of Redis Cluster, as one shard that has all "
+           "slots."),
     Size("memory", &Settings::memory, 4 * kMiB, 16 * kTiB, kAtStart,
          "Memory limit of the storage engine, which covers memtables, the block cache, indexes "
          "and filters. The data on disk may be much larger."),

@@ -19,6 +19,9 @@ namespace beachdb::service {
 // The value of a port option that is set to "off".
 inline constexpr std::uint64_t kPortOff = 65536;
 
+// The values of the option `cluster`.
+enum ClusterMode : std::uint8_t { kClusterOff, kClusterInit, kClusterJoin };
+
 // The values of all options. The table in settings.cc describes each one.
 struct Settings {
   std::string dir = "beachd-data";
@@ -33,6 +36,20 @@ struct Settings {
   std::string tls_cert;
   std::string tls_key;
   std::string tls_client_ca;
+
+  Relaxed cluster;  // the numeric value of a ClusterMode
+  std::string cluster_peers;
+  Relaxed peer_port = 16379;
+  std::string advertise_host;
+  std::string peer_secret_file;
+  std::string peer_ca;
+  Relaxed election_timeout = 300 * kMillisecond;
+  Relaxed raft_log_size = 256u << 20;
+  Relaxed snapshot_rate = 128u << 20;
+  Relaxed sentinel_port = kPortOff;
+  std::string sentinel_master_name = "mymaster";
+  std::string sentinel_password_hash;
+  Relaxed redis_cluster_mode;
 
   Relaxed memory = 256u << 20;
   Relaxed write_buffer = 32u << 20;

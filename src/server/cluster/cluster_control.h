@@ -1,0 +1,136 @@
+// The interface through which commands, metrics and the Sentinel port see the state of a cluster
+// and change it. Thread safety: thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "beachdb/result.h"
+#include "cluster/ids.h"
+#include "cluster/membership.h"
+
+namespace beachdb::cluster {
+
+// The hash of one key range on one node, as of the log entry that asked for the comparison.
+struct Checksum {
+  std::uint64_t index = 0;  // 0 if the node has finished no comparison since it started
+  std::uint64_t hash = 0;
+  std::uint64_t keys = 0;
+
+  friend bool operator==(const Checksum&, const Checksum&) = default;
+  static void Fields(auto& self, auto& visit) { visit(self.index, self.hash, self.keys); }
+};
+
+// What each node tells all other members about itself, ten times per second.
+struct NodeReport {
+  std::uint32_t protocol_version = kProtocolVersion;
+  Addresses addresses;
+  std::uint64_t wall_ms = 0;  // the node's system clock
+  std::uint64_t term = 0;
+  NodeId leader = 0;
+  std::uint64_t last_index = 0;  // the last entry that is durable in the node's log
+  std::uint64_t applied_index = 0;
+  std::uint64_t config_digest = 0;  // a hash of the users and of the limits of requests
+  bool low_on_space = false;
+  bool diverged = false;  // The node's data differs from that of the majority.
+  bool stopping = false;
+  // The progress of the snapshot that the node is fetching. Both are 0 if there is none.
+  std::uint64_t snapshot_bytes_done = 0;
+  std::uint64_t snapshot_bytes = 0;
+  Checksum checksum;
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.protocol_version, self.addresses, self.wall_ms, self.term, self.leader,
+          self.last_index, self.applied_index, self.config_digest, self.low_on_space, self.diverged,
+          self.stopping, self.snapshot_bytes_done, self.snapshot_bytes, self.checksum);
+  }
+};
+
+struct MemberStatus {
+  Member member;
+  // True for this node itself, and for a member that has sent a message within the last second.
+  bool live = false;
+  std::optional<NodeReport> report;  // the latest one; nullopt if none has arrived since the start
+  std::uint64_t silent_ms = 0;       // the time since the member's latest message, or since the start
+  std::int64_t clock_offset_ms = 0;  // how far the member's clock is ahead of the cluster's time
+  std::string link_error;            // why the latest connection to the member failed, if it did
+};
+
+enum class Role : std::uint8_t {
+  kJoining,  // The node has not been a member yet.
+  kLearner,
+  kFollower,
+  kCandidate,
+  kLeader,
+  kRemoved,
+};
+
+// These counters start at 0 when the process starts.
+struct ClusterCounters {
+  std::uint64_t elections = 0;  // the terms in which this node has stood for election
+  std::uint64_t leader_changes = 0;
+  std::uint64_t snapshots_sent = 0;
+  std::uint64_t snapshots_installed = 0;
+  std::uint64_t log_syncs = 0;
+  std::uint64_t log_sync_nanos = 0;
+  std::uint64_t forwards = 0;  // the pipelines that this node has sent to a leader
+};
+
+// One node's view of the cluster. It is available without a quorum.
+struct ClusterStatus {
+  ClusterId cluster = 0;
+  NodeId self = 0;
+  Role role = Role::kJoining;
+  std::uint64_t term = 0;
+  NodeId leader = 0;  // 0 if this node knows no leader
+  std::uint64_t commit_index = 0;
+  std::uint64_t applied_index = 0;
+  std::uint64_t log_first_index = 0;
+  std::uint64_t log_last_index = 0;
+  std::uint64_t log_bytes = 0;
+  std::vector<MemberStatus> members;
+  // The number of other members that have the latest committed entry on disk. Only a leader knows
+  // it exactly; another node reports what the commit itself guarantees.
+  std::uint64_t durable_replicas = 0;
+  // This node's own problems that the fields above do not show, as sentences for an operator.
+  std::vector<std::string> problems;
+  ClusterCounters counters;
+};
+
+struct AdminRequest {
+  enum class What : std::uint8_t {
+    kAdd,       // Invites the waiting node whose peer address is `target`.
+    kRemove,    // Removes the member `target`.
+    kReplace,   // Waits until a new node has become a voter, then removes the dead member `target`.
+    kTransfer,  // Makes `target` the leader, or the best other voter if `target` is empty.
+    kCompare,   // Compares the data of all replicas.
+  };
+
+  What what = What::kCompare;
+  // A member is named by its ID, a unique prefix of its ID, its peer address or its client address.
+  std::string target = {};
+  bool force = false;  // Carries out a removal even if it endangers the quorum.
+
+  static void Fields(auto& self, auto& visit) { visit(self.what, self.target, self.force); }
+};
+
+class ClusterControl {
+ public:
+  virtual ~ClusterControl() = default;
+
+  // Returns a status that is at most about 100 ms old, and is current in its role, term and leader.
+  // It does not block.
+  virtual std::shared_ptr<const ClusterStatus> status() const = 0;
+
+  // Has the leader carry out the request, and blocks until it is done. Returns a sentence that says
+  // what was done, or an error with the reason for a refusal.
+  virtual Result<std::string> Administer(const AdminRequest& request) = 0;
+
+  // Sends a SCAN cursor to the other members, so that the scan can continue on any of them.
+  virtual void ShareCursor(std::uint64_t cursor, const std::string& key) = 0;
+};
+
+}  // namespace beachdb::cluster

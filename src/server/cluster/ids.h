@@ -1,0 +1,53 @@
+// The identifiers and log positions that all parts of the cluster share.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include <fmt/format.h>
+
+namespace beachdb::cluster {
+
+// A random number that identifies a data directory for as long as it exists. 0 means "no node".
+using NodeId = std::uint64_t;
+
+// A random number that identifies a cluster. It is 0 on a node that has not joined one yet.
+using ClusterId = std::uint64_t;
+
+// A Raft group of one cluster. Every cluster has a single group today.
+struct GroupId {
+  ClusterId cluster = 0;
+  std::uint32_t group = 1;
+
+  friend bool operator==(GroupId, GroupId) = default;
+};
+
+// The newest version of log entries and peer messages that this build understands.
+inline constexpr std::uint32_t kProtocolVersion = 1;
+
+struct LogPosition {
+  std::uint64_t index = 0;
+  std::uint64_t term = 0;
+
+  friend bool operator==(LogPosition, LogPosition) = default;
+};
+
+enum class EntryKind : std::uint8_t {
+  kData,     // The payload is an encoded Entry, or is empty for a new leader's first entry.
+  kMembers,  // The payload is an encoded Membership.
+};
+
+// The part of a log entry that the consensus core knows.
+struct EntryOutline {
+  std::uint64_t index = 0;
+  std::uint64_t term = 0;
+  std::uint32_t size = 0;  // of the payload, in bytes
+  EntryKind kind = EntryKind::kData;
+
+  friend bool operator==(const EntryOutline&, const EntryOutline&) = default;
+};
+
+// Formats a node ID or a cluster ID for people.
+inline std::string IdText(std::uint64_t id) { return fmt::format("{:016x}", id); }
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,28 @@
+// Who the two ends of a peer connection are, and how they prove it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "cluster/ids.h"
+#include "net/tls.h"
+
+namespace beachdb::cluster {
+
+struct PeerIdentity {
+  GroupId group;  // Its cluster is 0 on a node that has not joined one yet.
+  NodeId node = 0;
+  std::uint64_t process = 0;  // a random number that a node chooses each time it starts
+  std::string address;        // the advertised peer address, as "host:port"
+};
+
+// If neither a secret nor TLS is set, peers are not authenticated.
+struct PeerSecurity {
+  std::string secret;
+  // The two sides of mutual TLS. Either both are set, or neither.
+  std::optional<net::TlsContext> tls_server;
+  std::optional<net::TlsContext> tls_client;
+};
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,89 @@
+// The connections between one node and its peers. Each pair of nodes shares one authenticated
+// connection, called a link, which either side may open. A peer is admitted by its cluster ID,
+// never by membership, because a lagging node must answer a leader that it does not know yet.
+//
+// Messages of one priority arrive in order and at most once. Whenever a message may have been lost,
+// both nodes get OnLinkUp before any later message of the other node arrives.
+//
+// Thread safety: one thread uses the transport, and no call other than Poll blocks. Any thread may
+// call Wake.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/logger.h"
+#include "beachdb/result.h"
+#include "net/network.h"
+#include "peers/channel.h"
+#include "peers/peer_identity.h"
+
+namespace beachdb::cluster {
+
+// Poll calls these functions, which may in turn call the transport.
+class PeerHandler {
+ public:
+  virtual ~PeerHandler() = default;
+
+  // Reports a new link, which replaces any earlier link to that node.
+  virtual void OnLinkUp(const PeerIdentity& peer) = 0;
+  virtual void OnLinkDown(NodeId peer) = 0;
+  // `message` is valid only during the call.
+  virtual void OnMessage(NodeId from, std::string_view message) = 0;
+  // Hands over a connection that a peer has made with Channel::Open.
+  virtual void OnChannel(std::unique_ptr<Channel> channel) = 0;
+};
+
+class Transport {
+ public:
+  // A large message travels in pieces, and urgent messages overtake the remaining pieces.
+  enum class Priority : std::uint8_t { kUrgent, kBulk };
+
+  static constexpr std::size_t kMessageMax = std::size_t{1200} << 20;
+
+  // A node to stay connected to. `node` is 0 if any node at that address will do.
+  struct Target {
+    NodeId node = 0;
+    std::string address;
+
+    friend bool operator==(const Target&, const Target&) = default;
+  };
+
+  // The network, the logger and the handler must outlive the transport.
+  static Result<std::unique_ptr<Transport>> Start(
+      net::Network& network, std::vector<std::unique_ptr<net::Listener>> listeners,
+      PeerIdentity self, PeerSecurity security, std::uint64_t seed, const Logger& logger,
+      PeerHandler& handler);
+  ~Transport();
+
+  // Sets the cluster of a node that had none. Until then, the node accepts peers of any cluster.
+  // Afterwards it closes the links to other clusters. Every node accepts a peer without a cluster.
+  void JoinCluster(ClusterId cluster);
+
+  // Replaces the targets. The transport keeps trying to connect to each target that has no link,
+  // and resolves its name at each attempt. Links to other nodes stay open.
+  void SetTargets(std::vector<Target> targets);
+
+  bool IsLinked(NodeId peer) const;
+  // Returns why the latest attempt to link to the target at `address` has failed, as text for an
+  // operator, or an empty string if it has not failed.
+  std::string ErrorOf(const std::string& address) const;
+  // Returns the size of the messages to `peer` that the socket has not taken yet.
+  std::size_t Queued(NodeId peer) const;
+
+  // Queues a message. Returns false, and drops the message, if there is no link.
+  bool Send(NodeId to, Priority priority, std::string message);
+  // Writes the queued messages, with one system call per link if they are small. It never calls
+  // the handler.
+  void Flush();
+
+  // Flushes, waits up to `nanos` for input or for Wake, and passes what has arrived to the handler.
+  void Poll(std::uint64_t nanos);
+  void Wake();
+};
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,97 @@
+// The entries of the Raft log. An entry is plain data: the leader has evaluated all conditions, so
+// a replica never runs a command. docs/reference/formats/raft-log.md specifies the encoding.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "beachdb/result.h"
+#include "cluster/ids.h"
+#include "cluster/membership.h"
+
+namespace beachdb::cluster {
+
+using Payload = std::shared_ptr<const std::string>;
+
+struct LogEntry {
+  std::uint64_t index = 0;
+  std::uint64_t term = 0;
+  EntryKind kind = EntryKind::kData;
+  Payload payload;  // never null
+
+  EntryOutline outline() const {
+    return {index, term, static_cast<std::uint32_t>(payload->size()), kind};
+  }
+};
+
+// Identifies one attempt to forward a pipeline to the leader.
+struct ForwardId {
+  std::uint64_t process = 0;  // a random number that a node chooses each time it starts
+  std::uint64_t sequence = 0;
+
+  static void Fields(auto& self, auto& visit) { visit(self.process, self.sequence); }
+};
+
+// The result of the forwarded commands that one turn of the leader's sequencer has run.
+struct ForwardResult {
+  struct Selection {
+    std::uint64_t command = 0;
+    std::uint8_t database = 0;
+
+    static void Fields(auto& self, auto& visit) { visit(self.command, self.database); }
+  };
+
+  ForwardId id;
+  std::uint64_t commands = 0;  // how many of the forwarded commands have run
+  // The encoded replies. A log entry omits them if they are large.
+  std::optional<std::string_view> replies = {};
+  std::optional<Selection> selected = {};  // the latest SELECT inside a transaction
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.id, self.commands, self.replies, self.selected);
+  }
+};
+
+// The payload of an entry of the kind kData. Its views point into the payload.
+struct Entry {
+  struct Message {
+    std::string_view channel;
+    std::string_view text;
+
+    static void Fields(auto& self, auto& visit) { visit(self.channel, self.text); }
+  };
+  // The stored keys in [from, to). An empty bound means that the range is open on that side.
+  struct Range {
+    std::string_view from;
+    std::string_view to;
+
+    static void Fields(auto& self, auto& visit) { visit(self.from, self.to); }
+  };
+
+  std::uint64_t time_ms = 0;  // the cluster's time; it never decreases along the log
+  std::uint64_t number = 0;   // lets the leader of the entry's term recognize its proposal
+  std::vector<ForwardResult> forwards = {};
+  std::vector<Message> messages = {};  // for pub/sub
+  std::optional<Range> compare = {};   // Every node hashes this range after applying the entry.
+  std::string_view batch = {};         // an encoded WriteBatch, or empty
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.time_ms, self.number, self.forwards, self.messages, self.compare, self.batch);
+  }
+};
+
+// A payload starts with the protocol version. The decoders return kNotSupported for a newer
+// version, and kCorruption for a malformed payload. An empty payload is an Entry with no content.
+Payload EncodeEntry(const Entry& entry);
+Result<Entry> DecodeEntry(std::string_view payload);
+Payload EncodeMembers(const Membership& members);
+Result<Membership> DecodeMembers(std::string_view payload);
+
+// Returns Entry::time_ms without decoding the rest, or 0 if the entry has no time.
+std::uint64_t TimeOf(const LogEntry& entry);
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,51 @@
+// The data directory of a member, and the steps that turn a directory into one.
+//
+//   NODE        the identity of the node; its presence makes the directory a member's
+//   raft/       the Raft log, and the term and vote
+//   ENGINE      names the subdirectory of the database, once a snapshot has replaced the first one
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "beachdb/options.h"
+#include "beachdb/result.h"
+#include "cluster/ids.h"
+#include "cluster/membership.h"
+#include "io/file_system.h"
+
+namespace beachdb::cluster {
+
+struct NodeIdentity {
+  NodeId node = 0;
+  ClusterId cluster = 0;  // 0 until the node has found the cluster that it joins
+  // The ID that this directory had before `beach cluster rejoin`, or 0. The cluster removes that
+  // member once this node has become a voter.
+  NodeId replaces = 0;
+  bool diverged = false;  // A comparison has shown that the data differs from the majority's.
+};
+
+inline std::string RaftDirectory(const std::string& directory) { return directory + "/raft"; }
+
+// Returns nullopt if the directory does not exist or is not a member's.
+Result<std::optional<NodeIdentity>> ReadNodeIdentity(FileSystem& fs, const std::string& directory);
+
+// Replaces the file NODE atomically and durably.
+Status WriteNodeIdentity(FileSystem& fs, const std::string& directory,
+                         const NodeIdentity& identity);
+
+// Makes `directory` the only member of a new cluster, and keeps any standalone database or restored
+// backup in it without copying. The applied state is durable afterwards, at term 1 and at an index
+// above any earlier one, and `raft/` is absent. After a crash the call can be repeated.
+// `options` are those of the database, and must name an environment.
+// REQUIRES: the directory is not a member's.
+Result<NodeIdentity> InitCluster(const std::string& directory, const Options& options,
+                                 const Addresses& addresses);
+
+// Makes `directory` that of a new node that will join a cluster. Returns kInvalidArgument if the
+// directory holds a database with any key, because joining would discard it.
+// REQUIRES: the directory is not a member's.
+Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& options);
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,41 @@
+// Serves snapshots to other nodes, on its own threads. A snapshot is a checkpoint of the database,
+// which is made of hard links when a node asks for it and is dropped afterwards.
+//
+// Thread safety: thread-safe. No method other than the destructor blocks.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/logger.h"
+#include "cluster/ids.h"
+#include "cluster/served_db.h"
+#include "net/network.h"
+#include "peers/channel.h"
+
+namespace beachdb::cluster {
+
+class SnapshotSender {
+ public:
+  // `directory` is the data directory. `bytes_per_second` returns the current limit for all
+  // transfers together.
+  SnapshotSender(net::Network& network, ServedDb& db, std::string directory,
+                 std::function<std::uint64_t()> bytes_per_second, const Logger& logger);
+  ~SnapshotSender();  // Cancels the transfers, and removes their checkpoints.
+
+  // Answers the requests of a SnapshotFetcher on `channel`. It replaces any earlier channel of the
+  // same node, and keeps that node's checkpoint so that an interrupted transfer can resume.
+  void Serve(std::unique_ptr<Channel> channel);
+
+  // Returns an index that is at most that of every checkpoint that exists or is being made, or
+  // nullopt if there is none. The log must keep the entries after it.
+  std::optional<std::uint64_t> OldestIndex() const;
+
+  // Returns the number of snapshots that were transferred completely.
+  std::uint64_t completed() const;
+};
+
+}  // namespace beachdb::cluster
