@@ -12,6 +12,12 @@
 // automatically. It retries only requests that are safe to repeat: reads, requests that the server
 // rejected, and requests that were never sent.
 //
+// For a cluster, pass the addresses of its nodes: Client::Connect("db1:6379,db2:6379,db3:6379").
+// The client uses the first node that answers. It moves to the next node, logs in and selects the
+// database again, if the connection is lost or if the node is stopping, has no leader or misses a
+// request's deadline. The rules above still hold, so a write with an unknown outcome is never
+// resent. A move ends open scans and watches, like any lost connection.
+//
 // Thread safety: a Client is not thread-safe. Use one client per thread.
 //
 // Lifetime: a Client must outlive its scans, and must not be moved while one of them exists.
@@ -46,7 +52,8 @@ struct ClientOptions {
   // long-running commands such as compactions and backups have no timeout.
   std::uint32_t deadline_ms = 30'000;
   // The maximum number of retries of a request that is safe to repeat. The delay between attempts
-  // starts at 20 ms and doubles each time.
+  // starts at 20 ms and doubles each time. A client with several addresses instead retries until
+  // deadline_ms has passed (30 seconds if that is 0), unless `retries` is 0.
   int retries = 5;
 
   // If true, the connection is encrypted with TLS.
@@ -120,7 +127,8 @@ class Client {
   // A list of keys, or a command name followed by its arguments.
   using Words = std::vector<std::string_view>;
 
-  // Connects to the server at `address`, which is HOST:PORT or the path of a Unix socket. Returns
+  // Connects to the server at `address`, which is HOST:PORT, the path of a Unix socket, or a
+  // comma-separated list of HOST:PORT for the nodes of one cluster. Returns
   // kBusy if no server answers, and kNotSupported if the peer is a Redis server or an HTTP server.
   static Result<Client> Connect(const std::string& address, const ClientOptions& options = {});
   Client(Client&&) noexcept;

@@ -14,6 +14,22 @@ using Effect = ClientLink::Effect;
 constexpr std::uint16_t kDefaultPort = 6379;
 constexpr std::size_t kPageRecordsMax = 8192;
 
+// Parses one address, or several that are separated by commas. Text with a slash is always one
+// address, because the path of a Unix socket may contain commas.
+Result<std::vector<net::Address>> ParseAddresses(std::string_view text) {
+  const bool is_path = text.find('/') != std::string_view::npos;
+  std::vector<net::Address> addresses;
+  while (true) {
+    const std::size_t comma = is_path ? std::string_view::npos : text.find(',');
+    ASSIGN_OR_RETURN(net::Address address,
+                     net::Address::Parse(text.substr(0, comma), kDefaultPort));
+    addresses.push_back(std::move(address));
+    if (comma == std::string_view::npos) return addresses;
+    text.remove_prefix(comma + 1);
+    while (text.starts_with(' ')) text.remove_prefix(1);
+  }
+}
+
 Client::Words WithCommand(std::string_view verb, const Client::Words& arguments) {
   Client::Words words = {verb};
   words.insert(words.end(), arguments.begin(), arguments.end());
@@ -46,7 +62,7 @@ Client& Client::operator=(Client&&) noexcept = default;
 Client::~Client() = default;
 
 Result<Client> Client::Connect(const std::string& address, const ClientOptions& options) {
-  ASSIGN_OR_RETURN(net::Address parsed, net::Address::Parse(address, kDefaultPort));
+  ASSIGN_OR_RETURN(std::vector<net::Address> parsed, ParseAddresses(address));
   auto link = std::make_unique<ClientLink>(std::move(parsed), options);
   RETURN_IF_ERROR(link->Connect());
   return Client(std::move(link));

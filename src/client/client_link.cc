@@ -15,6 +15,10 @@ namespace {
 
 constexpr std::uint64_t kMs = 1'000'000;  // one millisecond, in nanoseconds
 constexpr std::uint64_t kConnectMsMax = 10'000;
+// The connection timeout if there are other nodes to try.
+constexpr std::uint64_t kNodeConnectMsMax = 2000;
+// With several addresses, a request without a timeout is retried for this long.
+constexpr std::uint64_t kFailoverMsMax = 30'000;
 // The client waits this much longer than a request's deadline before it gives up, so that the
 // server's own timeout error has time to arrive.
 constexpr std::uint64_t kGraceMs = 1000;
@@ -61,24 +65,60 @@ Error NotAFrame(std::string_view text) {
               peer, line)};
 }
 
+// Returns whether the answer is a TRYAGAIN or UNKNOWN error that another node might not give: the
+// node is stopping, has no leader, or could not finish the request in time. The protocol has no
+// separate codes for these causes, so the message identifies them.
+bool SaysNodeIsUnavailable(const Answer& answer) {
+  if (answer.status.ok()) return false;
+  const Error& error = answer.status.error();
+  if (error.code() != Code::kBusy && !error.message().starts_with("UNKNOWN")) return false;
+  const auto mentions = [&](std::string_view cause) {
+    return error.message().find(cause) != std::string::npos;
+  };
+  return mentions("stopping") || mentions("leader") || mentions("deadline");
+}
+
 }  // namespace
 
-ClientLink::ClientLink(net::Address address, const ClientOptions& options)
-    : address_(std::move(address)),
+ClientLink::ClientLink(std::vector<net::Address> addresses, const ClientOptions& options)
+    : addresses_(std::move(addresses)),
       options_(options),
       network_(options.network != nullptr ? *options.network : net::PosixNetwork()) {}
 
-Status ClientLink::Connect() {
-  if (std::string unexpected; stream_ && stream_->Poll(unexpected).ok() && unexpected.empty())
-    return OkStatus();
+void ClientLink::Disconnect() {
   stream_.reset();
+  current_ = (current_ + 1) % addresses_.size();
+}
+
+Status ClientLink::Connect() {
+  if (stream_) {
+    if (std::string unexpected; stream_->Poll(unexpected).ok() && unexpected.empty())
+      return OkStatus();
+    Disconnect();
+  }
+  Status rejected;  // the first error that waiting cannot fix, such as a wrong password
+  std::string causes;
+  for (std::size_t tried = 0; tried < addresses_.size(); ++tried) {
+    const Status connected = ConnectToCurrent();
+    if (connected.ok()) return connected;
+    Disconnect();
+    if (!has_several_nodes()) return connected;
+    if (rejected.ok() && connected.error().code() != Code::kBusy) rejected = connected;
+    causes += (tried == 0 ? "" : "; ") + connected.error().message();
+  }
+  RETURN_IF_ERROR(rejected);
+  return Error(Code::kBusy, "no node is available: " + causes);
+}
+
+Status ClientLink::ConnectToCurrent() {
   std::optional<net::TlsContext> tls;
   if (options_.tls) {
     ASSIGN_OR_RETURN(
         tls, net::TlsContext::ForClient({options_.tls_cert, options_.tls_key, options_.tls_ca}));
   }
+  const std::uint64_t timeout_ms = has_several_nodes() ? kNodeConnectMsMax : kConnectMsMax;
   auto stream =
-      net::BlockingStream::Connect(network_, address_, tls ? &*tls : nullptr, kConnectMsMax * kMs);
+      net::BlockingStream::Connect(network_, address(), tls ? &*tls : nullptr, timeout_ms * kMs);
   if (!stream.ok()) return Error(Code::kBusy, stream.error().message());
   stream_ = *std::move(stream);
   ++connections_;
@@ -86,13 +126,15 @@ Status ClientLink::Connect() {
   greeted_ = false;
   Status greeted = Greet();
   greeted_ = greeted.ok();
-  if (!greeted_) stream_.reset();
   return greeted;
 }
 
 Status ClientLink::Greet() {
   std::vector<Answer> answers;
-  const Status done = Transfer(Greeting(options_), options_.password.empty() ? 2 : 3, answers);
+  std::uint64_t timeout_ms = options_.deadline_ms != 0 ? options_.deadline_ms : kConnectMsMax;
+  if (has_several_nodes()) timeout_ms = std::min(timeout_ms, kNodeConnectMsMax);
+  const Status done =
+      Transfer(Greeting(options_), options_.password.empty() ? 2 : 3, timeout_ms, answers);
   // Check the answers to AUTH and SELECT. The first answer, to ECHO, is ignored, because a server
   // that requires a login refuses ECHO.
   for (std::size_t i = 1; i < answers.size(); ++i) {
@@ -102,18 +144,15 @@ Status ClientLink::Greet() {
   }
   if (done.ok()) return done;
   const Error& error = done.error();
-  if (error.code() == Code::kNotSupported) return error.WithContext(address_.ToString() + ": ");
+  if (error.code() == Code::kNotSupported) return error.WithContext(address().ToString() + ": ");
   const bool may_want_tls = !options_.tls && error.code() != Code::kBusy;
   return Error(Code::kBusy,
-               "no answer from " + address_.ToString() + ": " + error.message() +
+               "no answer from " + address().ToString() + ": " + error.message() +
                    (may_want_tls ? " (does it want TLS, or is it the HTTP port?)" : ""));
 }
 
-Status ClientLink::Transfer(std::string_view unsent, std::size_t count,
+Status ClientLink::Transfer(std::string_view unsent, std::size_t count, std::uint64_t timeout_ms,
                             std::vector<Answer>& answers) {
-  const std::uint64_t otherwise_ms = greeted_ ? UINT32_MAX : kConnectMsMax;
-  const std::uint64_t timeout_ms =
-      (options_.deadline_ms != 0 ? options_.deadline_ms : otherwise_ms) + kGraceMs;
   std::string received;
   for (std::size_t at = 0; answers.size() < count;) {
     const std::string_view rest = std::string_view(received).substr(at);
@@ -125,7 +164,7 @@ Status ClientLink::Transfer(std::string_view unsent, std::size_t count,
     ASSIGN_OR_RETURN(const auto frame, protocol::DecodeFrame(is_text ? "" : rest, UINT32_MAX));
     if (!frame) {
       received.erase(0, std::exchange(at, 0));
-      RETURN_IF_ERROR(stream_->Exchange(unsent, received, timeout_ms * kMs));
+      RETURN_IF_ERROR(stream_->Exchange(unsent, received, (timeout_ms + kGraceMs) * kMs));
       continue;
     }
     at += frame->size();
@@ -145,31 +184,72 @@ Status ClientLink::Transfer(std::string_view unsent, std::size_t count,
 
 std::vector<Answer> ClientLink::Exchange(std::span<const Client::Words> requests,
                                          Durability durability) {
+  return ExchangeWithin(options_.deadline_ms, requests, durability);
+}
+
+std::vector<Answer> ClientLink::ExchangeWithin(std::uint32_t deadline_ms,
+                                               std::span<const Client::Words> requests,
+                                               Durability durability) {
   std::string bytes;
   std::uint32_t id = 0;
   for (const Client::Words& words : requests) {
-    protocol::AppendRequestFrame(
-        bytes, {words, ++id, options_.deadline_ms, durability == Durability::kBuffered});
+    protocol::AppendRequestFrame(bytes,
+                                 {words, ++id, deadline_ms, durability == Durability::kBuffered});
   }
   std::vector<Answer> answers;
-  if (const Status done = Transfer(bytes, requests.size(), answers); !done.ok()) {
-    stream_.reset();
+  const Status done =
+      Transfer(bytes, requests.size(), deadline_ms != 0 ? deadline_ms : UINT32_MAX, answers);
+  if (!done.ok()) {
     const Error lost(Code::kIoError,
-                     "no answer from " + address_.ToString() + ": " + done.error().message());
+                     "no answer from " + address().ToString() + ": " + done.error().message());
     answers.resize(requests.size(), {lost});
+    Disconnect();
+  } else if (has_several_nodes() &&
+             std::any_of(answers.begin(), answers.end(), SaysNodeIsUnavailable)) {
+    Disconnect();
   }
   return answers;
 }
 
+bool ClientLink::IsSafeToRetry(const Answer& answer, Effect effect) const {
+  if (answer.status.ok()) return false;
+  if (answer.status.error().code() == Code::kBusy) return true;
+  return effect == Effect::kReads && !stream_ && Client::IsUnknown(answer.status);
+}
+
 Answer ClientLink::Ask(const Client::Words& words, Effect effect, Durability durability) {
+  if (has_several_nodes()) return AskAnyNode(words, effect, durability);
   for (int attempt = 0;; ++attempt) {
     Answer answer{Connect()};
     if (answer.status.ok()) answer = std::move(Exchange({&words, 1}, durability).front());
-    if (answer.status.ok() || attempt >= options_.retries) return answer;
-    const bool refused = answer.status.error().code() == Code::kBusy;
-    if (!refused && (effect == Effect::kMayWrite || stream_ || !Client::IsUnknown(answer.status)))
-      return answer;
+    if (attempt >= options_.retries || !IsSafeToRetry(answer, effect)) return answer;
     network_.clock().SleepNanos((20 * kMs) << std::min(attempt, 6));
+  }
+}
+
+Answer ClientLink::AskAnyNode(const Client::Words& words, Effect effect, Durability durability) {
+  Clock& clock = network_.clock();
+  const bool has_timeout = options_.deadline_ms != 0;
+  const bool may_retry = options_.retries > 0;
+  const std::uint64_t until =
+      clock.MonotonicNanos() + (has_timeout ? options_.deadline_ms : kFailoverMsMax) * kMs;
+  const auto remaining_ms = [&] { return (until - std::min(until, clock.MonotonicNanos())) / kMs; };
+  for (int attempt = 0;; ++attempt) {
+    Answer answer{Connect()};
+    if (answer.status.ok() && clock.MonotonicNanos() >= until)
+      return {Error(Code::kBusy, "the timeout passed while the client was connecting to a node")};
+    if (answer.status.ok()) {
+      // The first attempt of a read gets half of the time, so that another node can still answer if
+      // this one hangs.
+      const bool keep_half = may_retry && attempt == 0 && effect == Effect::kReads;
+      const auto limit_ms = static_cast<std::uint32_t>(
+          std::max<std::uint64_t>(remaining_ms() / (keep_half ? 2 : 1), 1));
+      answer = std::move(ExchangeWithin(has_timeout ? limit_ms : 0, {&words, 1}, durability)[0]);
+    }
+    // The delay stays short, because it adds to the duration of a failover.
+    const std::uint64_t delay_ms = std::uint64_t{5} << std::min(attempt, 4);
+    if (!may_retry || !IsSafeToRetry(answer, effect) || remaining_ms() <= delay_ms) return answer;
+    clock.SleepNanos(delay_ms * kMs);
   }
 }
 
