@@ -40,9 +40,9 @@ prints JSON. Bytes that are not UTF-8 are printed as base64, in a field whose na
 "_base64".
 
 Exit codes: 0 success; 1 key not found, condition not met, diff found a difference, verify found
-corruption, or salvage lost data; 2 invalid command line or input, or no database in the directory;
-3 corruption; 4 I/O error or disk full; 5 another process has the database open; 6 the files were
-written by a newer version.)";
+corruption, salvage lost data, or a cluster is unhealthy; 2 invalid command line or input, or no
+database in the directory; 3 corruption; 4 I/O error or disk full; 5 another process has the
+database open; 6 the files were written by a newer version.)";
 
 void AddCompletion(CLI::App& app, CommandLine& line) {
   CLI::App* command =
@@ -84,7 +84,8 @@ void AddServerOptions(CLI::App& app, Common& common) {
   ClientOptions& client = common.client;
   CLI::Option* server =
       app.add_option("--connect", common.server,
-                     "use a beachd server instead of --db: HOST:PORT, or a Unix socket path")
+                     "use a beachd server instead of --db: HOST:PORT, a Unix socket path, or "
+                     "HOST:PORT,HOST:PORT,... for the nodes of a cluster")
           ->option_text("ADDRESS");
   app.add_option("--select", client.database,
                  "the server's database number, 0 to 15; requires --connect")
@@ -131,6 +132,7 @@ void Declare(CLI::App& app, CommandLine& line, const char* version) {
   AddTransferCommands(app, line);
   AddInsideCommands(app, line);
   AddFileCommands(app, line);
+  AddClusterCommands(app, line);
   AddPlain(
       app, line, "repl", "run commands from a terminal or a pipe, one per line",
       "  beach --db shells repl\n"

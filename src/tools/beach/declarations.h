@@ -5,6 +5,7 @@
 #include <functional>
 #include <string>
 
+#include "tools/beach/cluster.h"
 #include "tools/beach/commands.h"
 
 namespace CLI {  // NOLINT(readability-identifier-naming): theirs
@@ -39,6 +40,7 @@ struct CommandLine {
   SalvageArguments salvage;
   DumpArguments dump;
   CompletionArguments completion;
+  ClusterArguments cluster;
   bool needs_database = true;
   // The function that runs the chosen command. The parser sets this field when it recognizes the
   // command's name.
@@ -62,5 +64,7 @@ void AddTransferCommands(CLI::App& app, CommandLine& line);
 void AddInsideCommands(CLI::App& app, CommandLine& line);
 // Adds the commands compact, flush, checkpoint, backup, verify and salvage.
 void AddFileCommands(CLI::App& app, CommandLine& line);
+// Adds the command cluster and its subcommands.
+void AddClusterCommands(CLI::App& app, CommandLine& line);
 
 }  // namespace beachdb::tools

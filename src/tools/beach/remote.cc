@@ -84,9 +84,9 @@ class RemoteFileSystem final : public FileSystem {
 
 }  // namespace
 
-Result<std::unique_ptr<Remote>> Remote::Connect(const Common& common) {
+Result<std::unique_ptr<Remote>> Remote::Connect(const Common& common, std::uint32_t deadline_ms) {
   ClientOptions options = common.client;
-  options.deadline_ms = 0;
+  options.deadline_ms = deadline_ms;
   options.tls = options.tls || !options.tls_ca.empty() || !options.tls_cert.empty();
   if (const char* password = std::getenv("BEACH_PASSWORD")) options.password = password;
   std::string address = common.server;

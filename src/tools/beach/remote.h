@@ -2,6 +2,7 @@
 // to the server's database files for the `beach` commands that inspect files.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -18,8 +19,9 @@ class Remote {
  public:
   // Connects to the server and logs in. The password is taken from the environment variable
   // BEACH_PASSWORD rather than from an option, because other users can read a process's command
-  // line.
-  static Result<std::unique_ptr<Remote>> Connect(const Common& common);
+  // line. `deadline_ms` is the timeout of each request, as in ClientOptions.
+  static Result<std::unique_ptr<Remote>> Connect(const Common& common,
+                                                 std::uint32_t deadline_ms = 0);
 
   Client& client() { return client_; }
   Result<Answer> Ask(const Client::Words& words);

@@ -1,0 +1,148 @@
+#include "tools/beach/cluster.h"
+
+#include <memory>
+#include <string_view>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include "base/json_object.h"
+#include "base/try.h"
+#include "io/clock.h"
+#include "tools/beach/remote.h"
+#include "tools/cli/numbers.h"
+
+namespace beachdb::tools {
+namespace {
+
+constexpr std::uint32_t kClusterStatusTimeoutMs = 5000;
+constexpr std::uint64_t kClusterPollNanos = 50'000'000;
+
+// Sends requests to a node. It connects at the first request, unless a repl session already has a
+// connection, so that `status --wait` can start before the node does.
+class NodeConnection {
+ public:
+  NodeConnection(const Common& common, std::uint32_t deadline_ms)
+      : common_(common), deadline_ms_(deadline_ms) {}
+
+  // Returns the text of the node's reply, without trailing newlines.
+  Result<std::string> Ask(const Client::Words& words) {
+    if (common_.server.empty()) {
+      return Error(Code::kInvalidArgument,
+                   "this command needs a running node: pass its address with --connect HOST:PORT");
+    }
+    if (common_.remote == nullptr && own_ == nullptr) {
+      ASSIGN_OR_RETURN(own_, Remote::Connect(common_, deadline_ms_));
+    }
+    ASSIGN_OR_RETURN(std::string text, (own_ != nullptr ? *own_ : *common_.remote).AskText(words));
+    while (text.ends_with('\n')) text.pop_back();
+    return text;
+  }
+
+ private:
+  const Common& common_;
+  const std::uint32_t deadline_ms_;
+  std::unique_ptr<Remote> own_;
+};
+
+struct ClusterHealth {
+  std::string json;  // the node's complete report
+  bool healthy = false;
+  std::uint64_t voters = 0;
+};
+
+Result<ClusterHealth> AskHealth(NodeConnection& node) {
+  ClusterHealth health;
+  ASSIGN_OR_RETURN(health.json, node.Ask({"BEACH.CLUSTER", "STATUS", "JSON"}));
+  ASSIGN_OR_RETURN(nlohmann::json report, ParseReport(health.json));
+  health.healthy = report["healthy"] == true;
+  for (nlohmann::json& member : report["members"]) {
+    if (member.is_object() && member["voter"] == true) ++health.voters;
+  }
+  return health;
+}
+
+// Returns whether a request may succeed later, because the node was unreachable or busy.
+bool IsTemporary(const Error& error) {
+  return error.code() == Code::kIoError || error.code() == Code::kBusy;
+}
+
+// Sends an operation to the node, waits for it without a timeout, and prints the reply.
+Outcome RunClusterOperation(const Common& common, std::string_view name, const Client::Words& words,
+                            Console& console) {
+  ASSIGN_OR_RETURN(const std::string reply, NodeConnection(common, 0).Ask(words));
+  console.WriteLine(common.json ? JsonObject().Add("operation", name).Bytes("message", reply).Text()
+                                : reply);
+  return kExitDone;
+}
+
+// Works like RunClusterOperation, for an operation that --read-only forbids.
+Outcome ChangeCluster(const Common& common, std::string_view name, const Client::Words& words,
+                      Console& console) {
+  if (common.read_only) {
+    return Error(Code::kInvalidArgument,
+                 "this command changes the cluster: remove --read-only to run it");
+  }
+  return RunClusterOperation(common, name, words, console);
+}
+
+}  // namespace
+
+Outcome PrintClusterStatus(const Common& common, const ClusterArguments& arguments,
+                           Console& console) {
+  NodeConnection node(common, kClusterStatusTimeoutMs);
+  Clock& clock = SystemClock();
+  const std::uint64_t start = clock.MonotonicNanos();
+  const auto is_final = [&](const Result<ClusterHealth>& health) {
+    if ((clock.MonotonicNanos() - start) / 1'000'000'000 >= common.wait) return true;
+    if (!health.ok()) return !IsTemporary(health.error());
+    return health->healthy && health->voters >= arguments.voters;
+  };
+  Result<ClusterHealth> health = AskHealth(node);
+  while (!is_final(health)) {
+    clock.SleepNanos(kClusterPollNanos);
+    health = AskHealth(node);
+  }
+  if (!health.ok()) return health.error();
+
+  if (common.json) {
+    console.WriteLine(health->json);
+  } else {
+    ASSIGN_OR_RETURN(const std::string text, node.Ask({"BEACH.CLUSTER", "STATUS"}));
+    console.WriteLine(text);
+  }
+  if (health->voters < arguments.voters) {
+    RETURN_IF_ERROR(console.Flush());
+    return Error(Code::kConflict, fmt::format("the cluster has {}, but --voters requires {}",
+                                              Counted(health->voters, "voter"), arguments.voters));
+  }
+  return health->healthy ? kExitDone : kExitNotFound;
+}
+
+Outcome AddMember(const Common& common, const ClusterArguments& arguments, Console& console) {
+  return ChangeCluster(common, "add", {"BEACH.CLUSTER", "ADD", arguments.target}, console);
+}
+
+Outcome RemoveMember(const Common& common, const ClusterArguments& arguments, Console& console) {
+  Client::Words words = {"BEACH.CLUSTER", "REMOVE", arguments.target};
+  if (arguments.force) words.emplace_back("FORCE");
+  return ChangeCluster(common, "remove", words, console);
+}
+
+Outcome ReplaceMember(const Common& common, const ClusterArguments& arguments, Console& console) {
+  return ChangeCluster(common, "replace", {"BEACH.CLUSTER", "REPLACE", arguments.target}, console);
+}
+
+Outcome TransferLeadership(const Common& common, const ClusterArguments& arguments,
+                           Console& console) {
+  Client::Words words = {"BEACH.CLUSTER", "TRANSFER"};
+  if (!arguments.target.empty()) words.emplace_back(arguments.target);
+  return ChangeCluster(common, "transfer", words, console);
+}
+
+Outcome CompareReplicas(const Common& common, const ClusterArguments& /*arguments*/,
+                        Console& console) {
+  return RunClusterOperation(common, "compare", {"BEACH.CLUSTER", "COMPARE"}, console);
+}
+
+}  // namespace beachdb::tools

@@ -1,0 +1,31 @@
+// Declares the arguments and the functions of the `beach cluster` commands that operate a running
+// cluster. Each one sends BEACH.CLUSTER to a node that --connect names.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "tools/beach/commands.h"
+
+namespace beachdb::tools {
+
+struct ClusterArguments {
+  // The peer address for `add`, or the member for `remove`, `replace` and `transfer`.
+  std::string target;
+  bool force = false;        // remove a member even if that endangers the quorum
+  std::uint64_t voters = 0;  // the minimum number of voters that `status` requires
+};
+
+// Prints the state of the cluster. Returns the exit code 1 (kExitNotFound) if the cluster is
+// unhealthy or has too few voters. It first waits up to Common::wait seconds for a node to answer
+// and for that condition to clear.
+Outcome PrintClusterStatus(const Common& common, const ClusterArguments& arguments,
+                           Console& console);
+Outcome AddMember(const Common& common, const ClusterArguments& arguments, Console& console);
+Outcome RemoveMember(const Common& common, const ClusterArguments& arguments, Console& console);
+Outcome ReplaceMember(const Common& common, const ClusterArguments& arguments, Console& console);
+Outcome TransferLeadership(const Common& common, const ClusterArguments& arguments,
+                           Console& console);
+Outcome CompareReplicas(const Common& common, const ClusterArguments& arguments, Console& console);
+
+}  // namespace beachdb::tools
