@@ -181,3 +181,60 @@ SIM_TEST(TlsTest, AClientSendsTheServerNameUnlessItIsAnAddress) {
 
 }  // namespace
 }  // namespace beachdb::server_test::tls_test
+
+// The tests below cover the limits and reloads that apply to TLS connections.
+namespace beachdb::server_test::tls_test {
+namespace {
+
+SIM_TEST(TlsTest, AnUnfinishedHandshakeIsCountedAndFreesItsPlace) {
+  const Pki pki;
+  pki.Serve(*this, "server", "");
+  const net::TlsContext tls = pki.Client("");
+  settings.max_connections = 1;
+  settings.stall_timeout = service::kSecond;
+  for (const char* bytes : {"", "\x16\x03\x01"}) {
+    RespClient stalled = Connect();
+    stalled.SendBytes(bytes);
+    Pass();
+    EXPECT_EQ(Connect().Read(), "(closed)") << "a TLS port sends no plain text, even when full";
+    EXPECT_EQ(stalled.Read(), "(closed)");
+  }
+  EXPECT_EQ(service().metrics.dropped_stalled, 2u);
+  EXPECT_EQ(service().metrics.protocol_errors, 0u);
+  WireClient(*this, settings.port).Send("SET plain 1\r\n").ReadUntil("+OK");
+  EXPECT_EQ(service().metrics.protocol_errors, 1u);
+  WireClient client(*this, settings.port, &tls);
+  EXPECT_EQ(client.Send("EXISTS plain\r\n").ReadUntil("\r\n"), ":0");
+  Pass(3000);
+  EXPECT_EQ(Ping(client), "+PONG") << "the timeout ends with the handshake";
+}
+
+SIM_TEST(TlsTest, ARevocationReachesWaitingRequestsAndTheCppClient) {
+  const Pki pki;
+  pki.Serve(*this, "server", "root");
+  SimHttp http(*this);
+  const net::TlsFiles files = pki.Files("ops", "root");
+  const auto& [certificate, key, ca] = files;
+  const ClientOptions options{.retries = 0,
+                              .tls = true,
+                              .tls_ca = ca,
+                              .tls_cert = certificate,
+                              .tls_key = key,
+                              .network = &network};
+  Result<Client> client = Client::Connect("localhost", options);
+  ASSERT_TRUE(client.ok() && client->Put("a", "1").ok());
+  const net::TlsContext tls = pki.Client("ops");
+  WireClient web = http.Connect(&tls);
+  log.HoldBarriers();
+  web.SendGet("/v1/keys/a");
+  Pass();
+  pki.Serve(*this, "server", "other");
+  log.Release();
+  EXPECT_THAT(web.ReadResponse(), StartsWith("403"));
+  for (int i = 0; i < 2; ++i) EXPECT_FALSE(client->Put("a", "2").ok());
+  pki.Serve(*this, "server", "root");
+  EXPECT_EQ(*client->Get("a"), "1");
+}
+
+}  // namespace
+}  // namespace beachdb::server_test::tls_test
