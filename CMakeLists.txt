@@ -4,6 +4,7 @@
 #
 #   Compiler.cmake   compiler settings: warnings, sanitizers and invariant checks
 #   Packages.cmake   third-party libraries, each as one beachdb_pkg_* target
+#   RaftShim.cmake   the Rust crate around raft-rs, which only the server links
 #   Layers.cmake     one static library per layer, linked only to its allowed dependencies
 #   Programs.cmake   the programs in src/tools/*/*_main.cc, bench/ and examples/
 #   Install.cmake    libbeachdb.a, libbeachdb.so and the install rules
@@ -38,6 +39,9 @@ set(BEACHDB_BIN_DIR "${PROJECT_BINARY_DIR}/bin" CACHE PATH "Where programs are p
 list(APPEND CMAKE_MODULE_PATH "${PROJECT_SOURCE_DIR}/cmake")
 include(Compiler)
 include(Packages)
+if(NOT BEACHDB_LIBRARY_ALONE)
+  include(RaftShim)
+endif()
 include(Layers)
 if(BEACHDB_PROGRAMS)
   include(Programs)

@@ -18,6 +18,10 @@
 
 namespace beachdb::cluster {
 
+namespace shim {
+struct Node;  // the Rust object
+}  // namespace shim
+
 // A message between two cores. The fields have the meanings that raft-rs gives them.
 struct RaftMessage {
   enum class Type : std::uint8_t {
@@ -31,7 +35,8 @@ struct RaftMessage {
     kHeartbeatResponse,
     kTimeoutNow,
     // The receiver needs a snapshot. The owner arranges the transfer, and the receiver then calls
-    // StepSnapshot. Step rejects this type.
+    // StepSnapshot with a position at or after `index`, the sender's applied index. Step rejects
+    // this type.
     kSnapshot,
   };
 
@@ -96,7 +101,9 @@ struct CoreState {
   std::uint64_t apply_to = 0;
   std::uint64_t last_index = 0;  // includes the entries that are not durable yet
   NodeId transferee = 0;         // the target of a transfer of leadership that is in progress
-  bool change_pending = false;   // True if a leader's latest kMembers entry is not applied yet.
+  // True if a leader's latest kMembers entry is not applied yet. A new leader assumes this until it
+  // has applied the entries of earlier terms.
+  bool change_pending = false;
 };
 
 class Core {
@@ -128,7 +135,8 @@ class Core {
   void Tick();
   StepResult Step(const RaftMessage& message);
   // Tells the core that the files of a snapshot are complete, as if `leader` had sent it in `term`.
-  // The next Ready says whether the core wants it installed.
+  // The next Ready says whether the core wants it installed. It does not want a snapshot that is
+  // outdated or impossible, whose members lack this node, or whose last entry is in the log.
   void StepSnapshot(NodeId leader, std::uint64_t term, LogPosition position,
                     const Membership& members);
   // Starts an election at once if this node is the only voter.
@@ -154,7 +162,7 @@ class Core {
   void Persisted(std::uint64_t number);
 
   // Changes the members when a kMembers entry is applied. A leader that is no longer a voter steps
-  // down.
+  // down. REQUIRES: a voter remains, and the entry does not precede a snapshot that is durable.
   void ApplyChange(Change change, NodeId node);
   // Confirms that the entries or the snapshot up to `index` were applied.
   void Applied(std::uint64_t index);
@@ -166,9 +174,9 @@ class Core {
   std::uint64_t Matched(NodeId member) const;
 
  private:
-  struct Shim;  // the Rust object
+  void UpdateState();
 
-  Shim* shim_;
+  shim::Node* node_;
   CoreState state_;
 };
 
