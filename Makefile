@@ -21,35 +21,41 @@ help: ## list the targets
 .PHONY: run
 run: ## build, then run the main job on real data (installs what is missing)
 	@scripts/install-packages run
+	@scripts/install-rust
 	@scripts/build release beach beachd
 	@scripts/main-job
 
 .PHONY: serve
 serve: ## build, then run beachd in the foreground: Redis clients on port 6379; ARGS=options
 	@scripts/install-packages run
+	@scripts/install-rust
 	@scripts/build release beach beachd
 	@exec bin/beachd $(ARGS)
 
 .PHONY: build
 build: ## build the programs, optimised, into bin/
 	@scripts/install-packages run
+	@scripts/install-rust
 	@scripts/build release $(PROGRAMS)
 
 .PHONY: install
 install: ## install the libraries, headers and programs into PREFIX=/usr/local
 	@scripts/install-packages run
+	@scripts/install-rust
 	@scripts/build package beachdb_archive beachdb_shared beachdb_client_archive said
 	@cmake --install build/package --prefix $(or $(PREFIX),/usr/local)
 
 .PHONY: deb
 deb: ## make the Debian packages, judged by lintian, in build/deb
 	@scripts/install-packages package
+	@scripts/install-rust
 	@scripts/build package
 	@scripts/build-deb build/package build/deb
 
 .PHONY: test
 test: ## all tests under the address and undefined-behaviour sanitizers
 	@scripts/install-packages test
+	@scripts/install-rust
 	@scripts/install-npm-packages
 	@scripts/install-conda-packages clients redis-py redis-server
 	@scripts/install-promtool
@@ -61,12 +67,14 @@ check: check-code tsan ## check-code, then the tests under the thread sanitizer
 	@echo "make check: all passed"
 
 .PHONY: check-code
-check-code: ## format, shell and Python scripts, instruction counts, lint
+check-code: ## format, shell, Python and Rust code, instruction counts, lint
 	@scripts/install-packages check
+	@scripts/install-rust check
 	@scripts/install-ruff
 	@scripts/check-format
 	@scripts/check-scripts
 	@scripts/check-python
+	@scripts/check-rust
 	@scripts/check-the-checks
 	@scripts/check-mutants --apply-only
 	@scripts/bench-instructions --self-test
@@ -81,6 +89,7 @@ lint: ## clang-tidy, clang's thread-safety analysis, every header alone
 .PHONY: tsan
 tsan: ## the tests under the thread sanitizer
 	@scripts/install-packages test
+	@scripts/install-rust
 	@scripts/build tsan
 	@$(FIXED_ADDRESSES) scripts/run-tests tsan -j $(JOBS)
 
@@ -99,6 +108,7 @@ bench-full: ## all sizes, key shapes and sustained runs, hours, into build/bench
 .PHONY: bench-server
 bench-server: ## beachd beside the newest Redis and Valkey, or PEERS=programs: 10 minutes
 	@scripts/install-packages run
+	@scripts/install-rust
 	@$(if $(PEERS),,for peer in $(NEWEST_PEERS); do scripts/install-conda-packages $$peer $$peer; done)
 	@scripts/build release beachd bench_load
 	@scripts/bench-server $(or $(PEERS),$(foreach peer,$(NEWEST_PEERS),build/conda/$(peer)/bin/$(peer)))
@@ -124,6 +134,7 @@ crash-check: ## kill processes at every failpoint and at random moments: three m
 .PHONY: proof-programs
 proof-programs: ## build what the proof runs
 	@scripts/install-packages check
+	@scripts/install-rust
 	@scripts/build asan-ubsan
 	@scripts/build tsan tests_concurrency
 	@scripts/build fuzz fuzzers
@@ -140,6 +151,7 @@ proof-long: proof-programs ## the same, round after round with new seeds: HOURS=
 .PHONY: mutants
 mutants: ## put known bugs in, one at a time: the tests must find each
 	@scripts/install-packages test
+	@scripts/install-rust
 	@scripts/check-mutants
 
 .PHONY: scale
@@ -159,11 +171,14 @@ fuzz: ## run one fuzz target, T=table SECONDS=60; without T each of them
 .PHONY: format
 format: ## rewrite the sources in the house format
 	@scripts/install-packages check
+	@scripts/install-rust check
 	@scripts/check-format --fix
+	@scripts/check-rust --fix
 
 .PHONY: reference
 reference: ## regenerate the pages of commands, options and metrics in docs/reference
 	@scripts/install-packages test
+	@scripts/install-rust
 	@scripts/build dev tests_server
 	@BEACHDB_UPDATE_REFERENCE=1 build/dev/tests_server --gtest_brief=1 --gtest_filter='ReferenceTest.*'
 

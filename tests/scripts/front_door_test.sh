@@ -24,17 +24,17 @@ check "every target is in the help" \
   "$(sed -n 's/^\.PHONY: //p' "$root/Makefile" | sort | xargs)" \
   "$(make -C "$root" help | awk '$1 == "make" { print $2 }' | sort | xargs)"
 check "make run installs, builds, runs the main job" \
-  "scripts/install-packages scripts/build scripts/main-job" "$(plan run)"
+  "scripts/install-packages scripts/install-rust scripts/build scripts/main-job" "$(plan run)"
 check "make test installs, builds, tests" \
-  "scripts/install-packages scripts/install-npm-packages scripts/install-conda-packages scripts/install-promtool scripts/build scripts/run-tests" \
+  "scripts/install-packages scripts/install-rust scripts/install-npm-packages scripts/install-conda-packages scripts/install-promtool scripts/build scripts/run-tests" \
   "$(plan test)"
 check "make install installs packages, builds, installs" \
-  "scripts/install-packages scripts/build" "$(plan install)"
+  "scripts/install-packages scripts/install-rust scripts/build" "$(plan install)"
 check "make install says where" "cmake --install build/package --prefix /opt/beach" \
   "$(make --no-print-directory -C "$root" -n install PREFIX=/opt/beach | tail -n 1)"
 check "make deb installs packages, builds, packs" \
-  "scripts/install-packages scripts/build scripts/build-deb" "$(plan deb)"
-for step in install-ruff check-format check-scripts check-python check-the-checks \
+  "scripts/install-packages scripts/install-rust scripts/build scripts/build-deb" "$(plan deb)"
+for step in install-ruff check-format check-scripts check-python check-rust check-the-checks \
   "build clang lint all_verify_interface_header_sets" "build tsan"; do
   check "make check has the step $step" 1 "$(make -C "$root" -n check | grep -c "scripts/$step\$")"
 done
