@@ -100,6 +100,9 @@ class Poller {
 class Thread {
  public:
   virtual ~Thread() = default;  // Joins the thread.
+  // Lets the thread finish on its own, so that the destructor need not wait for it. The thread must
+  // own all that it uses, apart from the network. A network that can be destroyed still joins it.
+  virtual void Detach() {}
 };
 
 class Network {

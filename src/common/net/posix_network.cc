@@ -251,6 +251,8 @@ class Epoll final : public Poller {
 };
 
 struct PosixThread final : Thread {
+  void Detach() override { thread.detach(); }
+
   std::jthread thread;
 };
 
