@@ -54,6 +54,7 @@ set(BEACHDB_PACKAGES_text json)
 set(BEACHDB_PACKAGES_net ssl crypto)
 set(BEACHDB_PACKAGES_protocol isal lzf)
 set(BEACHDB_PACKAGES_consensus raft)  # from RaftShim.cmake
+set(BEACHDB_PACKAGES_peers crypto)
 set(BEACHDB_PACKAGES_service crypto)
 set(BEACHDB_PACKAGES_daemon beast toml)
 set(BEACHDB_PACKAGES_tools cli11 edit isal json lz4 zstd)

@@ -44,6 +44,8 @@ class Transport {
   enum class Priority : std::uint8_t { kUrgent, kBulk };
 
   static constexpr std::size_t kMessageMax = std::size_t{1200} << 20;
+  // A link is closed if more than this many bytes would be queued on it.
+  static constexpr std::size_t kQueuedMax = kMessageMax + (std::size_t{256} << 20);
 
   // A node to stay connected to. `node` is 0 if any node at that address will do.
   struct Target {
@@ -69,6 +71,9 @@ class Transport {
   void SetTargets(std::vector<Target> targets);
 
   bool IsLinked(NodeId peer) const;
+  // Returns the identity of a linked peer, or nullptr if there is no link. Its cluster changes from
+  // 0 when the peer joins one. The pointer is valid until the next Poll or call of the handler.
+  const PeerIdentity* IdentityOf(NodeId peer) const;
   // Returns why the latest attempt to link to the target at `address` has failed, as text for an
   // operator, or an empty string if it has not failed.
   std::string ErrorOf(const std::string& address) const;
@@ -76,14 +81,23 @@ class Transport {
   std::size_t Queued(NodeId peer) const;
 
   // Queues a message. Returns false, and drops the message, if there is no link.
+  // REQUIRES: the message has at most kMessageMax bytes.
   bool Send(NodeId to, Priority priority, std::string message);
   // Writes the queued messages, with one system call per link if they are small. It never calls
   // the handler.
   void Flush();
 
   // Flushes, waits up to `nanos` for input or for Wake, and passes what has arrived to the handler.
+  // It returns after 100 ms at the latest, because the transport has timers of its own.
   void Poll(std::uint64_t nanos);
   void Wake();
+
+ private:
+  class Impl;
+
+  explicit Transport(std::unique_ptr<Impl> impl);
+
+  const std::unique_ptr<Impl> impl_;
 };
 
 }  // namespace beachdb::cluster

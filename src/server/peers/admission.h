@@ -1,0 +1,87 @@
+// Runs the handshakes of a transport's incoming and outgoing connections, and decides which of them
+// become links or channels.
+//
+// Two nodes may dial each other at the same time, and a node may dial while its peer still holds a
+// dead link. Two rules make both cases end with one new link:
+//   1. The node with the higher ID has at most one unanswered acceptance for each peer process. The
+//      acceptance states whether the node has a link to that process.
+//   2. The arbiter declines if both nodes have a link, and accepts otherwise.
+//
+// Thread safety: none. No call blocks.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "beachdb/result.h"
+#include "net/network.h"
+#include "peers/connector.h"
+#include "peers/handshake.h"
+#include "peers/link.h"
+#include "peers/peer_identity.h"
+#include "peers/problem_log.h"
+#include "peers/targets.h"
+
+namespace beachdb::cluster::peers {
+
+class Admission {
+ public:
+  // The limit on handshakes other than the attempts of targets.
+  static constexpr std::size_t kIncomingMax = 128;
+
+  // `self` always holds this node's current cluster. All references must outlive the object.
+  Admission(net::Poller& poller, const PeerIdentity& self, const PeerSecurity& security,
+            const Links& links, Targets& targets, ProblemLog& problems)
+      : poller_(poller),
+        self_(self),
+        security_(security),
+        links_(links),
+        targets_(targets),
+        problems_(problems) {}
+
+  // Takes over a listener. Listeners and handshakes use poller tags that this class assigns.
+  Status Listen(std::unique_ptr<net::Listener> listener);
+  // Starts the handshake of a target's attempt, or records that the attempt has failed.
+  void OnConnected(Connector::Outcome outcome, Instant now);
+  // Serves the listener or handshake with `tag`, if it still exists. Returns the handshake if it
+  // has succeeded, and the caller must then install its link before the next call.
+  std::unique_ptr<Handshake> OnReady(std::uint64_t tag, Instant now);
+  // Ends handshakes that take too long, and resumes listeners that have failed.
+  void CheckTimers(Instant now);
+
+ private:
+  struct Port {
+    std::unique_ptr<net::Listener> listener;
+    bool is_paused = false;
+  };
+  struct Pending {
+    std::unique_ptr<Handshake> handshake;
+    std::string host;          // the remote host
+    std::uint64_t started_at;  // polled time
+    std::uint64_t target = 0;  // the number of the target that waits for the outcome, or 0
+    bool is_reported = false;
+  };
+
+  void AcceptFrom(std::uint64_t tag, Port& port, Instant now);
+  void EvictOne();
+  Status CheckPeer(const Handshake& handshake, Instant now) const;
+  void Decide(Pending& pending, Instant now);
+  // Reports a failure, and then either removes a closed handshake or updates the poller.
+  void Settle(std::uint64_t tag);
+  void ReportFailure(Pending& pending);
+
+  net::Poller& poller_;
+  const PeerIdentity& self_;
+  const PeerSecurity& security_;
+  const Links& links_;
+  Targets& targets_;
+  ProblemLog& problems_;
+  std::map<std::uint64_t, Port> ports_;
+  std::map<std::uint64_t, Pending> pending_;  // by tag, and thus by age
+  std::uint64_t last_tag_ = 0;
+};
+
+}  // namespace beachdb::cluster::peers

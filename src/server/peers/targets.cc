@@ -1,0 +1,113 @@
+#include "peers/targets.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "net/address.h"
+
+namespace beachdb::cluster::peers {
+namespace {
+
+constexpr std::uint64_t kRetryNanosMax = 500'000'000;
+// An address with the wrong node is still tried now and then, because its name may move.
+constexpr std::uint64_t kWrongNodeDelayNanos = 2'000'000'000;
+// Only a link that has lasted this long resets the delay between attempts.
+constexpr std::uint64_t kStableLinkNanos = 1'000'000'000;
+
+}  // namespace
+
+void Targets::Set(std::vector<Transport::Target> targets) {
+  std::erase_if(states_, [&](const State& state) {
+    return std::find(targets.begin(), targets.end(), state.target) == targets.end();
+  });
+  for (Transport::Target& target : targets) {
+    const auto is_same = [&](const State& state) { return state.target == target; };
+    if (std::any_of(states_.begin(), states_.end(), is_same)) continue;
+    states_.push_back({.target = std::move(target), .number = ++last_number_});
+  }
+}
+
+std::string Targets::ErrorOf(const std::string& address) const {
+  for (const State& state : states_) {
+    if (state.target.address == address && !state.error.empty()) return state.error;
+  }
+  return {};
+}
+
+std::uint64_t Targets::Dial(Connector& connector, std::uint64_t now) {
+  std::uint64_t next = UINT64_MAX;
+  for (State& state : states_) {
+    if (state.is_dialling || IsSatisfied(state)) continue;
+    if (state.due_at <= now) {
+      // The delay counts from the start of an attempt, so a timeout is followed by no further wait.
+      state.due_at = now + state.retry_nanos - random_.Uniform(state.retry_nanos / 4);
+      state.retry_nanos = std::min(2 * state.retry_nanos, kRetryNanosMax);
+      const Result<net::Address> address = net::Address::Parse(state.target.address, 0);
+      const Status started =
+          address.ok() ? connector.Connect(state.number, *address) : address.error();
+      state.is_dialling = started.ok();
+      if (started.ok()) continue;
+      SetError(state, started.error().message());
+    }
+    next = std::min(next, state.due_at);
+  }
+  return next;
+}
+
+void Targets::OnFailed(std::uint64_t number, const std::string& reason) {
+  State* const state = Find(number);
+  if (state == nullptr) return;
+  state->is_dialling = false;
+  SetError(*state, reason);
+}
+
+void Targets::OnReached(std::uint64_t number, NodeId node) {
+  State* const state = Find(number);
+  if (state == nullptr) return;
+  state->is_dialling = false;
+  state->found = node;
+  state->error.clear();
+  if (state->target.node == 0 || state->target.node == node) return;
+  state->due_at += kWrongNodeDelayNanos;
+  SetError(*state, fmt::format("the address belongs to node {}, not to node {}: if that node's "
+                               "data directory was replaced, remove the old member",
+                               IdText(node), IdText(state->target.node)));
+}
+
+void Targets::OnLinkUp(const PeerIdentity& peer) {
+  for (State& state : states_) {
+    if (state.target.address == peer.address) state.found = peer.node;
+    if (IsSatisfied(state)) state.error.clear();
+  }
+}
+
+void Targets::OnLinkDown(NodeId node, std::uint64_t link_age) {
+  if (link_age < kStableLinkNanos) return;
+  for (State& state : states_) {
+    if (state.target.node != node && state.found != node) continue;
+    state.retry_nanos = kRetryNanosMin;
+    if (!state.is_dialling) state.due_at = 0;
+  }
+}
+
+Targets::State* Targets::Find(std::uint64_t number) {
+  for (State& state : states_) {
+    if (state.number == number) return &state;
+  }
+  return nullptr;
+}
+
+bool Targets::IsSatisfied(const State& state) const {
+  const NodeId node = state.target.node != 0 ? state.target.node : state.found;
+  return node == self_ || FindOpen(links_, node) != nullptr;
+}
+
+void Targets::SetError(State& state, const std::string& reason) {
+  if (IsSatisfied(state)) return;
+  state.error = reason;
+  problems_.Report(fmt::format("cannot link to the peer at {}: {}", state.target.address, reason));
+}
+
+}  // namespace beachdb::cluster::peers

@@ -1,0 +1,65 @@
+// Decides when each target is dialled, and remembers how its latest attempt has ended. A target has
+// at most one attempt at a time. Attempts are identified by the target's number, and the outcome
+// for a target that has been removed is ignored.
+//
+// Thread safety: none. All times are real times in nanoseconds.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/random.h"
+#include "peers/connector.h"
+#include "peers/link.h"
+#include "peers/peer_identity.h"
+#include "peers/problem_log.h"
+#include "peers/transport.h"
+
+namespace beachdb::cluster::peers {
+
+class Targets {
+ public:
+  Targets(NodeId self, const Links& links, ProblemLog& problems, std::uint64_t seed)
+      : self_(self), links_(links), problems_(problems), random_(seed) {}
+
+  // Replaces the targets. Those that remain keep their state.
+  void Set(std::vector<Transport::Target> targets);
+  std::string ErrorOf(const std::string& address) const;
+
+  // Starts the attempts that are due. Returns when the next one is due, or UINT64_MAX.
+  std::uint64_t Dial(Connector& connector, std::uint64_t now);
+  // Ends an attempt that has failed.
+  void OnFailed(std::uint64_t number, const std::string& reason);
+  // Ends an attempt that has found an acceptable node, which may be this process.
+  void OnReached(std::uint64_t number, NodeId node);
+
+  void OnLinkUp(const PeerIdentity& peer);
+  void OnLinkDown(NodeId node, std::uint64_t link_age);
+
+ private:
+  static constexpr std::uint64_t kRetryNanosMin = 50'000'000;
+
+  struct State {
+    Transport::Target target;
+    std::uint64_t number = 0;
+    NodeId found = 0;  // the node that was last found at the address
+    bool is_dialling = false;
+    std::uint64_t due_at = 0;
+    std::uint64_t retry_nanos = kRetryNanosMin;
+    std::string error = {};
+  };
+
+  State* Find(std::uint64_t number);
+  bool IsSatisfied(const State& state) const;
+  void SetError(State& state, const std::string& reason);
+
+  const NodeId self_;
+  const Links& links_;
+  ProblemLog& problems_;
+  Random random_;
+  std::vector<State> states_;
+  std::uint64_t last_number_ = 0;
+};
+
+}  // namespace beachdb::cluster::peers
