@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "commands/table.h"
 #include "service/call.h"
+#include "service/cluster_report.h"
 #include "service/metric_export.h"
 #include "service/time_units.h"
 
@@ -113,11 +114,11 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
   Service& service = call.service;
   if (section == "Server") {
     return fmt::format(
-        "redis_version:{}\r\nredis_git_sha1:00000000\r\nredis_mode:standalone\r\n"
+        "redis_version:{}\r\nredis_git_sha1:00000000\r\nredis_mode:{}\r\n"
         "server_name:beachdb\r\nbeachdb_version:{}\r\narch_bits:64\r\n"
         "process_id:{}\r\nrun_id:{:040x}\r\ntcp_port:{}\r\n"
         "server_time_usec:{}\r\nuptime_in_days:{}\r\n",
-        kRedisVersion, Version(), service.host.Usage().id, service.run_id,
+        kRedisVersion, service.redis_mode(), Version(), service.host.Usage().id, service.run_id,
         service.settings.port % kPortOff, service.clock.WallMicros(),
         (service.clock.MonotonicNanos() - service.started) / (24 * 3600 * kSecond));
   }
@@ -126,9 +127,14 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
   if (section == "Clients") return "blocked_clients:0\r\ntracking_clients:0\r\n";
   if (section == "Memory")
     return "maxmemory:0\r\nmaxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\n";
-  if (section == "Replication")
-    return "role:master\r\nconnected_slaves:0\r\nmaster_repl_offset:0\r\n";
-  if (section == "Cluster") return "cluster_enabled:0\r\n";
+  if (section == "Replication") {
+    // Every node of a cluster accepts writes, and clients check for the role master before they
+    // send any.
+    return "role:master\r\nconnected_slaves:0\r\nmaster_repl_offset:0\r\n" +
+           (service.cluster == nullptr ? "" : ClusterInfoLines(*service.cluster->status()));
+  }
+  if (section == "Cluster")
+    return fmt::format("cluster_enabled:{:d}\r\n", service.in_redis_cluster_mode());
   if (section == "Engine") return EngineLines(service, stats);
   if (section == "Commandstats") return CommandLines(service.metrics);
   return section == "Keyspace" ? KeyspaceLines(call) : "";

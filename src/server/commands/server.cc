@@ -29,7 +29,7 @@ std::map<std::string, std::string> RedisOptions(const Service& service) {
   std::map<std::string, std::string> options = {
       {"save", ""},
       {"dbfilename", ""},
-      {"cluster-enabled", "no"},
+      {"cluster-enabled", service.in_redis_cluster_mode() ? "yes" : "no"},
       {"replica-read-only", "yes"},
       {"slave-read-only", "yes"},
       {"appendonly", "yes"},
@@ -63,9 +63,8 @@ Status ConfigGet(Call& call) {
   }
   std::map<std::string, std::string> options = RedisOptions(call.service);
   for (const Setting& setting : AllSettings()) {
-    // Show beachd's own options only to admins. Never show the options of kind kByReload, because
-    // they hold secrets or the paths of secret files.
-    if (!call.user().admin || setting.changes == Setting::Changes::kByReload) continue;
+    // Show beachd's own options only to admins. Never show secrets or the paths of secret files.
+    if (!call.user().admin || setting.is_confidential()) continue;
     options[setting.name] = setting.Get(call.service.settings);
   }
   std::erase_if(options, [&](const auto& option) {
@@ -150,11 +149,16 @@ Status CheckWaitTimeout(const Call& call) {
   return *timeout < 0 ? InvalidArgument("timeout is negative") : OkStatus();
 }
 
-// Runs WAIT. The server has no replicas, so the reply is 0 and comes at once.
+// Returns the number of other nodes that have all acknowledged writes on disk.
+std::uint64_t DurableReplicas(const Service& service) {
+  return service.cluster == nullptr ? 0 : service.cluster->status()->durable_replicas;
+}
+
+// Runs WAIT. The reply comes at once, because a write is acknowledged only when a majority has it.
 Status Wait(Call& call) {
   RETURN_IF_ERROR(call.Integer(1));
   RETURN_IF_ERROR(CheckWaitTimeout(call));
-  return call.ReplyInteger(0);
+  return call.ReplyInteger(DurableReplicas(call.service));
 }
 
 Status WaitForLog(Call& call) {
@@ -163,7 +167,7 @@ Status WaitForLog(Call& call) {
   if (protocol::ParseInteger(call.args[2]).value_or(-1) < 0)
     return InvalidArgument("value is out of range, must be positive");
   RETURN_IF_ERROR(CheckWaitTimeout(call));
-  call.reply.Array(2).Integer(1).Integer(0);
+  call.reply.Array(2).Integer(1).Integer(DurableReplicas(call.service));
   return call.Write({Change::What::kSync});
 }
 

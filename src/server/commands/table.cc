@@ -10,7 +10,8 @@ const CommandTable& BuiltinCommands() {
     for (const auto part :
          {StringCommands, SubstringCommands, KeyCommands, ExpiryCommands, ScanCommands,
           RangeCommands, TransactionCommands, ChannelCommands, ConnectionCommands, ClientCommands,
-          ServerCommands, InfoCommands, IntrospectionCommands, SlowLogCommands, EngineCommands}) {
+          ServerCommands, InfoCommands, IntrospectionCommands, SlowLogCommands, EngineCommands,
+          ClusterAdminCommands, RedisClusterCommands}) {
       for (const CommandSpec& spec : part()) all.push_back(spec);
     }
     return all;

@@ -26,5 +26,7 @@ std::span<const CommandSpec> InfoCommands();
 std::span<const CommandSpec> IntrospectionCommands();
 std::span<const CommandSpec> SlowLogCommands();
 std::span<const CommandSpec> EngineCommands();
+std::span<const CommandSpec> ClusterAdminCommands();
+std::span<const CommandSpec> RedisClusterCommands();
 
 }  // namespace beachdb::service

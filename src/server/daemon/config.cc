@@ -12,6 +12,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "daemon/cluster_config.h"
 #include "service/errors.h"
 
 namespace beachdb::server {
@@ -208,11 +209,12 @@ Result<Settings> LoadSettings(const Invocation& invocation) {
   if (settings.port == settings.http_port && settings.port != 0 &&
       settings.port != service::kPortOff)
     return InvalidArgument("port and http-port are the same: change one, or set http-port to off");
+  RETURN_IF_ERROR(CheckClusterSettings(settings));
   return settings;
 }
 
 std::vector<std::string> ConfigWarnings(const Settings& settings) {
-  std::vector<std::string> warnings;
+  std::vector<std::string> warnings = ClusterWarnings(settings);
   if (settings.max_value_size > settings.max_request_size) {
     warnings.push_back(
         fmt::format("max-value-size is {}, but max-request-size limits a value to {}: raise "
@@ -251,6 +253,11 @@ Result<Access> LoadAccess(const Settings& settings) {
     ASSIGN_OR_RETURN(access.tls, net::TlsContext::ForServer({settings.tls_cert, settings.tls_key,
                                                              settings.tls_client_ca}));
   }
+  if (!settings.sentinel_password_hash.empty()) {
+    RETURN_IF_ERROR(service::CheckPasswordHash(settings.sentinel_password_hash)
+                        .WithContext("sentinel-password-hash: "));
+  }
+  if (settings.cluster != service::kClusterOff) RETURN_IF_ERROR(LoadPeerSecurity(settings));
   if (!access.users.empty() || !settings.tls_client_ca.empty() || settings.insecure != 0)
     return access;
   for (const std::string& host : HostsOf(settings)) {

@@ -115,8 +115,10 @@ std::string SettingsAsToml(const service::Settings& settings) {
   std::string text;
   for (const service::Setting& setting : service::AllSettings()) {
     const std::string value = setting.Get(settings);
-    const bool secret = setting.text == &service::Settings::password_hash && !value.empty();
-    text += secret ? "# password-hash is set\n"
+    const bool secret =
+        !value.empty() && (setting.text == &service::Settings::password_hash ||
+                           setting.text == &service::Settings::sentinel_password_hash);
+    text += secret ? fmt::format("# {} is set\n", setting.name)
                    : fmt::format("{} = {}\n", setting.name,
                                  IsUtf8(value) ? JsonQuote(value) : JsonText(value));
   }

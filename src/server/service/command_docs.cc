@@ -98,8 +98,9 @@ constexpr CommandDoc kCommandDocs[] = {
     {"client", "connection", 0, "Describes, names and closes connections."},
     {"readonly", "connection", kDocFast, "Has no effect, because the server is not a replica."},
     {"readwrite", "connection", kDocFast, "Has no effect, because the server is not a replica."},
-    {"wait", "connection", 0, "Returns 0, because the server has no replicas."},
+    {"wait", "connection", 0, "Returns at once how many other nodes have the acknowledged writes on disk."},
     {"waitaof", "connection", 0, "Makes all buffered writes durable."},
+    {"asking", "connection", kDocFast, "Has no effect, because no node redirects clients. It needs redis-cluster-mode."},
     {"command", "connection", 0, "Describes the commands of the server."},
 
     {"info", "server", kDocDangerous, "Returns the state and the statistics of the server."},
@@ -113,6 +114,7 @@ constexpr CommandDoc kCommandDocs[] = {
     {"lastsave", "server", kDocFast, "Returns the Unix time of the latest SAVE, or of the start."},
     {"role", "server", kDocFast, "Reports that the server is a master without replicas."},
     {"function", "server", 0, "Reports that the server has no functions."},
+    {"cluster", "server", 0, "Describes the cluster to clients of Redis Cluster. It needs redis-cluster-mode."},
     {"shutdown", "server", 0, "Makes all writes durable and stops the server."},
 
     {"beach.range", "beach", kDocReads, "Returns the keys and values of a range from one snapshot."},
@@ -122,7 +124,7 @@ constexpr CommandDoc kCommandDocs[] = {
     {"beach.next", "beach", kDocReads, "Returns the next page of an open scan."},
     {"beach.close", "beach", kDocFast, "Closes an open scan."},
     {"beach.write", "beach", kDocWrites, "Applies a batch if its preconditions hold."},
-    {"beach.durability", "beach", kDocFast, "Reads or sets whether this connection's writes wait for a sync."},
+    {"beach.durability", "beach", kDocFast, "Reads or sets whether this connection's writes wait for a sync. In a cluster, BUFFERED behaves like SYNC."},
     {"beach.deadline", "beach", kDocFast, "Sets the timeout of this connection's requests."},
     {"beach.explain", "beach", kDocReads, "Traces a read through the engine."},
     {"beach.history", "beach", kDocReads, "Lists the stored versions of a key.", kReadsValue},
@@ -133,12 +135,20 @@ constexpr CommandDoc kCommandDocs[] = {
     {"beach.checkpoint", "beach", 0, "Makes a consistent copy of the database in a directory."},
     {"beach.backup", "beach", 0, "Adds a backup to a repository."},
     {"beach.verify", "beach", 0, "Checks the files of the database for corruption."},
+    {"beach.cluster", "beach", 0, "Reports the state of the cluster and changes its members."},
 };
 
 constexpr const char* kHelpSummary = "Lists the subcommands.";
 // The table of all subcommands. The rows of one command must be adjacent, because SubcommandsOf
 // returns them as one span.
 constexpr SubcommandDoc kSubcommandDocs[] = {
+    {"beach.cluster", "status", -2, kDocAdmin, "[JSON]", "Lists the members, and explains each problem and its remedy."},
+    {"beach.cluster", "add", 3, kDocAdmin, "address", "Invites the waiting node that has this peer address."},
+    {"beach.cluster", "remove", -3, kDocAdmin, "member [FORCE]", "Removes a member. FORCE does so even if that endangers the quorum."},
+    {"beach.cluster", "replace", 3, kDocAdmin, "member", "Waits until a new node has become a voter, and then removes a dead member."},
+    {"beach.cluster", "transfer", -2, kDocAdmin, "[member]", "Transfers leadership to a member, or to the best other voter."},
+    {"beach.cluster", "compare", 2, kDocAdmin, "", "Compares the data of all members."},
+    {"beach.cluster", "help", 2, kDocAdmin, "", kHelpSummary},
     {"client", "id", 2, 0, "", "Returns the ID of this connection."},
     {"client", "info", 2, 0, "", "Describes this connection."},
     {"client", "getname", 2, 0, "", "Returns the name of this connection."},
@@ -154,6 +164,13 @@ constexpr SubcommandDoc kSubcommandDocs[] = {
     {"client", "getredir", 2, 0, "", "Returns -1, because there is no client-side caching."},
     {"client", "trackinginfo", 2, 0, "", "Reports that client-side caching is off."},
     {"client", "help", 2, 0, "", kHelpSummary},
+    {"cluster", "slots", 2, 0, "", "Returns one range with all slots, the leader as its master, and the other live members."},
+    {"cluster", "shards", 2, 0, "", "Returns one shard with all slots and the live members."},
+    {"cluster", "nodes", 2, 0, "", "Lists the live members as text."},
+    {"cluster", "info", 2, 0, "", "Reports the state ok if this node knows a leader, and fail otherwise."},
+    {"cluster", "myid", 2, 0, "", "Returns the ID of this node, padded with zeros to 40 characters."},
+    {"cluster", "keyslot", 3, 0, "key", "Returns the slot that Redis Cluster assigns to a key."},
+    {"cluster", "help", 2, 0, "", kHelpSummary},
     {"command", "count", 2, 0, "", "Returns the number of commands."},
     {"command", "list", -2, 0, "[FILTERBY MODULE name|ACLCAT category|PATTERN pattern]", "Lists the names of commands and subcommands."},
     {"command", "info", -2, 0, "[name ...]", "Returns the arity, flags and key positions of commands."},

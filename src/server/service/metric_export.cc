@@ -7,6 +7,9 @@
 #include <fmt/format.h>
 
 #include "base/json_object.h"
+#include "service/cluster_diagnosis.h"
+#include "service/cluster_metrics.h"
+#include "service/cluster_report.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
@@ -39,25 +42,53 @@ class Exposition {
   std::string text_;
 };
 
-// Adds the request latency histogram of each route. Prometheus expects cumulative bucket counts.
+// Adds the samples of one histogram, whose `label` may be empty. Prometheus expects cumulative
+// bucket counts.
+void AddHistogram(const Latencies& latencies, const std::string& label, Exposition& out) {
+  double count = 0;
+  for (std::size_t i = 0; i < Latencies::kBuckets; ++i) {
+    const double end = static_cast<double>(Latencies::kFirstNanos << i) / kSecond;
+    const std::string le = i + 1 < Latencies::kBuckets ? fmt::format("{}", end) : "+Inf";
+    out.Add(fmt::format("_bucket{{{}{}le=\"{}\"}}", label, label.empty() ? "" : ",", le),
+            count += static_cast<double>(latencies.buckets[i]));
+  }
+  const std::string labels = label.empty() ? "" : "{" + label + "}";
+  out.Add("_sum" + labels, static_cast<double>(latencies.sum_nanos) / kSecond);
+  out.Add("_count" + labels, count);
+}
+
+// Adds the request latency histogram of each route.
 void AddLatencies(const Metrics& metrics, Exposition& out) {
   out.Begin("request_duration_seconds",
             "Time from reading a request until its reply is ready, in seconds. Pipelined commands "
             "that run together count as one request.",
             "histogram");
-  for (std::size_t route = 0; route < kRoutes; ++route) {
-    const std::string label = fmt::format("route=\"{}\"", kRouteNames[route]);
-    const Latencies& latencies = metrics.latencies[route];
-    double count = 0;
-    for (std::size_t i = 0; i < Latencies::kBuckets; ++i) {
-      const double end = static_cast<double>(Latencies::kFirstNanos << i) / kSecond;
-      const std::string le = i + 1 < Latencies::kBuckets ? fmt::format("{}", end) : "+Inf";
-      out.Add(fmt::format("_bucket{{{},le=\"{}\"}}", label, le),
-              count += static_cast<double>(latencies.buckets[i]));
-    }
-    out.Add("_sum{" + label + "}", static_cast<double>(latencies.sum_nanos) / kSecond);
-    out.Add("_count{" + label + "}", count);
-  }
+  for (std::size_t route = 0; route < kRoutes; ++route)
+    AddHistogram(metrics.latencies[route], fmt::format("route=\"{}\"", kRouteNames[route]), out);
+}
+
+// Adds the metrics of a cluster that have labels.
+void AddClusterFamilies(const cluster::ClusterStatus& status, const Metrics& metrics,
+                        Exposition& out) {
+  using enum cluster::Role;
+  out.Begin("raft_role", "1 for the current Raft role of this node, and 0 for the other roles.");
+  for (const cluster::Role role : {kJoining, kLearner, kFollower, kCandidate, kLeader, kRemoved})
+    out.Add(fmt::format("{{role=\"{}\"}}", RoleName(role)), role == status.role ? 1 : 0);
+  const auto label = [](const cluster::MemberStatus& member) {
+    return fmt::format("{{member=\"{}\"}}", cluster::IdText(member.member.id));
+  };
+  out.Begin("raft_member_live",
+            "1 if this node has heard from the member within the last second, and 0 otherwise.");
+  for (const cluster::MemberStatus& member : status.members)
+    out.Add(label(member), member.live ? 1 : 0);
+  out.Begin("raft_member_lag_entries",
+            "Number of committed log entries that the member has not reported as applied.");
+  for (const cluster::MemberStatus& member : status.members)
+    out.Add(label(member), static_cast<double>(LagOf(status, member)));
+  out.Begin("raft_commit_duration_seconds",
+            "Time from proposing a log entry until the leader has applied it, in seconds.",
+            "histogram");
+  AddHistogram(metrics.commit_latency, "", out);
 }
 
 // Returns a command's counters after passing each one through `adjust(name, value)`. `name` is the
@@ -205,6 +236,7 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats)
   add("write_amplification", "write_amplification", stats.write_amplification,
       "Bytes written to table files per byte of user data, since the database was opened.");
   // clang-format on
+  if (service.cluster != nullptr) CollectClusterMetrics(*service.cluster->status(), all);
   return all;
 }
 
@@ -222,6 +254,10 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
     messages.emplace_back(
         "the connection limit is reached, so new connections are rejected; raise max-connections "
         "or the open file limit (ulimit -n)");
+  }
+  if (service.cluster != nullptr) {
+    for (std::string& problem : DiagnoseCluster(*service.cluster->status()).problems)
+      messages.push_back(std::move(problem));
   }
   return messages;
 }
@@ -279,6 +315,8 @@ std::string MetricsText(Service& service) {
   by_level("level_bytes", "Size of the table files in each level of the LSM tree, in bytes.",
            &LevelStats::bytes);
   AddLatencies(service.metrics, out);
+  if (service.cluster != nullptr)
+    AddClusterFamilies(*service.cluster->status(), service.metrics, out);
   return out.text();
 }
 
@@ -290,12 +328,14 @@ std::string StatusJson(Service& service) {
   JsonObject metrics;
   for (const ExportedMetric& metric : CollectMetrics(service, stats))
     metrics.Raw(metric.name, fmt::format("{}", metric.value));
-  return JsonObject()
-      .Add("ready", service.health.ready())
+  JsonObject status;
+  status.Add("ready", service.health.ready())
       .Raw("messages", JsonArray(messages))
       .Add("version", Version())
-      .Raw("figures", metrics.Text())
-      .Text();
+      .Raw("figures", metrics.Text());
+  if (service.cluster != nullptr)
+    status.Raw("cluster", ClusterStatusJson(*service.cluster->status()));
+  return status.Text();
 }
 
 }  // namespace beachdb::service

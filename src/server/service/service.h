@@ -58,6 +58,12 @@ struct Service {
   // are chosen so that a quarter of the process's file descriptors remain for the storage engine.
   std::uint64_t ConnectionsMax() const;
   std::uint64_t HttpConnectionsMax() const;
+  // Returns whether the server presents itself to clients as a node of Redis Cluster.
+  bool in_redis_cluster_mode() const {
+    return cluster != nullptr && settings.redis_cluster_mode != 0;
+  }
+  // Returns the mode that INFO and HELLO report.
+  std::string_view redis_mode() const { return in_redis_cluster_mode() ? "cluster" : "standalone"; }
 
   const CommandTable& commands;
   Settings& settings;

@@ -42,8 +42,8 @@ constexpr Setting Size(const char* name, Relaxed Settings::*number, std::uint64_
   return {name, "SIZE", Type::kSize, changes, nullptr, number, min, max, help};
 }
 constexpr Setting Duration(const char* name, Relaxed Settings::*number, std::uint64_t min,
-                           const char* help) {
-  return {name, "TIME", Type::kDuration, kAnyTime, nullptr, number, min, 1000 * kHour, help};
+                           const char* help, Setting::Changes changes = kAnyTime) {
+  return {name, "TIME", Type::kDuration, changes, nullptr, number, min, 1000 * kHour, help};
 }
 
 // The table of all options. Their defaults are in struct Settings. Run `make reference` after
@@ -100,7 +100,8 @@ constexpr Setting kSettings[] = {
          "which one of these CAs must have signed for its advertise-host."),
     Duration("election-timeout", &Settings::election_timeout, 30 * kMillisecond,
              "Minimum time without a message from the leader after which a node starts an "
-             "election. Use at least ten times the round-trip time between the nodes."),
+             "election. Use at least ten times the round-trip time between the nodes.",
+             kAtStart),
     Size("raft-log-size", &Settings::raft_log_size, 64 * kKiB, kTiB, kAtStart,
          "Size up to which a node keeps its Raft log for a member that is behind. A member that "
          "is further behind fetches a snapshot."),

@@ -93,6 +93,11 @@ struct Setting {
   const char* help;
 
   bool is_switch() const { return std::string_view(form) == "no|yes"; }
+  // Returns whether the value is a secret or the path of a file with credentials.
+  bool is_confidential() const {
+    return changes == Changes::kByReload || text == &Settings::peer_secret_file ||
+           text == &Settings::peer_ca;
+  }
   // Parses `value` and stores it in `settings`. Returns kInvalidArgument, with a description of the
   // accepted values, if it is invalid.
   Status Set(Settings& settings, std::string_view value) const;

@@ -1,0 +1,63 @@
+// Implements BEACH.CLUSTER, with which an operator inspects a cluster and changes its members.
+#include <string>
+
+#include "base/try.h"
+#include "cluster/cluster_control.h"
+#include "commands/subcommands.h"
+#include "commands/table.h"
+#include "service/call.h"
+#include "service/cluster_report.h"
+#include "service/errors.h"
+
+namespace beachdb::service {
+namespace {
+
+Result<cluster::AdminRequest> AdminRequestOf(const Call& call, std::string_view subcommand) {
+  using enum cluster::AdminRequest::What;
+  constexpr std::size_t kTargetBytesMax = 300;
+  cluster::AdminRequest request;
+  if (subcommand == "add") request.what = kAdd;
+  if (subcommand == "remove") request.what = kRemove;
+  if (subcommand == "replace") request.what = kReplace;
+  if (subcommand == "transfer") request.what = kTransfer;
+  request.force = request.what == kRemove && call.Is(3, "force");
+  if (call.args.size() > (request.force ? 4 : 3)) return SyntaxError();
+  if (call.args.size() == 2) return request;
+  // An empty target would be a prefix of every member's ID.
+  if (call.args[2].empty() || call.args[2].size() > kTargetBytesMax)
+    return InvalidArgument("expected a member's ID or an address, of 1 to 300 bytes");
+  request.target = call.args[2];
+  return request;
+}
+
+Status AdministerCluster(Call& call) {
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (subcommand == "help") return ReplyHelp(call);
+  cluster::ClusterControl* const control = call.service.cluster;
+  if (control == nullptr) {
+    return InvalidArgument(
+        "this server is not a node of a cluster: start it with --cluster init or --cluster join");
+  }
+  if (subcommand == "status") {
+    const bool json = call.Is(2, "json");
+    if (call.args.size() > (json ? 3 : 2)) return SyntaxError();
+    const auto status = control->status();
+    return Call::Replied(
+        call.reply.Text(json ? ClusterStatusJson(*status) : ClusterStatusText(*status)));
+  }
+  ASSIGN_OR_RETURN(const cluster::AdminRequest request, AdminRequestOf(call, subcommand));
+  ASSIGN_OR_RETURN(const std::string outcome, control->Administer(request));
+  return Call::Replied(call.reply.Text(outcome));
+}
+
+}  // namespace
+
+std::span<const CommandSpec> ClusterAdminCommands() {
+  static constexpr CommandSpec kCommands[] = {
+      {"beach.cluster", -2, Route::kMaintenance, kNoKey, AdministerCluster,
+       "subcommand [argument ...]", kAdmin},
+  };
+  return kCommands;
+}
+
+}  // namespace beachdb::service
