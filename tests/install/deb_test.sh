@@ -46,6 +46,12 @@ check "beachdb-server: files" \
   "$(files beachdb-server)"
 check "the server takes its options" 'dir = "/var/lib/beachdb/data"' \
   "$("$BEACHDB_BIN_DIR/beachd" --config "$root/packaging/beachd.toml" --check-config | sed -n 1p)"
+echo "a secret of sufficient length" > "$work/peer-secret"
+chmod 600 "$work/peer-secret"
+sed -E "/^# cluster = /,\$ s/^# ([a-z-]+ = )/\1/; s,/etc/beachdb/,$work/," "$root/packaging/beachd.toml" > "$work/node.toml"
+check "the server takes the commented cluster options" "advertise-host cluster cluster-peers peer-secret-file" \
+  "$("$BEACHDB_BIN_DIR/beachd" --config "$work/node.toml" --check-config |
+    sed -nE 's/^([a-z-]+) = "(init|db1\..*|.*peer-secret)"$/\1/p' | sort | xargs)"
 check "the service runs only programs that every system with the package has" "/bin/sh /usr/bin/beachd" \
   "$(sed -n 's/^Exec[A-Za-z]*=\([^ ]*\).*/\1/p' "$root/packaging/beachd.service" | sort -u | xargs)"
 
