@@ -111,7 +111,9 @@ FAILOVER_TEST(LeavesAStoppingNodeWithoutAnError) {
   During(count, kWrites / 2, [&] { EXPECT_TRUE(server->Stop().ok()); });
   EXPECT_LT(NowMs() - start, 500u) << "the client waited for the node to close the connection";
   Start();
-  const auto counter = [&](const char* node) { return *Open(node)->Call({"INCRBY", "n", "0"}).integer; };
+  const auto counter = [&](const char* node) {
+    return *Open(node)->Call({"INCRBY", "n", "0"}).integer;
+  };
   EXPECT_GT(counter("sim:6380"), 0);
   EXPECT_EQ(counter("sim:6379") + counter("sim:6380"), kWrites);
 }

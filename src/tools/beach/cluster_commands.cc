@@ -35,7 +35,7 @@ void AddClusterStatus(CLI::App& cluster, CommandLine& line) {
 }
 
 void AddOnlineCommands(CLI::App& cluster, CommandLine& line) {
-  constexpr const char* kMember = "the member's ID, as `beach cluster status` shows it";
+  constexpr const char* kMember = "the member's ID, a unique prefix of it, or its address";
   ClusterArguments& arguments = line.cluster;
   AddClusterStatus(cluster, line);
 
@@ -54,12 +54,15 @@ void AddOnlineCommands(CLI::App& cluster, CommandLine& line) {
       "The removal is refused if the remaining live voters would not form a quorum.",
       RemoveMember);
   remove->add_option("MEMBER", arguments.target, kMember)->required();
-  remove->add_flag("--force", arguments.force, "remove the member even if the quorum is lost");
+  remove->add_flag("--force", arguments.force,
+                   "remove the member even if that endangers the quorum");
 
   CLI::App* replace =
       AddOnlineCommand(cluster, line, "replace", "replace a dead member with a new node",
                        "  beach --connect db1:6379 cluster replace MEMBER\n\n"
-                       "Start the new node with an empty directory and --cluster join.",
+                       "Start the new node with an empty directory and --cluster join. The command "
+                       "waits until that\n"
+                       "node is a voter, and then removes the dead member.",
                        ReplaceMember);
   replace->add_option("MEMBER", arguments.target, kMember)->required();
 
