@@ -88,6 +88,7 @@ TEST_F(HarnessTest, ACampaignVisitsEveryFailpointInEveryWayItHas) {
   std::set<std::string> names;
   for (const Scenario& scenario : PlanCampaign({.ops = 5})) names.insert(scenario.name);
   for (const FailpointInfo& info : kFailpoints) {
+    if (!info.in_engine()) continue;
     const std::string name(info.name);
     const bool step = info.kind == FailpointKind::kStep || info.kind == FailpointKind::kSync;
     EXPECT_EQ(names.contains(name + "=crash"), info.kind != FailpointKind::kError) << name;

@@ -29,6 +29,10 @@ constexpr struct {
     {"storage/tree/space_reserve.cc", "file->Truncate("},  // the reserve file holds no data
     {"storage/tree/space_reserve.cc", "file)->Truncate("},
     {"storage/tree/space_reserve.cc", "fs_.RemoveFile("},
+    {"server/raft_store/spare_files.cc", "file.Sync("},  // a spare file holds no data
+    {"server/raft_store/spare_files.cc", "file->Truncate("},
+    {"server/raft_store/spare_files.cc", "fs.RemoveFile("},
+    {"server/raft_store/raft_log.cc", "writer_->Sync("},  // LogFileWriter::Sync has a failpoint
 };
 
 std::string Trimmed(const std::string& text) {

@@ -32,7 +32,7 @@ std::string EnvironmentOr(const char* name, const char* fallback) {
 std::vector<FailpointInfo> Syncs() {
   std::vector<FailpointInfo> syncs;
   for (const FailpointInfo& info : kFailpoints) {
-    if (info.kind == FailpointKind::kSync) syncs.push_back(info);
+    if (info.kind == FailpointKind::kSync && info.in_engine()) syncs.push_back(info);
   }
   return syncs;
 }

@@ -35,6 +35,9 @@ struct FailpointInfo {
   // files at that moment. For kStep, it says what the file operation does. For kSync, it says what
   // the sync guarantees.
   std::string_view meaning;
+
+  // Returns whether a database reaches the failpoint without a server.
+  constexpr bool in_engine() const { return file.starts_with("storage/"); }
 };
 
 // clang-format off
@@ -241,6 +244,36 @@ inline constexpr FailpointInfo kFailpoints[] = {
     // Failpoints in the closing of a database.
     {"close_after_flush", FailpointKind::kCrash, "storage/engine/engine.cc",
      "all data is flushed to tables, but the logs are not yet removed"},
+
+    // Failpoints in the Raft log and the vote file of a cluster member.
+    {"raft_parent_sync", FailpointKind::kSync, "server/raft_store/raft_files.cc",
+     "the directory raft/ itself survives a power cut"},
+    {"raft_header_sync", FailpointKind::kSync, "server/raft_store/log_file_writer.cc",
+     "a Raft log file's header and size are durable before the file gets its name"},
+    {"raft_file_rename", FailpointKind::kStep, "server/raft_store/log_file_writer.cc",
+     "a spare file is renamed, which makes it the newest file of the Raft log"},
+    {"raft_directory_sync", FailpointKind::kSync, "server/raft_store/log_file_writer.cc",
+     "a Raft log file's name is durable before its first record"},
+    {"raft_log_sync", FailpointKind::kSync, "server/raft_store/log_file_writer.cc",
+     "entries are durable before they are acknowledged, and before the next file is started"},
+    {"raft_retire_rename", FailpointKind::kStep, "server/raft_store/spare_files.cc",
+     "the oldest file of the Raft log is renamed to a spare file"},
+    {"raft_retire_sync", FailpointKind::kSync, "server/raft_store/spare_files.cc",
+     "a file has durably left the Raft log before the next one leaves, and before it is reused"},
+    {"raft_recover_directory_sync", FailpointKind::kSync, "server/raft_store/raft_log.cc",
+     "the file names that an earlier process left unsynced are durable before they are used"},
+    {"raft_recover_sync", FailpointKind::kSync, "server/raft_store/log_file_writer.cc",
+     "the entries that an earlier process left unsynced are durable before they are used"},
+    {"raft_vote_create_sync", FailpointKind::kSync, "server/raft_store/vote_file.cc",
+     "a new vote file is durable before it is renamed into place"},
+    {"raft_vote_rename", FailpointKind::kStep, "server/raft_store/vote_file.cc",
+     "a new vote file is renamed into place"},
+    {"raft_vote_directory_sync", FailpointKind::kSync, "server/raft_store/vote_file.cc",
+     "the vote file's name is durable before a vote is stored"},
+    {"raft_vote_sync", FailpointKind::kSync, "server/raft_store/vote_file.cc",
+     "a term and a vote are durable before any message depends on them"},
+    {"raft_vote_recover_sync", FailpointKind::kSync, "server/raft_store/vote_file.cc",
+     "a vote that an earlier process left unsynced is durable before it is used"},
 };
 // clang-format on
 

@@ -3,10 +3,18 @@
 // Thread safety: one thread uses the log. Another thread may call PrepareSpace at any time.
 // Errors: after any error other than from Reserve or PrepareSpace, the owner must stop using the
 // log, because a failed sync must never be retried.
+//
+// Invariants (docs/reference/formats/raft-log.md describes the files):
+//   1. Records are only appended. A record replaces all entries from its index on.
+//   2. A file's records are durable before the next file is started (Rotate).
+//   3. A file's header is durable before its name, and its name before its records (StartFile).
+//   4. Files leave the log oldest first, each durably before the next (DropThrough).
+//   5. The base depends only on durable records, so reopening never changes it (DropThrough).
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -17,12 +25,18 @@
 #include "cluster/ids.h"
 #include "io/environment.h"
 #include "raft_store/entry.h"
+#include "raft_store/log_file_reader.h"
+#include "raft_store/log_file_writer.h"
+#include "raft_store/log_layout.h"
+#include "raft_store/log_outline.h"
+#include "raft_store/spare_files.h"
 
 namespace beachdb::cluster {
 
 struct RaftLogOptions {
   std::uint64_t file_bytes = 8u << 20;  // the usual size of one file
   std::size_t cache_bytes = 16u << 20;  // the memory for the payloads of the newest entries
+  std::size_t piece_bytes = 4u << 20;   // the most that Sync writes between two syncs
 };
 
 class RaftLog {
@@ -37,7 +51,7 @@ class RaftLog {
 
   LogPosition base() const;          // the position before the first entry
   std::uint64_t last_index() const;  // includes the entries that are not synced yet
-  // Returns the highest commit index that any record has stored.
+  // Returns the highest commit index that any record has stored, or the base of the last Reset.
   std::uint64_t commit() const;
   // Returns the term of an entry or of the base, or nullopt for any other index.
   std::optional<std::uint64_t> TermAt(std::uint64_t index) const;
@@ -45,9 +59,10 @@ class RaftLog {
   // Returns the size on disk of the entries after `index`.
   std::uint64_t BytesAfter(std::uint64_t index) const;
 
-  // Ensures that `entries` more entries with `bytes` bytes of payload, in addition to those that are
-  // already buffered, can be appended and synced without running out of disk space. It usually does
-  // no I/O. Returns kNoSpace otherwise, and the log then remains usable.
+  // Ensures that `entries` more entries with `bytes` bytes of payload, in addition to those that
+  // are already buffered, can be appended and synced without running out of disk space. It usually
+  // does no I/O. Returns kNoSpace otherwise, and the log then remains usable. The reservation
+  // replaces any earlier one, and lasts until it is used up or the log is reset.
   Status Reserve(std::size_t entries, std::uint64_t bytes);
 
   // Buffers the entry, which replaces any entries from its index on. Its record stores `commit`, or
@@ -56,7 +71,8 @@ class RaftLog {
 
   // Makes the buffered entries durable, normally with one write and one sync, and does nothing if
   // there are none. More than a few MiB are written and synced in pieces, with a call of
-  // `between_pieces` after each, so that the owner can send heartbeats.
+  // `between_pieces` after each, so that the owner can send heartbeats. That function may read
+  // the log, but must not change it.
   Status Sync(const std::function<void()>& between_pieces = [] {});
 
   // Returns an entry, whether it is synced or not. REQUIRES: base().index < index <= last_index().
@@ -71,7 +87,52 @@ class RaftLog {
 
   // Does the slow work on files that would otherwise delay the log's own thread: it prepares the
   // next file, and deletes dropped files that are not needed for reuse. Calling it is optional.
+  // If it is called at all, it should be called about once a second, also while the log is idle.
   Status PrepareSpace();
+
+ private:
+  struct Unsynced {
+    LogEntry entry;
+    std::uint64_t commit = 0;
+  };
+
+  RaftLog(Environment& environment, std::string directory, GroupId group,
+          const RaftLogOptions& options);
+
+  Status Recover();
+  // Returns the index of the last entry that is durable and that no buffered entry replaces.
+  std::uint64_t stable_index() const;
+  // Reserves a spare file that can hold `bytes` of records.
+  Status ReserveFile(std::uint64_t bytes);
+  // Makes the reserved file the newest file. The caller sets the fields that describe the log.
+  Status StartFile(RaftFileHeader header);
+  Status Rotate();
+  // Starts the next file unless a record of `bytes` belongs in the current one.
+  Status MakeSpaceFor(std::uint64_t bytes, const std::function<void()>& between_pieces);
+  Status WriteUnsynced(const std::function<void()>& between_pieces);
+  // Moves the buffered entries, which are now durable, to the cache.
+  void CacheSynced();
+  void TrimCache();
+  Result<Payload> ReadPayload(std::uint64_t index);
+
+  Environment& environment_;
+  const std::string directory_;
+  const GroupId group_;
+  const RaftLogOptions options_;
+  SpareFiles spares_;
+  LogOutline outline_;  // of the records that have been passed to a writer
+  std::unique_ptr<LogFileWriter> writer_;
+  std::optional<LogFileReader> reader_;  // the file that Read used last
+  bool intact_ = false;                  // The log is open, and no write has failed.
+
+  std::vector<Unsynced> unsynced_;    // consecutive entries, which hide those of outline_
+  std::uint64_t unsynced_bytes_ = 0;  // the size of their records
+  std::uint64_t unsynced_commit_ = 0;
+  std::uint64_t reserved_bytes_ = 0;  // the part of the reservation that is not written yet
+
+  std::deque<Payload> cache_;  // the payloads of the newest durable entries
+  std::uint64_t cache_last_index_ = 0;
+  std::size_t cached_bytes_ = 0;
 };
 
 }  // namespace beachdb::cluster

@@ -165,6 +165,7 @@ class Planner {
 };
 
 bool Can(const FailpointInfo& info, std::string_view order) {
+  if (!info.in_engine()) return false;  // The worker process runs no server.
   const bool step = info.kind == FailpointKind::kStep || info.kind == FailpointKind::kSync;
   if (order == "crash") return step || info.kind == FailpointKind::kCrash;
   if (order == "crash_after") return step;

@@ -1,0 +1,55 @@
+// Appends records to the newest file of the Raft log. Thread safety: none.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "beachdb/result.h"
+#include "io/file_system.h"
+#include "raft_store/log_layout.h"
+#include "raft_store/log_replay.h"
+
+namespace beachdb::cluster {
+
+class LogFileWriter {
+ public:
+  // Writes `header` to the file at `spare_path`, and then durably makes that file part of the log.
+  static Result<std::unique_ptr<LogFileWriter>> Start(FileSystem& fs, const std::string& directory,
+                                                      const std::string& spare_path,
+                                                      RaftFileHeader header,
+                                                      std::size_t piece_bytes);
+  // Opens the file that a replay has ended in, and makes its records durable.
+  static Result<std::unique_ptr<LogFileWriter>> Resume(FileSystem& fs, const std::string& directory,
+                                                       const LogTail& tail,
+                                                       std::size_t piece_bytes);
+
+  LogFileWriter(std::unique_ptr<File> file, const LogTail& tail, std::size_t piece_bytes);
+
+  const LogTail& tail() const { return tail_; }
+  // Returns the bytes that remain for records. The space for a final mark is not included.
+  std::uint64_t free_bytes() const;
+
+  // Buffers a record, and sets its length, `unsynced` and generation. Each time that a piece is
+  // full, it is written and synced, and `between_pieces` is called. REQUIRES: the record fits.
+  Status Add(RaftRecord& record, std::string_view payload,
+             const std::function<void()>& between_pieces);
+  // Writes and syncs the buffered bytes, if there are any.
+  Status Sync();
+  // Writes a mark after the last record, without a sync. REQUIRES: all records are synced.
+  Status Mark(RaftRecordType type);
+
+ private:
+  Status Put(std::string_view bytes, const std::function<void()>& between_pieces);
+
+  const std::unique_ptr<File> file_;
+  const std::size_t piece_bytes_;
+  LogTail tail_;
+  std::uint64_t written_;  // the offset of buffer_
+  std::string buffer_;
+};
+
+}  // namespace beachdb::cluster

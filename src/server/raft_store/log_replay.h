@@ -1,0 +1,41 @@
+// Reads and verifies all files of a Raft log, and tells a torn tail from damage. It writes nothing.
+//
+// A file is complete before the next one is started, and the next file's header says where it ends.
+// Only the newest file can therefore have a torn tail. Its records end at the first one that is not
+// valid. Every record states how much of its file was durable when it was written. If a later
+// record in the file states that the invalid one was durable, the log is damaged.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "beachdb/result.h"
+#include "cluster/ids.h"
+#include "io/file_system.h"
+#include "raft_store/log_layout.h"
+#include "raft_store/log_outline.h"
+
+namespace beachdb::cluster {
+
+// The state from which appending to a file continues.
+struct LogTail {
+  RaftFileHeader header = {};
+  std::uint64_t size = 0;                      // of the file
+  std::uint64_t end = kRaftFileHeaderSize;     // the offset after the last record
+  std::uint64_t synced = kRaftFileHeaderSize;  // The records before this offset are durable.
+  std::uint32_t checksum = 0;                  // the chained checksum at `end`
+  std::uint32_t generation = 0;                // higher than that of every record found in the file
+};
+
+struct ReplayedLog {
+  LogOutline outline;                   // has no files if the directory holds no log
+  LogTail tail;                         // of the newest file
+  std::vector<std::uint64_t> obsolete;  // the files that an interrupted Reset has left
+};
+
+// Returns kCorruption or kNotSupported, with the file, the offset and the remedy, if the log cannot
+// be used.
+Result<ReplayedLog> ReplayRaftLog(FileSystem& fs, const std::string& directory, GroupId group);
+
+}  // namespace beachdb::cluster
