@@ -14,18 +14,17 @@
 #include "base/try.h"
 #include "beachdb/db.h"
 #include "net/network.h"
-#include "protocol/words.h"
 
 namespace beachdb::bench {
 namespace {
 
-enum Verb : std::uint8_t { kGet, kSet, kIncr, kPing };
+constexpr int kGetIndex = static_cast<int>(LoadCommand::kGet);
 constexpr std::uint64_t kSecond = 1'000'000'000;
 constexpr std::uint64_t kTimeout = 60 * kSecond;
 
 std::uint64_t Now() { return SystemClock().MonotonicNanos(); }
 
-// Appends the key of request `n` to `out`. Keys have 16 bytes and the same format as in
+// Appends the key of request `n` to `out`. Keys have kLoadKeyBytes and the same format as in
 // redis-benchmark.
 void AppendKey(const LoadPlan& plan, Random& random, std::uint64_t n, std::string& out) {
   if (plan.order == KeyOrder::kUniform) n = random.Uniform(plan.keys);
@@ -36,14 +35,14 @@ void AppendKey(const LoadPlan& plan, Random& random, std::uint64_t n, std::strin
         std::pow((std::pow(static_cast<double>(plan.keys + 1), 0.01) - 1) * u + 1, 100);
     n = static_cast<std::uint64_t>(rank) * 2'654'435'761;
   }
-  const fmt::format_int digits(n % plan.keys);
+  const fmt::format_int digits(plan.first_key + n % plan.keys);
   out.append("key:").append(12 - digits.size(), '0').append(digits.data(), digits.size());
 }
 
 class Generator {
  public:
-  explicit Generator(const LoadPlan& plan)
-      : plan_(plan), random_(plan.seed), noise_(plan.value_bytes + (1u << 20), '\0') {
+  Generator(const LoadPlan& plan, const std::atomic<bool>& stop)
+      : plan_(plan), stop_(stop), random_(plan.seed), noise_(plan.value_bytes + (1u << 20), '\0') {
     for (char& byte : noise_) byte = static_cast<char>(random_.Next());
   }
 
@@ -53,6 +52,7 @@ class Generator {
     const std::uint64_t begin = Now();
     const auto due = [&] { return plan_.rate == 0 ? Now() : begin + sent_ * kSecond / plan_.rate; };
     const auto has_more = [&] {
+      if (stop_) return false;
       return plan_.order == KeyOrder::kEachOnce ? sent_ < plan_.keys
                                                 : due() - begin < plan_.ms * 1'000'000;
     };
@@ -74,9 +74,10 @@ class Generator {
  private:
   struct Link {
     std::unique_ptr<net::Stream> stream;
+    std::unique_ptr<Codec> codec;
     std::string out = {};
     std::string in = {};
-    std::vector<Verb> asked = {};
+    std::vector<LoadCommand> asked = {};
     std::size_t answered = 0;
     std::uint64_t due = 0;
     bool blocked = false;
@@ -89,7 +90,10 @@ class Generator {
     for (std::size_t i = 0; i < plan_.connections + plan_.idle; ++i) {
       ASSIGN_OR_RETURN(auto stream, network.Connect(address, kTimeout));
       RETURN_IF_ERROR(poller_->Watch(stream->descriptor(), i, {.read = true}));
-      links_.push_back({std::move(stream), "PING\r\n", "", {kPing}});
+      links_.push_back({std::move(stream), plan_.protocol == LoadProtocol::kEtcd
+                                               ? NewEtcdCodec(plan_.value_bytes)
+                                               : NewRespCodec(plan_.protocol, plan_.value_bytes)});
+      AppendRequest(links_[i], LoadCommand::kPing);
       RETURN_IF_ERROR(Send(i));
       while (free_.size() <= i) RETURN_IF_ERROR(Await(kSecond));
     }
@@ -97,24 +101,26 @@ class Generator {
     return OkStatus();
   }
 
+  void AppendRequest(Link& link, LoadCommand command) {
+    key_.clear();
+    std::string_view value;
+    if (command <= LoadCommand::kSet) AppendKey(plan_, random_, sent_, key_);
+    if (command == LoadCommand::kSet)
+      value = std::string_view(noise_).substr(random_.Uniform(1u << 20), plan_.value_bytes);
+    link.asked.push_back(command);
+    link.codec->AppendRequest(command, key_, value, link.out);
+  }
+
   Status SendPipeline(std::size_t i, std::uint64_t due) {
-    constexpr std::string_view kHeads[] = {"*2\r\n$3\r\nGET\r\n$16\r\n",
-                                           "*3\r\n$3\r\nSET\r\n$16\r\n",
-                                           "*2\r\n$4\r\nINCR\r\n$7\r\ncounter", "*1\r\n$4\r\nPING"};
     Link& link = links_[i];
     link.asked.clear();
     link.answered = 0;
     link.due = due;
     for (; link.asked.size() < plan_.pipeline; ++sent_) {
-      int verb = 0;
-      for (std::uint64_t lot = random_.Uniform(weights_); lot >= plan_.weights[verb]; ++verb)
-        lot -= plan_.weights[verb];
-      link.asked.push_back(static_cast<Verb>(verb));
-      link.out += kHeads[verb];
-      if (verb <= kSet) AppendKey(plan_, random_, sent_, link.out);
-      if (verb == kSet)
-        link.out.append(value_head_).append(noise_, random_.Uniform(1u << 20), plan_.value_bytes);
-      link.out += "\r\n";
+      int command = 0;
+      for (std::uint64_t lot = random_.Uniform(weights_); lot >= plan_.weights[command]; ++command)
+        lot -= plan_.weights[command];
+      AppendRequest(link, static_cast<LoadCommand>(command));
     }
     return Send(i);
   }
@@ -140,30 +146,29 @@ class Generator {
     ASSIGN_OR_RETURN(const std::size_t got, link.stream->Read(piece_));
     std::string_view rest = link.in.append(piece_.data(), got);
     heard_ = Now();
-    for (std::size_t end = 0; (end = rest.find('\r')) != std::string_view::npos;) {
-      const std::int64_t bytes =
-          rest[0] == '$' ? protocol::ParseInteger(rest.substr(1, end - 1)).value_or(0) : -1;
-      if (link.answered == link.asked.size() || rest[0] != "$+:+"[link.asked[link.answered]] ||
-          (bytes >= 0 && std::cmp_not_equal(bytes, plan_.value_bytes))) {
-        return Error(Code::kIoError,
-                     "an unexpected reply: " + EscapeBytes(rest.substr(0, end), 200));
-      }
-      const std::size_t size = end + 2 + (bytes >= 0 ? bytes + 2 : 0);
-      if (rest.size() < size) break;
-      if (rest[0] == '$' && bytes < 0) ++result_.absent;
-      rest.remove_prefix(size);
-      result_.nanos[link.asked[link.answered++]].Add(heard_ - link.due);
+    while (link.answered < link.asked.size()) {
+      const LoadCommand command = link.asked[link.answered];
+      ASSIGN_OR_RETURN(const LoadReply reply, link.codec->TakeReply(command, rest, link.out));
+      if (reply == LoadReply::kIncomplete) break;
+      if (reply == LoadReply::kAbsent) ++result_.absent;
+      result_.nanos[static_cast<int>(command)].Add(heard_ - link.due);
+      ++link.answered;
       if (link.answered == link.asked.size()) free_.push_back(i);
     }
+    // Only HTTP/2 has messages that answer no request. They are read along with the next reply.
+    if (link.answered == link.asked.size() && !rest.empty() &&
+        plan_.protocol != LoadProtocol::kEtcd)
+      return Error(Code::kIoError, "a reply without a request: " + EscapeBytes(rest, 200));
     link.in.erase(0, link.in.size() - rest.size());
     return OkStatus();
   }
 
   const LoadPlan& plan_;
+  const std::atomic<bool>& stop_;
   const std::uint64_t weights_ = std::reduce(plan_.weights.begin(), plan_.weights.end());
-  const std::string value_head_ = fmt::format("\r\n${}\r\n", plan_.value_bytes);
   Random random_;
   std::string noise_;  // random bytes from which values are cut
+  std::string key_;
   std::vector<char> piece_ = std::vector<char>(256u << 10);
   std::unique_ptr<net::Poller> poller_;
   std::vector<Link> links_;
@@ -181,14 +186,25 @@ Result<LoadResult> GetUntil(const Db& db, const LoadPlan& plan, Random random, s
     ASSIGN_OR_RETURN(const bool found, db.Get(key, &value));
     if (!found) ++result.absent;
     const std::uint64_t before = std::exchange(now, Now());
-    result.nanos[kGet].Add(now - before);
+    result.nanos[kGetIndex].Add(now - before);
   }
   return result;
 }
 
 }  // namespace
 
-Result<LoadResult> LoadServer(const LoadPlan& plan) { return Generator(plan).Run(); }
+Result<LoadResult> LoadServer(const LoadPlan& plan, const std::atomic<bool>& stop) {
+  if (plan.protocol == LoadProtocol::kEtcd &&
+      (plan.pipeline > 1 || plan.value_bytes > kEtcdValueBytesMax ||
+       plan.weights[static_cast<int>(LoadCommand::kIncr)] > 0)) {
+    return Error(
+        Code::kInvalidArgument,
+        fmt::format(
+            "the protocol etcd supports no pipelines, no INCR, and values of at most {} bytes",
+            kEtcdValueBytesMax));
+  }
+  return Generator(plan, stop).Run();
+}
 
 Result<LoadResult> LoadLibrary(const LoadPlan& plan, const std::string& directory,
                                std::uint64_t memory) {
@@ -204,7 +220,7 @@ Result<LoadResult> LoadLibrary(const LoadPlan& plan, const std::string& director
   }
   for (auto& thread : threads) {
     ASSIGN_OR_RETURN(const LoadResult one, thread.get());
-    all.nanos[kGet].Merge(one.nanos[kGet]);
+    all.nanos[kGetIndex].Merge(one.nanos[kGetIndex]);
     all.absent += one.absent;
   }
   return all;

@@ -1,6 +1,8 @@
-// Implements bench_load, a load generator for beachd, Redis or Valkey. See `bench_load --help`.
+// Implements bench_load, a load generator for beachd, Redis, Valkey or etcd. See its --help.
 #include <sys/prctl.h>
 
+#include <atomic>
+#include <csignal>
 #include <cstdio>
 #include <map>
 #include <string>
@@ -12,6 +14,8 @@
 
 namespace beachdb::bench {
 namespace {
+
+std::atomic<bool> stop_requested = false;
 
 JsonObject Figures(const Histogram& nanos, std::uint64_t elapsed_nanos) {
   return JsonObject()
@@ -28,22 +32,30 @@ std::string ToJson(const LoadResult& result, std::uint64_t seed) {
   for (const Histogram& nanos : result.nanos) all.Merge(nanos);
   JsonObject json =
       Figures(all, result.elapsed_nanos).Add("absent", result.absent).Add("seed", seed);
-  for (std::size_t verb = 0; verb < kLoadVerbs.size(); ++verb) {
-    if (result.nanos[verb].Count() > 0)
-      json.Raw(kLoadVerbs[verb], Figures(result.nanos[verb], result.elapsed_nanos).Text());
+  for (std::size_t command = 0; command < kLoadCommands.size(); ++command) {
+    if (result.nanos[command].Count() > 0)
+      json.Raw(kLoadCommands[command], Figures(result.nanos[command], result.elapsed_nanos).Text());
   }
   return json.Text();
 }
 
 int Main(int argc, char** argv) {
+  std::signal(SIGUSR1, [](int) { stop_requested = true; });
   LoadPlan plan;
   std::string library;
   std::string order = "uniform";
+  std::string protocol = "resp";
   std::uint64_t memory = 256u << 20;
   const std::map<std::string, KeyOrder> orders = {
       {"uniform", KeyOrder::kUniform}, {"zipf", KeyOrder::kZipf}, {"once", KeyOrder::kEachOnce}};
-  CLI::App app("Loads a server that speaks RESP, and prints rates and percentiles as JSON.",
-               "bench_load");
+  const std::map<std::string, LoadProtocol> protocols = {
+      {"resp", LoadProtocol::kResp},
+      {"resp-waitaof", LoadProtocol::kRespWaitAof},
+      {"etcd", LoadProtocol::kEtcd}};
+  CLI::App app(
+      "Loads a RESP server or etcd, and prints rates and percentiles as JSON. SIGUSR1 ends the "
+      "load early.",
+      "bench_load");
   const auto number = [&app](const std::string& name, std::uint64_t& value, std::uint64_t min,
                              const char* help) {
     app.add_option("--" + name, value, help)
@@ -51,8 +63,11 @@ int Main(int argc, char** argv) {
         ->check(CLI::Range(min, std::uint64_t{UINT32_MAX}).description(""));
   };
   app.add_option("--connect", plan.address, "HOST:PORT, or a socket")->capture_default_str();
-  for (std::size_t verb = 0; verb < kLoadVerbs.size(); ++verb)
-    number(kLoadVerbs[verb], plan.weights[verb], 0, "its weight in the mix");
+  app.add_option("--protocol", protocol,
+                 "resp-waitaof sends WAITAOF 1 1 0 after each SET; etcd uses gRPC")
+      ->check(CLI::IsMember(protocols));
+  for (std::size_t command = 0; command < kLoadCommands.size(); ++command)
+    number(kLoadCommands[command], plan.weights[command], 0, "its weight in the mix");
   number("connections", plan.connections, 1, "that are at work");
   number("idle", plan.idle, 0, "connections beside them");
   number("pipeline", plan.pipeline, 1, "requests at once");
@@ -60,6 +75,7 @@ int Main(int argc, char** argv) {
          "requests a second, timed from when they were due; 0: as fast as it answers");
   number("ms", plan.ms, 1, "how long");
   number("keys", plan.keys, 1, "of GET and SET; INCR has one");
+  number("first-key", plan.first_key, 0, "the number of the lowest key");
   number("value-bytes", plan.value_bytes, 0, "which no compression makes fewer");
   number("seed", plan.seed, 0, "of keys and values");
   app.add_option("--order", order, "of keys; once: each, however long that takes")
@@ -70,11 +86,12 @@ int Main(int argc, char** argv) {
   number("memory", memory, 0, "bytes, of that library");
   CLI11_PARSE(app, argc, argv);
   plan.order = orders.at(order);
+  plan.protocol = protocols.at(protocol);
   if (plan.weights == LoadPlan().weights) plan.weights[0] = 1;
 
   ::prctl(PR_SET_TIMERSLACK, 1);  // the default slack would delay each open-loop wait by 50 us
   const Result<LoadResult> result =
-      library.empty() ? LoadServer(plan) : LoadLibrary(plan, library, memory);
+      library.empty() ? LoadServer(plan, stop_requested) : LoadLibrary(plan, library, memory);
   if (!result.ok()) std::fprintf(stderr, "bench_load: %s\n", result.error().message().c_str());
   return result.ok() && std::puts(ToJson(*result, plan.seed).c_str()) >= 0 ? 0 : 1;
 }
