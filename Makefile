@@ -113,6 +113,14 @@ bench-server: ## beachd beside the newest Redis and Valkey, or PEERS=programs: 1
 	@scripts/build release beachd bench_load
 	@scripts/bench-server $(or $(PEERS),$(foreach peer,$(NEWEST_PEERS),build/conda/$(peer)/bin/$(peer)))
 
+.PHONY: bench-cluster
+bench-cluster: ## three beachd nodes beside etcd and Valkey: 8 minutes; ARGS=sections and options
+	@scripts/install-packages run
+	@$(if $(ETCD),,scripts/install-etcd)
+	@$(if $(VALKEY),,scripts/install-conda-packages valkey-server valkey-server)
+	@scripts/build release beachd bench_load
+	@scripts/bench-cluster $(ARGS)
+
 .PHONY: bench-micro
 bench-micro: ## the speed of each structure on its hot path: FILTER=regex for some of them
 	@scripts/install-packages bench

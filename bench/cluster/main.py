@@ -1,0 +1,84 @@
+"""Runs the selected sections of the cluster benchmark, and prints the report. See bench/README.md."""
+
+import os
+import platform
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+
+from comparison import compare, peers
+from options import Options, parse_options
+from processes import BenchError
+from recovery import failover, fetch, restart
+from report import Report, progress
+
+# Each step starts its own clusters, and runs if one of its sections is selected.
+STEPS: list[tuple[set[str], Callable[[Options, Path, Report], None]]] = [
+    ({"rates", "valkey", "follower", "latency"}, compare),
+    ({"failover"}, failover),
+    ({"restart"}, restart),
+    ({"fetch"}, fetch),
+]
+
+
+def first_line(*command: str) -> str:
+    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+    return result.stdout.partition("\n")[0].strip() or "unknown"
+
+
+def describe_run(options: Options) -> str:
+    """Returns a Markdown list with the versions, the machine and the settings."""
+    commit = first_line("git", "describe", "--always", "--dirty", "--exclude=*") if shutil.which("git") else "unknown"
+    versions = [first_line(program, "--version") for program in [options.beachd, *peers(options).values()]]
+    model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
+    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    file_system = first_line("findmnt", "--noheadings", "--output", "FSTYPE", "--target", options.directory)
+    return (
+        f"- Versions: {'; '.join(version.partition(' sha=')[0] for version in versions)}. "
+        f"The source tree is at commit {commit}.\n"
+        f"- Machine: {len(os.sched_getaffinity(0))} CPUs ({model[1] if model else platform.machine()}), "
+        f"{memory / 2**30:.0f} GiB of memory, Linux {platform.release()}, {file_system}. "
+        f"The load average at the start was {os.getloadavg()[0]:.1f}.\n"
+        f"- Settings: {options.rounds} rounds of {options.ms} ms, {options.keys:,} keys, values of 100 bytes. "
+        f"Further options of beachd: {' '.join(options.beachd_options) or 'none'}."
+    )
+
+
+def main() -> int:
+    options = parse_options()
+    for program in [options.beachd, options.bench_load, *peers(options).values()]:
+        if shutil.which(program) is None:
+            progress(f"bench-cluster: {program} is missing: run make bench-cluster, or see --help for other paths")
+            return 2
+    if not Path(options.directory).is_dir():
+        progress(f"bench-cluster: {options.directory} is not a folder: create it, or change DIR")
+        return 2
+    # Exiting by an exception stops the servers and removes their data.
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda received, _: sys.exit(128 + received))
+
+    description = describe_run(options)
+    report = Report()
+    failures = []
+    try:
+        for sections, step in STEPS:
+            if selected := sorted(sections.intersection(options.sections)):
+                with tempfile.TemporaryDirectory(prefix="bench-cluster.", dir=options.directory) as directory:
+                    try:
+                        step(options, Path(directory).resolve(), report)
+                    except BenchError as error:
+                        failures.append(f"- **Failed: {', '.join(selected)}:** {error}")
+                        progress(f"bench-cluster: {error}")
+                os.sync()  # The next step must not pay for writing back this step's files.
+    finally:
+        print(report.markdown(), "", description, *failures, sep="\n")
+    return 1 if failures else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

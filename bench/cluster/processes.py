@@ -1,0 +1,110 @@
+"""Starts, observes and stops the server processes of the cluster benchmark."""
+
+import os
+import random
+import socket
+import subprocess
+import time
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+from typing import TypeVar
+
+T = TypeVar("T")
+
+HOST = "127.0.0.1"
+# With this prefix, the kernel ends a child even if the benchmark itself is killed with SIGKILL.
+END_WITH_PARENT = ["setpriv", "--pdeathsig", "KILL"]
+
+
+class BenchError(Exception):
+    """A measurement failed, or its result cannot be trusted."""
+
+
+class NotReadyError(BenchError):
+    """A server is not yet in the state that the benchmark waits for."""
+
+
+def _free_ports() -> Iterator[int]:
+    # The ports are below Linux's range for outgoing connections, so none of those can take the port of a node
+    # while the node restarts.
+    for port in range(random.randrange(20000, 30000), 32768):
+        with socket.socket() as probe:
+            try:
+                probe.bind((HOST, port))
+            except OSError:
+                continue
+        yield port
+
+
+FREE_PORTS = _free_ports()
+
+
+class Node:
+    """One server process. It can be killed and then started again with the same command."""
+
+    def __init__(self, directory: Path, port: int, command: Sequence[str]) -> None:
+        self.directory = directory
+        self.port = port
+        self.address = f"{HOST}:{port}"
+        self._command = [*END_WITH_PARENT, *command]
+        self._log = directory.with_suffix(".log")
+        self._process: subprocess.Popen[bytes] | None = None
+
+    def start(self) -> None:
+        self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        # etcd would read variables such as ETCD_VERSION as options.
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("ETCD_")}
+        with self._log.open("ab") as log:
+            self._process = subprocess.Popen(
+                self._command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment
+            )
+
+    def kill(self) -> None:
+        """Sends SIGKILL, and waits until the process has ended."""
+        if self._process is not None:
+            self._process.kill()
+            self._process.wait()
+            self._process = None
+
+    def check(self) -> None:
+        """Raises an error if the process has ended by itself."""
+        if self._process is not None and self._process.poll() is not None:
+            raise BenchError(f"{self.directory.name} exited with code {self._process.returncode}")
+
+    def log_tail(self) -> str:
+        return "\n".join(self._log.read_text(errors="replace").splitlines()[-10:])
+
+    def cpu_seconds(self) -> float:
+        """Returns the user and system time of all threads since the process started."""
+        if self._process is None:
+            return 0
+        fields = Path(f"/proc/{self._process.pid}/stat").read_text().rpartition(")")[2].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def await_result(attempt: Callable[[], T], nodes: Sequence[Node], seconds: float = 60, pause: float = 0.02) -> T:
+    """Calls `attempt` until it raises neither NotReadyError nor OSError, and returns its result.
+
+    Raises an error if one of `nodes` exits, or after `seconds`.
+    """
+    deadline = time.monotonic() + seconds
+    while True:
+        for node in nodes:
+            node.check()
+        try:
+            return attempt()
+        except (NotReadyError, OSError) as error:
+            if time.monotonic() > deadline:
+                raise BenchError(f"gave up after {seconds:g} s: {error}") from error
+        time.sleep(pause)
+
+
+def await_idle(nodes: Sequence[Node], seconds: float) -> None:
+    """Waits until the nodes together use at most a fifth of one CPU, but no longer than `seconds`."""
+    step = 0.15
+    deadline = time.monotonic() + seconds
+    while time.monotonic() < deadline:
+        before = sum(node.cpu_seconds() for node in nodes)
+        time.sleep(step)
+        if sum(node.cpu_seconds() for node in nodes) - before <= step / 5:
+            return

@@ -1,0 +1,172 @@
+"""Sets up three nodes of BeachDB, etcd or Valkey on loopback, and finds their leader."""
+
+import http.client
+import json
+import socket
+import sys
+from abc import ABC, abstractmethod
+from collections.abc import Sequence
+from contextlib import closing
+from pathlib import Path
+from types import TracebackType
+from typing import Any, Self
+
+from processes import FREE_PORTS, HOST, BenchError, Node, NotReadyError, await_result
+
+NODES = 3
+
+
+def call(node: Node, *words: str) -> str | None:
+    """Sends one RESP command over a new connection. Returns its string reply, or None for a null reply."""
+    with socket.create_connection((HOST, node.port), timeout=10) as connection, connection.makefile("rb") as replies:
+        connection.sendall((f"*{len(words)}\r\n" + "".join(f"${len(w)}\r\n{w}\r\n" for w in words)).encode())
+        line = replies.readline().decode().rstrip()
+        if line.startswith("+"):
+            return line[1:]
+        if line.startswith("$"):
+            return None if line == "$-1" else replies.read(int(line[1:])).decode()
+        raise NotReadyError(f"{node.directory.name} answered {words[0]} with {line!r}")
+
+
+class Cluster(ABC):
+    """Three nodes with their data in `directory`. They run for the duration of a `with` block."""
+
+    name: str
+    protocol: str  # bench_load's option --protocol
+
+    def __init__(self, program: str, directory: Path) -> None:
+        self.nodes: list[Node] = []
+        self._program = program
+        self._directory = directory
+
+    def __enter__(self) -> Self:
+        try:
+            self._start_nodes()
+            self.leader()
+        except BaseException as error:
+            self.__exit__(type(error), error, None)
+            raise
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, _: TracebackType | None) -> None:
+        for node in self.nodes:
+            node.kill()
+        if isinstance(error, BenchError):
+            for node in self.nodes:
+                print(f"The log of {node.directory.name} ends with:\n{node.log_tail()}", file=sys.stderr)
+
+    def leader(self) -> Node:
+        """Waits until the cluster is complete and has a leader, and returns the leader."""
+        return await_result(self._find_leader, self.nodes)
+
+    def follower(self) -> Node:
+        leader = self.leader()
+        return next(node for node in self.nodes if node is not leader)
+
+    def cpu_seconds(self) -> float:
+        return sum(node.cpu_seconds() for node in self.nodes)
+
+    def _start_node(self, port: int, directory_option: str, options: Sequence[str]) -> Node:
+        directory = self._directory / f"{self.name}-{len(self.nodes) + 1}"
+        node = Node(directory, port, [self._program, directory_option, str(directory), *options])
+        node.start()
+        self.nodes.append(node)
+        return node
+
+    @abstractmethod
+    def _start_nodes(self) -> None: ...
+
+    @abstractmethod
+    def _find_leader(self) -> Node:
+        """Returns the leader, or raises NotReadyError."""
+
+
+class BeachDb(Cluster):
+    name = "BeachDB"
+    protocol = "resp"
+
+    def __init__(self, program: str, directory: Path, options: Sequence[str]) -> None:
+        super().__init__(program, directory)
+        self._options = options
+        self._peer_addresses: list[str] = []
+
+    def add_node(self) -> Node:
+        """Starts a node that joins the cluster, or that creates it if the node is the first."""
+        port, peer_port = next(FREE_PORTS), next(FREE_PORTS)
+        options = ["--bind", HOST, "--port", str(port), "--peer-port", str(peer_port), "--http-port", "off"]
+        if self.nodes:
+            options += ["--cluster", "join", "--cluster-peers", ",".join(self._peer_addresses)]
+        else:
+            options += ["--cluster", "init"]
+        self._peer_addresses.append(f"{HOST}:{peer_port}")
+        return self._start_node(port, "--dir", [*options, *self._options])
+
+    def check_voters(self, node: Node) -> None:
+        """Raises NotReadyError unless `node` reports that all started nodes are live voters."""
+        status = self._status(node)
+        if sum(member["voter"] and member["live"] for member in status["members"]) != len(self.nodes):
+            raise NotReadyError(f"not all {len(self.nodes)} nodes are live voters: {json.dumps(status)}")
+
+    def _start_nodes(self) -> None:
+        for _ in range(NODES):
+            self.add_node()
+            self.leader()
+
+    def _find_leader(self) -> Node:
+        leaders = [node for node in self.nodes if self._status(node)["role"] == "leader"]
+        if len(leaders) != 1:
+            raise NotReadyError(f"{len(leaders)} nodes of BeachDB say that they are the leader")
+        self.check_voters(leaders[0])
+        return leaders[0]
+
+    @staticmethod
+    def _status(node: Node) -> dict[str, Any]:
+        status: dict[str, Any] = json.loads(call(node, "BEACH.CLUSTER", "STATUS", "JSON") or "")
+        return status
+
+
+class Etcd(Cluster):
+    name = "etcd"
+    protocol = "etcd"
+
+    def _start_nodes(self) -> None:
+        peer_urls = [f"http://{HOST}:{next(FREE_PORTS)}" for _ in range(NODES)]
+        members = ",".join(f"node{i}={url}" for i, url in enumerate(peer_urls))
+        for i, peer_url in enumerate(peer_urls):
+            port = next(FREE_PORTS)
+            url = f"http://{HOST}:{port}"
+            options = ["--name", f"node{i}", "--initial-cluster", members, "--log-level", "warn"]
+            options += ["--listen-client-urls", url, "--advertise-client-urls", url]
+            options += ["--listen-peer-urls", peer_url, "--initial-advertise-peer-urls", peer_url]
+            self._start_node(port, "--data-dir", [*options, "--quota-backend-bytes", str(8 << 30)])
+
+    def _find_leader(self) -> Node:
+        leaders = [node for node in self.nodes if self._is_leader(node)]
+        if len(leaders) != 1:
+            raise NotReadyError(f"{len(leaders)} nodes of etcd say that they are the leader")
+        return leaders[0]
+
+    @staticmethod
+    def _is_leader(node: Node) -> bool:
+        with closing(http.client.HTTPConnection(HOST, node.port, timeout=10)) as connection:
+            connection.request("GET", "/metrics")
+            return b"\netcd_server_is_leader 1\n" in connection.getresponse().read()
+
+
+class Valkey(Cluster):
+    name = "Valkey"
+    protocol = "resp-waitaof"
+
+    def _start_nodes(self) -> None:
+        for _ in range(NODES):
+            port = next(FREE_PORTS)
+            options = ["--bind", HOST, "--port", str(port), "--save", "", "--repl-diskless-sync-delay", "0"]
+            options += ["--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"]
+            if self.nodes:
+                options += ["--replicaof", HOST, str(self.nodes[0].port)]
+            self._start_node(port, "--dir", options)
+
+    def _find_leader(self) -> Node:
+        if (call(self.nodes[0], "INFO", "replication") or "").count("state=online") != NODES - 1:
+            raise NotReadyError("Valkey's replicas are not online")
+        return self.nodes[0]
