@@ -14,6 +14,7 @@ from report import Report, Target, kilo, progress
 from systems import BeachDb, Cluster, Etcd, Valkey
 
 FOLLOWER = "BeachDB through a follower"
+VALKEY_WITHOUT_WAIT = "Valkey without WAIT"
 LOAD_NAMES = {"set": "durable puts", "get": "linearizable gets"}
 ETCD_TARGETS = {
     ("set", 1): Target(1.5, 2.5),
@@ -70,13 +71,15 @@ class Comparison:
             BeachDb.name: "rates" in sections or "follower" in sections or with_valkey,
             Etcd.name: "rates" in sections or ("latency" in sections and clients > 1),
             Valkey.name: with_valkey,
+            VALKEY_WITHOUT_WAIT: with_valkey,
             FOLLOWER: "follower" in sections,
         }
         name = f"{LOAD_NAMES[command]}, {clients} client{'s' if clients > 1 else ''}"
         samples = self._rounds(name, [system for system in needed if needed[system]], command, clients, rate=0)
         targets = {Etcd.name: ETCD_TARGETS[command, clients]} if "rates" in sections else {}
         if with_valkey:
-            targets[Valkey.name] = VALKEY_TARGET
+            faster = max(Valkey.name, VALKEY_WITHOUT_WAIT, key=lambda system: samples[system].per_second)
+            targets[faster] = VALKEY_TARGET
         for peer, target in targets.items():
             ours, theirs = samples[BeachDb.name].per_second, samples[peer].per_second
             self._report.add(f"{name}, times {peer}", ours / theirs, target, f"{kilo(ours)} / {kilo(theirs)} a second")
@@ -111,12 +114,13 @@ class Comparison:
         return medians
 
     def _sample(self, system: str, command: str, clients: int, rate: int) -> Sample:
-        cluster = self._clusters[BeachDb.name if system == FOLLOWER else system]
+        cluster = self._clusters[{FOLLOWER: BeachDb.name, VALKEY_WITHOUT_WAIT: Valkey.name}.get(system, system)]
+        protocol = "resp-waitaof" if system == VALKEY_WITHOUT_WAIT else cluster.protocol
         leader = cluster.leader()
         node = cluster.follower() if system == FOLLOWER else leader
         load = {command: 1, "keys": self._options.keys, "ms": self._options.ms, "seed": self._seed}
         server_cpu, client_cpu = cluster.cpu_seconds(), _children_cpu_seconds()
-        result = self._generator.run(node, protocol=cluster.protocol, connections=clients, rate=rate, **load)
+        result = self._generator.run(node, protocol=protocol, connections=clients, rate=rate, **load)
         # Background work that outlasts the load counts as CPU time of this system, and must not slow the next one.
         await_idle(cluster.nodes, seconds=3)
         server_cpu, client_cpu = cluster.cpu_seconds() - server_cpu, _children_cpu_seconds() - client_cpu

@@ -155,7 +155,9 @@ class Etcd(Cluster):
 
 class Valkey(Cluster):
     name = "Valkey"
-    protocol = "resp-waitaof"
+    # A replica answers WAITAOF's request for its position before it has synced, and then stays silent until the next
+    # request or for a second. WAIT returns after that first answer, so the WAITAOF after it does not stall.
+    protocol = "resp-wait-twice"
 
     def _start_nodes(self) -> None:
         for _ in range(NODES):
@@ -169,4 +171,8 @@ class Valkey(Cluster):
     def _find_leader(self) -> Node:
         if (call(self.nodes[0], "INFO", "replication") or "").count("state=online") != NODES - 1:
             raise NotReadyError("Valkey's replicas are not online")
+        # After its first synchronisation, a replica writes its append-only file in the background.
+        for node in self.nodes:
+            if "aof_rewrite_in_progress:0" not in (call(node, "INFO", "persistence") or ""):
+                raise NotReadyError(f"{node.directory.name} is rewriting its append-only file")
         return self.nodes[0]

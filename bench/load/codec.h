@@ -15,8 +15,9 @@ enum class LoadCommand : std::uint8_t { kGet, kSet, kIncr, kPing };
 
 enum class LoadProtocol : std::uint8_t {
   kResp,
-  kRespWaitAof,  // RESP, with `WAITAOF 1 1 0` after each SET
-  kEtcd,         // etcd's KV service over gRPC without TLS
+  kRespWaitAof,    // RESP, with `WAITAOF 1 1 0` after each SET
+  kRespWaitTwice,  // RESP, with `WAIT 1 0` and `WAITAOF 1 1 0` after each SET
+  kEtcd,           // etcd's KV service over gRPC without TLS
 };
 
 enum class LoadReply : std::uint8_t { kIncomplete, kSuccess, kAbsent };
@@ -41,7 +42,7 @@ class Codec {
                                       std::string& out) = 0;
 };
 
-// Returns a codec for kResp or kRespWaitAof. All values have `value_bytes`.
+// Returns a codec for one of the RESP protocols. All values have `value_bytes`.
 std::unique_ptr<Codec> NewRespCodec(LoadProtocol protocol, std::size_t value_bytes);
 // Returns a codec for etcd. It supports one open request at a time, and no INCR.
 std::unique_ptr<Codec> NewEtcdCodec(std::size_t value_bytes);

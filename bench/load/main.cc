@@ -51,6 +51,7 @@ int Main(int argc, char** argv) {
   const std::map<std::string, LoadProtocol> protocols = {
       {"resp", LoadProtocol::kResp},
       {"resp-waitaof", LoadProtocol::kRespWaitAof},
+      {"resp-wait-twice", LoadProtocol::kRespWaitTwice},
       {"etcd", LoadProtocol::kEtcd}};
   CLI::App app(
       "Loads a RESP server or etcd, and prints rates and percentiles as JSON. SIGUSR1 ends the "
@@ -64,7 +65,8 @@ int Main(int argc, char** argv) {
   };
   app.add_option("--connect", plan.address, "HOST:PORT, or a socket")->capture_default_str();
   app.add_option("--protocol", protocol,
-                 "resp-waitaof sends WAITAOF 1 1 0 after each SET; etcd uses gRPC")
+                 "resp-waitaof sends WAITAOF 1 1 0 after each SET; resp-wait-twice sends WAIT 1 0 "
+                 "before that; etcd uses gRPC")
       ->check(CLI::IsMember(protocols));
   for (std::size_t command = 0; command < kLoadCommands.size(); ++command)
     number(kLoadCommands[command], plan.weights[command], 0, "its weight in the mix");

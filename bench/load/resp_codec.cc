@@ -13,7 +13,7 @@ namespace {
 class RespCodec final : public Codec {
  public:
   RespCodec(LoadProtocol protocol, std::size_t value_bytes)
-      : waits_for_aof_(protocol == LoadProtocol::kRespWaitAof),
+      : protocol_(protocol),
         value_bytes_(value_bytes),
         value_head_(fmt::format("\r\n${}\r\n", value_bytes)) {}
 
@@ -26,13 +26,16 @@ class RespCodec final : public Codec {
     if (command <= LoadCommand::kSet) out += key;
     if (command == LoadCommand::kSet) out.append(value_head_).append(value);
     out += "\r\n";
-    if (command == LoadCommand::kSet && waits_for_aof_)
-      out += "*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n$1\r\n1\r\n$1\r\n0\r\n";
+    if (command != LoadCommand::kSet || protocol_ == LoadProtocol::kResp) return;
+    if (protocol_ == LoadProtocol::kRespWaitTwice)
+      out += "*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n";
+    out += "*4\r\n$7\r\nWAITAOF\r\n$1\r\n1\r\n$1\r\n1\r\n$1\r\n0\r\n";
   }
 
   Result<LoadReply> TakeReply(LoadCommand command, std::string_view& in,
                               std::string& /*out*/) override {
-    if (command == LoadCommand::kSet && waits_for_aof_) return TakeSetAndWaitAof(in);
+    if (command == LoadCommand::kSet && protocol_ != LoadProtocol::kResp)
+      return TakeSetAndWaitAof(in);
     const std::size_t end = in.find('\r');
     if (end == std::string_view::npos) return LoadReply::kIncomplete;
     const std::int64_t bytes =
@@ -53,17 +56,20 @@ class RespCodec final : public Codec {
   }
 
   // Accepts only replies which say that the primary and one to nine replicas have synced the write.
-  static Result<LoadReply> TakeSetAndWaitAof(std::string_view& in) {
-    constexpr std::string_view kStart = "+OK\r\n*2\r\n:1\r\n:";
-    constexpr std::size_t kSize = kStart.size() + 3;
-    if (!kStart.starts_with(in.substr(0, kStart.size()))) return Unexpected(in);
-    if (in.size() < kSize) return LoadReply::kIncomplete;
-    if (in[kStart.size()] == '0' || in[kStart.size() + 1] != '\r') return Unexpected(in);
-    in.remove_prefix(kSize);
+  Result<LoadReply> TakeSetAndWaitAof(std::string_view& in) const {
+    const std::string_view pattern = protocol_ == LoadProtocol::kRespWaitTwice
+                                         ? "+OK\r\n:N\r\n*2\r\n:1\r\n:N\r\n"
+                                         : "+OK\r\n*2\r\n:1\r\n:N\r\n";
+    for (std::size_t i = 0; i < pattern.size(); ++i) {
+      if (i == in.size()) return LoadReply::kIncomplete;
+      const bool matches = pattern[i] == 'N' ? in[i] >= '1' && in[i] <= '9' : in[i] == pattern[i];
+      if (!matches) return Unexpected(in);
+    }
+    in.remove_prefix(pattern.size());
     return LoadReply::kSuccess;
   }
 
-  const bool waits_for_aof_;
+  const LoadProtocol protocol_;
   const std::size_t value_bytes_;
   const std::string value_head_;
 };
