@@ -195,12 +195,19 @@ void DiskHistory::ApplyName(Names& names, const DiskEvent& event) {
       return;
     case DiskOp::kRemove:
       names.erase(event.path);
+      // The names inside a directory follow "path/" and precede "path0".
+      names.erase(names.lower_bound(event.path + "/"), names.lower_bound(event.path + "0"));
       return;
     case DiskOp::kRename: {
       const auto found = names.find(event.path);
       if (found == names.end()) return;
       names[event.target] = found->second;
       names.erase(event.path);
+      const Names inside(names.lower_bound(event.path + "/"), names.lower_bound(event.path + "0"));
+      for (const auto& [path, number] : inside) {
+        names.erase(path);
+        names[event.target + path.substr(event.path.size())] = number;
+      }
       return;
     }
     default:

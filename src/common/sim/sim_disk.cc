@@ -360,6 +360,13 @@ Result<bool> SimDisk::Exists(const std::string& path) {
   return Find(path) != nullptr || IsDirectory(path);
 }
 
+Result<NameKind> SimDisk::KindOf(const std::string& path) {
+  SimScheduler::Yield();
+  MutexLock lock(mu_);
+  if (IsDirectory(path)) return NameKind::kDirectory;
+  return Find(path) != nullptr ? NameKind::kFile : NameKind::kNothing;
+}
+
 Result<std::uint64_t> SimDisk::FileSize(const std::string& path) {
   SimScheduler::Yield();
   MutexLock lock(mu_);
@@ -382,6 +389,15 @@ Status SimDisk::CreateDirectory(const std::string& path) {
   }
 }
 
+Status SimDisk::RemoveDirectory(const std::string& path) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, List(path));
+  if (!names.empty()) return Refused("remove directory", path, "it is not empty");
+  MutexLock lock(mu_);
+  Note({.op = DiskOp::kRemove, .path = path});
+  directories_.erase(path);
+  return OkStatus();
+}
+
 Status SimDisk::SyncDirectory(const std::string& path) {
   SimScheduler::Yield();
   std::uint64_t begin = 0;
@@ -396,9 +412,23 @@ Status SimDisk::SyncDirectory(const std::string& path) {
   return OkStatus();
 }
 
+Status SimDisk::RenameDirectory(const std::string& from, const std::string& to) {
+  if (ParentDirectory(from) != ParentDirectory(to) || IsDirectory(to) || Find(to) != nullptr) {
+    return Refused("rename", from + " to " + to, "only to a new name in the same directory");
+  }
+  Note({.op = DiskOp::kRename, .path = from, .target = to});
+  const auto moved = [&](const std::string& path) {
+    return path == from || path.starts_with(from + "/") ? to + path.substr(from.size()) : path;
+  };
+  for (const auto& [path, inode] : std::exchange(files_, {})) files_[moved(path)] = inode;
+  for (const std::string& path : std::exchange(directories_, {})) directories_.insert(moved(path));
+  return OkStatus();
+}
+
 Status SimDisk::Rename(const std::string& from, const std::string& to) {
   SimScheduler::Yield();
   MutexLock lock(mu_);
+  if (IsDirectory(from)) return RenameDirectory(from, to);
   const InodeRef inode = Find(from);
   if (inode == nullptr) return Refused("rename", from, "no such file");
   if (ParentDirectory(from) != ParentDirectory(to) || IsDirectory(to)) {

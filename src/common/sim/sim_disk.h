@@ -74,8 +74,10 @@ class SimDisk final : public FileSystem {
                                      IoMode io = IoMode::kBuffered) override;
   Result<std::vector<std::string>> List(const std::string& directory) override;
   Result<bool> Exists(const std::string& path) override;
+  Result<NameKind> KindOf(const std::string& path) override;
   Result<std::uint64_t> FileSize(const std::string& path) override;
   Status CreateDirectory(const std::string& path) override;
+  Status RemoveDirectory(const std::string& path) override;
   Status SyncDirectory(const std::string& path) override;
   Status Rename(const std::string& from, const std::string& to) override;
   Status RemoveFile(const std::string& path) override;
@@ -92,6 +94,7 @@ class SimDisk final : public FileSystem {
   void Load(const DiskImage& image) REQUIRES(mu_);
   InodeRef Find(const std::string& path) const REQUIRES(mu_);
   bool IsDirectory(const std::string& path) const REQUIRES(mu_);
+  Status RenameDirectory(const std::string& from, const std::string& to) REQUIRES(mu_);
   Status CheckParent(const std::string& operation, const std::string& path) const REQUIRES(mu_);
   // Appends `event` to the journal and returns the event's index. Any new writes through memory
   // mappings are appended first, so that the journal has all events in the right order.
