@@ -1,35 +1,32 @@
 #include "cluster/served_db.h"
 
 #include "base/try.h"
+#include "cluster/data_directory.h"
+#include "format/member_files.h"
 
 namespace beachdb {
 
 Status ServedDb::Open() {
-  const std::string file = directory_ + "/ENGINE";
-  ASSIGN_OR_RETURN(const bool named, fs_.Exists(file));
-  if (!named) return Serve("", OkStatus);
-  constexpr std::uint64_t kNameMax = 256;
-  ASSIGN_OR_RETURN(const std::string line, fs_.ReadFile(file, kNameMax));
-  if (line.size() < 2 || line.find_first_of("/\n") != line.size() - 1) {
-    return Error(
-        Code::kCorruption,
-        file + ": expected one line with the name of a subdirectory of the data directory");
+  if (options_.log_owner == LogOwner::kCaller && member_lock_ == nullptr) {
+    ASSIGN_OR_RETURN(const bool member, IsMemberDirectory(fs_, directory_));
+    if (member) {
+      ASSIGN_OR_RETURN(member_lock_, LockMemberDirectory(fs_, directory_));
+      RETURN_IF_ERROR(ExcludeOlderBuilds(fs_, directory_));
+    }
   }
-  return Serve(line.substr(0, line.size() - 1), OkStatus);
+  ASSIGN_OR_RETURN(std::string path, EnginePath(fs_, directory_));
+  return Serve(std::move(path), OkStatus);
 }
 
 Status ServedDb::Replace(const std::string& folder) {
-  return Serve(folder, [&]() -> Status {
-    RETURN_IF_ERROR(fs_.WriteFileSynced(directory_ + "/ENGINE.new", folder + "\n"));
-    RETURN_IF_ERROR(fs_.Rename(directory_ + "/ENGINE.new", directory_ + "/ENGINE"));
-    return fs_.SyncDirectory(directory_);
+  return Serve(directory_ + "/" + folder, [&] {
+    return ReplaceFileDurably(fs_, directory_, kEngineName, EncodeEngineFile(folder));
   });
 }
 
-Status ServedDb::Serve(const std::string& folder, const std::function<Status()>& before) {
-  std::string path = folder.empty() ? directory_ : directory_ + "/" + folder;
+Status ServedDb::Serve(std::string path, const std::function<Status()>& before) {
   Options options = options_;
-  options.create_if_missing = folder.empty();
+  options.create_if_missing = path == directory_;
   ASSIGN_OR_RETURN(Db opened, Db::Open(path, options));
   RETURN_IF_ERROR(prepare_(opened));
   RETURN_IF_ERROR(before());

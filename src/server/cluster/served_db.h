@@ -31,6 +31,7 @@ class ServedDb {
         options_(std::move(options)),
         prepare_(std::move(prepare)) {}
 
+  // In a member's directory, Open also takes the lock that excludes the offline tools.
   Status Open();
   // Switches to the database in the subdirectory `folder` of the data directory. The switch is
   // durable, so it survives a crash. The caller must remove the files of the old database.
@@ -41,15 +42,15 @@ class ServedDb {
   FileSystem& fs() const { return fs_; }
 
  private:
-  // Opens the database in the subdirectory `folder`, or in the data directory if `folder` is empty,
-  // and makes it the current one. Calls `before` after opening the database and before readers can
-  // see it.
-  Status Serve(const std::string& folder, const std::function<Status()>& before) EXCLUDES(mu_);
+  // Opens the database at `path` and makes it the current one. Calls `before` after opening the
+  // database and before readers can see it.
+  Status Serve(std::string path, const std::function<Status()>& before) EXCLUDES(mu_);
 
   FileSystem& fs_;
   const std::string directory_;
   const Options options_;
   const std::function<Status(Db&)> prepare_;
+  std::unique_ptr<FileLock> member_lock_;
   mutable Mutex mu_;
   std::shared_ptr<Db> db_ GUARDED_BY(mu_);
   std::string path_ GUARDED_BY(mu_);

@@ -12,6 +12,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "engine/checkpoint.h"
+#include "engine/find_database.h"
 #include "format/file_names.h"
 #include "read/db_iterator.h"
 #include "read/point_reader.h"
@@ -94,10 +95,12 @@ Status Engine::CheckWritable() const {
 
 Result<std::unique_ptr<Engine>> Engine::Open(const std::string& directory, const Options& options) {
   RETURN_IF_ERROR(CheckOptions(options));
-  auto entered =
-      EnterToWrite(WorldOf(options).file_system(), Logger(options.log), directory, options);
+  FileSystem& fs = WorldOf(options).file_system();
+  const auto path = FindDatabaseToWrite(fs, directory, options.log_owner);
+  if (!path.ok()) return path.error().WithContext("opening " + directory + ": ");
+  auto entered = EnterToWrite(fs, Logger(options.log), *path, options);
   if (!entered.ok()) return entered.error().WithContext("opening " + directory + ": ");
-  std::unique_ptr<Engine> engine(new Engine(directory, std::move(*entered), options));
+  std::unique_ptr<Engine> engine(new Engine(*path, std::move(*entered), options));
   RETURN_IF_ERROR(engine->Start().WithContext("opening " + directory + ": "));
   return engine;
 }
@@ -106,7 +109,7 @@ Status Engine::Start() {
   FileSystem& fs = context_.fs;
   const std::uint64_t started = context_.clock.MonotonicNanos();
   const Options& options = context_.options;
-  ASSIGN_OR_RETURN(lock_, fs.Lock(JoinPath(context_.directory, kLockName)));
+  ASSIGN_OR_RETURN(lock_, LockDatabase(fs, context_.directory, options.log_owner));
   // Lock the IDENTITY file in addition to the LOCK file, so that other writers stay excluded even
   // if LOCK is deleted. This must happen before any file is modified. A new database has no
   // IDENTITY file yet, so its IDENTITY file is locked right after being created.

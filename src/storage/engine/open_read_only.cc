@@ -35,6 +35,7 @@
 #include "background/recovery.h"
 #include "base/try.h"
 #include "engine/engine.h"
+#include "engine/find_database.h"
 #include "format/file_names.h"
 #include "manifest/manifest.h"
 #include "tree/sizes.h"
@@ -118,9 +119,10 @@ Result<std::unique_ptr<Engine>> Engine::OpenReadOnly(const std::string& director
   RETURN_IF_ERROR(CheckOptions(options));
   Environment& world = options.environment != nullptr ? *options.environment : SystemEnvironment();
   const auto open = [&]() -> Result<std::unique_ptr<Engine>> {
-    ASSIGN_OR_RETURN(auto entered, EnterToRead(world.file_system(), directory));
+    ASSIGN_OR_RETURN(const std::string path, FindDatabase(world.file_system(), directory));
+    ASSIGN_OR_RETURN(auto entered, EnterToRead(world.file_system(), path));
     std::unique_ptr<Engine> engine(
-        new Engine(directory, WithoutWarnings(options),
+        new Engine(path, WithoutWarnings(options),
                    std::make_unique<ReadOnlyEnvironment>(world, std::move(entered))));
     RETURN_IF_ERROR(engine->StartReadOnly());
     return engine;

@@ -1,0 +1,87 @@
+#include "cluster/data_directory.h"
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "base/try.h"
+#include "format/file_names.h"
+#include "format/member_files.h"
+#include "io/labelled_file.h"
+
+namespace beachdb {
+
+Status ReplaceFileDurably(FileSystem& fs, const std::string& directory, std::string_view name,
+                          std::string_view contents) {
+  const std::string path = JoinPath(directory, name);
+  RETURN_IF_ERROR(fs.WriteFileSynced(path + ".new", contents));
+  RETURN_IF_ERROR(fs.Rename(path + ".new", path));
+  return fs.SyncDirectory(directory);
+}
+
+Result<std::string> EnginePath(FileSystem& fs, const std::string& directory) {
+  const std::string file = JoinPath(directory, kEngineName);
+  ASSIGN_OR_RETURN(const bool named, fs.Exists(file));
+  if (!named) return directory;
+  constexpr std::uint64_t kNameMax = 256;
+  ASSIGN_OR_RETURN(const std::string line, fs.ReadFile(file, kNameMax));
+  if (line.starts_with(kEngineLabel)) {
+    ASSIGN_OR_RETURN(const std::string folder, DecodeEngineFile(line).WithContext(directory + "/"));
+    return directory + "/" + folder;
+  }
+  // The first release of the server documented a plain name, which an operator may have written.
+  if (line.size() < 2 || line.find_first_of("/\n") != line.size() - 1) {
+    return Error(
+        Code::kCorruption,
+        file + ": expected one line with the name of a subdirectory of the data directory");
+  }
+  return directory + "/" + line.substr(0, line.size() - 1);
+}
+
+Result<bool> IsMemberDirectory(FileSystem& fs, const std::string& directory) {
+  ASSIGN_OR_RETURN(const auto node,
+                   ReadLabelledFile(fs, JoinPath(directory, kNodeName), kNodeLabel));
+  return node.has_value();
+}
+
+Result<std::unique_ptr<FileLock>> LockMemberDirectory(FileSystem& fs,
+                                                      const std::string& directory) {
+  ASSIGN_OR_RETURN(auto lock, fs.Lock(JoinPath(directory, kMemberLockName)));
+  RETURN_IF_ERROR(fs.SyncDirectory(directory));
+  return lock;
+}
+
+Status ExcludeOlderBuilds(FileSystem& fs, const std::string& directory) {
+  const std::string path = JoinPath(directory, kLockName);
+  ASSIGN_OR_RETURN(const NameKind kind, fs.KindOf(path));
+  if (kind == NameKind::kDirectory) return OkStatus();
+  // Taking the lock proves that no other process has the database open.
+  ASSIGN_OR_RETURN(const auto lock, fs.Lock(path));
+  RETURN_IF_ERROR(fs.RemoveFile(path));
+  RETURN_IF_ERROR(fs.CreateDirectory(path));
+  return fs.SyncDirectory(directory);
+}
+
+Status RemoveTree(FileSystem& fs, const std::string& path) {
+  ASSIGN_OR_RETURN(const NameKind kind, fs.KindOf(path));
+  if (kind == NameKind::kNothing) return OkStatus();
+  if (kind != NameKind::kDirectory) return fs.RemoveFile(path);
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(path));
+  for (const std::string& name : names) RETURN_IF_ERROR(RemoveTree(fs, JoinPath(path, name)));
+  return fs.RemoveDirectory(path);
+}
+
+bool IsEngineFile(std::string_view name) {
+  const std::optional<ParsedName> file = ParseFileName(name);
+  return file && file->type != FileType::kLock;
+}
+
+Status RemoveEngineFiles(FileSystem& fs, const std::string& directory) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(directory));
+  for (const std::string& name : names) {
+    if (IsEngineFile(name)) RETURN_IF_ERROR(fs.RemoveFile(JoinPath(directory, name)));
+  }
+  return OkStatus();
+}
+
+}  // namespace beachdb

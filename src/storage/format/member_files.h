@@ -1,0 +1,30 @@
+// The files that a server adds to a data directory when it is a member of a cluster. They are
+// specified in docs/reference/formats/member-directory.md. NODE and ENGINE are text lines (see
+// text_line.h) that start with a label, which tells them from unrelated files with these names.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "beachdb/result.h"
+
+namespace beachdb {
+
+inline constexpr std::string_view kNodeName = "NODE";
+inline constexpr std::string_view kNodeLabel = "beachdb-node ";
+inline constexpr std::string_view kEngineName = "ENGINE";
+inline constexpr std::string_view kEngineLabel = "beachdb-engine ";
+// In a member's directory, LOCK is a subdirectory, which makes older builds fail before they write.
+// A database in the member's directory itself locks this file instead.
+inline constexpr std::string_view kInnerLockName = "LOCK/LOCK";
+
+// Returns the name of a subdirectory for a database: "engine-" and 16 hex digits.
+std::string EngineFolderName(std::uint64_t random);
+bool IsEngineFolderName(std::string_view name);
+
+// Encodes and decodes the file ENGINE, which names the subdirectory of the current database.
+std::string EncodeEngineFile(std::string_view folder);
+Result<std::string> DecodeEngineFile(std::string_view contents);
+
+}  // namespace beachdb
