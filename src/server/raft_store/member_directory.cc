@@ -1,0 +1,108 @@
+#include "raft_store/member_directory.h"
+
+#include <utility>
+
+#include "base/try.h"
+#include "beachdb/db.h"
+#include "cluster/data_directory.h"
+#include "format/file_names.h"
+#include "format/member_files.h"
+#include "io/environment.h"
+#include "raft_store/applied_state.h"
+#include "raft_store/node_file.h"
+
+namespace beachdb::cluster {
+namespace {
+
+// Opens or creates the database of a directory that is about to become a member's. Opening it moves
+// the contents of the engine's own WAL into tables.
+Result<Db> OpenStandalone(const std::string& directory, Options options) {
+  FileSystem& fs = options.environment->file_system();
+  for (const std::string& path : {JoinPath(directory, kNodeName), RaftDirectory(directory)}) {
+    ASSIGN_OR_RETURN(const bool exists, fs.Exists(path));
+    if (!exists) continue;
+    return Error(Code::kInvalidArgument,
+                 path +
+                     " exists, but a new cluster member needs that name: move it away, or name "
+                     "another directory");
+  }
+  ASSIGN_OR_RETURN(const std::string path, EnginePath(fs, directory));
+  options.create_if_missing = path == directory;
+  options.log_owner = LogOwner::kDatabase;
+  return Db::Open(path, options);
+}
+
+// Writes NODE while `db` is still open, so that no other process can write in between.
+Status BecomeMember(FileSystem& fs, const std::string& directory, Db& db,
+                    const NodeIdentity& identity) {
+  ASSIGN_OR_RETURN(const auto lock, LockMemberDirectory(fs, directory));
+  RETURN_IF_ERROR(WriteNodeIdentity(fs, directory, identity));
+  RETURN_IF_ERROR(db.Close());
+  return ExcludeOlderBuilds(fs, directory);
+}
+
+Result<bool> HasUserKeys(const Db& db) {
+  Iterator keys = db.NewIterator();
+  keys.SeekToFirst();
+  while (keys.Valid() && keys.key().starts_with(kStatePrefix)) keys.Next();
+  RETURN_IF_ERROR(keys.status());
+  return keys.Valid();
+}
+
+}  // namespace
+
+Result<std::optional<NodeIdentity>> ReadNodeIdentity(FileSystem& fs, const std::string& directory) {
+  ASSIGN_OR_RETURN(const std::optional<NodeFile> file, ReadNodeFile(fs, directory));
+  if (!file) return std::optional<NodeIdentity>();
+  if (file->unfinished != Unfinished::kNone) return UnfinishedError(directory, file->unfinished);
+  return std::optional(file->identity);
+}
+
+Status WriteNodeIdentity(FileSystem& fs, const std::string& directory,
+                         const NodeIdentity& identity) {
+  return WriteNodeFile(fs, directory, {identity});
+}
+
+Result<NodeIdentity> InitCluster(const std::string& directory, const Options& options,
+                                 const Addresses& addresses) {
+  Environment& environment = *options.environment;
+  ASSIGN_OR_RETURN(Db db, OpenStandalone(directory, options));
+  ASSIGN_OR_RETURN(const AppliedState old, ReadAppliedState(db));
+  const NodeIdentity identity{.node = RandomId(environment), .cluster = RandomId(environment)};
+  // Standalone data has followed the system clock, and an expired key must not reappear.
+  const std::uint64_t time_ms =
+      old.cluster != 0 ? old.time_ms : environment.clock().WallMicros() / 1000;
+  const Membership members{{Member{identity.node, true, addresses}}};
+  RETURN_IF_ERROR(
+      WriteAppliedState(db, {identity.cluster, {db.AppliedIndex() + 1, 1}, time_ms, members}));
+  RETURN_IF_ERROR(db.Flush());
+  RETURN_IF_ERROR(BecomeMember(environment.file_system(), directory, db, identity));
+  return identity;
+}
+
+Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& options) {
+  Environment& environment = *options.environment;
+  FileSystem& fs = environment.file_system();
+  ASSIGN_OR_RETURN(Db db, OpenStandalone(directory, options));
+  ASSIGN_OR_RETURN(const bool has_keys, HasUserKeys(db));
+  if (has_keys) {
+    return Error(Code::kInvalidArgument,
+                 directory +
+                     " holds a database with keys, which joining a cluster would discard: use an "
+                     "empty directory, or start a new cluster from this one");
+  }
+  if (db.AppliedIndex() > 0) {
+    // The database has a position in another log, so an unused one takes its place.
+    const std::string folder = EngineFolderName(environment.Seed());
+    Options create = options;
+    create.create_if_missing = true;
+    ASSIGN_OR_RETURN(Db unused, Db::Open(JoinPath(directory, folder), create));
+    RETURN_IF_ERROR(unused.Close());
+    RETURN_IF_ERROR(ReplaceFileDurably(fs, directory, kEngineName, EncodeEngineFile(folder)));
+  }
+  const NodeIdentity identity{.node = RandomId(environment)};
+  RETURN_IF_ERROR(BecomeMember(fs, directory, db, identity));
+  return identity;
+}
+
+}  // namespace beachdb::cluster
