@@ -11,11 +11,14 @@
 #include <string>
 
 #include "base/logger.h"
+#include "base/mutex.h"
 #include "beachdb/result.h"
 #include "io/environment.h"
 #include "net/network.h"
 #include "peers/channel.h"
 #include "raft_store/applied_state.h"
+#include "snapshots/download.h"
+#include "snapshots/transfer.h"
 
 namespace beachdb::cluster {
 
@@ -52,6 +55,44 @@ class SnapshotFetcher {
   // Returns the result of a finished fetch, once. The caller then owns the folder. After an error
   // the fetched files are kept, so that the next Start can continue with them.
   std::optional<Result<FetchedSnapshot>> TakeResult();
+
+ private:
+  struct Job {
+    Connect connect;
+    std::uint64_t index_min = 0;
+  };
+
+  Status WakeThread() REQUIRES(mu_);
+  void Cancel() REQUIRES(mu_);
+  bool cancelled() const EXCLUDES(mu_);
+
+  // The following methods run on the fetcher's thread.
+  void Run() EXCLUDES(mu_);
+  Result<FetchedSnapshot> Fetch(const Job& job) EXCLUDES(mu_);
+  Result<AppliedState> Verify(Channel& channel, std::uint64_t index_min);
+  // Gives the verified folder its final name, durably, and returns that name.
+  Result<std::string> Publish();
+  void Finish(const Result<FetchedSnapshot>& result) EXCLUDES(mu_);
+  void Tell(Channel& channel, TransferRequest::What what) const;
+  void NoteRemoval(const Status& removed) const;
+
+  Environment& environment_;
+  net::Network& network_;
+  const std::string directory_;
+  const Logger logger_;
+  const std::function<void()> on_result_;
+  Download download_;  // Only the fetcher's thread uses it.
+
+  mutable Mutex mu_;
+  CondVar work_;
+  std::optional<Job> job_ GUARDED_BY(mu_);  // a fetch that the thread has not begun yet
+  bool discard_ GUARDED_BY(mu_) = false;    // The thread must remove the fetched files.
+  bool cancelled_ GUARDED_BY(mu_) = false;  // The running fetch must end without a result.
+  bool stopping_ GUARDED_BY(mu_) = false;
+  std::shared_ptr<Channel> channel_ GUARDED_BY(mu_);
+  Progress progress_ GUARDED_BY(mu_);
+  std::optional<Result<FetchedSnapshot>> result_ GUARDED_BY(mu_);
+  std::unique_ptr<net::Thread> thread_ GUARDED_BY(mu_);  // is started on first use
 };
 
 }  // namespace beachdb::cluster

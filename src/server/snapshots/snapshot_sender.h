@@ -4,13 +4,16 @@
 // Thread safety: thread-safe. No method other than the destructor blocks.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 
 #include "base/logger.h"
+#include "base/mutex.h"
 #include "cluster/ids.h"
 #include "cluster/served_db.h"
 #include "net/network.h"
@@ -21,7 +24,7 @@ namespace beachdb::cluster {
 class SnapshotSender {
  public:
   // `directory` is the data directory. `bytes_per_second` returns the current limit for all
-  // transfers together.
+  // transfers together, or 0 for no limit.
   SnapshotSender(net::Network& network, ServedDb& db, std::string directory,
                  std::function<std::uint64_t()> bytes_per_second, const Logger& logger);
   ~SnapshotSender();  // Cancels the transfers, and removes their checkpoints.
@@ -31,11 +34,32 @@ class SnapshotSender {
   void Serve(std::unique_ptr<Channel> channel);
 
   // Returns an index that is at most that of every checkpoint that exists or is being made, or
-  // nullopt if there is none. The log must keep the entries after it.
+  // nullopt if there is none. The log must keep the entries after it. The index of a completed
+  // transfer still counts for five seconds, in which the other node installs the snapshot.
   std::optional<std::uint64_t> OldestIndex() const;
 
   // Returns the number of snapshots that were transferred completely.
   std::uint64_t completed() const;
+
+ private:
+  class Transfer;
+
+  // Returns the time at which a message of `bytes` bytes may be sent under the rate limit.
+  std::uint64_t ScheduleSend(std::uint64_t bytes) EXCLUDES(rate_mu_);
+
+  net::Network& network_;
+  ServedDb& db_;
+  const std::string directory_;
+  const std::function<std::uint64_t()> bytes_per_second_;
+  const Logger logger_;
+  std::atomic<std::uint64_t> checkpoints_;  // the number of the latest checkpoint
+  std::atomic<std::uint64_t> completed_{0};
+
+  Mutex rate_mu_;
+  std::uint64_t next_send_nanos_ GUARDED_BY(rate_mu_) = 0;
+
+  mutable Mutex mu_;  // is locked before the mutex of a Transfer
+  std::map<NodeId, std::unique_ptr<Transfer>> transfers_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb::cluster

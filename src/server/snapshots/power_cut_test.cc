@@ -1,0 +1,128 @@
+// Cuts the power while a joining node fetches and installs a snapshot.
+#include "sim/power_cut.h"
+
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "snapshots/old_engines.h"
+#include "snapshots/transfer_test_util.h"
+
+namespace beachdb::cluster {
+namespace {
+
+// The journal of the joining node's disk, and the positions at which its steps had returned.
+struct Installation {
+  DiskJournal journal;
+  std::string folder;
+  std::size_t joined = 0;
+  std::size_t fetched = 0;
+  std::size_t replaced = 0;
+};
+
+Installation RecordInstallation(const std::function<void(TransferRig&, SimDisk&)>& before = {}) {
+  Installation run;
+  SimDisk disk;
+  TransferRig::Run(1, disk, [&](TransferRig& rig) {
+    ASSERT_TRUE(PrepareToJoin("/b", MemberOptions(rig.target)).ok());
+    ServedDb served(disk, "/b", MemberOptions(rig.target), NoPreparation);
+    ASSERT_TRUE(served.Open().ok());
+    run.joined = disk.Mark();
+    if (before) before(rig, disk);
+    const Result<FetchedSnapshot> snapshot = rig.Fetch(3);
+    ASSERT_TRUE(snapshot.ok()) << snapshot.error().message();
+    run.folder = snapshot->folder;
+    run.fetched = disk.Mark();
+    ASSERT_TRUE(served.Replace(run.folder).ok());
+    run.replaced = disk.Mark();
+    ASSERT_TRUE(RemoveEngine(disk, "/b", "/b").ok());
+  });
+  run.journal = disk.TakeJournal();
+  return run;
+}
+
+// Returns what is wrong with the disk after a power cut at `position`, or an empty string.
+std::string ProblemAfterCut(const Installation& run, std::size_t position, const DiskImage& image) {
+  SimDisk disk(image);
+  SimWorld world(disk, 1, SimWorld::Threads::kInline);
+  if (position > run.fetched || *disk.Exists("/b/" + run.folder)) {
+    const Result<Db> db = Db::OpenReadOnly("/b/" + run.folder, MemberOptions(world));
+    if (!db.ok() || !HoldsStateAt(*db, 3)) return "the fetched folder is incomplete";
+  }
+  ServedDb served(disk, "/b", MemberOptions(world), NoPreparation);
+  if (const Status opened = served.Open(); !opened.ok()) return opened.error().message();
+  if (!RemoveOldEngines(disk, "/b", served.path()).ok()) return "old databases cannot be removed";
+  if (served.path() == "/b") {
+    if (position > run.replaced) return "the installation was lost";
+    return HoldsStateAt(*served.Current(), 0) ? "" : "the old state has changed";
+  }
+  if (disk.Has("/b/CURRENT")) return "the old database was not removed";
+  return HoldsStateAt(*served.Current(), 3) ? "" : "the new state is incomplete";
+}
+
+// Tries the cuts from `first` on. A cut after a write or at the start of a sync is left out,
+// because the cut after the next other event can leave the same states.
+std::string FirstProblem(const Installation& run, std::size_t first) {
+  constexpr CutPolicy kPolicies[] = {{DataFate::kLost, NameFate::kLost},
+                                     {DataFate::kLost, NameFate::kKept},
+                                     {DataFate::kSectors, NameFate::kSubset}};
+  DiskHistory history(run.journal);
+  for (std::size_t position = first + 1; position <= run.journal.events.size(); ++position) {
+    const DiskOp op = run.journal.events[position - 1].op;
+    if (op == DiskOp::kWrite || op == DiskOp::kSyncData || op == DiskOp::kSyncNames) continue;
+    history.AdvanceTo(position);
+    for (const CutPolicy& policy : kPolicies) {
+      const std::string problem = ProblemAfterCut(run, position, history.Cut(policy, position));
+      if (!problem.empty())
+        return fmt::format("{} after a cut at {}, {}", problem, position, policy.ToString());
+    }
+  }
+  return "";
+}
+
+TEST(SnapshotPowerCutTest, TheDirectoryAlwaysOpensAsTheOldStateOrTheNewOne) {
+  const Installation run = RecordInstallation();
+  EXPECT_EQ(FirstProblem(run, run.joined), "");
+}
+
+TEST(SnapshotPowerCutTest, EachSyncIsNecessary) {
+  const Installation run = RecordInstallation();
+  std::size_t syncs = 0;
+  for (std::size_t end = run.joined; end < run.replaced; ++end) {
+    if (run.journal.events[end].op != DiskOp::kSyncEnd) continue;
+    const std::string& path = run.journal.events[end].path;
+    if (path.starts_with("/b/" + run.folder)) continue;  // The engine's own tests cover Db::Open.
+    Installation without = run;
+    without.journal.events[end].op = DiskOp::kMark;
+    EXPECT_NE(FirstProblem(without, std::max(end, run.fetched)), "") << "a sync of " << path;
+    ++syncs;
+  }
+  EXPECT_GE(syncs, 8u) << "at least four files, their folder, its new name, ENGINE and its name";
+}
+
+TEST(SnapshotPowerCutTest, AFileWhoseSyncFailedIsFetchedAgain) {
+  const Installation run = RecordInstallation([](TransferRig& rig, SimDisk& disk) {
+    rig.target.files().Inject(
+        {.ops = {FileOp::kSync}, .name = ".sst", .times = 1, .then = [&disk](const FileCall& call) {
+           disk.DropDirty(call.path, SimDisk::Dropped::kStays);
+         }});
+    EXPECT_FALSE(rig.Fetch(3).ok());
+  });
+  EXPECT_EQ(FirstProblem(run, run.replaced), "");
+}
+
+TEST(SnapshotPowerCutTest, AFetchResumesFromWhateverACutHasLeft) {
+  const Installation run = RecordInstallation();
+  DiskHistory history(run.journal);
+  for (std::size_t position = run.joined + 5; position < run.fetched; position += 6) {
+    SCOPED_TRACE("cut at " + std::to_string(position));
+    history.AdvanceTo(position);
+    SimDisk disk(history.Cut({DataFate::kSectors, NameFate::kKept}, position));
+    // Another seed gives the sender different files with the same names.
+    TransferRig::Run(1 + position / 6 % 2, disk,
+                     [&](TransferRig& rig) { EXPECT_TRUE(IsSnapshotAt(rig, rig.Fetch(3), 3)); });
+  }
+}
+
+}  // namespace
+}  // namespace beachdb::cluster
