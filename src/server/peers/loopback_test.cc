@@ -1,0 +1,173 @@
+// Tests what the simulation cannot show, on real loopback sockets and real threads.
+#include <unistd.h>
+
+#include <atomic>
+#include <cstdlib>
+#include <filesystem>
+
+#include "peers/peers_test_util.h"
+
+namespace beachdb::cluster::peers {
+namespace {
+
+constexpr std::uint64_t kRealTimeout = 60 * kSecond;
+
+// Returns TLS contexts with a new self-signed certificate, which is also the only trusted one.
+// `anonymous` receives a client context that trusts the certificate but presents none.
+PeerSecurity NewTlsSecurity(std::optional<net::TlsContext>* anonymous = nullptr) {
+  const std::string pem = testing::TempDir() + "peers_" + std::to_string(::getpid()) + ".pem";
+  const std::string command = fmt::format(
+      "openssl req -x509 -newkey ed25519 -nodes -subj /CN=node -addext subjectAltName=IP:127.0.0.1 "
+      "-keyout '{0}.key' -out '{0}' 2>/dev/null",
+      pem);
+  EXPECT_EQ(std::system(command.c_str()), 0) << command;
+  const net::TlsFiles files{pem, pem + ".key", pem};
+  PeerSecurity security{"", *net::TlsContext::ForServer(files), *net::TlsContext::ForClient(files)};
+  if (anonymous != nullptr) *anonymous = *net::TlsContext::ForClient({.authority = pem});
+  std::filesystem::remove(pem);
+  std::filesystem::remove(files.key);
+  return security;
+}
+
+TEST(PeerLoopbackTest, TlsIsMutualAndMismatchesAreNamed) {
+  std::optional<net::TlsContext> trusting;
+  const PeerSecurity tls = NewTlsSecurity(&trusting);
+  const PeerSecurity untrusted = NewTlsSecurity();
+  TestNodes nodes(net::PosixNetwork());
+  nodes.round_nanos = kMilli;
+  TestNode &a = nodes.Add({.node = 1, .security = tls}),
+           &b = nodes.Add({.node = 2, .security = tls});
+  a.Dial(b);
+  ASSERT_TRUE(nodes.AwaitLink(a, b, kRealTimeout));
+  a->Send(2, Priority::kBulk, Pattern(3u << 20));
+  ASSERT_TRUE(nodes.RunUntil([&] { return !b.messages.empty(); }, kRealTimeout));
+  EXPECT_TRUE(b.messages[0] == Pattern(3u << 20));
+
+  const PeerSecurity anonymous{"", tls.tls_server, trusting};
+  const struct {
+    PeerSecurity from, to;
+    const char* reason;
+  } cases[] = {{{}, tls, "only one side uses TLS"},
+               {tls, {}, "only one side uses TLS"},
+               {tls, untrusted, "check peer-ca"},
+               {anonymous, tls, "check peer-ca"}};
+  for (const auto& c : cases) {
+    TestNode &from = nodes.Add({.node = 3, .security = c.from}),
+             &to = nodes.Add({.node = 4, .security = c.to});
+    from.Dial(to);
+    ASSERT_TRUE(nodes.RunUntil([&] { return !from.warnings.empty() && !to.warnings.empty(); },
+                               kRealTimeout));
+    EXPECT_THAT(from.ErrorOf(to), HasSubstr(c.reason));
+    EXPECT_THAT(to.warnings[0], HasSubstr(c.reason));
+    from.transport.reset();
+  }
+
+  // Once b trusts another CA, it closes its link to a.
+  net::TlsContext(*tls.tls_server).Replace(*untrusted.tls_server);
+  EXPECT_TRUE(nodes.RunUntil([&] { return b.downs > 0; }, kRealTimeout));
+}
+
+// The real network, except that it counts calls and that Connect can be made to block.
+class ObservedNetwork final : public net::Network {
+ public:
+  Result<std::unique_ptr<net::Listener>> Listen(const net::Address& address) override {
+    return real_.Listen(address);
+  }
+  Result<std::unique_ptr<net::Stream>> Connect(const net::Address& address,
+                                               std::uint64_t nanos) override {
+    if (address.host != "blocked") {
+      return std::unique_ptr<net::Stream>(new Stream(*this, *real_.Connect(address, nanos)));
+    }
+    ++blocked;
+    released.wait(false);
+    --blocked;
+    return Error(Code::kIoError, "the name lookup has timed out");
+  }
+  Result<std::unique_ptr<net::Poller>> NewPoller() override {
+    return std::unique_ptr<net::Poller>(new Poller(*this, *real_.NewPoller()));
+  }
+  Result<std::unique_ptr<net::Thread>> Start(const char* name,
+                                             std::function<void()> body) override {
+    return real_.Start(name, std::move(body));
+  }
+  void Wait(Mutex& mu, CondVar& cv) override REQUIRES(mu) { real_.Wait(mu, cv); }
+  Clock& clock() override { return real_.clock(); }
+
+  std::string calls;  // of all pollers and of dialled streams
+  std::atomic<int> blocked = 0;
+  std::atomic<bool> released = false;
+
+ private:
+  struct Stream final : net::Stream {
+    Stream(ObservedNetwork& owner, std::unique_ptr<net::Stream> stream)
+        : calls(owner.calls), real(std::move(stream)) {}
+    Result<std::size_t> Read(std::span<char> out) override {
+      calls += "read ";
+      return real->Read(out);
+    }
+    Result<std::size_t> Write(std::string_view bytes) override {
+      calls += "write ";
+      return real->Write(bytes);
+    }
+    void EndWriting() override { real->EndWriting(); }
+    int descriptor() const override { return real->descriptor(); }
+    std::string peer() const override { return real->peer(); }
+
+    std::string& calls;
+    std::unique_ptr<net::Stream> real;
+  };
+  struct Poller final : net::Poller {
+    Poller(ObservedNetwork& owner, std::unique_ptr<net::Poller> poller)
+        : calls(owner.calls), real(std::move(poller)) {}
+    Status Watch(int descriptor, std::uint64_t tag, net::Interest interest) override {
+      calls += "watch ";
+      return real->Watch(descriptor, tag, interest);
+    }
+    std::span<const Ready> Wait(std::uint64_t nanos) override {
+      calls += "wait ";
+      return real->Wait(nanos);
+    }
+    void Wake() override { real->Wake(); }
+
+    std::string& calls;
+    std::unique_ptr<net::Poller> real;
+  };
+
+  net::Network& real_ = net::PosixNetwork();
+};
+
+TEST(PeerLoopbackTest, ARoundCostsOneWriteOneWaitAndOneRead) {
+  ObservedNetwork network;
+  TestNodes nodes(network);
+  TestNode &a = nodes.Add({1}), &b = nodes.Add({2});
+  a.Dial(b);
+  ASSERT_TRUE(nodes.AwaitLink(a, b, kRealTimeout));
+  for (const Priority priority : {Priority::kUrgent, Priority::kBulk, Priority::kUrgent}) {
+    a->Send(2, priority, "request");
+    b->Send(1, priority, "reply");
+  }
+  b->Flush();
+  network.calls.clear();
+  while (a.messages.empty() && a.downs == 0) a->Poll(kRealTimeout);
+  // A busy kernel may deliver the replies only after the first wait.
+  EXPECT_THAT(network.calls, testing::MatchesRegex("write (wait )+read "));
+  EXPECT_EQ(a.messages.size(), 3u);
+}
+
+TEST(PeerLoopbackTest, ABlockedLookupDelaysNeitherOtherTargetsNorTheDestructor) {
+  static auto* const kNetwork = new ObservedNetwork();  // A detached thread may outlive the test.
+  kNetwork->released = false;
+  TestNodes nodes(*kNetwork);
+  TestNode &a = nodes.Add({1}), &b = nodes.Add({2});
+  a->SetTargets({{3, "blocked:1"}, {2, b.self.address}});
+  EXPECT_TRUE(nodes.AwaitLink(a, b, kRealTimeout));
+  EXPECT_TRUE(nodes.RunUntil([] { return kNetwork->blocked == 1; }, kRealTimeout));
+  a.transport.reset();
+  EXPECT_EQ(kNetwork->blocked, 1);
+  kNetwork->released = true;
+  kNetwork->released.notify_all();
+  EXPECT_TRUE(nodes.RunUntil([] { return kNetwork->blocked == 0; }, kRealTimeout));
+}
+
+}  // namespace
+}  // namespace beachdb::cluster::peers

@@ -1,0 +1,164 @@
+// The nodes and the simulation that the tests of this layer share. One thread polls all nodes.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "peers/transport.h"
+#include "peers/wire.h"
+#include "sim/sim_disk.h"
+#include "sim/sim_network.h"
+#include "tests/support/campaign_seeds.h"
+
+namespace beachdb::cluster::peers {
+
+using testing::HasSubstr;
+using Priority = Transport::Priority;
+
+inline constexpr std::uint64_t kMilli = 1'000'000;
+inline constexpr std::uint64_t kSecond = 1000 * kMilli;
+inline constexpr ClusterId kCluster = 0xc1;
+
+struct NodeConfig {
+  NodeId node = 0;
+  ClusterId cluster = kCluster;
+  std::uint16_t port = 0;  // 0 selects a free port
+  PeerSecurity security = {};
+};
+
+// A transport that records what it reports.
+struct TestNode final : PeerHandler {
+  void OnLinkUp(const PeerIdentity& peer) override { ups.push_back(peer); }
+  void OnLinkDown(NodeId) override { ++downs; }
+  void OnMessage(NodeId, std::string_view message) override {
+    if (on_message) return on_message(message);
+    messages.emplace_back(message);
+  }
+  void OnChannel(std::unique_ptr<Channel> one) override { channel = std::move(one); }
+
+  Transport* operator->() const { return transport.get(); }
+  void Dial(const TestNode& to) const { transport->SetTargets({{0, to.self.address}}); }
+  std::string ErrorOf(const TestNode& to) const { return transport->ErrorOf(to.self.address); }
+
+  PeerIdentity self;
+  std::uint16_t port = 0;
+  bool is_paused = false;
+  std::vector<PeerIdentity> ups;
+  int downs = 0;
+  std::vector<std::string> messages;
+  std::vector<std::string> warnings;
+  std::unique_ptr<Channel> channel;
+  std::function<void(std::string_view)> on_message;
+  Logger logger{[this](LogLevel level, std::string_view line) {
+    if (level == LogLevel::kWarning) warnings.emplace_back(line);
+  }};
+  std::unique_ptr<Transport> transport;
+};
+
+class TestNodes {
+ public:
+  explicit TestNodes(net::Network& network) : network_(network) {}
+
+  TestNode& Add(const NodeConfig& config) {
+    TestNode& node = nodes_.emplace_back();
+    std::vector<std::unique_ptr<net::Listener>> listeners;
+    listeners.push_back(*network_.Listen({"127.0.0.1", config.port}));
+    node.port = listeners[0]->address().port;
+    node.self = {{config.cluster}, config.node, nodes_.size(), listeners[0]->address().ToString()};
+    node.transport = *Transport::Start(network_, std::move(listeners), node.self, config.security,
+                                       nodes_.size(), node.logger, node);
+    return node;
+  }
+
+  std::uint64_t Now() { return network_.clock().MonotonicNanos(); }
+
+  // Polls the nodes until `reached` is true, and returns false if that takes longer than `nanos`.
+  bool RunUntil(const std::function<bool()>& reached, std::uint64_t nanos = 2 * kSecond) {
+    for (const std::uint64_t deadline = Now() + nanos; !reached();) {
+      if (Now() >= deadline) return false;
+      for (const TestNode& node : nodes_) {
+        if (node.transport != nullptr && !node.is_paused) node->Poll(0);
+      }
+      network_.clock().SleepNanos(round_nanos);
+    }
+    return true;
+  }
+  void RunFor(std::uint64_t nanos) {
+    RunUntil([] { return false; }, nanos);
+  }
+  bool AwaitLink(const TestNode& a, const TestNode& b, std::uint64_t nanos = 2 * kSecond) {
+    return RunUntil([&] { return a->IsLinked(b.self.node) && b->IsLinked(a.self.node); }, nanos);
+  }
+  bool Link(const TestNode& from, const TestNode& to) {
+    from.Dial(to);
+    return AwaitLink(from, to);
+  }
+
+  std::uint64_t round_nanos = 5 * kMilli;
+
+ private:
+  net::Network& network_;
+  std::list<TestNode> nodes_;
+};
+
+// Runs `body` in a new simulation for each of `seeds` seeds.
+inline void Simulate(std::uint64_t seeds,
+                     const std::function<void(SimNetwork&, TestNodes&, Random&)>& body) {
+  CampaignSeeds campaign(seeds);
+  while (const auto seed = campaign.Next()) {
+    SCOPED_TRACE("replay with BEACHDB_SEED=" + std::to_string(*seed));
+    SimDisk disk;
+    SimWorld world(disk, *seed, SimWorld::Threads::kInterleaved);
+    SimNetwork network(world);
+    Random random(*seed);
+    world.Run([&] {
+      TestNodes nodes(network);
+      body(network, nodes, random);
+    });
+    if (testing::Test::HasFailure()) return;
+  }
+}
+
+#define PEERS_TEST(suite, name, seeds)                                     \
+  void suite##name(SimNetwork&, TestNodes&, Random&);                      \
+  TEST(suite, name) { Simulate(seeds, suite##name); }                      \
+  void suite##name([[maybe_unused]] SimNetwork& network, TestNodes& nodes, \
+                   [[maybe_unused]] Random& random)
+
+inline std::string FrameOf(FrameType type, std::string_view payload) {
+  ByteBuffer out;
+  AppendFrame(out, type, payload);
+  return std::string(out.view());
+}
+
+// Returns `size` bytes in which a misplaced piece is visible.
+inline std::string Pattern(std::size_t size) {
+  std::string bytes(size, '.');
+  for (std::size_t i = 0; i < size; i += 997) bytes[i] = static_cast<char>(i / 997);
+  return bytes;
+}
+
+// Writes bytes that fit into the connection's buffer.
+inline void WriteAll(net::Stream& stream, std::string_view bytes) {
+  while (!bytes.empty()) bytes.remove_prefix(*stream.Write(bytes));
+}
+
+// Appends the bytes that have arrived to `text`. Returns false if the connection has ended.
+inline bool ReadAvailable(net::Stream& stream, std::string& text) {
+  std::string buffer(net::Stream::kReadMin, '\0');
+  while (true) {
+    const Result<std::size_t> got = stream.Read(buffer);
+    if (!got.ok() || *got == 0) return got.ok();
+    text.append(buffer, 0, *got);
+  }
+}
+
+}  // namespace beachdb::cluster::peers
