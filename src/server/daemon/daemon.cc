@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +18,7 @@
 #include "daemon/http_server.h"
 #include "daemon/log_writer.h"
 #include "daemon/process.h"
+#include "daemon/sentinel_server.h"
 #include "daemon/usage.h"
 #include "service/errors.h"
 #include "service/time_units.h"
@@ -40,7 +42,13 @@ class Daemon {
     ASSIGN_OR_RETURN(auto http_listeners,
                      ListenOn(net::PosixNetwork(), settings_, settings_.http_port));
     RETURN_IF_ERROR(http_.Start(std::move(http_listeners), access.tls));
+    std::vector<std::unique_ptr<net::Listener>> sentinel_listeners;
+    if (settings_.cluster != service::kClusterOff) {
+      ASSIGN_OR_RETURN(sentinel_listeners,
+                       ListenOn(net::PosixNetwork(), settings_, settings_.sentinel_port));
+    }
     RETURN_IF_ERROR(server_.Start(access));
+    RETURN_IF_ERROR(sentinel_.Start(std::move(sentinel_listeners), access.tls));
     http_.NoteDatabaseOpen();
     if (settings_.insecure != 0 && access.users.empty())
       logger().Warning("insecure: authentication is off, so every client has full access");
@@ -61,7 +69,10 @@ class Daemon {
     }
     logger().Info("stopping");
     Notify("STOPPING=1");
-    RETURN_IF_ERROR(server_.Stop([this] { http_.Stop(); }));
+    RETURN_IF_ERROR(server_.Stop([this] {
+      sentinel_.Stop();
+      http_.Stop();
+    }));
     logger().Info("stopped; everything is on stable storage");
     return OkStatus();
   }
@@ -105,10 +116,13 @@ class Daemon {
     if (access.users.empty() && server_.service().users.WithoutPassword("") == nullptr) {
       return service::InvalidArgument("removing all passwords and users needs a restart");
     }
+    if (next.sentinel_password_hash.empty() && !loaded_.sentinel_password_hash.empty())
+      return service::InvalidArgument("removing sentinel-password-hash needs a restart");
     // Apply the new configuration. None of the following steps can fail, so a reload is never
     // applied partially. ReplaceAccess also gives the HTTP server the new certificates, because
     // both servers share one TLS context.
     server_.ReplaceAccess(access);
+    sentinel_.ReplacePassword(next.sentinel_password_hash);
     for (const service::Setting* setting : changed)
       settings_.*setting->number = next.*setting->number;
     loaded_ = next;
@@ -126,6 +140,7 @@ class Daemon {
                  {SystemEnvironment(), net::PosixNetwork(), log_,
                   std::bind_front(&LogWriter::Log, &log_writer_), SignalStop, UsageOfProcess}};
   HttpServer http_{server_.service(), net::PosixNetwork()};
+  SentinelServer sentinel_{server_.service(), net::PosixNetwork()};
 };
 
 // Returns the exit code for an error. The codes are the same as in the beach tool.

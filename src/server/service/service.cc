@@ -48,13 +48,21 @@ Service::Service(const CommandTable& its_commands, Settings& its_settings,
 std::uint64_t Service::ConnectionsMax() const {
   constexpr std::uint64_t kSpareMin = 32;
   const std::uint64_t files = environment.file_system().OpenFilesMax();
-  const std::uint64_t reserved = std::max(files / 4, kSpareMin) + HttpConnectionsMax();
+  const std::uint64_t reserved =
+      std::max(files / 4, kSpareMin) + HttpConnectionsMax() + SentinelConnectionsMax();
   return std::min<std::uint64_t>(settings.max_connections, files > reserved ? files - reserved : 1);
 }
 
 std::uint64_t Service::HttpConnectionsMax() const {
   if (settings.http_port == kPortOff) return 0;
   return std::clamp<std::uint64_t>(environment.file_system().OpenFilesMax() / 8, 4, 1024);
+}
+
+std::uint64_t Service::SentinelConnectionsMax() const {
+  if (settings.cluster == kClusterOff || settings.sentinel_port == kPortOff) return 0;
+  const std::uint64_t files = environment.file_system().OpenFilesMax();
+  return std::min<std::uint64_t>(settings.max_connections,
+                                 std::clamp<std::uint64_t>(files / 8, 4, 4096));
 }
 
 }  // namespace beachdb::service

@@ -54,10 +54,11 @@ struct Service {
   Service(const CommandTable& its_commands, Settings& its_settings, Environment& its_environment,
           CommitLog& its_log, Host& its_host, const Logger::Sink& sink);
 
-  // Return the maximum number of connections on the main port and on the HTTP port. The two limits
+  // Return the maximum number of connections on the main, HTTP and Sentinel ports. The limits
   // are chosen so that a quarter of the process's file descriptors remain for the storage engine.
   std::uint64_t ConnectionsMax() const;
   std::uint64_t HttpConnectionsMax() const;
+  std::uint64_t SentinelConnectionsMax() const;
   // Returns whether the server presents itself to clients as a node of Redis Cluster.
   bool in_redis_cluster_mode() const {
     return cluster != nullptr && settings.redis_cluster_mode != 0;

@@ -1,0 +1,82 @@
+// The Sentinel port (docs/reference/cluster-clients.md), on which clients of Redis Sentinel find
+// the leader. One event thread owns all connections. It reads the cluster's status every 10 ms, and
+// publishes +switch-master when the master changes. It never uses the database, so it answers
+// without a quorum.
+//
+// At the connection limit, a new connection replaces one that has not authenticated, or else the
+// one that has been inactive the longest. An authenticated subscriber is never replaced.
+//
+// Call Start, ReplacePassword and Stop from one thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "daemon/sentinel_connection.h"
+#include "daemon/sentinel_logins.h"
+#include "daemon/sentinel_view.h"
+#include "net/network.h"
+#include "net/tls.h"
+#include "service/service.h"
+#include "service/users.h"
+
+namespace beachdb::server {
+
+class SentinelServer {
+ public:
+  SentinelServer(service::Service& service, net::Network& network)
+      : service_(service), network_(network), view_(service) {}
+  SentinelServer(const SentinelServer&) = delete;
+  SentinelServer& operator=(const SentinelServer&) = delete;
+  ~SentinelServer() { Stop(); }
+
+  // Begins to serve, unless `listeners` is empty. Service::cluster must be set, and must stay valid
+  // until Stop. To change the certificates, call TlsContext::Replace on any copy of `tls`.
+  Status Start(std::vector<std::unique_ptr<net::Listener>> listeners,
+               std::optional<net::TlsContext> tls);
+  // Replaces the hash that Start took from the settings. An empty hash turns the password off.
+  // Clients that have sent another password must authenticate again.
+  void ReplacePassword(const std::string& hash);
+  void Stop();
+
+ private:
+  using Connections = std::map<std::uint64_t, SentinelConnection>;
+
+  // The following methods run on the event thread.
+  void Run();
+  Status WatchListeners(net::Interest interest);
+  void Accept(net::Listener& listener);
+  // Closes a connection for a new one. Returns false if all connections must be kept.
+  bool Evict();
+  void Advance(Connections::iterator connection);
+  // Updates the events that the poller waits for, or destroys the connection if it has closed.
+  void Settle(Connections::iterator connection);
+  void Close(Connections::iterator connection);
+  void FollowMaster();
+  void FinishLogins();
+  void Sweep();
+
+  service::Service& service_;
+  net::Network& network_;
+  service::Users users_;
+  std::atomic<bool> stopping_{false};
+  std::unique_ptr<net::Poller> poller_;
+  std::optional<SentinelLogins> logins_;
+  std::unique_ptr<net::Thread> thread_;
+
+  // While the event thread is running, no other thread uses the following fields.
+  SentinelView view_;
+  std::vector<std::unique_ptr<net::Listener>> listeners_;
+  std::optional<net::TlsContext> tls_;
+  Connections connections_;
+  std::uint64_t last_id_ = 0;
+  std::uint64_t sweep_at_ = 0;
+  bool accepts_paused_ = false;  // True from an accept error until the next Sweep.
+};
+
+}  // namespace beachdb::server

@@ -1,0 +1,52 @@
+// Presents the cluster as one master that Redis Sentinel monitors, and answers the commands that
+// ask about it. The class is not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "beachdb/result.h"
+#include "cluster/cluster_control.h"
+#include "protocol/reply.h"
+#include "protocol/request.h"
+#include "service/service.h"
+#include "service/topology.h"
+
+namespace beachdb::server {
+
+struct SentinelEvent {
+  const char* channel;
+  std::string message;
+};
+
+class SentinelView {
+ public:
+  explicit SentinelView(service::Service& service) : service_(service) {}
+
+  // Reads the cluster's current status. Returns the events to publish, which are none unless the
+  // master's address has changed.
+  std::vector<SentinelEvent> Refresh();
+
+  // Answers the command SENTINEL. `args` has at least two elements. Writes nothing on an error.
+  Status AnswerSentinel(protocol::Arguments args, protocol::Reply& reply) const;
+  std::string InfoText(protocol::Arguments sections) const;
+
+ private:
+  const std::string& name() const { return service_.settings.sentinel_master_name; }
+  bool IsOtherSentinel(const service::TopologyNode& node) const;
+  std::size_t OtherSentinels() const;
+  std::size_t Quorum() const;
+  void WriteMaster(protocol::Reply& reply) const;
+  void WriteSentinels(protocol::Reply& reply) const;
+  void WriteQuorumCheck(protocol::Reply& reply) const;
+
+  service::Service& service_;
+  std::shared_ptr<const cluster::ClusterStatus> status_;
+  std::vector<service::TopologyNode> nodes_;     // The first node is the master.
+  std::optional<service::TopologyNode> latest_;  // the latest master, even if there is none now
+};
+
+}  // namespace beachdb::server
