@@ -22,7 +22,7 @@
 #include "service/command_docs.h"
 #include "service/metric_export.h"
 #include "service/settings.h"
-#include "tests/server/sim_server.h"
+#include "tests/server/fake_cluster.h"
 
 namespace beachdb::server_test::reference_test {
 namespace {
@@ -245,7 +245,7 @@ std::vector<MetricFamily> ParseMetricFamilies(const std::string& text) {
   return families;
 }
 
-SIM_TEST(ReferenceTest, TheMetricsPageIsCurrent) {
+FAKE_CLUSTER_TEST(ReferenceTest, TheMetricsPageIsCurrent) {
   // One command succeeds, one fails and one table is written, so that every label has a sample.
   Ask("SET a x\nINCR a");
   ASSERT_TRUE(db().Flush().ok());
@@ -266,7 +266,7 @@ SIM_TEST(ReferenceTest, TheMetricsPageIsCurrent) {
   CheckOrUpdatePage("metrics.md", text);
 }
 
-SIM_TEST(ReferenceTest, TheSuggestedAlertsUseOnlyMetricsThatExist) {
+FAKE_CLUSTER_TEST(ReferenceTest, TheSuggestedAlertsUseOnlyMetricsThatExist) {
   std::set<std::string> names;
   for (const MetricFamily& family : ParseMetricFamilies(service::MetricsText(service()))) {
     names.insert(family.name);

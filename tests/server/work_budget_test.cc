@@ -41,8 +41,10 @@ const std::map<Cost, std::string> kRows = {
      "SELECT 1|QUIT|RESET|CLIENT LIST|BEACH.DURABILITY|BEACH.DEADLINE 1|CONFIG GET *|TIME|SAVE|"
      "BGSAVE|LASTSAVE|WAIT 0 0|WAITAOF 0 0 0|ROLE|READONLY|READWRITE|FUNCTION LIST|SHUTDOWN|"
      "COMMAND|SLOWLOG GET|LATENCY DOCTOR|BEACH.HISTORY k1|BEACH.STATS|BEACH.FILES|"
+     "CLUSTER SLOTS|ASKING|"
      // These run in the pool for maintenance, which only administrators can use.
-     "BEACH.FLUSH|BEACH.COMPACT a b|BEACH.CHECKPOINT x|BEACH.BACKUP x|BEACH.VERIFY x"}};
+     "BEACH.FLUSH|BEACH.COMPACT a b|BEACH.CHECKPOINT x|BEACH.BACKUP x|BEACH.VERIFY x|"
+     "BEACH.CLUSTER STATUS"}};
 
 std::vector<std::string> Split(const std::string& text, char separator) {
   std::vector<std::string> parts;

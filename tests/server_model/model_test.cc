@@ -412,6 +412,8 @@ TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
     ModelRun(*seed, peer, succeeded).Run(400);
   }
   if (HasFailure() || seeds.given() == 1) return;
+  // These commands always fail on a standalone server.
+  succeeded.insert({"asking", "beach.cluster", "cluster"});
   for (const Row& row : AllRows())
     EXPECT_TRUE(succeeded.contains(row.command())) << row.form << " has never succeeded";
 }

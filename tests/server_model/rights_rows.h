@@ -185,6 +185,22 @@ inline constexpr RightsRow kRightsRows[] = {
     {"BEACH.CHECKPOINT relative", Need::kAdmin},
     {"BEACH.BACKUP relative", Need::kAdmin},
     {"BEACH.VERIFY", Need::kAdmin},
+
+    {"BEACH.CLUSTER STATUS", Need::kAdmin},
+    {"BEACH.CLUSTER ADD node", Need::kAdmin},
+    {"BEACH.CLUSTER REMOVE node", Need::kAdmin},
+    {"BEACH.CLUSTER REPLACE node", Need::kAdmin},
+    {"BEACH.CLUSTER TRANSFER", Need::kAdmin},
+    {"BEACH.CLUSTER COMPARE", Need::kAdmin},
+    {"BEACH.CLUSTER HELP", Need::kAdmin},
+    {"CLUSTER SLOTS"},
+    {"CLUSTER SHARDS"},
+    {"CLUSTER NODES"},
+    {"CLUSTER INFO"},
+    {"CLUSTER MYID"},
+    {"CLUSTER KEYSLOT a"},
+    {"CLUSTER HELP"},
+    {"ASKING"},
 };
 
 // A path that ends with % is tried with each key prefix, and requires permission to read that

@@ -157,6 +157,9 @@ const std::vector<Row>& AllRows() {
       {"READWRITE", kPattern, kOk},
       {"FUNCTION LIST|FLUSH"},
       {"SHUTDOWN", kScenario},
+      {"CLUSTER SLOTS|SHARDS|NODES|INFO|MYID|KEYSLOT,a", kPattern, "-ERR.*"},
+      {"ASKING", kPattern, "-ERR.*"},
+      {"BEACH.CLUSTER STATUS|COMPARE", kPattern, "-ERR.*"},
       // The engine.
       {"BEACH.EXPLAIN JSON? GET,<key>|RANGE,a,z", kPattern, "\".+\""},
       {"BEACH.HISTORY <key>", kPattern, R"(\[.*\])"},
