@@ -1,0 +1,54 @@
+#include "raft_store/entry.h"
+
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "base/strings.h"
+
+namespace beachdb::cluster::entry_test {
+namespace {
+
+Payload FullEntry() {
+  return EncodeEntry({.time_ms = 300,
+                      .number = 2,
+                      .forwards = {{{3, 4}, 5, "+OK", ForwardResult::Selection{6, 7}}},
+                      .messages = {{"c", "m"}},
+                      .compare = Entry::Range{"a", ""},
+                      .batch = "B"});
+}
+
+Membership OneMember() { return {{{9, true, {"p:1", "c:2"}}}}; }
+
+// docs/reference/formats/raft-log.md explains these bytes.
+TEST(RaftEntryTest, TheEncodingIsStable) {
+  EXPECT_EQ(HexEncode(*FullEntry()), "01ac02020103040501032b4f4b010607010163016d010161000142");
+  EXPECT_EQ(HexEncode(*EncodeMembers(OneMember())), "0101090103703a3103633a3200");
+}
+
+TEST(RaftEntryTest, DecodingRestoresEveryField) {
+  const Payload payload = FullEntry();
+  EXPECT_EQ(*EncodeEntry(*DecodeEntry(*payload)), *payload);
+  EXPECT_EQ(*DecodeMembers(*EncodeMembers(OneMember())), OneMember());
+  EXPECT_EQ(*EncodeEntry(*DecodeEntry("")), *EncodeEntry({}));
+}
+
+TEST(RaftEntryTest, AMalformedPayloadIsCorruptionAndANewerOneIsNotSupported) {
+  const std::string good = *FullEntry();
+  for (std::size_t size = 1; size < good.size(); ++size)
+    EXPECT_EQ(DecodeEntry(good.substr(0, size)).error().code(), Code::kCorruption) << size;
+  EXPECT_EQ(DecodeEntry(good + "x").error().code(), Code::kCorruption);
+  EXPECT_EQ(DecodeEntry('\0' + good.substr(1)).error().code(), Code::kCorruption);
+  EXPECT_EQ(DecodeEntry('\2' + good.substr(1)).error().code(), Code::kNotSupported);
+  EXPECT_EQ(DecodeMembers("").error().code(), Code::kCorruption);
+  EXPECT_EQ(DecodeMembers("\2").error().code(), Code::kNotSupported);
+}
+
+TEST(RaftEntryTest, OnlyADataEntryWithAPayloadHasATime) {
+  EXPECT_EQ(TimeOf({1, 1, EntryKind::kData, FullEntry()}), 300u);
+  EXPECT_EQ(TimeOf({1, 1, EntryKind::kData, std::make_shared<const std::string>()}), 0u);
+  EXPECT_EQ(TimeOf({1, 1, EntryKind::kMembers, EncodeMembers(OneMember())}), 0u);
+}
+
+}  // namespace
+}  // namespace beachdb::cluster::entry_test

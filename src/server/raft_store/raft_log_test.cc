@@ -1,0 +1,236 @@
+#include "raft_store/raft_log.h"
+
+#include <memory>
+#include <string>
+
+#include <gmock/gmock.h>
+
+#include "base/coding.h"
+#include "base/crc32c.h"
+#include "io/environment_over.h"
+#include "raft_store/raft_files.h"
+#include "sim/fault_file_system.h"
+#include "sim/sim_disk.h"
+
+namespace beachdb::cluster::raft_log_test {
+namespace {
+
+using ::testing::HasSubstr;
+
+// An environment whose clock moves only when it is told to sleep.
+class LogWorld final : public EnvironmentOver<FaultFileSystem>, public Clock {
+ public:
+  explicit LogWorld(SimDisk& disk) : EnvironmentOver(SystemEnvironment(), disk) {}
+  Clock& clock() override { return *this; }
+  std::uint64_t Seed() override { return 0x5eed; }
+  std::uint64_t MonotonicNanos() override { return nanos_; }
+  std::uint64_t WallMicros() override { return 0; }
+  void SleepNanos(std::uint64_t nanos) override { nanos_ += nanos; }
+
+ private:
+  std::uint64_t nanos_ = 0;
+};
+
+class RaftLogTest : public ::testing::Test {
+ protected:
+  static constexpr std::size_t kFileBytes = 4096;
+  static constexpr std::size_t kPayload = 968;  // A record has 1024 bytes, so a file holds three.
+
+  void SetUp() override { ASSERT_EQ(Reopen(), "ok"); }
+
+  static std::string Path(std::uint64_t number) { return RaftFilePath("/node/raft", number); }
+  static LogEntry Make(std::uint64_t index, std::uint64_t term, std::size_t size = kPayload) {
+    return {index, term, EntryKind::kData,
+            std::make_shared<const std::string>(size, static_cast<char>('a' + index + term))};
+  }
+
+  std::string Reopen(GroupId group = {7, 1}) {
+    log_.reset();
+    auto log = RaftLog::Open(world_, "/node/raft", group, options_);
+    if (!log.ok()) return log.error().ToString();
+    log_ = *std::move(log);
+    return "ok";
+  }
+  // Closes the log without any further write.
+  void Crash() {
+    faults_.Freeze();
+    log_.reset();
+    faults_.Heal();
+  }
+  void Write(std::uint64_t first, std::uint64_t last, std::uint64_t term = 1) {
+    for (std::uint64_t index = first; index <= last; ++index) log_->Append(Make(index, term), 0);
+    ASSERT_EQ(log_->Sync().ToString(), "ok");
+  }
+  void Flip(const std::string& path, std::size_t offset) {
+    std::string bytes = disk_.Contents(path);
+    bytes.at(offset) ^= 0x10;
+    disk_.SetContents(path, bytes);
+  }
+  std::size_t FileCount() { return disk_.List("/node/raft")->size(); }
+  void ExpectRefusal(const std::string& text) {
+    const std::string error = Reopen();
+    EXPECT_THAT(error, HasSubstr(text));
+    EXPECT_THAT(error, HasSubstr("`beach cluster rejoin /node`"));
+  }
+
+  SimDisk disk_;
+  LogWorld world_{disk_};
+  FaultFileSystem& faults_ = world_.files();
+  RaftLogOptions options_{.file_bytes = kFileBytes, .cache_bytes = 2500, .piece_bytes = 8192};
+  std::unique_ptr<RaftLog> log_;
+};
+
+TEST_F(RaftLogTest, ACommitIsOneWriteAndOneSync) {
+  faults_.StartRecording();
+  ASSERT_TRUE(log_->Reserve(2, 2 * kPayload).ok());
+  Write(1, 2);
+  ASSERT_TRUE(log_->Sync().ok());
+  const std::vector<FileCall> calls = faults_.StopRecording();
+  ASSERT_EQ(calls.size(), 2u);
+  EXPECT_EQ(calls[0].ToString(), "write 000001.raft 128+2048");
+  EXPECT_EQ(calls[1].op, FileOp::kSync);
+}
+
+TEST_F(RaftLogTest, TheCacheSharesTheNewestPayloadsAndReleasesTheOthers) {
+  const LogEntry entry = Make(1, 1);
+  log_->Append(entry, 9);
+  EXPECT_EQ(log_->commit(), 1u);
+  Write(2, 2);
+  EXPECT_EQ(log_->Read(1)->payload, entry.payload);
+  Write(3, 3);
+  EXPECT_EQ(entry.payload.use_count(), 1);
+  EXPECT_EQ(*log_->Read(1)->payload, *entry.payload);
+}
+
+TEST_F(RaftLogTest, AnEntryLargerThanAFileIsWrittenInPieces) {
+  const LogEntry entry = Make(1, 1, 200'000);
+  log_->Append(entry, 0);
+  const std::uint64_t syncs = faults_.Count(FileOp::kSync);
+  std::uint64_t pauses = 0;
+  ASSERT_TRUE(log_->Sync([&] { ++pauses; }).ok());
+  EXPECT_GE(pauses, 24u);
+  EXPECT_GE(faults_.Count(FileOp::kSync) - syncs, 25u);
+  Write(2, 2);
+  ASSERT_EQ(Reopen(), "ok");
+  EXPECT_TRUE(*log_->Read(1)->payload == *entry.payload);
+  ASSERT_TRUE(log_->DropThrough(1).ok());
+  EXPECT_EQ(log_->base(), (LogPosition{1, 1}));
+}
+
+TEST_F(RaftLogTest, AReplacementAcrossFilesSurvivesTheDropOfTheOlderFile) {
+  Write(1, 1, 1);
+  Write(2, 4, 2);
+  log_->Append(Make(2, 3), 0);
+  ASSERT_TRUE(log_->DropThrough(3).ok());
+  EXPECT_EQ(log_->base().index, 0u) << "the replacement is not durable yet";
+  ASSERT_TRUE(log_->Sync().ok());
+  ASSERT_TRUE(log_->DropThrough(1).ok());
+  ASSERT_FALSE(disk_.Has(Path(1)));
+  ASSERT_EQ(Reopen(), "ok");
+  EXPECT_EQ(log_->base(), (LogPosition{1, 1}));
+  EXPECT_EQ(log_->TermAt(2), 3u);
+  EXPECT_EQ(log_->TermAt(3), std::nullopt);
+}
+
+TEST_F(RaftLogTest, ARecordAfterATornOneStaysLostWhenTheSameEntryIsWrittenAgain) {
+  Write(1, 2);
+  Crash();
+  const std::string first_life = disk_.Contents(Path(1));
+  Flip(Path(1), 500);
+  ASSERT_EQ(Reopen(), "ok");
+  ASSERT_EQ(log_->last_index(), 0u);
+  Write(1, 1);
+  Crash();
+  ASSERT_EQ(disk_.Contents(Path(1)).substr(1152), first_life.substr(1152));
+  ASSERT_EQ(Reopen(), "ok");
+  EXPECT_EQ(log_->last_index(), 1u);
+}
+
+TEST_F(RaftLogTest, NoFlippedByteIsReturnedAsData) {
+  options_.cache_bytes = 0;
+  ASSERT_EQ(Reopen(), "ok");
+  for (std::uint64_t index = 1; index <= 2; ++index) log_->Append(Make(index, 1, 8), 0);
+  ASSERT_TRUE(log_->Sync().ok());
+  log_.reset();
+  const std::string good = disk_.Contents(Path(1));
+  for (std::size_t offset = 0; offset < 256; ++offset) {
+    SCOPED_TRACE(offset);
+    ASSERT_EQ(Reopen(), "ok");
+    Flip(Path(1), offset);
+    const Result<LogEntry> read = log_->Read(offset < 192 ? 1 : 2);
+    ASSERT_FALSE(read.ok());
+    EXPECT_EQ(read.error().code(), Code::kCorruption);
+    ExpectRefusal(fmt::format("000001.raft at offset {}:", offset < 128 ? 0 : offset / 64 * 64));
+    disk_.SetContents(Path(1), good);
+  }
+}
+
+TEST_F(RaftLogTest, ALaterWriteOrFileProvesThatADamagedRecordWasSynced) {
+  Write(1, 4);
+  Write(5, 5);
+  Crash();
+  Flip(Path(2), 500);
+  ExpectRefusal("000002.raft at offset 128: the record after entry 3 is damaged");
+  Flip(Path(1), 2500);
+  ExpectRefusal("000001.raft at offset 2176: the record after entry 2 is damaged");
+}
+
+TEST_F(RaftLogTest, AMissingOrShortenedFileIsReported) {
+  Write(1, 9);
+  log_.reset();
+  for (const std::uint64_t number : {2u, 3u}) {
+    ASSERT_TRUE(disk_.Rename(Path(number), "/node/raft/aside").ok());
+    ExpectRefusal(Path(number) + " at offset 0: the file is missing");
+    ASSERT_TRUE(disk_.Rename("/node/raft/aside", Path(number)).ok());
+  }
+  disk_.SetContents(Path(3), disk_.Contents(Path(3)).substr(0, 1152));
+  ExpectRefusal("000003.raft at offset 1152: the file is cut short");
+}
+
+TEST_F(RaftLogTest, AForeignOrNewerFileIsRefused) {
+  EXPECT_THAT(Reopen({8, 1}), HasSubstr("belongs to cluster 0000000000000007, group 1, but"));
+  EXPECT_THAT(Reopen({7, 2}), HasSubstr("cluster 0000000000000007, group 2"));
+  std::string bytes = disk_.Contents(Path(1));
+  StoreFixed32(&bytes[8], 2);
+  StoreFixed32(&bytes[60], crc32c::Value(bytes.substr(0, 60)));
+  disk_.SetContents(Path(1), bytes);
+  ExpectRefusal("000001.raft at offset 0: file header: format version 2");
+}
+
+TEST_F(RaftLogTest, AFullDiskRefusesAReservationAndHonorsAnEarlierOne) {
+  ASSERT_TRUE(log_->Reserve(20, 20 * kPayload).ok());
+  faults_.LimitSpace(0);
+  EXPECT_EQ(log_->Reserve(40, 40 * kPayload).error().code(), Code::kNoSpace);
+  for (std::uint64_t index = 1; index <= 20; ++index) Write(index, index);
+  EXPECT_EQ(log_->Reserve(9, 9 * kPayload).error().code(), Code::kNoSpace);
+  EXPECT_EQ(log_->PrepareSpace().error().code(), Code::kNoSpace);
+  EXPECT_EQ(FileCount(), 2u);
+  ASSERT_EQ(Reopen(), "ok");
+  EXPECT_EQ(log_->last_index(), 20u);
+  ASSERT_TRUE(log_->DropThrough(20).ok());
+  ASSERT_TRUE(log_->Reserve(3, 3 * kPayload).ok()) << "the dropped file is reused";
+  Write(21, 23);
+}
+
+TEST_F(RaftLogTest, ABusyLogRecyclesItsFilesAndAnIdleLogKeepsTwo) {
+  Write(1, 12);
+  ASSERT_TRUE(log_->PrepareSpace().ok());
+  ASSERT_TRUE(log_->DropThrough(12).ok());
+  ASSERT_TRUE(log_->PrepareSpace().ok());
+  const std::uint64_t allocations = faults_.Count(FileOp::kAllocate);
+  Write(13, 22);
+  EXPECT_EQ(faults_.Count(FileOp::kAllocate), allocations);
+  ASSERT_TRUE(log_->DropThrough(22).ok());
+  world_.SleepNanos(11'000'000'000);
+  ASSERT_TRUE(log_->PrepareSpace().ok());
+  EXPECT_EQ(FileCount(), 2u);
+  Crash();
+  ASSERT_EQ(Reopen(), "ok");
+  EXPECT_EQ(log_->last_index(), 22u) << "the old records of a recycled file are ignored";
+  Write(23, 40);
+  ASSERT_TRUE(log_->DropThrough(40).ok());
+  EXPECT_EQ(FileCount(), 2u) << "without PrepareSpace, the log deletes the files itself";
+}
+
+}  // namespace
+}  // namespace beachdb::cluster::raft_log_test
