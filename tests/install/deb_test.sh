@@ -31,7 +31,7 @@ check "libbeachdb-dev: files" \
   "$(files libbeachdb-dev)"
 # shellcheck disable=SC2046
 check "beachdb-tools: files" \
-  "$(expected usr/bin/{beach,wal_dump,manifest_dump} usr/share/man/man1/{beach,wal_dump,manifest_dump}.1.gz \
+  "$(expected usr/bin/{beach,{wal,manifest,raft}_dump} usr/share/man/man1/{beach,{wal,manifest,raft}_dump}.1.gz \
     usr/share/{bash-completion/completions/beach,zsh/vendor-completions/_beach,fish/vendor_completions.d/beach.fish} \
     $(documents beachdb-tools))" \
   "$(files beachdb-tools)"

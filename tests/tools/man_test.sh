@@ -7,7 +7,7 @@ trap 'rm -rf "$work"' EXIT
 failures=0
 fail() { echo "FAILED: $*"; failures=$((failures + 1)); }
 
-for program in beach wal_dump sst_dump manifest_dump beachd; do
+for program in beach wal_dump sst_dump manifest_dump raft_dump beachd; do
   page=$work/$program.1
   "$bin/$program" --man > "$page"
   "$bin/$program" --man | cmp - "$page" || fail "$program --man differs from run to run"

@@ -16,8 +16,8 @@ class AppliedStateTest : public ::testing::Test {
  protected:
   static LogEntry Put(std::uint64_t index, std::uint64_t time_ms, std::string_view value) {
     return {index, 2, EntryKind::kData,
-            EncodeEntry({.time_ms = time_ms,
-                         .batch = BatchBuilder().Put("key", value).batch().bytes()})};
+            EncodeEntry(
+                {.time_ms = time_ms, .batch = BatchBuilder().Put("key", value).batch().bytes()})};
   }
   void ExpectStored(LogPosition position, std::uint64_t time_ms, const Membership& members) {
     for (const AppliedState& state : {state_, *ReadAppliedState(db_)}) {

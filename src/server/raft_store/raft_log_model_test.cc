@@ -60,8 +60,8 @@ struct Store {
     if (base.index < model.base_min || base.index > model.base_max ||
         log->last_index() != model.last() || log->commit() != model.commit ||
         votes->vote() != model.vote ||
-        base.term != (base.index == model.start.index ? model.start.term
-                                                      : model.At(base.index).term)) {
+        base.term !=
+            (base.index == model.start.index ? model.start.term : model.At(base.index).term)) {
       return false;
     }
     const std::vector<EntryOutline> outline = log->Outline();

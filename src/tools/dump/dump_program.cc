@@ -27,12 +27,17 @@ constexpr const char* kExitCodes =
 constexpr std::size_t kTextLimit = 64;
 constexpr std::size_t kJsonLimit = 64u << 10;
 
-// Fails unless `path` is a regular file. A dump cannot read a pipe, which is not seekable, or a
-// device, whose data may never end.
-Status CheckIsFile(const std::string& path) {
+// Fails unless `path` is a regular file or a directory, as `input` requires. A dump cannot read a
+// pipe, which is not seekable, or a device, whose data may never end.
+Status CheckDumpInput(const std::string& path, DumpRequest::Input input) {
   struct stat info {};
   if (::stat(path.c_str(), &info) != 0) {
     return Error(Code::kInvalidArgument, fmt::format("{}: {}", path, std::strerror(errno)));
+  }
+  if (input == DumpRequest::Input::kDirectories) {
+    if (S_ISDIR(info.st_mode)) return {};
+    return Error(Code::kInvalidArgument,
+                 fmt::format("{}: expected a directory, found a file", path));
   }
   if (S_ISREG(info.st_mode)) return {};
   return Error(Code::kInvalidArgument,
@@ -64,7 +69,7 @@ std::string Print(const DumpRequest& request, const DumpLine& line) {
 // Prints the dump of one file. Returns an error if the file is unreadable or corrupt.
 Status DumpFile(const DumpFunction& dump, const DumpRequest& request, const std::string& file,
                 Console& console) {
-  RETURN_IF_ERROR(CheckIsFile(file));
+  RETURN_IF_ERROR(CheckDumpInput(file, request.input));
   const auto problems = dump(PosixFileSystem(), file, [&](const DumpLine& line) {
     console.WriteLine(Print(request, line));
   });
@@ -78,7 +83,11 @@ Status DumpFile(const DumpFunction& dump, const DumpRequest& request, const std:
 }  // namespace
 
 void DumpRequest::Declare(CLI::App& app) {
-  app.add_option("FILE", files, "one or more files")->required();
+  if (input == Input::kFiles) {
+    app.add_option("FILE", files, "one or more files")->required();
+  } else {
+    app.add_option("DIR", files, "one or more directories")->required();
+  }
   AddNumber(app, "--limit", 0,
             fmt::format("bytes to show of each key or value; default: {}, or {} with --json",
                         kTextLimit, kJsonLimit),
@@ -102,6 +111,7 @@ ExitCode DumpFiles(const std::string& program, const DumpFunction& dump, const D
 
 int RunDumpProgram(const DumpProgram& program, int argc, char** argv, const char* version) {
   DumpRequest request;
+  request.input = program.input;
   CLI::App app(program.about, program.name);
   app.footer(program.examples + kExitCodes);
   app.set_version_flag("--version", program.name + " " + version);

@@ -1,8 +1,8 @@
-// The code that wal_dump, sst_dump, manifest_dump and `beach dump` share. It parses the common
+// The code that the dump programs and `beach dump` share. It parses the common
 // arguments, prints each file, and computes the exit code.
 //
 // Each program takes one or more files, --json for one JSON object per line, and --limit for the
-// number of bytes to show of a key or value. The three stand-alone programs also accept long
+// number of bytes to show of a key or value. The stand-alone programs also accept long
 // options with a single dash.
 #pragma once
 
@@ -31,12 +31,15 @@ using DumpFunction = std::function<Result<std::uint64_t>(FileSystem& fs, const s
 
 // The arguments that all dump programs have.
 struct DumpRequest {
+  enum class Input : std::uint8_t { kFiles, kDirectories };
+
+  Input input = Input::kFiles;
   std::vector<std::string> files;
   bool json = false;
   // The maximum number of bytes to show of each key or value, or nullopt to use the default.
   std::optional<std::uint64_t> limit;
 
-  // Adds the argument FILE and the option --limit.
+  // Adds the argument FILE or DIR, and the option --limit.
   void Declare(CLI::App& app);
 };
 
@@ -48,6 +51,7 @@ struct DumpProgram {
   // Adds the options that only this program has.
   std::function<void(CLI::App& app)> declare;
   DumpFunction dump;
+  DumpRequest::Input input = DumpRequest::Input::kFiles;
 };
 
 // Dumps each file in turn. Error messages start with the name `program`. Each file gives an exit
@@ -59,9 +63,10 @@ ExitCode DumpFiles(const std::string& program, const DumpFunction& dump, const D
 // Parses the command line and calls DumpFiles. Returns kExitUsage for an invalid command line.
 int RunDumpProgram(const DumpProgram& program, int argc, char** argv, const char* version);
 
-// The entry points of wal_dump, manifest_dump and sst_dump. They are defined in dump_programs.cc.
+// The entry points of the dump programs. They are defined in dump_programs.cc.
 int RunWalDump(int argc, char** argv, const char* version);
 int RunManifestDump(int argc, char** argv, const char* version);
+int RunRaftDump(int argc, char** argv, const char* version);
 int RunSstDump(int argc, char** argv, const char* version);
 
 }  // namespace beachdb::tools

@@ -1,4 +1,4 @@
-// Defines wal_dump, manifest_dump and sst_dump, which each print one kind of file.
+// Defines wal_dump, manifest_dump, raft_dump and sst_dump, which each print one kind of file.
 #include <cstdint>
 #include <string>
 
@@ -9,6 +9,7 @@
 #include "sstable/table_dump.h"
 #include "tools/cli/option_value.h"
 #include "tools/dump/dump_program.h"
+#include "tools/dump/raft_dump.h"
 #include "wal/log_dump.h"
 
 namespace beachdb::tools {
@@ -65,6 +66,26 @@ int RunManifestDump(int argc, char** argv, const char* version) {
             if (!at_option->empty()) options.at = at;
             return DumpManifest(fs, path, options, out);
           }};
+  return RunDumpProgram(program, argc, argv, version);
+}
+
+int RunRaftDump(int argc, char** argv, const char* version) {
+  const DumpProgram program = {
+      .name = "raft_dump",
+      .what = "print the Raft log and the vote of a BeachDB cluster member",
+      .about =
+          "Prints the vote, the log files and the contents of each entry. DIR is the data "
+          "directory "
+          "of a stopped member, or its folder raft. Nothing is changed. If the log is corrupt, the "
+          "dump shows the readable parts and why the node cannot use it.",
+      .examples =
+          "Examples:\n"
+          "  raft_dump node1\n"
+          "  raft_dump node1/raft | tail\n"
+          "  raft_dump -json node1 > entries.jsonl",
+      .declare = [](CLI::App&) {},
+      .dump = DumpRaftDirectory,
+      .input = DumpRequest::Input::kDirectories};
   return RunDumpProgram(program, argc, argv, version);
 }
 

@@ -1,0 +1,219 @@
+#include "tools/dump/raft_dump.h"
+
+#include <cstddef>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "cluster/ids.h"
+#include "kv/batch_format.h"
+#include "kv/expiry.h"
+#include "raft_store/entry.h"
+#include "raft_store/log_file_reader.h"
+#include "raft_store/log_replay.h"
+#include "raft_store/member_directory.h"
+#include "raft_store/raft_files.h"
+#include "raft_store/vote_file.h"
+
+namespace beachdb::tools {
+namespace {
+
+class RaftDumper {
+ public:
+  RaftDumper(FileSystem& fs, std::string directory, const DumpSink& out)
+      : fs_(fs), directory_(std::move(directory)), out_(out) {}
+
+  Result<std::uint64_t> Run() {
+    ASSIGN_OR_RETURN(const auto numbers, cluster::ListRaftFiles(fs_, directory_));
+    ASSIGN_OR_RETURN(const bool has_vote, fs_.Exists(cluster::VoteFilePath(directory_)));
+    if (numbers.empty() && !has_vote) {
+      return Error(Code::kInvalidArgument,
+                   directory_ + ": no Raft log; name the data directory of a cluster member");
+    }
+    Report(DumpVote());
+    for (const std::uint64_t number : numbers)
+      Report(DumpLogFile(cluster::RaftFilePath(directory_, number)));
+    Report(DumpOutcome());
+    out_(DumpLine("total").Number("records", records_).Number("problems", problems_));
+    return problems_;
+  }
+
+ private:
+  void Report(const Status& status) {
+    if (status.ok() || status.error().message() == last_problem_) return;
+    last_problem_ = status.error().message();
+    ++problems_;
+    out_(DumpLine("problem").Words("message", last_problem_));
+  }
+
+  Status DumpVote() {
+    const std::string path = cluster::VoteFilePath(directory_);
+    ASSIGN_OR_RETURN(const cluster::VoteCopies found, cluster::ReadVoteCopies(fs_, path));
+    group_ = found.group;
+    const Result<cluster::VoteCopies::Copy> newest = found.Newest(path);
+    for (std::size_t i = 0; i < found.copies.size(); ++i) {
+      DumpLine line("vote");
+      line.Number("offset", cluster::VoteCopies::OffsetOf(i));
+      if (const auto& copy = found.copies[i]) {
+        line.Text("state", newest.ok() && *newest == *copy ? "current" : "other")
+            .Number("sequence", copy->sequence)
+            .Number("term", copy->vote.term)
+            .Text("node", cluster::IdText(copy->vote.node));
+      } else {
+        line.Text("state", "invalid");
+      }
+      out_(line);
+    }
+    return newest.ok() ? OkStatus() : newest.error();
+  }
+
+  Status DumpLogFile(const std::string& path) {
+    ASSIGN_OR_RETURN(const std::uint64_t size, fs_.FileSize(path));
+    DumpReport(out_, path).TellFile(size);
+    ASSIGN_OR_RETURN(auto reader, cluster::LogFileReader::Open(fs_, path));
+    const cluster::RaftFileHeader& header = reader.header();
+    if (!group_) group_ = header.group;
+    out_(DumpLine("header")
+             .Text("cluster", cluster::IdText(header.group.cluster))
+             .Number("group", header.group.group)
+             .Number("number", header.number)
+             .Number("first", header.first ? 1 : 0)
+             .Number("base_index", header.base.index)
+             .Number("base_term", header.base.term)
+             .Number("commit", header.commit));
+    std::uint32_t checksum = header.checksum;
+    for (std::uint64_t end = cluster::kRaftFileHeaderSize;;) {
+      ASSIGN_OR_RETURN(const std::optional<std::uint64_t> offset, reader.FindRecord(end));
+      if (!offset) return OkStatus();
+      if (*offset > end)
+        out_(DumpLine("invalid").Number("offset", end).Number("bytes", *offset - end));
+      ASSIGN_OR_RETURN(const auto record, reader.RecordAt(*offset));
+      if (!record) return Error(Code::kBusy, path + " changed while it was read; stop the node");
+      RETURN_IF_ERROR(DumpRecord(reader, *offset, *record, checksum));
+      checksum = record->checksum;
+      end = *offset + cluster::RaftRecordSize(record->length);
+    }
+  }
+
+  Status DumpRecord(cluster::LogFileReader& reader, std::uint64_t offset,
+                    const cluster::RaftRecord& record, std::uint32_t previous) {
+    if (record.is_mark()) {
+      const bool continued = record.type == cluster::RaftRecordType::kContinuedMark;
+      out_(DumpLine("mark")
+               .Number("offset", offset)
+               .Text("type", continued ? "continued" : "synced"));
+      return OkStatus();
+    }
+    ++records_;
+    std::string payload;
+    ASSIGN_OR_RETURN(const bool valid, reader.Verify(offset, record, previous, &payload));
+    const bool members = record.kind() == cluster::EntryKind::kMembers;
+    out_(DumpLine("entry")
+             .Number("offset", offset)
+             .Number("index", record.index)
+             .Number("term", record.term)
+             .Number("commit", record.commit)
+             .Text("kind", members ? "members" : "data")
+             .Number("bytes", record.length)
+             .Text("checksum", valid ? "ok" : "mismatch"));
+    if (valid) {
+      Report((members ? DumpMembers(payload) : DumpData(payload))
+                 .WithContext(fmt::format("{} at offset {}: ", reader.path(), offset)));
+    }
+    return OkStatus();
+  }
+
+  Status DumpMembers(std::string_view payload) {
+    ASSIGN_OR_RETURN(const cluster::Membership members, cluster::DecodeMembers(payload));
+    for (const cluster::Member& member : members.members) {
+      out_(DumpLine::PartOf("member")
+               .Text("id", cluster::IdText(member.id))
+               .Text("role", member.voter ? "voter" : "learner")
+               .Bytes("peer", member.addresses.peer)
+               .Bytes("client", member.addresses.client)
+               .Bytes("sentinel", member.addresses.sentinel));
+    }
+    return OkStatus();
+  }
+
+  Status DumpData(std::string_view payload) {
+    if (payload.empty()) return OkStatus();
+    ASSIGN_OR_RETURN(const cluster::Entry entry, cluster::DecodeEntry(payload));
+    out_(DumpLine::PartOf("data").Number("time_ms", entry.time_ms).Number("number", entry.number));
+    for (const cluster::ForwardResult& forward : entry.forwards) {
+      DumpLine line = DumpLine::PartOf("forward");
+      line.Text("process", cluster::IdText(forward.id.process))
+          .Number("sequence", forward.id.sequence)
+          .Number("commands", forward.commands);
+      if (forward.replies) line.Bytes("replies", *forward.replies);
+      if (forward.selected) {
+        line.Number("select_command", forward.selected->command)
+            .Number("database", forward.selected->database);
+      }
+      out_(line);
+    }
+    for (const cluster::Entry::Message& message : entry.messages)
+      out_(DumpLine::PartOf("publish")
+               .Bytes("channel", message.channel)
+               .Bytes("text", message.text));
+    if (const auto& range = entry.compare)
+      out_(DumpLine::PartOf("compare").Bytes("from", range->from).Bytes("to", range->to));
+    return entry.batch.empty() ? OkStatus() : DumpBatch(entry.batch);
+  }
+
+  Status DumpBatch(std::string_view batch) {
+    RETURN_IF_ERROR(ValidateBatch(batch));
+    BatchReader reader(batch);
+    for (BatchOp op; reader.Next(op);) {
+      DumpLine line = DumpLine::PartOf(KindName(op.kind));
+      line.Bytes("key", op.key);
+      if (op.kind == Kind::kPutExpiring || op.kind == Kind::kPutExpiringMs) {
+        line.Number(ExpiryName(op.kind), ExpiresAt(op.value))
+            .Bytes("value", ValueBehindExpiry(op.value));
+      } else if (op.kind != Kind::kDelete) {
+        line.Bytes(op.kind == Kind::kDeleteRange ? "end" : "value", op.value);
+      }
+      out_(line);
+    }
+    return OkStatus();
+  }
+
+  // Prints what the node would recover, by the rules that the node itself applies.
+  Status DumpOutcome() {
+    if (!group_) return OkStatus();  // No header is readable, which has been reported.
+    ASSIGN_OR_RETURN(const auto log, cluster::ReplayRaftLog(fs_, directory_, *group_));
+    if (log.outline.files().empty()) return OkStatus();
+    out_(DumpLine("log")
+             .Number("base_index", log.outline.base().index)
+             .Number("base_term", log.outline.base().term)
+             .Number("last_index", log.outline.last().index)
+             .Number("last_term", log.outline.last().term)
+             .Number("commit", log.outline.commit()));
+    return OkStatus();
+  }
+
+  FileSystem& fs_;
+  const std::string directory_;
+  const DumpSink& out_;
+  std::optional<cluster::GroupId> group_;
+  std::uint64_t records_ = 0;
+  std::uint64_t problems_ = 0;
+  std::string last_problem_;
+};
+
+}  // namespace
+
+Result<std::uint64_t> DumpRaftDirectory(FileSystem& fs, const std::string& path,
+                                        const DumpSink& out) {
+  std::string directory = path;
+  while (directory.size() > 1 && directory.ends_with('/')) directory.pop_back();
+  ASSIGN_OR_RETURN(const bool is_data_directory, fs.Exists(cluster::RaftDirectory(directory)));
+  return RaftDumper(fs, is_data_directory ? cluster::RaftDirectory(directory) : directory, out)
+      .Run();
+}
+
+}  // namespace beachdb::tools
