@@ -40,12 +40,14 @@ struct NodeReport {
   // The progress of the snapshot that the node is fetching. Both are 0 if there is none.
   std::uint64_t snapshot_bytes_done = 0;
   std::uint64_t snapshot_bytes = 0;
+  bool comparing = false;  // The node is computing a newer checksum.
   Checksum checksum;
 
   static void Fields(auto& self, auto& visit) {
     visit(self.protocol_version, self.addresses, self.wall_ms, self.term, self.leader,
           self.last_index, self.applied_index, self.config_digest, self.low_on_space, self.diverged,
-          self.stopping, self.snapshot_bytes_done, self.snapshot_bytes, self.checksum);
+          self.stopping, self.snapshot_bytes_done, self.snapshot_bytes, self.comparing,
+          self.checksum);
   }
 };
 
@@ -54,7 +56,7 @@ struct MemberStatus {
   // True for this node itself, and for a member that has sent a message within the last second.
   bool live = false;
   std::optional<NodeReport> report;  // the latest one; nullopt if none has arrived since the start
-  std::uint64_t silent_ms = 0;       // the time since the member's latest message, or since the start
+  std::uint64_t silent_ms = 0;  // the time since the member's latest message, or since the start
   std::int64_t clock_offset_ms = 0;  // how far the member's clock is ahead of the cluster's time
   std::string link_error;            // why the latest connection to the member failed, if it did
 };
@@ -92,8 +94,7 @@ struct ClusterStatus {
   std::uint64_t log_last_index = 0;
   std::uint64_t log_bytes = 0;
   std::vector<MemberStatus> members;
-  // The number of other members that have the latest committed entry on disk. Only a leader knows
-  // it exactly; another node reports what the commit itself guarantees.
+  // The number of nodes, beyond the first, that have every acknowledged write on disk.
   std::uint64_t durable_replicas = 0;
   // This node's own problems that the fields above do not show, as sentences for an operator.
   std::vector<std::string> problems;

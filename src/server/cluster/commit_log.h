@@ -1,10 +1,8 @@
-// The interface through which the server commits writes, makes reads linearizable, and gets the
-// time that it uses for TTLs. The sequencer proposes one batch of writes in each of its rounds,
-// which are called turns. Results arrive asynchronously, so that a replicated log can implement
-// this interface.
+// The interface through which a standalone server commits writes. The sequencer proposes one batch
+// of writes in each of its rounds, which are called turns. Results arrive asynchronously, so that
+// tests can delay a proposal or make it fail.
 //
-// Thread safety: only the sequencer's thread calls BeginTurn, Propose, TakeResult and NoteIdle. The
-// functions for barriers and time are thread-safe.
+// Thread safety: only the sequencer's thread calls BeginTurn, Propose, TakeResult and NoteIdle.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +12,7 @@
 
 #include "beachdb/result.h"
 #include "beachdb/write_batch.h"
+#include "cluster/log_view.h"
 
 namespace beachdb {
 
@@ -25,16 +24,11 @@ enum class ProposalOutcome : std::uint8_t {
 
 struct ProposalResult {
   ProposalOutcome outcome = ProposalOutcome::kCommitted;
-  // The log index of a committed batch, which the database records as its applied index. It is 0 if
-  // the engine's WAL serves as the log.
-  std::uint64_t index = 0;
   Status why = {};  // the cause, if the outcome is not kCommitted
 };
 
-class CommitLog {
+class CommitLog : public LogView {
  public:
-  virtual ~CommitLog() = default;
-
   // Registers a callback that is called, on any thread, when a proposal has a result or a barrier
   // has passed.
   virtual void OnProgress(std::function<void()> wake) = 0;
@@ -53,18 +47,6 @@ class CommitLog {
   virtual std::optional<ProposalResult> TakeResult() = 0;
   // Tells the log that no proposal is pending any more.
   virtual void NoteIdle() = 0;
-
-  // Requests a read barrier and returns its number. Once the barrier has passed, the database
-  // contains every write that was acknowledged before this call.
-  virtual std::uint64_t RequestBarrier() = 0;
-  virtual bool HasPassed(std::uint64_t barrier) const = 0;
-
-  // Returns the time that decides whether keys have expired, in milliseconds since 1970. This time
-  // never decreases.
-  virtual std::uint64_t NowMs() = 0;
-  // Returns how many milliseconds NowMs is ahead of the system clock because the system clock was
-  // set back. Returns 0 if the difference is less than one second.
-  virtual std::uint64_t ClockLeadMs() = 0;
 };
 
 }  // namespace beachdb

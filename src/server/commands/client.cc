@@ -258,7 +258,7 @@ Status CheckClientLabel(std::string_view text, std::string_view subject) {
 std::span<const CommandSpec> ClientCommands() {
   static constexpr CommandSpec kCommands[] = {
       {"client", -2, Route::kSession, kNoKey, RunClientCommand, "subcommand [argument ...]",
-       kInMulti},
+       kInMulti | kThisNode},
   };
   return kCommands;
 }

@@ -157,12 +157,12 @@ std::span<const CommandSpec> EngineCommands() {
       {"beach.explain", -2, kScan, kNoKey, Explain,
        "[JSON] GET key|RANGE from to [PREFIX prefix] [REV] [LIMIT count]", kReadsAllKeys},
       {"beach.history", 2, kScan, kOneKey, History, "key", kBlind},
-      {"beach.stats", -1, kScan, kNoKey, EngineStats, "[JSON]", kReadsAllKeys},
-      {"beach.files", -1, kScan, kNoKey, Files, "[name [offset size]]", kAdmin},
+      {"beach.stats", -1, kScan, kNoKey, EngineStats, "[JSON]", kReadsAllKeys | kThisNode},
+      {"beach.files", -1, kScan, kNoKey, Files, "[name [offset size]]", kAdmin | kThisNode},
       {"beach.flush", 1, kMaintenance, kNoKey, FlushMemTable, "", kAdmin},
       {"beach.compact", -1, kMaintenance, kNoKey, Compact, "[from to]", kAdmin},
-      {"beach.checkpoint", 2, kMaintenance, kNoKey, Checkpoint, "directory", kAdmin},
-      {"beach.backup", 2, kMaintenance, kNoKey, Backup, "repository", kAdmin},
+      {"beach.checkpoint", 2, kMaintenance, kNoKey, Checkpoint, "directory", kAdmin | kCopiesData},
+      {"beach.backup", 2, kMaintenance, kNoKey, Backup, "repository", kAdmin | kCopiesData},
       {"beach.verify", -1, kMaintenance, kNoKey, VerifyFiles, "[DEEP]", kAdmin},
   };
   return kCommands;

@@ -168,7 +168,7 @@ Status Info(Call& call) {
 std::span<const CommandSpec> InfoCommands() {
   using enum Route;
   static constexpr CommandSpec kCommands[] = {
-      {"info", -1, kScan, kNoKey, Info, "[section ...]", kInMulti},
+      {"info", -1, kScan, kNoKey, Info, "[section ...]", kInMulti | kThisNode},
   };
   return kCommands;
 }

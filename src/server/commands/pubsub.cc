@@ -161,7 +161,8 @@ std::span<const CommandSpec> ChannelCommands() {
       {"unsubscribe", -1, kSession, kNoKey, Unsubscribe, "[channel ...]", kSubscribed},
       {"punsubscribe", -1, kSession, kNoKey, Unsubscribe, "[pattern ...]", kSubscribed},
       {"publish", 3, kWrite, kNoKey, Publish, "channel message"},
-      {"pubsub", -2, kScan, kNoKey, Pubsub, "CHANNELS [pattern]|NUMSUB [channel ...]|NUMPAT"},
+      {"pubsub", -2, kScan, kNoKey, Pubsub, "CHANNELS [pattern]|NUMSUB [channel ...]|NUMPAT",
+       kThisNode},
   };
   return kCommands;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/random.h"
@@ -39,17 +40,24 @@ std::vector<KeyRange> ReadableParts(const User& user, const KeyRange& wanted) {
   return parts;
 }
 
+std::uint64_t NewCursor(Service& service, const std::string& key) {
+  const std::uint64_t cursor = service.cursors.Remember(key, service.CursorBytesMax());
+  if (service.cluster != nullptr) service.cluster->ShareCursor(cursor, key);
+  return cursor;
+}
+
 // Implements KEYS and SCAN. KEYS has no `count`, and replies with all matching keys. SCAN examines
 // the next `count` keys, and replies with the matching ones and a cursor.
 class MatchKeys final : public KeyScan {
  public:
-  static Status Start(Call& call, std::string_view pattern, const std::string& from,
-                      std::optional<std::int64_t> count) {
+  static Result<std::unique_ptr<Task>> New(Call& call, std::string_view pattern,
+                                           const std::string& from,
+                                           std::optional<std::int64_t> count) {
     if (pattern.size() > kPatternMax)
       return InvalidArgument("the pattern is too long: the limit is 4096 bytes");
     KeyRange range = KeyRange::OfPrefix(protocol::GlobPrefix(pattern));
     range.NarrowTo({from});
-    return call.RunInSlices(std::make_unique<MatchKeys>(call, range, pattern, count));
+    return std::unique_ptr<Task>(std::make_unique<MatchKeys>(call, range, pattern, count));
   }
   MatchKeys(Call& call, const KeyRange& range, std::string_view pattern,
             std::optional<std::int64_t> count)
@@ -74,10 +82,9 @@ class MatchKeys final : public KeyScan {
   Status Finish(Call& call, std::optional<std::string_view> next) override {
     call.reply.EncloseSince(mark_, matches_);
     if (!left_) return OkStatus();
-    const std::size_t table_bytes = call.service.settings.client_memory / 64;
     const std::size_t keys_end = call.reply.mark();
     call.reply.Array(2).Bytes(
-        std::to_string(next ? call.service.cursors.Remember(std::string(*next), table_bytes) : 0));
+        std::to_string(next ? NewCursor(call.service, std::string(*next)) : 0));
     call.reply.MoveBefore(mark_, keys_end);
     return OkStatus();
   }
@@ -88,7 +95,45 @@ class MatchKeys final : public KeyScan {
   std::size_t matches_ = 0;
 };
 
-Status Keys(Call& call) { return MatchKeys::Start(call, call.args[1], "", std::nullopt); }
+Status Keys(Call& call) {
+  ASSIGN_OR_RETURN(auto task, MatchKeys::New(call, call.args[1], "", std::nullopt));
+  return call.RunInSlices(std::move(task));
+}
+
+// Looks up the cursor of a SCAN, and then runs the scan. In a cluster, the cursor may come from
+// another node and may still be on its way to this one, so the task waits briefly for it.
+class ScanFromCursor final : public Task {
+ public:
+  ScanFromCursor(Call& call, std::uint64_t cursor, std::string_view pattern, std::int64_t count)
+      : cursor_(cursor),
+        pattern_(pattern),
+        count_(count),
+        give_up_at_(call.service.cluster != nullptr
+                        ? call.service.clock.MonotonicNanos() + 500 * kMillisecond
+                        : 0) {}
+
+  Result<bool> Run(Call& call) override {
+    if (scan_ == nullptr) {
+      const auto from = cursor_ == 0 ? std::string() : call.service.cursors.Recall(cursor_);
+      if (!from && call.service.clock.MonotonicNanos() < give_up_at_) {
+        call.service.clock.SleepNanos(kMillisecond);
+        return false;
+      }
+      if (!from)
+        return InvalidArgument(
+            "invalid cursor: it is too old, or from before a restart; scan again from 0");
+      ASSIGN_OR_RETURN(scan_, MatchKeys::New(call, pattern_, *from, count_));
+    }
+    return scan_->Run(call);
+  }
+
+ private:
+  const std::uint64_t cursor_;
+  const std::string_view pattern_;
+  const std::int64_t count_;
+  const std::uint64_t give_up_at_;
+  std::unique_ptr<Task> scan_;
+};
 
 Status Scan(Call& call) {
   // As in Redis, a cursor may have a plus sign and leading zeros.
@@ -112,11 +157,7 @@ Status Scan(Call& call) {
     }
   }
   if (!strings) return Call::Replied(call.reply.Array(2).Bytes("0").Array(0));
-  const std::optional<std::string> from = cursor == 0 ? "" : call.service.cursors.Recall(cursor);
-  if (!from)
-    return InvalidArgument(
-        "invalid cursor: it is too old, or from before a restart; scan again from 0");
-  return MatchKeys::Start(call, pattern, *from, count);
+  return call.RunInSlices(std::make_unique<ScanFromCursor>(call, cursor, pattern, count));
 }
 
 // Implements DBSIZE by counting keys. It stops early and replies with an estimate in two cases:

@@ -175,8 +175,7 @@ Status Role(Call& call) {
   return Call::Replied(call.reply.Array(3).Bytes("master").Integer(0).Array(0));
 }
 
-// Accepts READONLY and READWRITE, which have no effect. Clients that are configured to read from
-// replicas send READONLY when they connect.
+// Replies to READONLY and READWRITE. The session switches its mode when it admits the command.
 Status AllowStaleReads(Call& call) { return call.ReplyOk(); }
 
 Status Function(Call& call) {
@@ -214,7 +213,7 @@ Status Shutdown(Call& call) {
 std::span<const CommandSpec> ServerCommands() {
   using enum Route;
   static constexpr CommandSpec kCommands[] = {
-      {"config", -2, kSession, kNoKey, Config, "subcommand [argument ...]", kInMulti},
+      {"config", -2, kSession, kNoKey, Config, "subcommand [argument ...]", kInMulti | kThisNode},
       {"time", 1, kRead, kNoKey, Time, ""},
       {"save", 1, kWrite, kNoKey, Save, "", kOnlyReads},
       {"bgsave", -1, kWrite, kNoKey, Save, "[SCHEDULE]", kOnlyReads},
@@ -222,8 +221,8 @@ std::span<const CommandSpec> ServerCommands() {
       {"wait", 3, kRead, kNoKey, Wait, "replicas timeout"},
       {"waitaof", 4, kWrite, kNoKey, WaitForLog, "local replicas timeout", kOnlyReads},
       {"role", 1, kRead, kNoKey, Role, ""},
-      {"readonly", 1, kRead, kNoKey, AllowStaleReads, ""},
-      {"readwrite", 1, kRead, kNoKey, AllowStaleReads, ""},
+      {"readonly", 1, kRead, kNoKey, AllowStaleReads, "", kNoFlags, Special::kReadOnly},
+      {"readwrite", 1, kRead, kNoKey, AllowStaleReads, "", kNoFlags, Special::kReadWrite},
       {"function", -2, kRead, kNoKey, Function, "subcommand [argument ...]"},
       {"shutdown", -1, kSession, kNoKey, Shutdown, "[NOSAVE|SAVE]", kAdmin},
   };

@@ -195,7 +195,7 @@ Connection::Wants Connection::Serve() {
     if (full) break;
     if (pipelines == kPipelinesPerIteration) return Wants::kAnotherIteration;
     if (session_.closing || ((pipeline_ == nullptr || pipeline_->done()) && !FillPipeline())) {
-      if (session_.closing || input_ended_) phase_ = Phase::kClosing;
+      if (session_.closing || input_ended_ || closes_when_answered_) phase_ = Phase::kClosing;
       break;
     }
     if (!Dispatch()) return Wants::kBarrier;
@@ -216,8 +216,13 @@ bool Connection::Dispatch() {
     return true;
   }
   if (loop_.stopping_since) return refuse(service::TryAgain("the server is stopping"));
-  if (pipeline.route == Route::kScan ||
-      (pipeline.route == Route::kRead && pipeline.lookups() > 0)) {
+  if (pipeline.route == Route::kWrite || pipeline.reads_latest) {
+    if (const Status available = service_.log.Available(); !available.ok()) {
+      closes_when_answered_ = true;
+      return refuse(available.error());
+    }
+  }
+  if (pipeline.route != Route::kWrite && pipeline.reads_latest) {
     if (!loop_.barrier && !barrier_) loop_.barrier = service_.log.RequestBarrier();
     if (!barrier_) barrier_ = {*loop_.barrier, Later(loop_.now, pipeline.timeout)};
     if (!service_.log.HasPassed(barrier_->number)) {
@@ -370,11 +375,16 @@ std::uint64_t Connection::due() const {
 }
 
 bool Connection::AnswerTimedOut() {
-  const auto answer_if_late = [this](const InFlight& submitted) {
-    if (submitted.deadline > loop_.now) return false;
-    const Error refused = service::TryAgain("the deadline has passed");
+  const Status available = in_flight_.empty() ? OkStatus() : service_.log.Available();
+  const auto answer_if_late = [&](const InFlight& submitted) {
+    const bool hopeless = !available.ok() && submitted.pipeline->route == Route::kWrite;
+    if (submitted.deadline > loop_.now && !hopeless) return false;
+    closes_when_answered_ = closes_when_answered_ || hopeless;
+    const Error refused =
+        hopeless ? available.error() : service::TryAgain("the deadline has passed");
     const Error unknown =
-        service::UnknownOutcome("its deadline has passed while it was in progress");
+        service::UnknownOutcome(hopeless ? "this node has lost contact with the cluster's leader"
+                                         : "its deadline has passed while it was in progress");
     RefuseFrom(*submitted.pipeline, submitted.from, refused,
                submitted.pipeline->Abandon() ? refused : unknown);
     session_.NoteLate(*submitted.pipeline, submitted.from, submitted.sent, loop_.now);

@@ -41,7 +41,7 @@ namespace beachdb::server {
 struct LoopState {
   std::uint64_t now = 0;
   std::optional<std::uint64_t> stopping_since;
-  // The read barrier (see CommitLog::RequestBarrier) that all reads of this iteration share.
+  // The read barrier (see LogView::RequestBarrier) that all reads of this iteration share.
   std::optional<std::uint64_t> barrier;
   std::size_t answered = 0;  // the number of pipelines that the reactor ran itself
   std::vector<service::PipelineRef> outgoing;
@@ -137,6 +137,8 @@ class Connection {
   bool input_ended_ = false;  // true if the client will send nothing more
   bool peer_lost_ = false;
   bool paused_ = false;
+  // True if this node of a cluster cannot serve the client, which should try another one.
+  bool closes_when_answered_ = false;
   net::Interest interest_;
 
   std::string in_;

@@ -118,6 +118,7 @@ class HttpReader {
     }
     for (const std::uint64_t barrier = service_.log.RequestBarrier();
          !service_.log.HasPassed(barrier);) {
+      RETURN_IF_ERROR(service_.log.Available());
       RETURN_IF_ERROR(service::CheckDeadline(service_, deadline_));
       service_.clock.SleepNanos(service::kMillisecond);
     }
@@ -168,7 +169,8 @@ std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
   if (!IsPublicPath(path)) return std::nullopt;
   if (path == "/") return HttpResponse{200, kIndex, kPlainText};
   if (path == "/health") return HttpResponse{200, "alive\n", kPlainText};
-  if (service.health.ready()) return HttpResponse{200, "ready\n", kPlainText};
+  if (service.health.ready() && service.log.ready())
+    return HttpResponse{200, "ready\n", kPlainText};
   return HttpResponse{503, "not ready: /status says why\n", kPlainText};
 }
 

@@ -176,7 +176,8 @@ void Reactor::ServeAndFlush() {
     if (wants != Connection::Wants::kNothing) for_next_iteration_.push_back(connection->id());
     has_work_ = has_work_ || wants == Connection::Wants::kAnotherIteration;
   }
-  gathering_.HoldOrRelease(loop_, scheduled_.size());
+  // A cluster batches the writes that arrive while earlier ones are replicated.
+  if (service_.cluster == nullptr) gathering_.HoldOrRelease(loop_, scheduled_.size());
   if (!loop_.outgoing.empty()) submit_(loop_.outgoing);
   for (Connection* connection : scheduled_) {
     connection->scheduled = false;

@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "commands/table.h"
 #include "service/relaxed.h"
+#include "service/sequencer.h"
 
 namespace beachdb::server {
 
@@ -98,7 +99,8 @@ Status Server::StartWorkers() {
   RETURN_IF_ERROR(WorkersFor(kScan).StartPool("beachd-walk", (readers + 1) / 2));
   RETURN_IF_ERROR(WorkersFor(kMaintenance).StartPool("beachd-chore", 2));
   RETURN_IF_ERROR(WorkersFor(kPassword).StartPool("beachd-password", 1));
-  return WorkersFor(kWrite).StartSequencer();
+  return WorkersFor(kWrite).StartSequencer(std::bind_front(
+      &service::Sequencer::Step, std::make_shared<service::Sequencer>(service_, context_.log)));
 }
 
 void Server::ReplaceAccess(const Access& access) {

@@ -20,6 +20,7 @@
 #include <optional>
 #include <vector>
 
+#include "cluster/commit_log.h"
 #include "daemon/reactor.h"
 #include "daemon/workers.h"
 #include "net/network.h"

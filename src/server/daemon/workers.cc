@@ -4,7 +4,7 @@
 
 #include "base/try.h"
 #include "service/evaluator.h"
-#include "service/sequencer.h"
+#include "service/proposal.h"
 #include "service/session.h"
 
 namespace beachdb::server {
@@ -26,7 +26,10 @@ Status Workers::Start(const char* name, void (Workers::*run)(CondVar&)) {
   return OkStatus();
 }
 
-Status Workers::StartSequencer() { return Start("beachd-sequence", &Workers::RunSequencer); }
+Status Workers::StartSequencer(Step step) {
+  step_ = std::move(step);
+  return Start("beachd-sequence", &Workers::RunSequencer);
+}
 
 Status Workers::StartPool(const char* name, std::size_t threads) {
   while (threads_.size() < threads) RETURN_IF_ERROR(Start(name, &Workers::RunInPool));
@@ -80,12 +83,11 @@ bool Workers::Take(service::FairQueue& taken, std::size_t most, IfNone if_none, 
 }
 
 void Workers::RunSequencer(CondVar& wakeup) {
-  service::Sequencer sequencer(service_);
   service::FairQueue taken;
   std::vector<service::PipelineRef> answered;
   for (IfNone if_none = IfNone::kWait;
-       Take(taken, service::Sequencer::kTurnCommandsMax, if_none, wakeup);) {
-    if_none = sequencer.Step(taken, answered) ? IfNone::kReturn : IfNone::kWait;
+       Take(taken, service::Proposal::kTurnCommandsMax, if_none, wakeup);) {
+    if_none = step_(taken, answered) ? IfNone::kReturn : IfNone::kWait;
     if (!answered.empty()) complete_(answered);
   }
 }

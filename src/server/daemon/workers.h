@@ -24,12 +24,15 @@ class Workers {
   // A callback that returns pipelines to their reactors and leaves the vector empty.
   using Complete = std::function<void(std::vector<service::PipelineRef>&)>;
 
+  // One step of a sequencer (see service::Sequencer::Step).
+  using Step = std::function<bool(service::FairQueue&, std::vector<service::PipelineRef>&)>;
+
   Workers(service::Service& service, net::Network& network, Complete complete)
       : service_(service), network_(network), complete_(std::move(complete)) {}
   ~Workers();  // Waits for the pipelines that are already running.
 
   // StartSequencer and StartPool start the threads. Call exactly one of them.
-  Status StartSequencer();
+  Status StartSequencer(Step step);
   Status StartPool(const char* name, std::size_t threads);
 
   // Makes this pool hand a pipeline over to `pool` if the pipeline's next command turns out to
@@ -63,6 +66,7 @@ class Workers {
   service::Service& service_;
   net::Network& network_;
   const Complete complete_;
+  Step step_;
   service::WorkClass forwarded_class_ = service::WorkClass::kUnbounded;
   Workers* forwarded_to_ = this;
 

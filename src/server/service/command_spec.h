@@ -66,6 +66,8 @@ enum class Special : std::uint8_t {
   kExec,
   kMulti,
   kPing,
+  kReadOnly,
+  kReadWrite,
   kScanNext,  // BEACH.NEXT
   kSelect,
   kSet,
@@ -84,6 +86,11 @@ enum CommandFlag : std::uint16_t {
   kSubscribed = 64,    // The command is allowed on a RESP2 connection that has subscriptions.
   kNotQueued = 128,    // Between MULTI and EXEC, the command runs at once instead of being queued.
   kKeepsSource = 256,  // The command writes, but needs only read access to its first key.
+  // The command describes or changes the node that it is sent to. It needs no read barrier, so it
+  // works without a quorum. If it is also a kSession command, a cluster refuses it in a
+  // transaction.
+  kThisNode = 512,
+  kCopiesData = 1024,  // The command is a kMaintenance command that needs a read barrier.
 };
 
 // Describes which arguments are keys. They are the arguments at first, first + step, and so on, up
@@ -114,6 +121,12 @@ struct CommandSpec {
   bool is(Special command) const { return special == command; }
   bool has(CommandFlag flag) const { return (flags & flag) != 0; }
   bool writes() const { return route == Route::kWrite && !has(kOnlyReads); }
+  // Returns whether the command reads the database outside the sequencer, and must therefore wait
+  // for a read barrier.
+  bool NeedsBarrier() const {
+    return route == Route::kRead ? keys.first != 0
+                                 : (route == Route::kScan && !has(kThisNode)) || has(kCopiesData);
+  }
   Status CheckArity(Arguments args) const;
   // Returns the index after the last key argument, or 0 if the command has no keys.
   std::size_t KeysEnd(Arguments args) const;

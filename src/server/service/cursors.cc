@@ -4,9 +4,8 @@
 
 namespace beachdb::service {
 
-std::uint64_t ScanCursors::Remember(std::string key, std::size_t bytes_max) {
+void ScanCursors::Insert(std::uint64_t cursor, std::string key, std::size_t bytes_max) {
   constexpr std::size_t kEntryBytes = 128;
-  MutexLock lock(mu_);
   while (charge_.bytes() > bytes_max) {
     Entries& victims = used_.size() > unused_.size() ? used_ : unused_;
     charge_.Set(charge_.bytes() - victims.front().key.size() - kEntryBytes);
@@ -14,9 +13,18 @@ std::uint64_t ScanCursors::Remember(std::string key, std::size_t bytes_max) {
     victims.pop_front();
   }
   charge_.Set(charge_.bytes() + key.size() + kEntryBytes);
-  ++last_;
-  by_cursor_[last_] = unused_.insert(unused_.end(), {last_, std::move(key)});
+  by_cursor_[cursor] = unused_.insert(unused_.end(), {cursor, std::move(key)});
+}
+
+std::uint64_t ScanCursors::Remember(std::string key, std::size_t bytes_max) {
+  MutexLock lock(mu_);
+  Insert(++last_, std::move(key), bytes_max);
   return last_;
+}
+
+void ScanCursors::Adopt(std::uint64_t cursor, std::string key, std::size_t bytes_max) {
+  MutexLock lock(mu_);
+  if (!by_cursor_.contains(cursor)) Insert(cursor, std::move(key), bytes_max);
 }
 
 std::optional<std::string> ScanCursors::Recall(std::uint64_t cursor) {
@@ -52,6 +60,13 @@ bool OpenScans::Close(std::int64_t number) {
 void OpenScans::PutBack(std::int64_t number, std::unique_ptr<Scan> scan) {
   MutexLock lock(mu_);
   if (scans_.contains(number)) scans_[number] = std::move(scan);
+}
+
+void OpenScans::CloseUnlessOn(const Db* db) {
+  MutexLock lock(mu_);
+  std::erase_if(scans_, [db](const auto& entry) {
+    return entry.second != nullptr && entry.second->db.get() != db;
+  });
 }
 
 std::size_t OpenScans::CloseUnusedSince(std::uint64_t nanos) {

@@ -35,6 +35,8 @@ class ScanCursors {
   // Stores `key` and returns a new cursor for it. First evicts old cursors until the table uses at
   // most `bytes_max` bytes.
   std::uint64_t Remember(std::string key, std::size_t bytes_max) EXCLUDES(mu_);
+  // Works like Remember, for a cursor that another node of the cluster has created.
+  void Adopt(std::uint64_t cursor, std::string key, std::size_t bytes_max) EXCLUDES(mu_);
   // Returns the cursor's key and marks the cursor as used. Returns nullopt if the cursor is unknown
   // or was evicted.
   std::optional<std::string> Recall(std::uint64_t cursor) EXCLUDES(mu_);
@@ -46,6 +48,8 @@ class ScanCursors {
     bool used = false;
   };
   using Entries = std::list<Entry>;
+
+  void Insert(std::uint64_t cursor, std::string key, std::size_t bytes_max) REQUIRES(mu_);
 
   Mutex mu_;
   std::uint64_t last_ GUARDED_BY(mu_);
@@ -84,6 +88,7 @@ class OpenScans {
   // Closes the scans that were last used before the monotonic time `nanos`, and returns their
   // number.
   std::size_t CloseUnusedSince(std::uint64_t nanos) EXCLUDES(mu_);
+  void CloseUnlessOn(const Db* db) EXCLUDES(mu_);  // Closes the scans of any other database.
 
  private:
   Mutex mu_;

@@ -48,17 +48,23 @@ void Evaluator::LookUp(std::string_view key, std::size_t planned, std::uint64_t 
   const std::uint64_t loaded = db_->LookupBounded(
       held_[0],
       {.snapshot = snapshot_ ? &*snapshot_ : nullptr, .memory_only = place_.session != nullptr},
-      load_bytes_max, now_ms_);
+      load_bytes_max, place_.logged_ms != 0 ? place_.logged_ms : now_ms_);
   bytes_loaded_ += loaded;
   work_ += loaded;
+}
+
+Found Evaluator::UnlessExpired(Value value) {
+  if (value.expires_at_ms == 0 || value.expires_at_ms > now_ms_) return value;
+  saw_new_expiry_ = saw_new_expiry_ || value.expires_at_ms > place_.logged_ms;
+  return std::nullopt;
 }
 
 Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
   RETURN_IF_ERROR(Spend(kEntryWork));
   if (const Change* change = place_.writes != nullptr ? place_.writes->Find(key) : nullptr) {
-    const bool is_live = change->what == Change::What::kPut &&
-                         (change->expires_at_ms == 0 || change->expires_at_ms > now_ms_);
-    return is_live ? Found({change->value, change->expires_at_ms}) : Found();
+    return change->what == Change::What::kPut
+               ? UnlessExpired({change->value, change->expires_at_ms})
+               : Found();
   }
   const bool is_held =
       planned != kUnplanned && planned >= held_from_ && planned - held_from_ < held_[0].size();
@@ -85,7 +91,7 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
   }
   const KeyLookup& lookup = held_[0][planned - held_from_];
   if (!lookup.status.ok()) return lookup.status.error();
-  return lookup.value ? Found({lookup.value->view(), lookup.expires_at_ms}) : Found();
+  return lookup.value ? UnlessExpired({lookup.value->view(), lookup.expires_at_ms}) : Found();
 }
 
 // Checks the user's permissions for the pipeline's next command again. They were already checked

@@ -78,6 +78,9 @@ class Evaluator final : private protocol::ReplyMemory {
     // 0, a long task keeps running instead of yielding. If the pointer is null, the task yields
     // after every time slice.
     const Relaxed* waiting = nullptr;
+    // On a cluster's leader, the time of the latest log entry, which may be earlier than the time
+    // of the turn. It is 0 everywhere else. See saw_new_expiry.
+    std::uint64_t logged_ms = 0;
   };
 
   Evaluator(Service& service, Place place, std::uint64_t now_ms)
@@ -109,6 +112,9 @@ class Evaluator final : private protocol::ReplyMemory {
     return work_ >= slice_work_end_ || pipeline.timing.run - pipeline.timing.taken > kSliceNanos;
   }
   std::uint64_t work() const { return work_; }
+  // Returns whether a command has found a key that expired after Place::logged_ms. The turn must
+  // then log its time even if it wrote nothing, or a later read could find the key alive again.
+  bool saw_new_expiry() const { return saw_new_expiry_; }
 
  private:
   friend class Call;
@@ -124,6 +130,7 @@ class Evaluator final : private protocol::ReplyMemory {
     return OkStatus();
   }
   Status ExceedBudget();
+  Found UnlessExpired(Value value);
   Result<Found> Read(std::string_view key, std::size_t planned);
   void LookUp(std::string_view key, std::size_t planned, std::uint64_t load_bytes_max);
   Status CheckRights(const Pipeline& pipeline) const;
@@ -149,6 +156,7 @@ class Evaluator final : private protocol::ReplyMemory {
   std::uint64_t work_ = 0;
   std::uint64_t slice_work_end_ = kSliceWork;
   std::uint64_t bytes_loaded_ = 0;
+  bool saw_new_expiry_ = false;
 
   // The remaining fields describe the running command.
   Pipeline* pipeline_ = nullptr;

@@ -39,9 +39,13 @@ class FairQueue {
     latest_long_ = next->first;
     return std::move(long_.extract(next).mapped());
   }
+  template <typename Predicate>
+  void RemoveIf(Predicate removes) {
+    std::erase_if(short_, [&](const PipelineRef& pipeline) { return removes(*pipeline); });
+    std::erase_if(long_, [&](const auto& entry) { return removes(*entry.second); });
+  }
   void RemoveAbandoned() {
-    std::erase_if(short_, [](const PipelineRef& pipeline) { return pipeline->abandoned(); });
-    std::erase_if(long_, [](const auto& entry) { return entry.second->abandoned(); });
+    RemoveIf([](const Pipeline& pipeline) { return pipeline.abandoned(); });
   }
 
   std::deque<PipelineRef>& short_work() { return short_; }

@@ -24,7 +24,7 @@ class Health {
   // Records whether the latest write to the database succeeded.
   void NoteWrite(const Status& outcome) EXCLUDES(mu_);
   // Records how far the clock used for TTLs is ahead of the system clock (see
-  // CommitLog::ClockLeadMs).
+  // LogView::ClockLeadMs).
   void NoteClockLead(std::uint64_t lead_ms) EXCLUDES(mu_);
   void BeginStopping() { stopping_.store(true); }
 

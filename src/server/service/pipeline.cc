@@ -144,6 +144,10 @@ void Pipeline::Add(Command command, Arguments args) {
   Append(std::move(command), args, Keys::kAsSent);
 }
 
+void Pipeline::AddStored(Command command, Arguments args) {
+  Append(std::move(command), args, Keys::kAsStored);
+}
+
 void Pipeline::AddAllOf(const Pipeline& other) {
   for (const Command& command : other.commands_)
     Append(command, other.ArgsOf(command), Keys::kAsStored);
@@ -160,7 +164,7 @@ void Pipeline::Clear() {
   clear(lookups_);
   clear(replies);
   next = 0;
-  closed = rights_changed = false;
+  closed = rights_changed = reads_latest = false;
   work_class = WorkClass::kShort;
   suspension.reset();
   verified = nullptr;

@@ -78,6 +78,8 @@ class Pipeline {
   // Appends a command. Copies its arguments, and adds the prefix of the logical database to its
   // keys (see keyspace.h).
   void Add(Command command, Arguments args);
+  // Works like Add, for arguments whose keys already have their prefix.
+  void AddStored(Command command, Arguments args);
   void AddAllOf(const Pipeline& other);
   // Removes all commands and replies. Keeps the buffers for reuse, unless they are large.
   void Clear();
@@ -128,9 +130,19 @@ class Pipeline {
   Route route = Route::kRead;
   // If true, the client accepts this pipeline's reply out of order.
   bool unordered = false;
+  // True if the reads must see every acknowledged write. It is false after READONLY.
+  bool reads_latest = false;
   bool closed = false;  // If true, no more commands may be added.
   // How long the connection waits for a worker each time it submits the pipeline, in nanoseconds.
   std::uint64_t timeout = 0;
+
+  // On a cluster's leader, identifies a pipeline that another node has forwarded.
+  struct Origin {
+    std::uint64_t node = 0;
+    std::uint64_t process = 0;
+    std::uint64_t sequence = 0;
+  } origin;
+  bool is_forwarded() const { return origin.node != 0; }
 
   // The following fields hold the progress and the results of running the commands.
   std::size_t next = 0;  // the index of the first command that has no reply yet

@@ -9,16 +9,6 @@
 namespace beachdb::service {
 namespace {
 
-Options EngineOptions(const Settings& settings, Environment& environment,
-                      const Logger::Sink& sink) {
-  return {.memory_budget = settings.memory,
-          .write_buffer = settings.write_buffer,
-          .compaction_threads = static_cast<int>(settings.compaction_threads),
-          .direct_reads = settings.direct_reads != 0,
-          .log = sink,
-          .environment = &environment};
-}
-
 Status Attach(Service& service, Db& db) {
   RETURN_IF_ERROR(db.SetClockMs([&service] { return service.log.NowMs(); }));
   return db.SetEventListener([&service](const Event& event) {
@@ -28,10 +18,21 @@ Status Attach(Service& service, Db& db) {
 
 }  // namespace
 
+Options EngineOptions(const Settings& settings, Environment& environment,
+                      const Logger::Sink& sink) {
+  return {.memory_budget = settings.memory,
+          .write_buffer = settings.write_buffer,
+          .compaction_threads = static_cast<int>(settings.compaction_threads),
+          .direct_reads = settings.direct_reads != 0,
+          .log_owner = settings.cluster == kClusterOff ? LogOwner::kDatabase : LogOwner::kCaller,
+          .log = sink,
+          .environment = &environment};
+}
+
 std::string_view Version() { return BEACHDB_VERSION; }
 
 Service::Service(const CommandTable& its_commands, Settings& its_settings,
-                 Environment& its_environment, CommitLog& its_log, Host& its_host,
+                 Environment& its_environment, LogView& its_log, Host& its_host,
                  const Logger::Sink& sink)
     : commands(its_commands),
       settings(its_settings),

@@ -7,7 +7,7 @@
 
 #include "base/logger.h"
 #include "cluster/cluster_control.h"
-#include "cluster/commit_log.h"
+#include "cluster/log_view.h"
 #include "cluster/served_db.h"
 #include "io/environment.h"
 #include "service/broadcast.h"
@@ -31,6 +31,9 @@ std::string_view Version();
 // reject an older one.
 inline constexpr std::string_view kRedisVersion = "7.2.4";
 
+// Returns the options with which the server opens its database.
+Options EngineOptions(const Settings& settings, Environment& environment, const Logger::Sink& sink);
+
 struct ProcessUsage {
   std::uint64_t id = 0;
   std::uint64_t resident_bytes = 0;
@@ -52,7 +55,7 @@ class Host {
 struct Service {
   // The constructor does not open the database. Call db.Open() afterwards.
   Service(const CommandTable& its_commands, Settings& its_settings, Environment& its_environment,
-          CommitLog& its_log, Host& its_host, const Logger::Sink& sink);
+          LogView& its_log, Host& its_host, const Logger::Sink& sink);
 
   // Return the maximum number of connections on the main, HTTP and Sentinel ports. The limits
   // are chosen so that a quarter of the process's file descriptors remain for the storage engine.
@@ -65,12 +68,14 @@ struct Service {
   }
   // Returns the mode that INFO and HELLO report.
   std::string_view redis_mode() const { return in_redis_cluster_mode() ? "cluster" : "standalone"; }
+  // Returns the memory limit of the table of SCAN cursors.
+  std::uint64_t CursorBytesMax() const { return settings.client_memory / 64; }
 
   const CommandTable& commands;
   Settings& settings;
   Environment& environment;
   Clock& clock;
-  CommitLog& log;
+  LogView& log;
   Host& host;
   // The cluster that this server belongs to, or null for a standalone server. It is set before any
   // thread uses the service.

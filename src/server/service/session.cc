@@ -71,7 +71,7 @@ void Session::Reset() {
   authenticator_.LogOut();
   scans_.reset();
   if (dialect == protocol::Dialect::kResp3) dialect = protocol::Dialect::kResp2;
-  buffered = false;
+  buffered = stale_reads_ = false;
   deadline = database_ = 0;
   service_.clients.Update(id_, [](ClientInfo& info) { info.Reset(); });
   CurrentUser();
@@ -252,6 +252,9 @@ void Session::AnswerHere(const CommandSpec& spec, Arguments args, std::size_t in
 
 void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pipeline& pipeline) {
   Command command{&spec, request.id, database_, buffered || request.buffered};
+  if (spec.is(Special::kReadOnly) || spec.is(Special::kReadWrite))
+    stale_reads_ = spec.is(Special::kReadOnly);
+  pipeline.reads_latest = pipeline.reads_latest || (!stale_reads_ && spec.NeedsBarrier());
   if (spec.is(Special::kWatch)) command.watch = transaction_.CurrentWatch();
   if (!spec.is(Special::kExec)) return pipeline.Add(std::move(command), request.args);
   database_undecided_ = database_undecided_ || NextDatabase() != database_;
@@ -281,6 +284,8 @@ void Session::NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t
 }
 
 void Session::CloseUnusedScans(std::uint64_t now) {
+  if (scans_ != nullptr && service_.cluster != nullptr)
+    scans_->CloseUnlessOn(service_.db.Current().get());
   const std::uint64_t timeout = service_.settings.scan_timeout;
   if (scans_ != nullptr && now > timeout)
     service_.metrics.scans_timed_out.Add(scans_->CloseUnusedSince(now - timeout));

@@ -45,7 +45,8 @@ class Session {
   // Returns whether `message` should be delivered to this connection. The connection must still
   // have the subscription, and its user must be allowed to read the message's channel.
   bool Wants(const Subscription& subscription, const Message& message);
-  // Closes the scans that have not been used for longer than the option scan-timeout.
+  // Closes the scans that have not been used for longer than the option scan-timeout, and those
+  // on a database that a snapshot has replaced.
   void CloseUnusedScans(std::uint64_t now);
 
   // Records the name in the client's TLS certificate. If a user with that name exists, the client
@@ -105,6 +106,7 @@ class Session {
   const CommandSpec* latest_spec_ = nullptr;  // caches the latest lookup in the command table
   const std::shared_ptr<ConnectionMemory> memory_ = std::make_shared<ConnectionMemory>();
   std::uint8_t database_ = 0;
+  bool stale_reads_ = false;  // true after READONLY
   // True if it is not yet known which logical database later commands will use. This happens when
   // the current pipeline contains a transaction with a SELECT, which takes effect only if the
   // transaction commits.

@@ -37,6 +37,12 @@ Status TransactionState::Check(const CommandSpec& spec, Arguments args) const {
     return InvalidArgument(
         fmt::format("Command not allowed inside a transaction: '{}'", spec.name));
   }
+  if (service_.cluster != nullptr && spec.has(kThisNode) && spec.route == Route::kSession) {
+    return InvalidArgument(
+        fmt::format("Command not allowed inside a transaction in a cluster: '{}' concerns this "
+                    "node, but the leader runs the transaction; send it outside MULTI",
+                    spec.name));
+  }
   std::size_t bytes = queue_->commands.size();
   for (const std::string_view arg : args) bytes += arg.size();
   if (bytes <= service_.settings.max_request_size) return OkStatus();

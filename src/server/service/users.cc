@@ -8,7 +8,9 @@
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
+#include "base/crc32c.h"
 #include "base/try.h"
+#include "cluster/codec.h"
 #include "protocol/words.h"
 #include "text/encodings.h"
 
@@ -105,6 +107,10 @@ void Users::Replace(const std::vector<User>& users) {
   users_.clear();
   verified_.clear();
   for (const User& user : users) users_[user.name] = std::make_shared<User>(user);
+  std::string rights;
+  for (const auto& [name, user] : users_)
+    cluster::Encoder{rights}(name, user->reads, user->writes, user->admin);
+  digest_ = crc32c::Value(rights);
   anonymous_ =
       users.empty() ? std::make_shared<User>(User{.name = "default", .admin = true}) : nullptr;
   generation_.Add();

@@ -54,6 +54,8 @@ class Users {
   // Returns a number that increases with each call of Replace.
   std::uint64_t generation() const { return generation_; }
 
+  // Returns a hash of the names and rights of all users, for comparing the nodes of a cluster.
+  std::uint64_t digest() const { return digest_; }
   UserRef Find(std::string_view name) const EXCLUDES(mu_);
   // Returns the user of a connection that has not sent a password. That is the user named in its
   // TLS certificate, or "default" if authentication is off. Returns nullptr if the connection must
@@ -66,6 +68,7 @@ class Users {
 
  private:
   Relaxed generation_;
+  Relaxed digest_;
   mutable Mutex mu_;
   std::map<std::string, UserRef, std::less<>> users_ GUARDED_BY(mu_);
   UserRef anonymous_ GUARDED_BY(mu_);

@@ -35,6 +35,11 @@ struct Watch : std::enable_shared_from_this<Watch> {
   std::uint64_t first_expiry_ms = kForever;
   // Set, by any thread, if a WATCH command failed. EXEC then aborts.
   std::atomic<bool> broken{false};
+  // In a cluster, the keys are watched by the leader of one term, and EXEC aborts in any other.
+  // `term` is 0 until the watch is first used. `number` names the watch on the leader, and is 0
+  // until the watch is first forwarded. Only the sequencer uses these two fields.
+  std::uint64_t term = 0;
+  std::uint64_t number = 0;
   Charge charge;
   // The fields `keys` and `ended` are guarded by Watches::mu_.
   std::set<std::string, std::less<>> keys;

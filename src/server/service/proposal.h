@@ -1,0 +1,90 @@
+// The work of one turn of a sequencer: the commands that the turn has run, their writes, and their
+// replies, which are held back until the writes have committed. The sequencers of a standalone
+// server and of a cluster's leader both build their turns with this class.
+//
+// Thread safety: only the sequencer's thread uses a proposal.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "service/evaluator.h"
+#include "service/fair_queue.h"
+#include "service/pipeline.h"
+#include "service/write_set.h"
+
+namespace beachdb::service {
+
+class Proposal {
+ public:
+  static constexpr std::size_t kTurnCommandsMax = 4096;
+  // The work limit of one turn (one batch of commands). The sequencer first runs cheap commands and
+  // then expensive ones, until it reaches this limit. If expensive commands are waiting, it always
+  // runs at least one, so that they do not starve.
+  static constexpr std::uint64_t kTurnWorkMax = 2 * kSliceWork;
+
+  enum class MayWrite : std::uint8_t { kAll, kDeletions, kNothing };
+  // The commands of one pipeline that ran as part of a batch. Their indexes are [from, to).
+  struct PipelineSlice {
+    PipelineRef pipeline;
+    std::size_t from = 0;
+    std::size_t to = 0;
+    bool publishes = false;
+  };
+  // Records whether a command added writes to the batch. kUnknown means that it did, but that the
+  // writes may or may not have been applied.
+  enum class Effect : std::uint8_t { kNone, kWrote, kUnknown };
+  explicit Proposal(Service& service)
+      : writes(service.watches, service.memory), service_(service) {}
+
+  // Takes pipelines from `waiting` and runs their commands, up to the limits of one turn.
+  void Fill(Evaluator& evaluator, FairQueue& waiting);
+
+  // Runs the pipeline's next command and returns whether it wrote (see Effect). Returns nullopt if
+  // the command turned out to be expensive and was undone, so that it can run again with a larger
+  // work limit.
+  std::optional<Effect> RunNext(Evaluator& evaluator, Pipeline& pipeline, std::size_t planned);
+
+  void BuildBatch();  // Appends the writes to `batch`.
+
+  // Finishes a proposal whose batch is committed and applied. It runs the commands' side effects,
+  // delivers their pub/sub messages, and appends the pipelines to `answered`.
+  void Commit(std::vector<PipelineRef>& answered);
+
+  // Appends the pipelines to `answered`, with the replies that they have.
+  void Complete(std::vector<PipelineRef>& answered);
+
+  WriteSet writes;
+  std::vector<PipelineSlice> slices;
+  std::vector<Effect> effects;  // one for each command in `slices`, in order
+  WriteBatch batch;
+  bool sync = false;
+  bool puts = false;
+  MayWrite may_write = MayWrite::kAll;
+  Status failure;                 // why `may_write` is restricted, or why the latest attempt failed
+  bool follows_unsynced = false;  // True if the database may contain writes that are not durable.
+
+ private:
+  void RunSlice(Evaluator& evaluator, PipelineRef taken, std::size_t planned, FairQueue& waiting);
+  void Publish();
+
+  Service& service_;
+  // The pipelines that were taken from the queue for this batch but ran no command. They are kept
+  // alive because the evaluator's list of keys to prefetch points into them.
+  std::vector<PipelineRef> skipped_;
+};
+
+// Returns the error for a command that was not applied because of `cause`. A full disk and a
+// shutdown keep their own error codes, and any other cause becomes TRYAGAIN.
+Error RefusalFor(const Error& cause);
+
+// Adds the deliveries of one committed pub/sub message to `broadcast`. It creates the broadcast if
+// that is null and the message has subscribers.
+void AddDeliveries(Service& service, std::string_view channel, std::string_view text,
+                   std::shared_ptr<Broadcast>& broadcast);
+
+}  // namespace beachdb::service
