@@ -27,6 +27,22 @@
 namespace beachdb::server {
 namespace {
 
+// Returns the exit code for an error. The codes are the same as in the beach tool.
+int ExitCodeFor(const Error& error) {
+  switch (error.code()) {
+    case Code::kInvalidArgument:
+      return 2;
+    case Code::kCorruption:
+      return 3;
+    case Code::kBusy:
+      return 5;
+    case Code::kNotSupported:
+      return 6;
+    default:
+      return 4;
+  }
+}
+
 class Daemon {
  public:
   Daemon(const Invocation& invocation, const service::Settings& settings)
@@ -88,6 +104,14 @@ class Daemon {
            server_.service().memory.used();
   }
 
+  // Ends a node of a cluster that cannot go on. A graceful stop could wait for a broken disk, and
+  // is not needed, because the Raft log holds everything that the node has acknowledged.
+  [[noreturn]] void EndAtOnce(const Error& cause) {
+    logger().Log(LogLevel::kError, "this node must stop: " + cause.ToString());
+    log_writer_.Close();
+    _exit(ExitCodeFor(cause));
+  }
+
   void Notify(std::string_view state) {
     if (const Status sent = NotifySupervisor(state); !sent.ok())
       logger().Warning(sent.error().message());
@@ -138,26 +162,11 @@ class Daemon {
   LocalCommitLog log_{SystemClock()};
   Server server_{settings_,
                  {SystemEnvironment(), net::PosixNetwork(), log_,
-                  std::bind_front(&LogWriter::Log, &log_writer_), SignalStop, UsageOfProcess}};
+                  std::bind_front(&LogWriter::Log, &log_writer_), SignalStop, UsageOfProcess,
+                  std::bind_front(&Daemon::EndAtOnce, this)}};
   HttpServer http_{server_.service(), net::PosixNetwork()};
   SentinelServer sentinel_{server_.service(), net::PosixNetwork()};
 };
-
-// Returns the exit code for an error. The codes are the same as in the beach tool.
-int ExitCodeFor(const Error& error) {
-  switch (error.code()) {
-    case Code::kInvalidArgument:
-      return 2;
-    case Code::kCorruption:
-      return 3;
-    case Code::kBusy:
-      return 5;
-    case Code::kNotSupported:
-      return 6;
-    default:
-      return 4;
-  }
-}
 
 Result<int> Print(const std::string& text) {
   if (std::fputs(text.c_str(), stdout) >= 0 && std::fflush(stdout) == 0) return 0;
@@ -190,7 +199,9 @@ Result<int> RunInvocation(const std::vector<std::string_view>& words) {
   const Status ran = daemon.Run(access);
   if (ran.ok()) return 0;
   const std::string remedy =
-      "; restore a backup, or save what can be read: beach salvage " + settings.dir + " NEW";
+      settings.cluster != service::kClusterOff
+          ? "; if the other nodes have a quorum, run: beach cluster rejoin " + settings.dir
+          : "; restore a backup, or save what can be read: beach salvage " + settings.dir + " NEW";
   daemon.logger().Log(LogLevel::kError,
                       ran.ToString() + (ran.error().code() == Code::kCorruption ? remedy : ""));
   return ExitCodeFor(ran.error());

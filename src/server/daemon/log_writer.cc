@@ -72,7 +72,9 @@ LogWriter::LogWriter(const service::Settings& settings, int descriptor)
       queue_(std::make_shared<Queue>()),
       thread_("beachd-log", [queue = queue_, descriptor] { queue->Drain(descriptor); }) {}
 
-LogWriter::~LogWriter() {
+LogWriter::~LogWriter() { Close() ? thread_.Join() : thread_.Detach(); }
+
+bool LogWriter::Close() {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(2);
   Queue& queue = *queue_;
   MutexLock lock(queue.mu);
@@ -80,7 +82,7 @@ LogWriter::~LogWriter() {
   queue.changed.NotifyAll();
   while (!queue.drained && std::chrono::steady_clock::now() < deadline)
     queue.changed.WaitUntil(queue.mu, deadline);
-  queue.drained ? thread_.Join() : thread_.Detach();
+  return queue.drained;
 }
 
 void LogWriter::Log(LogLevel level, std::string_view message) {

@@ -23,8 +23,11 @@ class LogWriter {
   LogWriter(const service::Settings& settings, int descriptor);
   LogWriter(const LogWriter&) = delete;
   LogWriter& operator=(const LogWriter&) = delete;
-  // Waits up to two seconds for the queued lines, so that a blocked log cannot prevent an exit.
-  ~LogWriter();
+  ~LogWriter();  // Calls Close.
+
+  // Ends the log, and returns whether all queued lines were written. It waits for them for at most
+  // two seconds, so that a blocked log cannot prevent an exit.
+  bool Close();
 
   void Log(LogLevel level, std::string_view message);
 

@@ -7,6 +7,9 @@
 
 #include "base/try.h"
 #include "commands/table.h"
+#include "daemon/cluster_config.h"
+#include "raft_store/member_directory.h"
+#include "replication/cluster_node.h"
 #include "service/relaxed.h"
 #include "service/sequencer.h"
 
@@ -38,7 +41,10 @@ Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& netwo
     // error, because its exit code tells a supervisor such as systemd to restart the server.
     if (code == Code::kNotSupported) return Error(Code::kIoError, listener.error().message());
     if (code == Code::kBusy) {
-      const char* option = &port == &settings.http_port ? "--http-port" : "--port";
+      const char* option = &port == &settings.http_port       ? "--http-port"
+                           : &port == &settings.peer_port     ? "--peer-port"
+                           : &port == &settings.sentinel_port ? "--sentinel-port"
+                                                              : "--port";
       return Error(code, listener.error().message() + "; choose another port with " + option);
     }
     if (!listener.ok()) return listener.error();
@@ -50,8 +56,14 @@ Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& netwo
 
 Server::Server(service::Settings& settings, ServerContext context)
     : context_(std::move(context)),
-      service_(service::BuiltinCommands(), settings, context_.environment, context_.log, *this,
-               context_.sink) {}
+      node_(settings.cluster == service::kClusterOff
+                ? nullptr
+                : std::make_unique<cluster::ClusterNode>(context_.environment.clock())),
+      service_(service::BuiltinCommands(), settings, context_.environment,
+               node_ != nullptr ? static_cast<LogView&>(*node_) : context_.log, *this,
+               context_.sink) {
+  service_.cluster = node_.get();
+}
 
 Server::~Server() { StopThreads(); }
 
@@ -65,7 +77,7 @@ Status Server::Start(const Access& access) {
   if (!settings.unix_socket.empty()) {
     ASSIGN_OR_RETURN(listeners.emplace_back(), network.Listen({.path = settings.unix_socket}));
   }
-  RETURN_IF_ERROR(service_.db.Open());
+  RETURN_IF_ERROR(OpenDatabase());
   do {
     ASSIGN_OR_RETURN(auto poller, network.NewPoller());
     reactors_.push_back(std::make_unique<Reactor>(service_, std::move(poller),
@@ -75,15 +87,33 @@ Status Server::Start(const Access& access) {
   RETURN_IF_ERROR(
       reactors_.front()->Listen(std::move(listeners), std::bind_front(&Server::OnAccept, this)));
   RETURN_IF_ERROR(StartWorkers());
-  context_.log.OnProgress([this] {
-    WorkersFor(service::Route::kWrite).Wake();
-    for (const auto& reactor : reactors_) reactor->Wake();
-  });
+  RETURN_IF_ERROR(StartCommitting());
   for (const auto& reactor : reactors_) {
     ASSIGN_OR_RETURN(threads_.emplace_back(),
                      network.Start("beachd-reactor", [&reactor] { reactor->Run(); }));
   }
   return OkStatus();
+}
+
+Status Server::OpenDatabase() {
+  service::Settings& settings = service_.settings;
+  if (node_ == nullptr) {
+    ASSIGN_OR_RETURN(const auto identity,
+                     cluster::ReadNodeIdentity(service_.db.fs(), settings.dir));
+    if (!identity) return service_.db.Open();
+    return service::InvalidArgument(
+        settings.dir +
+        " belongs to a node of a cluster: start it with --cluster join, or make it "
+        "standalone with: beach cluster leave " +
+        settings.dir);
+  }
+  cluster::NodeOptions options{
+      .engine = service::EngineOptions(settings, context_.environment, context_.sink)};
+  ASSIGN_OR_RETURN(options.listeners, ListenOn(context_.network, settings, settings.peer_port));
+  ASSIGN_OR_RETURN(options.addresses, AdvertisedAddresses(settings));
+  ASSIGN_OR_RETURN(options.security, LoadPeerSecurity(settings));
+  ASSIGN_OR_RETURN(options.peers, ClusterPeers(settings));
+  return node_->Open(service_, context_.network, std::move(options));
 }
 
 Status Server::StartWorkers() {
@@ -98,8 +128,26 @@ Status Server::StartWorkers() {
   RETURN_IF_ERROR(WorkersFor(kRead).StartPool("beachd-read", readers));
   RETURN_IF_ERROR(WorkersFor(kScan).StartPool("beachd-walk", (readers + 1) / 2));
   RETURN_IF_ERROR(WorkersFor(kMaintenance).StartPool("beachd-chore", 2));
-  RETURN_IF_ERROR(WorkersFor(kPassword).StartPool("beachd-password", 1));
-  return WorkersFor(kWrite).StartSequencer(std::bind_front(
+  return WorkersFor(kPassword).StartPool("beachd-password", 1);
+}
+
+Status Server::StartCommitting() {
+  Workers& sequencer = WorkersFor(service::Route::kWrite);
+  const auto wake_reactors = [this] {
+    for (const auto& reactor : reactors_) reactor->Wake();
+  };
+  if (node_ != nullptr) {
+    RETURN_IF_ERROR(node_->Start({.wake_sequencer = [&sequencer] { sequencer.Wake(); },
+                                  .wake_readers = wake_reactors,
+                                  .on_fatal = context_.on_fatal,
+                                  .on_applied = context_.on_applied}));
+    return sequencer.StartSequencer(std::bind_front(&cluster::ClusterNode::Step, node_.get()));
+  }
+  context_.log.OnProgress([&sequencer, wake_reactors] {
+    sequencer.Wake();
+    wake_reactors();
+  });
+  return sequencer.StartSequencer(std::bind_front(
       &service::Sequencer::Step, std::make_shared<service::Sequencer>(service_, context_.log)));
 }
 
@@ -115,6 +163,7 @@ void Server::ReplaceAccess(const Access& access) {
 }
 
 void Server::StopThreads() {
+  if (node_ != nullptr) node_->CancelAdministration();
   // The first reactor accepts all connections, so it stops first. Otherwise it could hand a
   // connection to a reactor that has already exited.
   if (!reactors_.empty()) {
@@ -124,7 +173,10 @@ void Server::StopThreads() {
   }
   threads_.clear();
   context_.log.OnProgress([] {});
+  // The node's threads wake the workers, and the sequencer's thread uses the node.
+  if (node_ != nullptr) node_->StopThreads();
   for (auto& workers : workers_) workers.reset();
+  if (node_ != nullptr) node_->Close();
   unbounded_workers_.reset();
   reactors_.clear();
 }
@@ -132,6 +184,7 @@ void Server::StopThreads() {
 Status Server::Stop(const std::function<void()>& before_closing) {
   service_.health.BeginStopping();
   service_.clock.SleepNanos(service_.settings.drain_time);
+  if (node_ != nullptr) node_->HandOver();
   StopThreads();
   before_closing();
   const std::shared_ptr<Db> db = service_.db.Current();

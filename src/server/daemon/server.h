@@ -25,8 +25,13 @@
 #include "daemon/workers.h"
 #include "net/network.h"
 #include "net/tls.h"
+#include "raft_store/entry.h"
 #include "service/relaxed.h"
 #include "service/service.h"
+
+namespace beachdb::cluster {
+class ClusterNode;
+}
 
 namespace beachdb::server {
 
@@ -35,10 +40,15 @@ namespace beachdb::server {
 struct ServerContext {
   Environment& environment;
   net::Network& network;
-  CommitLog& log;
+  CommitLog& log;  // A node of a cluster does not use it.
   Logger::Sink sink;
   std::function<void()> ask_to_stop;
   std::function<service::ProcessUsage()> usage;
+  // A node of a cluster calls this, on any thread, when it must end at once. It has then stopped
+  // taking part in the cluster.
+  std::function<void(const Error&)> on_fatal = {};
+  // Lets tests observe each log entry that a node of a cluster applies.
+  std::function<void(const cluster::LogEntry&)> on_applied = {};
 };
 
 // The authentication settings: the users, and the TLS certificates if TLS is on.
@@ -66,9 +76,9 @@ class Server final : private service::Host {
   // connection whose certificate is no longer trusted is closed before its next command.
   void ReplaceAccess(const Access& access) EXCLUDES(mu_);
   // Shuts the server down gracefully. The server reports that it is not ready, and keeps serving
-  // for drain-time. It then refuses new requests, finishes the running ones, and syncs and closes
-  // the database. `before_closing` runs just before the sync, and must stop all other users of the
-  // database.
+  // for drain-time. A cluster's leader then hands over to another node. The server then refuses new
+  // requests, finishes the running ones, and syncs and closes the database. `before_closing` runs
+  // just before the sync, and must stop all other users of the database.
   Status Stop(const std::function<void()>& before_closing = [] {});
 
   service::Service& service() { return service_; }
@@ -79,7 +89,9 @@ class Server final : private service::Host {
   void AskToStop() override { context_.ask_to_stop(); }
   service::ProcessUsage Usage() override { return context_.usage(); }
 
+  Status OpenDatabase();
   Status StartWorkers();
+  Status StartCommitting();
   void OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream> stream) EXCLUDES(mu_);
   void Submit(std::vector<service::PipelineRef>& pipelines);
   void Complete(std::vector<service::PipelineRef>& pipelines);
@@ -88,6 +100,7 @@ class Server final : private service::Host {
   Workers& WorkersFor(service::Route route) { return *workers_[static_cast<std::size_t>(route)]; }
 
   const ServerContext context_;
+  const std::unique_ptr<cluster::ClusterNode> node_;  // null on a standalone server
   service::Service service_;
   Mutex mu_;
   std::optional<net::TlsContext> tls_ GUARDED_BY(mu_);

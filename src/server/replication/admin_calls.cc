@@ -1,0 +1,204 @@
+#include "replication/admin_calls.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "net/address.h"
+#include "service/errors.h"
+
+namespace beachdb::cluster {
+
+using AdminWhat = AdminRequest::What;
+
+Result<NodeId> AdminCalls::Resolve(const std::string& name) const {
+  std::vector<NodeId> found;
+  for (const Member& member : group_.members().members) {
+    if (name == member.addresses.peer || name == member.addresses.client ||
+        (name.size() >= 4 && IdText(member.id).starts_with(name)))
+      found.push_back(member.id);
+  }
+  if (found.size() == 1) return found.front();
+  return service::InvalidArgument(fmt::format(
+      "'{}' names {}; use an ID, or at least its first four digits, from: beach cluster status",
+      EscapeBytes(name), found.empty() ? "no member" : "several members"));
+}
+
+Status AdminCalls::Prepare(Open& open) const {
+  AdminRequest& request = open.call.request;
+  if (request.what == AdminWhat::kAdd) {
+    ASSIGN_OR_RETURN(const net::Address address,
+                     net::Address::Parse(request.target, static_cast<std::uint16_t>(
+                                                             service::Settings().peer_port)));
+    if (!address.path.empty())
+      return service::InvalidArgument("expected a peer address, host:port");
+    request.target = address.ToString();
+  } else if (request.what != AdminWhat::kCompare &&
+             (request.what != AdminWhat::kTransfer || !request.target.empty())) {
+    ASSIGN_OR_RETURN(open.node, Resolve(request.target));
+  }
+  return OkStatus();
+}
+
+void AdminCalls::Extend(Open& open) const {
+  open.deadline =
+      context_.Now() + std::max(10 * kSecond, 20 * context_.service.settings.election_timeout);
+}
+
+void AdminCalls::Begin(AdminCall call) {
+  Open open{.call = std::move(call),
+            .number = ++last_number_,
+            .members = group_.members(),
+            .leader = group_.state().leader,
+            .last_index = group_.state().last_index};
+  Extend(open);
+  if (const Status prepared = Prepare(open); !prepared.ok())
+    return open.call.finish(prepared.error());
+  open_.push_back(std::move(open));
+}
+
+void AdminCalls::OnRefusal(const ChangeRefusal& refusal) {
+  open_.remove_if([&](const Open& open) {
+    if (open.number == refusal.number) open.call.finish(service::InvalidArgument(refusal.reason));
+    return open.number == refusal.number;
+  });
+}
+
+std::vector<std::string> AdminCalls::Invitations() const {
+  std::vector<std::string> addresses;
+  for (const Open& open : open_) {
+    if (open.call.request.what == AdminWhat::kAdd) addresses.push_back(open.call.request.target);
+  }
+  return addresses;
+}
+
+AdminCalls::Outcome AdminCalls::Ask(Open& open, ChangeRequest::What what) {
+  const ChangeRequest request{open.number, what, open.node, open.call.request.force};
+  open.asked = group_.leadership();
+  if (open.asked.leader != context_.id) {
+    peers_.Send(open.asked.leader, request);
+  } else if (const Status accepted = changes_.OnRequest(request); !accepted.ok()) {
+    return accepted.error();
+  }
+  return std::nullopt;
+}
+
+AdminCalls::Outcome AdminCalls::AdvanceAdd(const Open& open) const {
+  for (const Member& member : group_.members().members) {
+    if (member.addresses.peer != open.call.request.target || !peers_.IsLive(member.id)) continue;
+    return fmt::format("Node {} at {} is a member.{}", IdText(member.id), member.addresses.peer,
+                       member.voter ? "" : " It becomes a voter when it has caught up.");
+  }
+  return std::nullopt;
+}
+
+AdminCalls::Outcome AdminCalls::AdvanceRemove(Open& open, bool removed) {
+  if (group_.members().Find(open.node) != nullptr && !(removed && open.node == context_.id))
+    return Ask(open, ChangeRequest::What::kRemove);
+  return fmt::format("Node {} was removed. Stop its process if it still runs.", IdText(open.node));
+}
+
+AdminCalls::Outcome AdminCalls::AdvanceReplace(Open& open) {
+  const Membership& members = group_.members();
+  if (members.Find(open.node) == nullptr || open.asked.leader != 0)
+    return AdvanceRemove(open, false);
+  if (peers_.IsLive(open.node)) {
+    return service::InvalidArgument(fmt::format(
+        "node {0} is alive; stop it first, or run: beach cluster remove {0}", IdText(open.node)));
+  }
+  const bool has_learner = std::any_of(
+      members.members.begin(), members.members.end(),
+      [this](const Member& member) { return !member.voter && peers_.IsLive(member.id); });
+  if (has_learner) Extend(open);
+  // A cluster normally has an odd number of voters, so an even number includes the replacement.
+  const bool is_replaced = members.voters() % 2 == 0 || members.voters() > open.members.voters() ||
+                           !members.IsVoter(open.node);
+  return is_replaced && !has_learner ? AdvanceRemove(open, false) : std::nullopt;
+}
+
+AdminCalls::Outcome AdminCalls::AdvanceTransfer(Open& open) {
+  const NodeId leader = group_.state().leader;
+  if (open.leader == 0) open.leader = leader;
+  if (leader == 0 || (open.node != 0 ? leader != open.node : leader == open.leader))
+    return Ask(open, ChangeRequest::What::kTransfer);
+  return fmt::format("Node {} is the leader.", IdText(leader));
+}
+
+AdminCalls::Outcome AdminCalls::AdvanceCompare(Open& open) {
+  const Checksum own = context_.shared.checksum.Get();
+  if (context_.shared.comparing_index > own.index) {
+    Extend(open);
+    return std::nullopt;
+  }
+  if (own.index <= open.last_index)
+    return open.asked == group_.leadership() ? std::nullopt
+                                             : Ask(open, ChangeRequest::What::kCompare);
+  std::size_t equal = 0;
+  std::string different;
+  std::string missing;
+  for (const Member& member : group_.members().members) {
+    const NodeReport* const report = peers_.LiveReport(member.id);
+    if (member.id == context_.id || (report != nullptr && report->checksum == own)) {
+      ++equal;
+    } else if (report != nullptr && report->checksum.index == own.index) {
+      different += fmt::format(", node {} has {} keys with hash {}", IdText(member.id),
+                               report->checksum.keys, IdText(report->checksum.hash));
+    } else if (report != nullptr && (report->comparing || report->applied_index < own.index) &&
+               context_.Now() + kSecond < open.deadline) {
+      if (report->comparing) Extend(open);
+      return std::nullopt;
+    } else {
+      missing += fmt::format(" Node {} did not take part.", IdText(member.id));
+    }
+  }
+  if (different.empty()) {
+    return fmt::format("{} of {} replicas were compared at entry {}, and are equal.{}", equal,
+                       group_.members().members.size(), own.index, missing);
+  }
+  return Error(Code::kCorruption,
+               fmt::format("the replicas differ at entry {}: node {} has {} keys with hash {}{}; "
+                           "for the remedy, run: beach cluster status",
+                           own.index, IdText(context_.id), own.keys, IdText(own.hash), different));
+}
+
+Error AdminCalls::TimedOut(const Open& open) const {
+  const AdminRequest& request = open.call.request;
+  if (group_.state().leader == 0) {
+    return service::InvalidArgument(
+        "the cluster has no leader to carry out the request; run: beach cluster status");
+  }
+  if (request.what == AdminWhat::kAdd) {
+    const std::string why = transport_.ErrorOf(request.target);
+    return service::InvalidArgument(fmt::format(
+        "no node that advertises {} has joined{}; start beachd there with --cluster join and an "
+        "empty directory, and name its peer-port",
+        request.target, why.empty() ? "" : " (" + why + ")"));
+  }
+  if (request.what == AdminWhat::kReplace && open.asked.leader == 0) {
+    return service::InvalidArgument(fmt::format(
+        "no new node has joined to replace node {0}; start one with --cluster join first, or "
+        "shrink the cluster with: beach cluster remove {0}",
+        IdText(open.node)));
+  }
+  return service::InvalidArgument(
+      "the request has not taken effect in time, but it still may; run: beach cluster status");
+}
+
+void AdminCalls::Advance(bool removed) {
+  open_.remove_if([&](Open& open) {
+    const AdminWhat what = open.call.request.what;
+    Outcome outcome = what == AdminWhat::kAdd        ? AdvanceAdd(open)
+                      : what == AdminWhat::kRemove   ? AdvanceRemove(open, removed)
+                      : what == AdminWhat::kReplace  ? AdvanceReplace(open)
+                      : what == AdminWhat::kTransfer ? AdvanceTransfer(open)
+                                                     : AdvanceCompare(open);
+    if (!outcome && context_.Now() > open.deadline) outcome = TimedOut(open);
+    if (outcome) open.call.finish(*outcome);
+    return outcome.has_value();
+  });
+}
+
+}  // namespace beachdb::cluster

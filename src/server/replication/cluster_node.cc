@@ -1,0 +1,133 @@
+#include "replication/cluster_node.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "replication/first_start.h"
+#include "replication/raft_loop.h"
+#include "replication/replicated_sequencer.h"
+#include "service/errors.h"
+#include "snapshots/old_engines.h"
+
+namespace beachdb::cluster {
+
+ClusterNode::ClusterNode(Clock& clock) : clock_(clock) {
+  shared_.status.Set(std::make_shared<const ClusterStatus>());
+}
+
+ClusterNode::~ClusterNode() = default;
+
+Status ClusterNode::Open(service::Service& service, net::Network& network, NodeOptions options) {
+  ASSIGN_OR_RETURN(const NodeIdentity identity, EstablishIdentity(service, network, options));
+  RETURN_IF_ERROR(service.db.Open());
+  RETURN_IF_ERROR(RemoveOldEngines(service.db.fs(), service.settings.dir, service.db.path()));
+  ASSIGN_OR_RETURN(AppliedState applied, ReadAppliedState(*service.db.Current()));
+  if (applied.cluster != 0 && applied.cluster != identity.cluster) {
+    return Error(
+        Code::kCorruption,
+        fmt::format("{} belongs to the cluster {}, but its database to the cluster {}",
+                    service.settings.dir, IdText(identity.cluster), IdText(applied.cluster)));
+  }
+  context_.emplace(NodeContext{service, network, shared_, identity.node, service.environment.Seed(),
+                               options.addresses});
+  service.logger.Info(fmt::format("this is node {}, with the peer address {}",
+                                  IdText(identity.node), options.addresses.peer));
+  loop_ = std::make_unique<RaftLoop>(*context_, identity, std::move(options.security),
+                                     std::move(options.peers));
+  RETURN_IF_ERROR(loop_->Open(std::move(options.listeners), applied));
+  sequencer_ =
+      std::make_unique<ReplicatedSequencer>(*context_, std::move(applied), loop_->replay_end());
+  return OkStatus();
+}
+
+Status ClusterNode::Start(NodeCallbacks callbacks) {
+  context_->callbacks = std::move(callbacks);
+  shared_.sequencer_inbox.SetWake(context_->callbacks.wake_sequencer);
+  RETURN_IF_ERROR(sequencer_->Start());
+  ASSIGN_OR_RETURN(thread_, context_->network.Start("beachd-raft", [this] { loop_->Run(); }));
+  return OkStatus();
+}
+
+bool ClusterNode::Step(service::FairQueue& waiting, std::vector<service::PipelineRef>& answered) {
+  return sequencer_->Step(waiting, answered);
+}
+
+void ClusterNode::HandOver() {
+  shared_.handing_over = true;
+  const std::shared_ptr<const ClusterStatus> before = status();
+  if (before->role != Role::kLeader) return;
+  const auto has_successor = [&] {
+    const std::shared_ptr<const ClusterStatus> now = status();
+    return std::any_of(now->members.begin(), now->members.end(), [&](const MemberStatus& other) {
+      return other.member.id != now->self && other.member.voter && other.live;
+    });
+  };
+  // Once this node has applied the successor's first entry, all of its own turns are decided.
+  const std::uint64_t deadline =
+      clock_.MonotonicNanos() + 8 * context_->service.settings.election_timeout;
+  while (shared_.applied_term <= before->term && !shared_.failed && has_successor() &&
+         clock_.MonotonicNanos() < deadline)
+    clock_.SleepNanos(5 * kMillisecond);
+}
+
+void ClusterNode::CancelAdministration() {
+  MutexLock lock(mu_);
+  cancelled_ = true;
+  call_finished_.NotifyAll();
+}
+
+void ClusterNode::StopThreads() {
+  shared_.stopping = true;
+  shared_.loop_inbox.Notify();
+  thread_.reset();
+  shared_.sequencer_inbox.SetWake(nullptr);
+}
+
+void ClusterNode::Close() {
+  sequencer_.reset();
+  loop_.reset();
+  shared_.sequencer_inbox
+      .Take();  // This releases the database of a snapshot that was just installed.
+}
+
+std::uint64_t ClusterNode::RequestBarrier() {
+  const std::uint64_t barrier = shared_.barriers.Request();
+  shared_.loop_inbox.Notify();
+  return barrier;
+}
+
+std::uint64_t ClusterNode::ClockLeadMs() {
+  const std::uint64_t logged_ms = shared_.applied_time_ms;
+  const std::uint64_t cluster_ms = shared_.ClusterMs(clock_);
+  return cluster_ms != 0 && logged_ms >= cluster_ms + 1000 ? logged_ms - cluster_ms : 0;
+}
+
+Status ClusterNode::Available() const {
+  if (shared_.failed || shared_.stopping) return service::TryAgain("the server is stopping");
+  return shared_.unavailable ? shared_.availability.Get() : OkStatus();
+}
+
+Result<std::string> ClusterNode::Administer(const AdminRequest& request) {
+  const auto outcome = std::make_shared<std::optional<Result<std::string>>>();
+  const auto finish = [this, outcome](Result<std::string> result) {
+    MutexLock lock(mu_);
+    *outcome = std::move(result);
+    call_finished_.NotifyAll();
+  };
+  shared_.loop_inbox.Post([&](LoopInput& input) { input.calls.push_back({request, finish}); });
+  MutexLock lock(mu_);
+  while (!*outcome && !cancelled_) context_->network.Wait(mu_, call_finished_);
+  if (*outcome) return **outcome;
+  return service::InvalidArgument(
+      "the server is stopping, and the request may still take effect; ask another node");
+}
+
+void ClusterNode::ShareCursor(std::uint64_t cursor, const std::string& key) {
+  OutgoingMessage message{.bytes = EncodeMessage(SharedCursor{cursor, key})};
+  shared_.loop_inbox.Post([&](LoopInput& input) { input.messages.push_back(std::move(message)); });
+}
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,79 @@
+// One node of a cluster, as the server sees it. The server calls Open, Start, HandOver (only for a
+// graceful stop), CancelAdministration, StopThreads and Close, in that order and on one thread.
+// The methods of LogView and ClusterControl are thread-safe, and may be called at any time.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "cluster/cluster_control.h"
+#include "cluster/log_view.h"
+#include "peers/peer_identity.h"
+#include "raft_store/member_directory.h"
+#include "replication/shared_state.h"
+#include "service/fair_queue.h"
+
+namespace beachdb::cluster {
+
+class RaftLoop;
+class ReplicatedSequencer;
+
+struct NodeOptions {
+  Options engine;
+  std::vector<std::unique_ptr<net::Listener>> listeners = {};  // on the peer port
+  Addresses addresses = {};
+  PeerSecurity security = {};
+  std::vector<std::string> peers = {};
+};
+
+class ClusterNode final : public LogView, public ClusterControl {
+ public:
+  explicit ClusterNode(Clock& clock);
+  ~ClusterNode() override;
+
+  // Opens the database and the Raft log. A directory that is not a member's first starts a cluster
+  // or prepares to join one, as the option `cluster` says.
+  Status Open(service::Service& service, net::Network& network, NodeOptions options);
+  Status Start(NodeCallbacks callbacks);
+
+  // Runs one step of the sequencer, on the sequencer's thread.
+  bool Step(service::FairQueue& waiting, std::vector<service::PipelineRef>& answered);
+
+  // Stops this node from campaigning. If it leads, waits briefly for another node to take over.
+  void HandOver();
+  // Makes all current and later calls of Administer fail.
+  void CancelAdministration() EXCLUDES(mu_);
+  void StopThreads();
+  void Close();  // REQUIRES: no thread calls Step any more.
+
+  std::uint64_t RequestBarrier() override;
+  bool HasPassed(std::uint64_t barrier) const override {
+    return shared_.barriers.HasPassed(barrier);
+  }
+  std::uint64_t NowMs() override { return shared_.applied_time_ms; }
+  std::uint64_t ClockLeadMs() override;
+  Status Available() const override;
+  bool ready() const override { return shared_.ready && !shared_.failed; }
+
+  std::shared_ptr<const ClusterStatus> status() const override { return shared_.status.Get(); }
+  Result<std::string> Administer(const AdminRequest& request) override EXCLUDES(mu_);
+  void ShareCursor(std::uint64_t cursor, const std::string& key) override;
+
+ private:
+  Clock& clock_;
+  SharedState shared_;
+  std::optional<NodeContext> context_;
+  std::unique_ptr<RaftLoop> loop_;
+  std::unique_ptr<ReplicatedSequencer> sequencer_;
+  std::unique_ptr<net::Thread> thread_;
+
+  Mutex mu_;
+  CondVar call_finished_;
+  bool cancelled_ GUARDED_BY(mu_) = false;
+};
+
+}  // namespace beachdb::cluster

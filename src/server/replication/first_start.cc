@@ -1,0 +1,80 @@
+#include "replication/first_start.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/try.h"
+#include "peers/transport.h"
+
+namespace beachdb::cluster {
+namespace {
+
+// Notes which peers answer, and whether any of them is a member of a cluster.
+struct Probe final : PeerHandler {
+  void OnLinkUp(const PeerIdentity& peer) override {
+    ++answers;
+    if (peer.group.cluster != 0) member = peer.address;
+  }
+  void OnLinkDown(NodeId /*peer*/) override {}
+  void OnMessage(NodeId /*from*/, std::string_view /*message*/) override {}
+  void OnChannel(std::unique_ptr<Channel> /*channel*/) override {}
+
+  std::size_t answers = 0;
+  std::string member;
+};
+
+// Returns the address of a peer that is a member of a cluster, or an empty string.
+Result<std::string> FindMember(service::Service& service, net::Network& network,
+                               const NodeOptions& options) {
+  std::vector<Transport::Target> targets;
+  for (const std::string& address : options.peers) {
+    if (address != options.addresses.peer) targets.push_back({0, address});
+  }
+  if (targets.empty()) return std::string();
+
+  Environment& environment = service.environment;
+  const PeerIdentity self{{}, environment.Seed() | 1, environment.Seed(), options.addresses.peer};
+  Probe probe;
+  ASSIGN_OR_RETURN(const auto transport,
+                   Transport::Start(network, {}, self, options.security, environment.Seed(),
+                                    service.logger, probe));
+  transport->SetTargets(targets);
+  const auto all_have_answered = [&] {
+    const auto failed = std::count_if(targets.begin(), targets.end(), [&](const auto& target) {
+      return !transport->ErrorOf(target.address).empty();
+    });
+    return probe.answers + static_cast<std::size_t>(failed) >= targets.size();
+  };
+  const std::uint64_t deadline = service.clock.MonotonicNanos() + 2 * kSecond;
+  while (probe.member.empty() && !all_have_answered() && service.clock.MonotonicNanos() < deadline)
+    transport->Poll(10 * kMillisecond);
+  return probe.member;
+}
+
+}  // namespace
+
+Result<NodeIdentity> EstablishIdentity(service::Service& service, net::Network& network,
+                                       const NodeOptions& options) {
+  const std::string& directory = service.settings.dir;
+  ASSIGN_OR_RETURN(const auto identity, ReadNodeIdentity(service.db.fs(), directory));
+  if (identity) return *identity;
+  if (service.settings.cluster == service::kClusterJoin)
+    return PrepareToJoin(directory, options.engine);
+
+  ASSIGN_OR_RETURN(const std::string member, FindMember(service, network, options));
+  if (!member.empty()) {
+    const std::string why = member +
+                            " in cluster-peers already belongs to a cluster, so this node "
+                            "joins that cluster instead of starting a new one";
+    service.logger.Warning(why);
+    return PrepareToJoin(directory, options.engine).WithContext(why + ": ");
+  }
+  ASSIGN_OR_RETURN(const NodeIdentity first,
+                   InitCluster(directory, options.engine, options.addresses));
+  service.logger.Info("started the new cluster " + IdText(first.cluster));
+  return first;
+}
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,17 @@
+// Decides what a data directory becomes when a node first starts in it.
+#pragma once
+
+#include "raft_store/member_directory.h"
+#include "replication/cluster_node.h"
+
+namespace beachdb::cluster {
+
+// Returns the identity of the member that owns the data directory. A directory that is not a
+// member's starts a new cluster or prepares to join one.
+//
+// A wiped first node still has `init` in its configuration, and must not come back as a second,
+// empty cluster. It therefore joins if any node of cluster-peers already belongs to a cluster.
+Result<NodeIdentity> EstablishIdentity(service::Service& service, net::Network& network,
+                                       const NodeOptions& options);
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,168 @@
+#include "replication/forward_receiver.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/try.h"
+#include "service/errors.h"
+#include "service/watches.h"
+
+namespace beachdb::cluster {
+namespace {
+
+using service::Special;
+
+// Returns the command of a forwarded item, or an error if this node cannot run it in a turn. A
+// correct peer has checked the same, but it may have a newer version.
+Result<const service::CommandSpec*> SpecOf(const service::Service& service,
+                                           const Forward::Item& item, bool in_transaction) {
+  const service::CommandSpec* const spec = service.commands.Find(item.args.front());
+  const bool may_run = spec != nullptr && (IsBatchable(spec->route) ||
+                                           (in_transaction && spec->has(service::kInMulti)));
+  if (!may_run || (spec->is(Special::kWatch) && item.watch == 0))
+    return service::InvalidArgument("the cluster's leader does not know this command; upgrade it");
+  RETURN_IF_ERROR(spec->CheckArity(item.args));
+  return spec;
+}
+
+bool IsWellFormed(const Forward& forward) {
+  std::size_t members_left = 0;
+  for (const Forward::Item& item : forward.commands) {
+    if (item.args.empty() || item.database >= service::kDatabases ||
+        (members_left > 0 && item.members > 0))
+      return false;
+    members_left = members_left > 0 ? members_left - 1 : item.members;
+  }
+  return !forward.commands.empty() && members_left == 0 &&
+         forward.dialect <= protocol::Dialect::kUnframed;
+}
+
+}  // namespace
+
+void ForwardReceiver::Reset(std::uint64_t term) {
+  term_ = term;
+  origins_.clear();
+  fences_.clear();
+  runnable_.RemoveIf([](const service::Pipeline& pipeline) { return pipeline.is_forwarded(); });
+}
+
+std::shared_ptr<service::Watch> ForwardReceiver::WatchFor(Origin& origin,
+                                                          const Forward::Item& item) {
+  std::shared_ptr<service::Watch>& watch = origin.watches[item.watch];
+  if (watch == nullptr) {
+    service::Service& service = context_.service;
+    watch = service.watches.Begin(service.memory, std::make_shared<service::ConnectionMemory>());
+    // This node does not hold the keys that the watch already has, so its EXEC must abort.
+    watch->broken = !item.watch_is_new;
+  }
+  if (item.watch_is_broken) watch->broken = true;
+  return watch;
+}
+
+Status ForwardReceiver::Fill(service::Pipeline& pipeline, Origin& origin, const Forward& forward) {
+  const service::Service& service = context_.service;
+  std::size_t bytes = 0;
+  for (const Forward::Item& item : forward.commands) {
+    for (const std::string_view arg : item.args) bytes += arg.size() + sizeof arg;
+  }
+  RETURN_IF_ERROR(pipeline.charge().Grow(bytes));
+
+  std::size_t members_left = 0;
+  for (const Forward::Item& item : forward.commands) {
+    service::Command command{.id = item.id, .database = item.database, .members = item.members};
+    const auto spec = item.answered ? nullptr : SpecOf(service, item, members_left > 0);
+    members_left = members_left > 0 ? members_left - 1 : item.members;
+    if (!spec.ok()) {
+      std::string refusal;
+      protocol::Reply(refusal, forward.dialect).Failure(spec.error());
+      const std::string_view only = refusal;
+      pipeline.AddStored(std::move(command), {&only, 1});
+      continue;
+    }
+    command.spec = *spec;
+    if (item.watch != 0) command.watch = WatchFor(origin, item);
+    if (command.spec != nullptr && command.spec->is(Special::kExec))
+      origin.watches.erase(item.watch);
+    pipeline.AddStored(std::move(command), item.args);
+  }
+  pipeline.Account();
+
+  // The leader checks the rights again, against its own users.
+  service::Login& login = pipeline.login;
+  login.generation = service.users.generation();
+  if (forward.by_password) login.user = service.users.Find(forward.user);
+  login.by_password = login.user != nullptr;
+  if (!forward.by_password) login.certified_name = forward.user;
+  if (login.user == nullptr) login.user = service.users.WithoutPassword(login.certified_name);
+  pipeline.rights_changed = true;
+  return OkStatus();
+}
+
+void ForwardReceiver::OnForward(NodeId from, const Forward& forward) {
+  // The sender of a forward for another term finds out from the log that it has not run.
+  if (term_ == 0 || forward.term != term_) return;
+  Origin& origin = origins_[from];
+  if (forward.id.process == origin.fence.process && forward.id.sequence <= origin.fence.sequence)
+    return;
+  if (!IsWellFormed(forward))
+    return context_.service.logger.Warning("ignoring a malformed forward from node " +
+                                           IdText(from));
+
+  // The connection number only makes the queue of expensive commands fair between the nodes.
+  auto pipeline = std::make_shared<service::Pipeline>(from, context_.service.memory);
+  pipeline->origin = {from, forward.id.process, forward.id.sequence};
+  pipeline->route = service::Route::kWrite;
+  pipeline->dialect = forward.dialect;
+  if (!Fill(*pipeline, origin, forward).ok()) return Reply(*pipeline);
+  pipeline->Send();
+  runnable_.Push(std::move(pipeline));
+}
+
+void ForwardReceiver::OnFence(NodeId from, const Fence& fence, std::uint64_t last_proposal) {
+  if (term_ == 0 || fence.term != term_) return;
+  ForwardId& last = origins_[from].fence;
+  if (last.process != fence.last.process || last.sequence < fence.last.sequence) last = fence.last;
+  runnable_.RemoveIf([&](const service::Pipeline& pipeline) {
+    return pipeline.origin.node == from && pipeline.origin.process == fence.last.process &&
+           pipeline.origin.sequence <= fence.last.sequence;
+  });
+  fences_.push_back({from, fence, last_proposal});
+}
+
+void ForwardReceiver::AnswerFences(std::uint64_t finished_proposal, std::uint64_t applied_index) {
+  std::erase_if(fences_, [&](const WaitingFence& waiting) {
+    if (waiting.proposal > finished_proposal) return false;
+    output_.to_loop.messages.push_back(
+        {waiting.node, EncodeMessage(FenceReply{waiting.fence, applied_index})});
+    return true;
+  });
+}
+
+void ForwardReceiver::OnEndWatches(NodeId from, const EndWatches& ended) {
+  for (const std::uint64_t watch : ended.watches) origins_[from].watches.erase(watch);
+}
+
+ForwardResult ForwardReceiver::RecordOf(const service::Pipeline& pipeline) {
+  // Small replies are logged, so that the client gets them even if the leader dies. The effect of a
+  // SELECT inside a transaction is known only after the commit, so it needs the leader's reply.
+  constexpr std::size_t kLoggedReplyBytesMax = 8u << 10;
+  const auto selects = [](const service::Command& command) {
+    return command.spec != nullptr && command.spec->is(Special::kSelect);
+  };
+  ForwardResult record{{pipeline.origin.process, pipeline.origin.sequence}, pipeline.next};
+  if (pipeline.replies.size() <= kLoggedReplyBytesMax &&
+      std::none_of(pipeline.commands().begin(), pipeline.commands().end(), selects))
+    record.replies = pipeline.replies;
+  return record;
+}
+
+void ForwardReceiver::Reply(const service::Pipeline& pipeline) {
+  ForwardResult result{
+      {pipeline.origin.process, pipeline.origin.sequence}, pipeline.next, pipeline.replies};
+  if (pipeline.selected)
+    result.selected = {pipeline.selected->command, pipeline.selected->database};
+  output_.to_loop.messages.push_back({pipeline.origin.node, EncodeMessage(result)});
+}
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,167 @@
+#include "replication/forwarder.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "service/errors.h"
+#include "service/watches.h"
+
+namespace beachdb::cluster {
+
+void AnswerUnknown(service::Service& service, service::Pipeline& pipeline, std::size_t end,
+                   const std::string& why) {
+  for (; pipeline.next < end; pipeline.next = pipeline.After(pipeline.next)) {
+    const service::CommandSpec* const spec = pipeline.commands()[pipeline.next].spec;
+    const bool writes = spec != nullptr && spec->writes();
+    if (writes) service.metrics.writes_unknown.Add();
+    pipeline.Refuse(pipeline.next, writes ? service::UnknownOutcome(why) : service::TryAgain(why),
+                    pipeline.replies);
+  }
+}
+
+void Forwarder::Send(service::PipelineRef pipeline, Leadership to) {
+  if (!pipeline->Take()) return;
+  pipeline->timing.taken = pipeline->timing.run = context_.Now();
+  service::Login& login = pipeline->login;
+  if (login.Refresh(context_.service.users)) pipeline->rights_changed = true;
+
+  PeerMessage message;
+  auto& forward = message.emplace<Forward>(
+      Forward{{context_.process, ++last_sequence_},
+              to.term,
+              pipeline->dialect,
+              login.user != nullptr ? std::string_view(login.user->name) : "",
+              login.by_password});
+  for (std::size_t i = pipeline->next; i < pipeline->commands().size(); ++i) {
+    const service::Command& command = pipeline->commands()[i];
+    const service::Arguments args = pipeline->ArgsOf(command);
+    Forward::Item& item = forward.commands.emplace_back(
+        Forward::Item{command.spec == nullptr, command.id, command.database, command.members});
+    item.args.assign(args.begin(), args.end());
+    if (command.watch == nullptr) continue;
+    item.watch_is_new = command.watch->number == 0;
+    if (item.watch_is_new) {
+      command.watch->number = ++last_watch_;
+      watches_[last_watch_] = command.watch;
+    }
+    item.watch = command.watch->number;
+    item.watch_is_broken = command.watch->broken;
+  }
+  output_.to_loop.messages.push_back({to.leader, EncodeMessage(message)});
+  sent_.emplace(last_sequence_, Sent{std::move(pipeline), to});
+  ++context_.shared.forwards;
+}
+
+void Forwarder::Answer(Sent& sent) {
+  sent.pipeline->work_class = service::WorkClass::kShort;
+  sent.pipeline->Account();
+  output_.answered->push_back(std::move(sent.pipeline));
+}
+
+void Forwarder::Resend(Sent& sent) {
+  if (sent.pipeline->Requeue()) output_.waiting->Push(std::move(sent.pipeline));
+}
+
+void Forwarder::AnswerLost(Sent& sent, std::size_t commands, const char* why) {
+  AnswerUnknown(context_.service, *sent.pipeline, sent.pipeline->next + commands, why);
+  Answer(sent);
+}
+
+void Forwarder::OnResult(const ForwardResult& result) {
+  const auto found = sent_.find(result.id.sequence);
+  if (result.id.process != context_.process || found == sent_.end()) return;
+  Sent& sent = found->second;
+  service::Pipeline& pipeline = *sent.pipeline;
+  const std::size_t commands =
+      std::min(result.commands, pipeline.commands().size() - pipeline.next);
+  if (commands == 0) {
+    pipeline.Refuse(pipeline.next, service::Budget::RefusalError(), pipeline.replies);
+    pipeline.next = pipeline.After(pipeline.next);
+  } else if (result.replies) {
+    pipeline.replies = *result.replies;
+    if (result.selected && result.selected->database < service::kDatabases)
+      pipeline.selected = {pipeline.next + result.selected->command, result.selected->database};
+    pipeline.next += commands;
+  } else {
+    sent.recorded_commands = commands;
+    return;
+  }
+  Answer(sent);
+  sent_.erase(found);
+}
+
+void Forwarder::OnLinkUp(NodeId node) {
+  linked_.insert(node);
+  std::set<std::uint64_t> terms;
+  for (const auto& [sequence, sent] : sent_) {
+    if (sent.to.leader == node) terms.insert(sent.to.term);
+  }
+  for (const std::uint64_t term : terms) {
+    output_.to_loop.messages.push_back(
+        {node, EncodeMessage(Fence{term, {context_.process, last_sequence_}})});
+  }
+}
+
+void Forwarder::OnApplied(LogPosition applied) {
+  // Resends the forwards that `is_decided` selects, unless an entry has recorded them. The reply to
+  // a recorded one may still arrive, for example from a leader that has just handed over.
+  const auto decide = [this](const auto& is_decided) {
+    for (auto entry = sent_.begin(); entry != sent_.end();) {
+      Sent& sent = entry->second;
+      if (!is_decided(entry->first, sent.to.term)) {
+        ++entry;
+      } else if (sent.recorded_commands > 0) {
+        sent.give_up_at = std::min(sent.give_up_at, context_.Now() + kSecond);
+        ++entry;
+      } else {
+        Resend(sent);
+        entry = sent_.erase(entry);
+      }
+    }
+  };
+  if (std::exchange(applied_term_, applied.term) != applied.term)
+    decide([&](std::uint64_t /*sequence*/, std::uint64_t term) { return term < applied.term; });
+  std::erase_if(fences_, [&](const FenceReply& reply) {
+    if (reply.index > applied.index) return false;
+    const Fence& fence = reply.fence;
+    decide([&](std::uint64_t sequence, std::uint64_t term) {
+      return term == fence.term && fence.last.process == context_.process &&
+             sequence <= fence.last.sequence;
+    });
+    return true;
+  });
+}
+
+void Forwarder::OnSnapshot(LogPosition position) {
+  for (auto entry = sent_.begin(); entry != sent_.end();) {
+    Sent& sent = entry->second;
+    if (sent.to.term > position.term) {
+      ++entry;
+      continue;
+    }
+    AnswerLost(sent, sent.pipeline->commands().size() - sent.pipeline->next,
+               "this node has fallen behind the leader, and has installed a snapshot");
+    entry = sent_.erase(entry);
+  }
+}
+
+void Forwarder::Sweep(Leadership current) {
+  const std::uint64_t now = context_.Now();
+  for (auto entry = sent_.begin(); entry != sent_.end();) {
+    Sent& sent = entry->second;
+    const bool is_lost = now >= sent.give_up_at;
+    if (is_lost) AnswerLost(sent, sent.recorded_commands, "the leader's reply was lost");
+    entry = is_lost || sent.pipeline->abandoned() ? sent_.erase(entry) : std::next(entry);
+  }
+
+  EndWatches ended;
+  std::erase_if(watches_, [&](const auto& watch) {
+    const bool has_ended = watch.second.expired();
+    if (has_ended) ended.watches.push_back(watch.first);
+    return has_ended;
+  });
+  if (!ended.watches.empty() && current.leader != 0 && current.leader != context_.id)
+    output_.to_loop.messages.push_back({current.leader, EncodeMessage(std::move(ended))});
+}
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,87 @@
+// Sends the write pipelines of this node's clients to the leader, and finds out what became of
+// them. Only this node, which holds the client's connection, ever sends a pipeline again.
+//
+// A forward names a term, and the leader runs it at most once, in one turn of that term. If the
+// turn writes anything, its log entry records the forward. A forward ends in the first of these
+// ways:
+//
+//   Event                                       Outcome
+//   The leader's reply arrives.                 The commands that have run are answered.
+//   An entry records it with its replies.       The same.
+//   An entry of a later term is applied, or     It is sent again if no entry has recorded it.
+//   the index of a fence is applied.            Otherwise its writes are answered with UNKNOWN.
+//   A snapshot skips the entries of its term.   Its writes are answered with UNKNOWN.
+//
+// A fence is sent when a link is replaced within a term, because messages may have been lost.
+//
+// Only the sequencer's thread uses this class.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "replication/messages.h"
+#include "replication/shared_state.h"
+#include "service/fair_queue.h"
+#include "service/pipeline.h"
+
+namespace beachdb::cluster {
+
+// Where the parts of the sequencer put their results during one step.
+struct StepOutput {
+  service::FairQueue* waiting = nullptr;  // this node's pipelines that no leader has yet
+  std::vector<service::PipelineRef>* answered = nullptr;
+  LoopInput to_loop;
+};
+
+// Answers the commands from `pipeline.next` up to `end`: the writes with UNKNOWN, and the other
+// commands with TRYAGAIN.
+void AnswerUnknown(service::Service& service, service::Pipeline& pipeline, std::size_t end,
+                   const std::string& why);
+
+class Forwarder {
+ public:
+  Forwarder(const NodeContext& context, StepOutput& output) : context_(context), output_(output) {}
+
+  bool IsLinked(NodeId node) const { return linked_.contains(node); }
+  void Send(service::PipelineRef pipeline, Leadership to);
+
+  void OnLinkUp(NodeId node);
+  void OnLinkDown(NodeId node) { linked_.erase(node); }
+  void OnResult(const ForwardResult& result);  // from the leader or from an applied entry
+  void OnFenceReply(const FenceReply& reply) { fences_.push_back(reply); }
+  // Call this after OnResult for all entries up to `applied`.
+  void OnApplied(LogPosition applied);
+  void OnSnapshot(LogPosition position);
+
+  // Drops the forwards whose clients no longer wait, and tells the leader which watches have ended.
+  void Sweep(Leadership current);
+
+ private:
+  struct Sent {
+    service::PipelineRef pipeline;
+    Leadership to;
+    std::uint64_t recorded_commands = 0;  // set if an entry has recorded it without its replies
+    std::uint64_t give_up_at = UINT64_MAX;
+  };
+
+  void Answer(Sent& sent);
+  void Resend(Sent& sent);
+  void AnswerLost(Sent& sent, std::size_t commands, const char* why);
+
+  const NodeContext& context_;
+  StepOutput& output_;
+  std::set<NodeId> linked_;
+  std::uint64_t last_sequence_ = 0;
+  std::map<std::uint64_t, Sent> sent_;  // by sequence number
+  std::vector<FenceReply> fences_;
+  std::uint64_t applied_term_ = 0;
+  std::uint64_t last_watch_ = 0;
+  std::map<std::uint64_t, std::weak_ptr<service::Watch>> watches_;
+};
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,51 @@
+#include "replication/log_retention.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace beachdb::cluster {
+
+// Counts at least 512 bytes per entry, which bounds the memory for the outline of the log.
+std::uint64_t LogRetention::SizeAfter(std::uint64_t index) const {
+  const RaftLog& log = group_.log();
+  index = std::clamp(index, log.base().index, log.last_index());
+  return std::max(log.BytesAfter(index), (log.last_index() - index) * 512);
+}
+
+void LogRetention::Sweep(std::uint64_t held_index) {
+  const std::uint64_t size_max = context_.service.settings.raft_log_size;
+  const std::uint64_t durable = context_.service.db.Current()->DurableIndex();
+  std::uint64_t through = durable;
+  for (const Member& member : group_.members().members) {
+    const NodeReport* const report = peers_.LatestReport(member.id);
+    const std::uint64_t base = group_.log().base().index;
+    const std::uint64_t applied = report != nullptr ? report->applied_index : base;
+    const std::uint64_t limit = peers_.IsLive(member.id) ? kLiveFactor * size_max : size_max;
+    if (applied >= base && SizeAfter(applied) <= limit) through = std::min(through, applied);
+  }
+  group_.DropLogThrough(context_.shared.low_on_space ? durable : std::min(through, held_index));
+
+  // The engine flushes when its memtable is full, but entries such as pub/sub messages fill only
+  // the log. The limit also bounds the entries that a restart must replay.
+  const bool flush = SizeAfter(durable) > std::min<std::uint64_t>(size_max / 2, 64u << 20) &&
+                     context_.shared.applied_index > durable;
+  if (housekeeping_.idle()) housekeeping_.Post([this, flush] { DoSlowWork(flush); });
+}
+
+void LogRetention::DoSlowWork(bool flush) {
+  service::Service& service = context_.service;
+  const service::Settings& settings = service.settings;
+  const std::uint64_t needed =
+      2 * std::min<std::uint64_t>(settings.write_buffer, settings.memory / 4) +
+      std::min<std::uint64_t>(settings.raft_log_size / 2, 32u << 20);
+  const Result<std::uint64_t> free_bytes = service.db.fs().FreeSpace(settings.dir);
+  if (free_bytes.ok()) low_on_space_ = *free_bytes < needed;
+
+  Status outcome = group_.log().PrepareSpace();
+  if (outcome.ok() && flush) outcome = service.db.Current()->Flush();
+  if (outcome.ok() && !free_bytes.ok()) outcome = free_bytes.error();
+  if (std::exchange(reported_, outcome).ok() && !outcome.ok())
+    service.logger.Warning("cannot make room in the Raft log: " + outcome.error().message());
+}
+
+}  // namespace beachdb::cluster

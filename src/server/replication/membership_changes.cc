@@ -1,0 +1,119 @@
+#include "replication/membership_changes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "service/errors.h"
+
+namespace beachdb::cluster {
+
+const char* MembershipChanges::WhyUnfit(NodeId node) const {
+  if (!group_.members().IsVoter(node)) return "is not a voter yet";
+  const NodeReport* const report = peers_.LiveReport(node);
+  if (report == nullptr) return "does not answer";
+  if (report->stopping) return "is stopping";
+  if (report->diverged) return "has data that differs from the majority's";
+  return report->low_on_space ? "is low on disk space" : nullptr;
+}
+
+NodeId MembershipChanges::Successor() const {
+  NodeId best = 0;
+  for (const Member& member : group_.members().members) {
+    if (member.id == context_.id || WhyUnfit(member.id) != nullptr) continue;
+    if (best == 0 || group_.core().Matched(member.id) > group_.core().Matched(best))
+      best = member.id;
+  }
+  return best;
+}
+
+Status MembershipChanges::Transfer(NodeId to) {
+  if (to == context_.id) return OkStatus();
+  if (to == 0) to = Successor();
+  if (to == 0) return service::InvalidArgument("no other voter is able to take over as the leader");
+  if (const char* why = WhyUnfit(to))
+    return service::InvalidArgument(fmt::format("node {} cannot lead: it {}", IdText(to), why));
+  // Writes wait during a transfer, so they get time to run between two attempts.
+  if (group_.state().transferee != 0 || context_.Now() < next_transfer_at_) return OkStatus();
+  next_transfer_at_ = context_.Now() + 2 * context_.service.settings.election_timeout;
+  context_.service.logger.Info("transferring the leadership to node " + IdText(to));
+  group_.core().Transfer(to);
+  group_.Drain();
+  return OkStatus();
+}
+
+Status MembershipChanges::Remove(NodeId node, bool force) {
+  // While another change is pending, the checks below would use outdated members.
+  if (group_.members().Find(node) == nullptr || group_.state().change_pending) return OkStatus();
+  Membership next = group_.members();
+  std::erase_if(next.members, [node](const Member& member) { return member.id == node; });
+  if (next.voters() == 0) {
+    return service::InvalidArgument(
+        "the last voter cannot be removed; to make it a standalone server, stop it and run: beach "
+        "cluster leave DIR");
+  }
+  const auto live = static_cast<std::size_t>(std::count_if(
+      next.members.begin(), next.members.end(),
+      [this](const Member& member) { return member.voter && peers_.IsLive(member.id); }));
+  if (live < next.majority() && !force) {
+    return service::InvalidArgument(fmt::format(
+        "removing node {} would lose the quorum: only {} of the remaining {} voters would be "
+        "alive, and {} are needed; first remove or restart the voters that do not answer",
+        IdText(node), live, next.voters(), next.majority()));
+  }
+  // A leader never proposes its own removal. The request is repeated to its successor.
+  if (node == context_.id) return Transfer(0);
+  group_.ProposeMembers(next);
+  return OkStatus();
+}
+
+Status MembershipChanges::OnRequest(const ChangeRequest& request) {
+  if (request.what == ChangeRequest::What::kCompare) {
+    context_.shared.sequencer_inbox.Post([](SequencerInput& input) { input.compare = true; });
+    return OkStatus();
+  }
+  if (!group_.leads()) return OkStatus();
+  if (request.what == ChangeRequest::What::kRemove) return Remove(request.node, request.force);
+  if (request.what == ChangeRequest::What::kTransfer) return Transfer(request.node);
+  return service::InvalidArgument("the leader does not know this request; upgrade it");
+}
+
+void MembershipChanges::OnJoin(NodeId from, const JoinRequest& request) {
+  const NodeId leader = group_.state().leader;
+  if (leader != 0 && leader != context_.id && from == request.node) peers_.Send(leader, request);
+  if (!group_.leads() || request.node == 0) return;
+
+  Membership next = group_.members();
+  Status outcome;
+  if (next.IsVoter(request.node)) {
+    if (!peers_.IsLive(request.replaces)) outcome = Remove(request.replaces, false);
+  } else if (next.Find(request.node) == nullptr) {
+    next.members.push_back({request.node, false, request.addresses});
+    if (next.members.size() <= Membership::kMembersMax) return group_.ProposeMembers(next);
+    outcome = service::InvalidArgument(
+        fmt::format("a cluster has at most {} members; remove one first", Membership::kMembersMax));
+  }
+  if (!outcome.ok()) peers_.Send(request.node, ChangeRefusal{0, outcome.error().message()});
+}
+
+void MembershipChanges::Advance() {
+  const std::uint64_t caught_up = std::exchange(earlier_commit_, group_.state().commit);
+  if (!group_.leads()) return;
+  if (WhyUnfit(context_.id) != nullptr && Transfer(0).ok()) return;
+
+  Membership next = group_.members();
+  for (Member& member : next.members) {
+    const NodeReport* const report = peers_.LiveReport(member.id);
+    if (report == nullptr) continue;
+    member.addresses = report->addresses;
+    if (member.voter || report->diverged || report->stopping || report->applied_index == 0 ||
+        group_.core().Matched(member.id) < caught_up)
+      continue;
+    member.voter = true;
+    break;
+  }
+  if (next != group_.members()) group_.ProposeMembers(next);
+}
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,47 @@
+#include "replication/messages.h"
+
+#include <cstddef>
+#include <type_traits>
+
+#include "cluster/codec.h"
+
+namespace beachdb::cluster {
+namespace {
+
+constexpr std::size_t kMessageKinds = std::variant_size_v<PeerMessage>;
+constexpr std::size_t kFirstSequencerKind = 10;
+static_assert(
+    std::is_same_v<std::variant_alternative_t<kFirstSequencerKind, PeerMessage>, Forward>);
+
+template <std::size_t kKind = 0>
+void DecodeFields(std::size_t kind, Decoder& decoder, PeerMessage& message) {
+  if constexpr (kKind < kMessageKinds) {
+    if (kind != kKind) return DecodeFields<kKind + 1>(kind, decoder, message);
+    decoder(message.emplace<kKind>());
+  }
+}
+
+}  // namespace
+
+std::string EncodeMessage(const PeerMessage& message) {
+  std::string bytes;
+  Encoder encoder(bytes);
+  std::visit([&](const auto& fields) { encoder(message.index(), fields); }, message);
+  return bytes;
+}
+
+std::optional<PeerMessage> DecodeMessage(std::string_view bytes) {
+  std::optional<PeerMessage> message(std::in_place);
+  Decoder decoder(bytes);
+  std::size_t kind = 0;
+  decoder(kind);
+  DecodeFields(kind, decoder, *message);
+  if (kind >= kMessageKinds || !decoder.ok() || !decoder.rest().empty()) message.reset();
+  return message;
+}
+
+bool IsForSequencer(std::string_view bytes) {
+  return !bytes.empty() && static_cast<std::uint8_t>(bytes.front()) >= kFirstSequencerKind;
+}
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,173 @@
+// The messages that nodes exchange over their links. A message is its position in PeerMessage as a
+// varint, followed by its fields (see cluster/codec.h). docs/reference/formats/peer-protocol.md
+// specifies them. The views of a decoded message point into its bytes.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "cluster/cluster_control.h"
+#include "consensus/core.h"
+#include "protocol/reply.h"
+#include "raft_store/entry.h"
+
+namespace beachdb::cluster {
+
+// A message of the consensus core. The link tells who has sent it, and to whom.
+struct RaftFrame {
+  // The indexes of the entries follow from `header.index`.
+  struct Item {
+    std::uint64_t term = 0;
+    EntryKind kind = EntryKind::kData;
+    std::string_view payload;
+
+    static void Fields(auto& self, auto& visit) { visit(self.term, self.kind, self.payload); }
+  };
+
+  RaftMessage header;
+  std::vector<Item> entries = {};
+
+  static void Fields(auto& self, auto& visit) {
+    auto& header = self.header;
+    visit(header.type, header.term, header.log_term, header.index, header.commit,
+          header.commit_term, header.reject_hint, header.context, header.reject, self.entries);
+  }
+};
+
+// Tells a member that the leader's log no longer reaches back far enough for it.
+struct SnapshotOffer {
+  std::uint64_t term = 0;
+  std::uint64_t log_base = 0;   // A member that has the entries up to here needs no snapshot.
+  std::uint64_t index_min = 0;  // A useful snapshot has at least this index.
+
+  static void Fields(auto& self, auto& visit) { visit(self.term, self.log_base, self.index_min); }
+};
+
+// Asks the leader for the index that a linearizable read must wait for.
+struct ReadRequest {
+  std::uint64_t number = 0;
+
+  static void Fields(auto& self, auto& visit) { visit(self.number); }
+};
+
+struct ReadReply {
+  std::uint64_t number = 0;
+  std::uint64_t index = 0;
+
+  static void Fields(auto& self, auto& visit) { visit(self.number, self.index); }
+};
+
+// Asks the leader to add a node. A follower passes it on to the leader.
+struct JoinRequest {
+  NodeId node = 0;
+  Addresses addresses;
+  NodeId replaces = 0;  // see NodeIdentity::replaces
+
+  static void Fields(auto& self, auto& visit) { visit(self.node, self.addresses, self.replaces); }
+};
+
+// Asks the leader for one step of an operator's request. The sender repeats it until it sees the
+// effect, so the leader answers only if it refuses.
+struct ChangeRequest {
+  enum class What : std::uint8_t { kRemove, kTransfer, kCompare };
+
+  std::uint64_t number = 0;
+  What what = What::kCompare;
+  NodeId node = 0;
+  bool force = false;
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.number, self.what, self.node, self.force);
+  }
+};
+
+struct ChangeRefusal {
+  std::uint64_t number = 0;
+  std::string reason;
+
+  static void Fields(auto& self, auto& visit) { visit(self.number, self.reason); }
+};
+
+// Tells a node that it is not a member as of the leader's entry `index`.
+struct NotMember {
+  std::uint64_t index = 0;
+
+  static void Fields(auto& self, auto& visit) { visit(self.index); }
+};
+
+struct SharedCursor {
+  std::uint64_t cursor = 0;
+  std::string_view key;
+
+  static void Fields(auto& self, auto& visit) { visit(self.cursor, self.key); }
+};
+
+// The commands of one pipeline that have no reply yet. The leader runs them only in `term`.
+struct Forward {
+  struct Item {
+    bool answered = false;  // If true, the only argument is the finished reply.
+    std::uint32_t id = 0;
+    std::uint8_t database = 0;
+    std::uint32_t members = 0;
+    std::uint64_t watch = 0;  // 0 if the command has no watch
+    bool watch_is_new = false;
+    bool watch_is_broken = false;
+    std::vector<std::string_view> args = {};  // The keys have the prefix of their database.
+
+    static void Fields(auto& self, auto& visit) {
+      visit(self.answered, self.id, self.database, self.members, self.watch, self.watch_is_new,
+            self.watch_is_broken, self.args);
+    }
+  };
+
+  ForwardId id;
+  std::uint64_t term = 0;
+  protocol::Dialect dialect = protocol::Dialect::kResp2;
+  std::string_view user;
+  bool by_password = false;
+  std::vector<Item> commands = {};
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.id, self.term, self.dialect, self.user, self.by_password, self.commands);
+  }
+};
+
+// Asks the leader of `term` never to start any of the sender's forwards up to `last`.
+struct Fence {
+  std::uint64_t term = 0;
+  ForwardId last;
+
+  static void Fields(auto& self, auto& visit) { visit(self.term, self.last); }
+};
+
+// Says that any of those forwards that has written anything is recorded at or before `index`.
+struct FenceReply {
+  Fence fence;
+  std::uint64_t index = 0;
+
+  static void Fields(auto& self, auto& visit) { visit(self.fence, self.index); }
+};
+
+struct EndWatches {
+  std::vector<std::uint64_t> watches;
+
+  static void Fields(auto& self, auto& visit) { visit(self.watches); }
+};
+
+// The order is part of the protocol. A ForwardResult with no commands means that the leader had no
+// memory for the forward.
+using PeerMessage = std::variant<RaftFrame, NodeReport, SnapshotOffer, ReadRequest, ReadReply,
+                                 JoinRequest, ChangeRequest, ChangeRefusal, NotMember, SharedCursor,
+                                 Forward, ForwardResult, Fence, FenceReply, EndWatches>;
+
+std::string EncodeMessage(const PeerMessage& message);
+std::optional<PeerMessage> DecodeMessage(std::string_view bytes);
+
+// Returns whether the encoded message concerns forwarding, which the sequencer handles.
+bool IsForSequencer(std::string_view bytes);
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,50 @@
+#include "replication/node_status.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "service/errors.h"
+
+namespace beachdb::cluster {
+
+std::string NodeStatus::WhyUnavailable(const ClusterStatus& status) const {
+  if (context_.shared.diverged) return "this node's data differs from that of the majority";
+  if (status.role == Role::kRemoved) return "this node was removed from the cluster";
+  const std::uint64_t patience =
+      std::max(3 * kSecond, 10 * context_.service.settings.election_timeout);
+  if (context_.Now() - led_at_ < patience) return "";
+  return status.role == Role::kJoining ? "this node has not joined the cluster yet"
+                                       : "this node has no leader, or is far behind it";
+}
+
+void NodeStatus::Publish(ClusterStatus status, bool leader_answers) {
+  SharedState& shared = context_.shared;
+  leadership_ = {status.term, status.leader};
+  if (status.leader != 0 && std::exchange(latest_leader_, leadership_) != leadership_) {
+    ++leader_changes_;
+    context_.service.logger.Info(fmt::format(
+        "{} is the leader in term {}",
+        status.leader == status.self ? "this node" : "node " + IdText(status.leader), status.term));
+  }
+  status.counters.leader_changes = leader_changes_;
+  if (leader_answers && status.role != Role::kJoining) led_at_ = context_.Now();
+  // A node is not ready after its start until it has applied an entry of the current leader.
+  caught_up_ = caught_up_ || (leader_answers && shared.applied_term == status.term);
+
+  const std::string why = WhyUnavailable(status);
+  if (!why.empty())
+    shared.availability.Set(
+        service::TryAgain(why + "; try another node, or see: beach cluster status"));
+  if (shared.unavailable.exchange(!why.empty()) == why.empty()) {
+    why.empty() ? context_.service.logger.Info("this node serves clients again")
+                : context_.service.logger.Warning("refusing reads and writes: " + why);
+    if (context_.callbacks.wake_readers) context_.callbacks.wake_readers();
+  }
+  shared.ready = caught_up_ && why.empty();
+  shared.status.Set(std::make_shared<const ClusterStatus>(std::move(status)));
+}
+
+}  // namespace beachdb::cluster

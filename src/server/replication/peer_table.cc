@@ -1,0 +1,98 @@
+#include "replication/peer_table.h"
+
+#include <algorithm>
+
+namespace beachdb::cluster {
+
+void PeerTable::NoteLinkUp(const PeerIdentity& identity) {
+  Peer& peer = peers_[identity.node];
+  peer.linked = true;
+  peer.address = identity.address;
+  peer.heard_at = context_.Now();
+}
+
+void PeerTable::NoteLinkDown(NodeId node) { peers_[node].linked = false; }
+
+void PeerTable::NoteReport(NodeId node, const NodeReport& report) {
+  Peer& peer = peers_[node];
+  peer.report = report;
+  // The time that the report was under way makes the peer's clock seem earlier, which is safe.
+  peer.clock_offset_ms = static_cast<std::int64_t>(report.wall_ms - context_.Now() / kMillisecond);
+}
+
+void PeerTable::ForgetStrangers(const Membership& members) {
+  std::erase_if(peers_, [&](const auto& entry) {
+    return !entry.second.linked && entry.first != context_.id &&
+           members.Find(entry.first) == nullptr;
+  });
+}
+
+void PeerTable::Send(NodeId to, const PeerMessage& message) {
+  transport_.Send(to, Transport::Priority::kUrgent, EncodeMessage(message));
+}
+
+void PeerTable::SendToLinked(const PeerMessage& message) {
+  const std::string bytes = EncodeMessage(message);
+  for (const auto& [node, peer] : peers_) {
+    if (peer.linked) transport_.Send(node, Transport::Priority::kUrgent, bytes);
+  }
+}
+
+const PeerTable::Peer* PeerTable::Find(NodeId node) const {
+  const auto found = peers_.find(node);
+  return found == peers_.end() ? nullptr : &found->second;
+}
+
+bool PeerTable::IsLive(NodeId node) const {
+  const std::uint64_t silence_max =
+      std::max(kSecond, 3 * context_.service.settings.election_timeout);
+  const Peer* const peer = Find(node);
+  return node == context_.id ||
+         (peer != nullptr && peer->linked && context_.Now() - peer->heard_at < silence_max);
+}
+
+const NodeReport* PeerTable::LatestReport(NodeId node) const {
+  const Peer* const peer = Find(node);
+  return peer != nullptr && peer->report ? &*peer->report : nullptr;
+}
+
+const NodeReport* PeerTable::LiveReport(NodeId node) const {
+  return IsLive(node) ? LatestReport(node) : nullptr;
+}
+
+std::string PeerTable::AddressOf(const Member& member) const {
+  const Peer* const peer = Find(member.id);
+  return peer != nullptr && !peer->address.empty() ? peer->address : member.addresses.peer;
+}
+
+std::int64_t PeerTable::ClockOffsetMs(const Membership& members) const {
+  std::vector<std::int64_t> offsets;
+  for (const Member& member : members.members) {
+    if (member.voter && LiveReport(member.id) != nullptr)
+      offsets.push_back(Find(member.id)->clock_offset_ms);
+  }
+  if (offsets.size() < members.majority()) return SharedState::kClockUnknown;
+  std::sort(offsets.begin(), offsets.end());
+  return offsets[(offsets.size() - 1) / 2];
+}
+
+std::vector<MemberStatus> PeerTable::StatusOf(const Membership& members) const {
+  const std::int64_t cluster_offset = ClockOffsetMs(members);
+  std::vector<MemberStatus> all;
+  for (const Member& member : members.members) {
+    MemberStatus& status = all.emplace_back();
+    const Peer* const peer = Find(member.id);
+    status.member = member;
+    status.live = IsLive(member.id);
+    if (peer != nullptr) status.report = peer->report;
+    if (status.report && cluster_offset != SharedState::kClockUnknown)
+      status.clock_offset_ms = peer->clock_offset_ms - cluster_offset;
+    if (member.id == context_.id) continue;
+    const std::uint64_t heard_at = std::max(started_, peer != nullptr ? peer->heard_at : 0);
+    status.silent_ms = (context_.Now() - heard_at) / kMillisecond;
+    if (!status.live) status.link_error = transport_.ErrorOf(AddressOf(member));
+  }
+  return all;
+}
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,66 @@
+// What a node knows about the other nodes from their links and reports: whether they are alive,
+// where they are, and what their clocks show. Only the Raft loop uses it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/cluster_control.h"
+#include "peers/transport.h"
+#include "replication/messages.h"
+#include "replication/shared_state.h"
+
+namespace beachdb::cluster {
+
+class PeerTable {
+ public:
+  PeerTable(const NodeContext& context, Transport& transport)
+      : context_(context), transport_(transport), started_(context.Now()) {}
+
+  void NoteLinkUp(const PeerIdentity& identity);
+  void NoteLinkDown(NodeId node);
+  void NoteHeard(NodeId node, std::uint64_t now) { peers_[node].heard_at = now; }
+  void NoteReport(NodeId node, const NodeReport& report);  // `node` may be this node.
+  void ForgetStrangers(const Membership& members);         // keeps members and linked nodes
+
+  // Sends a small message ahead of any large ones. It is dropped if there is no link.
+  void Send(NodeId to, const PeerMessage& message);
+  void SendToLinked(const PeerMessage& message);
+
+  // Returns whether `node` is this node, or has a link and was heard from recently.
+  bool IsLive(NodeId node) const;
+  // Returns the latest report of a live node, or nullptr.
+  const NodeReport* LiveReport(NodeId node) const;
+  // Returns the latest report, or nullptr if none has arrived since this node started.
+  const NodeReport* LatestReport(NodeId node) const;
+  // Returns the peer address that the member has announced most recently.
+  std::string AddressOf(const Member& member) const;
+
+  // Returns the offset from this node's monotonic clock to the median of the voters' clocks, and
+  // to the earlier of two medians. One wrong clock among three therefore expires no keys. Returns
+  // kClockUnknown unless a majority of the voters is live.
+  std::int64_t ClockOffsetMs(const Membership& members) const;
+
+  std::vector<MemberStatus> StatusOf(const Membership& members) const;
+
+ private:
+  struct Peer {
+    bool linked = false;
+    std::string address;
+    std::uint64_t heard_at = 0;
+    std::optional<NodeReport> report;
+    std::int64_t clock_offset_ms = 0;  // from this node's monotonic clock
+  };
+
+  const Peer* Find(NodeId node) const;
+
+  const NodeContext& context_;
+  Transport& transport_;
+  const std::uint64_t started_;
+  std::map<NodeId, Peer> peers_;
+};
+
+}  // namespace beachdb::cluster

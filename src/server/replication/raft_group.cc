@@ -1,0 +1,340 @@
+#include "replication/raft_group.h"
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+#include "base/try.h"
+#include "raft_store/member_directory.h"
+
+namespace beachdb::cluster {
+namespace {
+
+using MessageType = RaftMessage::Type;
+
+// The log always keeps room for this many empty entries, because a new leader must append one.
+constexpr std::size_t kSpareEntries = 8;
+// No entries are added to a link that has this many bytes queued. The core sends them again later.
+constexpr std::size_t kLinkQueueBytesMax = 16u << 20;
+constexpr std::uint64_t kPassBytesMax = 2u << 20;        // in one call of PassCommitted
+constexpr std::uint64_t kUnappliedBytesMax = 16u << 20;  // waiting for the sequencer
+constexpr std::uint64_t kEntryOverheadBytes = 128;
+
+Error LostData(const NodeContext& context, const std::string& what) {
+  return {Code::kCorruption,
+          fmt::format("{}; the directory was damaged, or restored from an old copy. Stop the node "
+                      "and run: beach cluster rejoin {}",
+                      what, context.service.settings.dir)};
+}
+
+}  // namespace
+
+// ---- starting -----------------------------------------------------------------------------------
+
+RaftGroup::RaftGroup(const NodeContext& context, Transport& transport, const AppliedState& applied)
+    : context_(context),
+      transport_(transport),
+      members_(applied.members),
+      members_index_(applied.position.index),
+      passed_(applied.position),
+      passed_time_ms_(applied.time_ms) {}
+
+Result<std::unique_ptr<RaftGroup>> RaftGroup::Open(const NodeContext& context, Transport& transport,
+                                                   GroupId group, const AppliedState& applied) {
+  std::unique_ptr<RaftGroup> opened(new RaftGroup(context, transport, applied));
+  RETURN_IF_ERROR(opened->OpenFiles(group));
+  const RaftLog& log = *opened->log_;
+  const std::vector<EntryOutline> outline = log.Outline();
+  opened->core_.emplace(
+      CoreOptions{.id = context.id,
+                  .seed = context.service.environment.Seed(),
+                  .term = opened->vote_->vote().term,
+                  .vote = opened->vote_->vote().node,
+                  .base = log.base(),
+                  .log = outline,
+                  .commit = std::clamp(log.commit(), applied.position.index, log.last_index()),
+                  .applied = applied.position.index,
+                  .members = applied.members});
+  return opened;
+}
+
+Status RaftGroup::OpenFiles(GroupId group) {
+  const service::Settings& settings = context_.service.settings;
+  Environment& environment = context_.service.environment;
+  const std::string directory = RaftDirectory(settings.dir);
+  const RaftLogOptions options{
+      .file_bytes = std::clamp<std::uint64_t>(settings.raft_log_size / 8, 16u << 10, 8u << 20),
+      .cache_bytes = std::min<std::size_t>(settings.raft_log_size / 8, 16u << 20)};
+  ASSIGN_OR_RETURN(log_, RaftLog::Open(environment, directory, group, options));
+  ASSIGN_OR_RETURN(vote_, VoteFile::Open(environment.file_system(), directory, group));
+
+  if (log_->base().index > passed_.index) {
+    return LostData(context_, fmt::format("the database ends at entry {}, but the Raft log starts "
+                                          "only after entry {}",
+                                          passed_.index, log_->base().index));
+  }
+  // Only the first node of a new cluster has an applied state without ever having stored its term.
+  const std::uint64_t term = std::max(passed_.term, *log_->TermAt(log_->last_index()));
+  if (vote_->vote().term < term) {
+    if (members_.members.size() > 1 || log_->last_index() > passed_.index)
+      return LostData(context_, "the stored term and vote are older than the node's data");
+    RETURN_IF_ERROR(vote_->Store({term, 0}));
+  }
+  // The log lacks the applied entry in a new cluster, and after a crash during the installation of
+  // a snapshot.
+  return log_->TermAt(passed_.index) == passed_.term ? OkStatus() : log_->Reset(passed_);
+}
+
+bool RaftGroup::Check(const Status& status) const {
+  if (!status.ok()) context_.Fail(status.error());
+  return !context_.shared.failed;
+}
+
+std::uint64_t RaftGroup::TickNanos() const {
+  const std::uint64_t usual = context_.service.settings.election_timeout / Core::kElectionTicks;
+  // A single stall must not slow down the next failover, so the second slowest sync counts.
+  auto syncs = recent_sync_nanos_;
+  std::sort(syncs.begin(), syncs.end());
+  return std::max(usual, std::min(syncs[1] / 3, kSecond / 2));
+}
+
+// ---- input to the core --------------------------------------------------------------------------
+
+bool RaftGroup::HasRoomFor(std::size_t entries, std::uint64_t bytes) {
+  log_space_ = log_->Reserve(entries + kSpareEntries, bytes);
+  if (!log_space_.ok() && log_space_.error().code() != Code::kNoSpace) Check(log_space_);
+  return log_space_.ok();
+}
+
+void RaftGroup::Step(NodeId from, const RaftFrame& frame) {
+  RaftMessage message = frame.header;
+  message.from = from;
+  message.to = context_.id;
+  std::vector<Payload> payloads;
+  std::uint64_t bytes = 0;
+  for (const RaftFrame::Item& item : frame.entries) {
+    payloads.push_back(std::make_shared<const std::string>(item.payload));
+    message.entries.push_back({message.index + payloads.size(), item.term,
+                               static_cast<std::uint32_t>(item.payload.size()), item.kind});
+    bytes += item.payload.size();
+  }
+  // Without room in the log, the message counts as lost, and the leader sends it again.
+  if (!payloads.empty() && !HasRoomFor(payloads.size(), bytes)) return;
+
+  const Core::StepResult result = core_->Step(message);
+  if (result == Core::StepResult::kInvalid)
+    context_.service.logger.Warning("ignoring an invalid Raft message from node " + IdText(from));
+  if (result == Core::StepResult::kLogLost) {
+    Check(LostData(context_, fmt::format("this node has acknowledged entry {} to the leader, but "
+                                         "its log ends at entry {}",
+                                         message.commit, log_->last_index())));
+  }
+  DrainWith(message.index + 1, payloads);
+}
+
+void RaftGroup::Propose(std::vector<ProposedEntry>& proposals) {
+  std::move(proposals.begin(), proposals.end(), std::back_inserter(waiting_));
+  while (!waiting_.empty() && (waiting_.front().term != state().term || !leads()))
+    waiting_.pop_front();
+  // During a transfer of leadership the proposals wait, because the transfer may time out.
+  if (waiting_.empty() || state().transferee != 0) return;
+
+  std::vector<Payload> payloads;
+  std::vector<std::uint32_t> sizes;
+  std::uint64_t bytes = 0;
+  for (const ProposedEntry& entry : waiting_) {
+    payloads.push_back(entry.payload);
+    sizes.push_back(static_cast<std::uint32_t>(entry.payload->size()));
+    bytes += entry.payload->size();
+  }
+  const std::uint64_t first_index = state().last_index + 1;
+  if (!HasRoomFor(sizes.size(), bytes) || !core_->Propose(sizes)) return;
+  waiting_.clear();
+  DrainWith(first_index, payloads);
+}
+
+void RaftGroup::ProposeMembers(const Membership& members) {
+  const Payload payload = EncodeMembers(members);
+  const std::uint64_t index = state().last_index + 1;
+  if (leads() && HasRoomFor(1, payload->size()) &&
+      core_->ProposeChange(static_cast<std::uint32_t>(payload->size())))
+    DrainWith(index, {&payload, 1});
+}
+
+bool RaftGroup::Restore(const AppliedState& snapshot, const std::function<Status()>& install) {
+  Persist();
+  core_->StepSnapshot(state().leader, state().term, snapshot.position, snapshot.members);
+  Drain();
+  // The database switches before the log does. OpenFiles completes the switch after a crash.
+  if (!std::exchange(wants_snapshot_, false) || !Check(StoreVote()) || !Check(install()) ||
+      !Check(log_->Reset(snapshot.position)))
+    return false;
+  members_ = snapshot.members;
+  members_index_ = snapshot.position.index;
+  passed_ = snapshot.position;
+  passed_time_ms_ = snapshot.time_ms;
+  ++counters_.snapshots_installed;
+  Persist();
+  core_->Applied(passed_.index);
+  Drain();
+  return true;
+}
+
+void RaftGroup::AcknowledgePassed() {
+  // Committed entries are the same in every leader's log, so this acknowledgement is always true.
+  if (vote_->vote().term != state().term) return;
+  Send({.type = MessageType::kAppendResponse,
+        .to = state().leader,
+        .term = state().term,
+        .index = passed_.index});
+}
+
+void RaftGroup::DropLogThrough(std::uint64_t index) {
+  const std::uint64_t before = log_->base().index;
+  if (Check(log_->DropThrough(std::min(index, passed_.index))) && log_->base().index != before)
+    core_->Compact(log_->base().index);
+}
+
+// ---- output of the core -------------------------------------------------------------------------
+
+void RaftGroup::Drain() { DrainWith(0, {}); }
+
+void RaftGroup::DrainWith(std::uint64_t first_index, std::span<const Payload> payloads) {
+  while (!context_.shared.failed && core_->TakeReady(ready_)) {
+    unconfirmed_ = std::max(unconfirmed_, ready_.number);
+    wants_snapshot_ = wants_snapshot_ || ready_.snapshot.has_value();
+    for (const EntryOutline& entry : ready_.entries) {
+      // The core itself creates only empty entries.
+      CHECK(entry.size == 0 || entry.index - first_index < payloads.size());
+      log_->Append({entry.index, entry.term, entry.kind,
+                    entry.size == 0 ? empty_payload_ : payloads[entry.index - first_index]},
+                   state().commit);
+      has_unsynced_entries_ = true;
+    }
+    for (const RaftMessage& message : ready_.messages) Send(message);
+    reads_.insert(reads_.end(), ready_.reads.begin(), ready_.reads.end());
+  }
+}
+
+void RaftGroup::Send(const RaftMessage& message) {
+  if (message.type == MessageType::kSnapshot) return snapshot_needs_.push_back(message.to);
+  if (!transport_.IsLinked(message.to)) return;
+  if (!message.entries.empty() && transport_.Queued(message.to) > kLinkQueueBytesMax) return;
+
+  PeerMessage wrapped;
+  auto& frame = wrapped.emplace<RaftFrame>(RaftFrame{message});
+  std::vector<Payload> payloads;
+  for (const EntryOutline& outline : message.entries) {
+    // The core may have held this message back while the log changed.
+    if (outline.index <= log_->base().index || log_->TermAt(outline.index) != outline.term) return;
+    const Result<LogEntry> entry = log_->Read(outline.index);
+    if (!entry.ok()) return context_.Fail(entry.error());
+    frame.entries.push_back({entry->term, entry->kind, *payloads.emplace_back(entry->payload)});
+  }
+  // The message that completes a transfer of leadership must not overtake any entries.
+  const bool is_bulk =
+      message.type == MessageType::kAppend || message.type == MessageType::kTimeoutNow;
+  transport_.Send(message.to, is_bulk ? Transport::Priority::kBulk : Transport::Priority::kUrgent,
+                  EncodeMessage(wrapped));
+}
+
+// Keeps the leadership alive between the pieces of a very large write. The messages bypass the
+// core, and claim nothing but the term.
+void RaftGroup::SendKeepAlives() {
+  for (const Member& member : members_.members) {
+    if (leads() && member.id != context_.id)
+      Send({.type = MessageType::kHeartbeat, .to = member.id, .term = state().term});
+  }
+  if (state().leader != 0 && state().leader != context_.id)
+    Send({.type = MessageType::kHeartbeatResponse, .to = state().leader, .term = state().term});
+  transport_.Flush();
+}
+
+Status RaftGroup::StoreVote() {
+  const Vote vote{state().term, state().vote};
+  if (vote == vote_->vote()) return OkStatus();
+  if (vote.node == context_.id) ++counters_.elections;
+  return vote_->Store(vote);
+}
+
+// The loop blocks here on purpose. A leader whose disk has stalled sends no heartbeats, and is
+// therefore replaced.
+void RaftGroup::Persist() {
+  if (unconfirmed_ == 0 || context_.shared.failed) return;
+  if (has_unsynced_entries_ || Vote{state().term, state().vote} != vote_->vote()) {
+    transport_.Flush();  // The followers write the entries while the leader does.
+    const std::uint64_t began = context_.Now();
+    if (!Check(StoreVote()) || !Check(log_->Sync([this] { SendKeepAlives(); }))) return;
+    has_unsynced_entries_ = false;
+    const std::uint64_t nanos = context_.Now() - began;
+    recent_sync_nanos_[++counters_.log_syncs % recent_sync_nanos_.size()] = nanos;
+    counters_.log_sync_nanos += nanos;
+  }
+  core_->Persisted(std::exchange(unconfirmed_, 0));
+  Drain();
+}
+
+void RaftGroup::ApplyMembers(const LogEntry& entry) {
+  Result<Membership> next = DecodeMembers(*entry.payload);
+  if (!next.ok()) return context_.Fail(next.error());
+  const auto change = [this](Core::Change what, const Member& member, const char* text) {
+    core_->ApplyChange(what, member.id);
+    context_.service.logger.Info(
+        fmt::format("node {} at {} {}", IdText(member.id), member.addresses.peer, text));
+  };
+  for (const Member& member : next->members) {
+    if (member.voter && !members_.IsVoter(member.id))
+      change(Core::Change::kMakeVoter, member, "is now a voter");
+    if (!member.voter && members_.Find(member.id) == nullptr)
+      change(Core::Change::kMakeLearner, member, "has joined as a learner");
+  }
+  for (const Member& member : members_.members) {
+    if (next->Find(member.id) == nullptr) change(Core::Change::kRemove, member, "was removed");
+  }
+  members_ = *std::move(next);
+  members_index_ = entry.index;
+}
+
+void RaftGroup::PassCommitted() {
+  for (; !unapplied_.empty() && unapplied_.front().first <= context_.shared.applied_index;
+       unapplied_.pop_front())
+    unapplied_bytes_ -= unapplied_.front().second;
+
+  const bool led = leads();
+  std::vector<LogEntry> entries;
+  std::uint64_t bytes = 0;
+  const auto may_pass = [&] {
+    return passed_.index < state().apply_to && unapplied_bytes_ < kUnappliedBytesMax &&
+           !context_.shared.failed;
+  };
+  while (bytes < kPassBytesMax && may_pass()) {
+    Result<LogEntry> entry = log_->Read(passed_.index + 1);
+    if (!entry.ok()) return context_.Fail(entry.error());
+    if (entry->kind == EntryKind::kMembers) ApplyMembers(*entry);
+    passed_ = {entry->index, entry->term};
+    passed_time_ms_ = std::max(passed_time_ms_, TimeOf(*entry));
+    bytes += entry->payload->size() + kEntryOverheadBytes;
+    entries.push_back(*std::move(entry));
+  }
+  if (!entries.empty()) {
+    unapplied_.emplace_back(passed_.index, bytes);
+    unapplied_bytes_ += bytes;
+    core_->Applied(passed_.index);
+    // The followers resend their undecided writes once they have applied the leader's first entry.
+    if (!led && leads()) core_->Ping();
+    Drain();
+  }
+  has_backlog_ = may_pass();
+
+  if (entries.empty() && leadership() == passed_leadership_) return;
+  passed_leadership_ = leadership();
+  context_.shared.sequencer_inbox.Post([&](SequencerInput& input) {
+    input.leadership = passed_leadership_;
+    std::move(entries.begin(), entries.end(), std::back_inserter(input.committed));
+  });
+}
+
+}  // namespace beachdb::cluster

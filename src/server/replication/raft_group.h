@@ -1,0 +1,133 @@
+// One Raft group on this node. It connects the consensus core to the log, the vote file and the
+// links, and passes committed entries to the sequencer. Only the Raft loop uses it.
+//
+// Invariants, in addition to those that the core's shim enforces:
+//   1. The core hears that a write is persisted only after its sync has returned. A failed write
+//      ends the node, and nothing is sent afterwards.
+//   2. The term and the vote are written before a snapshot or entries of that term.
+//   3. Every record stores the commit index, so a restarted node never uses outdated members.
+//   4. A proposal is appended only in the term in which it was evaluated, and in its order. If this
+//      node stops leading, its waiting proposals are dropped. The sequencer learns that when it
+//      applies an entry of a later term.
+//   5. Entries are read from the log when they are sent, so a slow follower costs no memory.
+//   6. For the core, "applied" means passed to the sequencer, so a slow engine delays no election.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "consensus/core.h"
+#include "peers/transport.h"
+#include "raft_store/raft_log.h"
+#include "raft_store/vote_file.h"
+#include "replication/messages.h"
+#include "replication/shared_state.h"
+
+namespace beachdb::cluster {
+
+class RaftGroup {
+ public:
+  // Opens the log and the vote file, and starts the core from the database's state `applied`.
+  static Result<std::unique_ptr<RaftGroup>> Open(const NodeContext& context, Transport& transport,
+                                                 GroupId group, const AppliedState& applied);
+
+  Core& core() { return *core_; }  // Call Drain after changing the core.
+  RaftLog& log() { return *log_; }
+  const CoreState& state() const { return core_->state(); }
+  Leadership leadership() const { return {state().term, state().leader}; }
+  // The members, the position and the time as of the last entry that was passed to the sequencer.
+  const Membership& members() const { return members_; }
+  LogPosition passed() const { return passed_; }
+  std::uint64_t passed_time_ms() const { return passed_time_ms_; }
+  // Returns an index at which the members were already what they are now.
+  std::uint64_t members_index() const { return members_index_; }
+  // Returns whether this node is the leader and has committed an entry of its term. Until then it
+  // must not start reads or changes of the members.
+  bool leads() const {
+    return state().role == CoreState::Role::kLeader && passed_.term == state().term;
+  }
+  // Returns whether there is work that does not wait for any event.
+  bool has_work() const { return unconfirmed_ != 0 || has_backlog_; }
+  // Returns why the log has no room for new entries, if that is so.
+  const Status& log_space() const { return log_space_; }
+  const ClusterCounters& counters() const { return counters_; }
+
+  // Returns the length of a tick. It grows while this node's syncs are slow, so that a cluster in
+  // which every disk is slow does not hold election after election.
+  std::uint64_t TickNanos() const;
+
+  void Step(NodeId from, const RaftFrame& frame);
+  void Propose(std::vector<ProposedEntry>& proposals);  // may be empty, to retry waiting ones
+  // Proposes new members, which differ from the current ones in at most one member. Does nothing if
+  // another change or a transfer of leadership is in progress.
+  void ProposeMembers(const Membership& members);
+
+  // Offers a fetched snapshot to the core. If the core wants it, this calls `install`, which must
+  // switch the database durably, and returns true.
+  bool Restore(const AppliedState& snapshot, const std::function<Status()>& install);
+  // Answers a snapshot offer with the entries that this node already has.
+  void AcknowledgePassed();
+  void DropLogThrough(std::uint64_t index);
+
+  // Buffers the entries that the core wants to store, and sends its messages.
+  void Drain();
+  // Makes everything that is buffered durable, and tells the core.
+  void Persist();
+  // Passes newly committed entries and any change of leadership to the sequencer.
+  void PassCommitted();
+
+  std::vector<Ready::ConfirmedRead> TakeConfirmedReads() { return std::exchange(reads_, {}); }
+  // Returns the members for which the core has asked for a snapshot since the last call.
+  std::vector<NodeId> TakeSnapshotNeeds() { return std::exchange(snapshot_needs_, {}); }
+
+ private:
+  RaftGroup(const NodeContext& context, Transport& transport, const AppliedState& applied);
+
+  Status OpenFiles(GroupId group);
+  bool Check(const Status& status) const;  // Ends the node after an error, and returns false.
+  bool HasRoomFor(std::size_t entries, std::uint64_t bytes);
+  // Works like Drain. `payloads` belong to the entries from `first_index` on.
+  void DrainWith(std::uint64_t first_index, std::span<const Payload> payloads);
+  void Send(const RaftMessage& message);
+  void SendKeepAlives();
+  Status StoreVote();
+  void ApplyMembers(const LogEntry& entry);
+
+  const NodeContext& context_;
+  Transport& transport_;
+  std::unique_ptr<RaftLog> log_;
+  std::unique_ptr<VoteFile> vote_;
+  std::optional<Core> core_;
+
+  Ready ready_;
+  std::uint64_t unconfirmed_ = 0;  // the latest Ready::number that is not persisted yet, or 0
+  bool has_unsynced_entries_ = false;
+  const Payload empty_payload_ = std::make_shared<const std::string>();
+  std::deque<ProposedEntry> waiting_;
+  Status log_space_;
+  std::vector<Ready::ConfirmedRead> reads_;
+  std::vector<NodeId> snapshot_needs_;
+  bool wants_snapshot_ = false;
+
+  Membership members_;
+  std::uint64_t members_index_;
+  LogPosition passed_;
+  std::uint64_t passed_time_ms_;
+  Leadership passed_leadership_;
+  // The last index and the size of each batch of entries that the sequencer has not applied yet.
+  std::deque<std::pair<std::uint64_t, std::uint64_t>> unapplied_;
+  std::uint64_t unapplied_bytes_ = 0;
+  bool has_backlog_ = false;
+
+  std::array<std::uint64_t, 3> recent_sync_nanos_{};
+  ClusterCounters counters_;
+};
+
+}  // namespace beachdb::cluster

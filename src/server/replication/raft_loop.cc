@@ -1,0 +1,382 @@
+#include "replication/raft_loop.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "base/crc32c.h"
+#include "base/try.h"
+#include "cluster/codec.h"
+#include "service/errors.h"
+
+namespace beachdb::cluster {
+namespace {
+
+constexpr std::uint64_t kPeriod = 100 * kMillisecond;
+
+Role RoleOf(const RaftGroup& group, NodeId self, std::uint64_t not_member_at) {
+  const Membership& members = group.members();
+  if (members.members.empty()) return Role::kJoining;
+  if (members.Find(self) == nullptr || not_member_at > group.passed().index) return Role::kRemoved;
+  if (!members.IsVoter(self)) return Role::kLearner;
+  if (group.state().role == CoreState::Role::kLeader) return Role::kLeader;
+  return group.state().role == CoreState::Role::kFollower ? Role::kFollower : Role::kCandidate;
+}
+
+}  // namespace
+
+// ---- starting -----------------------------------------------------------------------------------
+
+RaftLoop::Parts::Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> its_group)
+    : group(std::move(its_group)),
+      reads(loop.context_, *group, *loop.peers_),
+      changes(loop.context_, *group, *loop.peers_),
+      admin(loop.context_, *loop.transport_, *group, *loop.peers_, changes),
+      retention(loop.context_, *group, *loop.peers_, housekeeping),
+      snapshots(loop.context_, *group, *loop.peers_, housekeeping, loop.Self(), loop.security_),
+      housekeeping(loop.context_.network) {}
+
+RaftLoop::RaftLoop(const NodeContext& context, NodeIdentity identity, PeerSecurity security,
+                   std::vector<std::string> seeds)
+    : context_(context),
+      identity_(identity),
+      security_(std::move(security)),
+      seeds_(std::move(seeds)) {}
+
+RaftLoop::~RaftLoop() { context_.shared.loop_inbox.SetWake(nullptr); }
+
+PeerIdentity RaftLoop::Self() const {
+  return {{identity_.cluster}, context_.id, context_.process, context_.addresses.peer};
+}
+
+Status RaftLoop::Open(std::vector<std::unique_ptr<net::Listener>> listeners,
+                      const AppliedState& applied) {
+  service::Service& service = context_.service;
+  context_.shared.diverged = identity_.diverged;
+  ASSIGN_OR_RETURN(transport_,
+                   Transport::Start(context_.network, std::move(listeners), Self(), security_,
+                                    service.environment.Seed(), service.logger, *this));
+  peers_.emplace(context_, *transport_);
+  context_.shared.loop_inbox.SetWake([this] { transport_->Wake(); });
+  if (identity_.cluster != 0) RETURN_IF_ERROR(OpenGroup(applied));
+  if (parts_ != nullptr) replay_end_ = parts_->group->log().last_index();
+  PublishStatus();
+  return OkStatus();
+}
+
+Status RaftLoop::OpenGroup(const AppliedState& applied) {
+  ASSIGN_OR_RETURN(auto group,
+                   RaftGroup::Open(context_, *transport_, {identity_.cluster}, applied));
+  parts_ = std::make_unique<Parts>(*this, std::move(group));
+  return parts_->housekeeping.Start("beachd-upkeep");
+}
+
+Status RaftLoop::JoinCluster(ClusterId cluster) {
+  service::Service& service = context_.service;
+  identity_.cluster = cluster;
+  RETURN_IF_ERROR(WriteNodeIdentity(service.db.fs(), service.settings.dir, identity_));
+  transport_->JoinCluster(cluster);
+  service.logger.Info("joining the cluster " + IdText(cluster));
+  periodic_at_ = 0;
+  return OpenGroup({});
+}
+
+// ---- input from peers ---------------------------------------------------------------------------
+
+void RaftLoop::OnLinkUp(const PeerIdentity& peer) {
+  peers_->NoteLinkUp(peer);
+  peer_events_.push_back({PeerEvent::What::kLinkUp, peer.node});
+  if (identity_.cluster == 0 && peer.group.cluster != 0) {
+    if (const Status joined = JoinCluster(peer.group.cluster); !joined.ok())
+      context_.Fail(joined.error());
+  }
+  if (parts_ == nullptr) return;
+  parts_->reads.OnLinkUp(peer.node);
+  peers_->Send(peer.node, Report());
+}
+
+void RaftLoop::OnLinkDown(NodeId peer) {
+  peers_->NoteLinkDown(peer);
+  peer_events_.push_back({PeerEvent::What::kLinkDown, peer});
+  if (parts_ == nullptr) return;
+  parts_->group->core().ReportOn(peer, Core::Report::kUnreachable);
+  parts_->group->Drain();
+}
+
+void RaftLoop::OnChannel(std::unique_ptr<Channel> channel) {
+  if (parts_ != nullptr) parts_->snapshots.OnChannel(std::move(channel));
+}
+
+void RaftLoop::OnMessage(NodeId from, std::string_view bytes) {
+  peers_->NoteHeard(from, context_.Now());
+  if (parts_ == nullptr || context_.shared.failed) return;
+  if (IsForSequencer(bytes))
+    return peer_events_.push_back({PeerEvent::What::kMessage, from, std::string(bytes)});
+  if (const std::optional<PeerMessage> message = DecodeMessage(bytes))
+    return Handle(from, *message);
+  context_.service.logger.Warning("ignoring a malformed message from node " + IdText(from));
+}
+
+void RaftLoop::Handle(NodeId from, const PeerMessage& message) {
+  Parts& parts = *parts_;
+  if (const auto* frame = std::get_if<RaftFrame>(&message)) {
+    parts.group->Step(from, *frame);
+  } else if (const auto* read = std::get_if<ReadRequest>(&message)) {
+    parts.reads.OnRequest(from, *read);
+  } else if (const auto* reply = std::get_if<ReadReply>(&message)) {
+    parts.reads.OnReply(*reply);
+  } else if (const auto* report = std::get_if<NodeReport>(&message)) {
+    OnReport(from, *report);
+  } else if (const auto* offer = std::get_if<SnapshotOffer>(&message)) {
+    parts.snapshots.OnOffer(from, *offer);
+  } else if (const auto* join = std::get_if<JoinRequest>(&message)) {
+    parts.changes.OnJoin(from, *join);
+  } else if (const auto* change = std::get_if<ChangeRequest>(&message)) {
+    if (const Status accepted = parts.changes.OnRequest(*change); !accepted.ok())
+      peers_->Send(from, ChangeRefusal{change->number, accepted.error().message()});
+  } else if (const auto* refusal = std::get_if<ChangeRefusal>(&message)) {
+    if (refusal->number == 0) join_refusal_ = refusal->reason;
+    parts.admin.OnRefusal(*refusal);
+  } else if (const auto* not_member = std::get_if<NotMember>(&message)) {
+    not_member_at_ = not_member->index;
+  } else if (const auto* shared = std::get_if<SharedCursor>(&message)) {
+    service::Service& service = context_.service;
+    service.cursors.Adopt(shared->cursor, std::string(shared->key), service.CursorBytesMax());
+  }
+}
+
+void RaftLoop::OnReport(NodeId from, const NodeReport& report) {
+  const RaftGroup& group = *parts_->group;
+  peers_->NoteReport(from, report);
+  context_.shared.clock_offset_ms = peers_->ClockOffsetMs(group.members());
+  if (group.leads() && report.applied_index != 0 && group.members().Find(from) == nullptr)
+    peers_->Send(from, NotMember{group.passed().index});
+}
+
+// ---- the loop -----------------------------------------------------------------------------------
+
+void RaftLoop::Run() {
+  SharedState& shared = context_.shared;
+  if (parts_ != nullptr) {
+    parts_->group->core().CampaignIfAlone();
+    parts_->group->Drain();
+  }
+  while (!shared.stopping && !shared.failed) {
+    const std::uint64_t due = parts_ != nullptr ? std::min(tick_at_, periodic_at_) : periodic_at_;
+    const bool sleeps =
+        (parts_ == nullptr || !parts_->group->has_work()) && shared.loop_inbox.PrepareToSleep();
+    transport_->Poll(sleeps ? due - std::min(due, context_.Now()) : 0);
+    now_ = context_.Now();
+    Iterate(shared.loop_inbox.Take());
+  }
+  if (shared.failed) return;
+  // Send the last replies to forwarded writes.
+  LoopInput last = shared.loop_inbox.Take();
+  SendFromSequencer(last.messages);
+  transport_->Flush();
+}
+
+void RaftLoop::Iterate(LoopInput input) {
+  if (parts_ == nullptr) {
+    for (const AdminCall& call : input.calls)
+      call.finish(service::TryAgain("this node has not found a cluster yet; ask a member"));
+    if (now_ >= periodic_at_) DoPeriodicWork();
+    return PostPeerEvents();
+  }
+  RaftGroup& group = *parts_->group;
+  if (now_ >= tick_at_) {
+    tick_at_ = now_ + group.TickNanos();
+    group.core().Tick();
+  }
+  if (input.announce_commit) group.core().Ping();
+  group.Drain();
+  group.PassCommitted();
+  PostPeerEvents();
+
+  group.Propose(input.proposals);
+  SendFromSequencer(input.messages);
+  for (AdminCall& call : input.calls) parts_->admin.Begin(std::move(call));
+  if (now_ >= periodic_at_ || !input.calls.empty()) DoPeriodicWork();
+  parts_->reads.Advance();
+
+  group.Persist();
+  group.PassCommitted();
+  parts_->reads.Advance();
+  parts_->snapshots.Advance();
+  if (group.leadership() != status_.leadership()) PublishStatus();
+}
+
+void RaftLoop::SendFromSequencer(std::vector<OutgoingMessage>& messages) {
+  for (OutgoingMessage& message : messages) {
+    if (message.to != OutgoingMessage::kAllMembers) {
+      transport_->Send(message.to, Transport::Priority::kBulk, std::move(message.bytes));
+    } else if (parts_ != nullptr) {
+      for (const Member& member : parts_->group->members().members)
+        transport_->Send(member.id, Transport::Priority::kUrgent, message.bytes);
+    }
+  }
+}
+
+void RaftLoop::PostPeerEvents() {
+  if (peer_events_.empty()) return;
+  context_.shared.sequencer_inbox.Post([this](SequencerInput& input) {
+    std::move(peer_events_.begin(), peer_events_.end(), std::back_inserter(input.peer_events));
+  });
+  peer_events_.clear();
+}
+
+// ---- periodic work ------------------------------------------------------------------------------
+
+void RaftLoop::DoPeriodicWork() {
+  SharedState& shared = context_.shared;
+  periodic_at_ = now_ + kPeriod;
+  if (parts_ != nullptr) {
+    RaftGroup& group = *parts_->group;
+    CheckChecksums();
+    shared.low_on_space = parts_->retention.low_on_space() || !group.log_space().ok() ||
+                          !shared.apply_error.Get().ok();
+    group.core().SetCampaign(shared.diverged || shared.handing_over ? Core::Campaign::kForbidden
+                                                                    : Core::Campaign::kAllowed);
+    const NodeReport report = Report();
+    peers_->NoteReport(context_.id, report);
+    peers_->SendToLinked(report);
+    peers_->ForgetStrangers(group.members());
+    shared.clock_offset_ms = peers_->ClockOffsetMs(group.members());
+
+    AskToJoin();
+    parts_->admin.Advance(RoleOf(group, context_.id, not_member_at_) == Role::kRemoved);
+    parts_->changes.Advance();
+    parts_->snapshots.Sweep();
+    parts_->retention.Sweep(parts_->snapshots.HeldIndex());
+  }
+  UpdateTargets();
+  PublishStatus();
+  shared.sequencer_inbox.Post([](SequencerInput& input) { input.timer = true; });
+}
+
+NodeReport RaftLoop::Report() const {
+  const SharedState& shared = context_.shared;
+  service::Service& service = context_.service;
+  RaftGroup& group = *parts_->group;
+  const SnapshotFetcher::Progress fetch = parts_->snapshots.progress();
+  // These are read in this order, so that a report never claims to have skipped a comparison.
+  const std::uint64_t applied =
+      std::max<std::uint64_t>(shared.applied_index, group.log().base().index);
+  const std::uint64_t comparing = shared.comparing_index;
+  const Checksum checksum = shared.checksum.Get();
+  return {.addresses = context_.addresses,
+          .wall_ms = service.clock.WallMicros() / 1000,
+          .term = group.state().term,
+          .leader = group.state().leader,
+          .last_index = group.log().last_index(),
+          .applied_index = applied,
+          .config_digest = crc32c::Value(Encode(service.users.digest(),
+                                                std::uint64_t{service.settings.max_value_size},
+                                                std::uint64_t{service.settings.max_request_size})),
+          .low_on_space = shared.low_on_space,
+          .diverged = shared.diverged,
+          .stopping = shared.handing_over,
+          .snapshot_bytes_done = fetch.active ? fetch.bytes_done : 0,
+          .snapshot_bytes = fetch.active ? fetch.bytes : 0,
+          .comparing = comparing > checksum.index,
+          .checksum = checksum};
+}
+
+void RaftLoop::AskToJoin() {
+  const Membership& members = parts_->group->members();
+  const bool replaces_member =
+      members.IsVoter(context_.id) && members.Find(identity_.replaces) != nullptr;
+  if (!members.members.empty() && !replaces_member) return join_refusal_.clear();
+  const JoinRequest request{context_.id, context_.addresses, identity_.replaces};
+  parts_->group->leads() ? parts_->changes.OnJoin(context_.id, request)
+                         : peers_->SendToLinked(request);
+}
+
+void RaftLoop::UpdateTargets() {
+  std::vector<Transport::Target> targets;
+  bool needs_seeds = parts_ == nullptr || parts_->group->members().members.empty();
+  if (parts_ != nullptr) {
+    for (const Member& member : parts_->group->members().members) {
+      if (member.id == context_.id) continue;
+      targets.push_back({member.id, peers_->AddressOf(member)});
+      needs_seeds = needs_seeds || !transport_->IsLinked(member.id);
+    }
+    for (std::string& address : parts_->admin.Invitations())
+      targets.push_back({0, std::move(address)});
+  }
+  for (const std::string& seed : seeds_) {
+    const auto has_seed = [&](const Transport::Target& target) { return target.address == seed; };
+    if (needs_seeds && seed != context_.addresses.peer &&
+        std::none_of(targets.begin(), targets.end(), has_seed))
+      targets.push_back({0, seed});
+  }
+  if (targets != targets_) transport_->SetTargets(targets_ = std::move(targets));
+}
+
+void RaftLoop::CheckChecksums() {
+  const Checksum own = context_.shared.checksum.Get();
+  const Membership& members = parts_->group->members();
+  std::vector<Checksum> others;
+  for (const Member& member : members.members) {
+    const NodeReport* const report = peers_->LatestReport(member.id);
+    if (member.voter && report != nullptr && report->checksum.index == own.index &&
+        report->checksum != own)
+      others.push_back(report->checksum);
+  }
+  const auto is_of_majority = [&](const Checksum& checksum) {
+    return std::cmp_greater_equal(std::count(others.begin(), others.end(), checksum),
+                                  members.majority());
+  };
+  if (identity_.diverged || std::none_of(others.begin(), others.end(), is_of_majority)) return;
+
+  service::Service& service = context_.service;
+  context_.shared.diverged = identity_.diverged = true;
+  service.logger.Log(LogLevel::kError,
+                     fmt::format("this node's data differs from that of the majority at entry {}; "
+                                 "stop it and run: beach cluster rejoin {}",
+                                 own.index, service.settings.dir));
+  if (const Status noted = WriteNodeIdentity(service.db.fs(), service.settings.dir, identity_);
+      !noted.ok())
+    context_.Fail(noted.error());
+}
+
+void RaftLoop::PublishStatus() {
+  ClusterStatus status{.cluster = identity_.cluster, .self = context_.id};
+  const auto add_problem = [&status](const char* what, const Status& cause) {
+    if (!cause.ok())
+      status.problems.push_back(fmt::format("{}: {}", what, cause.error().message()));
+  };
+  bool leader_answers = false;
+  if (parts_ != nullptr) {
+    RaftGroup& group = *parts_->group;
+    status.role = RoleOf(group, context_.id, not_member_at_);
+    status.term = group.state().term;
+    status.leader = group.state().leader;
+    status.commit_index = group.state().commit;
+    status.applied_index = context_.shared.applied_index;
+    status.log_first_index = group.log().base().index + 1;
+    status.log_last_index = group.log().last_index();
+    status.log_bytes = group.log().BytesAfter(group.log().base().index);
+    status.members = peers_->StatusOf(group.members());
+    status.durable_replicas = group.members().majority() - 1;
+    status.counters = group.counters();
+    status.counters.snapshots_sent = parts_->snapshots.sent();
+    status.counters.forwards = context_.shared.forwards;
+    add_problem("This node cannot append to its Raft log", group.log_space());
+    add_problem("This node cannot apply committed entries", context_.shared.apply_error.Get());
+    add_problem("This node has failed to fetch a snapshot", parts_->snapshots.fetch_error());
+    leader_answers =
+        status.leader != 0 && peers_->IsLive(status.leader) && !parts_->snapshots.progress().active;
+  }
+  if (!join_refusal_.empty()) status.problems.push_back("The leader refuses: " + join_refusal_);
+  for (const std::string& seed : seeds_) {
+    const std::string why = status.role == Role::kJoining ? transport_->ErrorOf(seed) : "";
+    if (!why.empty()) status.problems.push_back(fmt::format("{} cannot be joined: {}", seed, why));
+  }
+  status_.Publish(std::move(status), leader_answers);
+}
+
+}  // namespace beachdb::cluster

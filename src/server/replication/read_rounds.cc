@@ -1,0 +1,112 @@
+#include "replication/read_rounds.h"
+
+#include <algorithm>
+
+namespace beachdb::cluster {
+
+void ReadRounds::NoteLeadership() {
+  if (leadership_ == group_.leadership()) return;
+  leadership_ = group_.leadership();
+  request_.reset();
+  waiting_.clear();
+  in_round_.clear();
+  awaited_indexes_.clear();
+  asked_for_time_at_ms_ = 0;
+}
+
+void ReadRounds::Advance() {
+  NoteLeadership();
+  FinishRound();
+  Request();
+  StartRound();
+  FinishRound();  // A sole voter confirms a round at once.
+  AnnounceCommit();
+}
+
+// ---- on every node ------------------------------------------------------------------------------
+
+void ReadRounds::Request() {
+  const std::uint64_t barrier = context_.shared.barriers.requested();
+  if (barrier == confirmed_barrier_ || leadership_.leader == 0) return;
+  const std::uint64_t now = context_.Now();
+  if (request_ && now < request_->resend_at) return;
+  // A request is lost only with its link or its leader, so this timeout is merely a safeguard.
+  request_ = {++last_number_, barrier, now + 100 * group_.TickNanos()};
+  const ReadRequest request{request_->number};
+  leadership_.leader == context_.id ? OnRequest(context_.id, request)
+                                    : peers_.Send(leadership_.leader, request);
+}
+
+void ReadRounds::OnLinkUp(NodeId node) {
+  if (node == leadership_.leader) request_.reset();
+}
+
+void ReadRounds::OnReply(const ReadReply& reply) {
+  if (!request_ || request_->number != reply.number) return;
+  confirmed_barrier_ = request_->barrier;
+  request_.reset();
+  SharedState& shared = context_.shared;
+  if (!shared.barriers.Confirm(confirmed_barrier_, reply.index)) return;
+  context_.callbacks.wake_readers();
+  if (shared.sequencer_awaits_barrier) shared.sequencer_inbox.Notify();
+}
+
+// ---- on the leader ------------------------------------------------------------------------------
+
+void ReadRounds::OnRequest(NodeId from, const ReadRequest& request) {
+  NoteLeadership();
+  if (leadership_.leader != context_.id) return;
+  std::erase_if(waiting_, [from](const Waiter& waiter) { return waiter.node == from; });
+  waiting_.push_back({from, request.number, 0});
+}
+
+void ReadRounds::StartRound() {
+  if (waiting_.empty() || !group_.leads()) return;
+  const std::uint64_t now_ms = context_.shared.ClusterMs(context_.service.clock);
+  if (now_ms == 0) return;
+  if (std::max(group_.passed_time_ms(), asked_for_time_at_ms_) + kTimeLagMsMax / 2 < now_ms) {
+    asked_for_time_at_ms_ = now_ms;
+    context_.shared.sequencer_inbox.Post(
+        [now_ms](SequencerInput& input) { input.wanted_time_ms = now_ms - kTimeLagMsMax / 2; });
+  }
+  for (Waiter& waiter : waiting_) {
+    if (waiter.time_ms_min == 0) waiter.time_ms_min = now_ms - kTimeLagMsMax;
+  }
+  if (!in_round_.empty()) return;
+
+  std::erase_if(waiting_, [this](const Waiter& waiter) {
+    if (waiter.time_ms_min > group_.passed_time_ms()) return false;
+    in_round_.push_back(waiter);
+    // A heartbeat tells a follower the commit index only up to the entries that it has
+    // acknowledged.
+    if (waiter.node != context_.id && group_.core().Matched(waiter.node) < group_.state().commit)
+      awaited_indexes_[waiter.node] = group_.state().commit;
+    return true;
+  });
+  if (in_round_.empty()) return;
+  round_number_ = ++last_number_;
+  group_.core().Read(round_number_);
+  group_.Drain();
+}
+
+void ReadRounds::FinishRound() {
+  for (const auto& [number, index] : group_.TakeConfirmedReads()) {
+    if (number != round_number_) continue;
+    for (const Waiter& waiter : in_round_) {
+      const ReadReply reply{waiter.number, index};
+      waiter.node == context_.id ? OnReply(reply) : peers_.Send(waiter.node, reply);
+    }
+    in_round_.clear();
+  }
+}
+
+void ReadRounds::AnnounceCommit() {
+  const auto has_acknowledged = [this](const auto& awaited) {
+    return group_.core().Matched(awaited.first) >= awaited.second;
+  };
+  if (std::erase_if(awaited_indexes_, has_acknowledged) == 0) return;
+  group_.core().Ping();
+  group_.Drain();
+}
+
+}  // namespace beachdb::cluster

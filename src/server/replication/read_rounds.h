@@ -1,0 +1,76 @@
+// Confirms read barriers with Raft's ReadIndex protocol. Every node, including the leader itself,
+// has at most one request at the leader, which covers all barriers that were requested before it.
+// The leader confirms all waiting requests with one round of heartbeats.
+//
+// Reads use the time of the last applied entry. If that time is more than kTimeLagMsMax old, the
+// leader first commits an entry with a newer time. It asks for that entry already at half of the
+// limit, so that under a steady load no read waits for it.
+//
+// Only the Raft loop uses this class.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "replication/peer_table.h"
+#include "replication/raft_group.h"
+
+namespace beachdb::cluster {
+
+class ReadRounds {
+ public:
+  static constexpr std::uint64_t kTimeLagMsMax = 100;
+
+  ReadRounds(const NodeContext& context, RaftGroup& group, PeerTable& peers)
+      : context_(context), group_(group), peers_(peers) {}
+
+  void OnRequest(NodeId from, const ReadRequest& request);
+  void OnReply(const ReadReply& reply);
+  void OnLinkUp(NodeId node);
+
+  // Answers the confirmed requests, and starts the next request and the next round.
+  void Advance();
+
+ private:
+  struct OwnRequest {
+    std::uint64_t number;
+    std::uint64_t barrier;  // the latest barrier that the request covers
+    std::uint64_t resend_at;
+  };
+  struct Waiter {
+    NodeId node;
+    std::uint64_t number;
+    // The time that a committed entry must have before the round starts. It is 0 until the leader
+    // knows the cluster's time.
+    std::uint64_t time_ms_min;
+  };
+
+  void NoteLeadership();
+  void FinishRound();
+  void Request();
+  void StartRound();
+  void AnnounceCommit();
+
+  const NodeContext& context_;
+  RaftGroup& group_;
+  PeerTable& peers_;
+  Leadership leadership_;
+  // Numbers start at a random value and are never reused, so that a late answer, even one from
+  // before a restart, can never confirm a newer read.
+  std::uint64_t last_number_ = context_.process >> 16;
+
+  std::optional<OwnRequest> request_;
+  std::uint64_t confirmed_barrier_ = 0;
+
+  // The remaining fields are used on the leader.
+  std::vector<Waiter> waiting_;
+  std::vector<Waiter> in_round_;
+  std::uint64_t round_number_ = 0;
+  std::uint64_t asked_for_time_at_ms_ = 0;
+  // The followers whose reads wait for a commit index that they have not acknowledged yet.
+  std::map<NodeId, std::uint64_t> awaited_indexes_;
+};
+
+}  // namespace beachdb::cluster

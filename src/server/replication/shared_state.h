@@ -1,0 +1,167 @@
+// The state that the threads of one node share. Thread safety: thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "cluster/cluster_control.h"
+#include "net/network.h"
+#include "raft_store/applied_state.h"
+#include "raft_store/entry.h"
+#include "replication/barriers.h"
+#include "replication/inbox.h"
+#include "service/service.h"
+#include "service/time_units.h"
+
+namespace beachdb::cluster {
+
+using service::kMillisecond;
+using service::kSecond;
+
+// A value that one thread replaces and others copy.
+template <typename T>
+class Published {
+ public:
+  void Set(T value) EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    value_ = std::move(value);
+  }
+  T Get() const EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    return value_;
+  }
+
+ private:
+  mutable Mutex mu_;
+  T value_ GUARDED_BY(mu_){};
+};
+
+struct Leadership {
+  std::uint64_t term = 0;
+  NodeId leader = 0;  // 0 if the node knows no leader in this term
+
+  friend bool operator==(Leadership, Leadership) = default;
+};
+
+struct ProposedEntry {
+  std::uint64_t term = 0;  // The entry may be appended only in the term in which it was evaluated.
+  Payload payload;
+};
+
+struct OutgoingMessage {
+  static constexpr NodeId kAllMembers = 0;
+
+  NodeId to = kAllMembers;
+  std::string bytes;
+};
+
+// An operator's request, and the place for its result.
+struct AdminCall {
+  AdminRequest request;
+  std::function<void(Result<std::string>)> finish;
+};
+
+struct LoopInput {
+  std::vector<ProposedEntry> proposals;
+  std::vector<OutgoingMessage> messages;
+  std::vector<AdminCall> calls;
+  bool announce_commit = false;  // The followers should learn the commit index now.
+};
+
+struct PeerEvent {
+  enum class What : std::uint8_t { kMessage, kLinkUp, kLinkDown };
+
+  What what = What::kMessage;
+  NodeId node = 0;
+  std::string bytes = {};
+};
+
+struct InstalledSnapshot {
+  std::shared_ptr<Db> db;
+  AppliedState state;
+};
+
+// The sequencer handles the fields in this order.
+struct SequencerInput {
+  std::optional<Leadership> leadership;
+  std::vector<PeerEvent> peer_events;
+  std::optional<InstalledSnapshot> installed;
+  std::vector<LogEntry> committed;
+  std::uint64_t wanted_time_ms = 0;  // Reads need a log entry with at least this time.
+  bool compare = false;              // An operator has asked for a comparison of all data.
+  bool timer = false;                // Set ten times per second.
+};
+
+struct SharedState {
+  static constexpr std::int64_t kClockUnknown = INT64_MIN;
+
+  // Returns the median of the voters' clocks, or 0 if no majority has been heard recently.
+  std::uint64_t ClusterMs(Clock& clock) const {
+    const std::int64_t offset = clock_offset_ms;
+    return offset == kClockUnknown ? 0 : clock.MonotonicNanos() / kMillisecond + offset;
+  }
+
+  Inbox<LoopInput> loop_inbox;
+  Inbox<SequencerInput> sequencer_inbox;
+  Barriers barriers;
+
+  // The sequencer writes these fields.
+  std::atomic<std::uint64_t> applied_index{0};
+  std::atomic<std::uint64_t> applied_term{0};
+  std::atomic<std::uint64_t> applied_time_ms{0};
+  std::atomic<std::uint64_t> forwards{0};
+  std::atomic<bool> sequencer_awaits_barrier{false};
+  Published<Status> apply_error;  // why committed entries cannot be applied at the moment
+  std::atomic<std::uint64_t> comparing_index{0};
+  Published<Checksum> checksum;
+
+  // The Raft loop writes these fields.
+  std::atomic<std::int64_t> clock_offset_ms{kClockUnknown};  // from the monotonic clock
+  std::atomic<bool> diverged{false};
+  std::atomic<bool> low_on_space{false};
+  std::atomic<bool> ready{false};
+  std::atomic<bool> unavailable{false};
+  Published<Status> availability;  // the reason, while `unavailable` is true
+  Published<std::shared_ptr<const ClusterStatus>> status;
+
+  std::atomic<bool> handing_over{false};
+  std::atomic<bool> stopping{false};
+  std::atomic<bool> failed{false};
+};
+
+struct NodeCallbacks {
+  std::function<void()> wake_sequencer;
+  std::function<void()> wake_readers;          // is called when a barrier has passed or cannot pass
+  std::function<void(const Error&)> on_fatal;  // may be empty
+  std::function<void(const LogEntry&)> on_applied;  // may be empty
+};
+
+// What all parts of a node need. Only `shared` changes once the node's threads have started.
+struct NodeContext {
+  std::uint64_t Now() const { return service.clock.MonotonicNanos(); }
+
+  // Ends the node's part in the cluster, after an error that it cannot recover from.
+  void Fail(const Error& cause) const {
+    if (shared.failed.exchange(true)) return;
+    if (callbacks.on_fatal) callbacks.on_fatal(cause);
+    service.health.Halt(cause);
+    shared.loop_inbox.Notify();
+  }
+
+  service::Service& service;
+  net::Network& network;
+  SharedState& shared;
+  NodeId id = 0;
+  std::uint64_t process = 0;  // a random number that differs between the node's starts
+  Addresses addresses;
+  NodeCallbacks callbacks = {};
+};
+
+}  // namespace beachdb::cluster
