@@ -1,5 +1,5 @@
-// Fuzzes the decoder of the messages that the nodes of a cluster exchange. Every message has exactly
-// one encoding, so encoding an accepted message must give the input back.
+// Fuzzes the decoder of the messages that the nodes of a cluster exchange. Every message has
+// exactly one encoding, so encoding an accepted message must give the input back.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
