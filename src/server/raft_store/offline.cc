@@ -1,0 +1,323 @@
+#include "raft_store/offline.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "beachdb/db.h"
+#include "cluster/data_directory.h"
+#include "format/file_names.h"
+#include "format/member_files.h"
+#include "io/environment.h"
+#include "raft_store/raft_log.h"
+#include "raft_store/vote_file.h"
+
+namespace beachdb::cluster {
+namespace {
+
+constexpr std::size_t kReplayBatchBytes = 4u << 20;
+
+// A member's directory whose lock this process holds.
+class StoppedMember {
+ public:
+  static Result<StoppedMember> Lock(const std::string& directory, const Options& options) {
+    StoppedMember member(directory, options);
+    // The first call keeps the lock file out of other directories. The second one is not outdated.
+    RETURN_IF_ERROR(member.ReadNode());
+    auto lock = LockMemberDirectory(member.fs_, directory);
+    if (!lock.ok() && lock.error().code() == Code::kBusy) {
+      const std::string& message = lock.error().message();
+      return Error(Code::kBusy,
+                   message.substr(0, message.rfind(": close it")) + ": stop that process first");
+    }
+    ASSIGN_OR_RETURN(member.lock_, std::move(lock));
+    RETURN_IF_ERROR(member.ReadNode());
+    return member;
+  }
+
+  MemberReport Report() const {
+    MemberReport report;
+    report.node = node_;
+    report.database = ReportDatabase(report);
+    if (!report.database.ok()) return report;
+    MemberReport with_log = report;
+    report.log = ReportLog(with_log);
+    return report.log.ok() ? with_log : report;
+  }
+
+  Result<NodeIdentity> Recover() {
+    ASSIGN_OR_RETURN(const MemberReport report, SoundReport(Unfinished::kRecover));
+    if (report.applied.cluster == 0) {
+      return Refusal(
+          "this node has not received the cluster's data yet: recover from another survivor");
+    }
+    RETURN_IF_ERROR(Begin(Unfinished::kRecover));
+    ASSIGN_OR_RETURN(Db db, ApplyAndRemoveLog());
+    ASSIGN_OR_RETURN(const AppliedState old, ReadAppliedState(db));
+    const NodeIdentity identity{.node = node_.identity.node, .cluster = RandomId(environment_)};
+    const Member* self = old.members.Find(identity.node);
+    const Membership members{{{identity.node, true, self ? self->addresses : Addresses()}}};
+    RETURN_IF_ERROR(WriteAppliedState(
+        db,
+        {identity.cluster, {db.AppliedIndex() + 1, 1}, std::min(old.time_ms, NowMs()), members}));
+    RETURN_IF_ERROR(db.Flush());
+    RETURN_IF_ERROR(db.Close());
+    RETURN_IF_ERROR(WriteNodeIdentity(fs_, directory_, identity));
+    return identity;
+  }
+
+  Status Leave() {
+    ASSIGN_OR_RETURN(const MemberReport report, SoundReport(Unfinished::kLeave));
+    if (node_.unfinished == Unfinished::kNone &&
+        !(IsOnlyMember(report.members) && IsOnlyMember(report.committed_members))) {
+      return Refusal(
+          "this node is not the only member of its cluster: remove the other members first (beach "
+          "cluster remove), or run beach cluster recover if they are lost");
+    }
+    RETURN_IF_ERROR(Begin(Unfinished::kLeave));
+    ASSIGN_OR_RETURN(Db db, ApplyAndRemoveLog());
+    std::string state_end(kStatePrefix);
+    ++state_end.back();
+    RETURN_IF_ERROR(db.DeleteRange(kStatePrefix, state_end));
+    RETURN_IF_ERROR(db.Flush());
+    RETURN_IF_ERROR(db.Close());
+    RETURN_IF_ERROR(MoveDatabaseToTop());
+    RETURN_IF_ERROR(RemoveTree(fs_, PathOf(kLockName)));
+    RETURN_IF_ERROR(fs_.SyncDirectory(directory_));
+    RETURN_IF_ERROR(fs_.RemoveFile(PathOf(kNodeName)));
+    RETURN_IF_ERROR(fs_.RemoveFile(PathOf(kMemberLockName)));
+    return fs_.SyncDirectory(directory_);
+  }
+
+  Result<Rejoined> Rejoin() {
+    RETURN_IF_ERROR(CheckNoOtherIsUnfinished(Unfinished::kRejoin));
+    NodeIdentity& old = node_.identity;
+    if (node_.unfinished == Unfinished::kNone) {
+      const MemberReport report = Report();
+      const bool voter = report.members.IsVoter(old.node);
+      // Without the log, the stored members may predate the promotion of a learner.
+      if (report.log.ok() ? voter && report.members.voters() == 1 : IsOnlyMember(report.members)) {
+        return Refusal(
+            "this node is the only voter, so there is no cluster that it could join: run beach "
+            "cluster recover, or restore a backup");
+      }
+      // If an earlier rejoin has not led to a vote yet, the ID before it is still to be replaced.
+      if (old.replaces == 0 || voter) old.replaces = old.node;
+      RETURN_IF_ERROR(Begin(Unfinished::kRejoin));
+    }
+    const std::string aside = PathOf("old-" + IdText(old.node));
+    ASSIGN_OR_RETURN(std::vector<std::string> names, fs_.List(directory_));
+    std::erase_if(names, [this](const std::string& name) {
+      return !IsEngineFile(name) && !IsEngineFolderName(name) && name != kEngineName &&
+             directory_ + "/" + name != RaftDirectory(directory_);
+    });
+    RETURN_IF_ERROR(LinkAll(directory_, names, aside));
+    RETURN_IF_ERROR(fs_.SyncDirectory(directory_));
+    for (const std::string& name : names) RETURN_IF_ERROR(RemoveTree(fs_, PathOf(name)));
+    RETURN_IF_ERROR(fs_.SyncDirectory(directory_));
+    const NodeIdentity identity{RandomId(environment_), old.cluster, old.replaces};
+    RETURN_IF_ERROR(WriteNodeIdentity(fs_, directory_, identity));
+    return Rejoined{identity, aside};
+  }
+
+ private:
+  StoppedMember(std::string directory, Options options)
+      : environment_(*options.environment),
+        fs_(environment_.file_system()),
+        directory_(std::move(directory)),
+        options_(std::move(options)) {
+    options_.log_owner = LogOwner::kCaller;
+    options_.create_if_missing = false;
+  }
+
+  std::string PathOf(std::string_view name) const { return JoinPath(directory_, name); }
+  std::uint64_t NowMs() const { return environment_.clock().WallMicros() / 1000; }
+  Error Refusal(std::string_view why) const {
+    return {Code::kInvalidArgument, fmt::format("{}: {}", directory_, why)};
+  }
+  bool IsOnlyMember(const Membership& members) const {
+    return members.members.size() == 1 && members.IsVoter(node_.identity.node);
+  }
+
+  Status ReadNode() {
+    ASSIGN_OR_RETURN(const std::optional<NodeFile> node, ReadNodeFile(fs_, directory_));
+    if (!node) return Refusal("this is not the directory of a cluster member (it has no NODE)");
+    node_ = *node;
+    return OkStatus();
+  }
+
+  Status CheckNoOtherIsUnfinished(Unfinished operation) const {
+    if (node_.unfinished == Unfinished::kNone || node_.unfinished == operation) return OkStatus();
+    return UnfinishedError(directory_, node_.unfinished);
+  }
+
+  Status Begin(Unfinished operation) {
+    return WriteNodeFile(fs_, directory_, {node_.identity, operation});
+  }
+
+  // Returns nullptr if there is no log.
+  Result<std::unique_ptr<RaftLog>> OpenLog() const {
+    ASSIGN_OR_RETURN(const bool exists, fs_.Exists(RaftDirectory(directory_)));
+    if (!exists) return std::unique_ptr<RaftLog>();
+    return RaftLog::Open(environment_, RaftDirectory(directory_), {node_.identity.cluster});
+  }
+
+  Status ReportDatabase(MemberReport& report) const {
+    ASSIGN_OR_RETURN(const Db db, Db::OpenReadOnly(directory_, options_));
+    ASSIGN_OR_RETURN(report.applied, ReadAppliedState(db));
+    report.last = report.applied.position;
+    report.term = report.last.term;
+    report.commit_index = report.last.index;
+    report.committed_members = report.members = report.applied.members;
+    return OkStatus();
+  }
+
+  Status ReportLog(MemberReport& report) const {
+    ASSIGN_OR_RETURN(const std::unique_ptr<RaftLog> log, OpenLog());
+    if (log == nullptr) return OkStatus();
+    ASSIGN_OR_RETURN(const std::unique_ptr<VoteFile> vote,
+                     VoteFile::Open(fs_, RaftDirectory(directory_), {node_.identity.cluster}));
+    report.term = std::max(report.term, vote->vote().term);
+    const LogPosition applied = report.applied.position;
+    report.log_ignored = log->TermAt(applied.index) != applied.term;
+    if (report.log_ignored) return OkStatus();
+    report.commit_index = std::clamp(log->commit(), applied.index, log->last_index());
+    for (const EntryOutline& outline : log->Outline()) {
+      if (outline.index <= applied.index) continue;
+      report.last = {outline.index, outline.term};
+      if (outline.kind != EntryKind::kMembers) continue;
+      ASSIGN_OR_RETURN(const LogEntry entry, log->Read(outline.index));
+      ASSIGN_OR_RETURN(report.members, DecodeMembers(*entry.payload));
+      if (outline.index <= report.commit_index) report.committed_members = report.members;
+    }
+    return OkStatus();
+  }
+
+  // Returns the report, or an error unless `operation` can read both the database and the log.
+  Result<MemberReport> SoundReport(Unfinished operation) const {
+    RETURN_IF_ERROR(CheckNoOtherIsUnfinished(operation));
+    MemberReport report = Report();
+    RETURN_IF_ERROR(report.database);
+    if (report.log.ok()) return report;
+    if (report.log.error().code() != Code::kCorruption) return report.log.error();
+    return Error(Code::kCorruption,
+                 fmt::format("{}; to go on without the log, and lose the writes after index {}, "
+                             "move {} away",
+                             report.log.error().message(), report.applied.position.index,
+                             RaftDirectory(directory_)));
+  }
+
+  Status ApplyLog(Db& db) const {
+    ASSIGN_OR_RETURN(AppliedState state, ReadAppliedState(db));
+    // No compaction may remove a key that has not expired by the time that the node will continue
+    // at.
+    RETURN_IF_ERROR(db.SetClockMs([time = std::min(state.time_ms, NowMs())] { return time; }));
+    ASSIGN_OR_RETURN(const std::unique_ptr<RaftLog> log, OpenLog());
+    if (log == nullptr || log->TermAt(state.position.index) != state.position.term)
+      return OkStatus();
+    std::vector<LogEntry> entries;
+    std::size_t bytes = 0;
+    for (std::uint64_t index = state.position.index + 1; index <= log->last_index(); ++index) {
+      ASSIGN_OR_RETURN(LogEntry entry, log->Read(index));
+      bytes += sizeof entry + entry.payload->size();
+      entries.push_back(std::move(entry));
+      if (bytes < kReplayBatchBytes && index < log->last_index()) continue;
+      RETURN_IF_ERROR(ApplyEntries(db, entries, state));
+      entries.clear();
+      bytes = 0;
+    }
+    return db.Flush();
+  }
+
+  Result<Db> ApplyAndRemoveLog() const {
+    ASSIGN_OR_RETURN(Db db, Db::Open(directory_, options_));
+    RETURN_IF_ERROR(ApplyLog(db));
+    // The log is renamed first, because a partly removed log would look damaged.
+    const std::string log = RaftDirectory(directory_);
+    ASSIGN_OR_RETURN(const bool exists, fs_.Exists(log));
+    if (exists) {
+      RETURN_IF_ERROR(RemoveTree(fs_, log + ".applied"));
+      RETURN_IF_ERROR(fs_.Rename(log, log + ".applied"));
+      RETURN_IF_ERROR(fs_.SyncDirectory(directory_));
+    }
+    RETURN_IF_ERROR(RemoveTree(fs_, log + ".applied"));
+    return db;
+  }
+
+  // Links the files and subdirectories `names` of `from` into `to`, unless they are there already.
+  Status LinkAll(const std::string& from, const std::vector<std::string>& names,
+                 const std::string& to) const {
+    RETURN_IF_ERROR(fs_.CreateDirectory(to));
+    for (const std::string& name : names) {
+      const std::string source = JoinPath(from, name);
+      const std::string target = JoinPath(to, name);
+      ASSIGN_OR_RETURN(const NameKind kind, fs_.KindOf(source));
+      ASSIGN_OR_RETURN(const bool linked, fs_.Exists(target));
+      if (kind == NameKind::kDirectory) {
+        ASSIGN_OR_RETURN(const std::vector<std::string> inside, fs_.List(source));
+        RETURN_IF_ERROR(LinkAll(source, inside, target));
+      } else if (!linked) {
+        RETURN_IF_ERROR(kind == NameKind::kFile ? fs_.Link(source, target)
+                                                : fs_.Rename(source, target));
+      }
+    }
+    return fs_.SyncDirectory(to);
+  }
+
+  // Puts the database into the data directory itself, where every build looks for it, and removes
+  // the subdirectories of all databases and snapshots.
+  Status MoveDatabaseToTop() const {
+    ASSIGN_OR_RETURN(const std::string path, EnginePath(fs_, directory_));
+    if (path != directory_) {
+      RETURN_IF_ERROR(RemoveEngineFiles(fs_, directory_));
+      ASSIGN_OR_RETURN(std::vector<std::string> files, fs_.List(path));
+      std::erase_if(files, [](const std::string& name) { return !IsEngineFile(name); });
+      RETURN_IF_ERROR(LinkAll(path, files, directory_));
+      RETURN_IF_ERROR(fs_.RemoveFile(PathOf(kEngineName)));
+      RETURN_IF_ERROR(fs_.SyncDirectory(directory_));
+    }
+    ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(directory_));
+    for (const std::string& name : names) {
+      if (IsEngineFolderName(name) || name == kFetchFolder || name.starts_with(kSendFolderPrefix))
+        RETURN_IF_ERROR(RemoveTree(fs_, PathOf(name)));
+    }
+    return OkStatus();
+  }
+
+  Environment& environment_;
+  FileSystem& fs_;
+  std::string directory_;
+  Options options_;
+  std::unique_ptr<FileLock> lock_;
+  NodeFile node_;
+};
+
+}  // namespace
+
+Result<MemberReport> Inspect(const std::string& directory, const Options& options) {
+  ASSIGN_OR_RETURN(const StoppedMember member, StoppedMember::Lock(directory, options));
+  return member.Report();
+}
+
+Result<NodeIdentity> Recover(const std::string& directory, const Options& options) {
+  ASSIGN_OR_RETURN(StoppedMember member, StoppedMember::Lock(directory, options));
+  return member.Recover();
+}
+
+Status Leave(const std::string& directory, const Options& options) {
+  ASSIGN_OR_RETURN(StoppedMember member, StoppedMember::Lock(directory, options));
+  return member.Leave();
+}
+
+Result<Rejoined> Rejoin(const std::string& directory, const Options& options) {
+  ASSIGN_OR_RETURN(StoppedMember member, StoppedMember::Lock(directory, options));
+  return member.Rejoin();
+}
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,65 @@
+// The operations on the directory of a stopped member, which `beach cluster` offers.
+//
+// Each operation takes the directory's lock, and returns kBusy while a server is running there. An
+// operation that changes the directory first records its name in NODE. After a crash, a server
+// refuses the directory until the same operation has been repeated.
+//
+// `options` are those of the database, and must name an environment.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "beachdb/options.h"
+#include "beachdb/result.h"
+#include "cluster/ids.h"
+#include "cluster/membership.h"
+#include "raft_store/applied_state.h"
+#include "raft_store/member_directory.h"
+#include "raft_store/node_file.h"
+
+namespace beachdb::cluster {
+
+struct MemberReport {
+  NodeFile node;
+  Status database = {};  // If this is an error, the fields below are empty.
+  Status log = {};       // If this is an error, the fields below describe the database alone.
+  AppliedState applied;
+  // True if the log does not contain the applied position, which happens after a crash during the
+  // installation of a snapshot. Such a log is ignored, as it is by the server.
+  bool log_ignored = false;
+  std::uint64_t term = 0;          // the newest term that the node has seen
+  std::uint64_t commit_index = 0;  // The entries up to this index are known to be committed.
+  LogPosition last;                // of the last entry in the log or in the database
+  Membership committed_members;    // as of `commit_index`
+  Membership members;              // as of `last`
+};
+
+// Returns whether `a` is more recent than `b`, by the rule of Raft's elections.
+inline bool IsMoreRecent(LogPosition a, LogPosition b) {
+  return a.term != b.term ? a.term > b.term : a.index > b.index;
+}
+
+// Describes the member. A damaged database or log is reported in the result.
+Result<MemberReport> Inspect(const std::string& directory, const Options& options);
+
+// Applies the whole log, including entries that are not known to be committed, and makes the node
+// the only voter of a cluster with a new ID. If the stored time is ahead of the system clock, it is
+// set back. Returns the new identity.
+Result<NodeIdentity> Recover(const std::string& directory, const Options& options);
+
+// Turns the directory of a cluster's only member into a standalone database, which keeps all
+// writes.
+Status Leave(const std::string& directory, const Options& options);
+
+struct Rejoined {
+  NodeIdentity identity;
+  std::string old_data;  // the subdirectory that now holds the old database and log
+};
+
+// Moves the database and the log aside, even if they are unreadable, and gives the node a new ID so
+// that it joins its cluster again in place of its former self. It refuses if the node is known to
+// be the only voter.
+Result<Rejoined> Rejoin(const std::string& directory, const Options& options);
+
+}  // namespace beachdb::cluster

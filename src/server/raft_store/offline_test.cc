@@ -1,0 +1,319 @@
+#include "raft_store/offline.h"
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "cluster/data_directory.h"
+#include "cluster/served_db.h"
+#include "format/member_files.h"
+#include "format/text_line.h"
+#include "raft_store/raft_log.h"
+#include "sim/sim_disk.h"
+#include "sim/sim_world.h"
+
+namespace beachdb::cluster {
+namespace {
+
+using Keys = std::vector<std::string>;
+
+// A simulated machine whose data directory is /d.
+struct Machine {
+  explicit Machine(const DiskImage& image = {}, std::uint64_t seed = 1)
+      : disk(image), world(disk, seed, SimWorld::Threads::kInline) {}
+
+  Options options(LogOwner owner = LogOwner::kDatabase) {
+    return {.memory_budget = 4u << 20,
+            .write_buffer = 64u << 10,
+            .log_owner = owner,
+            .log = [](LogLevel, std::string_view) {},
+            .environment = &world};
+  }
+  ServedDb Served() {
+    return {disk, "/d", options(LogOwner::kCaller), [](Db&) { return OkStatus(); }};
+  }
+  AppliedState State() { return *ReadAppliedState(*Db::OpenReadOnly("/d", options())); }
+  // Returns the stored keys, with "state" in place of the cluster's own keys.
+  Keys KeysIn(const std::string& directory = "/d") {
+    const Result<Db> db = Db::OpenReadOnly(directory, options());
+    if (!db.ok()) return {db.error().message()};
+    Keys keys;
+    Iterator it = db->NewIterator();
+    for (it.SeekToFirst(); it.Valid() && !it.key().starts_with(kStatePrefix); it.Next())
+      keys.emplace_back(it.key());
+    if (it.Valid()) keys.emplace_back("state");
+    return keys;
+  }
+
+  // Makes /d a member whose database holds "old", and whose log holds "new" in an entry that is
+  // not known to be committed and whose time is far ahead.
+  NodeIdentity MakeMember(bool second_voter, bool in_subfolder) {
+    EXPECT_TRUE(Db::Open("/d", options())->Put("old", "1").ok());
+    const NodeIdentity identity = *InitCluster("/d", options(), {"d:1", "d:2"});
+    if (in_subfolder) {
+      ServedDb served = Served();
+      EXPECT_TRUE(served.Open().ok());
+      EXPECT_TRUE(served.Current()->Checkpoint("/d/" + EngineFolderName(7)).ok());
+      EXPECT_TRUE(served.Replace(EngineFolderName(7)).ok());
+    }
+    Membership members = State().members;
+    if (second_voter) members.members.push_back({99, true, {"e:1", "e:2"}});
+    WriteBatch batch;
+    EXPECT_TRUE(batch.Put("new", "2").ok());
+    const auto log =
+        *RaftLog::Open(world, "/d/raft", {identity.cluster}, {.file_bytes = 64u << 10});
+    EXPECT_TRUE(log->Reset({1, 1}).ok());
+    log->Append({2, 2, EntryKind::kMembers, EncodeMembers(members)}, 1);
+    log->Append(
+        {3, 2, EntryKind::kData, EncodeEntry({.time_ms = kFutureMs, .batch = batch.bytes()})}, 2);
+    EXPECT_TRUE(log->Sync().ok());
+    return identity;
+  }
+
+  static constexpr std::uint64_t kFutureMs = std::uint64_t{1} << 50;
+  SimDisk disk;
+  SimWorld world;
+};
+
+template <typename T>
+testing::AssertionResult IsRefused(const Result<T>& result, std::string_view text) {
+  if (result.ok()) return testing::AssertionFailure() << "the call succeeded";
+  const std::string& message = result.error().message();
+  return testing::AssertionResult(message.find(text) != std::string::npos) << message;
+}
+
+// Runs `operation` on `machine`, and cuts the power before each of its syncs ends and after its
+// return. The operation is repeated on each surviving disk unless `finished`, and `check` must
+// hold.
+void CutPowerDuring(Machine& machine, const std::function<bool(Machine&)>& operation,
+                    const std::function<bool(Machine&)>& finished,
+                    const std::function<void(Machine&)>& check) {
+  const std::size_t begin = machine.disk.Mark();
+  ASSERT_TRUE(operation(machine));
+  const std::size_t end = machine.disk.Mark();
+  const DiskJournal journal = machine.disk.TakeJournal();
+  DiskHistory history(journal);
+  for (std::size_t position = begin; position <= end; ++position) {
+    if (position != end && journal.events[position].op != DiskOp::kSyncEnd) continue;
+    SCOPED_TRACE("cut at " + std::to_string(position));
+    history.AdvanceTo(position);
+    const NameFate names = position == end ? NameFate::kLost : NameFate::kSubset;
+    Machine after(history.Cut({DataFate::kLost, names}, position), position);
+    if (!finished(after)) {
+      ASSERT_NE(position, end) << "the operation had returned";
+      ASSERT_TRUE(operation(after));
+    }
+    check(after);
+  }
+}
+
+// Returns the identity that a server would start with, or zeros if it would not start as a member.
+NodeIdentity IdentityOn(Machine& machine) {
+  const auto identity = ReadNodeIdentity(machine.disk, "/d");
+  return identity.ok() ? identity->value_or(NodeIdentity()) : NodeIdentity();
+}
+
+TEST(MemberDirectoryTest, NodeHasTheDocumentedFormatAndDamageIsReported) {
+  Machine m;
+  EXPECT_EQ(*ReadNodeIdentity(m.disk, "/d"), std::nullopt);
+  m.MakeMember(false, false);
+  ASSERT_TRUE(WriteNodeIdentity(m.disk, "/d", {0xa1, 0xb2, 0xc3, true}).ok());
+  const std::string good = m.disk.Contents("/d/NODE");
+  EXPECT_EQ(good, EncodeTextLine(
+                      "beachdb-node 1 00000000000000a1 00000000000000b2 00000000000000c3 1 none"));
+  const NodeIdentity read = IdentityOn(m);
+  EXPECT_TRUE(read.node == 0xa1 && read.cluster == 0xb2 && read.replaces == 0xc3 && read.diverged);
+  for (std::size_t i = 0; i < good.size(); ++i) {
+    std::string damaged = good;
+    damaged[i] ^= 1;
+    m.disk.SetContents("/d/NODE", damaged);
+    EXPECT_TRUE(IsRefused(ReadNodeIdentity(m.disk, "/d"), "joins as a new member")) << i;
+  }
+  m.disk.SetContents("/d/NODE", EncodeTextLine("beachdb-node 2 more"));
+  EXPECT_TRUE(IsRefused(ReadNodeIdentity(m.disk, "/d"), "use a newer build"));
+}
+
+TEST(MemberDirectoryTest, InitKeepsWritesThatAreOnlyInTheWalAndSurvivesPowerCuts) {
+  Machine first;
+  Result<Db> db = Db::Open("/d", first.options());
+  ASSERT_TRUE(db->Put("old", "1").ok());
+  const std::size_t written = first.disk.Mark();
+  ASSERT_TRUE(db->Close().ok());
+  const DiskJournal journal = first.disk.TakeJournal();
+  DiskHistory history(journal);
+  history.AdvanceTo(written);
+  Machine machine(history.Cut({}, 1));
+  CutPowerDuring(
+      machine,
+      [](Machine& m) {
+        return InitCluster("/d", m.options(), {"d:1", "d:2"}).ok();
+      },
+      [](Machine& m) { return IdentityOn(m).node != 0; },
+      [](Machine& m) {
+        EXPECT_EQ(m.KeysIn(), (Keys{"old", "state"}));
+        const AppliedState state = m.State();
+        EXPECT_EQ(state.cluster, IdentityOn(m).cluster);
+        EXPECT_TRUE(state.members.IsVoter(IdentityOn(m).node));
+      });
+}
+
+TEST(MemberDirectoryTest, ACheckpointOfAMemberIsStandaloneAndCanStartANewCluster) {
+  Machine m;
+  const NodeIdentity old = m.MakeMember(false, true);
+  ASSERT_TRUE(Db::Open("/d", m.options(LogOwner::kCaller))->Checkpoint("/copy").ok());
+  ASSERT_TRUE(Db::Open("/copy", m.options())->Put("more", "3").ok());
+  EXPECT_TRUE(IsRefused(PrepareToJoin("/copy", m.options()), "would discard"));
+  m.world.Pause();
+  const NodeIdentity fresh = *InitCluster("/copy", m.options(), {"c:1", "c:2"});
+  const AppliedState state = *ReadAppliedState(*Db::OpenReadOnly("/copy", m.options()));
+  EXPECT_NE(fresh.cluster, old.cluster);
+  EXPECT_EQ(state.cluster, fresh.cluster);
+  EXPECT_EQ(state.position, (LogPosition{2, 1}));
+  EXPECT_EQ(state.time_ms, m.State().time_ms);
+  EXPECT_EQ(state.members, (Membership{{{fresh.node, true, {"c:1", "c:2"}}}}));
+}
+
+TEST(MemberDirectoryTest, AJoiningNodeDoesNotKeepThePositionOfAnEmptyDatabase) {
+  Machine m;
+  ASSERT_TRUE(Db::Open("/d", m.options())->Delete("key", {.applied_index = 9}).ok());
+  EXPECT_EQ(PrepareToJoin("/d", m.options())->cluster, 0u);
+  EXPECT_EQ(m.State().position.index, 0u);
+}
+
+TEST(MemberDirectoryTest, TheLibraryReadsAMembersDirectoryButDoesNotWriteToIt) {
+  for (const bool in_subfolder : {false, true}) {
+    Machine m;
+    m.MakeMember(false, in_subfolder);
+    const std::string path = *EnginePath(m.disk, "/d");
+    ASSERT_TRUE(Db::Open(path, m.options(LogOwner::kCaller))->Put("own", "3").ok());
+    EXPECT_EQ(m.KeysIn(), (Keys{"old", "own", "state"}));
+    EXPECT_TRUE(IsRefused(Db::Open("/d", m.options()), "beach cluster leave"));
+    EXPECT_TRUE(IsRefused(Db::Open(path, m.options()), "beach cluster leave"));
+    EXPECT_EQ(*m.disk.KindOf("/d/LOCK"), NameKind::kDirectory) << "this stops older builds";
+  }
+}
+
+TEST(MemberDirectoryTest, UnrelatedFilesNamedNodeOrEngineHaveNoEffectAndAreKept) {
+  Machine m;
+  ASSERT_TRUE(m.disk.CreateDirectory("/d/v8").ok());
+  ASSERT_TRUE(m.disk.WriteFileSynced("/d/NODE", "18\n").ok());
+  ASSERT_TRUE(m.disk.WriteFileSynced("/d/ENGINE", "v8\n").ok());
+  ASSERT_TRUE(Db::Open("/d", m.options())->Put("key", "1").ok());
+  EXPECT_TRUE(m.disk.Has("/d/CURRENT"));
+  EXPECT_EQ(m.KeysIn(), Keys{"key"});
+  EXPECT_EQ(*ReadNodeIdentity(m.disk, "/d"), std::nullopt);
+  EXPECT_TRUE(IsRefused(InitCluster("/d", m.options(), {}), "move it away"));
+}
+
+TEST(OfflineTest, EveryOperationIsRefusedWhileAServerRuns) {
+  Machine m;
+  m.MakeMember(true, true);
+  ServedDb served = m.Served();
+  ASSERT_TRUE(served.Open().ok());
+  EXPECT_TRUE(IsRefused(Inspect("/d", m.options()), "stop that process"));
+  EXPECT_TRUE(IsRefused(Recover("/d", m.options()), "stop that process"));
+  EXPECT_TRUE(IsRefused(Leave("/d", m.options()), "stop that process"));
+  EXPECT_TRUE(IsRefused(Rejoin("/d", m.options()), "stop that process"));
+}
+
+TEST(OfflineTest, InspectCombinesTheDatabaseAndTheLog) {
+  Machine m;
+  m.MakeMember(true, false);
+  const MemberReport report = *Inspect("/d", m.options());
+  EXPECT_EQ(report.applied.position, (LogPosition{1, 1}));
+  EXPECT_EQ(report.commit_index, 2u);
+  EXPECT_EQ(report.last, (LogPosition{3, 2}));
+  EXPECT_EQ(report.members.voters(), 2u);
+  EXPECT_TRUE(IsRefused(Leave("/d", m.options()), "not the only member"));
+}
+
+TEST(OfflineTest, RecoverAppliesTheWholeLogAndSurvivesPowerCuts) {
+  Machine machine;
+  const NodeIdentity old = machine.MakeMember(true, false);
+  CutPowerDuring(
+      machine, [](Machine& m) { return Recover("/d", m.options()).ok(); },
+      [&](Machine& m) {
+        const ClusterId cluster = IdentityOn(m).cluster;
+        EXPECT_TRUE(cluster != old.cluster || m.State().position.index == 1)
+            << "the old cluster must not get a member with uncommitted data";
+        return cluster != 0 && cluster != old.cluster;
+      },
+      [&](Machine& m) {
+        EXPECT_EQ(m.KeysIn(), (Keys{"new", "old", "state"}));
+        const AppliedState state = m.State();
+        EXPECT_EQ(state.cluster, IdentityOn(m).cluster);
+        EXPECT_EQ(state.members, (Membership{{{old.node, true, {"d:1", "d:2"}}}}));
+        EXPECT_LT(state.time_ms, Machine::kFutureMs);
+        EXPECT_FALSE(*m.disk.Exists("/d/raft"));
+      });
+}
+
+TEST(OfflineTest, ALogWithAnotherTermAtTheAppliedPositionIsIgnored) {
+  Machine m;
+  m.MakeMember(true, false);
+  AppliedState installed = m.State();
+  installed.position = {2, 5};
+  {
+    Db db = *Db::Open("/d", m.options(LogOwner::kCaller));
+    ASSERT_TRUE(WriteAppliedState(db, installed).ok());
+  }
+  EXPECT_EQ(Inspect("/d", m.options())->last, installed.position);
+  ASSERT_TRUE(Recover("/d", m.options()).ok());
+  EXPECT_EQ(m.KeysIn(), (Keys{"old", "state"}));
+}
+
+TEST(OfflineTest, LeaveGivesAStandaloneDatabaseAndSurvivesPowerCuts) {
+  Machine machine;
+  machine.MakeMember(false, true);
+  EXPECT_TRUE(IsRefused(Rejoin("/d", machine.options()), "the only voter"));
+  CutPowerDuring(
+      machine, [](Machine& m) { return Leave("/d", m.options()).ok(); },
+      [](Machine& m) { return !m.disk.Has("/d/NODE"); },
+      [](Machine& m) {
+        EXPECT_EQ(m.KeysIn(), (Keys{"new", "old"}));
+        for (const std::string& name :
+             {std::string("raft"), std::string("ENGINE"), EngineFolderName(7)})
+          EXPECT_FALSE(*m.disk.Exists("/d/" + name)) << name;
+        EXPECT_TRUE(Db::Open("/d", m.options()).ok());
+      });
+}
+
+TEST(OfflineTest, RejoinMovesTheDataAsideAndSurvivesPowerCuts) {
+  Machine machine;
+  const NodeIdentity old = machine.MakeMember(true, true);
+  CutPowerDuring(
+      machine, [](Machine& m) { return Rejoin("/d", m.options()).ok(); },
+      [&](Machine& m) {
+        const NodeId node = IdentityOn(m).node;
+        EXPECT_TRUE(node != old.node || Inspect("/d", m.options())->last.index == 3)
+            << "the old ID must not be used without its data";
+        return node != 0 && node != old.node;
+      },
+      [&](Machine& m) {
+        EXPECT_EQ(IdentityOn(m).cluster, old.cluster);
+        EXPECT_EQ(IdentityOn(m).replaces, old.node);
+        EXPECT_EQ(m.KeysIn("/d/old-" + IdText(old.node)), (Keys{"old", "state"}));
+        EXPECT_FALSE(*m.disk.Exists("/d/raft"));
+        ServedDb served = m.Served();
+        ASSERT_TRUE(served.Open().ok());
+        EXPECT_EQ(served.Current()->AppliedIndex(), 0u);
+      });
+}
+
+TEST(OfflineTest, RejoinWorksWithUnreadableFilesAndCanBeRepeated) {
+  Machine m;
+  const NodeIdentity old = m.MakeMember(true, false);
+  m.disk.SetContents("/d/CURRENT", "garbage");
+  const std::vector<std::string> logs = *m.disk.List("/d/raft");
+  for (const std::string& name : logs) m.disk.SetContents("/d/raft/" + name, "garbage");
+  EXPECT_FALSE(Inspect("/d", m.options())->database.ok());
+  EXPECT_TRUE(IsRefused(Recover("/d", m.options()), "CURRENT"));
+  const Rejoined first = *Rejoin("/d", m.options());
+  EXPECT_EQ(*m.disk.List(first.old_data + "/raft"), logs);
+  EXPECT_EQ(Rejoin("/d", m.options())->identity.replaces, old.node);
+}
+
+}  // namespace
+}  // namespace beachdb::cluster
