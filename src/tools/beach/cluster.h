@@ -1,9 +1,10 @@
-// Declares the arguments and the functions of the `beach cluster` commands that operate a running
-// cluster. Each one sends BEACH.CLUSTER to a node that --connect names.
+// Declares the arguments and the functions of the `beach cluster` commands. The commands that
+// operate a running cluster send BEACH.CLUSTER to a node that --connect names.
 #pragma once
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "tools/beach/commands.h"
 
@@ -14,6 +15,10 @@ struct ClusterArguments {
   std::string target;
   bool force = false;        // remove a member even if that endangers the quorum
   std::uint64_t voters = 0;  // the minimum number of voters that `status` requires
+  // The data directory for `inspect`, `recover`, `leave` and `rejoin`.
+  std::string directory;
+  std::vector<std::string> other_directories;  // the survivors that `recover` compares it with
+  bool yes = false;                            // let `recover` change the directory
 };
 
 // Prints the state of the cluster. Returns the exit code 1 (kExitNotFound) if the cluster is
@@ -27,5 +32,12 @@ Outcome ReplaceMember(const Common& common, const ClusterArguments& arguments, C
 Outcome TransferLeadership(const Common& common, const ClusterArguments& arguments,
                            Console& console);
 Outcome CompareReplicas(const Common& common, const ClusterArguments& arguments, Console& console);
+
+// The following commands work on the directory of a stopped member. InspectMember returns the exit
+// code 1 (kExitNotFound) if it reports a problem, and RecoverCluster does if it changes nothing.
+Outcome InspectMember(const Common& common, const ClusterArguments& arguments, Console& console);
+Outcome RecoverCluster(const Common& common, const ClusterArguments& arguments, Console& console);
+Outcome LeaveCluster(const Common& common, const ClusterArguments& arguments, Console& console);
+Outcome RejoinCluster(const Common& common, const ClusterArguments& arguments, Console& console);
 
 }  // namespace beachdb::tools

@@ -15,6 +15,7 @@
 #include "tools/beach/remote.h"
 #include "tools/cli/man_page.h"
 #include "tools/cli/option_value.h"
+#include "tools/inspect/closed_database.h"
 
 namespace beachdb::tools {
 namespace {
@@ -248,6 +249,13 @@ ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string
     remote = Remote::Connect(line.common);
     if (!remote.ok()) return Fail("beach", remote.error());
     line.common.remote = remote->get();
+  }
+  // The commands read the database's files directly. A repl session follows ENGINE anew for each of
+  // its commands, because a snapshot may replace the database in the meantime.
+  if (line.needs_database && line.common.remote == nullptr && command != "repl") {
+    const Result<std::string> path = DatabasePath(line.common.directory);
+    if (!path.ok()) return Fail("beach", path.error());
+    line.common.directory = *path;
   }
   const Outcome outcome = line.run(console);
   const Status printed = console.Flush();

@@ -33,16 +33,6 @@ Options OptionsOf(IfMissing if_missing) {
   return options;
 }
 
-void NoteOtherOwner(const std::string& directory) {
-  struct stat info {};
-  if (::geteuid() != 0 || ::stat(directory.c_str(), &info) != 0 || info.st_uid == 0) return;
-  Say("beach",
-      fmt::format(
-          "note: {0} belongs to user {1}, who may be unable to open the files that root creates in "
-          "it: run beach as that user, and repair the files with `chown -R {1} {0}`",
-          directory, info.st_uid));
-}
-
 Result<Db> OpenToChange(const Common& common, IfMissing if_missing) {
   RETURN_IF_ERROR(if_missing == IfMissing::kRefuse ? FindDatabase(common.directory)
                                                    : CheckMayBeDirectory(common.directory));
@@ -75,6 +65,16 @@ Result<Db> OpenView(const Common& common) {
 }
 
 }  // namespace
+
+void NoteOtherOwner(const std::string& directory) {
+  struct stat info {};
+  if (::geteuid() != 0 || ::stat(directory.c_str(), &info) != 0 || info.st_uid == 0) return;
+  Say("beach",
+      fmt::format(
+          "note: {0} belongs to user {1}, who may be unable to open the files that root creates in "
+          "it: run beach as that user, and repair the files with `chown -R {1} {0}`",
+          directory, info.st_uid));
+}
 
 bool IsHeldByServer(const Error& error) {
   return error.code() == Code::kBusy && error.message().find(" (beachd) on ") != std::string::npos;

@@ -40,4 +40,7 @@ Result<DatabaseUse> OpenToRead(const Common& common);
 // the text is decoded from hex digits.
 Result<std::string> ArgumentBytes(const Common& common, const std::string& text);
 
+// Prints a note if root is about to create files in a directory of another user.
+void NoteOtherOwner(const std::string& directory);
+
 }  // namespace beachdb::tools

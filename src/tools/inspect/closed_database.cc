@@ -7,10 +7,12 @@
 #include "background/recovery.h"
 #include "base/try.h"
 #include "compaction/level_shape.h"
+#include "engine/find_database.h"
 #include "engine/tree_stats.h"
 #include "format/current.h"
 #include "format/file_names.h"
 #include "format/identity.h"
+#include "format/member_files.h"
 #include "manifest/manifest_reader.h"
 #include "sstable/table.h"
 #include "tree/sizes.h"
@@ -61,13 +63,24 @@ Status CheckMayBeDirectory(const std::string& path) {
   return OkStatus();
 }
 
+Result<std::string> DatabasePath(const std::string& directory) {
+  return beachdb::FindDatabase(PosixFileSystem(), directory).WithContext(directory + ": ");
+}
+
+std::string LockPath(const std::string& directory) {
+  const std::string path = JoinPath(directory, kLockName);
+  std::error_code unknown;
+  return std::filesystem::is_directory(path, unknown) ? JoinPath(directory, kInnerLockName) : path;
+}
+
 Status FindDatabase(const std::string& directory) {
   RETURN_IF_ERROR(CheckMayBeDirectory(directory));
   FileSystem& fs = PosixFileSystem();
-  ASSIGN_OR_RETURN(const bool exists, fs.Exists(JoinPath(directory, kCurrentName)));
+  ASSIGN_OR_RETURN(const std::string path, DatabasePath(directory));
+  ASSIGN_OR_RETURN(const bool exists, fs.Exists(JoinPath(path, kCurrentName)));
   if (exists) return OkStatus();
-  ASSIGN_OR_RETURN(const bool has_files, fs.Exists(directory));
-  if (has_files) RETURN_IF_ERROR(CheckCurrentNotLost(fs, directory));
+  ASSIGN_OR_RETURN(const bool has_files, fs.Exists(path));
+  if (has_files) RETURN_IF_ERROR(CheckCurrentNotLost(fs, path));
   return Error(Code::kInvalidArgument,
                directory + " holds no database: the commands put and load create one");
 }

@@ -18,6 +18,13 @@ namespace beachdb::tools {
 // Fails with kInvalidArgument if `path` is a file or a broken symbolic link.
 Status CheckMayBeDirectory(const std::string& path);
 
+// Returns the directory that holds the files of the database. In a server's data directory, that is
+// the subdirectory that the file ENGINE names, if there is such a file.
+Result<std::string> DatabasePath(const std::string& directory);
+
+// Returns the path of the file that a writer of the database in `directory` locks.
+std::string LockPath(const std::string& directory);
+
 // Checks that the directory holds a database. Fails with kInvalidArgument if there is no database.
 // Fails with kCorruption if there are database files but the file CURRENT is missing.
 Status FindDatabase(const std::string& directory);

@@ -11,6 +11,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "format/file_names.h"
+#include "tools/inspect/closed_database.h"
 #include "tools/inspect/event_file.h"
 
 namespace beachdb::tools {
@@ -22,7 +23,7 @@ using Json = nlohmann::json;
 // or nullopt if the database is not locked. The function only queries the lock and does not take
 // it, so it never blocks a writer.
 std::optional<std::string> HolderOf(const std::string& directory) {
-  const int fd = ::open(JoinPath(directory, kLockName).c_str(), O_RDONLY | O_CLOEXEC);
+  const int fd = ::open(LockPath(directory).c_str(), O_RDONLY | O_CLOEXEC);
   if (fd < 0) return std::nullopt;
   struct flock whole {};
   whole.l_type = F_RDLCK;

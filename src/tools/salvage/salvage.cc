@@ -12,11 +12,13 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "beachdb/db.h"
+#include "engine/find_database.h"
 #include "format/file_names.h"
 #include "io/file_system.h"
 #include "kv/expiry.h"
 #include "kv/internal_key.h"
 #include "kv/range_cover.h"
+#include "tools/inspect/closed_database.h"
 #include "tools/salvage/log_entries.h"
 #include "tools/salvage/source.h"
 #include "tools/salvage/table_blocks.h"
@@ -228,7 +230,13 @@ Result<SalvageReport> Salvage(const SalvageOptions& options) {
                     destination, options.source));
   }
   SalvageReport report;
-  ASSIGN_OR_RETURN(const SalvageSource source, SalvageSource::Look(fs, options.source, report));
+  ASSIGN_OR_RETURN(const std::string path, DatabasePath(options.source));
+  if (!RefuseMemberDirectory(fs, path).ok()) {
+    report.notes.emplace_back(
+        "the source belongs to a cluster member: writes that are only in its Raft log are not "
+        "copied, and beach cluster rejoin fetches intact data from the other members");
+  }
+  ASSIGN_OR_RETURN(const SalvageSource source, SalvageSource::Look(fs, path, report));
   const std::vector<TableBlocks> tables = ReadTables(fs, source, report);
   const LogContents logs = ReadLogs(fs, source, report);
   std::stable_sort(report.losses.begin(), report.losses.end(), [](const Loss& a, const Loss& b) {

@@ -16,6 +16,7 @@
 #include "format/file_names.h"
 #include "format/identity.h"
 #include "manifest/manifest_reader.h"
+#include "tools/inspect/closed_database.h"
 
 namespace beachdb::tools {
 namespace {
@@ -25,7 +26,7 @@ constexpr std::uint64_t kTextFileMax = 4096;  // the maximum size of CURRENT and
 // Fails with kBusy if a process holds the database lock. The function only queries the lock,
 // because taking the lock would write to the corrupt database's directory.
 Status CheckNotLocked(const std::string& directory) {
-  const std::string path = JoinPath(directory, kLockName);
+  const std::string path = LockPath(directory);
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   if (fd < 0) return OkStatus();  // Without a lock file, no process can hold the lock.
   struct flock whole {};
