@@ -66,8 +66,8 @@ Error NotAFrame(std::string_view text) {
 }
 
 // Returns whether the answer is a TRYAGAIN or UNKNOWN error that another node might not give: the
-// node is stopping, has no leader or quorum, or could not finish the request in time. The protocol
-// has no separate codes for these causes, so the message identifies them.
+// node is stopping, has no leader, serves no data, or could not finish the request in time. The
+// protocol has no separate codes for these causes, so the message identifies them.
 bool SaysNodeIsUnavailable(const Answer& answer) {
   if (answer.status.ok()) return false;
   const Error& error = answer.status.error();
@@ -75,7 +75,7 @@ bool SaysNodeIsUnavailable(const Answer& answer) {
   const auto mentions = [&](std::string_view cause) {
     return error.message().find(cause) != std::string::npos;
   };
-  return mentions("stopping") || mentions("leader") || mentions("quorum") || mentions("deadline");
+  return mentions("stopping") || mentions("leader") || mentions("another node") || mentions("deadline");
 }
 
 }  // namespace
