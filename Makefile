@@ -32,6 +32,17 @@ serve: ## build, then run beachd in the foreground: Redis clients on port 6379; 
 	@scripts/build release beach beachd
 	@exec bin/beachd $(ARGS)
 
+.PHONY: cluster
+cluster: ## build, then start three nodes on loopback: ports 7001 to 7003, or from PORT=
+	@scripts/install-packages run
+	@scripts/install-rust
+	@scripts/build release beach beachd
+	@scripts/local-cluster start $(PORT)
+
+.PHONY: cluster-stop
+cluster-stop: ## stop the nodes of make cluster; their data stays in build/cluster
+	@scripts/local-cluster stop
+
 .PHONY: build
 build: ## build the programs, optimised, into bin/
 	@scripts/install-packages run

@@ -25,6 +25,8 @@ check "every target is in the help" \
   "$(make -C "$root" help | awk '$1 == "make" { print $2 }' | sort | xargs)"
 check "make run installs, builds, runs the main job" \
   "scripts/install-packages scripts/install-rust scripts/build scripts/main-job" "$(plan run)"
+check "make cluster installs, builds, starts the nodes" \
+  "scripts/install-packages scripts/install-rust scripts/build scripts/local-cluster" "$(plan cluster)"
 check "make test installs, builds, tests" \
   "scripts/install-packages scripts/install-rust scripts/install-npm-packages scripts/install-conda-packages scripts/install-promtool scripts/build scripts/run-tests" \
   "$(plan test)"
