@@ -75,7 +75,8 @@ bool SaysNodeIsUnavailable(const Answer& answer) {
   const auto mentions = [&](std::string_view cause) {
     return error.message().find(cause) != std::string::npos;
   };
-  return mentions("stopping") || mentions("leader") || mentions("another node") || mentions("deadline");
+  return mentions("stopping") || mentions("leader") || mentions("another node") ||
+         mentions("deadline");
 }
 
 }  // namespace
