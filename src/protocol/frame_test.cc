@@ -1,5 +1,8 @@
 #include "protocol/frame.h"
 
+#include <cstdint>
+#include <string>
+
 #include <gtest/gtest.h>
 
 #include "base/coding.h"
@@ -60,6 +63,14 @@ TEST(FrameTest, ALengthOf4GiBAndANewerVersionAreRefusedByTheHeader) {
   };
   EXPECT_EQ(with(4, "\xff\xff\xff\xff"), Code::kInvalidArgument);
   EXPECT_EQ(with(2, "\x02"), Code::kNotSupported);
+}
+
+TEST(FrameTest, EveryUnknownFlagIsRefused) {
+  for (int flags = 0; flags < 256; ++flags) {
+    std::string frame(kFrameHeaderSize, '\0');
+    SealFrame(frame, 0, {.id = 1, .flags = static_cast<std::uint8_t>(flags)});
+    EXPECT_EQ(DecodeFrame(frame, 100).ok(), flags < 4) << flags;
+  }
 }
 
 }  // namespace

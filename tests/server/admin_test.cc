@@ -76,5 +76,18 @@ SIM_TEST(AdminTest, AScanCursorFromBeforeARestartIsAnError) {
   EXPECT_EQ(Brief(Ask("SCAN " + reply.substr(2, reply.find('"', 2) - 2))), "-ERR");
 }
 
+SIM_TEST(AdminTest, ClientKillInATransactionClosesNothingIfTheTransactionFails) {
+  settings.max_request_size = 20'000;
+  RespClient other = Connect();
+  const std::string kill = "MULTI\nCLIENT KILL ID " + other.Ask("CLIENT ID") + "\n";
+  EXPECT_THAT(Ask(kill + "SETRANGE x 15000 x\nSETRANGE y 15000 y\nEXEC"),
+              HasSubstr("QUEUED, -ERR"));
+  Pass();
+  EXPECT_EQ(other.Ask("PING"), "PONG");
+  EXPECT_EQ(Ask(kill + "EXEC"), "OK, QUEUED, [1]");
+  Pass();
+  EXPECT_EQ(other.Ask("PING"), "(closed)");
+}
+
 }  // namespace
 }  // namespace beachdb::server_test::admin_test

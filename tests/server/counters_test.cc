@@ -165,5 +165,13 @@ SIM_TEST(CountersTest, RemovingOrExtendingATtlExpiresNothing) {
   }
 }
 
+SIM_TEST(CountersTest, ACommandCountsAsFailedWhetherItIsRejectedOrFailsWhileItRuns) {
+  SimHttp http(*this);
+  Ask("SET a x\nINCR a\nINCR\nINCR\nINCR n");
+  const std::string metrics = http.Get("/metrics");
+  EXPECT_THAT(metrics, HasSubstr("\nbeachd_commands_failed_total{verb=\"incr\"} 3\n"));
+  EXPECT_THAT(metrics, HasSubstr("\nbeachd_commands_total{verb=\"incr\"} 2\n"));
+}
+
 }  // namespace
 }  // namespace beachdb::server_test::counters_test

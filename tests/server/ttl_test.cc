@@ -117,5 +117,11 @@ SIM_TEST(TtlTest, EveryWriteKeepsMovesOrClearsTheTtlOfEachKey) {
   }
 }
 
+SIM_TEST(TtlTest, AnEqualExpiryTimeIsNeitherGreaterNorLess) {
+  RespClient client = ConnectAfter(*this, "SET a 1 PXAT 4000000000000");
+  EXPECT_EQ(client.Ask("PEXPIREAT a 4000000000000 GT\nPEXPIREAT a 4000000000000 LT"), "0, 0");
+  EXPECT_EQ(client.Ask("PEXPIREAT a 4000000000001 GT\nPEXPIREAT a 4000000000000 LT"), "1, 1");
+}
+
 }  // namespace
 }  // namespace beachdb::server_test::ttl_test
