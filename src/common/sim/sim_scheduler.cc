@@ -4,7 +4,6 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <iterator>
@@ -66,11 +65,27 @@ std::uint64_t SimScheduler::DrawTurns() {
   return some_are_slow_ ? kTurns[random_.Uniform(std::size(kTurns))] : 1;
 }
 
+SimScheduler::Thread& SimScheduler::AddThread(std::string name) {
+  Thread& thread = *threads_.emplace_back(std::make_unique<Thread>());
+  thread.id = threads_.size() - 1;
+  thread.name = std::move(name);
+  thread.turns = DrawTurns();
+  Thread** link = &first_alive_;
+  while (*link != nullptr) link = &(*link)->next_alive;
+  *link = &thread;
+  return thread;
+}
+
+void SimScheduler::Retire(Thread& thread) {
+  thread.done = true;
+  Thread** link = &first_alive_;
+  while (*link != &thread) link = &(*link)->next_alive;
+  *link = thread.next_alive;
+}
+
 void SimScheduler::Run(const std::function<void()>& body) {
   CHECK(threads_.empty() && current == nullptr);
-  threads_.push_back(std::make_unique<Thread>());
-  threads_[0]->name = "main";
-  threads_[0]->turns = DrawTurns();
+  AddThread("main");
   Enter();
   body();
   for (ThreadId thread = 1; thread < threads_.size(); ++thread) Join(thread);
@@ -78,6 +93,7 @@ void SimScheduler::Run(const std::function<void()>& body) {
     if (thread->thread.joinable()) thread->thread.join();
   }
   threads_.clear();
+  first_alive_ = nullptr;
   current = nullptr;
   blocking_hook = nullptr;
   meeting_hook = nullptr;
@@ -85,11 +101,7 @@ void SimScheduler::Run(const std::function<void()>& body) {
 
 SimScheduler::ThreadId SimScheduler::Spawn(std::string name, std::function<void()> body) {
   CHECK(current == this);
-  const ThreadId id = threads_.size();
-  threads_.push_back(std::make_unique<Thread>());
-  Thread& self = *threads_.back();
-  self.name = std::move(name);
-  self.turns = DrawTurns();
+  Thread& self = AddThread(std::move(name));
   self.thread = std::thread([this, &self, run = std::move(body)]() mutable {
     AwaitBaton(self);
     Enter();
@@ -97,23 +109,26 @@ SimScheduler::ThreadId SimScheduler::Spawn(std::string name, std::function<void(
     // Destroy the thread's closure, including all captured objects, before marking the thread as
     // done.
     run = nullptr;
-    self.done = true;
+    Retire(self);
     current = nullptr;
     blocking_hook = nullptr;
     meeting_hook = nullptr;
     GiveBaton(PickNext());
   });
-  return id;
+  return self.id;
 }
 
 void SimScheduler::Join(ThreadId thread) {
-  Thread& other = *threads_[thread];
-  WaitUntil("the end of a thread", [&other] { return other.done; });
+  WaitForFlag("the end of a thread", threads_[thread]->done);
 }
 
 void SimScheduler::WaitUntil(const char* what, Condition reached) {
   if (reached()) return;
-  Block(what, nullptr, std::move(reached));
+  Block(what, {.condition = &reached});
+}
+
+void SimScheduler::WaitForFlag(const char* what, const bool& flag) {
+  if (!flag) Block(what, {.flag = &flag});
 }
 
 void SimScheduler::Wait(Mutex& mu, CondVar& cv) {
@@ -121,17 +136,16 @@ void SimScheduler::Wait(Mutex& mu, CondVar& cv) {
   // Unlocking never switches threads. No other thread can therefore notify `cv` between the unlock
   // and the start of the wait.
   mu.Unlock();
-  Thread& self = *threads_[running_];
-  Block("a condition variable", spurious ? nullptr : &cv,
-        [&self] { return self.object == nullptr; });
+  spurious ? PassBaton() : BlockOn("a condition variable", other_waiters_, &cv);
   mu.Lock();
 }
 
 void SimScheduler::SleepUntil(std::uint64_t nanos, const Condition& sooner) {
-  Thread& self = *threads_[running_];
-  self.wakes_at = nanos;
-  Block("its time", nullptr, [&] { return now_ >= nanos || (sooner && sooner()); });
-  self.wakes_at = 0;
+  Block("its time", {.time = &nanos, .condition = sooner ? &sooner : nullptr});
+}
+
+void SimScheduler::SleepUntilVariable(const std::uint64_t& nanos) {
+  Block("its time", {.time = &nanos});
 }
 
 void SimScheduler::Yield() {
@@ -167,50 +181,65 @@ bool SimScheduler::StoodStill() {
 
 bool SimScheduler::EndStandstills() {
   bool any = false;
+  if (standstills_ == 0) return false;
   for (const auto& thread : threads_) any = std::exchange(thread->still, false) || any;
   return any;
 }
 
 void SimScheduler::Lock(std::mutex& mu) {
   Point();
-  while (!mu.try_lock()) {
-    Thread& self = *threads_[running_];
-    Block("a mutex", &mu, [&self] { return self.object == nullptr; });
-  }
+  while (!mu.try_lock()) BlockOn("a mutex", mutex_waiters_, &mu);
 }
 
-void SimScheduler::Unlocked(std::mutex& mu) { Wake(&mu); }
-void SimScheduler::Notified(const CondVar& cv) { Wake(&cv); }
+void SimScheduler::Unlocked(std::mutex& mu) { Wake(mutex_waiters_, &mu); }
+void SimScheduler::Notified(const CondVar& cv) { Wake(other_waiters_, &cv); }
 
 // Simulates a futex wait. As with a real futex, no other thread can run between the comparison of
 // `word` and the start of the sleep.
 void SimScheduler::Sleep(const std::atomic<std::uint32_t>& word, std::uint32_t value) {
   if (word.load() != value) return;
+  BlockOn("a word to change and a wake-up", other_waiters_, &word);
+}
+
+void SimScheduler::Woken(const std::atomic<std::uint32_t>& word) { Wake(other_waiters_, &word); }
+
+void SimScheduler::Wake(Waiters& waiters, const void* object) {
+  if (waiters.empty()) return;
+  const auto [first, last] = waiters.equal_range(object);
+  for (auto waiter = first; waiter != last; ++waiter) waiter->second->notified = true;
+  waiters.erase(first, last);
+}
+
+void SimScheduler::BlockOn(const char* what, Waiters& waiters, const void* object) {
   Thread& self = *threads_[running_];
-  Block("a word to change and a wake-up", &word, [&self] { return self.object == nullptr; });
+  self.notified = false;
+  waiters.emplace(object, &self);
+  Block(what, {.flag = &self.notified});
 }
 
-void SimScheduler::Woken(const std::atomic<std::uint32_t>& word) { Wake(&word); }
-
-void SimScheduler::Wake(const void* object) {
-  for (const auto& thread : threads_) {
-    if (thread->object == object) thread->object = nullptr;
-  }
-}
-
-void SimScheduler::Block(const char* what, const void* object, Condition reached) {
+void SimScheduler::Block(const char* what, Wakeup wakeup) {
   Thread& self = *threads_[running_];
   self.waits_for = what;
-  self.object = object;
-  self.reached = std::move(reached);
+  self.wakeup = wakeup;
   PassBaton();
   self.waits_for = "";
-  self.object = nullptr;
-  self.reached = nullptr;
+  self.wakeup = {};
 }
 
-bool SimScheduler::CanGoOn(const Thread& thread) const {
-  return !thread.done && !thread.still && (thread.reached == nullptr || thread.reached());
+std::uint64_t SimScheduler::FindRunnable() {
+  ready_.clear();
+  std::uint64_t turns = 0;
+  for (const Thread* thread = first_alive_; thread != nullptr; thread = thread->next_alive) {
+    const auto& [flag, time, condition] = thread->wakeup;
+    if (thread->still) continue;
+    if ((flag == nullptr && time == nullptr && condition == nullptr) ||
+        (flag != nullptr && *flag) || (time != nullptr && now_ >= *time) ||
+        (condition != nullptr && (*condition)())) {
+      ready_.push_back(thread);
+      turns += thread->turns;
+    }
+  }
+  return turns;
 }
 
 std::size_t SimScheduler::PickNext() {
@@ -218,26 +247,20 @@ std::size_t SimScheduler::PickNext() {
     for (const auto& thread : threads_) thread->turns = DrawTurns();
   }
   for (;;) {
-    ready_.clear();
-    std::uint64_t turns = 0;
-    for (std::size_t i = 0; i < threads_.size(); ++i) {
-      if (!CanGoOn(*threads_[i])) continue;
-      ready_.push_back(i);
-      turns += threads_[i]->turns;
-    }
-    if (!ready_.empty()) {
+    if (const std::uint64_t turns = FindRunnable(); turns != 0) {
       std::uint64_t turn = random_.Uniform(turns);
-      for (const std::size_t i : ready_) {
-        if (turn < threads_[i]->turns) return i;
-        turn -= threads_[i]->turns;
+      for (const Thread* thread : ready_) {
+        if (turn < thread->turns) return thread->id;
+        turn -= thread->turns;
       }
     }
     if (EndStandstills()) continue;
     std::uint64_t earliest = UINT64_MAX;
-    for (const auto& thread : threads_) {
-      if (thread->wakes_at != 0) earliest = std::min(earliest, thread->wakes_at);
+    for (const Thread* thread = first_alive_; thread != nullptr; thread = thread->next_alive) {
+      const std::uint64_t* const time = thread->wakeup.time;
+      if (time != nullptr && *time < earliest) earliest = *time;
     }
-    if (earliest == UINT64_MAX) ReportDeadlock();
+    if (earliest == UINT64_MAX) AbortWithThreads();
     now_ = earliest;
   }
 }
@@ -253,7 +276,7 @@ void SimScheduler::PassBaton() {
   AwaitBaton(self);
 }
 
-void SimScheduler::ReportDeadlock() const {
+void SimScheduler::AbortWithThreads() const {
   std::fprintf(stderr, "simulated threads wait for each other (seed %llu):\n",
                static_cast<unsigned long long>(seed_));
   for (const auto& thread : threads_) {

@@ -36,6 +36,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -69,10 +70,15 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   // evaluate the predicate. The predicate must therefore be cheap, and must depend only on what
   // simulated threads do. `what` describes the wait in a deadlock report.
   void WaitUntil(const char* what, Condition reached);
+  // Blocks the calling thread until `flag` is true. This is much cheaper than a predicate.
+  void WaitForFlag(const char* what, const bool& flag);
   // Works like CondVar::Wait, including occasional spurious wake-ups.
   void Wait(Mutex& mu, CondVar& cv) REQUIRES(mu);
   // Sleeps until the simulated time `nanos`, or until the optional condition `sooner` is true.
   void SleepUntil(std::uint64_t nanos, const Condition& sooner = nullptr);
+  // Sleeps until the simulated time `nanos`, which other threads may change during the sleep. This
+  // is much cheaper than a condition.
+  void SleepUntilVariable(const std::uint64_t& nanos);
 
   // Arranges to pause the thread named `thread` at a chosen switch point, which is a place where
   // the scheduler may switch threads (an I/O call, a lock or an atomic access). `chance` selects
@@ -91,8 +97,18 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   std::uint64_t Now() { return now_ += kNanosPerLook; }
   std::uint64_t switches() const { return switches_; }
 
+  // Prints what each thread waits for, and aborts. The scheduler calls this in a deadlock.
+  [[noreturn]] void AbortWithThreads() const;
+
  private:
   static constexpr std::uint64_t kNanosPerLook = 100;
+
+  // The events that can unblock a thread. A thread that is not blocked has none.
+  struct Wakeup {
+    const bool* flag = nullptr;
+    const std::uint64_t* time = nullptr;
+    const Condition* condition = nullptr;
+  };
 
   struct Thread {
     std::string name;
@@ -104,14 +120,18 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
     // A description of the thread's current wait, for deadlock reports. It is "" if the thread is
     // not blocked.
     const char* waits_for = "";
-    Condition reached;             // if blocked, the condition that unblocks the thread
-    const void* object = nullptr;  // the mutex, condition variable or futex being waited for
-    std::uint64_t wakes_at = 0;    // wake-up time; 0 if the thread is not sleeping
+    Wakeup wakeup;
+    bool notified = false;  // the mutex, condition variable or futex has woken the thread
+    ThreadId id = 0;
+    Thread* next_alive = nullptr;
     // True while this thread is paused because a test called StandStillAt. The pause lasts until no
     // other thread can run.
     bool still = false;
     bool done = false;
   };
+
+  // The threads that wait for a mutex, a condition variable or a futex, each with its address.
+  using Waiters = std::multimap<const void*, Thread*>;
 
   // These methods implement BlockingHook, for mutexes and condition variables.
   void Lock(std::mutex& mu) override;
@@ -127,7 +147,10 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   static void AwaitBaton(Thread& self);
   void GiveBaton(std::size_t next);
   std::uint64_t DrawTurns();
-  bool CanGoOn(const Thread& thread) const;
+  Thread& AddThread(std::string name);
+  void Retire(Thread& thread);
+  // Fills `ready_` and returns the sum of the weights of its threads.
+  std::uint64_t FindRunnable();
   // Pauses the running thread if a test has called StandStillAt to request a pause at the current
   // point. Returns true if the thread was paused.
   bool StoodStill();
@@ -137,9 +160,9 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   // again.
   void PassBaton();
   std::size_t PickNext();
-  void Block(const char* what, const void* object, Condition reached);
-  void Wake(const void* object);
-  [[noreturn]] void ReportDeadlock() const;
+  void Block(const char* what, Wakeup wakeup);
+  void BlockOn(const char* what, Waiters& waiters, const void* object);
+  static void Wake(Waiters& waiters, const void* object);
 
   const std::uint64_t seed_;
   Random random_;
@@ -160,10 +183,15 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   std::uint64_t standstills_ = 0;
 
   std::vector<std::unique_ptr<Thread>> threads_;
+  // The head of the list of unfinished threads, in the order of their IDs. Every switch walks this
+  // list, which is several times faster than iterating over a vector in an unoptimised build.
+  Thread* first_alive_ = nullptr;
+  Waiters mutex_waiters_;  // separate because it is usually empty, and every unlock searches it
+  Waiters other_waiters_;
   std::size_t running_ = 0;
-  // The indexes of the runnable threads. This vector is scratch space for PickNext, and is a member
+  // The runnable threads. This vector is scratch space for PickNext, and is a member
   // only to avoid allocating on every call.
-  std::vector<std::size_t> ready_;
+  std::vector<const Thread*> ready_;
 };
 
 }  // namespace beachdb

@@ -41,6 +41,7 @@ class InterleavedExecutor final : public Executor {
     if (alarm_thread_) scheduler_.Join(*alarm_thread_);
     scheduler_.WaitUntil("the tasks of an executor", [this] { return unfinished_ == 0; });
     stopping_ = true;
+    for (LaneState& lane : lanes_) lane.wakes = true;
     for (const LaneState& lane : lanes_) {
       for (const SimScheduler::ThreadId thread : lane.threads) scheduler_.Join(thread);
     }
@@ -54,6 +55,7 @@ class InterleavedExecutor final : public Executor {
     LaneState& lane = lanes_[static_cast<std::size_t>(which)];
     ++unfinished_;
     lane.tasks.push_back(std::move(task));
+    lane.wakes = true;
     if (lane.threads.size() < lane.threads_max && lane.threads.size() < unfinished_) {
       lane.threads.push_back(scheduler_.Spawn(lane.name, [this, &lane] { Work(lane); }));
     }
@@ -86,14 +88,16 @@ class InterleavedExecutor final : public Executor {
     std::size_t threads_max = 0;
     std::deque<std::function<void()>> tasks;
     std::vector<SimScheduler::ThreadId> threads;
+    bool wakes = false;  // true if the lane has a task or the executor is stopping
   };
 
   void Work(LaneState& lane) {
     for (;;) {
-      scheduler_.WaitUntil("a task", [this, &lane] { return stopping_ || !lane.tasks.empty(); });
+      scheduler_.WaitForFlag("a task", lane.wakes);
       if (lane.tasks.empty()) return;
       std::function<void()> task = std::move(lane.tasks.front());
       lane.tasks.pop_front();
+      lane.wakes = stopping_ || !lane.tasks.empty();
       task();
       // Destroy the task's closure, including all captured objects, before counting the task as
       // finished.
