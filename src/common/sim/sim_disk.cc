@@ -86,13 +86,11 @@ class SimFile final : public File {
     return OkStatus();
   }
   Status Sync() override {
-    disk_.SyncData(*inode_, path(), 0, 0);
-    return OkStatus();
+    return disk_.SyncData(*inode_, path(), 0, 0);
   }
   Status SyncRange(std::uint64_t offset, std::uint64_t size) override {
     CHECK(size > 0);
-    disk_.SyncData(*inode_, path(), offset, size);
-    return OkStatus();
+    return disk_.SyncData(*inode_, path(), offset, size);
   }
   Status Allocate(std::uint64_t size) override {
     if (size > disk_.SizeOf(*inode_)) disk_.Resize(*inode_, path(), size);
@@ -286,7 +284,7 @@ Result<std::span<char>> SimDisk::Map(const InodeRef& inode, const std::string& p
   return inode->mapping();
 }
 
-void SimDisk::SyncData(Inode& inode, const std::string& path, std::uint64_t offset,
+Status SimDisk::SyncData(Inode& inode, const std::string& path, std::uint64_t offset,
                        std::uint64_t size) {
   SimScheduler::Yield();
   std::uint64_t begin = 0;
@@ -299,8 +297,10 @@ void SimDisk::SyncData(Inode& inode, const std::string& path, std::uint64_t offs
                   .path = path});
   }
   SimScheduler::Yield();
+  if (during_sync_) RETURN_IF_ERROR(during_sync_());
   MutexLock lock(mu_);
   Note({.op = DiskOp::kSyncEnd, .size = begin, .path = path});
+  return OkStatus();
 }
 
 // ---- directory operations -----------------------------------------------------------------------
@@ -407,6 +407,7 @@ Status SimDisk::SyncDirectory(const std::string& path) {
     begin = Note({.op = DiskOp::kSyncNames, .path = path});
   }
   SimScheduler::Yield();
+  if (during_sync_) RETURN_IF_ERROR(during_sync_());
   MutexLock lock(mu_);
   Note({.op = DiskOp::kSyncEnd, .size = begin, .path = path});
   return OkStatus();

@@ -26,11 +26,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
@@ -63,6 +65,11 @@ class SimDisk final : public FileSystem {
   // return it. With kGone, reads return only the durable contents.
   enum class Dropped : std::uint8_t { kStays, kGone };
   void DropDirty(const std::string& path, Dropped how) EXCLUDES(mu_);
+
+  // Sets a function that runs between the start and the end of every sync, with no lock held. It
+  // may sleep to make the sync slow. If it returns an error, the sync fails and makes nothing
+  // durable. REQUIRES: no other thread uses the disk yet.
+  void DuringSync(std::function<Status()> wait) { during_sync_ = std::move(wait); }
 
   // These methods let tests inspect and corrupt files. They never switch threads, and the contents
   // that SetContents writes are durable immediately.
@@ -111,10 +118,11 @@ class SimDisk final : public FileSystem {
   Result<std::span<char>> Map(const InodeRef& inode, const std::string& path, std::uint64_t size)
       EXCLUDES(mu_);
   // Syncs [offset, offset + size), or the whole file if `size` is 0.
-  void SyncData(Inode& inode, const std::string& path, std::uint64_t offset, std::uint64_t size)
+  Status SyncData(Inode& inode, const std::string& path, std::uint64_t offset, std::uint64_t size)
       EXCLUDES(mu_);
   void Unlock(const std::string& path) EXCLUDES(mu_);
 
+  std::function<Status()> during_sync_;
   mutable Mutex mu_;
   std::map<std::string, InodeRef> files_ GUARDED_BY(mu_);
   std::set<std::string> directories_ GUARDED_BY(mu_);

@@ -1,0 +1,166 @@
+// One end of a connection in a SimLan, or a listening socket. Only sim_lan.cc uses this class.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "sim/sim_lan.h"
+
+namespace beachdb {
+
+class SimLan::Socket {
+ public:
+  static constexpr std::uint64_t kNever = UINT64_MAX;
+
+  // One poller's interest in this socket.
+  struct Watch {
+    std::shared_ptr<std::uint64_t> wake_at;  // the time at which the poller's wait ends
+    std::uint64_t tag = 0;
+    net::Interest interest = {};
+  };
+
+  Socket(SimLan& lan, Host& host, int descriptor)
+      : lan_(lan), host_(host), descriptor_(descriptor) {}
+
+  int descriptor() const { return descriptor_; }
+  bool closed() const { return closed_; }
+  bool IsOn(const Host& host) const { return &host_ == &host; }
+  bool Joins(const Host& one, const Host& other) const {
+    return peer_ != nullptr && IsOn(one) && peer_->IsOn(other);
+  }
+  void SetPeer(std::shared_ptr<Socket> peer) { peer_ = std::move(peer); }
+  void AddWatch(std::shared_ptr<Watch> watch) { watches_.push_back(std::move(watch)); }
+
+  // These methods are for a listening socket.
+  void Enqueue(std::shared_ptr<Socket> connection) {
+    backlog_.push_back(std::move(connection));
+    WakePollers();
+  }
+  std::shared_ptr<Socket> Accept() {
+    if (backlog_.empty()) return nullptr;
+    std::shared_ptr<Socket> first = std::move(backlog_.front());
+    backlog_.erase(backlog_.begin());
+    return first;
+  }
+
+  Result<std::size_t> Read(std::span<char> out) {
+    Deliver();
+    if (reset_) return Error(Code::kIoError, "connection reset");
+    if (arrived_ == 0 && ended_) return Error(Code::kShutDown, "the peer has closed");
+    const bool was_full = inbound_.size() >= kBufferBytes;
+    const std::size_t got = lan_.SomeOf(std::min(out.size(), arrived_));
+    inbound_.erase(0, inbound_.copy(out.data(), got));
+    arrived_ -= got;
+    if (was_full) peer_->WakePollers();
+    return got;
+  }
+  Result<std::size_t> Write(std::string_view bytes) {
+    Deliver();
+    if (reset_) return Error(Code::kIoError, "broken pipe");
+    const std::size_t taken =
+        lan_.SomeOf(std::min(bytes.size(), kBufferBytes - peer_->inbound_.size()));
+    if (taken == 0) return taken;
+    peer_->inbound_ += bytes.substr(0, taken);
+    Send(Packet::Kind::kData, taken);
+    NoticeClosedPeer();
+    return taken;
+  }
+  void EndWriting() {
+    if (!closed_ && peer_ != nullptr) Send(Packet::Kind::kEnd);
+  }
+  // Closes the socket. The peer is told unless this host has no power. As in TCP, closing a socket
+  // with unread bytes resets the connection.
+  void Close() {
+    if (closed_) return;
+    Deliver();
+    if (peer_ != nullptr && host_.state_ != HostState::kPoweredOff)
+      Send(inbound_.empty() ? Packet::Kind::kEnd : Packet::Kind::kReset);
+    closed_ = true;
+    Break();
+    while (const std::shared_ptr<Socket> connection = Accept()) connection->Release();
+  }
+  // Closes the socket and frees its descriptor. The caller must hold a reference to the socket.
+  void Release() {
+    Close();
+    peer_ = nullptr;
+    lan_.sockets_.erase(descriptor_);
+  }
+  // Makes all further reads and writes fail.
+  void Break() {
+    reset_ = peer_ != nullptr;
+    WakePollers();
+  }
+  // Has the peer's host answer with a reset if this socket has sent bytes that cannot be read.
+  void NoticeClosedPeer() {
+    if (peer_ == nullptr || !peer_->closed_ || peer_->inbound_.empty() ||
+        peer_->host_.state_ == HostState::kPoweredOff)
+      return;
+    Receive({Packet::Kind::kReset, 0, lan_.scheduler_.Now() + lan_.DrawDelay(host_, peer_->host_)});
+  }
+
+  // Takes in the packets that are due, and returns the time at which the next one arrives.
+  std::uint64_t Deliver() {
+    if (in_flight_.empty() || reset_ || closed_ || !lan_.Passes(peer_->host_, host_)) return kNever;
+    for (const std::uint64_t now = lan_.scheduler_.Now(); !in_flight_.empty();
+         in_flight_.pop_front()) {
+      const Packet& packet = in_flight_.front();
+      if (packet.arrives_at > now) return packet.arrives_at;
+      arrived_ += packet.bytes;
+      ended_ = ended_ || packet.kind == Packet::Kind::kEnd;
+      reset_ = reset_ || packet.kind == Packet::Kind::kReset;
+    }
+    return kNever;
+  }
+  bool readable() const { return arrived_ > 0 || ended_ || reset_ || !backlog_.empty(); }
+  bool writable() const {
+    return reset_ || (peer_ != nullptr && peer_->inbound_.size() < kBufferBytes);
+  }
+  void WakePollers(std::uint64_t at = 0) {
+    for (const auto& watch : watches_) {
+      if (watch->interest.read || watch->interest.write)
+        *watch->wake_at = std::min(*watch->wake_at, at);
+    }
+  }
+
+ private:
+  static constexpr std::size_t kBufferBytes = 64u << 10;
+
+  struct Packet {
+    enum class Kind : std::uint8_t { kData, kEnd, kReset };
+
+    Kind kind;
+    std::size_t bytes;
+    std::uint64_t arrives_at;  // A packet also waits for the packets before it.
+  };
+
+  void Send(Packet::Kind kind, std::size_t bytes = 0) {
+    peer_->Receive({kind, bytes, lan_.scheduler_.Now() + lan_.DrawDelay(host_, peer_->host_)});
+  }
+  void Receive(const Packet& packet) {
+    in_flight_.push_back(packet);
+    if (in_flight_.size() == 1) WakePollers(packet.arrives_at);
+  }
+
+  SimLan& lan_;
+  Host& host_;
+  const int descriptor_;
+  std::shared_ptr<Socket> peer_;  // null for a listening socket, and after Release
+  std::vector<std::shared_ptr<Socket>> backlog_;
+  std::vector<std::shared_ptr<Watch>> watches_;
+  std::deque<Packet> in_flight_;
+  std::string inbound_;  // the unread bytes, including those in flight
+  std::size_t arrived_ = 0;
+  bool ended_ = false;
+  bool reset_ = false;
+  bool closed_ = false;
+};
+
+}  // namespace beachdb
