@@ -25,7 +25,7 @@ set(BEACHDB_TEST_ENVIRONMENT
 # detection would take a third of their time. It is disabled for them, because other suites cover
 # the same calls with it enabled.
 set(BEACHDB_ENUMERATING_SUITES
-    "^(concurrency|crash|damage|errors|failpoints|metamorphic|model|mutation|power_cut|scale)$")
+    "^(cluster|concurrency|crash|damage|errors|failpoints|metamorphic|model|mutation|power_cut|scale)$")
 
 # Unoptimised tests share one precompiled header. A test that forgets to include one of its headers
 # therefore still compiles, except in the preset dev.
@@ -140,12 +140,12 @@ foreach(folder IN LISTS test_folders)
     elseif(name STREQUAL "server")
       target_link_libraries(tests_server PRIVATE beachdb_daemon beachdb_client)
       add_dependencies(tests_server beachd)
-    elseif(name STREQUAL "server_model")
-      target_link_libraries(tests_server_model PRIVATE beachdb_daemon beachdb_client)
+    elseif(name MATCHES "^(cluster|server_model)$")
+      target_link_libraries(tests_${name} PRIVATE beachdb_daemon beachdb_client)
     else()
       target_link_libraries(tests_${name} PRIVATE beachdb_tools)
     endif()
-    if(name MATCHES "^(c_api|crash|docs|failpoints|golden|kaitai|layering|real_disk|server|server_model|tools|world)$")
+    if(name MATCHES "^(c_api|cluster|crash|docs|failpoints|golden|kaitai|layering|real_disk|server|server_model|tools|world)$")
       beachdb_compile_test_fast(tests_${name})
     endif()
     if(name MATCHES "^(docs|golden|kaitai|tools)$")

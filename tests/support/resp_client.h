@@ -50,9 +50,10 @@ class RespClient {
   static constexpr const char* kClosed = "(closed)";
   static constexpr const char* kSilent = "(silent)";
 
-  RespClient(net::Network& network, std::uint64_t port)
-      : stream_(net::BlockingStream::Connect(
-            network, {"127.0.0.1", static_cast<std::uint16_t>(port)}, nullptr, kTimeout)) {}
+  RespClient(net::Network& network, std::uint64_t port, std::uint64_t timeout_nanos = kTimeout)
+      : timeout_nanos_(timeout_nanos),
+        stream_(net::BlockingStream::Connect(
+            network, {"127.0.0.1", static_cast<std::uint16_t>(port)}, nullptr, timeout_nanos)) {}
 
   RespClient& SendBytes(std::string_view bytes) {
     while (!bytes.empty() && Exchange(bytes)) {
@@ -80,14 +81,16 @@ class RespClient {
     return SendBytes(RespRequest(words)).Read();
   }
   bool HasReply() { return stream_->Poll(received_).ok() && !received_.empty(); }
+  bool connected() const { return stream_.ok(); }
   net::Stream& stream() { return stream_->stream(); }
 
  private:
   static constexpr std::uint64_t kTimeout = 200'000'000'000;  // nanoseconds
   bool Exchange(std::string_view& bytes) {
-    return stream_.ok() && stream_->Exchange(bytes, received_, kTimeout).ok();
+    return stream_.ok() && stream_->Exchange(bytes, received_, timeout_nanos_).ok();
   }
 
+  std::uint64_t timeout_nanos_;
   Result<net::BlockingStream> stream_;
   std::string received_;
 };

@@ -85,9 +85,7 @@ class SimFile final : public File {
     disk_.Write(*inode_, path(), offset, data);
     return OkStatus();
   }
-  Status Sync() override {
-    return disk_.SyncData(*inode_, path(), 0, 0);
-  }
+  Status Sync() override { return disk_.SyncData(*inode_, path(), 0, 0); }
   Status SyncRange(std::uint64_t offset, std::uint64_t size) override {
     CHECK(size > 0);
     return disk_.SyncData(*inode_, path(), offset, size);
@@ -285,7 +283,7 @@ Result<std::span<char>> SimDisk::Map(const InodeRef& inode, const std::string& p
 }
 
 Status SimDisk::SyncData(Inode& inode, const std::string& path, std::uint64_t offset,
-                       std::uint64_t size) {
+                         std::uint64_t size) {
   SimScheduler::Yield();
   std::uint64_t begin = 0;
   {

@@ -178,7 +178,8 @@ Result<std::unique_ptr<net::Stream>> SimLan::Host::Connect(const net::Address& a
   };
   SimScheduler& scheduler = lan_.scheduler_;
   const std::uint64_t deadline = DeadlineAfter(scheduler, nanos);
-  scheduler.SleepUntil(DeadlineAfter(scheduler, std::min(nanos, lan_.DrawDelay(*this, *port.host))));
+  scheduler.SleepUntil(
+      DeadlineAfter(scheduler, std::min(nanos, lan_.DrawDelay(*this, *port.host))));
   scheduler.SleepUntil(deadline, [&] { return has_crashed() || is_reachable(); });
   if (has_crashed()) return Error(Code::kIoError, "the host is down");
   if (!is_reachable()) return Error(Code::kIoError, "connection timed out");
@@ -198,8 +199,8 @@ Result<std::unique_ptr<net::Poller>> SimLan::Host::NewPoller() {
 
 Result<std::unique_ptr<net::Thread>> SimLan::Host::Start(const char* name,
                                                          std::function<void()> body) {
-  const SimScheduler::ThreadId id =
-      lan_.scheduler_.Spawn(std::string(name) + " on host " + std::to_string(number_), std::move(body));
+  const SimScheduler::ThreadId id = lan_.scheduler_.Spawn(
+      std::string(name) + " on host " + std::to_string(number_), std::move(body));
   return std::unique_ptr<net::Thread>(std::make_unique<LanThread>(lan_.scheduler_, id));
 }
 

@@ -1,8 +1,8 @@
 // One of several machines in a SimWorld. It has its own disk, clocks and view of the network, and
 // shares the world's scheduler and seed.
 //
-// To simulate a crash, call Kill or CutPower, destroy the program that runs on the machine, and call
-// Boot. Nothing that the program does in between reaches the disk or the network.
+// To simulate a crash, call Kill or CutPower, destroy the program that runs on the machine, and
+// call Boot. Nothing that the program does in between reaches the disk or the network.
 //
 // Only the threads of the world's scheduler may use a machine. It must outlive SimWorld::Run.
 #pragma once
