@@ -32,7 +32,11 @@ constexpr struct {
     {"server/raft_store/spare_files.cc", "file.Sync("},  // a spare file holds no data
     {"server/raft_store/spare_files.cc", "file->Truncate("},
     {"server/raft_store/spare_files.cc", "fs.RemoveFile("},
-    {"server/raft_store/raft_log.cc", "writer_->Sync("},  // LogFileWriter::Sync has a failpoint
+    {"server/raft_store/raft_log.cc", "writer_->Sync("},     // LogFileWriter::Sync has a failpoint
+    {"server/cluster/data_directory.cc", "fs.RemoveFile("},  // the files are no longer needed
+    {"server/snapshots/download.cc", "fs_.RemoveFile("},     // the file is fetched again
+    {"server/raft_store/offline.cc", "fs_.RemoveFile("},     // offline_step_sync follows
+    {"server/raft_store/offline.cc", "fs_.Rename("},
 };
 
 std::string Trimmed(const std::string& text) {
@@ -212,7 +216,7 @@ class FileCheck {
 std::vector<SourceFile> ReadEngineSources(const fs::path& root) {
   static const std::regex kTest(R"(_test(_[a-z]+)?\.(cc|h)$)");
   static const std::set<std::string> kOutside = {"common/base/", "common/io/", "common/sim/",
-                                                 "server/cluster/", "tools/"};
+                                                 "tools/"};
   std::vector<SourceFile> sources;
   for (const auto& entry : fs::recursive_directory_iterator(root / "src")) {
     const std::string path = fs::relative(entry.path(), root / "src").generic_string();

@@ -1,8 +1,8 @@
 // Checks that the list of failpoints (base/failpoint_list.h) agrees with the sources and the
 // documentation. The check only reads files.
 //
-// These rules apply to all files in src/, except for tests and the layers base, io, sim, cluster
-// and tools:
+// These rules apply to all files in src/, except for tests and the layers base, io, sim and
+// tools:
 //   1. Every call of CrashPoint, ErrorPoint, Step, SyncStep or WriteFileSynced has a mark comment,
 //      `// FAILPOINT: <name>`, on its line or right above it, and a mark has its call.
 //   2. The name is in the list, with this file and the kind that corresponds to the function.

@@ -274,6 +274,30 @@ inline constexpr FailpointInfo kFailpoints[] = {
      "a term and a vote are durable before any message depends on them"},
     {"raft_vote_recover_sync", FailpointKind::kSync, "server/raft_store/vote_file.cc",
      "a vote that an earlier process left unsynced is durable before it is used"},
+
+    // Failpoints in the directory of a cluster member, its snapshots and the offline operations.
+    {"member_file_sync", FailpointKind::kSync, "server/cluster/data_directory.cc",
+     "the new NODE or ENGINE is durable before it is renamed into place"},
+    {"member_file_rename", FailpointKind::kStep, "server/cluster/data_directory.cc",
+     "the new NODE or ENGINE is renamed into place"},
+    {"member_directory_sync", FailpointKind::kSync, "server/cluster/data_directory.cc",
+     "the new NODE or ENGINE is durably in place before anything depends on it"},
+    {"member_recover_sync", FailpointKind::kSync, "server/cluster/data_directory.cc",
+     "a NODE or ENGINE that an earlier process left unsynced is durable before it is used"},
+    {"member_guard_sync", FailpointKind::kSync, "server/cluster/data_directory.cc",
+     "the subdirectory LOCK, which stops older builds, survives a power cut"},
+    {"snapshot_file_sync", FailpointKind::kSync, "server/snapshots/download.cc",
+     "the contents of a fetched file are durable before the snapshot is published"},
+    {"snapshot_folder_sync", FailpointKind::kSync, "server/snapshots/snapshot_fetcher.cc",
+     "the names of the fetched files are durable before the snapshot is published"},
+    {"snapshot_rename", FailpointKind::kStep, "server/snapshots/snapshot_fetcher.cc",
+     "the folder of a verified snapshot is renamed, which publishes it"},
+    {"snapshot_rename_sync", FailpointKind::kSync, "server/snapshots/snapshot_fetcher.cc",
+     "the new name of the folder is durable before ENGINE refers to it"},
+    {"offline_link_sync", FailpointKind::kSync, "server/raft_store/offline.cc",
+     "the new names of moved files are durable before the old names are removed"},
+    {"offline_step_sync", FailpointKind::kSync, "server/raft_store/offline.cc",
+     "one step of recover, leave or rejoin is durable before the next one begins"},
 };
 // clang-format on
 

@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/failpoint.h"
 #include "base/try.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
@@ -14,9 +15,12 @@ namespace beachdb {
 Status ReplaceFileDurably(FileSystem& fs, const std::string& directory, std::string_view name,
                           std::string_view contents) {
   const std::string path = JoinPath(directory, name);
-  RETURN_IF_ERROR(fs.WriteFileSynced(path + ".new", contents));
-  RETURN_IF_ERROR(fs.Rename(path + ".new", path));
-  return fs.SyncDirectory(directory);
+  // FAILPOINT: member_file_sync
+  RETURN_IF_ERROR(fs.WriteFileSynced(path + ".new", contents, "member_file_sync"));
+  // FAILPOINT: member_file_rename
+  RETURN_IF_ERROR(Step("member_file_rename", [&] { return fs.Rename(path + ".new", path); }));
+  // FAILPOINT: member_directory_sync
+  return SyncStep("member_directory_sync", [&] { return fs.SyncDirectory(directory); });
 }
 
 Result<std::string> EnginePath(FileSystem& fs, const std::string& directory) {
@@ -47,7 +51,8 @@ Result<bool> IsMemberDirectory(FileSystem& fs, const std::string& directory) {
 Result<std::unique_ptr<FileLock>> LockMemberDirectory(FileSystem& fs,
                                                       const std::string& directory) {
   ASSIGN_OR_RETURN(auto lock, fs.Lock(JoinPath(directory, kMemberLockName)));
-  RETURN_IF_ERROR(fs.SyncDirectory(directory));
+  // FAILPOINT: member_recover_sync
+  RETURN_IF_ERROR(SyncStep("member_recover_sync", [&] { return fs.SyncDirectory(directory); }));
   return lock;
 }
 
@@ -59,7 +64,8 @@ Status ExcludeOlderBuilds(FileSystem& fs, const std::string& directory) {
   ASSIGN_OR_RETURN(const auto lock, fs.Lock(path));
   RETURN_IF_ERROR(fs.RemoveFile(path));
   RETURN_IF_ERROR(fs.CreateDirectory(path));
-  return fs.SyncDirectory(directory);
+  // FAILPOINT: member_guard_sync
+  return SyncStep("member_guard_sync", [&] { return fs.SyncDirectory(directory); });
 }
 
 Status RemoveTree(FileSystem& fs, const std::string& path) {

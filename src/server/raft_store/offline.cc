@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "base/failpoint.h"
 #include "base/try.h"
 #include "beachdb/db.h"
 #include "cluster/data_directory.h"
@@ -89,10 +90,10 @@ class StoppedMember {
     RETURN_IF_ERROR(db.Close());
     RETURN_IF_ERROR(MoveDatabaseToTop());
     RETURN_IF_ERROR(RemoveTree(fs_, PathOf(kLockName)));
-    RETURN_IF_ERROR(fs_.SyncDirectory(directory_));
+    RETURN_IF_ERROR(FinishStep());
     RETURN_IF_ERROR(fs_.RemoveFile(PathOf(kNodeName)));
     RETURN_IF_ERROR(fs_.RemoveFile(PathOf(kMemberLockName)));
-    return fs_.SyncDirectory(directory_);
+    return FinishStep();
   }
 
   Result<Rejoined> Rejoin() {
@@ -118,9 +119,9 @@ class StoppedMember {
              directory_ + "/" + name != RaftDirectory(directory_);
     });
     RETURN_IF_ERROR(LinkAll(directory_, names, aside));
-    RETURN_IF_ERROR(fs_.SyncDirectory(directory_));
+    RETURN_IF_ERROR(FinishStep());
     for (const std::string& name : names) RETURN_IF_ERROR(RemoveTree(fs_, PathOf(name)));
-    RETURN_IF_ERROR(fs_.SyncDirectory(directory_));
+    RETURN_IF_ERROR(FinishStep());
     const NodeIdentity identity{RandomId(environment_), old.cluster, old.replaces};
     RETURN_IF_ERROR(WriteNodeIdentity(fs_, directory_, identity));
     return Rejoined{identity, aside};
@@ -159,6 +160,11 @@ class StoppedMember {
 
   Status Begin(Unfinished operation) {
     return WriteNodeFile(fs_, directory_, {node_.identity, operation});
+  }
+
+  Status FinishStep() const {
+    // FAILPOINT: offline_step_sync
+    return SyncStep("offline_step_sync", [&] { return fs_.SyncDirectory(directory_); });
   }
 
   // Returns nullptr if there is no log.
@@ -244,7 +250,7 @@ class StoppedMember {
     if (exists) {
       RETURN_IF_ERROR(RemoveTree(fs_, log + ".applied"));
       RETURN_IF_ERROR(fs_.Rename(log, log + ".applied"));
-      RETURN_IF_ERROR(fs_.SyncDirectory(directory_));
+      RETURN_IF_ERROR(FinishStep());
     }
     RETURN_IF_ERROR(RemoveTree(fs_, log + ".applied"));
     return db;
@@ -267,7 +273,8 @@ class StoppedMember {
                                                 : fs_.Rename(source, target));
       }
     }
-    return fs_.SyncDirectory(to);
+    // FAILPOINT: offline_link_sync
+    return SyncStep("offline_link_sync", [&] { return fs_.SyncDirectory(to); });
   }
 
   // Puts the database into the data directory itself, where every build looks for it, and removes
@@ -280,7 +287,7 @@ class StoppedMember {
       std::erase_if(files, [](const std::string& name) { return !IsEngineFile(name); });
       RETURN_IF_ERROR(LinkAll(path, files, directory_));
       RETURN_IF_ERROR(fs_.RemoveFile(PathOf(kEngineName)));
-      RETURN_IF_ERROR(fs_.SyncDirectory(directory_));
+      RETURN_IF_ERROR(FinishStep());
     }
     ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(directory_));
     for (const std::string& name : names) {

@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/failpoint.h"
 #include "cluster/data_directory.h"
 #include "cluster/served_db.h"
 #include "format/member_files.h"
@@ -300,6 +301,50 @@ TEST(OfflineTest, RejoinMovesTheDataAsideAndSurvivesPowerCuts) {
         ASSERT_TRUE(served.Open().ok());
         EXPECT_EQ(served.Current()->AppliedIndex(), 0u);
       });
+}
+
+TEST(OfflineTest, EachSyncIsNecessary) {
+  const struct {
+    const char* sync;
+    std::function<void(Machine&)> run;
+    std::function<bool(Machine&)> holds;  // after a power cut
+  } kCases[] = {
+      {"member_guard_sync", [](Machine& m) { EXPECT_TRUE(PrepareToJoin("/d", m.options()).ok()); },
+       [](Machine& m) { return *m.disk.KindOf("/d/LOCK") == NameKind::kDirectory; }},
+      {"member_recover_sync",
+       [](Machine& m) {
+         m.MakeMember(true, true);
+         EXPECT_TRUE(m.disk.RemoveFile("/d/ENGINE").ok());  // as if by a process that then died
+         EXPECT_TRUE(LockMemberDirectory(m.disk, "/d").ok());
+       },
+       [](Machine& m) { return !m.disk.Has("/d/ENGINE"); }},
+      {"offline_link_sync",
+       [](Machine& m) {
+         m.MakeMember(true, false);
+         EXPECT_TRUE(Rejoin("/d", m.options()).ok());
+       },
+       [](Machine& m) {
+         return m.KeysIn("/d/old-" + IdText(IdentityOn(m).replaces)) == Keys{"old", "state"};
+       }},
+      {"offline_step_sync",
+       [](Machine& m) {
+         m.MakeMember(false, false);
+         EXPECT_TRUE(Leave("/d", m.options()).ok());
+       },
+       [](Machine& m) { return !m.disk.Has("/d/NODE"); }},
+  };
+  for (const auto& c : kCases) {
+    for (const FailpointAction action : {FailpointAction::kNone, FailpointAction::kSkip}) {
+      Machine m;
+      if (action == FailpointAction::kSkip) {
+        ASSERT_TRUE(ArmFailpoint(c.sync, {action}).ok());
+      }
+      c.run(m);
+      DisarmFailpoints();
+      m.disk.CutPower({}, 1);
+      EXPECT_EQ(c.holds(m), action == FailpointAction::kNone) << c.sync;
+    }
+  }
 }
 
 TEST(OfflineTest, RejoinWorksWithUnreadableFilesAndCanBeRepeated) {

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/coding.h"
+#include "base/failpoint.h"
 #include "base/hash.h"
 #include "base/strings.h"
 #include "base/try.h"
@@ -182,7 +183,9 @@ Status Download::ReceivePiece(Channel& channel, const Piece& piece) {
   // A file is synced even if nothing was written, because an earlier process may not have done so.
   const bool last = request.offset + request.size == item.size;
   if (last || unsynced_bytes_ >= kSyncStepBytes) {
-    RETURN_IF_ERROR(RemoveUnlessOk(file, file.Sync()));
+    // FAILPOINT: snapshot_file_sync
+    const Status synced = SyncStep("snapshot_file_sync", [&] { return file.Sync(); });
+    RETURN_IF_ERROR(RemoveUnlessOk(file, synced));
     unsynced_bytes_ = 0;
   }
   if (last) ++files_done_;

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "base/failpoint.h"
 #include "base/try.h"
 #include "beachdb/db.h"
 #include "cluster/codec.h"
@@ -195,11 +196,17 @@ Result<std::string> SnapshotFetcher::Publish() {
     folder = EngineFolderName(environment_.Seed());
     ASSIGN_OR_RETURN(used, fs.Exists(JoinPath(directory_, folder)));
   }
-  RETURN_IF_ERROR(fs.SyncDirectory(download_.path()));
-  RETURN_IF_ERROR(fs.Rename(download_.path(), JoinPath(directory_, folder)));
-  const Status synced = fs.SyncDirectory(directory_);
+  const std::string& from = download_.path();
+  const std::string to = JoinPath(directory_, folder);
+  // FAILPOINT: snapshot_folder_sync
+  RETURN_IF_ERROR(SyncStep("snapshot_folder_sync", [&] { return fs.SyncDirectory(from); }));
+  // FAILPOINT: snapshot_rename
+  RETURN_IF_ERROR(Step("snapshot_rename", [&] { return fs.Rename(from, to); }));
+  // FAILPOINT: snapshot_rename_sync
+  const Status synced =
+      SyncStep("snapshot_rename_sync", [&] { return fs.SyncDirectory(directory_); });
   if (synced.ok()) return folder;
-  NoteRemoval(RemoveTree(fs, JoinPath(directory_, folder)));
+  NoteRemoval(RemoveTree(fs, to));
   return synced.error();
 }
 
