@@ -26,12 +26,12 @@ void Forwarder::Send(service::PipelineRef pipeline, Leadership to) {
   if (login.Refresh(context_.service.users)) pipeline->rights_changed = true;
 
   PeerMessage message;
-  auto& forward = message.emplace<Forward>(
-      Forward{{context_.process, ++last_sequence_},
-              to.term,
-              pipeline->dialect,
-              login.user != nullptr ? std::string_view(login.user->name) : "",
-              login.by_password});
+  auto& forward =
+      message.emplace<Forward>(Forward{{context_.process, ++last_sequence_},
+                                       to.term,
+                                       pipeline->dialect,
+                                       login.by_password ? login.user->name : login.certified_name,
+                                       login.by_password});
   for (std::size_t i = pipeline->next; i < pipeline->commands().size(); ++i) {
     const service::Command& command = pipeline->commands()[i];
     const service::Arguments args = pipeline->ArgsOf(command);

@@ -127,6 +127,7 @@ struct Forward {
   ForwardId id;
   std::uint64_t term = 0;
   protocol::Dialect dialect = protocol::Dialect::kResp2;
+  // The name that the client has proved with a password or a certificate. It is empty otherwise.
   std::string_view user;
   bool by_password = false;
   std::vector<Item> commands = {};
