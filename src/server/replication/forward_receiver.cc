@@ -82,8 +82,6 @@ Status ForwardReceiver::Fill(service::Pipeline& pipeline, Origin& origin, const 
     }
     command.spec = *spec;
     if (item.watch != 0) command.watch = WatchFor(origin, item);
-    if (command.spec != nullptr && command.spec->is(Special::kExec))
-      origin.watches.erase(item.watch);
     pipeline.AddStored(std::move(command), item.args);
   }
   pipeline.Account();
