@@ -14,6 +14,7 @@ const char* MembershipChanges::WhyUnfit(NodeId node) const {
   const NodeReport* const report = peers_.LiveReport(node);
   if (report == nullptr) return "does not answer";
   if (report->stopping) return "is stopping";
+  if (node == context_.id && context_.shared.stalled) return "has a storage engine that hangs";
   if (report->diverged) return "has data that differs from the majority's";
   return report->low_on_space ? "is low on disk space" : nullptr;
 }

@@ -17,10 +17,10 @@ std::string NodeStatus::WhyUnavailable(const ClusterStatus& status) const {
       std::max(3 * kSecond, 10 * context_.service.settings.election_timeout);
   if (context_.Now() - led_at_ < patience) return "";
   return status.role == Role::kJoining ? "this node has not joined the cluster yet"
-                                       : "this node has no leader, or is far behind it";
+                                       : "this node has no leader, or cannot keep up with it";
 }
 
-void NodeStatus::Publish(ClusterStatus status, bool leader_answers) {
+void NodeStatus::Publish(ClusterStatus status, bool keeps_up) {
   SharedState& shared = context_.shared;
   leadership_ = {status.term, status.leader};
   if (status.leader != 0 && std::exchange(latest_leader_, leadership_) != leadership_) {
@@ -30,9 +30,9 @@ void NodeStatus::Publish(ClusterStatus status, bool leader_answers) {
         status.leader == status.self ? "this node" : "node " + IdText(status.leader), status.term));
   }
   status.counters.leader_changes = leader_changes_;
-  if (leader_answers && status.role != Role::kJoining) led_at_ = context_.Now();
+  if (keeps_up && status.role != Role::kJoining) led_at_ = context_.Now();
   // A node is not ready after its start until it has applied an entry of the current leader.
-  caught_up_ = caught_up_ || (leader_answers && shared.applied_term == status.term);
+  caught_up_ = caught_up_ || (keeps_up && shared.applied_term == status.term);
 
   const std::string why = WhyUnavailable(status);
   if (!why.empty())

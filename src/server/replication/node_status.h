@@ -17,8 +17,8 @@ class NodeStatus {
   // Returns the leadership of the latest published status.
   Leadership leadership() const { return leadership_; }
 
-  // `leader_answers` says whether the leader in `status` is alive, as far as this node can tell.
-  void Publish(ClusterStatus status, bool leader_answers);
+  // `keeps_up` says whether the leader in `status` is alive, and this node can apply its entries.
+  void Publish(ClusterStatus status, bool keeps_up);
 
  private:
   // Returns why requests should not wait on this node, or an empty string if they should.

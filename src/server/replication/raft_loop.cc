@@ -236,6 +236,10 @@ void RaftLoop::DoPeriodicWork() {
   if (parts_ != nullptr) {
     RaftGroup& group = *parts_->group;
     CheckChecksums();
+    // The time is measured from the first timer that the sequencer has not seen, so that a stall of
+    // this loop itself does not count.
+    if (shared.stepped_at >= timer_posted_at_) timer_posted_at_ = now_;
+    shared.stalled = now_ - timer_posted_at_ > 10 * context_.service.settings.election_timeout;
     shared.low_on_space = parts_->retention.low_on_space() || !group.log_space().ok() ||
                           !shared.apply_error.Get().ok();
     group.core().SetCampaign(shared.diverged || shared.handing_over ? Core::Campaign::kForbidden
@@ -349,7 +353,7 @@ void RaftLoop::PublishStatus() {
     if (!cause.ok())
       status.problems.push_back(fmt::format("{}: {}", what, cause.error().message()));
   };
-  bool leader_answers = false;
+  bool keeps_up = false;
   if (parts_ != nullptr) {
     RaftGroup& group = *parts_->group;
     status.role = RoleOf(group, context_.id, not_member_at_);
@@ -368,15 +372,19 @@ void RaftLoop::PublishStatus() {
     add_problem("This node cannot append to its Raft log", group.log_space());
     add_problem("This node cannot apply committed entries", context_.shared.apply_error.Get());
     add_problem("This node has failed to fetch a snapshot", parts_->snapshots.fetch_error());
-    leader_answers =
-        status.leader != 0 && peers_->IsLive(status.leader) && !parts_->snapshots.progress().active;
+    const SharedState& shared = context_.shared;
+    if (shared.stalled)
+      status.problems.emplace_back("This node's storage engine does not respond.");
+    const bool is_stuck = shared.stalled || !shared.apply_error.Get().ok() ||
+                          !group.log_space().ok() || parts_->snapshots.progress().active;
+    keeps_up = status.leader != 0 && peers_->IsLive(status.leader) && !is_stuck;
   }
   if (!join_refusal_.empty()) status.problems.push_back("The leader refuses: " + join_refusal_);
   for (const std::string& seed : seeds_) {
     const std::string why = status.role == Role::kJoining ? transport_->ErrorOf(seed) : "";
     if (!why.empty()) status.problems.push_back(fmt::format("{} cannot be joined: {}", seed, why));
   }
-  status_.Publish(std::move(status), leader_answers);
+  status_.Publish(std::move(status), keeps_up);
 }
 
 }  // namespace beachdb::cluster

@@ -92,6 +92,7 @@ class RaftLoop final : private PeerHandler {
   std::uint64_t now_ = 0;  // when the current iteration began to handle input
   std::uint64_t tick_at_ = 0;
   std::uint64_t periodic_at_ = 0;
+  std::uint64_t timer_posted_at_ = 0;
   std::vector<PeerEvent> peer_events_;
   std::vector<Transport::Target> targets_;
   std::uint64_t not_member_at_ = 0;  // the index in the latest NotMember message

@@ -96,6 +96,7 @@ void ReplicatedSequencer::Handle(SequencerInput input) {
     wants_comparison_ = wants_comparison_ || input.compare;
   }
   if (!input.timer) return;
+  context_.shared.stepped_at = context_.Now();
   applier_.AllowRetry();
   output_.waiting->RemoveAbandoned();
   runnable_.RemoveAbandoned();

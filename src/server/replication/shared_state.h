@@ -117,6 +117,7 @@ struct SharedState {
   std::atomic<std::uint64_t> applied_term{0};
   std::atomic<std::uint64_t> applied_time_ms{0};
   std::atomic<std::uint64_t> forwards{0};
+  std::atomic<std::uint64_t> stepped_at{0};  // when the sequencer last got the timer
   std::atomic<bool> sequencer_awaits_barrier{false};
   Published<Status> apply_error;  // why committed entries cannot be applied at the moment
   std::atomic<std::uint64_t> comparing_index{0};
@@ -126,6 +127,9 @@ struct SharedState {
   std::atomic<std::int64_t> clock_offset_ms{kClockUnknown};  // from the monotonic clock
   std::atomic<bool> diverged{false};
   std::atomic<bool> low_on_space{false};
+  std::atomic<std::uint64_t> free_bytes{UINT64_MAX};  // on the disk
+  std::atomic<bool> stalled{false};                   // The sequencer has been blocked for seconds.
+  std::atomic<bool> has_data{false};  // false while joining, and if removed or diverged
   std::atomic<bool> ready{false};
   std::atomic<bool> unavailable{false};
   Published<Status> availability;  // the reason, while `unavailable` is true
