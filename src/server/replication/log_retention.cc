@@ -39,7 +39,10 @@ void LogRetention::DoSlowWork(bool flush) {
       2 * std::min<std::uint64_t>(settings.write_buffer, settings.memory / 4) +
       std::min<std::uint64_t>(settings.raft_log_size / 2, 32u << 20);
   const Result<std::uint64_t> free_bytes = service.db.fs().FreeSpace(settings.dir);
-  if (free_bytes.ok()) low_on_space_ = *free_bytes < needed;
+  if (free_bytes.ok()) {
+    context_.shared.free_bytes = *free_bytes;
+    low_on_space_ = *free_bytes < needed;
+  }
 
   Status outcome = group_.log().PrepareSpace();
   if (outcome.ok() && flush) outcome = service.db.Current()->Flush();

@@ -28,6 +28,19 @@ void BindWatches(const service::Pipeline& pipeline, std::uint64_t term) {
   }
 }
 
+// Refuses a turn that is too large for the disk. Once proposed, it would block all later entries.
+void RefuseForSpace(service::Proposal& proposal) {
+  const Error why(Code::kNoSpace, "the disk of the cluster's leader has no room for this write");
+  proposal.writes.Rewind({});
+  proposal.batch.Clear();
+  for (const service::Proposal::PipelineSlice& slice : proposal.slices) {
+    service::Pipeline& pipeline = *slice.pipeline;
+    pipeline.replies.clear();
+    for (std::size_t i = slice.from; i < slice.to; i = pipeline.After(i))
+      pipeline.Refuse(i, why, pipeline.replies);
+  }
+}
+
 }  // namespace
 
 ReplicatedSequencer::ReplicatedSequencer(const NodeContext& context, AppliedState applied,
@@ -198,6 +211,8 @@ bool ReplicatedSequencer::BeginTurn() {
                                now_ms);
   if (has_room) proposal.Fill(evaluator, runnable_);
   proposal.BuildBatch();
+  if (proposal.batch.bytes().size() > context_.shared.free_bytes / 2 && proposal.puts)
+    RefuseForSpace(proposal);
   proposal.sync = true;  // A cluster has no buffered writes.
 
   Entry entry{.time_ms = now_ms, .number = turn.number};

@@ -332,15 +332,21 @@ Status WritePath::Admit(const Writer& writer, const Group& group,
 }
 
 bool WritePath::RefuseAllButDeletions(Group& group, const Status& full) const {
-  const auto only_deletes = [](std::string_view batch) {
-    BatchReader reader(batch);
+  // A cluster's member notes its progress under this prefix in every batch that it applies.
+  // Refusing those few bytes would refuse its deletions too.
+  static constexpr std::string_view kProgressPrefix =
+      "\xff\xff"
+      "c";
+  const auto only_deletes = [](const Writer& writer) {
+    BatchReader reader(writer.batch);
     for (BatchOp op; reader.Next(op);) {
-      if (op.kind != Kind::kDelete && op.kind != Kind::kDeleteRange) return false;
+      const bool is_progress = writer.applied_index != 0 && op.key.starts_with(kProgressPrefix);
+      if (op.kind != Kind::kDelete && op.kind != Kind::kDeleteRange && !is_progress) return false;
     }
     return true;
   };
   for (Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
-    if (writer->count == 0 || only_deletes(writer->batch)) continue;
+    if (writer->count == 0 || only_deletes(*writer)) continue;
     writer->result = full;
     writer->count = 0;
   }
