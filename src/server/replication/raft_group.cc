@@ -95,6 +95,9 @@ bool RaftGroup::Check(const Status& status) const {
 
 std::uint64_t RaftGroup::TickNanos() const {
   const std::uint64_t usual = context_.service.settings.election_timeout / Core::kElectionTicks;
+  // A slow node refuses its vote for 30 of its ticks, which must not delay an obvious failover.
+  const NodeId leader = state().leader;
+  if (leader != 0 && leader != context_.id && !transport_.IsLinked(leader)) return usual;
   // A single stall must not slow down the next failover, so the second slowest sync counts.
   auto syncs = recent_sync_nanos_;
   std::sort(syncs.begin(), syncs.end());
@@ -267,10 +270,15 @@ void RaftGroup::Persist() {
   if (has_unsynced_entries_ || Vote{state().term, state().vote} != vote_->vote()) {
     transport_.Flush();  // The followers write the entries while the leader does.
     const std::uint64_t began = context_.Now();
-    if (!Check(StoreVote()) || !Check(log_->Sync([this] { SendKeepAlives(); }))) return;
+    std::uint64_t pieces = 1;
+    const auto between_pieces = [&] {
+      ++pieces;
+      SendKeepAlives();
+    };
+    if (!Check(StoreVote()) || !Check(log_->Sync(between_pieces))) return;
     has_unsynced_entries_ = false;
     const std::uint64_t nanos = context_.Now() - began;
-    recent_sync_nanos_[++counters_.log_syncs % recent_sync_nanos_.size()] = nanos;
+    recent_sync_nanos_[++counters_.log_syncs % recent_sync_nanos_.size()] = nanos / pieces;
     counters_.log_sync_nanos += nanos;
   }
   core_->Persisted(std::exchange(unconfirmed_, 0));
