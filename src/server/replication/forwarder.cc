@@ -77,6 +77,10 @@ void Forwarder::OnResult(const ForwardResult& result) {
   if (commands == 0) {
     pipeline.Refuse(pipeline.next, service::Budget::RefusalError(), pipeline.replies);
     pipeline.next = pipeline.After(pipeline.next);
+  } else if (result.replies && result.replies->size() > service::Budget::kSmall &&
+             !pipeline.charge().Grow(result.replies->size()).ok()) {
+    AnswerUnknown(context_.service, pipeline, pipeline.next + commands,
+                  "its reply does not fit into this node's client-memory");
   } else if (result.replies) {
     pipeline.replies = *result.replies;
     if (result.selected && result.selected->database < service::kDatabases)

@@ -214,8 +214,12 @@ void RaftLoop::SendFromSequencer(std::vector<OutgoingMessage>& messages) {
     if (message.to != OutgoingMessage::kAllMembers) {
       transport_->Send(message.to, Transport::Priority::kBulk, std::move(message.bytes));
     } else if (parts_ != nullptr) {
-      for (const Member& member : parts_->group->members().members)
-        transport_->Send(member.id, Transport::Priority::kUrgent, message.bytes);
+      // Shared cursors are dropped on a congested link, where they would delay the heartbeats.
+      constexpr std::size_t kQueuedBytesMax = 1u << 20;
+      for (const Member& member : parts_->group->members().members) {
+        if (transport_->Queued(member.id) < kQueuedBytesMax)
+          transport_->Send(member.id, Transport::Priority::kUrgent, message.bytes);
+      }
     }
   }
 }
