@@ -102,14 +102,16 @@ void SnapshotExchange::Sweep() {
   });
   group_.Drain();
 
-  // The log is also kept while a member verifies the files that it has received.
+  // Every node keeps its log while a member fetches or verifies a snapshot, because any of them may
+  // be the leader by the time that member has finished.
   const std::vector<Member>& members = group_.members().members;
   const bool is_fetching =
       std::any_of(members.begin(), members.end(), [this](const Member& member) {
         const NodeReport* const report = peers_.LiveReport(member.id);
         return report != nullptr && report->snapshot_bytes > 0;
       });
-  held_index_ = sender_.OldestIndex().value_or(is_fetching ? held_index_ : UINT64_MAX);
+  held_index_ =
+      sender_.OldestIndex().value_or(is_fetching ? group_.log().base().index : UINT64_MAX);
 
   if (fetch_index_ != 0 && group_.passed().index >= fetch_index_) {
     fetcher_.Abandon();
