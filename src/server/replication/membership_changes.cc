@@ -89,6 +89,9 @@ void MembershipChanges::OnJoin(NodeId from, const JoinRequest& request) {
   Status outcome;
   if (next.IsVoter(request.node)) {
     if (!peers_.IsLive(request.replaces)) outcome = Remove(request.replaces, false);
+  } else if (group_.WasRemoved(request.node)) {
+    outcome = service::InvalidArgument(
+        "this node was removed; to add it again, start it with an empty directory");
   } else if (next.Find(request.node) == nullptr) {
     next.members.push_back({request.node, false, request.addresses});
     if (next.members.size() <= Membership::kMembersMax) return group_.ProposeMembers(next);

@@ -300,7 +300,9 @@ void RaftGroup::ApplyMembers(const LogEntry& entry) {
       change(Core::Change::kMakeLearner, member, "has joined as a learner");
   }
   for (const Member& member : members_.members) {
-    if (next->Find(member.id) == nullptr) change(Core::Change::kRemove, member, "was removed");
+    if (next->Find(member.id) != nullptr) continue;
+    change(Core::Change::kRemove, member, "was removed");
+    removed_.insert(member.id);
   }
   members_ = *std::move(next);
   members_index_ = entry.index;

@@ -19,6 +19,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <utility>
 #include <vector>
@@ -48,6 +49,8 @@ class RaftGroup {
   std::uint64_t passed_time_ms() const { return passed_time_ms_; }
   // Returns an index at which the members were already what they are now.
   std::uint64_t members_index() const { return members_index_; }
+  // Returns whether this process has seen the removal of `node`.
+  bool WasRemoved(NodeId node) const { return removed_.contains(node); }
   // Returns whether this node is the leader and has committed an entry of its term. Until then it
   // must not start reads or changes of the members.
   bool leads() const {
@@ -117,6 +120,7 @@ class RaftGroup {
   bool wants_snapshot_ = false;
 
   Membership members_;
+  std::set<NodeId> removed_;
   std::uint64_t members_index_;
   LogPosition passed_;
   std::uint64_t passed_time_ms_;
