@@ -27,6 +27,9 @@ class LogView {
   // Returns a TRYAGAIN error with the cause if barriers and writes should not wait any longer, for
   // example because a cluster has had no leader for several seconds.
   virtual Status Available() const { return OkStatus(); }
+  // Works like Available, for a read that needs no barrier. It fails only if this server has no
+  // valid copy of the data.
+  virtual Status AvailableForStaleReads() const { return OkStatus(); }
   // Returns whether a load balancer should send clients to this server, as far as the log knows.
   virtual bool ready() const { return true; }
 };

@@ -216,8 +216,11 @@ bool Connection::Dispatch() {
     return true;
   }
   if (loop_.stopping_since) return refuse(service::TryAgain("the server is stopping"));
-  if (pipeline.route == Route::kWrite || pipeline.reads_latest) {
-    if (const Status available = service_.log.Available(); !available.ok()) {
+  const bool needs_leader = pipeline.route == Route::kWrite || pipeline.reads_latest;
+  if (service_.cluster != nullptr && (needs_leader || pipeline.reads_data)) {
+    const Status available =
+        needs_leader ? service_.log.Available() : service_.log.AvailableForStaleReads();
+    if (!available.ok()) {
       closes_when_answered_ = true;
       return refuse(available.error());
     }

@@ -110,6 +110,12 @@ Status ClusterNode::Available() const {
   return shared_.unavailable ? shared_.availability.Get() : OkStatus();
 }
 
+Status ClusterNode::AvailableForStaleReads() const {
+  if (shared_.has_data && shared_.applied_index != 0) return OkStatus();
+  return service::TryAgain(
+      "this node has no valid copy of the data; try another node, or see: beach cluster status");
+}
+
 Result<std::string> ClusterNode::Administer(const AdminRequest& request) {
   const auto outcome = std::make_shared<std::optional<Result<std::string>>>();
   const auto finish = [this, outcome](Result<std::string> result) {

@@ -57,6 +57,7 @@ class ClusterNode final : public LogView, public ClusterControl {
   std::uint64_t NowMs() override { return shared_.applied_time_ms; }
   std::uint64_t ClockLeadMs() override;
   Status Available() const override;
+  Status AvailableForStaleReads() const override;
   bool ready() const override { return shared_.ready && !shared_.failed; }
 
   std::shared_ptr<const ClusterStatus> status() const override { return shared_.status.Get(); }

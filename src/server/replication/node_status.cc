@@ -43,6 +43,8 @@ void NodeStatus::Publish(ClusterStatus status, bool keeps_up) {
                 : context_.service.logger.Warning("refusing reads and writes: " + why);
     if (context_.callbacks.wake_readers) context_.callbacks.wake_readers();
   }
+  shared.has_data =
+      status.role != Role::kJoining && status.role != Role::kRemoved && !shared.diverged;
   shared.ready = caught_up_ && why.empty();
   shared.status.Set(std::make_shared<const ClusterStatus>(std::move(status)));
 }

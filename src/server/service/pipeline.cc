@@ -164,7 +164,7 @@ void Pipeline::Clear() {
   clear(lookups_);
   clear(replies);
   next = 0;
-  closed = rights_changed = reads_latest = false;
+  closed = rights_changed = reads_data = reads_latest = false;
   work_class = WorkClass::kShort;
   suspension.reset();
   verified = nullptr;

@@ -130,7 +130,9 @@ class Pipeline {
   Route route = Route::kRead;
   // If true, the client accepts this pipeline's reply out of order.
   bool unordered = false;
-  // True if the reads must see every acknowledged write. It is false after READONLY.
+  // `reads_data` is true if a command reads the database outside the sequencer. `reads_latest` is
+  // true if it must also see every acknowledged write, which is not so after READONLY.
+  bool reads_data = false;
   bool reads_latest = false;
   bool closed = false;  // If true, no more commands may be added.
   // How long the connection waits for a worker each time it submits the pipeline, in nanoseconds.

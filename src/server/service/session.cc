@@ -254,7 +254,10 @@ void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pip
   Command command{&spec, request.id, database_, buffered || request.buffered};
   if (spec.is(Special::kReadOnly) || spec.is(Special::kReadWrite))
     stale_reads_ = spec.is(Special::kReadOnly);
-  pipeline.reads_latest = pipeline.reads_latest || (!stale_reads_ && spec.NeedsBarrier());
+  if (spec.NeedsBarrier()) {
+    pipeline.reads_data = true;
+    pipeline.reads_latest = pipeline.reads_latest || !stale_reads_;
+  }
   if (spec.is(Special::kWatch)) command.watch = transaction_.CurrentWatch();
   if (!spec.is(Special::kExec)) return pipeline.Add(std::move(command), request.args);
   database_undecided_ = database_undecided_ || NextDatabase() != database_;
