@@ -35,8 +35,12 @@ void HashRecords(const NodeContext& context, std::uint64_t index, Iterator& at) 
     checksum.hash = Hash64(record);
   }
   if (const Status read = at.status(); !read.ok()) {
-    // A replica that cannot be read differs from the others, so it gets a hash of its own.
     context.service.logger.Log(LogLevel::kError, "cannot compare the data: " + read.ToString());
+    if (read.error().code() != Code::kCorruption) {
+      shared.comparing_index.compare_exchange_strong(index, 0);
+      return;
+    }
+    // A damaged replica differs from the others, so it gets a hash of its own.
     checksum.hash ^= context.id;
   }
   shared.checksum.Set(checksum);
