@@ -44,7 +44,7 @@ void RefuseForSpace(service::Proposal& proposal) {
 }  // namespace
 
 ReplicatedSequencer::ReplicatedSequencer(const NodeContext& context, AppliedState applied,
-                                         std::uint64_t replay_end)
+                                         LogPosition replay_end)
     : context_(context),
       service_(context.service),
       replay_end_(replay_end),
@@ -163,7 +163,7 @@ void ReplicatedSequencer::OnApplied(const LogEntry& entry, const Entry& content)
     return;
   }
   for (const ForwardResult& result : content.forwards) forwarder_.OnResult(result);
-  if (entry.index <= replay_end_) return;
+  if (entry.index <= replay_end_.index && entry.term <= replay_end_.term) return;
   std::shared_ptr<service::Broadcast> broadcast;
   for (const auto& [channel, text] : content.messages)
     service::AddDeliveries(service_, channel, text, broadcast);

@@ -33,7 +33,7 @@ class ReplicatedSequencer {
  public:
   // The pub/sub messages of the entries up to `replay_end` are from before this start of the node,
   // and are not delivered.
-  ReplicatedSequencer(const NodeContext& context, AppliedState applied, std::uint64_t replay_end);
+  ReplicatedSequencer(const NodeContext& context, AppliedState applied, LogPosition replay_end);
 
   Status Start() { return applier_.Start(); }
 
@@ -68,7 +68,7 @@ class ReplicatedSequencer {
 
   const NodeContext& context_;
   service::Service& service_;
-  const std::uint64_t replay_end_;
+  const LogPosition replay_end_;
   Applier applier_;
   StepOutput output_;
   service::FairQueue runnable_;  // on the leader, the pipelines of all nodes that wait for a turn
