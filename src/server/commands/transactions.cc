@@ -35,8 +35,8 @@ Status WatchKeys(Call& call) {
 // commands together exceed a limit.
 Status Exec(Call& call) {
   const Watch* const watch = call.command.watch.get();
-  if (watch != nullptr && (watch->touches > 0 || watch->broken ||
-                           std::cmp_less_equal(watch->first_expiry_ms, call.now_ms()))) {
+  if (watch != nullptr &&
+      (watch->touches > 0 || watch->broken || call.HasExpired(watch->first_expiry_ms))) {
     return Call::Replied(call.reply.NullArray());
   }
   call.reply.Array(call.command.members);

@@ -129,6 +129,9 @@ class Call {
 
   const std::shared_ptr<Db>& db() const { return evaluator_.db_; }
   std::int64_t now_ms() const { return static_cast<std::int64_t>(evaluator_.now_ms_); }
+  bool HasExpired(std::uint64_t expires_at_ms) {
+    return !evaluator_.UnlessExpired({{}, expires_at_ms});
+  }
   const User& user() const { return *pipeline.login.user; }
   Session& session() const { return *evaluator_.place_.session; }  // REQUIRES: Route::kSession
   WriteSet& writes() const { return *evaluator_.place_.writes; }   // REQUIRES: Route::kWrite
