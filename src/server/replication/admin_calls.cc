@@ -183,8 +183,9 @@ Error AdminCalls::TimedOut(const Open& open) const {
         "shrink the cluster with: beach cluster remove {0}",
         IdText(open.node)));
   }
-  return service::InvalidArgument(
-      "the request has not taken effect in time, but it still may; run: beach cluster status");
+  return {Code::kIoError,
+          "UNKNOWN the request has not taken effect in time, but it still may; run: beach cluster "
+          "status"};
 }
 
 void AdminCalls::Advance(bool removed) {

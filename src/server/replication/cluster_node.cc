@@ -127,8 +127,9 @@ Result<std::string> ClusterNode::Administer(const AdminRequest& request) {
   MutexLock lock(mu_);
   while (!*outcome && !cancelled_) context_->network.Wait(mu_, call_finished_);
   if (*outcome) return **outcome;
-  return service::InvalidArgument(
-      "the server is stopping, and the request may still take effect; ask another node");
+  return Error(
+      Code::kIoError,
+      "UNKNOWN the server is stopping, and the request may still take effect; ask another node");
 }
 
 void ClusterNode::ShareCursor(std::uint64_t cursor, const std::string& key) {
