@@ -213,6 +213,7 @@ bool Connection::Dispatch() {
   };
   if (peer_lost_ && (pipeline.route == Route::kRead || pipeline.route == Route::kScan)) {
     pipeline.next = pipeline.commands().size();
+    barrier_.reset();
     return true;
   }
   if (loop_.stopping_since) return refuse(service::TryAgain("the server is stopping"));
