@@ -65,7 +65,11 @@ Server::Server(service::Settings& settings, ServerContext context)
   service_.cluster = node_.get();
 }
 
-Server::~Server() { StopThreads(); }
+Server::~Server() {
+  // Without a call of Stop, the reactors need not wait for the cluster to decide pending writes.
+  if (node_ != nullptr) node_->StopThreads();
+  StopThreads();
+}
 
 // Opens the listening sockets before the database. That way, no database is created if the port is
 // in use, and clients that connect during recovery wait instead of being refused.
