@@ -64,7 +64,7 @@ Status ForwardReceiver::Fill(service::Pipeline& pipeline, Origin& origin, const 
   const service::Service& service = context_.service;
   std::size_t bytes = 0;
   for (const Forward::Item& item : forward.commands) {
-    for (const std::string_view arg : item.args) bytes += arg.size() + sizeof arg;
+    for (const std::string_view arg : item.args) bytes += arg.size() + sizeof(std::string_view);
   }
   RETURN_IF_ERROR(pipeline.charge().Grow(bytes));
 

@@ -52,13 +52,13 @@ void Forwarder::Send(service::PipelineRef pipeline, Leadership to) {
   ++context_.shared.forwards;
 }
 
-void Forwarder::Answer(Sent& sent) {
+void Forwarder::Answer(Sent& sent) const {
   sent.pipeline->work_class = service::WorkClass::kShort;
   sent.pipeline->Account();
   output_.answered->push_back(std::move(sent.pipeline));
 }
 
-void Forwarder::Resend(Sent& sent) {
+void Forwarder::Resend(Sent& sent) const {
   if (sent.pipeline->Requeue()) output_.waiting->Push(std::move(sent.pipeline));
 }
 

@@ -69,8 +69,8 @@ class Forwarder {
     std::uint64_t give_up_at = UINT64_MAX;
   };
 
-  void Answer(Sent& sent);
-  void Resend(Sent& sent);
+  void Answer(Sent& sent) const;
+  void Resend(Sent& sent) const;
   void AnswerLost(Sent& sent, std::size_t commands, const char* why);
 
   const NodeContext& context_;

@@ -91,7 +91,7 @@ class Clients {
   // Calls `edit` with the connection's entry, under the lock. Does nothing if the connection is
   // closed, which can happen because a transaction may outlive its connection.
   template <typename Edit>
-  void Update(std::uint64_t id, Edit edit) EXCLUDES(mu_) {
+  void Update(std::uint64_t id, const Edit& edit) EXCLUDES(mu_) {
     MutexLock lock(mu_);
     if (const auto found = clients_.find(id); found != clients_.end()) edit(found->second);
   }

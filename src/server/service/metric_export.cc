@@ -120,7 +120,7 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats)
 
   std::vector<ExportedMetric> all;
   const char* section = "Server";
-  const auto add = [&](const char* name, const char* metric, auto value, const char* help) {
+  const auto add = [&](const char* name, const char* metric, const auto& value, const char* help) {
     all.push_back({section, name, metric, static_cast<double>(value), help});
   };
   // clang-format off

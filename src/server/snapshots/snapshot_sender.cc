@@ -289,7 +289,7 @@ void SnapshotSender::Serve(std::unique_ptr<Channel> channel) {
   std::erase_if(transfers_, [](const auto& entry) { return entry.second->finished(); });
   auto poller = network_.NewPoller();
   auto transfer =
-      poller.ok() ? std::make_unique<Transfer>(*this, node, *std::move(poller)) : nullptr;
+      poller.ok() ? std::make_unique<Transfer>(*this, node, std::move(*poller)) : nullptr;
   const Status started = transfer != nullptr ? transfer->Start(channel) : poller.error();
   if (started.ok()) {
     transfers_[node] = std::move(transfer);
