@@ -63,8 +63,15 @@ function(beachdb_test name label)
     BEACHDB_SOURCE_DIR="${PROJECT_SOURCE_DIR}" BEACHDB_BIN_DIR="${BEACHDB_BIN_DIR}")
   gtest_discover_tests(${name} TEST_PREFIX "${label}/" DISCOVERY_MODE PRE_TEST
     DISCOVERY_TIMEOUT 120
-    PROPERTIES LABELS "${label}" TIMEOUT ${BEACHDB_TEST_TIMEOUT_S}
-               ENVIRONMENT "${environment}")
+    PROPERTIES LABELS "${label}" TIMEOUT ${BEACHDB_TEST_TIMEOUT_S})
+  # gtest_discover_tests flattens a list in PROPERTIES, so ctest sets the environment afterwards.
+  set(script "${PROJECT_BINARY_DIR}/${name}_environment.cmake")
+  file(CONFIGURE OUTPUT "${script}" @ONLY CONTENT [[
+if(@name@_TESTS)
+  set_tests_properties(${@name@_TESTS} PROPERTIES ENVIRONMENT "@environment@")
+endif()
+]])
+  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES "${script}")
 endfunction()
 
 # Adds the test `name`, which runs `program` in its own empty directory.
