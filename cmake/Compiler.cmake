@@ -146,18 +146,24 @@ endif()
 set(THREADS_PREFER_PTHREAD_FLAG ON)
 find_package(Threads REQUIRED)
 
-# clang-tidy runs as part of each compilation, so ninja repeats it only for changed files. The hash
-# of .clang-tidy is on the command line, so that changing the rules rechecks every file.
+# clang-tidy runs in place of each compilation, so ninja repeats it only for changed files. The
+# object files are empty, so nothing is linked. The hash of .clang-tidy is on the command line, so
+# that changing the rules rechecks every file.
 if(BEACHDB_TIDY)
-  find_program(BEACHDB_CLANG_TIDY clang-tidy-14 REQUIRED)
+  find_program(BEACHDB_CLANG_TIDY_22 clang-tidy-22 REQUIRED)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
                "${PROJECT_SOURCE_DIR}/.clang-tidy")
   file(SHA256 "${PROJECT_SOURCE_DIR}/.clang-tidy" tidy_rules)
-  set(BEACHDB_TIDY_COMMAND "${BEACHDB_CLANG_TIDY}" --quiet --extra-arg=-DTIDY_RULES=${tidy_rules})
+  set(BEACHDB_LINT_FILE "${PROJECT_SOURCE_DIR}/scripts/lint-file")
+  set(CMAKE_CXX_LINK_EXECUTABLE "<CMAKE_COMMAND> -E touch <TARGET>")
 endif()
+
+# Adds a target to `make lint`. Further arguments are options for clang-tidy.
 function(beachdb_lint target)
   if(BEACHDB_TIDY)
-    set_target_properties(${target} PROPERTIES CXX_CLANG_TIDY "${BEACHDB_TIDY_COMMAND}")
+    set(launcher "${BEACHDB_LINT_FILE}" "${BEACHDB_CLANG_TIDY_22}"
+                 --extra-arg=-DTIDY_RULES=${tidy_rules} ${ARGN} --)
+    set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "${launcher}")
   endif()
   set_property(GLOBAL APPEND PROPERTY BEACHDB_LINTED ${target})
 endfunction()
@@ -184,6 +190,9 @@ if(BEACHDB_PRECOMPILE)
                             <optional> <string> <vector> <fmt/format.h>)
   if(BEACHDB_TIDY)
     target_compile_options(beachdb_common_headers PRIVATE ${BEACHDB_PARSE_OPTIONS})
+    # Most files include these slow headers through beachdb/result.h and base/mutex.h.
+    target_precompile_headers(beachdb_common_headers PRIVATE <chrono> <condition_variable> <mutex>
+                              <variant>)
   endif()
 endif()
 function(beachdb_precompile target)
@@ -214,9 +223,10 @@ function(beachdb_parse_alone target)
   endforeach()
   add_library(${target}_alone OBJECT EXCLUDE_FROM_ALL ${sources})
   set_target_properties(${target}_alone PROPERTIES
+    CXX_COMPILER_LAUNCHER "${BEACHDB_LINT_FILE};--"
     INCLUDE_DIRECTORIES $<TARGET_PROPERTY:${target},INCLUDE_DIRECTORIES>
     COMPILE_DEFINITIONS $<TARGET_PROPERTY:${target},COMPILE_DEFINITIONS>)
-  target_compile_options(${target}_alone PRIVATE ${BEACHDB_PARSE_OPTIONS} -fsyntax-only)
+  target_compile_options(${target}_alone PRIVATE ${BEACHDB_PARSE_OPTIONS})
   beachdb_precompile(${target}_alone)
   set_property(GLOBAL APPEND PROPERTY BEACHDB_LINTED ${target}_alone)
 endfunction()

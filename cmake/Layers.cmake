@@ -70,18 +70,24 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
   beachdb_layer_files(${layer} sources headers BEACHDB_UNIT_TESTS_${layer})
   if(sources)
     add_library(beachdb_${layer} STATIC ${sources})
-    beachdb_lint(beachdb_${layer})
     beachdb_compile_together(beachdb_${layer})
-    if(layer STREQUAL "c" AND BEACHDB_TIDY)
+    if(layer STREQUAL "c")
       # In a unity build, clang-tidy treats these .cc files as headers and would reject their global
       # using-declarations.
-      set_property(TARGET beachdb_c APPEND PROPERTY CXX_CLANG_TIDY
-                   --checks=-google-global-names-in-headers)
+      beachdb_lint(beachdb_c --checks=-google-global-names-in-headers)
+    else()
+      beachdb_lint(beachdb_${layer})
     endif()
     if(layer MATCHES "^(backup|c|text|stream|protocol|client|cluster|raft_store|consensus|peers|snapshots|replication|service|commands|daemon|tools)$")
       beachdb_parse_alone(beachdb_${layer} ${sources} ${headers})
-    else()  # bench-instructions already compiles these layers' sources separately
-      beachdb_parse_alone(beachdb_${layer} ${headers})
+    elseif(BEACHDB_TIDY)
+      # bench-instructions already compiles these layers' sources separately. Parse them together,
+      # to check that clang 14, which builds the fuzzers, accepts them.
+      set(together "${PROJECT_BINARY_DIR}/alone/${layer}.cc")
+      list(TRANSFORM sources REPLACE ".+" "#include \"\\0\"\n" OUTPUT_VARIABLE includes)
+      string(JOIN "" includes ${includes})
+      file(CONFIGURE OUTPUT "${together}" CONTENT "${includes}")
+      beachdb_parse_alone(beachdb_${layer} ${headers} "${together}")
     endif()
     if(NOT BEACHDB_QUICK)
       beachdb_precompile(beachdb_${layer})

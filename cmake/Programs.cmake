@@ -94,7 +94,9 @@ if(BEACHDB_BENCH)
     target_include_directories(bench_micro PRIVATE "${PROJECT_SOURCE_DIR}")
     target_link_libraries(bench_micro PRIVATE beachdb_tools beachdb_pkg_benchmark benchmark_main)
     # The static analyser reports Google Benchmark's idiom `for (auto _ : state)` as a dead store.
-    set_target_properties(bench_micro PROPERTIES CXX_CLANG_TIDY "")
+    if(BEACHDB_TIDY)
+      set_target_properties(bench_micro PROPERTIES CXX_COMPILER_LAUNCHER "${BEACHDB_LINT_FILE};--")
+    endif()
     beachdb_spare_tests(bench_micro)
   endif()
 

@@ -13,9 +13,7 @@ set(BEACHDB_CARGO_TARGET_DIR "${cargo_target_dir}" CACHE PATH
 
 add_library(beachdb_pkg_raft INTERFACE)
 if(BEACHDB_TIDY)
-  # The lint build links beachd but does not run it, so it does not need the crate.
-  target_link_options(beachdb_pkg_raft INTERFACE LINKER:--unresolved-symbols=ignore-in-object-files)
-  return()
+  return()  # the lint build links nothing, so it does not need the crate
 endif()
 
 set(shim_folder "${PROJECT_SOURCE_DIR}/src/server/consensus/shim")
