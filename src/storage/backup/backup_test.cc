@@ -415,6 +415,23 @@ TEST_F(BackupTest, AfterAnyFailureTheNextBackupSucceeds) {
   }
 }
 
+// Every block ends with its own CRC, so the CRC of a whole table does not depend on its values.
+TEST_F(BackupTest, ADifferentTableOfTheSameShapeIsNeverTakenForTheStoredOne) {
+  ASSERT_TRUE(Open(Path("db")).Close().ok());
+  fs::copy(Path("db"), Path("copy"));
+  Db original = Open(Path("db"));
+  Db copy = Open(Path("copy"));
+  Put(original, "key", "first");
+  Put(copy, "key", "other");
+  const BackupInfo first = Create(original);
+
+  const auto second = CreateBackup(copy, Path("backups"));
+  ASSERT_FALSE(second.ok()) << "the copy's backup holds: " << Restored(second->id, "key");
+  ExpectError(second.error(), Code::kInvalidArgument, "a repository of its own");
+  EXPECT_EQ(Restored(first.id, "key"), "first");
+  EXPECT_EQ(Create(original).new_files, 1u);
+}
+
 TEST_F(BackupTest, AFullDiskIsToldBeforeAnythingIsCopied) {
   Db db = Open(Path("db"));
   Put(db, "conch", std::string(50'000, 'x'));

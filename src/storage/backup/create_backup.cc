@@ -39,6 +39,7 @@ class Creation {
   void Describe();
   Status MakeRoom();
   Result<std::vector<Missing>> FindMissing();
+  Status CheckSameTable(const StoredFile& table, const std::string& path) const;
   Status CheckSpace(const std::vector<Missing>& missing) const;
   Status CopyTable(const Missing& table, CopyMeter& meter);
   // Calls `fill` to write a temporary file, then syncs that file and renames it to `path`.
@@ -99,7 +100,10 @@ Result<std::vector<Creation::Missing>> Creation::FindMissing() {
     ASSIGN_OR_RETURN(const bool exists, fs_.Exists(path));
     if (exists) {
       ASSIGN_OR_RETURN(const std::uint64_t size, fs_.FileSize(path));
-      if (size == table.size) continue;
+      if (size == table.size) {
+        RETURN_IF_ERROR(CheckSameTable(table, path));
+        continue;
+      }
     }
     ++record_.new_files;
     record_.new_bytes += table.size;
@@ -108,6 +112,31 @@ Result<std::vector<Creation::Missing>> Creation::FindMissing() {
   ++record_.new_files;
   record_.new_bytes += manifest_.size();
   return missing;
+}
+
+// The name does not prove that a stored table is the database's. Every block ends with its own CRC,
+// so the CRC of the whole file depends only on the sizes of the blocks. Two copies of one database
+// can therefore write different tables with the same name. Their headers differ, because a header
+// has the time of its creation.
+Status Creation::CheckSameTable(const StoredFile& table, const std::string& path) const {
+  const auto header_of = [](FileSystem& fs, const std::string& file_path) -> Result<std::string> {
+    ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs.Open(file_path, OpenMode::kRead));
+    std::string header(kFileHeaderSize, '\0');
+    RETURN_IF_ERROR(file->ReadAt(0, header));
+    return header;
+  };
+  const std::string source = JoinPath(source_.directory(), TableName(table.number));
+  ASSIGN_OR_RETURN(const std::string own, header_of(source_.fs(), source));
+  ASSIGN_OR_RETURN(const std::string stored, header_of(fs_, path));
+  // A header whose checksum is wrong is damage, which `verify` reports. An intact header has the
+  // same CRC as any other, for the reason above.
+  if (own == stored || crc32c::Value(own) != crc32c::Value(stored)) return OkStatus();
+  return Error(
+      Code::kInvalidArgument,
+      fmt::format("{} differs from {}, which a backup of another copy of this database has "
+                  "stored; give each copy, and each node of a cluster, a repository of "
+                  "its own",
+                  source, path));
 }
 
 Status Creation::CheckSpace(const std::vector<Missing>& missing) const {
