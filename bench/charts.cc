@@ -284,6 +284,7 @@ std::string TimeChart(const std::string& title, Axis axis, const std::vector<Ser
   svg.Text({kWidth / 2, kFoot + 32}, "seconds", Anchor::kMiddle);
   for (std::size_t i = 0; i < series.size(); ++i) {
     std::vector<Point> points;
+    points.reserve(series[i].values.size());
     for (std::size_t s = 0; s < series[i].values.size(); ++s) {
       points.push_back({across.At(static_cast<double>(s) + 0.5), down.At(series[i].values[s])});
     }

@@ -16,12 +16,8 @@ TickRate MeasureRate() {
   constexpr auto kWindow = std::chrono::milliseconds(20);
   const auto begin = SteadyClock::now();
   const std::uint64_t first = Ticks();
-  std::uint64_t calls = 0;
   auto now = begin;
-  while (now - begin < kWindow) {
-    now = SteadyClock::now();
-    ++calls;
-  }
+  while (now - begin < kWindow) now = SteadyClock::now();
   const std::uint64_t last = Ticks();
   const double nanos = static_cast<double>(
       std::chrono::duration_cast<std::chrono::nanoseconds>(now - begin).count());

@@ -40,6 +40,7 @@ Status CheckAnswers(const RecordChecker& checker) {
 
 Result<std::vector<Row>> RunTasks(const Bench& bench, Until until, const std::vector<Task>& tasks) {
   std::vector<std::unique_ptr<Lane>> lanes;
+  lanes.reserve(tasks.size());
   for (std::size_t i = 0; i < tasks.size(); ++i) {
     lanes.push_back(std::make_unique<Lane>(bench.store.NewSession(), bench.keys,
                                            bench.settings.value_bytes, bench.seed + 1000 * i));
@@ -50,6 +51,7 @@ Result<std::vector<Row>> RunTasks(const Bench& bench, Until until, const std::ve
   const std::uint64_t length = SecondsToTicks(bench.settings.seconds);
 
   std::vector<std::thread> threads;
+  threads.reserve(tasks.size());
   for (std::size_t i = 0; i < tasks.size(); ++i) {
     threads.emplace_back([&, i] {
       std::uint64_t start = 0;

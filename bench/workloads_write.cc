@@ -44,6 +44,7 @@ Rows FillInShares(const Bench& bench, Until until, const char* unit) {
   const auto order = ShuffledIndexes(bench.keys.count(), bench.seed);
   const auto threads = static_cast<std::uint64_t>(bench.threads);
   std::vector<Task> tasks;
+  tasks.reserve(threads);
   for (std::uint64_t t = 0; t < threads; ++t) {
     tasks.push_back(
         {"", unit, 1, RecordBytes(bench), [&order, t, threads](Lane& lane, std::uint64_t deadline) {

@@ -171,6 +171,7 @@ constexpr std::uint64_t kLeast = 256;
 Rows RunMix(const Bench& bench, const YcsbMix& mix) {
   Shared shared(bench, mix);
   std::vector<Task> tasks;
+  tasks.reserve(static_cast<std::size_t>(bench.threads));
   for (std::size_t t = 0; t < static_cast<std::size_t>(bench.threads); ++t) {
     tasks.push_back({"", "operations", 1, 0, [&, t](Lane& lane, std::uint64_t deadline) {
                        YcsbClient client(shared, lane, t, RecordBytes(bench));

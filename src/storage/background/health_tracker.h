@@ -51,7 +51,8 @@ class HealthTracker {
   bool poisoned() const { return poisoned_.load(std::memory_order_acquire); }
   // Returns OK, or the error that every write must return because the database is read-only.
   Status CheckWritable() const EXCLUDES(mu_);
-  const Status& CheckWritableLocked(const Mutex& mu) const REQUIRES(mu);
+  // The analysis cannot see that `mu` still protects the returned reference after the call.
+  const Status& CheckWritableLocked(const Mutex& mu) const REQUIRES(mu) NO_THREAD_SAFETY_ANALYSIS;
   // Returns the error that made the database read-only, or else the error of a job that is being
   // retried, or else OK.
   Status LatestError() const EXCLUDES(mu_);

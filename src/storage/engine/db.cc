@@ -75,6 +75,7 @@ Db::~Db() {
   }
   // If iterators, snapshots or other objects still refer to the engine, leak it instead of leaving
   // them with dangling pointers (see invariant 2 in engine.h).
+  // NOLINTNEXTLINE(bugprone-unused-return-value)
   if (engine_ != nullptr && engine_->in_use()) static_cast<void>(engine_.release());
 }
 

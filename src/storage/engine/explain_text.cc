@@ -198,6 +198,7 @@ std::string FindingName(Finding finding) {
 
 std::string GetExplanation::ToString() const {
   std::vector<Branch> branches;
+  branches.reserve(memtables.size());
   for (const ExplainedMemTable& memtable : memtables) branches.push_back(BranchOf(memtable));
   for (const ExplainedLevel& level : levels) branches.push_back(BranchOf(level));
   branches.push_back({fmt::format("{}; {}", AnswerOf(*this), Micros(nanos)), {}});
@@ -247,6 +248,7 @@ std::string KeyVersion::ToJson() const {
 
 std::string ScanExplanation::ToString() const {
   std::vector<Branch> branches;
+  branches.reserve(runs.size());
   for (const ExplainedRun& run : runs) branches.push_back(BranchOf(run));
   branches.push_back({Counted(files_outside, "file", "files") + " outside the bounds", {}});
   std::string dead =

@@ -28,6 +28,7 @@ class RangeCover {
   RangeCover() = default;
   // Splits `tombstones`, which need not be sorted, into non-overlapping key ranges ("fragments").
   explicit RangeCover(std::vector<RangeTombstone> tombstones);
+  // NOLINTNEXTLINE(performance-noexcept-move-constructor): moving a std::deque allocates.
   RangeCover(RangeCover&&) = default;
   RangeCover& operator=(RangeCover&&) = default;
 

@@ -36,6 +36,7 @@ std::vector<Place> PlacesOf(const CommandModel& program) {
 // subcommands and allowed argument values first, then its options, and then the global options.
 std::vector<std::string> WordsAt(const CommandModel& program, const CommandModel& command) {
   std::vector<std::string> words;
+  words.reserve(command.commands.size());
   for (const CommandModel& below : command.commands) words.push_back(below.name);
   for (const ArgumentModel& argument : command.arguments) {
     words.insert(words.end(), argument.choices.begin(), argument.choices.end());

@@ -150,6 +150,7 @@ void Work(Db& db, const std::string& directory, const std::vector<Op>& ops, std:
 
 int Write(const Orders& orders) {
   std::vector<Op> ops;
+  ops.reserve(orders.lines.size());
   for (const json& line : orders.lines) ops.push_back(OpFromJson(line));
   const auto directory = orders.head.at("directory").get<std::string>();
   auto db = Db::Open(directory, ToOptions(SettingsFromJson(orders.head.at("settings"))));
@@ -159,7 +160,9 @@ int Write(const Orders& orders) {
   }
   Say(Event{.kind = "ready", .op = 0, .message = {}, .hits = {}});
   std::vector<std::thread> threads;
-  for (std::uint32_t t = 0; t < orders.head.at("threads").get<std::uint32_t>(); ++t) {
+  const auto thread_count = orders.head.at("threads").get<std::uint32_t>();
+  threads.reserve(thread_count);
+  for (std::uint32_t t = 0; t < thread_count; ++t) {
     threads.emplace_back([&, t] { Work(*db, directory, ops, t); });
   }
   for (std::thread& thread : threads) thread.join();

@@ -96,6 +96,7 @@ class Maker {
 std::vector<Op> MakeOps(const WorkloadShape& shape, std::uint64_t first_id, Random& random) {
   std::vector<Op> ops;
   Maker maker(shape, random);
+  ops.reserve(shape.ops);
   for (std::uint64_t i = 0; i < shape.ops; ++i) ops.push_back(maker.Make(first_id + i));
   return ops;
 }
