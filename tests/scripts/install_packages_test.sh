@@ -64,6 +64,9 @@ check "one missing, as root: installs that one" \
 run 0 none "$work/bin" test
 check "a section includes those above it" \
   "$apt update;$apt install --yes --no-install-recommends beta-dev gamma;" "$calls"
+run 0 none "$work/bin" --only alpha delta
+check "--only installs the named packages that are missing" \
+  "$apt update;$apt install --yes --no-install-recommends delta;" "$calls"
 run 0 none "$work/bin" --list test
 check "--list names the missing ones" "beta-dev gamma" "${output//$'\n'/ }"
 check "--list changes nothing" "" "$calls"
