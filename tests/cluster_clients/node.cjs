@@ -1,0 +1,47 @@
+// The Node clients of cluster_clients_test.sh: node.cjs ioredis|node-redis sentinel|cluster ADDRESSES.
+const assert = require('node:assert');
+const {existsSync} = require('node:fs');
+const {setTimeout: sleep} = require('node:timers/promises');
+
+const logError = (error) => console.log(String(error));
+
+async function connect(library, mode, nodes) {
+  if (library === 'ioredis') {
+    const Redis = require('ioredis');
+    const client = mode === 'sentinel' ? new Redis({sentinels: nodes, name: 'mymaster'}) : new Redis.Cluster(nodes);
+    return client.on('error', logError);
+  }
+  const {createCluster, createSentinel} = require('redis');
+  const client = mode === 'sentinel' ? createSentinel({sentinelRootNodes: nodes, name: 'mymaster'})
+                                     : createCluster({rootNodes: nodes.map((socket) => ({socket}))});
+  await client.on('error', logError).connect();
+  return client;
+}
+
+async function main(library, mode, addresses) {
+  const nodes = addresses.split(',').map((address) => address.split(':'));
+  const client = await connect(library, mode, nodes.map(([host, port]) => ({host, port: Number(port)})));
+  const keys = [];
+  let errors = 0, afterKill = 0, longestGap = 0, last = Date.now();
+  while (afterKill < 20) {
+    const killed = existsSync('killed');
+    const key = `${library}:${keys.length + errors}`;
+    try {
+      await client.set(key, key);
+      keys.push(key);
+      if (killed) afterKill++;
+      if (keys.length > 1) longestGap = Math.max(longestGap, Date.now() - last);
+      last = Date.now();
+      if (keys.length === 20) console.log('writing');
+    } catch (error) {
+      errors++;
+      logError(error);
+    }
+    await sleep(10);
+  }
+  for (const key of keys) assert.strictEqual(await client.get(key), key);
+  console.log(`verified ${keys.length} keys; ${errors} errors; longest gap ${longestGap} ms`);
+  process.exit(0);
+}
+
+main(...process.argv.slice(2));
