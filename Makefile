@@ -70,6 +70,7 @@ test: ## all tests under the address and undefined-behaviour sanitizers
 	@scripts/install-npm-packages
 	@scripts/install-conda-packages clients redis-py redis-server
 	@scripts/install-promtool
+	@scripts/build-go-program tests/cluster_processes
 	@scripts/build asan-ubsan
 	@scripts/run-tests asan-ubsan -j $(TEST_JOBS)
 
@@ -150,10 +151,25 @@ crash-check: ## kill processes at every failpoint and at random moments: three m
 	@scripts/build release crash
 	@bin/crash run --dir build/crash-check
 
+.PHONY: client-libraries
+client-libraries: ## install the Redis client libraries that cluster-clients tests
+	@scripts/install-packages test
+	@scripts/install-npm-packages
+	@scripts/install-conda-packages clients redis-py redis-server
+	@scripts/install-jedis
+	@scripts/build-go-program tests/cluster_clients/go_redis
+
+.PHONY: cluster-clients
+cluster-clients: client-libraries ## five client libraries through a failover, in Sentinel and cluster mode
+	@scripts/install-rust
+	@scripts/build release beachd
+	@BEACHDB_BIN_DIR="$(CURDIR)/bin" tests/cluster_clients/cluster_clients_test.sh --all
+
 .PHONY: proof-programs
-proof-programs: ## build what the proof runs
+proof-programs: client-libraries ## build what the proof runs
 	@scripts/install-packages check
 	@scripts/install-rust
+	@scripts/build-go-program tests/cluster_processes
 	@scripts/build asan-ubsan
 	@scripts/build tsan tests_concurrency
 	@scripts/build fuzz fuzzers

@@ -28,7 +28,7 @@ check "make run installs, builds, runs the main job" \
 check "make cluster installs, builds, starts the nodes" \
   "scripts/install-packages scripts/install-rust scripts/build scripts/local-cluster" "$(plan cluster)"
 check "make test installs, builds, tests" \
-  "scripts/install-packages scripts/install-rust scripts/install-npm-packages scripts/install-conda-packages scripts/install-promtool scripts/build scripts/run-tests" \
+  "scripts/install-packages scripts/install-rust scripts/install-npm-packages scripts/install-conda-packages scripts/install-promtool scripts/build-go-program scripts/build scripts/run-tests" \
   "$(plan test)"
 check "make install installs packages, builds, installs" \
   "scripts/install-packages scripts/install-rust scripts/build" "$(plan install)"
