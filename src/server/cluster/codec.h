@@ -104,7 +104,8 @@ class Decoder {
   template <typename T>
   bool Get(std::optional<T>& value) {
     bool present = false;
-    return Get(present) && (!present || Get(value.emplace()));
+    // clang 14 rejects emplace() for a nested struct with default member initialisers.
+    return Get(present) && (!present || Get(value.emplace(T())));
   }
 
   std::string_view in_;
