@@ -43,6 +43,7 @@ test_mode() {  # MODE PORT...
   local -A clients
   rm -f killed
   for library in "${libraries[@]}"; do
+    : > "$library.log"  # The previous mode's "writing" must be gone before the wait below starts.
     exec_client "$library" "$mode" "$(addresses "${@:2}")" > "$library.log" 2>&1 &
     clients[$library]=$!
   done
@@ -56,7 +57,8 @@ test_mode() {  # MODE PORT...
     await "$library finishes" has_exited "${clients[$library]}"
     status=0
     wait "${clients[$library]}" || status=$?
-    if [ "$status" -eq 0 ] && grep '^verified ' "$library.log" > result; then
+    # A client has at least 20 keys from before the failover, and 20 from after it.
+    if [ "$status" -eq 0 ] && awk '$1 == "verified" && $2 >= 40' "$library.log" | grep . > result; then
       echo "ok: $library in $mode mode $(cat result)"
     else
       echo "FAILED: $library in $mode mode exited with $status:"
