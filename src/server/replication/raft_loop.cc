@@ -98,6 +98,7 @@ void RaftLoop::OnLinkUp(const PeerIdentity& peer) {
   }
   if (parts_ == nullptr) return;
   parts_->reads.OnLinkUp(peer.node);
+  parts_->snapshots.OnLinkChange(peer.node);
   peers_->Send(peer.node, Report());
 }
 
@@ -105,6 +106,7 @@ void RaftLoop::OnLinkDown(NodeId peer) {
   peers_->NoteLinkDown(peer);
   peer_events_.push_back({PeerEvent::What::kLinkDown, peer});
   if (parts_ == nullptr) return;
+  parts_->snapshots.OnLinkChange(peer);
   parts_->group->core().ReportOn(peer, Core::Report::kUnreachable);
   parts_->group->Drain();
 }

@@ -35,10 +35,18 @@ void SnapshotExchange::OnChannel(std::unique_ptr<Channel> channel) {
   if (!context_.shared.diverged) sender_.Serve(std::move(channel));
 }
 
+void SnapshotExchange::OnLinkChange(NodeId node) {
+  if (node == source_) fetcher_.Disconnect();
+}
+
 void SnapshotExchange::OnOffer(NodeId from, const SnapshotOffer& offer) {
   if (group_.leadership() != Leadership{offer.term, from} || fetched_) return;
   if (group_.passed().index >= std::max<std::uint64_t>(offer.log_base, 1))
     return group_.AcknowledgePassed();
+  // A sender that has lost its power closes no connection. The fetch would wait for a long timeout,
+  // while the new leader may need this node for its majority.
+  if (!peers_.IsLive(source_)) fetcher_.Disconnect();
+  if (!fetcher_.progress().active) source_ = from;
   fetch_index_ = offer.index_min;
   const Member* const leader = group_.members().Find(from);
   fetcher_.Start(

@@ -28,6 +28,7 @@ class SnapshotExchange {
 
   void OnOffer(NodeId from, const SnapshotOffer& offer);
   void OnChannel(std::unique_ptr<Channel> channel);
+  void OnLinkChange(NodeId node);
 
   // Sends the offers that the core has asked for, and installs a snapshot that has arrived.
   void Advance();
@@ -61,6 +62,7 @@ class SnapshotExchange {
   std::optional<FetchedSnapshot> fetched_;  // waits until this node knows a leader
   Status fetch_error_;
   std::uint64_t fetch_index_ = 0;  // the entry that the latest fetch was meant to reach
+  NodeId source_ = 0;              // the sender of the latest fetch
   std::vector<Replaced> replaced_;
   SnapshotSender sender_;
   SnapshotFetcher fetcher_;

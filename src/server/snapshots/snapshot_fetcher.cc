@@ -72,6 +72,11 @@ void SnapshotFetcher::Abandon() {
     logger_.Warning("cannot remove an unfinished snapshot: " + woken.error().message());
 }
 
+void SnapshotFetcher::Disconnect() {
+  MutexLock lock(mu_);
+  if (channel_ != nullptr) channel_->Cancel();
+}
+
 SnapshotFetcher::Progress SnapshotFetcher::progress() const {
   MutexLock lock(mu_);
   return progress_;

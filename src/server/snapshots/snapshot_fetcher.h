@@ -50,6 +50,10 @@ class SnapshotFetcher {
   // Ends an active fetch without a result, and removes the files of any unfinished fetch.
   void Abandon();
 
+  // Gives up the connection of an active fetch. The fetch ends with an error, unless all files have
+  // arrived.
+  void Disconnect();
+
   Progress progress() const;
 
   // Returns the result of a finished fetch, once. The caller then owns the folder. After an error
