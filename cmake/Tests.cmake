@@ -169,6 +169,10 @@ foreach(folder IN LISTS test_folders)
   endif()
 endforeach()
 
+if(TARGET tests_cluster)
+  target_sources(tests_cluster PRIVATE "${PROJECT_SOURCE_DIR}/tests/concurrency/linearizability.cc")
+endif()
+
 if(TARGET tests_metamorphic)
   if(TARGET beachdb_pkg_leveldb)
     target_link_libraries(tests_metamorphic PRIVATE beachdb_pkg_leveldb)
