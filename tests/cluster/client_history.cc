@@ -40,7 +40,8 @@ std::string CheckOrder(const std::vector<Growth>& steps) {
       const bool follows = first.op->returned < second.op->called ||
                            (first.op->called == second.op->called && first.op < second.op);
       if (follows && first.after > second.before)
-        return "an operation has missed the effect of an earlier one:" + Show(*first.op) + Show(*second.op);
+        return "an operation has missed the effect of an earlier one:" + Show(*first.op) +
+               Show(*second.op);
     }
   }
   return "";
@@ -119,7 +120,8 @@ std::string CheckExpiring(const KeyHistory& ops) {
   bool refused = false;
   for (const ClientOperation* op : ops) {
     refused = refused || (op->writes && IsRefused(*op));
-    if (IsDone(*op) && (op->writes || op->number != 0)) exists_by = std::min(exists_by, op->returned);
+    if (IsDone(*op) && (op->writes || op->number != 0))
+      exists_by = std::min(exists_by, op->returned);
   }
   for (const ClientOperation* found : ops) {
     if (found->writes || !IsDone(*found) || found->number == 0) continue;

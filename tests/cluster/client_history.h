@@ -37,7 +37,8 @@ struct ClientOperation {
 
 // Returns a description of the first violation, or an empty string. It checks that:
 //
-//   - an acknowledged write is applied exactly once, a refused one never, and any other at most once;
+//   - an acknowledged write is applied exactly once, a refused one never, and any other at most
+//   once;
 //   - the operations on each key are linearizable, and a pipeline runs in order;
 //   - a stale read returns an earlier state of its key;
 //   - an expired key never comes back;

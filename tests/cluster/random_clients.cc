@@ -149,7 +149,7 @@ void RandomClients::Interpret(std::string reply, Request& request) {
     reply = whole.substr(1, whole.find(' ') - 1);
     if (request.shape == Request::Shape::kTwoEqual) {
       EXPECT_EQ(whole, "[" + reply + " " + reply + "]") << "the twins of " << op.key << " differ";
-}
+    }
   }
   if (reply.starts_with('"')) reply = reply.substr(1, reply.size() - 2);
   if (reply == "nil" || reply == "OK") return;
@@ -174,7 +174,7 @@ void RandomClients::Exchange(Session& session, std::vector<Request> requests) {
       session.broken = IsLostReply(reply);
       if (i + 1 < request.commands.size() && !session.broken) {
         EXPECT_EQ(reply, i == 0 ? "OK" : "QUEUED");
-}
+      }
     }
     request.op.called = called;
     request.op.returned = ++time_;
@@ -207,8 +207,9 @@ void RandomClients::AppendIfUnchanged(Session& session) {
   request.shape = Request::Shape::kFirstOfTwo;
   Exchange(session, {request});
   if (const ClientOperation& write = history_.back(); write.outcome == OpOutcome::kDone) {
-    EXPECT_EQ(write.number, length) << "EXEC ran although the watched key had changed, " << write.about;
-}
+    EXPECT_EQ(write.number, length)
+        << "EXEC ran although the watched key had changed, " << write.about;
+  }
 }
 
 void RandomClients::ReadStale(Session& session) {

@@ -58,8 +58,8 @@ void RandomFaults::CutAllPower() {
   for (int i = 0; i < cluster_.size(); ++i) CutPower(i);
 }
 
-// A cut at a random time rarely falls between the steps of a rare sequence, such as the installation
-// of a snapshot. This one waits for a file system call.
+// A cut at a random time rarely falls between the steps of a rare sequence, such as the
+// installation of a snapshot. This one waits for a file system call.
 void RandomFaults::CutPowerAtFileCall(int i) {
   using enum FileOp;
   Fault fault{.ops = {kSyncDirectory, kRename, kRemove, kLink, kCreateDirectory, kTruncate},
@@ -208,7 +208,8 @@ void RandomFaults::EndAll() {
 
 void RandomFaults::NoteEnd(int i) {
   if (const std::optional<Error>& error = cluster_.node(i).error) {
-    EXPECT_EQ(error->code(), Code::kNoSpace) << "node " << i << " has failed: " << error->ToString();
+    EXPECT_EQ(error->code(), Code::kNoSpace)
+        << "node " << i << " has failed: " << error->ToString();
     ++counts_["exits_for_lack_of_space"];
   }
   start_at_ms_[i] = cluster_.NowMs() + Between(0, random_.OneIn(2) ? 100 : 2000);

@@ -1,5 +1,5 @@
-// The faults of the campaign. Each fault is undone after a random time, so that faults overlap. This
-// class also plays the part of a service manager, which restarts the nodes that have ended.
+// The faults of the campaign. Each fault is undone after a random time, so that faults overlap.
+// This class also plays the part of a service manager, which restarts the nodes that have ended.
 #pragma once
 
 #include <cstdint>

@@ -8,7 +8,11 @@ namespace beachdb::cluster_test {
 
 RandomOperator::RandomOperator(SimCluster& cluster, RandomFaults& faults, std::uint64_t seed,
                                EventCounts& counts)
-    : cluster_(cluster), faults_(faults), random_(seed), counts_(counts), shrinks_(random_.OneIn(4)) {
+    : cluster_(cluster),
+      faults_(faults),
+      random_(seed),
+      counts_(counts),
+      shrinks_(random_.OneIn(4)) {
   for (int i = 0; i < cluster_.size(); ++i) members_.push_back({i, cluster_.IdOf(i)});
   had_one_voter_ = voters() == 1;
   thread_ = cluster_.Spawn([this] { Run(); });
@@ -88,7 +92,8 @@ void RandomOperator::Remove(const Voter& voter, const std::string& command) {
   bool was_sent = false;
   Retry([&] {
     // A member that lags behind may not know the node yet, and would answer "names no member".
-    const int asked = cluster_.IdOf(voter.node) == voter.id && random_.OneIn(4) ? voter.node : DrawMember();
+    const int asked =
+        cluster_.IdOf(voter.node) == voter.id && random_.OneIn(4) ? voter.node : DrawMember();
     const bool asks_leader = cluster_.FindLeader() == asked;
     const std::string reply =
         cluster_.Connect(asked, 2 * kSecond).Ask("BEACH.CLUSTER " + command + " " + voter.id);

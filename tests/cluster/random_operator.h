@@ -16,7 +16,8 @@ namespace beachdb::cluster_test {
 class RandomOperator {
  public:
   // Starts the operator's thread. REQUIRES: all nodes of the cluster are voters.
-  RandomOperator(SimCluster& cluster, RandomFaults& faults, std::uint64_t seed, EventCounts& counts);
+  RandomOperator(SimCluster& cluster, RandomFaults& faults, std::uint64_t seed,
+                 EventCounts& counts);
   ~RandomOperator() { abandoned_ = stopping_ = true; }
 
   // Lets the operator finish its current change, and begin no other.

@@ -308,6 +308,13 @@ void RaftGroup::ApplyMembers(const LogEntry& entry) {
   members_index_ = entry.index;
 }
 
+// The commit index reaches the disk only with a later entry. Without one, the last voter would
+// restart with the old members, and wait for the vote of a removed node that has been shut down.
+void RaftGroup::RecordCommit() {
+  constexpr std::uint32_t kEmptyEntry[] = {0};
+  if (leads() && members_.voters() == 1 && HasRoomFor(1, 0) && core_->Propose(kEmptyEntry)) Drain();
+}
+
 void RaftGroup::PassCommitted() {
   for (; !unapplied_.empty() && unapplied_.front().first <= context_.shared.applied_index;
        unapplied_.pop_front())
@@ -336,6 +343,7 @@ void RaftGroup::PassCommitted() {
     // The followers resend their undecided writes once they have applied the leader's first entry.
     if (!led && leads()) core_->Ping();
     Drain();
+    if (members_index_ >= entries.front().index) RecordCommit();
   }
   has_backlog_ = may_pass();
 

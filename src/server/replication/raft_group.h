@@ -102,6 +102,7 @@ class RaftGroup {
   void SendKeepAlives();
   Status StoreVote();
   void ApplyMembers(const LogEntry& entry);
+  void RecordCommit();
 
   const NodeContext& context_;
   Transport& transport_;
