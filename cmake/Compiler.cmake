@@ -170,9 +170,9 @@ endfunction()
 
 # Compiles all files of a target as one translation unit (a unity build) in quick builds. This helps
 # because compilers and clang-tidy spend most of their time on third-party headers. Other builds
-# compile each file separately.
+# compile each file separately, unless the argument ALWAYS follows the target.
 function(beachdb_compile_together target)
-  if(BEACHDB_QUICK)
+  if(BEACHDB_QUICK OR "ALWAYS" IN_LIST ARGN)
     set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
     # GCC treats an included .cc file as a header, and would warn about its file-local types.
     target_compile_options(${target} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)

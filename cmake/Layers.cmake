@@ -70,7 +70,12 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
   beachdb_layer_files(${layer} sources headers BEACHDB_UNIT_TESTS_${layer})
   if(sources)
     add_library(beachdb_${layer} STATIC ${sources})
-    beachdb_compile_together(beachdb_${layer})
+    if(BEACHDB_LTO AND BEACHDB_FOLDER_${layer} MATCHES "^(server/|tools$)")
+      # Link-time optimisation joins these files anyway, and their headers take most of the time.
+      beachdb_compile_together(beachdb_${layer} ALWAYS)
+    else()
+      beachdb_compile_together(beachdb_${layer})
+    endif()
     if(layer STREQUAL "c")
       # In a unity build, clang-tidy treats these .cc files as headers and would reject their global
       # using-declarations.
