@@ -71,7 +71,12 @@ test_mode() {  # MODE PORT...
 start_cluster
 test_mode sentinel "${sentinel_ports[@]}"
 start_cluster --redis-cluster-mode
+combinations=${#libraries[@]}
+if [ "$python" = /usr/bin/python3 ] && [[ " ${libraries[*]} " == *" redis-py "* ]]; then
+  echo "left out: redis-py in cluster mode: Debian's version 4.3 does not resume; install micromamba"
+  read -r -a libraries <<< "${libraries[*]/redis-py/}"
+fi
 test_mode cluster "${ports[@]}"
 
 [ "$failures" -eq 0 ] || exit 1
-echo "PROOF cluster-clients combinations=$((2 * ${#libraries[@]}))"
+echo "PROOF cluster-clients combinations=$((combinations + ${#libraries[@]}))"
