@@ -49,8 +49,7 @@ void RandomOperator::Change() {
     Note("replacements", lost.node);
     Wipe(lost.node);
     Join();
-    // REPLACE recognizes a finished join only in a cluster that had an odd number of voters.
-    Remove(lost, voters() % 2 == 1 ? "REPLACE" : "REMOVE");
+    Remove(lost, "REPLACE");
   } else if (voters() > (shrinks_ ? 1 : 2) && (shrinks_ || voters() == 5 || choice < 6)) {
     const Voter leaving = TakeVoter();
     Note("removals", leaving.node);

@@ -51,7 +51,6 @@ void AdminCalls::Extend(Open& open) const {
 void AdminCalls::Begin(AdminCall call) {
   Open open{.call = std::move(call),
             .number = ++last_number_,
-            .members = group_.members(),
             .leader = group_.state().leader,
             .last_index = group_.state().last_index};
   Extend(open);
@@ -113,8 +112,10 @@ AdminCalls::Outcome AdminCalls::AdvanceReplace(Open& open) {
       members.members.begin(), members.members.end(),
       [this](const Member& member) { return !member.voter && peers_.IsLive(member.id); });
   if (has_learner) Extend(open);
-  // A cluster normally has an odd number of voters, so an even number includes the replacement.
-  const bool is_replaced = members.voters() % 2 == 0 || members.voters() > open.members.voters() ||
+  // A cluster normally has an odd number of voters, so an even number includes the replacement. So
+  // does a voter that was added after the member fell silent.
+  const bool is_replaced = members.voters() % 2 == 0 ||
+                           group_.promoted_at() > peers_.HeardAt(open.node) ||
                            !members.IsVoter(open.node);
   return is_replaced && !has_learner ? AdvanceRemove(open, false) : std::nullopt;
 }

@@ -40,7 +40,6 @@ class AdminCalls {
     NodeId node = 0;  // the member that the request names
     std::uint64_t deadline = 0;
     // The state when the request began.
-    Membership members;
     NodeId leader = 0;
     std::uint64_t last_index = 0;
     Leadership asked;  // the leader that was asked most recently

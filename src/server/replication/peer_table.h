@@ -32,6 +32,10 @@ class PeerTable {
 
   // Returns whether `node` is this node, or has a link and was heard from recently.
   bool IsLive(NodeId node) const;
+  // Returns when the latest message of `node` arrived, or 0.
+  std::uint64_t HeardAt(NodeId node) const {
+    return Find(node) != nullptr ? Find(node)->heard_at : 0;
+  }
   // Returns the latest report of a live node, or nullptr.
   const NodeReport* LiveReport(NodeId node) const;
   // Returns the latest report, or nullptr if none has arrived since this node started.

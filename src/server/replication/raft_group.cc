@@ -304,6 +304,7 @@ void RaftGroup::ApplyMembers(const LogEntry& entry) {
     change(Core::Change::kRemove, member, "was removed");
     removed_.insert(member.id);
   }
+  if (next->voters() > members_.voters()) promoted_at_ = context_.Now();
   members_ = *std::move(next);
   members_index_ = entry.index;
 }

@@ -49,6 +49,8 @@ class RaftGroup {
   std::uint64_t passed_time_ms() const { return passed_time_ms_; }
   // Returns an index at which the members were already what they are now.
   std::uint64_t members_index() const { return members_index_; }
+  // Returns when this process last saw a member become a voter, or 0.
+  std::uint64_t promoted_at() const { return promoted_at_; }
   // Returns whether this process has seen the removal of `node`.
   bool WasRemoved(NodeId node) const { return removed_.contains(node); }
   // Returns whether this node is the leader and has committed an entry of its term. Until then it
@@ -122,6 +124,7 @@ class RaftGroup {
 
   Membership members_;
   std::set<NodeId> removed_;
+  std::uint64_t promoted_at_ = 0;
   std::uint64_t members_index_;
   LogPosition passed_;
   std::uint64_t passed_time_ms_;
