@@ -69,6 +69,21 @@ CLUSTER_TEST(AvailabilityTest, ALeaderWhoseDiskStallsIsReplaced) {
   EXPECT_EQ(Ask(0, "GET n"), "\"1\"");
 }
 
+CLUSTER_TEST(AvailabilityTest, ALeaderWhoseEngineHangsIsReplacedAndIsNotReady) {
+  Form(3);
+  // The Raft log still works, but a flush never ends, so the engine soon stalls its writes.
+  const auto hang = [this](const FileCall&) {
+    while (!machine(0).crashed()) Pass(50);
+  };
+  machine(0).faults().Inject({.ops = {FileOp::kWrite}, .name = ".sst", .then = hang});
+  RespClient client = Connect(1);
+  for (int i = 0; i < 40 && Leader() == 0; ++i)
+    ASSERT_EQ(client.Ask("SETRANGE key" + std::to_string(i) + " 100000 x"), "100001");
+  ASSERT_NE(Leader(), 0);
+  EXPECT_THAT(StatusOf(0).problems, testing::Contains(HasSubstr("engine does not respond")));
+  WaitUntil("the node is not ready", [&] { return !ServiceOf(0).log.ready(); });
+}
+
 CLUSTER_TEST(AvailabilityTest, ALeaderThatIsLowOnSpaceHandsOver) {
   Form(3);
   machine(0).faults().LimitSpace(200'000);
