@@ -162,6 +162,8 @@ foreach(folder IN LISTS test_folders)
       endif()
     elseif(name STREQUAL "crash")
       add_dependencies(tests_crash crash)  # the tests run this program
+    elseif(name STREQUAL "server_model")
+      target_sources(tests_server_model PRIVATE "${PROJECT_SOURCE_DIR}/tests/cluster/sim_cluster.cc")
     endif()
     if(TARGET beachdb_test_support)
       target_link_libraries(tests_${name} PRIVATE beachdb_test_support)

@@ -149,6 +149,7 @@ Drawn Generator::Draw(const Row& row) {
     }
   }
   if (row.oracle == Row::Oracle::kPattern) return {drawn.ours, {}, row.detail};
+  if (row.oracle == Row::Oracle::kEffect) return {drawn.ours, drawn.peers, row.detail};
   if (row.oracle == Row::Oracle::kRenamed) drawn.peers[0] = row.detail;
   if (row.oracle == Row::Oracle::kScript) {
     drawn.peers.insert(drawn.peers.begin(),

@@ -17,7 +17,8 @@ struct Row {
     kRenamed,   // Redis runs the command named by `detail`.
     kScript,    // Redis runs the Lua script `detail`; see kScriptPrelude in generator.cc.
     kPattern,   // The reply matches the regular expression `detail`, and no key changes.
-    kScenario,  // A scenario of model_test.cc sends and checks the command.
+    kEffect,    // The reply matches `detail`, and Redis runs the same command for its effect.
+    kScenario,  // A scenario of model_run.h sends and checks the command.
   };
 
   // A template of words that are separated by spaces. <name> is a random argument, a|b is one of
@@ -35,7 +36,7 @@ const std::vector<Row>& AllRows();
 // One generated command, in the form for BeachDB (`ours`) and in the form for Redis (`peers`).
 struct Drawn {
   Words ours;
-  Words peers;               // empty if there is a pattern
+  Words peers;               // empty for Row::Oracle::kPattern
   std::string pattern = {};  // see Row::Oracle::kPattern
 };
 
