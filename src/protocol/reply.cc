@@ -25,6 +25,23 @@ std::string WithWord(const Error& error) {
   }
 }
 
+constexpr std::size_t kNumberLineMax = 24;
+// A string of up to this size is framed on the stack, because one append costs less than three.
+constexpr std::size_t kShortStringMax = 256;
+
+// The Store functions write at `at`, and return the end of what they have written.
+char* StoreLine(char* at, std::string_view text) {
+  at += text.copy(at, text.size());
+  *at++ = '\r';
+  *at++ = '\n';
+  return at;
+}
+
+char* StoreNumberLine(char* at, char sign, std::int64_t number) {
+  *at = sign;
+  return StoreLine(std::to_chars(at + 1, at + kNumberLineMax - 2, number).ptr, "");
+}
+
 }  // namespace
 
 std::string_view ErrorWord(std::string_view message) {
@@ -50,11 +67,8 @@ Reply& Reply::Raw(std::string_view written) {
 }
 
 Reply& Reply::NumberLine(char sign, std::int64_t number) {
-  char line[24] = {sign};
-  char* end = std::to_chars(line + 1, line + 22, number).ptr;
-  *end++ = '\r';
-  *end++ = '\n';
-  return Raw({line, end});
+  char line[kNumberLineMax];
+  return Raw({line, StoreNumberLine(line, sign, number)});
 }
 
 Reply& Reply::Head(char sign, Tag tag, std::size_t count) {
@@ -66,7 +80,7 @@ Reply& Reply::Head(char sign, Tag tag, std::size_t count) {
 
 Reply& Reply::Word(std::string_view word) {
   if (native()) return Head(0, Tag::kWord, word.size()).Raw(word);
-  return Raw("+").Raw(word).Raw("\r\n");
+  return word == "OK" ? Raw("+OK\r\n") : Raw("+").Raw(word).Raw("\r\n");
 }
 
 Reply& Reply::Integer(std::int64_t number) {
@@ -92,6 +106,10 @@ bool Reply::Reserve(std::size_t bytes) {
 
 Reply& Reply::Bytes(std::string_view bytes) {
   if (!Reserve(bytes.size())) return *this;
+  if (!native() && bytes.size() <= kShortStringMax) {
+    char framed[kNumberLineMax + kShortStringMax + 2];
+    return Raw({framed, StoreLine(StoreNumberLine(framed, '$', std::ssize(bytes)), bytes)});
+  }
   Head('$', Tag::kBytes, bytes.size()).Raw(bytes);
   return native() ? *this : Raw("\r\n");
 }

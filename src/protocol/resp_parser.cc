@@ -82,9 +82,17 @@ bool RespParser::TakeShortArgument(std::string_view in) {
 
 Result<std::size_t> RespParser::Parse(std::string_view in, std::size_t bytes_max,
                                       Request& request) {
-  if (in.starts_with("\x16\x03")) return ProtocolError("this port does not use TLS");
+  if (at_ == 0 && in.size() >= 4 && in[0] == '*' && in[1] >= '1' && in[1] <= '9' && in[2] == '\r' &&
+      in[3] == '\n') {
+    // Nearly all requests have fewer than ten arguments, which needs no general parsing.
+    at_ = 4;
+    missing_ = in[1] - '0';
+  } else if (in.starts_with("\x16\x03")) {
+    return ProtocolError("this port does not use TLS");
+  }
+  const std::string_view allowed = in.substr(0, bytes_max);
   while (at_ == 0 || missing_ > 0) {
-    if (at_ > 0 && TakeShortArgument(in.substr(0, bytes_max))) continue;
+    if (at_ > 0 && TakeShortArgument(allowed)) continue;
     std::size_t next = 0;
     const std::optional<std::string_view> line = Line(in, next);
     const bool is_inline = at_ == 0 && !in.starts_with('*');

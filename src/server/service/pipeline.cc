@@ -107,7 +107,10 @@ Status Pipeline::Reserve(std::size_t commands, std::size_t args, std::size_t byt
 Status Pipeline::Reserve(Arguments args) {
   std::size_t bytes = args.size() * PrefixOf(0, "").size();
   for (const std::string_view arg : args) bytes += arg.size();
-  return Reserve(1, args.size(), bytes);
+  const bool has_room = commands_.size() < commands_.capacity() &&
+                        args_.size() + args.size() <= args_.capacity() &&
+                        bytes_.size() + bytes <= bytes_.capacity();
+  return has_room ? OkStatus() : Reserve(1, args.size(), bytes);
 }
 
 Status Pipeline::ReserveFor(const Pipeline& other) {
@@ -132,7 +135,7 @@ void Pipeline::Append(Command command, Arguments args, Keys keys) {
       key += spec->keys.step;
       if (command.looks_up) lookups_.push_back(static_cast<std::uint32_t>(args_.size()));
       const std::string_view prefix = PrefixOf(command.database, args[i]);
-      if (keys == Keys::kAsSent) bytes_.insert(bytes_.end(), prefix.begin(), prefix.end());
+      if (keys == Keys::kAsSent && !prefix.empty()) bytes_.insert(bytes_.end(), prefix.begin(), prefix.end());
     }
     bytes_.insert(bytes_.end(), args[i].begin(), args[i].end());
     args_.emplace_back(bytes_.data() + begin, bytes_.size() - begin);
