@@ -135,7 +135,8 @@ void Pipeline::Append(Command command, Arguments args, Keys keys) {
       key += spec->keys.step;
       if (command.looks_up) lookups_.push_back(static_cast<std::uint32_t>(args_.size()));
       const std::string_view prefix = PrefixOf(command.database, args[i]);
-      if (keys == Keys::kAsSent && !prefix.empty()) bytes_.insert(bytes_.end(), prefix.begin(), prefix.end());
+      if (keys == Keys::kAsSent && !prefix.empty())
+        bytes_.insert(bytes_.end(), prefix.begin(), prefix.end());
     }
     bytes_.insert(bytes_.end(), args[i].begin(), args[i].end());
     args_.emplace_back(bytes_.data() + begin, bytes_.size() - begin);

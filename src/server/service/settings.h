@@ -45,7 +45,7 @@ struct Settings {
   std::string peer_ca;
   Relaxed election_timeout = 300 * kMillisecond;
   Relaxed raft_log_size = 256u << 20;
-  Relaxed snapshot_rate = 128u << 20;
+  Relaxed snapshot_rate = 32u << 20;
   Relaxed sentinel_port = kPortOff;
   std::string sentinel_master_name = "mymaster";
   std::string sentinel_password_hash;
