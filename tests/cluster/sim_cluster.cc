@@ -86,6 +86,8 @@ void SimCluster::RunProcess(int i) {
   if (const Status started = self.server->Start(self.access); !started.ok()) {
     OnFatal(i, started.error());
   } else {
+    if (self.settings.cluster == service::kClusterInit)
+      self.settings.cluster = service::kClusterJoin;
     self.state = SimNode::State::kRunning;
     world.scheduler().WaitForFlag("a signal", self.must_end);
   }

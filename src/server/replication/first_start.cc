@@ -55,6 +55,20 @@ Result<std::string> FindMember(service::Service& service, net::Network& network,
 
 }  // namespace
 
+Result<bool> MustAwaitPeers(const NodeContext& context, const AppliedState& applied,
+                            const std::vector<std::string>& peers) {
+  const auto is_other = [&](const std::string& peer) { return peer != context.addresses.peer; };
+  if (context.service.settings.cluster != service::kClusterInit ||
+      applied.members.members.size() != 1 || std::none_of(peers.begin(), peers.end(), is_other))
+    return false;
+  const std::shared_ptr<Db> db = context.service.db.Current();
+  Iterator keys = db->NewIterator();
+  keys.SeekToFirst();
+  while (keys.Valid() && keys.key().starts_with(kStatePrefix)) keys.Next();
+  RETURN_IF_ERROR(keys.status());
+  return !keys.Valid();
+}
+
 Result<NodeIdentity> EstablishIdentity(service::Service& service, net::Network& network,
                                        const NodeOptions& options) {
   const std::string& directory = service.settings.dir;

@@ -1,6 +1,9 @@
 // Decides what a data directory becomes when a node first starts in it.
 #pragma once
 
+#include <string>
+#include <vector>
+
 #include "raft_store/member_directory.h"
 #include "replication/cluster_node.h"
 
@@ -13,5 +16,11 @@ namespace beachdb::cluster {
 // empty cluster. It therefore joins if any node of cluster-peers already belongs to a cluster.
 Result<NodeIdentity> EstablishIdentity(service::Service& service, net::Network& network,
                                        const NodeOptions& options);
+
+// Returns whether this node must wait for one of `peers` before it serves clients. That is so for
+// an empty cluster of one that `init` has started, because its peers may merely have been
+// unreachable.
+Result<bool> MustAwaitPeers(const NodeContext& context, const AppliedState& applied,
+                            const std::vector<std::string>& peers);
 
 }  // namespace beachdb::cluster

@@ -13,6 +13,8 @@ namespace beachdb::cluster {
 std::string NodeStatus::WhyUnavailable(const ClusterStatus& status) const {
   if (context_.shared.diverged) return "this node's data differs from that of the majority";
   if (status.role == Role::kRemoved) return "this node was removed from the cluster";
+  if (awaits_peers)
+    return "this node has started a new cluster, and waits for one of cluster-peers to join";
   const std::uint64_t patience =
       std::max(3 * kSecond, 10 * context_.service.settings.election_timeout);
   if (context_.Now() - led_at_ < patience) return "";

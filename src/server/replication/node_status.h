@@ -17,6 +17,9 @@ class NodeStatus {
   // Returns the leadership of the latest published status.
   Leadership leadership() const { return leadership_; }
 
+  // While this is true, the node refuses clients (see MustAwaitPeers).
+  bool awaits_peers = false;
+
   // `keeps_up` says whether the leader in `status` is alive, and this node can apply its entries.
   void Publish(ClusterStatus status, bool keeps_up);
 

@@ -10,6 +10,7 @@
 #include "base/crc32c.h"
 #include "base/try.h"
 #include "cluster/codec.h"
+#include "replication/first_start.h"
 #include "service/errors.h"
 
 namespace beachdb::cluster {
@@ -59,6 +60,7 @@ Status RaftLoop::Open(std::vector<std::unique_ptr<net::Listener>> listeners,
   ASSIGN_OR_RETURN(transport_,
                    Transport::Start(context_.network, std::move(listeners), Self(), security_,
                                     service.environment.Seed(), service.logger, *this));
+  ASSIGN_OR_RETURN(status_.awaits_peers, MustAwaitPeers(context_, applied, seeds_));
   peers_.emplace(context_, *transport_);
   context_.shared.loop_inbox.SetWake([this] { transport_->Wake(); });
   if (identity_.cluster != 0) RETURN_IF_ERROR(OpenGroup(applied));
@@ -366,6 +368,8 @@ void RaftLoop::PublishStatus() {
   if (parts_ != nullptr) {
     RaftGroup& group = *parts_->group;
     status.role = RoleOf(group, context_.id, not_member_at_);
+    if (group.members().members.size() > 1 || group.promoted_at() != 0)
+      status_.awaits_peers = false;
     status.term = group.state().term;
     status.leader = group.state().leader;
     status.commit_index = group.state().commit;
@@ -387,6 +391,12 @@ void RaftLoop::PublishStatus() {
     const bool is_stuck = shared.stalled || !shared.apply_error.Get().ok() ||
                           !group.log_space().ok() || parts_->snapshots.progress().active;
     keeps_up = status.leader != 0 && peers_->IsLive(status.leader) && !is_stuck;
+  }
+  if (status_.awaits_peers) {
+    status.problems.emplace_back(
+        "This node has started a new, empty cluster, and serves no clients until one of "
+        "cluster-peers joins. If those nodes already have a cluster, stop this node, empty its "
+        "directory, and start it with --cluster join.");
   }
   if (!join_refusal_.empty()) status.problems.push_back("The leader refuses: " + join_refusal_);
   for (const std::string& seed : seeds_) {
