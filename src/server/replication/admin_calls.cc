@@ -168,8 +168,9 @@ AdminCalls::Outcome AdminCalls::AdvanceCompare(Open& open) {
 Error AdminCalls::TimedOut(const Open& open) const {
   const AdminRequest& request = open.call.request;
   if (group_.state().leader == 0) {
-    return service::InvalidArgument(
-        "the cluster has no leader to carry out the request; run: beach cluster status");
+    return {Code::kIoError,
+            "UNKNOWN the cluster has no leader, and the request may still take effect when it has "
+            "one again; run: beach cluster status"};
   }
   if (request.what == AdminWhat::kAdd) {
     const std::string why = transport_.ErrorOf(request.target);
