@@ -202,8 +202,9 @@ Result<int> RunInvocation(const std::vector<std::string_view>& words) {
       settings.cluster != service::kClusterOff
           ? "; if the other nodes have a quorum, run: beach cluster rejoin " + settings.dir
           : "; restore a backup, or save what can be read: beach salvage " + settings.dir + " NEW";
-  daemon.logger().Log(LogLevel::kError,
-                      ran.ToString() + (ran.error().code() == Code::kCorruption ? remedy : ""));
+  const bool lacks_remedy = ran.error().code() == Code::kCorruption &&
+                            ran.error().message().find("beach cluster") == std::string::npos;
+  daemon.logger().Log(LogLevel::kError, ran.ToString() + (lacks_remedy ? remedy : ""));
   return ExitCodeFor(ran.error());
 }
 
