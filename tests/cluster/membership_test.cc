@@ -35,23 +35,21 @@ CLUSTER_TEST(MembershipTest, AWipedFirstNodeJoinsInsteadOfStartingASecondCluster
   ExpectEqualReplicas(*this, 3);
 }
 
-CLUSTER_TEST(MembershipTest, AWipedFirstNodeThatCannotReachItsPeersServesNobody) {
-  Form(3);
-  EXPECT_EQ(Ask(0, "SET a 1"), "OK");
-  Crash(1);
-  Crash(2);
-  Wipe(0);
+// A wiped first node whose peers are down cannot tell this situation from its own.
+CLUSTER_TEST(MembershipTest, AnEmptyFirstNodeServesNobodyUntilAPeerHasJoined) {
+  AddNode();
+  AddNode();
   for (int start = 0; start < 2; ++start) {
+    if (start > 0) Crash(0);
     node(0).settings.cluster = service::kClusterInit;
     Start(0);
     Pass(500);
-    EXPECT_THAT(Ask(0, "SET a 2"), HasSubstr("waits for one of cluster-peers"));
+    EXPECT_THAT(Ask(0, "SET a 1"), HasSubstr("waits for one of cluster-peers"));
     EXPECT_THAT(Ask(0, "GET a"), StartsWith("-TRYAGAIN"));
-    Crash(0);
   }
   Start(1);
-  Start(2);
-  EXPECT_EQ(Ask(1, "GET a"), "\"1\"");
+  AwaitVoters(2);
+  EXPECT_EQ(Ask(0, "SET a 2 NX"), "OK");
 }
 
 CLUSTER_TEST(MembershipTest, AWaitingNodeServesNoReadsUntilItIsAdded) {

@@ -104,7 +104,7 @@ SIM_TEST(ClientLinkTest, OnlyARefusalIsRetriedAndTheDelayDoublesUpToALimit) {
   for (const Code code : {Code::kInvalidArgument, Code::kCorruption, Code::kIoError, Code::kNoSpace,
                           Code::kConflict, Code::kNotSupported, Code::kShutDown, Code::kBusy}) {
     SCOPED_TRACE(CodeName(code));
-    peer.script = [&](const Request&, Reply& reply) {
+    peer.script = [code](const Request&, Reply& reply) {
       reply.Failure(Error(code, "no"));
       return kSend;
     };
