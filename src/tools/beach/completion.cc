@@ -68,10 +68,14 @@ std::string Joined(const std::vector<std::string>& words) {
 // option, the pattern matches any command name.
 template <typename Visit>
 void VisitValues(const CommandModel& program, Visit visit) {
+  std::vector<std::string> global;
   for (const Place& place : PlacesOf(program)) {
     for (const OptionModel& option : place.command->options) {
       if (option.value.empty()) continue;
       for (const std::string& name : option.names) {
+        // The pattern of a global option already matches a command's option of the same name.
+        if (std::find(global.begin(), global.end(), name) != global.end()) continue;
+        if (place.path.empty()) global.push_back(name);
         visit(place.path.empty() ? "*' " + name + "'" : "'" + place.path + " " + name + "'",
               option);
       }
