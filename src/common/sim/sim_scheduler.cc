@@ -122,7 +122,7 @@ void SimScheduler::Join(ThreadId thread) {
   WaitForFlag("the end of a thread", threads_[thread]->done);
 }
 
-void SimScheduler::WaitUntil(const char* what, Condition reached) {
+void SimScheduler::WaitUntil(const char* what, const Condition& reached) {
   if (reached()) return;
   Block(what, {.condition = &reached});
 }

@@ -69,7 +69,7 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   // Blocks the calling thread until the predicate `reached` returns true. Any simulated thread may
   // evaluate the predicate. The predicate must therefore be cheap, and must depend only on what
   // simulated threads do. `what` describes the wait in a deadlock report.
-  void WaitUntil(const char* what, Condition reached);
+  void WaitUntil(const char* what, const Condition& reached);
   // Blocks the calling thread until `flag` is true. This is much cheaper than a predicate.
   void WaitForFlag(const char* what, const bool& flag);
   // Works like CondVar::Wait, including occasional spurious wake-ups.

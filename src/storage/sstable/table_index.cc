@@ -68,6 +68,7 @@ void TableIndex::BuildLevels(const std::vector<std::uint64_t>& heads) {
   for (;;) {
     std::vector<Node> nodes((level.size() + kFanout - 1) / kFanout);
     std::vector<std::uint64_t> greatest;
+    greatest.reserve(nodes.size());
     for (std::size_t i = 0; i < nodes.size() * kFanout; ++i) {
       // Fill the unused positions of the last node with UINT64_MAX. A search counts only the values
       // that are less than its target, so this padding never affects the result.
