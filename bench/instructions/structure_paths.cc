@@ -88,6 +88,7 @@ constexpr std::uint64_t kTableKeys = 20'000;
 std::vector<test::TestEntry> TableEntries() {
   const fixed::KeySpace keys = Keys(kTableKeys);
   std::vector<test::TestEntry> entries;
+  entries.reserve(keys.count());
   for (std::uint64_t i = 0; i < keys.count(); ++i) {
     entries.push_back({std::string(keys.At(i).view()), PackTrailer(i + 1, Kind::kPut), kValue});
   }
@@ -243,6 +244,7 @@ Loop MergeStep(const Job& job) {
   }
   return Owning(state, [](MergeState& s) {
     std::vector<MergeSource> sources;
+    sources.reserve(s.sources.size());
     for (const auto& list : s.sources) sources.emplace_back(list);
     MergingIterator<MergeSource> merge(std::move(sources));
     merge.SeekToFirst();

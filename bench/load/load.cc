@@ -214,6 +214,7 @@ Result<LoadResult> LoadLibrary(const LoadPlan& plan, const std::string& director
   RETURN_IF_ERROR(GetUntil(db, plan, Random(0), Now() + kSecond));  // warms up the cache
   const std::uint64_t end = Now() + all.elapsed_nanos;
   std::vector<std::future<Result<LoadResult>>> threads;
+  threads.reserve(plan.connections);
   for (std::uint64_t i = 0; i < plan.connections; ++i) {
     threads.push_back(std::async(
         std::launch::async, [&, i] { return GetUntil(db, plan, Random(plan.seed + i), end); }));
