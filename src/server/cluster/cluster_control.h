@@ -24,7 +24,7 @@ struct Checksum {
   static void Fields(auto& self, auto& visit) { visit(self.index, self.hash, self.keys); }
 };
 
-// What each node tells all other members about itself, ten times per second.
+// The state of one node, which that node sends to all other members ten times per second.
 struct NodeReport {
   std::uint32_t protocol_version = kProtocolVersion;
   Addresses addresses;

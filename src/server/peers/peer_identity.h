@@ -1,4 +1,4 @@
-// Who the two ends of a peer connection are, and how they prove it.
+// Defines the identity of each end of a peer connection, and the credentials that prove it.
 #pragma once
 
 #include <cstdint>

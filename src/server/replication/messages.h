@@ -17,7 +17,7 @@
 
 namespace beachdb::cluster {
 
-// A message of the consensus core. The link tells who has sent it, and to whom.
+// A message of the consensus core. It omits the sender and the receiver, which the link identifies.
 struct RaftFrame {
   // The indexes of the entries follow from `header.index`.
   struct Item {

@@ -1,5 +1,5 @@
-// What a node knows about the other nodes from their links and reports: whether they are alive,
-// where they are, and what their clocks show. Only the Raft loop uses it.
+// Tracks whether the other nodes are alive, their addresses and their clocks, from their links and
+// reports. Only the Raft loop uses this class.
 #pragma once
 
 #include <cstdint>

@@ -147,7 +147,8 @@ struct NodeCallbacks {
   std::function<void(const LogEntry&)> on_applied;  // may be empty
 };
 
-// What all parts of a node need. Only `shared` changes once the node's threads have started.
+// Holds the dependencies that all parts of a node use. Its fields do not change once the node's
+// threads have started.
 struct NodeContext {
   std::uint64_t Now() const { return service.clock.MonotonicNanos(); }
 
