@@ -101,6 +101,13 @@ class PinnedValue {
   std::string_view view() const { return view_; }
 
  private:
+  friend class PinnedValues;
+  friend struct KeyLookup;
+
+  // The lowest bit of owner_ is set if KeyLookup::marked is true. A separate field would change the
+  // size of KeyLookup and break the ABI.
+  static constexpr std::uintptr_t kMarkBit = 1;
+
   std::string_view view_;
   void* owner_;
   Release release_;
@@ -120,6 +127,13 @@ struct KeyLookup {
   Status status = {};                     // an error if this key could not be read
   std::optional<PinnedValue> value = {};  // empty if the key does not exist
   std::uint64_t expires_at_ms = 0;        // expiry time in milliseconds; 0 if there is no TTL
+
+  // Returns true if the key exists and its value was written by WriteBatch::PutMarked. The mark is
+  // stored in `value`, so call this function before you move or reset that field.
+  bool marked() const {
+    return value.has_value() &&
+           (reinterpret_cast<std::uintptr_t>(value->owner_) & PinnedValue::kMarkBit) != 0;
+  }
 };
 
 // Selects how thoroughly Db::Verify checks the database.
@@ -294,6 +308,12 @@ class Db {
   Iterator NewIterator(const Values& options) const {
     return NewIterator(ScanOptions(options));
   }
+
+  // Works like NewIterator, but the iterator never waits for the disk (see
+  // LookupOptions::memory_only). If a move needs data that is not in memory, the iterator becomes
+  // invalid and its status() is kBusy. The keys that it returned until then are correct. A later
+  // seek starts afresh, and succeeds if the data that it needs is in memory by then.
+  Iterator NewMemoryOnlyIterator(const ScanOptions& options) const;
 
   // Returns a snapshot of the current state. Pass it in ReadOptions or ScanOptions to read that
   // state later. See snapshot.h.

@@ -153,8 +153,9 @@ enum class VersionKind : std::uint8_t {
   kDelete,
   kPutExpiring,  // a put with a TTL
   kDeleteRange,  // a range delete that covers the key
+  kPutMarked,    // a marked put (see WriteBatch::PutMarked), with or without a TTL
 };
-// Returns the name of `kind`: "put", "delete", "put_expiring" or "delete_range".
+// Returns the name of `kind`: "put", "delete", "put_expiring", "delete_range" or "put_marked".
 std::string VersionKindName(VersionKind kind);
 
 // One stored version of a key, returned by Db::History.
@@ -162,7 +163,7 @@ struct KeyVersion {
   std::uint64_t seqno = 0;
   VersionKind kind = VersionKind::kPut;
   std::uint64_t value_bytes = 0;
-  std::uint64_t expires_at = 0;  // for kPutExpiring, the expiry time in seconds, rounded up
+  std::uint64_t expires_at = 0;  // the expiry time in seconds, rounded up; 0 if there is no TTL
   int level = -1;                // the level of the table that holds the version; -1 for a memtable
   std::uint64_t table = 0;       // the table's file number; 0 if the version is in a memtable
 

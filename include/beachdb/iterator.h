@@ -57,6 +57,9 @@ class Iterator {
   // express in milliseconds.
   std::uint64_t expires_at_ms() const;
 
+  // Returns true if the current value was written by WriteBatch::PutMarked. REQUIRES: Valid().
+  bool marked() const;
+
   // Returns the error that made the iterator invalid, or ok if there was none. Reaching the end of
   // the range is not an error.
   Status status() const;

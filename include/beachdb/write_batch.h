@@ -69,6 +69,15 @@ class WriteBatch {
   // Works like PutExpiring, but takes the expiry time in milliseconds.
   Status PutExpiringMs(std::string_view key, std::string_view value, std::uint64_t expires_at_ms);
 
+  // Adds a marked put, which is a put with one more attribute. KeyLookup::marked and
+  // Iterator::marked report the mark, and all other reads return the value as usual. The next write
+  // to the key replaces both the value and the mark. beachd uses the mark to tell collections from
+  // strings.
+  //
+  // `expires_at_ms` and the size limit are the same as for PutExpiringMs. Once a marked put has
+  // been written, releases that do not know marked puts refuse to open the database.
+  Status PutMarked(std::string_view key, std::string_view value, std::uint64_t expires_at_ms);
+
   // Adds the precondition that `key` does not exist.
   Status RequireAbsent(std::string_view key);
 
@@ -98,15 +107,20 @@ class WriteBatch {
   friend class Engine;
   Status Require(std::string_view key, std::string_view guard);
   bool has_millisecond_ttl() const { return (notes_ & kMillisecondTtl) != 0; }
-  std::size_t guards_end() const { return notes_ & ~kMillisecondTtl; }
+  bool has_marked_put() const { return (notes_ & kMarkedPut) != 0; }
+  bool needs_features() const { return (notes_ & kFeatures) != 0; }
+  std::size_t guards_end() const { return notes_ & ~kFeatures; }
 
   static constexpr std::size_t kMillisecondTtl = ~(~std::size_t{0} >> 1);
+  static constexpr std::size_t kMarkedPut = kMillisecondTtl >> 1;
+  static constexpr std::size_t kFeatures = kMillisecondTtl | kMarkedPut;
 
   std::string rep_;
-  // Packs two values into one word, because adding a field would change the size of this class and
-  // break the ABI. The top bit (kMillisecondTtl) is set if the batch has a put with a TTL in
-  // milliseconds. The other bits hold the offset in rep_ at which the preconditions end.
-  // Preconditions are stored before all other operations.
+  // Packs three values into one word, because adding a field would change the size of this class
+  // and break the ABI. The top bit (kMillisecondTtl) is set if the batch has a put with a TTL in
+  // milliseconds, and the next bit (kMarkedPut) if it has a marked put. The other bits hold the
+  // offset in rep_ at which the preconditions end. Preconditions are stored before all other
+  // operations.
   std::size_t notes_;
 };
 
@@ -131,6 +145,10 @@ class BatchBuilder {
   BatchBuilder& PutExpiringMs(std::string_view key, std::string_view value,
                               std::uint64_t expires_at_ms) {
     return Add([&] { return batch_.PutExpiringMs(key, value, expires_at_ms); });
+  }
+  BatchBuilder& PutMarked(std::string_view key, std::string_view value,
+                          std::uint64_t expires_at_ms) {
+    return Add([&] { return batch_.PutMarked(key, value, expires_at_ms); });
   }
   BatchBuilder& RequireAbsent(std::string_view key) {
     return Add([&] { return batch_.RequireAbsent(key); });

@@ -22,6 +22,12 @@ Result<BatchStep> StepOf(const BatchOp& op) {
       return BatchStep{What::kDelete, op.key};
     case Kind::kDeleteRange:
       return BatchStep{What::kDeleteRange, op.key, op.value};
+    case Kind::kPutMarked:
+      // The server stores collections in marked puts, so a forged one could refer to the elements
+      // of another user's collection.
+      return Error(Code::kInvalidArgument,
+                   "a batch that is sent to a server must not contain a marked put: write "
+                   "collections with the commands of their type");
     case Kind::kGuard:
       break;
   }

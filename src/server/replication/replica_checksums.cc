@@ -32,6 +32,8 @@ void HashRecords(const NodeContext& context, std::uint64_t index, Iterator& at) 
     for (const std::uint64_t part :
          {checksum.hash, Hash64(at.key()), Hash64(at.value()), at.expires_at_ms()})
       PutFixed64(record, part);
+    // Add nothing for other records, so that older releases compute the same hash for them.
+    if (at.marked()) record.push_back('m');
     checksum.hash = Hash64(record);
   }
   if (const Status read = at.status(); !read.ok()) {

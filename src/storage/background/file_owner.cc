@@ -41,7 +41,11 @@ bool BeginsAsFileOf(const DatabaseId& database, std::string_view front, std::str
                              .identity = {database, 0}})
         .starts_with(written);
   };
-  return matches(0) || matches(kFeatureMillisecondTtl);
+  // The known feature bits are the lowest bits, so this loop tries every combination of them.
+  for (std::uint32_t features = 0; features <= kKnownIncompatible; ++features) {
+    if (matches(features)) return true;
+  }
+  return false;
 }
 
 std::string_view MagicOf(FileType type) {

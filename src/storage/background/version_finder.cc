@@ -28,9 +28,10 @@ Result<BlockRef> ReadBlockUncounted(const BlockLoader& blocks, std::uint32_t num
 }
 
 ValueShape ValueShape::Of(std::uint64_t trailer, std::string_view value) {
-  return {.seqno = TrailerSeqno(trailer),
-          .value_bytes = value.size(),
-          .expires_at = IsExpiring(TrailerKind(trailer)) ? EndSecond(trailer, value) : kNoExpiry};
+  return {
+      .seqno = TrailerSeqno(trailer),
+      .value_bytes = value.size(),
+      .expires_at = HasTtl(TrailerKind(trailer), value) ? EndSecond(trailer, value) : kNoExpiry};
 }
 
 VersionFinder::VersionFinder(ReadStateRef state, std::vector<Seqno> readable, int level,

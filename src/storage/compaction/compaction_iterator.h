@@ -142,7 +142,8 @@ class CompactionIterator {
         continue;
       }
       Kind kind = TrailerKind(trailer);
-      if (IsExpiring(kind) && EndSecond(trailer, source_.value()) <= now_) {
+      if (IsExpiring(kind) && HasTtl(kind, source_.value()) &&
+          EndSecond(trailer, source_.value()) <= now_) {
         ++counts_.expired;
         kind = Kind::kDelete;
       }
@@ -150,6 +151,7 @@ class CompactionIterator {
         case Kind::kPut:
         case Kind::kPutExpiring:
         case Kind::kPutExpiringMs:
+        case Kind::kPutMarked:
           show_ = tombstone_ != 0 ? Show::kTombstone : Show::kSource;
           return;
         case Kind::kDelete:

@@ -198,6 +198,11 @@ Iterator Db::NewIterator(const ScanOptions& options) const {
   return engine_->NewIterator(ToIteratorOptions(options));
 }
 
+Iterator Db::NewMemoryOnlyIterator(const ScanOptions& options) const {
+  if (!IsOpen(engine_)) return Iterator(nullptr);
+  return engine_->NewMemoryOnlyIterator(ToIteratorOptions(options));
+}
+
 Snapshot Db::GetSnapshot() const {
   if (!IsOpen(engine_)) return {nullptr, 0};
   return engine_->TakeSnapshot();
@@ -328,6 +333,7 @@ std::string_view Iterator::key() const { return impl_->key(); }
 std::string_view Iterator::value() const { return impl_->value(); }
 std::uint64_t Iterator::expires_at() const { return impl_->expires_at().SecondRoundedUp(); }
 std::uint64_t Iterator::expires_at_ms() const { return impl_->expires_at().Ms(); }
+bool Iterator::marked() const { return impl_->marked(); }
 Status Iterator::status() const {
   if (impl_ != nullptr) return impl_->status();
   return Error(Code::kShutDown,

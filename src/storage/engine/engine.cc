@@ -13,6 +13,7 @@
 #include "base/try.h"
 #include "engine/checkpoint.h"
 #include "engine/find_database.h"
+#include "format/file_header.h"
 #include "format/file_names.h"
 #include "read/db_iterator.h"
 #include "read/point_reader.h"
@@ -254,6 +255,11 @@ inline void Engine::Fill(Writer& writer, std::string_view batch, std::uint32_t c
   writer.applied_index = options.applied_index;
 }
 
+void Engine::ExpectFeaturesOf(const WriteBatch& batch) {
+  write_path_->ExpectFeatures((batch.has_millisecond_ttl() ? kFeatureMillisecondTtl : 0) |
+                              (batch.has_marked_put() ? kFeatureMarkedPut : 0));
+}
+
 Status Engine::Write(std::string_view batch, std::uint32_t count, const WriteOptions& options) {
   if (read_only_ != nullptr) [[unlikely]]
     return CheckWritable();
@@ -274,7 +280,7 @@ void Engine::WriteMany(std::span<BatchWrite> writes) {
                        ? CheckWritable()
                        : Error(Code::kInvalidArgument, "BatchWrite has no batch");
     if (!takes_part(write)) continue;
-    if (write.batch->has_millisecond_ttl()) write_path_->ExpectMillisecondTtl();
+    if (write.batch->needs_features()) ExpectFeaturesOf(*write.batch);
     Fill(writers[count++], write.batch->bytes(), write.batch->count(), write.options);
   }
   if (count == 0) return;
@@ -439,18 +445,22 @@ Result<Seqno> Engine::VersionOf(std::string_view key, Seqno snapshot) {
   return hit.found ? TrailerSeqno(hit.table.trailer) : Seqno{0};
 }
 
-std::unique_ptr<DbIterator> Engine::OpenIterator(const IteratorOptions& options) {
+std::unique_ptr<DbIterator> Engine::OpenIterator(const IteratorOptions& options, bool memory_only) {
   Seqno snapshot = 0;
   ReadStateRef state;
   {
     const EpochGuard guard;
     state = StateFor({.snapshot = options.snapshot}, &snapshot)->Take();
   }
-  return std::make_unique<DbIterator>(context_, std::move(state), snapshot, options);
+  return std::make_unique<DbIterator>(context_, std::move(state), snapshot, options, memory_only);
 }
 
 Iterator Engine::NewIterator(const IteratorOptions& options) {
   return Iterator(OpenIterator(options));
+}
+
+Iterator Engine::NewMemoryOnlyIterator(const IteratorOptions& options) {
+  return Iterator(OpenIterator(options, /*memory_only=*/true));
 }
 
 Snapshot Engine::TakeSnapshot() { return {this, context_.snapshots.Take()}; }

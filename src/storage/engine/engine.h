@@ -56,10 +56,11 @@ class Engine {
   static bool IsOpen(const Engine* engine) { return engine != nullptr && engine->IsHere(); }
   static Error WhyClosed(const Engine* engine);
 
-  // Commits an encoded batch of `count` operations. REQUIRES: the batch has no TTL in milliseconds.
+  // Commits an encoded batch of `count` operations.
+  // REQUIRES: the batch has no TTL in milliseconds and no marked put.
   Status Write(std::string_view batch, std::uint32_t count, const WriteOptions& options);
   Status Write(const WriteBatch& batch, const WriteOptions& options) {
-    if (batch.has_millisecond_ttl() && write_path_ != nullptr) write_path_->ExpectMillisecondTtl();
+    if (batch.needs_features() && write_path_ != nullptr) ExpectFeaturesOf(batch);
     return Write(batch.bytes(), batch.count(), options);
   }
   void WriteMany(std::span<BatchWrite> writes);
@@ -78,6 +79,7 @@ class Engine {
   std::uint64_t LookupBounded(std::span<KeyLookup> lookups, const LookupOptions& options,
                               std::uint64_t load_bytes_max, std::uint64_t now_ms);
   Iterator NewIterator(const IteratorOptions& options);
+  Iterator NewMemoryOnlyIterator(const IteratorOptions& options);
   // The next three methods are defined in explain.cc.
   Result<GetExplanation> Explain(std::string_view key, const ReadOptions& options);
   Result<ScanExplanation> ExplainScan(const IteratorOptions& options, ScanOrder order,
@@ -127,7 +129,10 @@ class Engine {
   // why).
   // REQUIRES: the caller holds an EpochGuard.
   ReadState* StateFor(const ReadOptions& options, Seqno* snapshot) const;
-  std::unique_ptr<DbIterator> OpenIterator(const IteratorOptions& options);
+  std::unique_ptr<DbIterator> OpenIterator(const IteratorOptions& options,
+                                           bool memory_only = false);
+  // Makes the next commit set the feature flags that `batch` needs.
+  void ExpectFeaturesOf(const WriteBatch& batch);
 
   // Results of a read-only open that AppliedIndex and Verify need later.
   struct Found {

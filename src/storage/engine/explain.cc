@@ -59,7 +59,8 @@ KeyVersion VersionOf(std::uint64_t trailer, std::string_view stored) {
                      .expires_at = 0};
   if (TrailerKind(trailer) == Kind::kPut) version.kind = VersionKind::kPut;
   if (IsExpiring(TrailerKind(trailer))) {
-    version.kind = VersionKind::kPutExpiring;
+    version.kind = TrailerKind(trailer) == Kind::kPutMarked ? VersionKind::kPutMarked
+                                                            : VersionKind::kPutExpiring;
     version.value_bytes -= kExpirySize;
     version.expires_at = EndSecond(trailer, stored);
   }

@@ -233,6 +233,8 @@ std::string VersionKindName(VersionKind kind) {
       return "put_expiring";
     case VersionKind::kDeleteRange:
       return "delete_range";
+    case VersionKind::kPutMarked:
+      return "put_marked";
   }
   return "unknown";
 }
@@ -240,7 +242,7 @@ std::string VersionKindName(VersionKind kind) {
 std::string KeyVersion::ToJson() const {
   JsonObject json;
   json.Add("seqno", seqno).Add("kind", VersionKindName(kind)).Add("value_bytes", value_bytes);
-  if (kind == VersionKind::kPutExpiring) json.Add("expires_at", expires_at);
+  if (kind == VersionKind::kPutExpiring || expires_at != 0) json.Add("expires_at", expires_at);
   json.Add("place", level < 0 ? "memory" : "table");
   if (level >= 0) json.Add("level", level).Add("file", TableName(table));
   return json.Text();

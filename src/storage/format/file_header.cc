@@ -24,10 +24,6 @@ constexpr std::size_t kCreatedAt = 48;
 constexpr std::size_t kSecondZeroAt = 56;
 constexpr std::size_t kChecksumAt = 60;
 
-// The feature bits that this build understands in the header's "incompatible features" field. A
-// file that has any other bit set in that field is rejected.
-constexpr std::uint32_t kKnownIncompatible = kFeatureMillisecondTtl;
-
 // Returns whether the text form of a UUID (8-4-4-4-12 hex digits) has a dash before the digits of
 // the byte at index `byte`.
 constexpr bool DashBefore(std::size_t byte) {

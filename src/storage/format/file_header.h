@@ -59,6 +59,11 @@ inline constexpr std::uint32_t kFormatVersion = 1;
 // expiry time is in milliseconds (Kind::kPutExpiringMs). In the header of a MANIFEST, the flag
 // means that any file of the database may contain such values.
 inline constexpr std::uint32_t kFeatureMillisecondTtl = 1;
+// This flag works like kFeatureMillisecondTtl, but announces marked puts (Kind::kPutMarked).
+inline constexpr std::uint32_t kFeatureMarkedPut = 2;
+// The feature bits that this build understands in the header's "incompatible features" field. A
+// file that has any other bit set in that field is rejected.
+inline constexpr std::uint32_t kKnownIncompatible = kFeatureMillisecondTtl | kFeatureMarkedPut;
 inline constexpr std::string_view kWalMagic = "BEACHWAL";
 inline constexpr std::string_view kManifestMagic = "BEACHMAN";
 inline constexpr std::string_view kTableMagic = "BEACHSST";

@@ -34,6 +34,7 @@ const char* ValueFault(Kind kind, std::string_view key, std::string_view value) 
                  : "the end of the range must be a valid key greater than its begin";
     case Kind::kPutExpiring:
     case Kind::kPutExpiringMs:
+    case Kind::kPutMarked:
       return value.size() >= kExpirySize ? nullptr
                                          : "the value is too short to hold its expiry time";
     case Kind::kGuard:

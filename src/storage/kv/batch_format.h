@@ -17,6 +17,7 @@
 //   kDeleteRange    start of the range  exclusive end of the range; greater than the start
 //   kPutExpiring    key to write        expiry time in seconds, then the value (see expiry.h)
 //   kPutExpiringMs  key to write        expiry time in milliseconds, then the value
+//   kPutMarked      key to write        expiry time in milliseconds or 0, then the value
 //   kGuard          key to check        an encoded Guard; guards precede all other operations
 //
 // If a batch commits with the first sequence number s, its i-th operation gets the number s + i.

@@ -2,10 +2,11 @@
 //
 //   offset  size  field
 //        0     8  expiry time         on the database's clock, little-endian; in seconds for
-//                                     kPutExpiring and in milliseconds for kPutExpiringMs
+//                                     kPutExpiring and in milliseconds for the other kinds
 //        8     n  value
 //
 // From its expiry time on, the entry acts as a tombstone for every reader, including snapshots.
+// A marked put (kPutMarked) always has this encoding, and its expiry time is 0 if it has no TTL.
 #pragma once
 
 #include <cstddef>
@@ -42,9 +43,13 @@ struct Moment {
 };
 
 // Returns the expiry time at the start of the encoded value `stored`. The time is in seconds for
-// kPutExpiring and in milliseconds for kPutExpiringMs. All functions in this file require `stored`
+// kPutExpiring and in milliseconds for the other kinds. All functions in this file require `stored`
 // to have at least kExpirySize bytes.
 inline std::uint64_t ExpiresAt(std::string_view stored) { return LoadFixed64(stored.data()); }
+// Returns true if an entry has a TTL. `kind` may be any kind, and `stored` is the entry's value.
+inline bool HasTtl(Kind kind, std::string_view stored) {
+  return IsExpiring(kind) && (kind != Kind::kPutMarked || ExpiresAt(stored) != 0);
+}
 // Returns the expiry time of a stored value as a Moment. REQUIRES: IsExpiring(kind).
 inline Moment EndOf(Kind kind, std::string_view stored) {
   return kind == Kind::kPutExpiring ? Moment{ExpiresAt(stored)} : Moment::OfMs(ExpiresAt(stored));

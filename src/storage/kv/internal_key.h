@@ -28,16 +28,20 @@ enum class Kind : std::uint8_t {
   kGuard = 4,  // a precondition on a key (see Guard in batch_format.h); occurs only in batches
   kPutExpiring = 5,    // a put whose value starts with its expiry time in seconds (expiry.h)
   kPutExpiringMs = 6,  // a put whose value starts with its expiry time in milliseconds
+  kPutMarked = 7,      // like kPutExpiringMs, but readers see a mark, and the time 0 means no TTL
 };
-inline constexpr Kind kLastKind = Kind::kPutExpiringMs;
+inline constexpr Kind kLastKind = Kind::kPutMarked;
+// Returns true if the value of an entry of this kind starts with an expiry time. A marked put has
+// that field even if it has no TTL (see HasTtl in expiry.h).
 inline constexpr bool IsExpiring(Kind kind) {
   return kind >= Kind::kPutExpiring && kind <= kLastKind;
 }
 // Returns the name that the dump tools print for `kind`, such as "put" or "delete_range". Returns
 // "unknown" for an invalid kind.
 inline constexpr std::string_view KindName(Kind kind) {
-  constexpr std::string_view kNames[] = {
-      "unknown", "delete", "put", "delete_range", "guard", "put_expiring", "put_expiring_ms"};
+  constexpr std::string_view kNames[] = {"unknown",         "delete",    "put",
+                                         "delete_range",    "guard",     "put_expiring",
+                                         "put_expiring_ms", "put_marked"};
   const auto i = static_cast<std::uint8_t>(kind);
   return kNames[i <= static_cast<std::uint8_t>(kLastKind) ? i : 0];
 }

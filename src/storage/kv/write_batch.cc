@@ -17,7 +17,9 @@ namespace beachdb {
 namespace {
 
 Status AppendExpiring(std::string& batch, const BatchOp& op, std::uint64_t end) {
-  if (end == 0) return AppendBatchOp(batch, {Kind::kPut, op.key, op.value});
+  if (end == 0 && op.kind != Kind::kPutMarked) {
+    return AppendBatchOp(batch, {Kind::kPut, op.key, op.value});
+  }
   if (op.value.size() > kMaxValueSize - kExpirySize) {
     return Error(Code::kInvalidArgument,
                  fmt::format("value with expiry: expected at most {} bytes, found {}",
@@ -38,6 +40,7 @@ Result<WriteBatch> WriteBatch::FromBytes(std::string bytes) {
   BatchReader reader(batch.rep_);
   for (BatchOp op; reader.Next(op);) {
     if (op.kind == Kind::kPutExpiringMs) batch.notes_ |= kMillisecondTtl;
+    if (op.kind == Kind::kPutMarked) batch.notes_ |= kMarkedPut;
   }
   return batch;
 }
@@ -63,6 +66,13 @@ Status WriteBatch::PutExpiringMs(std::string_view key, std::string_view value,
                                  std::uint64_t expires_at_ms) {
   RETURN_IF_ERROR(AppendExpiring(rep_, {Kind::kPutExpiringMs, key, value}, expires_at_ms));
   if (expires_at_ms != 0) notes_ |= kMillisecondTtl;
+  return OkStatus();
+}
+
+Status WriteBatch::PutMarked(std::string_view key, std::string_view value,
+                             std::uint64_t expires_at_ms) {
+  RETURN_IF_ERROR(AppendExpiring(rep_, {Kind::kPutMarked, key, value}, expires_at_ms));
+  notes_ |= kMarkedPut;
   return OkStatus();
 }
 
@@ -103,7 +113,7 @@ Status WriteBatch::Append(const WriteBatch& other) {
     rep_.insert(guards_end(), std::string(other.rep_, kBatchHeaderSize, guards));
     notes_ += guards;
   }
-  notes_ |= other.notes_ & kMillisecondTtl;
+  notes_ |= other.notes_ & kFeatures;
   StoreFixed32(rep_.data(), static_cast<std::uint32_t>(operations));
   return OkStatus();
 }

@@ -236,10 +236,11 @@ Status Manifest::Apply(VersionEdit edit) {
 
 Status Manifest::AddFeature(std::uint32_t feature) {
   RETURN_IF_ERROR(broken_);
-  if ((state_.features & feature) != 0) return OkStatus();
-  state_.features |= feature;
+  const std::uint32_t added = feature & ~state_.features;
+  if (added == 0) return OkStatus();
+  state_.features |= added;
   const Status rotated = Rotate();
-  if (!rotated.ok()) state_.features &= ~feature;
+  if (!rotated.ok()) state_.features &= ~added;
   return broken_.ok() ? rotated : broken_;
 }
 

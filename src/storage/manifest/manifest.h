@@ -100,8 +100,8 @@ class Manifest {
   // fills in edit.next_file_number, so the caller need not set it.
   Status Apply(VersionEdit edit);
 
-  // Sets an incompatible feature bit, by switching to a new MANIFEST whose header has that bit.
-  // Does nothing if the bit is already set. If the call returns kShutDown, the manifest accepts no
+  // Sets incompatible feature bits, by switching to a new MANIFEST whose header has those bits.
+  // Does nothing if they are already set. If the call returns kShutDown, the manifest accepts no
   // more changes. After any other error, nothing has changed.
   Status AddFeature(std::uint32_t feature);
 

@@ -6,6 +6,7 @@
 
 #include "base/epoch.h"
 #include "base/hash.h"
+#include "kv/expiry.h"
 
 namespace beachdb {
 namespace {
@@ -69,7 +70,8 @@ void MemTable::ApplyRare(const BatchOp& op, Seqno seqno) {
   switch (op.kind) {
     case Kind::kPutExpiring:
     case Kind::kPutExpiringMs:
-      has_expiring_.store(true, std::memory_order_relaxed);
+    case Kind::kPutMarked:
+      if (HasTtl(op.kind, op.value)) has_expiring_.store(true, std::memory_order_relaxed);
       [[fallthrough]];
     case Kind::kDelete:
     case Kind::kPut:

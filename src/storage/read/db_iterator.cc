@@ -54,10 +54,15 @@ std::string UpperBound(const IteratorOptions& options) {
   return end;
 }
 
+ScanKind ScanKindOf(const IteratorOptions& options, bool memory_only) {
+  if (memory_only) return options.fill_cache ? ScanKind::kReadInMemory : ScanKind::kNoFillInMemory;
+  return options.fill_cache ? ScanKind::kRead : ScanKind::kNoFill;
+}
+
 }  // namespace
 
 DbIterator::DbIterator(EngineContext& context, ReadStateRef state, Seqno snapshot,
-                       const IteratorOptions& options)
+                       const IteratorOptions& options, bool memory_only)
     : context_(context),
       state_(std::move(state)),
       snapshot_(snapshot),
@@ -65,7 +70,8 @@ DbIterator::DbIterator(EngineContext& context, ReadStateRef state, Seqno snapsho
       upper_(UpperBound(options)),
       nothing_(!upper_.empty() && lower_ >= upper_),
       deleted_(DeletedRanges::Open(*state_, snapshot_, DeletedRanges::Of::kEverything)),
-      merge_(OpenRuns(options.fill_cache ? ScanKind::kRead : ScanKind::kNoFill)) {
+      merge_(OpenRuns(ScanKindOf(options, memory_only))) {
+  if (memory_only && deleted_ != nullptr) deleted_->StayInMemory();
   if (context_.expiry.in_use()) now_ = context_.expiry.Now();
   context_.counters.iterators.Add(1);
 }
@@ -111,7 +117,7 @@ std::vector<RunIterator> DbIterator::OpenRuns(ScanKind kind) {
   // Level 0 tables overlap each other, so each one is a separate input to the merge.
   for (std::size_t i = 0; i < top.tables().size(); ++i) {
     if (outside(top.tables()[i])) continue;
-    runs.emplace_back(LevelRun(top, i, i + 1), kind);
+    runs.emplace_back(LevelRun(top, i, i + 1, IsMemoryOnly(kind)), kind);
     ++level0_runs_;
   }
   for (std::size_t level = 1; level < state_->levels.size(); ++level) {
@@ -120,7 +126,7 @@ std::vector<RunIterator> DbIterator::OpenRuns(ScanKind kind) {
     const std::size_t begin = lower_.empty() ? 0 : view.FirstReaching(lower_, 0, count);
     std::size_t end = upper_.empty() ? count : view.FirstReaching(upper_, begin, count);
     if (end < count && !outside(view.tables()[end])) ++end;
-    if (begin < end) runs.emplace_back(LevelRun(view, begin, end), kind);
+    if (begin < end) runs.emplace_back(LevelRun(view, begin, end, IsMemoryOnly(kind)), kind);
   }
   return runs;
 }
@@ -133,8 +139,10 @@ bool DbIterator::BeginSeek() {
 
 bool DbIterator::Shows(std::uint64_t trailer, std::string_view stored, std::string_view* value) {
   if (!IsExpiring(TrailerKind(trailer))) return false;
-  if (!now_) now_ = context_.expiry.Now();
-  if (!EndOf(TrailerKind(trailer), stored).IsAfter(*now_)) return false;
+  if (HasTtl(TrailerKind(trailer), stored)) {
+    if (!now_) now_ = context_.expiry.Now();
+    if (!EndOf(TrailerKind(trailer), stored).IsAfter(*now_)) return false;
+  }
   *value = ValueBehindExpiry(stored);
   return true;
 }
@@ -143,6 +151,11 @@ Moment DbIterator::expires_at() const {
   if (direction_ == Direction::kReverse) return ends_;
   const Kind kind = TrailerKind(merge_.trailer());
   return IsExpiring(kind) ? EndOf(kind, merge_.value()) : Moment();
+}
+
+bool DbIterator::marked() const {
+  if (direction_ == Direction::kReverse) return marked_;
+  return TrailerKind(merge_.trailer()) == Kind::kPutMarked;
 }
 
 bool DbIterator::IsBlind() {
@@ -381,6 +394,7 @@ bool DbIterator::NoteVersion() {
     return false;
   }
   ends_ = {};
+  marked_ = false;
   if (merge_.current().PrevKeepsValue()) [[likely]] {
     value_ = merge_.value();
   } else {
@@ -395,6 +409,7 @@ bool DbIterator::NoteRareVersion(std::uint64_t trailer) {
   fate_ = Fate::kExpired;
   const bool ends = IsExpiring(TrailerKind(trailer));
   ends_ = ends ? EndOf(TrailerKind(trailer), merge_.value()) : Moment();
+  marked_ = TrailerKind(trailer) == Kind::kPutMarked;
   std::string_view value = merge_.value();
   if (TrailerKind(trailer) != Kind::kPut && !Shows(trailer, value, &value)) return false;
   CopyValue(value);

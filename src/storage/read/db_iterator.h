@@ -49,8 +49,9 @@ namespace beachdb {
 
 class DbIterator {
  public:
+  // If `memory_only` is true, the iterator fails with kBusy instead of waiting for the device.
   DbIterator(EngineContext& context, ReadStateRef state, Seqno snapshot,
-             const IteratorOptions& options);
+             const IteratorOptions& options, bool memory_only);
   ~DbIterator();
   DbIterator(const DbIterator&) = delete;
   DbIterator& operator=(const DbIterator&) = delete;
@@ -75,6 +76,7 @@ class DbIterator {
   std::string_view key() const { return key_; }
   std::string_view value() const { return value_; }
   Moment expires_at() const;
+  bool marked() const;
   Status status() const { return status_; }
 
   // Returns statistics on the work that the iterator has done so far. The caller must fill in the
@@ -105,9 +107,9 @@ class DbIterator {
   std::vector<RunIterator> OpenRuns(ScanKind kind);
   // Resets the iterator before a seek. Returns false if the bounds contain no keys.
   bool BeginSeek();
-  // Returns true if the entry with this trailer (seqno and kind) is a put whose TTL has not expired
-  // yet. In that case, `*value` is set to the user's value, which is `stored` with the expiry time
-  // removed. Do not call this function for a put without a TTL.
+  // Returns true if the entry with this trailer (seqno and kind) is a put that has not expired. In
+  // that case, `*value` is set to the user's value, which is `stored` with the expiry time removed.
+  // Do not call this function for a plain put (Kind::kPut).
   bool Shows(std::uint64_t trailer, std::string_view stored, std::string_view* value);
   bool IsRangeDeleted(std::string_view key, std::uint64_t trailer) {
     return deleted_ != nullptr && deleted_->At(key) > TrailerSeqno(trailer);
@@ -191,6 +193,7 @@ class DbIterator {
   // would invalidate the original.
   std::string value_copy_;
   Moment ends_;  // In a reverse scan, the expiry time of the current value, or 0 if it has no TTL.
+  bool marked_ = false;  // In a reverse scan, true if the current value is that of a marked put.
   Status status_;
 };
 

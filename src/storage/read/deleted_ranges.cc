@@ -75,7 +75,7 @@ Status DeletedRanges::Ask(Run& run, std::string_view key) const {
     }
     return OkStatus();
   }
-  ASSIGN_OR_RETURN(run.table, (*table)->Open());
+  ASSIGN_OR_RETURN(run.table, memory_only_ ? (*table)->TakeIfOpen() : (*table)->Open());
   run.here = run.table->ranges().Around(key, snapshot_);
   // Narrow the cached key interval (run.here) so that it excludes the key ranges of the
   // neighbouring tables. The interval was computed from this table's range tombstones only, and the

@@ -38,6 +38,9 @@ class DeletedRanges {
   // With Of::kTables, the memtables are ignored.
   static std::unique_ptr<DeletedRanges> Open(const ReadState& state, Seqno snapshot, Of what);
 
+  // Makes At fail with kBusy instead of opening a table.
+  void StayInMemory() { memory_only_ = true; }
+
   // Returns the sequence number of the newest range tombstone that covers `key`, or 0 if there is
   // none. If a table cannot be read, the function sets status() and returns a sequence number that
   // makes every entry look deleted. The next call tries to read the table again.
@@ -74,6 +77,7 @@ class DeletedRanges {
   Status Ask(Run& run, std::string_view key) const;
 
   const Seqno snapshot_;
+  bool memory_only_ = false;
   std::vector<Memory> memory_;
   std::vector<Run> runs_;
   RangeStretch here_ = kNowhere;

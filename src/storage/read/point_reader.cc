@@ -41,10 +41,11 @@ struct PinnedAnswers {
   }
   void Found(std::size_t i, PointHit& hit) {
     if (!lookups[i].status.ok()) return;
+    lookups[i].value = Pin(hit, state, pins);
     if (const Kind kind = TrailerKind(hit.table.trailer); IsExpiring(kind)) {
       lookups[i].expires_at_ms = EndOf(kind, {hit.value.data() - kExpirySize, kExpirySize}).Ms();
+      if (kind == Kind::kPutMarked) PinnedValues::Mark(*lookups[i].value);
     }
-    lookups[i].value = Pin(hit, state, pins);
     ++found;
   }
   Status Failed(std::size_t i, Status why) const {
@@ -82,13 +83,15 @@ void PointReader::FindCandidates(std::string_view key, Candidates& candidates) c
 }
 
 void PointReader::DecideByClock(std::string_view stored, PointHit* hit) {
+  hit->value = ValueBehindExpiry(stored);
+  hit->found = !HasTtl(TrailerKind(hit->table.trailer), stored);
+  if (hit->found) return;
   if (!now_ && context_.expiry.is_callers()) {
     if (hit->table.block != nullptr && !hit->table.pin) hit->table.pin = BlockRef(hit->table.block);
     now_ = Unguarded([this] { return context_.expiry.Now(); });
   }
   if (!now_) now_ = context_.expiry.Now();
   hit->found = EndOf(TrailerKind(hit->table.trailer), stored).IsAfter(*now_);
-  hit->value = ValueBehindExpiry(stored);
 }
 
 void PointReader::DecideByRange(Seqno seqno, PointHit* hit) {

@@ -23,6 +23,12 @@ constexpr std::size_t kLargestGap = 64u << 10;
 
 }  // namespace
 
+const Error& ScanNotInMemory() {
+  static const Error kError(Code::kBusy,
+                            "the range is not in memory: scan it with Db::NewIterator instead");
+  return kError;
+}
+
 BlockScanner::~BlockScanner() {
   const std::size_t held = piece_.size() + raw_.size();
   if (held > 0) blocks_->cache().Charge(-static_cast<std::int64_t>(held));
@@ -55,6 +61,7 @@ Result<DataBlock> BlockScanner::Fetch(std::uint32_t i, ScanStep step) {
   }
   ++cost_.blocks_read;
   block_ = BlockRef();
+  if (IsMemoryOnly(kind_)) return FetchFromPageCache(i);
   if (kind_ == ScanKind::kCompact || run_ > kRunBeforePieces) return FetchFromPiece(i, step);
   return FetchAlone(i);
 }
@@ -68,11 +75,19 @@ bool BlockScanner::FindCached(std::uint32_t i) {
 }
 
 DataBlock BlockScanner::Hold(std::uint32_t i, BlockRef block) {
-  if (kind_ == ScanKind::kRead) {
+  if (kind_ == ScanKind::kRead || kind_ == ScanKind::kReadInMemory) {
     block = blocks_->Offer(i, std::move(block), CachePriority::kScan);
   }
   block_ = std::move(block);
   return DataBlock(block_.block()->data());
+}
+
+Result<DataBlock> BlockScanner::FetchFromPageCache(std::uint32_t i) {
+  BlockRef block = blocks_->ReadWithoutWaiting(i);
+  if (!block) return ScanNotInMemory();
+  ++cost_.reads;
+  cost_.bytes_read += blocks_->handle(i).size;
+  return Hold(i, std::move(block));
 }
 
 Result<DataBlock> BlockScanner::FetchAlone(std::uint32_t i) {

@@ -31,7 +31,14 @@ enum class ScanKind : std::uint8_t {
   kRead,     // a user's iterator; fills the cache with CachePriority::kScan
   kNoFill,   // a user's iterator with ReadOptions::fill_cache off
   kCompact,  // a background job; makes large reads and never fills the cache
+  // These two kinds work like kRead and kNoFill, but never wait for the device and never read
+  // ahead. A block that is in neither the block cache nor the page cache gives the error kBusy.
+  kReadInMemory,
+  kNoFillInMemory,
 };
+inline bool IsMemoryOnly(ScanKind kind) { return kind >= ScanKind::kReadInMemory; }
+// Returns the kBusy error of a memory-only scan that would have to wait for the device.
+const Error& ScanNotInMemory();
 
 // The kind of iterator movement for which BlockScanner::Fetch is called.
 enum class ScanStep : std::uint8_t { kSeek, kForward, kBackward };
@@ -86,6 +93,7 @@ class BlockScanner {
 
  private:
   bool FindCached(std::uint32_t i);
+  Result<DataBlock> FetchFromPageCache(std::uint32_t i);
   Result<DataBlock> FetchAlone(std::uint32_t i);
   Result<DataBlock> FetchFromPiece(std::uint32_t i, ScanStep step);
   std::uint32_t EndOfPiece(std::uint32_t i, ScanStep step, std::size_t wanted) const;

@@ -225,7 +225,7 @@ Result<Endings> Table::FindEndings() {
       const DataBlock data(block.block()->data());
       for (std::uint32_t j = 0; j < data.size(); ++j) {
         const DataBlock::Entry entry = data.At(j);
-        if (IsExpiring(TrailerKind(entry.trailer)))
+        if (HasTtl(TrailerKind(entry.trailer), entry.value))
           ends.push_back(EndSecond(entry.trailer, entry.value));
       }
     }

@@ -152,9 +152,10 @@ void TableBuilder::Count(const EntryView& entry, bool is_new_key) {
   }
   properties_.entries += 1;
   properties_.tombstones += TrailerKind(entry.trailer) == Kind::kDelete ? 1 : 0;
-  if (IsExpiring(TrailerKind(entry.trailer))) [[unlikely]] {
-    ends_.push_back(EndSecond(entry.trailer, entry.value));
-    if (TrailerKind(entry.trailer) == Kind::kPutExpiringMs) has_millisecond_ttl_ = true;
+  if (const Kind kind = TrailerKind(entry.trailer); IsExpiring(kind)) [[unlikely]] {
+    if (HasTtl(kind, entry.value)) ends_.push_back(EndSecond(entry.trailer, entry.value));
+    if (kind == Kind::kPutExpiringMs) features_ |= kFeatureMillisecondTtl;
+    if (kind == Kind::kPutMarked) features_ |= kFeatureMarkedPut;
   }
   properties_.raw_key_bytes += entry.user_key.size();
   properties_.raw_value_bytes += entry.value.size();
@@ -246,7 +247,7 @@ Result<TableSummary> TableBuilder::Finish(std::span<const RangeTombstone> ranges
   properties_.endings = EndingsOf(ends_);
   CountRanges(ranges, reach);
   RETURN_IF_ERROR(WriteTail(ranges));
-  if (has_millisecond_ttl_) RETURN_IF_ERROR(writer_.AddFeature(kFeatureMillisecondTtl));
+  if (features_ != 0) RETURN_IF_ERROR(writer_.AddFeature(features_));
   TableSummary summary;
   summary.properties = std::move(properties_);
   summary.file_size = writer_.offset();

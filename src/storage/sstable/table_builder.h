@@ -127,7 +127,7 @@ class TableBuilder {
   // of other entries. If this balance is positive when the block is finished, the builder keeps a
   // copy of the block for the block cache.
   int warm_balance_ = 0;
-  bool has_millisecond_ttl_ = false;
+  std::uint32_t features_ = 0;  // the incompatible feature bits that the entries need
   Status status_;
 };
 

@@ -31,7 +31,7 @@ class TableFileWriter {
   Status Commit(std::size_t size);
   Status Append(std::string_view bytes);
 
-  // Sets an incompatible feature bit in the file header.
+  // Sets incompatible feature bits in the file header.
   // REQUIRES: the caller has already appended a table file header.
   Status AddFeature(std::uint32_t feature);
 

@@ -112,7 +112,7 @@ class TableVerifier {
     if (result_.entries == 0 || key != key_) ++sums_.distinct_keys;
     ++result_.entries;
     sums_.tombstones += TrailerKind(entry.trailer) == Kind::kDelete ? 1 : 0;
-    if (IsExpiring(TrailerKind(entry.trailer)))
+    if (HasTtl(TrailerKind(entry.trailer), entry.value))
       ends_.push_back(EndSecond(entry.trailer, entry.value));
     sums_.raw_key_bytes += key.size();
     sums_.raw_value_bytes += entry.value.size();

@@ -6,6 +6,7 @@
 #include "base/epoch.h"
 #include "base/try.h"
 #include "format/file_names.h"
+#include "sstable/block_scanner.h"
 #include "tree/open_tables.h"
 
 namespace beachdb {
@@ -50,6 +51,14 @@ Result<std::shared_ptr<Table>> TableSlot::Open() {
     cache_.CloseIdleWhile([&](std::size_t) { return cache_.memory_usage() > goal; });
   }
   return opened;
+}
+
+Result<std::shared_ptr<Table>> TableSlot::TakeIfOpen() {
+  const EpochGuard guard;
+  const SharedTable* shared =
+      Pinned() != nullptr ? shared_.load(std::memory_order_acquire) : nullptr;
+  if (shared == nullptr) return ScanNotInMemory();
+  return shared->Take();
 }
 
 void TableSlot::Fetch() {

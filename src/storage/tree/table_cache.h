@@ -58,6 +58,8 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
   // Returns the table, and opens its file if necessary. If the table is already open, this function
   // takes no lock.
   Result<std::shared_ptr<Table>> Open();
+  // Returns the table if it is already open, and kBusy otherwise. This function never blocks.
+  Result<std::shared_ptr<Table>> TakeIfOpen();
 
   // Opens the table and schedules its prefetch into the page cache (tree/table_fetcher.h). Only the
   // first call has an effect.

@@ -258,6 +258,7 @@ void LogDumper::AddOperation(DumpLine& line, const BatchOp& op) {
       return;
     case Kind::kPutExpiring:
     case Kind::kPutExpiringMs:
+    case Kind::kPutMarked:
       line.Number(ExpiryName(op.kind), ExpiresAt(op.value))
           .Bytes("value", ValueBehindExpiry(op.value));
       return;

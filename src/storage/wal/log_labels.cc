@@ -43,6 +43,7 @@ std::string_view ValueName(Kind kind) {
       return "condition";
     case Kind::kPutExpiring:
     case Kind::kPutExpiringMs:
+    case Kind::kPutMarked:
       return "expiry and value";
     default:
       return "value";

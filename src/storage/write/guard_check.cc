@@ -27,6 +27,7 @@ void GuardCheck::Include(std::string_view batch) {
       case Kind::kPut:
       case Kind::kPutExpiring:
       case Kind::kPutExpiringMs:
+      case Kind::kPutMarked:
         newest_.insert_or_assign(op.key, Written{op, operations_});
         break;
       case Kind::kDeleteRange:
@@ -59,8 +60,9 @@ bool GuardCheck::FindIncluded(std::string_view key, State* state) const {
   if (newest == nullptr) return false;
   state->seqno = last_seqno_ + 1 + newest->order;
   const BatchOp& op = newest->op;
-  state->exists = op.kind == Kind::kPut ||
-                  (IsExpiring(op.kind) && EndOf(op.kind, op.value).IsAfter(context_.expiry.Now()));
+  state->exists = HasTtl(op.kind, op.value)
+                      ? EndOf(op.kind, op.value).IsAfter(context_.expiry.Now())
+                      : op.kind == Kind::kPut || op.kind == Kind::kPutMarked;
   state->value = IsExpiring(op.kind) ? ValueBehindExpiry(op.value) : op.value;
   return true;
 }

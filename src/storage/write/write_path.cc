@@ -96,7 +96,7 @@ WritePath::WritePath(EngineContext& context, Executor& executor, LsmTree& tree,
   context_.snapshots.Publish(last_seqno_);
   context_.reserve.Open();
   const std::uint32_t features = tree_.manifest_state().features;
-  has_millisecond_ttl_.store((features & kFeatureMillisecondTtl) != 0, std::memory_order_relaxed);
+  features_.store(features, std::memory_order_relaxed);
   if (logs_ != nullptr) logs_->SetFeatures(features);
   if (logs_ == nullptr) {
     context_.expiry.HoldBack([&context, &tree](std::uint64_t now) {

@@ -74,12 +74,12 @@ class WritePath {
   // REQUIRES: `writers` is not empty.
   void WriteMany(std::span<Writer> writers);
 
-  // Must be called before writing a batch that has a TTL in milliseconds. Older releases cannot
-  // read such TTLs. This call therefore makes the next commit set a feature flag in the manifest
-  // and the WAL, unless the flag is already set.
-  void ExpectMillisecondTtl() {
-    if (has_millisecond_ttl_.load(std::memory_order_acquire)) return;
-    pending_.fetch_or(kPendingFeature, std::memory_order_relaxed);
+  // Must be called before writing a batch that older releases cannot read, such as a batch with a
+  // TTL in milliseconds. The next commit then sets the flags `features` (format/file_header.h) in
+  // the manifest and the WAL, unless they are already set.
+  void ExpectFeatures(std::uint32_t features) {
+    if ((features & ~features_.load(std::memory_order_acquire)) == 0) return;
+    pending_.fetch_or(features << kPendingFeaturesShift, std::memory_order_relaxed);
   }
 
   // Seals the active memtable unless it is empty, and waits until all sealed memtables are flushed.
@@ -153,7 +153,7 @@ class WritePath {
   // Runs the one-time setup steps that must finish before this group is committed, such as making
   // the recovered manifest durable. The bits of pending_ say which steps are still outstanding.
   Status RunPendingSteps(const Group& group, RoomFor whom, Background::RetryPolicy retry);
-  Status AddMillisecondTtlFeature();
+  Status AddFeatures(std::uint32_t features);
   // Both functions return a new WAL file with a capacity of at least `least` bytes. They differ in
   // how they treat the disk space that is reserved for emergencies. ReservedLog is for ordinary
   // writes, and first grows the reserve to the size of the new file. LogForDeletions is for
@@ -237,11 +237,11 @@ class WritePath {
   // before a later commit. The bits share one word, so that a write can check all of them with a
   // single load.
   static constexpr std::uint32_t kPendingOpening = 1;  // SettleManifest and AwaitRecovered
-  static constexpr std::uint32_t kPendingFeature = 2;  // AddMillisecondTtlFeature
+  // The higher bits hold the feature flags for AddFeatures, shifted left by this amount.
+  static constexpr unsigned kPendingFeaturesShift = 1;
   std::atomic<std::uint32_t> pending_{kPendingOpening};
-  // True once the manifest and the active WAL file have the feature flag that allows TTLs in
-  // milliseconds.
-  std::atomic<bool> has_millisecond_ttl_{false};
+  // The feature flags that both the manifest and the active WAL file have.
+  std::atomic<std::uint32_t> features_{0};
 
   SharedAtomic<int> ingests_{0};  // the number of Ingest calls in progress
   // True if the active memtable should be flushed early because its tombstones are slowing scans

@@ -100,29 +100,29 @@ Status WritePath::RunPendingSteps(const Group& group, RoomFor whom, Background::
   if (group.batches == 0 && !group.sync) return OkStatus();
   RETURN_IF_ERROR(AwaitRecovered(retry));
   const std::uint32_t pending = pending_.fetch_and(~kPendingOpening, std::memory_order_relaxed);
-  if ((pending & kPendingFeature) == 0 || group.batches == 0 || whom == RoomFor::kDeletions) {
-    return OkStatus();
+  const std::uint32_t features = pending >> kPendingFeaturesShift;
+  if (features == 0 || group.batches == 0 || whom == RoomFor::kDeletions) return OkStatus();
+  if ((features & ~features_.load(std::memory_order_relaxed)) != 0) {
+    RETURN_IF_ERROR(AddFeatures(features));
   }
-  if (!has_millisecond_ttl_.load(std::memory_order_relaxed)) {
-    RETURN_IF_ERROR(AddMillisecondTtlFeature());
-  }
-  pending_.fetch_and(~kPendingFeature, std::memory_order_relaxed);
+  // Clear only these flags, because a writer of a later group may have requested another one.
+  pending_.fetch_and(~(features << kPendingFeaturesShift), std::memory_order_relaxed);
   return OkStatus();
 }
 
-// Sets the feature flag that allows TTLs in milliseconds. The manifest gets the flag first, because
+// Sets the feature flags that allow newer kinds of entries. The manifest gets a flag first, because
 // an older release reads the manifest before it changes any file, and refuses to open a database
 // with an unknown flag. The WAL needs the flag in its header. Headers are never rewritten, so the
 // active memtable is sealed, and the next one gets a new WAL file.
-Status WritePath::AddMillisecondTtlFeature() {
+Status WritePath::AddFeatures(std::uint32_t features) {
   if (!context_.reserve.held()) RETURN_IF_ERROR(RegainReserve());
-  if (Status added = tree_.AddFeature(kFeatureMillisecondTtl); !added.ok()) {
+  if (Status added = tree_.AddFeature(features); !added.ok()) {
     if (added.error().code() == Code::kShutDown) health_.Poison(added.error());
     return added;
   }
   if (logs_ != nullptr) logs_->SetFeatures(tree_.manifest_state().features);
   if (tree_.active().log != nullptr) RETURN_IF_ERROR(SwitchMemTable());
-  has_millisecond_ttl_.store(true, std::memory_order_release);
+  features_.fetch_or(features, std::memory_order_release);
   return OkStatus();
 }
 

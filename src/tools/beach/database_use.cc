@@ -13,8 +13,8 @@ KeyVersion VersionOf(const nlohmann::json& json) {
   KeyVersion version{.seqno = EventNumber(json, "seqno"),
                      .value_bytes = EventNumber(json, "value_bytes"),
                      .expires_at = EventNumber(json, "expires_at")};
-  for (const VersionKind kind :
-       {VersionKind::kDelete, VersionKind::kPutExpiring, VersionKind::kDeleteRange}) {
+  for (const VersionKind kind : {VersionKind::kDelete, VersionKind::kPutExpiring,
+                                 VersionKind::kDeleteRange, VersionKind::kPutMarked}) {
     if (EventWord(json, "kind") == VersionKindName(kind)) version.kind = kind;
   }
   if (const auto file = ParseFileName(EventWord(json, "file"))) {

@@ -52,6 +52,9 @@ std::string Described(const KeyVersion& version) {
                          version.expires_at);
     case VersionKind::kDeleteRange:
       return "deletion of its range";
+    case VersionKind::kPutMarked:
+      return "marked put of " + Counted(version.value_bytes, "byte") +
+             (version.expires_at != 0 ? fmt::format(", expires at {}", version.expires_at) : "");
   }
   return "unknown";
 }

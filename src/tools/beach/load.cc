@@ -73,7 +73,9 @@ Status WriteToServer(Remote& server, const WriteBatch& batch) {
   std::vector<BatchOp> of_empty_key;
   BatchReader reader(batch.bytes());
   for (BatchOp op; reader.Next(op);) {
-    if (op.kind != Kind::kPut && !IsExpiring(op.kind)) return server.client().Write(batch);
+    if (op.kind == Kind::kPutMarked || (op.kind != Kind::kPut && !IsExpiring(op.kind))) {
+      return server.client().Write(batch);
+    }
     if (op.key == kStoredEmptyKey) {
       of_empty_key.push_back(op);
     } else if (op.kind == Kind::kPut) {
@@ -190,7 +192,7 @@ class Loader {
     BatchReader reader(batch_.bytes());
     for (BatchOp op; reader.Next(op);) {
       keys_.Add(op.key);
-      if (IsExpiring(op.kind) && !EndOf(op.kind, op.value).IsAfter(now)) ++expired_;
+      if (HasTtl(op.kind, op.value) && !EndOf(op.kind, op.value).IsAfter(now)) ++expired_;
     }
     committed_ += batch_.count();
     batch_.Clear();

@@ -171,7 +171,7 @@ class RaftDumper {
     for (BatchOp op; reader.Next(op);) {
       DumpLine line = DumpLine::PartOf(KindName(op.kind));
       line.Bytes("key", op.key);
-      if (op.kind == Kind::kPutExpiring || op.kind == Kind::kPutExpiringMs) {
+      if (IsExpiring(op.kind)) {
         line.Number(ExpiryName(op.kind), ExpiresAt(op.value))
             .Bytes("value", ValueBehindExpiry(op.value));
       } else if (op.kind != Kind::kDelete) {

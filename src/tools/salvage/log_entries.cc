@@ -26,6 +26,7 @@ void AddBatch(Seqno seqno, std::string_view batch, LogContents& contents) {
       case Kind::kPut:
       case Kind::kPutExpiring:
       case Kind::kPutExpiringMs:
+      case Kind::kPutMarked:
         contents.entries.push_back(
             {std::string(op.key), PackTrailer(seqno, op.kind), std::string(op.value)});
         break;

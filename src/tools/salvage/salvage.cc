@@ -55,13 +55,18 @@ class Destination {
  public:
   explicit Destination(Db& db) : db_(db) {}
 
-  // Adds a record. For a put with a TTL, `stored` holds the expiry time followed by the value.
+  // Adds a record. If IsExpiring(kind), `stored` holds the expiry time followed by the value.
   Status Put(std::string_view key, Kind kind, std::string_view stored) {
     constexpr std::size_t kBytesAtOnce = 1u << 20;
     const std::uint64_t end = IsExpiring(kind) ? ExpiresAt(stored) : 0;
     const std::string_view value = IsExpiring(kind) ? ValueBehindExpiry(stored) : stored;
-    RETURN_IF_ERROR(kind == Kind::kPutExpiringMs ? batch_.PutExpiringMs(key, value, end)
-                                                 : batch_.PutExpiring(key, value, end));
+    if (kind == Kind::kPutMarked) {
+      RETURN_IF_ERROR(batch_.PutMarked(key, value, end));
+    } else if (kind == Kind::kPutExpiringMs) {
+      RETURN_IF_ERROR(batch_.PutExpiringMs(key, value, end));
+    } else {
+      RETURN_IF_ERROR(batch_.PutExpiring(key, value, end));
+    }
     ++keys_;
     return batch_.bytes().size() < kBytesAtOnce ? OkStatus() : Commit();
   }
@@ -116,7 +121,7 @@ class Merge {
     }
     // Skip a value whose stored expiry time is 0, because the value expired long ago. Copying it
     // would be wrong, because PutExpiring interprets 0 as "never expires".
-    if (IsExpiring(kind) && ExpiresAt(input.value()) == 0) return OkStatus();
+    if (HasTtl(kind, input.value()) && ExpiresAt(input.value()) == 0) return OkStatus();
     return out.Put(input.key(), kind, input.value());
   }
   Status Advance(std::size_t i) {
