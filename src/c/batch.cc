@@ -56,6 +56,14 @@ beachdb_error_t* beachdb_batch_put_expiring_ms(beachdb_batch_t* batch, const cha
   });
 }
 
+beachdb_error_t* beachdb_batch_put_marked(beachdb_batch_t* batch, const char* key, size_t key_size,
+                                          const char* value, size_t value_size,
+                                          uint64_t expires_at_ms) {
+  return Guarded([&] {
+    return batch->batch.PutMarked(View(key, key_size), View(value, value_size), expires_at_ms);
+  });
+}
+
 beachdb_error_t* beachdb_batch_require_absent(beachdb_batch_t* batch, const char* key,
                                               size_t key_size) {
   return Guarded([&] { return batch->batch.RequireAbsent(View(key, key_size)); });

@@ -42,6 +42,17 @@ beachdb_error_t* beachdb_new_iterator(const beachdb_t* db,
   });
 }
 
+beachdb_error_t* beachdb_new_memory_only_iterator(const beachdb_t* db,
+                                                  const beachdb_iterator_options_t* options,
+                                                  beachdb_iterator_t** iterator) {
+  *iterator = nullptr;
+  return Guarded([&] {
+    *iterator =
+        new beachdb_iterator_t{db->db.NewMemoryOnlyIterator(beachdb::ToIteratorOptions(options))};
+    return OkStatus();
+  });
+}
+
 void beachdb_iterator_free(beachdb_iterator_t* iterator) { delete iterator; }
 
 void beachdb_iterator_seek_to_first(beachdb_iterator_t* iterator) {
@@ -91,6 +102,10 @@ uint64_t beachdb_iterator_expires_at_ms(const beachdb_iterator_t* iterator) {
 
 uint64_t beachdb_iterator_expires_at(const beachdb_iterator_t* iterator) {
   return beachdb_iterator_valid(iterator) ? iterator->iterator.expires_at() : 0;
+}
+
+bool beachdb_iterator_marked(const beachdb_iterator_t* iterator) {
+  return beachdb_iterator_valid(iterator) && iterator->iterator.marked();
 }
 
 beachdb_error_t* beachdb_iterator_status(const beachdb_iterator_t* iterator) {

@@ -1,7 +1,32 @@
-// Tests beachdb_write_many and beachdb_lookup_many, in C99.
+// Tests beachdb_write_many, beachdb_lookup_many and marked puts, in C99.
 #include "c/check_test_util.h"
 
 static uint64_t Now(void* now) { return *(const uint64_t*)now; }
+
+// REQUIRES: the first key of `db` is "lock", and it has no mark.
+static void CheckMarkedPuts(beachdb_t* db) {
+  beachdb_batch_t* batch = beachdb_batch_create();
+  CHECK_OK(beachdb_batch_put_marked(batch, "queue", 5, "head", 4, 0));
+  CHECK_OK(beachdb_write(db, NULL, batch));
+  beachdb_batch_free(batch);
+
+  const char* keys[] = {"lock", "queue"};
+  const size_t sizes[] = {4, 5};
+  beachdb_lookups_t* lookups = NULL;
+  CHECK_OK(beachdb_lookup_many(db, NULL, false, 2, keys, sizes, &lookups));
+  CHECK_THAT(!beachdb_lookups_marked(lookups, 0) && beachdb_lookups_marked(lookups, 1));
+  CHECK_THAT(!beachdb_lookups_marked(lookups, 2));
+  beachdb_lookups_free(lookups);
+
+  beachdb_iterator_t* it = NULL;
+  CHECK_OK(beachdb_new_memory_only_iterator(db, NULL, &it));
+  CHECK_THAT(!beachdb_iterator_marked(it));
+  beachdb_iterator_seek_to_first(it);
+  CHECK_THAT(beachdb_iterator_valid(it) && !beachdb_iterator_marked(it));
+  beachdb_iterator_next(it);
+  CHECK_THAT(beachdb_iterator_marked(it) && beachdb_iterator_expires_at_ms(it) == 0);
+  beachdb_iterator_free(it);
+}
 
 int main(void) {
   uint64_t now = 1000;
@@ -40,6 +65,7 @@ int main(void) {
   beachdb_iterator_seek_to_last(it);
   CHECK_THAT(beachdb_iterator_expires_at_ms(it) == 1500 && beachdb_iterator_expires_at(it) == 2);
   beachdb_iterator_free(it);
+  CheckMarkedPuts(db);
   beachdb_free(db);
   return 0;
 }

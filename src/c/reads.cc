@@ -150,6 +150,10 @@ uint64_t beachdb_lookups_expires_at_ms(const beachdb_lookups_t* lookups, size_t 
   return i < lookups->lookups.size() ? lookups->lookups[i].expires_at_ms : 0;
 }
 
+bool beachdb_lookups_marked(const beachdb_lookups_t* lookups, size_t i) {
+  return i < lookups->lookups.size() && lookups->lookups[i].marked();
+}
+
 void beachdb_lookups_free(beachdb_lookups_t* lookups) { delete lookups; }
 
 beachdb_error_t* beachdb_get_snapshot(const beachdb_t* db, beachdb_snapshot_t** snapshot) {
