@@ -42,6 +42,11 @@ void Comparison::Value(const std::string& key, const std::optional<std::string>&
        ShowValue(want));
 }
 
+void Comparison::Mark(std::string_view key, bool marked, std::string_view value) {
+  if (marked == value.ends_with(kMarkSuffix)) return;
+  Fail(Show(key) + (marked ? " is marked, want no mark" : " has lost its mark"));
+}
+
 void Comparison::Position(const Walk& walk) {
   const Iterator& it = walk.iterator;
   if (!Ok(it.status(), "moving an iterator")) return;
@@ -54,7 +59,7 @@ void Comparison::Position(const Walk& walk) {
   if (!it.Valid()) return Fail("an iterator is at its end, want " + Show(key));
   if (it.key() != key) return Fail("an iterator shows " + Show(it.key()) + ", want " + Show(key));
   Answer(it.value());
-  if (it.value() == value) return;
+  if (it.value() == value) return Mark(key, it.marked(), value);
   Fail("an iterator at " + Show(key) + " gave " + Show(it.value()) + ", want " + Show(value));
 }
 
@@ -67,6 +72,24 @@ void Comparison::All(Walk walk, Way way) {
     reverse ? walk.iterator.Prev() : walk.iterator.Next();
     walk.at += reverse ? -1 : 1;
     Position(walk);
+  }
+}
+
+void Comparison::AllInMemory(Walk walk, Way way) {
+  const bool reverse = way == Way::kReverse;
+  Iterator& it = walk.iterator;
+  const auto is_busy = [&] {
+    return !it.Valid() && !it.status().ok() && it.status().error().code() == Code::kBusy;
+  };
+  Comparison uncounted;
+  walk.at = reverse ? walk.size() - 1 : 0;
+  reverse ? it.SeekToLast() : it.SeekToFirst();
+  while (!is_busy()) {
+    uncounted.Position(walk);
+    if (uncounted.failed()) return Fail("in memory only, " + uncounted.outcome_.mismatch->what);
+    if (!walk.Valid()) return;
+    reverse ? it.Prev() : it.Next();
+    walk.at += reverse ? -1 : 1;
   }
 }
 

@@ -16,6 +16,10 @@
 
 namespace beachdb::metamorphic {
 
+// The runner appends this suffix to the value of each marked put. The value in the model therefore
+// also says whether the database must report a mark.
+inline constexpr std::string_view kMarkSuffix = " (marked)";
+
 // Pairs an iterator with the entries that the model expects from it. `at` is the expected position
 // in `want`. If it is out of range, the iterator must be invalid.
 struct Walk {
@@ -46,6 +50,11 @@ class Comparison {
   // All scans the iterator from one end to the other in this direction, and checks every entry.
   enum class Way : std::uint8_t { kForward, kReverse };
   void All(Walk walk, Way way);
+  // Works like All for a memory-only iterator, which may stop early with kBusy. Where it stops
+  // depends on the configuration, so the results are not added to the digest.
+  void AllInMemory(Walk walk, Way way);
+  // Checks that `marked` is true exactly if `value` is the value of a marked put.
+  void Mark(std::string_view key, bool marked, std::string_view value);
 
  private:
   std::size_t step_ = 0;

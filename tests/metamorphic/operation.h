@@ -34,6 +34,8 @@
 // CONDITION is absent, equal (to the current value), other (equal to a different value) or
 // unchanged (since STATE).
 //
+// The runner writes a put as a marked put if its TAG leaves the remainder 3 when divided by 4.
+//
 // The steps load, ingest and disturbed use the last put of each key. They ignore TTLs and deletes.
 //
 // In a key, letters and digits appear literally and other bytes as %XX. Four or more equal bytes

@@ -38,8 +38,7 @@ void Reads::Do(const Operation& op) {
       iterators_[Slot(op)].reset();
       return;
     case OpKind::kScan:
-      return is_.All(WalkOf(op),
-                     op.reverse ? Comparison::Way::kReverse : Comparison::Way::kForward);
+      return DoScan(op);
     case OpKind::kExplain:
       return DoExplain(op);
     default:
@@ -106,6 +105,7 @@ void Reads::DoMultiGet(const Operation& op) {
         // the digest.
         const Model::Value want = model_.Get(key, SeqnoOf(held));
         if (copy != want) is_.Value(key, copy, want, "lookup");
+        is_.Mark(key, lookup.marked(), want.value_or(""));
       }
     }
   }
@@ -146,6 +146,14 @@ IteratorOptions Reads::BoundsOf(const Operation& op) const {
 Walk Reads::WalkOf(const Operation& op) const {
   return {db_->NewIterator(BoundsOf(op)),
           model_.Scan(SeqnoOf(StateOf(op)), op.lower, op.upper, op.prefix)};
+}
+
+// The memory-only scan runs first, so that the ordinary scan notices if it has left wrong state.
+void Reads::DoScan(const Operation& op) {
+  const Comparison::Way way = op.reverse ? Comparison::Way::kReverse : Comparison::Way::kForward;
+  Walk walk = WalkOf(op);
+  is_.AllInMemory({db_->NewMemoryOnlyIterator(BoundsOf(op)), walk.want}, way);
+  is_.All(std::move(walk), way);
 }
 
 void Reads::DoMove(const Operation& op) {

@@ -64,6 +64,7 @@ class Reads {
   void DoMultiGet(const Operation& op);
   void DoPin(const Operation& op);
   void DoUnpin(const Operation& op);
+  void DoScan(const Operation& op);
   void DoMove(const Operation& op);
   void DoExplain(const Operation& op);
 

@@ -203,7 +203,8 @@ class Runner {
     WriteBatch batch;
     AddWrites(op, batch);
     const WriteOptions options = OptionsOf(op);
-    const bool alone = op.kind == OpKind::kWrite && batch.count() == 1;
+    const bool alone =
+        op.kind == OpKind::kWrite && batch.count() == 1 && !IsMarked(op.writes.front());
     const Status written =
         alone ? WriteAlone(op.writes.front(), options) : db_->Write(batch, options);
     if (!is_.Ok(written, "write")) return;
@@ -217,10 +218,18 @@ class Runner {
       is_.Ok(AddWrite(write, batch), "adding to a batch");
     }
   }
+  // One in four puts is a marked put. Bulk loads and ingested tables have no marks.
+  static bool IsMarked(const Write& write) { return write.value && write.value->tag % 4 == 3; }
+  static std::string BytesOf(const Write& write) {
+    return write.value->Bytes().append(IsMarked(write) ? kMarkSuffix : "");
+  }
   static Status AddWrite(const Write& write, WriteBatch& batch) {
     if (!write.range_end.empty()) return batch.DeleteRange(write.key, write.range_end);
     if (!write.value) return batch.Delete(write.key);
-    const std::string value = write.value->Bytes();
+    const std::string value = BytesOf(write);
+    if (IsMarked(write)) {
+      return batch.PutMarked(write.key, value, std::uint64_t{write.ends_at.value_or(0)} * 1000);
+    }
     // The clock advances in whole seconds, so any expiry time within the preceding second is
     // equivalent.
     if (write.ends_at > 0u && write.ends_at < UINT32_MAX && value.size() % 2 == 1) {
@@ -237,7 +246,7 @@ class Runner {
       if (!write.range_end.empty()) {
         model_.DeleteRange(write.key, write.range_end);
       } else {
-        model_.Set(write.key, write.value ? Model::Value(write.value->Bytes()) : std::nullopt,
+        model_.Set(write.key, write.value ? Model::Value(BytesOf(write)) : std::nullopt,
                    write.ends_at.value_or(0) != 0 && write.value ? *write.ends_at : Model::kNever);
       }
     }

@@ -28,7 +28,7 @@ class SalvageTest : public ::testing::Test {
   struct Outcome {
     int exit_code = -1;
     nlohmann::json report;
-    Contents contents;  // the records in the new database
+    Contents contents;  // the records in the new database; a marked value ends in " (marked)"
   };
 
   // Salvages the source twice, and checks that both results agree and the source is unchanged.
@@ -64,7 +64,9 @@ class SalvageTest : public ::testing::Test {
     EXPECT_TRUE(db.ok()) << directory;
     if (!db.ok()) return contents;
     Iterator it = db->NewIterator();
-    for (it.SeekToFirst(); it.Valid(); it.Next()) contents.emplace(it.key(), it.value());
+    for (it.SeekToFirst(); it.Valid(); it.Next()) {
+      contents.emplace(it.key(), std::string(it.value()) + (it.marked() ? " (marked)" : ""));
+    }
     EXPECT_TRUE(it.status().ok());
     return contents;
   }

@@ -362,6 +362,11 @@ TEST_F(SalvageTest, EveryKindOfWriteInTablesIsHonoured) {
     }
     ASSERT_TRUE(db->PutExpiring(Numbered(1), "for long", 100'000'000'000).ok());
     ASSERT_TRUE(db->PutExpiring(Numbered(2), "", 1).ok());
+    ASSERT_TRUE(BatchBuilder()
+                    .PutMarked(Numbered(3), "head", 0)
+                    .PutMarked(Numbered(4), "", 1)
+                    .WriteTo(*db)
+                    .ok());
     ASSERT_TRUE(db->DeleteRange(Numbered(28), Numbered(99)).ok());
     ASSERT_TRUE(db->Close().ok());
   }
@@ -372,6 +377,8 @@ TEST_F(SalvageTest, EveryKindOfWriteInTablesIsHonoured) {
   }
   want[Numbered(1)] = "for long";
   want.erase(Numbered(2));
+  want[Numbered(3)] = "head (marked)";
+  want.erase(Numbered(4));
   want[Numbered(7)] = "new";
   const Outcome outcome = Salvage();
   EXPECT_THAT(outcome.report["losses"], IsEmpty());
@@ -409,9 +416,10 @@ TEST_F(SalvageTest, EveryKindOfWriteInALogIsHonoured) {
   db.AddTable(1, 5, {{"conch", 3, "old"}, {"kelp", 2, "green"}, {"whelk", 1, "grey"}});
   db.AddLog(8, 4,
             {{"a", 0, "l", Kind::kDeleteRange},
-             {"crab", 0, WithExpiry(100'000'000'000, "claw"), Kind::kPutExpiring}});
+             {"crab", 0, WithExpiry(100'000'000'000, "claw"), Kind::kPutExpiring},
+             {"queue", 0, WithExpiry(0, "head"), Kind::kPutMarked}});
   db.Finish();
-  const Contents want = {{"crab", "claw"}, {"whelk", "grey"}};
+  const Contents want = {{"crab", "claw"}, {"queue", "head (marked)"}, {"whelk", "grey"}};
   const Outcome outcome = Salvage();
   EXPECT_THAT(outcome.report["losses"], IsEmpty());
   EXPECT_EQ(outcome.contents, want);

@@ -1,6 +1,7 @@
 // A test fixture that gives each test of the public API its own database.
 #pragma once
 
+#include <algorithm>
 #include <filesystem>
 #include <stdexcept>
 #include <string>
@@ -35,9 +36,16 @@ class DbTest : public testing::Test {
     return status.ok() ? Code{} : status.error().code();
   }
 
+  // The name of a parameterized test contains slashes, which a file name cannot contain.
+  static std::string WithoutSlashes(std::string name) {
+    std::replace(name.begin(), name.end(), '/', '_');
+    return name;
+  }
+
   const testing::TestInfo& info_ = *testing::UnitTest::GetInstance()->current_test_info();
   const std::string directory_ =
-      testing::TempDir() + "beachdb_" + info_.test_suite_name() + "_" + info_.name();
+      testing::TempDir() + "beachdb_" +
+      WithoutSlashes(info_.test_suite_name() + ("_" + std::string(info_.name())));
   // With timers, a test that is descheduled for a moment would meet the compactions of an idle
   // database. idle_test.cc covers those in a simulation.
   IdleWorld without_timers_;

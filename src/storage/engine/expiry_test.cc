@@ -227,5 +227,26 @@ TEST_F(ExpiryTest, TheCallersClockIsAskedUnderNoGuard) {
   ASSERT_TRUE(db_->SetClock({}).ok());
 }
 
+TEST_F(ExpiryTest, ACompactionDropsAMarkedPutOnlyAfterItsTtl) {
+  now_ = 1;
+  ASSERT_TRUE(BatchBuilder()
+                  .PutMarked("brief", "1", 7'250)
+                  .PutMarked("lasting", "22", 0)
+                  .WriteTo(*db_)
+                  .ok());
+  EXPECT_EQ(db_->History("brief")->at(0).ToJson(),
+            R"({"seqno":1,"kind":"put_marked","value_bytes":1,"expires_at":8,"place":"memory"})");
+  EXPECT_EQ(db_->History("lasting")->at(0).ToJson(),
+            R"({"seqno":2,"kind":"put_marked","value_bytes":2,"place":"memory"})");
+  ASSERT_TRUE(db_->Flush().ok());
+  now_ = 8;
+  ASSERT_TRUE(db_->CompactRange().ok());
+  EXPECT_TRUE(db_->History("brief")->empty());
+  KeyLookup lookups[] = {{"lasting"}};
+  db_->LookupMany(lookups);
+  EXPECT_TRUE(lookups[0].marked());
+  EXPECT_EQ(lookups[0].expires_at_ms, 0u);
+}
+
 }  // namespace
 }  // namespace beachdb::expiry_test

@@ -1,5 +1,5 @@
-// Tests that the feature bit for TTLs in milliseconds is set in exactly the files that may hold
-// such a TTL.
+// Tests that the feature bits for TTLs in milliseconds and for marked puts are set in exactly the
+// files that may hold such entries.
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
@@ -20,43 +20,48 @@ namespace {
 constexpr std::uint64_t kFarFutureMs = std::uint64_t{1} << 50;
 using Magics = std::set<std::string>;
 
-class FeaturesTest : public test::DbTest {
+// Returns a batch that sets "tide" to "low", and needs only the feature bit `feature`.
+WriteBatch BatchThatNeeds(std::uint32_t feature) {
+  if (feature == kFeatureMarkedPut) return BatchBuilder().PutMarked("tide", "low", 0).batch();
+  return BatchBuilder().PutExpiringMs("tide", "low", kFarFutureMs).batch();
+}
+
+class FeaturesTest : public test::DbTest, public testing::WithParamInterface<std::uint32_t> {
  protected:
-  // Returns the magic strings of the files in `directory` whose header has the feature bit.
-  static Magics Marked(const std::string& directory) {
-    Magics marked;
+  // Returns the magic strings of the files in `directory` whose header has exactly `features`.
+  static Magics Flagged(const std::string& directory, std::uint32_t features = GetParam()) {
+    Magics flagged;
     for (const auto& entry : std::filesystem::directory_iterator(directory)) {
       std::string bytes(kFileHeaderSize, '\0');
       std::ifstream(entry.path(), std::ios::binary).read(bytes.data(), kFileHeaderSize);
       const std::string magic = bytes.substr(0, 8);
       const auto header = DecodeFileHeader(bytes, magic);
-      if (header.ok() && header->incompatible_features == kFeatureMillisecondTtl)
-        marked.insert(magic);
+      if (header.ok() && header->incompatible_features == features) flagged.insert(magic);
     }
-    return marked;
+    return flagged;
   }
 
-  const WriteBatch expiring_ = BatchBuilder().PutExpiringMs("tide", "low", kFarFutureMs).batch();
+  const WriteBatch batch_ = BatchThatNeeds(GetParam());
 };
 
-TEST_F(FeaturesTest, ADatabaseWithoutMillisecondTtlsKeepsItsFormat) {
+TEST_P(FeaturesTest, ADatabaseWithoutSuchEntriesKeepsItsFormat) {
   Db db = Open();
-  WriteBatch batch = expiring_;
+  WriteBatch batch = batch_;
   batch.Clear();
   ASSERT_TRUE(batch.PutExpiring("seconds", "", kFarFutureMs).ok());
   ASSERT_TRUE(batch.PutExpiringMs("never", "", 0).ok());
   ASSERT_TRUE(db.Write(batch).ok());
   ASSERT_TRUE(db.Flush().ok());
-  EXPECT_EQ(Marked(directory_), Magics());
+  EXPECT_EQ(Flagged(directory_), Magics());
 }
 
-TEST_F(FeaturesTest, EveryWayToWriteSuchATtlMarksTheManifestAndTheLog) {
+TEST_P(FeaturesTest, EveryWayToWriteSuchAnEntrySetsTheBitInTheManifestAndTheLog) {
   const std::function<Status(Db&)> ways[] = {
-      [&](Db& db) { return db.PutExpiringMs("tide", "low", kFarFutureMs); },
-      [&](Db& db) { return db.Write(*WriteBatch::FromBytes(std::string(expiring_.bytes()))); },
-      [&](Db& db) { return BatchBuilder().Append(expiring_).RequireAbsent("tide").WriteTo(db); },
+      [&](Db& db) { return db.Write(batch_); },
+      [&](Db& db) { return db.Write(*WriteBatch::FromBytes(std::string(batch_.bytes()))); },
+      [&](Db& db) { return BatchBuilder().Append(batch_).RequireAbsent("tide").WriteTo(db); },
       [&](Db& db) {
-        BatchWrite write{&expiring_};
+        BatchWrite write{&batch_};
         db.WriteMany({&write, 1});
         return write.result;
       }};
@@ -67,42 +72,58 @@ TEST_F(FeaturesTest, EveryWayToWriteSuchATtlMarksTheManifestAndTheLog) {
     ASSERT_TRUE(db.Flush().ok());
     ASSERT_TRUE(db.Put("rock", "2").ok());  // leaves an active and a prepared log without the bit
     ASSERT_TRUE(write(db).ok());
-    EXPECT_EQ(Marked(directory_), Magics({"BEACHMAN", "BEACHWAL"}));
+    EXPECT_EQ(Flagged(directory_), Magics({"BEACHMAN", "BEACHWAL"}));
     EXPECT_EQ(*db.Get("tide"), "low");
   }
 }
 
-TEST_F(FeaturesTest, TablesCheckpointsAndLaterLogsHaveTheBit) {
-  // With the larger value, the table's header is written to disk before the builder sees the TTL.
+TEST_P(FeaturesTest, TablesCheckpointsAndLaterLogsHaveTheBit) {
+  // With the larger value, the table's header is written to disk before the builder sees it.
   for (const std::size_t size : {10u, 3u << 20}) {
     std::filesystem::remove_all(directory_);
     {
       Db db = Open();
-      ASSERT_TRUE(db.Write(expiring_).ok());
+      ASSERT_TRUE(db.Write(batch_).ok());
       ASSERT_TRUE(db.Put("rock", std::string(size, 'x')).ok());
       ASSERT_TRUE(db.Checkpoint(directory_ + "/copy").ok());
-      EXPECT_EQ(Marked(directory_ + "/copy"), Magics({"BEACHMAN", "BEACHSST"}));
+      EXPECT_EQ(Flagged(directory_ + "/copy"), Magics({"BEACHMAN", "BEACHSST"}));
       EXPECT_TRUE(db.Verify()->problems.empty());
     }
     Db db = Open();
-    ASSERT_TRUE(db.Write(expiring_).ok());
-    EXPECT_EQ(Marked(directory_), Magics({"BEACHMAN", "BEACHSST", "BEACHWAL"}));
+    ASSERT_TRUE(db.Write(batch_).ok());
+    EXPECT_EQ(Flagged(directory_), Magics({"BEACHMAN", "BEACHSST", "BEACHWAL"}));
   }
 }
 
-TEST_F(FeaturesTest, TheWriteFailsUntilTheManifestHasTheBit) {
+TEST_P(FeaturesTest, TheWriteFailsUntilTheManifestHasTheBit) {
   FaultEnvironment world;
   Options options = Quiet();
   options.environment = &world;
   Db db = Open(options);
   world.faults().Inject({.ops = {FileOp::kOpen}, .name = "MANIFEST", .code = Code::kNoSpace});
-  EXPECT_EQ(CodeOf(db.Write(expiring_)), Code::kNoSpace);
+  EXPECT_EQ(CodeOf(db.Write(batch_)), Code::kNoSpace);
   EXPECT_TRUE(db.Delete("rock").ok());
-  EXPECT_EQ(Marked(directory_), Magics());
+  EXPECT_EQ(Flagged(directory_), Magics());
   world.faults().Heal();
-  ASSERT_TRUE(db.Write(expiring_).ok());
-  EXPECT_EQ(Marked(directory_), Magics({"BEACHMAN", "BEACHWAL"}));
+  ASSERT_TRUE(db.Write(batch_).ok());
+  EXPECT_EQ(Flagged(directory_), Magics({"BEACHMAN", "BEACHWAL"}));
 }
+
+TEST_P(FeaturesTest, TheSecondBitIsAddedToTheFirst) {
+  const WriteBatch other = BatchThatNeeds(kKnownIncompatible & ~GetParam());
+  for (const bool in_one_batch : {false, true}) {
+    std::filesystem::remove_all(directory_);
+    Db db = Open();
+    ASSERT_TRUE(db.Write(batch_).ok());
+    BatchBuilder second;
+    if (in_one_batch) second.Append(batch_);
+    ASSERT_TRUE(second.Append(other).WriteTo(db).ok());
+    EXPECT_EQ(Flagged(directory_, kKnownIncompatible), Magics({"BEACHMAN", "BEACHWAL"}));
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Bits, FeaturesTest,
+                         testing::Values(kFeatureMillisecondTtl, kFeatureMarkedPut));
 
 }  // namespace
 }  // namespace beachdb::features_test

@@ -1,4 +1,4 @@
-// Tests Db::WriteMany and Db::LookupMany.
+// Tests Db::WriteMany, Db::LookupMany and Db::NewMemoryOnlyIterator.
 #include <algorithm>
 #include <cstdint>
 #include <filesystem>
@@ -33,6 +33,17 @@ class ManyAtOnceTest : public test::DbTest {
     for (char c = 'a'; c <= 'z'; ++c) {
       ASSERT_TRUE(db.Put({&c, 1}, std::string(5000, c), kBuffered).ok());
     }
+  }
+
+  // Scans `it` from one end, and returns the keys that it shows before it becomes invalid.
+  static std::string KeysOf(Iterator& it, ScanOrder order) {
+    const bool forward = order == ScanOrder::kForward;
+    std::string keys;
+    for (forward ? it.SeekToFirst() : it.SeekToLast(); it.Valid();
+         forward ? it.Next() : it.Prev()) {
+      keys += it.key();
+    }
+    return keys;
   }
 
   FaultEnvironment world_;
@@ -203,6 +214,42 @@ TEST_F(ManyAtOnceTest, ALookupInMemoryAloneReadsNoFile) {
   EXPECT_EQ(CodeOf(db.Close()), Code::kBusy) << "the values are pinned";
 }
 
+TEST_F(ManyAtOnceTest, AMemoryOnlyIteratorStopsWhereItWouldReadAFile) {
+  LeaveATable();
+  const Db db = OpenWithFaults();
+  const auto file_calls = [&] {
+    return world_.faults().Count(FileOp::kOpen) + world_.faults().Count(FileOp::kRead);
+  };
+  Iterator it = db.NewMemoryOnlyIterator({});
+  const auto expect_stop = [&](ScanOrder order, std::string_view keys) {
+    const std::uint64_t before = file_calls();
+    EXPECT_EQ(KeysOf(it, order), keys);
+    EXPECT_EQ(CodeOf(it.status()), Code::kBusy);
+    EXPECT_EQ(file_calls(), before);
+  };
+  expect_stop(ScanOrder::kForward, "");  // the table is not open yet
+
+  Iterator ordinary = db.NewIterator();
+  for (const char* key : {"a", "b", "y", "z"}) ordinary.Seek(key);
+  expect_stop(ScanOrder::kForward, "ab");
+  // A reverse scan shows a key only after it has seen the entry before that key.
+  expect_stop(ScanOrder::kReverse, "z");
+
+  const std::string all = KeysOf(ordinary, ScanOrder::kForward);
+  EXPECT_EQ(all.size(), 26u);
+  EXPECT_EQ(KeysOf(it, ScanOrder::kForward), all);
+  EXPECT_TRUE(it.status().ok());
+}
+
+TEST_F(ManyAtOnceTest, AMemoryOnlyIteratorIgnoresTablesOutsideItsBounds) {
+  LeaveATable();
+  Db db = OpenWithFaults();
+  ASSERT_TRUE(db.Put("~", "1").ok());
+  Iterator it = db.NewMemoryOnlyIterator({.lower = "|"});
+  EXPECT_EQ(KeysOf(it, ScanOrder::kReverse), "~");
+  EXPECT_TRUE(it.status().ok());
+}
+
 TEST_F(ManyAtOnceTest, ABoundedLookupLoadsNoMoreThanItsLimit) {
   LeaveATable();
   const Db db = Open();
@@ -222,6 +269,8 @@ TEST_F(ManyAtOnceTest, ThePageCacheCountsAsMemory) {
   db.LookupMany(lookups, {.memory_only = true});
   ASSERT_TRUE(lookups[0].status.ok()) << lookups[0].status.ToString();
   EXPECT_EQ(lookups[0].value->view(), std::string(5000, 'z'));
+  Iterator it = db.NewMemoryOnlyIterator({.lower = "k", .upper = "p"});
+  EXPECT_EQ(KeysOf(it, ScanOrder::kForward), "klmno");
 }
 
 TEST_F(ManyAtOnceTest, ADamagedBlockFailsItsOwnKeyAlone) {
