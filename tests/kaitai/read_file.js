@@ -35,7 +35,7 @@ function headerLine(header) {
 }
 
 const kKinds = {1: 'delete', 2: 'put', 3: 'delete_range', 4: 'guard', 5: 'put_expiring',
-  6: 'put_expiring_ms'};
+  6: 'put_expiring_ms', 7: 'put_marked'};
 
 const uint64 = (bytes) => Number(Buffer.from(bytes).readBigUInt64LE());
 
@@ -56,6 +56,8 @@ function valueFields(kind, value) {
     case 3: return bytesField('end', value);
     case 4: return guardFields(value);
     case 5: return {expires_at: uint64(value.subarray(0, 8)), ...bytesField('value', value.subarray(8))};
+    case 6:
+    case 7: return {expires_at_ms: uint64(value.subarray(0, 8)), ...bytesField('value', value.subarray(8))};
     default: throw new Error('unknown kind ' + kind);
   }
 }

@@ -23,8 +23,8 @@ types:
         type: u1
         enum: internal_key::kind
         doc: |
-          The value of a delete_range is its end, of a guard a condition (batch.md), of a put_expiring
-          or put_expiring_ms 8 bytes that say when it ends, then the value.
+          The value of a delete_range is its end, of a guard a condition (batch.md), of a put_expiring,
+          put_expiring_ms or put_marked an 8-byte expiry time, then the value.
       - id: key
         type: sized
       - id: value

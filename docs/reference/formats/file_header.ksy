@@ -19,8 +19,10 @@ seq:
   - id: incompatible_features
     type: u4
     valid:
-      any-of: [0, 1]
-    doc: Bit 0 means that the file, or the database of a manifest, may hold TTLs in milliseconds.
+      any-of: [0, 1, 2, 3]
+    doc: |
+      Bit 0 means that the file, or the database of a manifest, may hold TTLs in milliseconds.
+      Bit 1 means the same for marked puts.
   - id: compatible_features
     type: u4
   - id: zero

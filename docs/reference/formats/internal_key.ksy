@@ -33,3 +33,4 @@ enums:
     4: guard
     5: put_expiring
     6: put_expiring_ms
+    7: put_marked
