@@ -179,6 +179,16 @@ function(beachdb_compile_together target)
   endif()
 endfunction()
 
+# Makes a unity build of the target compile each folder of its sources as a unit of its own.
+function(beachdb_compile_by_folder target)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+  foreach(source IN LISTS ARGN)
+    get_filename_component(folder "${source}" DIRECTORY)
+    get_filename_component(folder "${folder}" NAME)
+    set_source_files_properties("${source}" PROPERTIES UNITY_GROUP "${folder}")
+  endforeach()
+endfunction()
+
 # Builds that compile each file separately can precompile the system headers that nearly all files
 # include.
 set(BEACHDB_PARSE_OPTIONS -w -fdelayed-template-parsing)

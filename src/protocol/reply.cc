@@ -45,8 +45,10 @@ char* StoreNumberLine(char* at, char sign, std::int64_t number) {
 }  // namespace
 
 std::string_view ErrorWord(std::string_view message) {
-  for (const std::string_view word : {"ERR", "TRYAGAIN", "UNKNOWN", "CONFLICT", "NOAUTH", "NOPERM",
-                                      "WRONGPASS", "NOPROTO", "EXECABORT", "BUSYKEY"}) {
+  for (const std::string_view word :
+       {"ERR", "TRYAGAIN", "UNKNOWN", "CONFLICT", "NOAUTH", "NOPERM", "WRONGPASS", "NOPROTO",
+        "EXECABORT", "BUSYKEY", "WRONGTYPE", "NOSCRIPT", "BUSYGROUP", "NOGROUP", "UNBLOCKED",
+        "INVALIDOBJ"}) {
     if (message.starts_with(word) && message.substr(word.size()).starts_with(' ')) return word;
   }
   return {};
@@ -128,10 +130,20 @@ Reply& Reply::Null() {
 
 Reply& Reply::NullArray() { return dialect_ == Dialect::kResp2 ? Raw("*-1\r\n") : Null(); }
 
-Reply& Reply::Failure(const Error& error) {
-  std::string message = WithWord(error);
+Reply& Reply::Double(std::string_view text) {
+  return dialect_ == Dialect::kResp3 ? Raw(",").Raw(text).Raw("\r\n") : Bytes(text);
+}
+
+Reply& Reply::Boolean(bool value) {
+  if (dialect_ == Dialect::kResp3) return Raw(value ? "#t\r\n" : "#f\r\n");
+  return value ? Integer(1) : Null();
+}
+
+Reply& Reply::Failure(const Error& error) { return Failure(error.code(), WithWord(error)); }
+
+Reply& Reply::Failure(Code code, std::string message) {
   if (native()) {
-    out_ += {static_cast<char>(Tag::kError), static_cast<char>(error.code())};
+    out_ += {static_cast<char>(Tag::kError), static_cast<char>(code)};
     PutLengthPrefixed(out_, message);
     return *this;
   }

@@ -70,19 +70,29 @@ class Reply {
   // Writes text for people to read. In RESP3 it is a verbatim string, which redis-cli prints
   // unescaped.
   Reply& Text(std::string_view text);
+  // Writes a floating-point number that the caller has formatted. Only RESP3 has a type for it.
+  Reply& Double(std::string_view text);
+  // Writes a boolean in RESP3, and 1 or a null otherwise, as Redis does for the values of Lua.
+  Reply& Boolean(bool value);
   Reply& Null();
   Reply& NullArray();
   // Writes an error reply. If the message does not start with an error prefix such as "ERR" or
   // "TRYAGAIN" (see ErrorWord), a prefix is chosen from the error's code.
   Reply& Failure(const Error& error);
-  // Array, Map and Push start a collection. The caller then writes `count` values, or `count` pairs
-  // of values for a map.
+  // Writes an error reply with exactly this message, such as one that a script has chosen.
+  Reply& Failure(Code code, std::string message);
+  // Array, Set, Map and Push start a collection. The caller then writes `count` values, or `count`
+  // pairs of values for a map.
   Reply& Array(std::size_t count) { return Head('*', Tag::kArray, count); }
+  Reply& Set(std::size_t count) {
+    return Head(dialect_ == Dialect::kResp3 ? '~' : '*', Tag::kArray, count);
+  }
   Reply& Map(std::size_t count);
   // Starts an out-of-band message with `count` values, such as a pub/sub message.
   Reply& Push(std::size_t count);
   Reply& Raw(std::string_view written);
 
+  Dialect dialect() const { return dialect_; }
   std::size_t mark() const { return out_.size(); }
   void Rewind(std::size_t mark) { out_.resize(mark); }
   // Moves everything that was written since position `late` to position `mark`. This is for data

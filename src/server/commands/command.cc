@@ -38,7 +38,7 @@ struct CommandDescription {
 
 CommandDescription Describe(const CommandSpec& spec) {
   const CommandDoc* const doc = FindCommandDoc(spec.name);
-  CHECK(doc != nullptr);  // Every command needs a row in command_docs.cc.
+  CHECK(doc != nullptr);  // Every command needs a description.
   const std::span<const SubcommandDoc> subcommands = SubcommandsOf(spec);
   return {.spec = &spec,
           .name = std::string(spec.name),
@@ -77,6 +77,14 @@ std::optional<CommandDescription> DescribeByName(std::string_view name) {
   return doc != nullptr ? std::optional(Describe(Describe(*spec), *doc)) : std::nullopt;
 }
 
+bool AreMovable(KeySpec keys) {
+  return keys.last == KeySpec::kCounted || keys.last == KeySpec::kAfterStreams;
+}
+
+// Returns the index of the last key as Redis reports it, where a negative index counts from the
+// end.
+int LastKeyOf(KeySpec keys) { return keys.last == KeySpec::kAllButLast ? -2 : keys.last; }
+
 FlagWords FlagsOf(const CommandDescription& command) {
   FlagWords flags;
   if ((command.flags & kDocWrites) != 0) flags.emplace_back("write");
@@ -84,8 +92,9 @@ FlagWords FlagsOf(const CommandDescription& command) {
   if ((command.flags & kDocAdmin) != 0) flags.emplace_back("admin");
   if ((command.flags & kDocPubsub) != 0) flags.emplace_back("pubsub");
   if ((command.flags & kDocFast) != 0) flags.emplace_back("fast");
+  if (command.spec->timeout != Timeout::kNone) flags.emplace_back("blocking");
   if (command.spec->has(kBeforeLogin)) flags.emplace_back("no_auth");
-  if (command.keys.last == KeySpec::kCounted) flags.emplace_back("movablekeys");
+  if (AreMovable(command.keys)) flags.emplace_back("movablekeys");
   return flags;
 }
 
@@ -94,6 +103,13 @@ FlagWords CategoriesOf(const CommandDescription& command) {
       {"generic", "@keyspace"},
       {"string", "@string"},
       {"bitmap", "@bitmap"},
+      {"hash", "@hash"},
+      {"list", "@list"},
+      {"set", "@set"},
+      {"sorted-set", "@sortedset"},
+      {"stream", "@stream"},
+      {"hyperloglog", "@hyperloglog"},
+      {"scripting", "@scripting"},
       {"connection", "@connection"},
       {"transactions", "@transaction"}};
   FlagWords categories;
@@ -105,6 +121,7 @@ FlagWords CategoriesOf(const CommandDescription& command) {
     if (group == command.group && command.subcommands.empty()) categories.push_back(category);
   }
   categories.emplace_back((command.flags & kDocFast) != 0 ? "@fast" : "@slow");
+  if (command.spec->timeout != Timeout::kNone) categories.emplace_back("@blocking");
   if ((command.flags & (kDocAdmin | kDocDangerous)) != 0) categories.emplace_back("@dangerous");
   return categories;
 }
@@ -124,24 +141,35 @@ void WriteFlagWords(const FlagWords& words, protocol::Reply& reply) {
 void WriteKeySpec(KeySpec keys, std::string_view flags, protocol::Reply& reply) {
   const bool counted = keys.last == KeySpec::kCounted;
   WriteFlagWords(SplitFlags(flags), reply.Map(3).Bytes("flags"));
-  reply.Bytes("begin_search").Map(2).Bytes("type").Bytes("index");
-  reply.Bytes("spec").Map(1).Bytes("index").Integer(counted ? keys.first - 1 : keys.first);
+  const bool after_streams = keys.last == KeySpec::kAfterStreams;
+  reply.Bytes("begin_search").Map(2).Bytes("type");
+  if (after_streams) {
+    reply.Bytes("keyword").Bytes("spec").Map(2).Bytes("keyword").Bytes("STREAMS");
+    reply.Bytes("startfrom").Integer(keys.first);
+  } else {
+    reply.Bytes("index").Bytes("spec").Map(1);
+    reply.Bytes("index").Integer(counted ? keys.first - 1 : keys.first);
+  }
   reply.Bytes("find_keys").Map(2).Bytes("type").Bytes(counted ? "keynum" : "range");
   reply.Bytes("spec").Map(3);
   if (counted) {
     reply.Bytes("keynumidx").Integer(0).Bytes("firstkey").Integer(1);
     reply.Bytes("keystep").Integer(keys.step);
   } else {
-    reply.Bytes("lastkey").Integer(keys.last == KeySpec::kToTheEnd ? -1 : keys.last - keys.first);
-    reply.Bytes("keystep").Integer(keys.step).Bytes("limit").Integer(0);
+    reply.Bytes("lastkey").Integer(after_streams   ? -1
+                                   : keys.last < 0 ? LastKeyOf(keys)
+                                                   : keys.last - keys.first);
+    reply.Bytes("keystep").Integer(keys.step).Bytes("limit").Integer(after_streams ? 2 : 0);
   }
 }
 
 void WriteCommandInfo(const CommandDescription& command, protocol::Reply& reply) {
   const KeySpec keys = command.keys;
-  const KeySpec fixed = keys.first == 0 || keys.last == KeySpec::kCounted ? KeySpec{0, 0, 0} : keys;
+  const KeySpec fixed = keys.has_destination                  ? kOneKey
+                        : keys.first == 0 || AreMovable(keys) ? KeySpec{0, 0, 0}
+                                                              : keys;
   WriteFlagWords(FlagsOf(command), reply.Array(10).Bytes(command.name).Integer(command.arity));
-  reply.Integer(fixed.first).Integer(fixed.last).Integer(fixed.step);
+  reply.Integer(fixed.first).Integer(LastKeyOf(fixed)).Integer(fixed.step);
   WriteFlagWords(CategoriesOf(command), reply);
   // This field lists the command's "tips". It is left empty, because only Redis Cluster clients use
   // tips.
@@ -151,8 +179,9 @@ void WriteCommandInfo(const CommandDescription& command, protocol::Reply& reply)
   } else if (command.second_key_flags.empty()) {
     WriteKeySpec(keys, command.key_flags, reply.Array(1));
   } else {
-    WriteKeySpec({keys.first, keys.first}, command.key_flags, reply.Array(2));
-    WriteKeySpec({keys.last, keys.last}, command.second_key_flags, reply);
+    const int first = keys.has_destination ? 1 : keys.first;
+    WriteKeySpec({first, first}, command.key_flags, reply.Array(2));
+    WriteKeySpec({std::max(keys.first, first + 1), keys.last}, command.second_key_flags, reply);
   }
   reply.Array(command.subcommands.size());
   for (const SubcommandDoc& doc : command.subcommands)
@@ -253,17 +282,18 @@ Status CommandGetKeys(Call& call) {
   if (command.keys.first == 0) return InvalidArgument("The command has no key arguments");
   if (!FitsArity(command.arity, args))
     return InvalidArgument("Invalid number of arguments specified for command");
-  const std::size_t first = spec->keys.first, end = spec->KeysEnd(args), step = spec->keys.step;
-  if (end <= first) return InvalidArgument("Invalid arguments specified for command");
+  const KeyIndexes keys = spec->KeysOf(args);
+  if (keys.end <= keys.first && !(spec->has(kScripting) && args[keys.first - 1] == "0"))
+    return InvalidArgument("Invalid arguments specified for command");
   const bool with_flags = call.Is(1, "getkeysandflags");
   const FlagWords first_flags = SplitFlags(command.key_flags);
   const FlagWords later_flags =
       command.second_key_flags.empty() ? first_flags : SplitFlags(command.second_key_flags);
-  call.reply.Array((end - first + step - 1) / step);
-  for (std::size_t i = first; i < end && !call.reply.overflowed(); i += step) {
+  call.reply.Array(keys.count());
+  for (std::size_t i = keys.Front(); i != 0 && !call.reply.overflowed(); i = keys.After(i)) {
     if (with_flags) call.reply.Array(2);
     call.reply.Bytes(args[i]);
-    if (with_flags) WriteFlagWords(i == first ? first_flags : later_flags, call.reply);
+    if (with_flags) WriteFlagWords(i == keys.Front() ? first_flags : later_flags, call.reply);
   }
   return OkStatus();
 }

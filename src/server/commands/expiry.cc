@@ -56,7 +56,7 @@ Status Expire(Call& call) {
     return InvalidArgument("NX and XX, GT or LT options at the same time are not compatible");
   if (gt && lt) return InvalidArgument("GT and LT options at the same time are not compatible");
   ASSIGN_OR_RETURN(const std::uint64_t expiry_ms, ParseAnyExpiry(call, 2, kForm));
-  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
   if (!value) return call.ReplyInteger(0);
   const std::uint64_t before = value->expires_at_ms != 0 ? value->expires_at_ms : kForever;
   if ((nx && before != kForever) || (xx && before == kForever) || (gt && expiry_ms <= before) ||
@@ -69,7 +69,7 @@ Status Expire(Call& call) {
 
 template <const TimeForm& kForm>
 Status ReplyExpiry(Call& call) {
-  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
   if (!value) return call.ReplyInteger(-2);
   if (value->expires_at_ms == 0) return call.ReplyInteger(-1);
   const std::uint64_t expiry_ms = std::min<std::uint64_t>(value->expires_at_ms, INT64_MAX);
@@ -80,10 +80,10 @@ Status ReplyExpiry(Call& call) {
 }
 
 Status Persist(Call& call) {
-  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
   if (!value || value->expires_at_ms == 0) return call.ReplyInteger(0);
   call.reply.Integer(1);
-  return call.Put(call.args[1], {value->bytes});
+  return ChangeExpiry(call, *value, 0);
 }
 
 }  // namespace
@@ -102,10 +102,14 @@ Result<std::uint64_t> ParseExpiry(const Call& call, std::size_t i, TimeForm form
 }
 
 Status ChangeExpiry(Call& call, const Value& value, std::uint64_t expires_at_ms) {
-  RETURN_IF_ERROR(call.Put(call.args[1], {value.bytes, expires_at_ms}));
-  if (expires_at_ms != 0 && std::cmp_less_equal(expires_at_ms, call.now_ms()))
+  const std::string_view key = call.args[1];
+  if (expires_at_ms != 0 && std::cmp_less_equal(expires_at_ms, call.now_ms())) {
+    RETURN_IF_ERROR(call.Remove(key, value));
     call.service.metrics.keys_expired_by_commands.Add();
-  return OkStatus();
+    return call.Notify(kGenericEvent, "del", key);
+  }
+  RETURN_IF_ERROR(call.Put(key, {value.bytes, expires_at_ms, value.is_head}));
+  return call.Notify(kGenericEvent, expires_at_ms != 0 ? "expire" : "persist", key);
 }
 
 std::span<const CommandSpec> ExpiryCommands() {

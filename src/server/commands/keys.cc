@@ -19,9 +19,9 @@ namespace {
 Status Del(Call& call) {
   std::int64_t count = 0;
   for (std::size_t i = 1; i < call.args.size(); ++i) {
-    ASSIGN_OR_RETURN(const bool exists, call.Exists(i));
-    if (!exists) continue;
-    RETURN_IF_ERROR(call.Delete(call.args[i]));
+    ASSIGN_OR_RETURN(const bool existed, call.Remove(i));
+    if (!existed) continue;
+    RETURN_IF_ERROR(call.Notify(kGenericEvent, "del", call.args[i]));
     ++count;
   }
   return call.ReplyInteger(count);
@@ -33,35 +33,59 @@ Status Exists(Call& call) {
       [](Call& exists, std::int64_t count) { return exists.ReplyInteger(count); });
 }
 
+Result<types::Collection> OpenAny(Call& call, std::string_view key, const Value& head) {
+  return types::Collection::Open(call.records(), {key, head.bytes, head.expires_at_ms});
+}
+
 Status TypeOf(Call& call) {
-  ASSIGN_OR_RETURN(const Found value, call.Get(1));
-  return Call::Replied(call.reply.Word(value ? "string" : "none"));
+  ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
+  if (!value || !value->is_head) return Call::Replied(call.reply.Word(value ? "string" : "none"));
+  ASSIGN_OR_RETURN(const types::Head head, types::DecodeHead(value->bytes));
+  return Call::Replied(call.reply.Word(types::NameOf(head.type)));
+}
+
+enum class Source : std::uint8_t { kKeep, kRemove };
+
+// Moves or copies the key in argument 1 to the stored key `target`. Returns false if the source
+// does not exist, or if the target exists and `replaces` is false.
+Result<bool> Transfer(Call& call, std::string_view target, bool replaces, Source source) {
+  ASSIGN_OR_RETURN(const bool exists, call.Exists(1));
+  if (!exists) return false;
+  ASSIGN_OR_RETURN(const Found existing, call.Find(target));
+  if (existing && !replaces) return false;
+  if (existing && existing->is_head) RETURN_IF_ERROR(call.Remove(target, *existing));
+  ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
+  if (!value) return false;
+  if (value->is_head) {
+    ASSIGN_OR_RETURN(types::Collection collection, OpenAny(call, call.args[1], *value));
+    RETURN_IF_ERROR(source == Source::kKeep ? collection.CopyTo(target)
+                                            : collection.MoveTo(target));
+    return true;
+  }
+  RETURN_IF_ERROR(call.Put(target, *value));
+  if (source == Source::kRemove) RETURN_IF_ERROR(call.Delete(call.args[1]));
+  return true;
 }
 
 Status Rename(Call& call) {
-  const bool only_if_absent = call.command.spec->name == "renamenx";
-  ASSIGN_OR_RETURN(const Found value, call.Get(1));
-  if (!value) return InvalidArgument("no such key");
-  ASSIGN_OR_RETURN(const Found existing, only_if_absent ? call.Get(2) : Found());
-  if (existing) return call.ReplyInteger(0);
-  only_if_absent ? call.reply.Integer(1) : call.reply.Ok();
-  if (call.args[1] == call.args[2]) return OkStatus();
-  RETURN_IF_ERROR(call.Put(call.args[2], *value));
-  return call.Delete(call.args[1]);
+  const bool replaces = call.command.spec->name == "rename";
+  ASSIGN_OR_RETURN(const bool exists, call.Exists(1));
+  if (!exists) return InvalidArgument("no such key");
+  ASSIGN_OR_RETURN(const bool moved, call.args[1] == call.args[2]
+                                         ? Result<bool>(false)
+                                         : Transfer(call, call.args[2], replaces, Source::kRemove));
+  replaces ? call.reply.Ok() : call.reply.Integer(moved ? 1 : 0);
+  if (!moved) return OkStatus();
+  RETURN_IF_ERROR(call.Notify(kGenericEvent, "rename_from", call.args[1]));
+  return call.Notify(kGenericEvent, "rename_to", call.args[2]);
 }
 
-// Copies the key in argument 1 to `key` in `database`. Returns false if the source does not exist,
-// or if the target exists and `replaces` is false.
-Result<bool> CopyTo(Call& call, int database, std::string_view key, bool replaces) {
+// Returns the stored form of the key that COPY or MOVE writes.
+Result<std::string> TargetOf(const Call& call, int database, std::string_view key) {
   RETURN_IF_ERROR(CheckKey(database, key));
-  const std::string target = StoredKey(database, key);
+  std::string target = StoredKey(database, key);
   if (target == call.args[1]) return InvalidArgument("source and destination objects are the same");
-  ASSIGN_OR_RETURN(const Found value, call.Get(1));
-  ASSIGN_OR_RETURN(const Found existing, replaces ? Found() : call.Find(target));
-  if (call.command.spec->name == "copy") call.CountRead(value);
-  if (!value || existing) return false;
-  RETURN_IF_ERROR(call.Put(target, *value));
-  return true;
+  return target;
 }
 
 Status Copy(Call& call) {
@@ -76,21 +100,30 @@ Status Copy(Call& call) {
       return SyntaxError();
     }
   }
-  ASSIGN_OR_RETURN(const bool copied, CopyTo(call, database, ClientKey(call.args[2]), replaces));
-  return call.ReplyInteger(copied ? 1 : 0);
+  ASSIGN_OR_RETURN(const std::string target, TargetOf(call, database, ClientKey(call.args[2])));
+  ASSIGN_OR_RETURN(const bool exists, call.Exists(1));
+  call.CountRead(exists ? Found(Value()) : Found());
+  ASSIGN_OR_RETURN(const bool copied, Transfer(call, target, replaces, Source::kKeep));
+  call.reply.Integer(copied ? 1 : 0);
+  return copied ? call.Notify(kGenericEvent, "copy_to", target) : OkStatus();
 }
 
 Status Move(Call& call) {
   ASSIGN_OR_RETURN(const std::uint8_t database, call.Database(2));
-  ASSIGN_OR_RETURN(const bool copied,
-                   CopyTo(call, database, ClientKey(call.args[1]), /*replaces=*/false));
-  if (copied) RETURN_IF_ERROR(call.Delete(call.args[1]));
-  return call.ReplyInteger(copied ? 1 : 0);
+  ASSIGN_OR_RETURN(const std::string target, TargetOf(call, database, ClientKey(call.args[1])));
+  ASSIGN_OR_RETURN(const bool moved, Transfer(call, target, /*replaces=*/false, Source::kRemove));
+  call.reply.Integer(moved ? 1 : 0);
+  if (!moved) return OkStatus();
+  RETURN_IF_ERROR(call.Notify(kGenericEvent, "move_from", call.args[1]));
+  return call.Notify(kGenericEvent, "move_to", target);
 }
 
 Status Dump(Call& call) {
-  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
   if (!value) return call.ReplyValue({});
+  if (value->is_head)
+    return InvalidArgument(
+        "DUMP supports only strings; use COPY or `beach export` for a collection");
   ASSIGN_OR_RETURN(std::string* const payload, call.NewBuffer(value->bytes.size()));
   *payload = protocol::EncodeDump(value->bytes);
   return call.ReplyValue(Value{*payload});
@@ -121,7 +154,7 @@ Status Restore(Call& call) {
       RETURN_IF_ERROR(TakeEvictionHint(call, options, hint));
     }
   }
-  ASSIGN_OR_RETURN(const Found existing, replaces ? Found() : call.Get(1));
+  ASSIGN_OR_RETURN(const Found existing, replaces ? Found() : call.GetAny(1));
   if (existing) return InvalidArgument("BUSYKEY Target key name already exists.");
   ASSIGN_OR_RETURN(const std::int64_t ttl, call.Integer(2));
   if (ttl < 0) return InvalidArgument("Invalid TTL value, must be >= 0");
@@ -131,7 +164,20 @@ Status Restore(Call& call) {
                    call.NewBuffer(std::min(protocol::DumpValueBytesMax(call.args[3]), bytes_max)));
   ASSIGN_OR_RETURN(*value, protocol::DecodeDump(call.args[3], bytes_max));
   call.reply.Ok();
-  return call.Put(call.args[1], {*value, expiry_ms});
+  RETURN_IF_ERROR(call.Put(call.args[1], {*value, expiry_ms}));
+  return call.Notify(kGenericEvent, "restore", call.args[1]);
+}
+
+// The counter of IDs stays, so that no ID is used twice. If it is absent, there has never been a
+// body.
+Status DeleteAllBodies(Call& call) {
+  ASSIGN_OR_RETURN(const Found counter, call.Find(types::kLastIdKey));
+  if (!counter) return OkStatus();
+  for (const std::string_view prefix : {types::kBodyPrefix, types::kOwnerPrefix}) {
+    const KeyRange range = KeyRange::OfPrefix(prefix);
+    RETURN_IF_ERROR(call.records().DeleteRange(range.from, range.to));
+  }
+  return OkStatus();
 }
 
 Status FlushKeys(Call& call) {
@@ -140,15 +186,45 @@ Status FlushKeys(Call& call) {
     if (database != call.command.database && call.command.spec->name == "flushdb") continue;
     RETURN_IF_ERROR(call.DeleteRange(database, {}));
   }
+  if (call.command.spec->name == "flushall") RETURN_IF_ERROR(DeleteAllBodies(call));
   return call.ReplyOk();
 }
 
-// Returns the encoding that Redis would report for this value after a SET. The answer exists only
-// for compatibility, because BeachDB stores every value as plain bytes.
-std::string_view EncodingOf(std::string_view value) {
+// Returns the encoding that Redis would report for a similar value. The answer exists only for
+// compatibility, but it tells whether a collection is packed into its head.
+Result<std::string_view> EncodingOf(const Value& value) {
+  using enum types::Type;
   constexpr std::size_t kEmbeddedBytesMax = 44;
-  if (value.size() > kEmbeddedBytesMax) return "raw";
-  return protocol::ParseInteger(value) ? "int" : "embstr";
+  if (!value.is_head) {
+    if (value.bytes.size() > kEmbeddedBytesMax) return std::string_view("raw");
+    return std::string_view(protocol::ParseInteger(value.bytes) ? "int" : "embstr");
+  }
+  ASSIGN_OR_RETURN(const types::Head head, types::DecodeHead(value.bytes));
+  return std::string_view(head.type == kStream      ? "stream"
+                          : head.id == 0            ? "listpack"
+                          : head.type == kList      ? "quicklist"
+                          : head.type == kSortedSet ? "skiplist"
+                                                    : "hashtable");
+}
+
+// Estimates the size of a collection's body from its first records and its number of elements.
+Result<std::uint64_t> EstimateBodySize(Call& call, const Value& value) {
+  constexpr std::uint64_t kSamples = 16;
+  ASSIGN_OR_RETURN(const types::Collection collection, OpenAny(call, call.args[2], value));
+  if (!collection.has_body()) return std::uint64_t{0};
+  const types::Type type = collection.head.type;
+  const types::Part part = type == types::Type::kList     ? types::Part::kListElements
+                           : type == types::Type::kStream ? types::Part::kStreamEntries
+                                                          : types::Part::kMembers;
+  std::uint64_t samples = 0, bytes = 0;
+  RETURN_IF_ERROR(call.records().Scan(collection.KeyOf(part), collection.EndOf(part),
+                                      ScanOrder::kForward,
+                                      [&](const types::Record& record) -> Result<bool> {
+                                        bytes += record.key.size() + record.value.size();
+                                        return ++samples < kSamples;
+                                      }));
+  const std::uint64_t records_per_element = type == types::Type::kSortedSet ? 2 : 1;
+  return bytes * collection.head.count * records_per_element / std::max<std::uint64_t>(samples, 1);
 }
 
 Status Object(Call& call) {
@@ -157,10 +233,11 @@ Status Object(Call& call) {
         "access times and frequencies are not tracked, because no key is ever evicted");
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
   if (subcommand == "help") return ReplyHelp(call);
-  ASSIGN_OR_RETURN(const Found value, call.Get(2));
+  ASSIGN_OR_RETURN(const Found value, call.GetAny(2));
   if (!value) return call.ReplyValue({});
-  return subcommand == "encoding" ? call.ReplyValue(Value{EncodingOf(value->bytes)})
-                                  : call.ReplyInteger(1);
+  if (subcommand != "encoding") return call.ReplyInteger(1);
+  ASSIGN_OR_RETURN(const std::string_view encoding, EncodingOf(*value));
+  return call.ReplyValue(Value{encoding});
 }
 
 Status Memory(Call& call) {
@@ -186,9 +263,12 @@ Status Memory(Call& call) {
     ASSIGN_OR_RETURN(const std::int64_t samples, call.Integer(options.index()));
     if (samples < 0) return SyntaxError();
   }
-  ASSIGN_OR_RETURN(const Found value, call.Get(2));
-  return value ? call.ReplyInteger(std::ssize(call.args[2]) + std::ssize(value->bytes))
-               : call.ReplyValue({});
+  ASSIGN_OR_RETURN(const Found value, call.GetAny(2));
+  if (!value) return call.ReplyValue({});
+  ASSIGN_OR_RETURN(const std::uint64_t body_bytes,
+                   value->is_head ? EstimateBodySize(call, *value) : std::uint64_t{0});
+  return call.ReplyInteger(
+      static_cast<std::int64_t>(call.args[2].size() + value->bytes.size() + body_bytes));
 }
 
 }  // namespace
@@ -211,7 +291,7 @@ std::span<const CommandSpec> KeyCommands() {
       {"flushdb", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"},
       {"flushall", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"},
       {"object", -2, kRead, kAfterSubcommand, Object, "subcommand [key]"},
-      {"memory", -2, kRead, kAfterSubcommand, Memory, "subcommand [argument ...]"},
+      {"memory", -2, kRead, kAfterSubcommand, Memory, "subcommand [argument ...]", kReadsBodies},
   };
   return kCommands;
 }

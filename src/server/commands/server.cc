@@ -155,7 +155,7 @@ std::uint64_t DurableReplicas(const Service& service) {
 }
 
 // Runs WAIT. The reply comes at once, because a write is acknowledged only when a majority has it.
-Status Wait(Call& call) {
+Status WaitForReplicas(Call& call) {
   RETURN_IF_ERROR(call.Integer(1));
   RETURN_IF_ERROR(CheckWaitTimeout(call));
   return call.ReplyInteger(DurableReplicas(call.service));
@@ -218,7 +218,7 @@ std::span<const CommandSpec> ServerCommands() {
       {"save", 1, kWrite, kNoKey, Save, "", kOnlyReads},
       {"bgsave", -1, kWrite, kNoKey, Save, "[SCHEDULE]", kOnlyReads},
       {"lastsave", 1, kRead, kNoKey, LastSave, ""},
-      {"wait", 3, kRead, kNoKey, Wait, "replicas timeout"},
+      {"wait", 3, kRead, kNoKey, WaitForReplicas, "replicas timeout"},
       {"waitaof", 4, kWrite, kNoKey, WaitForLog, "local replicas timeout", kOnlyReads},
       {"role", 1, kRead, kNoKey, Role, ""},
       {"readonly", 1, kRead, kNoKey, AllowStaleReads, "", kNoFlags, Special::kReadOnly},

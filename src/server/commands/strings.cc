@@ -74,18 +74,32 @@ Status MGet(Call& call) {
   call.reply.Array(call.args.size() - 1);
   return call.ForEachKey(
       [](Call& mget, std::size_t i) -> Result<bool> {
-        ASSIGN_OR_RETURN(const Found value, mget.Get(i));
-        RETURN_IF_ERROR(mget.ReplyValue(value));
+        ASSIGN_OR_RETURN(const Found value, mget.GetAny(i));
+        RETURN_IF_ERROR(mget.ReplyValue(value && !value->is_head ? value : Found()));
         return true;
       },
       [](Call& /*mget*/, std::int64_t /*count*/) { return OkStatus(); });
 }
 
+Status Store(Call& call, std::size_t i, Value value, const SetOptions& options) {
+  RETURN_IF_ERROR(call.Put(call.args[i], value));
+  RETURN_IF_ERROR(call.Notify(kStringEvent, "set", call.args[i]));
+  return options.expires_at_ms != 0 ? call.Notify(kGenericEvent, "expire", call.args[i])
+                                    : OkStatus();
+}
+
+Status DeleteString(Call& call) {
+  RETURN_IF_ERROR(call.Delete(call.args[1]));
+  return call.Notify(kGenericEvent, "del", call.args[1]);
+}
+
 Status SetWith(Call& call, std::string_view value, const SetOptions& options) {
-  ASSIGN_OR_RETURN(const Found old, options.needs_old_value() ? call.Get(1) : Found());
+  ASSIGN_OR_RETURN(const Found old, options.get || options.compares() ? call.Get(1)
+                                    : options.needs_old_value()       ? call.GetAny(1)
+                                                                      : Found());
   if (options.get) call.CountRead(old);
   const bool holds = options.HoldsFor(old);
-  if (holds) RETURN_IF_ERROR(call.Put(call.args[1], {value, options.ExpiryAfter(old)}));
+  if (holds) RETURN_IF_ERROR(Store(call, 1, {value, options.ExpiryAfter(old)}, options));
   if (options.get) return call.ReplyValue(old);
   return holds ? call.ReplyOk() : call.ReplyValue({});
 }
@@ -106,7 +120,7 @@ Status GetSet(Call& call) { return SetWith(call, call.args[2], {.get = true}); }
 Status GetDel(Call& call) {
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   call.CountRead(value);
-  if (value) RETURN_IF_ERROR(call.Delete(call.args[1]));
+  if (value) RETURN_IF_ERROR(DeleteString(call));
   return call.ReplyValue(value);
 }
 
@@ -132,15 +146,15 @@ Status GetEx(Call& call) {
 // for any key, stores nothing and returns false.
 Result<bool> SetPairs(Call& call, const SetOptions& options) {
   const CommandSpec& spec = *call.command.spec;
-  const std::size_t end = spec.KeysEnd(call.args);
+  const std::size_t end = spec.KeysOf(call.args).end;
   if ((end - spec.keys.first) % 2 != 0) return WrongArity(spec.name);
   for (std::size_t i = spec.keys.first; i < end && options.needs_old_value(); i += 2) {
-    ASSIGN_OR_RETURN(const Found old, call.Get(i));
+    ASSIGN_OR_RETURN(const Found old, call.GetAny(i));
     if (!options.HoldsFor(old)) return false;
   }
   for (std::size_t i = spec.keys.first; i < end; i += 2) {
-    ASSIGN_OR_RETURN(const Found old, options.keep_ttl ? call.Get(i) : Found());
-    RETURN_IF_ERROR(call.Put(call.args[i], {call.args[i + 1], options.ExpiryAfter(old)}));
+    ASSIGN_OR_RETURN(const Found old, options.keep_ttl ? call.GetAny(i) : Found());
+    RETURN_IF_ERROR(Store(call, i, {call.args[i + 1], options.ExpiryAfter(old)}, options));
   }
   return true;
 }
@@ -156,15 +170,15 @@ Status MSetNx(Call& call) {
 }
 
 Status SetNx(Call& call) {
-  ASSIGN_OR_RETURN(const Found old, call.Get(1));
-  if (!old) RETURN_IF_ERROR(call.Put(call.args[1], {call.args[2]}));
+  ASSIGN_OR_RETURN(const Found old, call.GetAny(1));
+  if (!old) RETURN_IF_ERROR(Store(call, 1, {call.args[2]}, {}));
   return call.ReplyInteger(old ? 0 : 1);
 }
 
 Status MSetEx(Call& call) {
   if (protocol::ParseInteger(call.args[1]).value_or(0) <= 0)
     return InvalidArgument("invalid numkeys value");
-  const std::size_t end = call.command.spec->KeysEnd(call.args);
+  const std::size_t end = call.command.spec->KeysOf(call.args).end;
   if (end == 0) return InvalidArgument("wrong number of key-value pairs");
   ASSIGN_OR_RETURN(const SetOptions options, ParseSetOptions(call, end));
   if (options.get || options.compares()) return SyntaxError();
@@ -176,11 +190,15 @@ Status DeleteIf(Call& call, const SetOptions& options) {
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   if (!value || !options.HoldsFor(value)) return call.ReplyInteger(0);
   call.reply.Integer(1);
-  return call.Delete(call.args[1]);
+  return DeleteString(call);
 }
 
 Status DelEx(Call& call) {
-  if (call.args.size() == 2) return DeleteIf(call, {});
+  if (call.args.size() == 2) {
+    ASSIGN_OR_RETURN(const bool existed, call.Remove(1));
+    call.reply.Integer(existed ? 1 : 0);
+    return existed ? call.Notify(kGenericEvent, "del", call.args[1]) : OkStatus();
+  }
   if (call.args.size() != 4) return WrongArity("delex");
   if (call.Is(2, "ifeq")) return DeleteIf(call, {SetOptions::If::kEqual, call.args[3]});
   if (call.Is(2, "ifne")) return DeleteIf(call, {SetOptions::If::kNotEqual, call.args[3]});
@@ -202,7 +220,8 @@ Status Increment(Call& call) {
   if (__builtin_add_overflow(*number, step, &*number))
     return InvalidArgument("increment or decrement would overflow");
   call.reply.Integer(*number);
-  return call.Put(call.args[1], {std::to_string(*number), old.expires_at_ms});
+  RETURN_IF_ERROR(call.Put(call.args[1], {std::to_string(*number), old.expires_at_ms}));
+  return call.Notify(kStringEvent, "incrby", call.args[1]);
 }
 
 Status IncrByFloat(Call& call) {
@@ -215,7 +234,8 @@ Status IncrByFloat(Call& call) {
     return InvalidArgument("increment would produce NaN or Infinity");
   const std::string sum = protocol::FormatFloat(*number + *step);
   call.reply.Bytes(sum);
-  return call.Put(call.args[1], {sum, old.expires_at_ms});
+  RETURN_IF_ERROR(call.Put(call.args[1], {sum, old.expires_at_ms}));
+  return call.Notify(kStringEvent, "incrbyfloat", call.args[1]);
 }
 
 }  // namespace

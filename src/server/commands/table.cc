@@ -11,12 +11,26 @@ const CommandTable& BuiltinCommands() {
          {StringCommands, SubstringCommands, KeyCommands, ExpiryCommands, ScanCommands,
           RangeCommands, TransactionCommands, ChannelCommands, ConnectionCommands, ClientCommands,
           ServerCommands, InfoCommands, IntrospectionCommands, SlowLogCommands, EngineCommands,
-          ClusterAdminCommands, RedisClusterCommands}) {
+          ClusterAdminCommands, RedisClusterCommands, ScriptCommands, BitCommands}) {
       for (const CommandSpec& spec : part()) all.push_back(spec);
+    }
+    for (const auto part :
+         {HashCommands, SetCommands, ListCommands, SortedSetCommands, StreamCommands}) {
+      for (const CommandSpec& spec : part()) all.emplace_back(spec).flags |= kReadsBodies;
     }
     return all;
   }());
   return kTable;
+}
+
+const CommandDoc* FindCommandDoc(std::string_view name) {
+  for (const auto part :
+       {BasicDocs, HashDocs, SetDocs, ListDocs, SortedSetDocs, StreamDocs, ScriptDocs, BitDocs}) {
+    for (const CommandDoc& doc : part()) {
+      if (doc.name == name) return &doc;
+    }
+  }
+  return nullptr;
 }
 
 }  // namespace beachdb::service

@@ -2,13 +2,18 @@
 #pragma once
 
 #include <span>
+#include <string_view>
 
+#include "service/command_docs.h"
 #include "service/command_spec.h"
 
 namespace beachdb::service {
 
 // Returns the table of every command that beachd implements.
 const CommandTable& BuiltinCommands();
+// Returns the description of the command with this lower-case name, or nullptr if there is none. A
+// test ensures that every command has a description.
+const CommandDoc* FindCommandDoc(std::string_view name);
 
 // Each function below returns the commands that one source file of this folder implements.
 std::span<const CommandSpec> StringCommands();
@@ -28,5 +33,22 @@ std::span<const CommandSpec> SlowLogCommands();
 std::span<const CommandSpec> EngineCommands();
 std::span<const CommandSpec> ClusterAdminCommands();
 std::span<const CommandSpec> RedisClusterCommands();
+std::span<const CommandDoc> BasicDocs();
+
+// Each subfolder implements and describes one family of commands.
+std::span<const CommandSpec> HashCommands();
+std::span<const CommandDoc> HashDocs();
+std::span<const CommandSpec> SetCommands();
+std::span<const CommandDoc> SetDocs();
+std::span<const CommandSpec> ListCommands();
+std::span<const CommandDoc> ListDocs();
+std::span<const CommandSpec> SortedSetCommands();
+std::span<const CommandDoc> SortedSetDocs();
+std::span<const CommandSpec> StreamCommands();
+std::span<const CommandDoc> StreamDocs();
+std::span<const CommandSpec> ScriptCommands();
+std::span<const CommandDoc> ScriptDocs();
+std::span<const CommandSpec> BitCommands();
+std::span<const CommandDoc> BitDocs();
 
 }  // namespace beachdb::service

@@ -15,7 +15,7 @@ namespace {
 Status SayOk(Call& call) { return call.ReplyOk(); }
 
 Status WatchKey(Call& call, std::size_t i) {
-  ASSIGN_OR_RETURN(const Found value, call.Get(i));
+  ASSIGN_OR_RETURN(const Found value, call.GetAny(i));
   // Count the cost of adding the key to the table of watched keys against the command's work limit.
   RETURN_IF_ERROR(call.Spend(4 * kEntryWork));
   Watch& watch = *call.command.watch;
@@ -56,7 +56,8 @@ Status TakeStep(Call& call, const protocol::BatchStep& step) {
   if (step.what == kPut) return call.Put(key, {step.value, step.expires_at_ms});
   if (step.what == kDelete) return call.Delete(key);
   ASSIGN_OR_RETURN(const Found value, call.Find(key));
-  if (step.what == kRequireAbsent ? !value : value && value->bytes == step.value) return OkStatus();
+  if (step.what == kRequireAbsent ? !value : value && !value->is_head && value->bytes == step.value)
+    return OkStatus();
   const char* has = step.what == kRequireAbsent ? "a value" : value ? "another value" : "no value";
   return Error(Code::kConflict, "key '" + EscapeBytes(step.key) + "' has " + has);
 }

@@ -43,6 +43,14 @@ std::uint64_t Later(std::uint64_t now, std::uint64_t nanos) {
   return now + std::min(nanos, kForever - now);
 }
 
+// Returns when a wait of `ms` milliseconds ends, where 0 means never. The time is rounded up, so
+// that the timeouts of many connections share one sweep of the reactor.
+std::uint64_t EndOfWait(std::uint64_t now, std::uint64_t ms) {
+  constexpr std::uint64_t kResolution = 5 * kMillisecond;
+  if (ms == 0 || ms > (kForever - now) / kMillisecond / 2) return kForever;
+  return (now + ms * kMillisecond + kResolution - 1) / kResolution * kResolution;
+}
+
 }  // namespace
 
 Connection::Connection(service::Service& service, LoopState& loop, std::uint64_t id,
@@ -64,6 +72,7 @@ Connection::Connection(service::Service& service, LoopState& loop, std::uint64_t
 
 Connection::~Connection() {
   for (const InFlight& submitted : in_flight_) submitted.pipeline->Abandon();
+  EndWaits(service::WaitEnd::kTimeout);
 }
 
 // ---- receiving requests -------------------------------------------------------------------------
@@ -76,6 +85,7 @@ void Connection::Receive() {
   const Result<std::size_t> got = stream_->Read(std::span(loop_.bytes).first(most));
   if (!got.ok()) {
     input_ended_ = true;
+    EndWaits(service::WaitEnd::kTimeout);
     if (got.error().code() == Code::kShutDown) return;
     if (shaking_hands_) service_.metrics.protocol_errors.Add();
     service_.logger.Log(LogLevel::kDebug,
@@ -129,6 +139,7 @@ Status Connection::GrowInput() {
 void Connection::LosePeer() {
   if (shaking_hands_ || phase_ != Phase::kOpen) return Drop();
   peer_lost_ = true;
+  EndWaits(service::WaitEnd::kTimeout);
   std::exchange(out_, {});
   std::erase_if(in_flight_, [](const InFlight& submitted) {
     const bool only_reads =
@@ -256,16 +267,46 @@ bool Connection::Dispatch() {
 }
 
 void Connection::Submit() {
-  pipeline_->Send();
-  in_flight_.push_back(
-      {pipeline_, pipeline_->next, loop_.now, Later(loop_.now, pipeline_->timeout)});
+  Pipeline& pipeline = *pipeline_;
+  InFlight& submitted = in_flight_.emplace_back(
+      InFlight{pipeline_, pipeline.next, loop_.now, Later(loop_.now, pipeline.timeout)});
+  const service::Command& first = pipeline.commands()[pipeline.next];
+  const std::optional<std::uint64_t> wait_ms =
+      first.spec != nullptr && first.spec->timeout != service::Timeout::kNone
+          ? first.spec->WaitMs(pipeline.ArgsOf(first))
+          : std::nullopt;
+  if (wait_ms) {
+    pipeline.wait.Reset(pipeline.next);
+    submitted.waits_until = EndOfWait(loop_.now, *wait_ms);
+    submitted.deadline = Later(*submitted.waits_until, pipeline.timeout);
+    session_.activity().waits.Add();
+    // Nobody is there to wait, but the command still takes data that is available at once.
+    if (input_ended_ || peer_lost_) EndWait(submitted, service::WaitEnd::kTimeout);
+  }
+  pipeline.Send();
   loop_.outgoing.push_back(std::move(pipeline_));
 }
 
+void Connection::EndWait(InFlight& submitted, service::WaitEnd why) {
+  if (!std::exchange(submitted.waits_until, std::nullopt)) return;
+  session_.activity().waits.Subtract();
+  submitted.deadline = std::min(submitted.deadline, Later(loop_.now, submitted.pipeline->timeout));
+  service_.waiters.Interrupt(submitted.pipeline, why);
+  service_.host.WakeSequencer();
+}
+
+void Connection::EndWaits(service::WaitEnd why) {
+  for (InFlight& submitted : in_flight_) EndWait(submitted, why);
+}
+
 void Connection::OnComplete(const service::PipelineRef& pipeline) {
-  if (std::erase_if(in_flight_,
-                    [&](const InFlight& submitted) { return submitted.pipeline == pipeline; }) == 0)
-    return;
+  const auto submitted =
+      std::find_if(in_flight_.begin(), in_flight_.end(),
+                   [&](const InFlight& each) { return each.pipeline == pipeline; });
+  if (submitted == in_flight_.end()) return;
+  if (submitted->waits_until) session_.activity().waits.Subtract();
+  in_flight_.erase(submitted);
+  pipeline->wait.command = service::Wait::kNoCommand;
   out_.Take(pipeline->replies);
   Account();
   pipeline->Account();
@@ -374,12 +415,17 @@ void Connection::Account() {
 std::uint64_t Connection::due() const {
   std::uint64_t due =
       barrier_ && !paused_ && phase_ == Phase::kOpen ? barrier_->deadline : kForever;
-  for (const InFlight& submitted : in_flight_) due = std::min(due, submitted.deadline);
+  for (const InFlight& submitted : in_flight_)
+    due = std::min(due, submitted.waits_until.value_or(submitted.deadline));
   return due;
 }
 
 bool Connection::AnswerTimedOut() {
   const Status available = in_flight_.empty() ? OkStatus() : service_.log.Available();
+  for (InFlight& submitted : in_flight_) {
+    if (loop_.stopping_since || !available.ok()) EndWait(submitted, service::WaitEnd::kStopping);
+    if (submitted.waits_until <= loop_.now) EndWait(submitted, service::WaitEnd::kTimeout);
+  }
   const auto answer_if_late = [&](const InFlight& submitted) {
     const bool hopeless = !available.ok() && submitted.pipeline->route == Route::kWrite;
     if (submitted.deadline > loop_.now && !hopeless) return false;

@@ -63,6 +63,8 @@ class Connection {
   // Queues a published message for this subscriber.
   void DeliverMessage(const service::Subscription& subscription,
                       const std::shared_ptr<const service::Message>& message);
+  // Ends the waits of the blocking commands that are in progress.
+  void EndWaits(service::WaitEnd why);
   void Drop() { phase_ = Phase::kGone; }
 
   enum class Wants : std::uint8_t { kNothing, kAnotherIteration, kBarrier };
@@ -95,6 +97,8 @@ class Connection {
     std::size_t from;  // the index of the first command that has no reply yet
     std::uint64_t sent;
     std::uint64_t deadline;
+    // Set while the first command may block: the time at which its wait ends, or kForever.
+    std::optional<std::uint64_t> waits_until = {};
   };
 
   // Parses buffered requests into pipeline_. Returns false if there is no request to run.
@@ -110,6 +114,7 @@ class Connection {
   // first wait for its read barrier.
   bool Dispatch();
   void Submit();
+  void EndWait(InFlight& submitted, service::WaitEnd why);
   // Replies with an error to every command of the pipeline from index `from` on. Writes and
   // maintenance commands get the error `unknown`, because they may have been applied. All other
   // commands get the error `why`.

@@ -126,6 +126,7 @@ Status Server::StartWorkers() {
     workers.emplace(service_, context_.network, std::bind_front(&Server::Complete, this));
   unbounded_workers_.emplace(service_, context_.network, std::bind_front(&Server::Complete, this));
   WorkersFor(kRead).ForwardTo(service::WorkClass::kLong, WorkersFor(kScan));
+  WorkersFor(kRead).ReturnWritesTo(WorkersFor(kWrite));
   WorkersFor(kScan).ForwardTo(service::WorkClass::kUnbounded, *unbounded_workers_);
   RETURN_IF_ERROR(unbounded_workers_->StartPool("beachd-explain", 1));
   const std::size_t readers = service_.settings.read_threads;
@@ -179,6 +180,10 @@ void Server::StopThreads() {
   context_.log.OnProgress([] {});
   // The node's threads wake the workers, and the sequencer's thread uses the node.
   if (node_ != nullptr) node_->StopThreads();
+  // The workers hand pipelines to each other, so all of them stop before any is destroyed.
+  for (auto& workers : workers_) {
+    if (workers) workers->Stop();
+  }
   for (auto& workers : workers_) workers.reset();
   if (node_ != nullptr) node_->Close();
   unbounded_workers_.reset();
@@ -249,6 +254,10 @@ void Server::Deliver(const std::shared_ptr<service::Broadcast>& broadcast) {
   service_.broadcasts_pending.Add();
   broadcast->reactors_left = reactors_.size();
   for (const auto& reactor : reactors_) reactor->Deliver(broadcast);
+}
+
+void Server::EndWaits(std::uint64_t connection, service::WaitEnd why) {
+  ReactorOf(connection).WithConnection(connection, [why](Connection& its) { its.EndWaits(why); });
 }
 
 void Server::Disconnect(std::uint64_t connection) {

@@ -86,6 +86,11 @@ class Server final : private service::Host {
  private:
   void Deliver(const std::shared_ptr<service::Broadcast>& broadcast) override;
   void Disconnect(std::uint64_t connection) override;
+  void EndWaits(std::uint64_t connection, service::WaitEnd why) override;
+  void Prefetch(service::PipelineRef pipeline) override {
+    WorkersFor(service::Route::kRead).Add({&pipeline, 1});
+  }
+  void WakeSequencer() override { WorkersFor(service::Route::kWrite).Wake(); }
   void AskToStop() override { context_.ask_to_stop(); }
   service::ProcessUsage Usage() override { return context_.usage(); }
 

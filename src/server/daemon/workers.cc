@@ -9,7 +9,7 @@
 
 namespace beachdb::server {
 
-Workers::~Workers() {
+void Workers::Stop() {
   {
     MutexLock lock(mu_);
     stopping_ = true;
@@ -125,6 +125,8 @@ void Workers::RunTogether(std::span<const service::PipelineRef> pipelines) {
       const service::Credentials given =
           *service::CredentialsIn(*login.spec, pipeline->ArgsOf(login));
       pipeline->verified = service::VerifyPassword(service_, given, *pipeline->failed_logins);
+    } else if (pipeline->route == service::Route::kWrite) {
+      std::exchange(pipeline->cold_read, nullptr)->Fetch(*service_.db.Current());
     } else {
       evaluator.RunSome(*pipeline, planned, pipeline->replies);
       pipeline->Account();
@@ -142,10 +144,13 @@ void Workers::RunInPool(CondVar& wakeup) {
     if (taken.empty()) continue;
     RunTogether(taken);
     for (service::PipelineRef& pipeline : taken) {
-      if (pipeline->work_class == service::WorkClass::kShort) continue;
+      const bool writes = pipeline->route == service::Route::kWrite;
+      if (!writes && pipeline->work_class == service::WorkClass::kShort) continue;
       // The next command is expensive or unfinished. Queue the pipeline again, so that other
       // connections get to run first.
-      Workers& pool = pipeline->work_class == forwarded_class_ ? *forwarded_to_ : *this;
+      Workers& pool = writes                                     ? *sequencer_
+                      : pipeline->work_class == forwarded_class_ ? *forwarded_to_
+                                                                 : *this;
       if (pipeline->Requeue()) pool.Add({&pipeline, 1});
       pipeline.reset();
     }

@@ -29,7 +29,10 @@ class Workers {
 
   Workers(service::Service& service, net::Network& network, Complete complete)
       : service_(service), network_(network), complete_(std::move(complete)) {}
-  ~Workers();  // Waits for the pipelines that are already running.
+  ~Workers() { Stop(); }
+
+  // Waits for the pipelines that are already running, and ends the threads.
+  void Stop() EXCLUDES(mu_);
 
   // StartSequencer and StartPool start the threads. Call exactly one of them.
   Status StartSequencer(Step step);
@@ -42,6 +45,10 @@ class Workers {
     forwarded_class_ = work_class;
     forwarded_to_ = &pool;
   }
+
+  // Makes this pool return the write pipelines whose cold reads it has performed to `sequencer`.
+  // REQUIRES: no thread has started.
+  void ReturnWritesTo(Workers& sequencer) { sequencer_ = &sequencer; }
 
   // Moves the pipelines into the queue, and wakes a thread.
   void Add(std::span<service::PipelineRef> pipelines) EXCLUDES(mu_);
@@ -69,6 +76,7 @@ class Workers {
   Step step_;
   service::WorkClass forwarded_class_ = service::WorkClass::kUnbounded;
   Workers* forwarded_to_ = this;
+  Workers* sequencer_ = nullptr;
 
   Mutex mu_;
   service::FairQueue waiting_ GUARDED_BY(mu_);

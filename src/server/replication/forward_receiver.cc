@@ -44,7 +44,41 @@ void ForwardReceiver::Reset(std::uint64_t term) {
   term_ = term;
   origins_.clear();
   fences_.clear();
-  runnable_.RemoveIf([](const service::Pipeline& pipeline) { return pipeline.is_forwarded(); });
+  Drop([](const service::Pipeline& pipeline) { return pipeline.is_forwarded(); });
+}
+
+void ForwardReceiver::Drop(const std::function<bool(const service::Pipeline&)>& selects) {
+  runnable_.RemoveIf(selects);
+  context_.service.waiters.RemoveIf(selects);
+}
+
+void ForwardReceiver::OnLinkChange(NodeId node) {
+  Origin& origin = origins_[node];
+  origin = {origin.fence};
+  Drop([node](const service::Pipeline& pipeline) {
+    return pipeline.origin.node == node && pipeline.wait.command == pipeline.next;
+  });
+}
+
+bool ForwardReceiver::MayRun(const service::Pipeline& pipeline) const {
+  const auto found = origins_.find(pipeline.origin.node);
+  if (found == origins_.end() || found->second.link != pipeline.origin.link) return false;
+  const ForwardId& fence = found->second.fence;
+  return fence.process != pipeline.origin.process || fence.sequence < pipeline.origin.sequence;
+}
+
+void ForwardReceiver::AnnounceWait(const service::Pipeline& pipeline) {
+  const WaitBegun begun{{pipeline.origin.process, pipeline.origin.sequence},
+                        pipeline.wait.wanted.memo};
+  output_.to_loop.messages.push_back({pipeline.origin.node, EncodeMessage(begun)});
+}
+
+void ForwardReceiver::OnEndWait(NodeId from, const EndWait& end) {
+  const auto& waits = origins_[from].waits;
+  const auto found = waits.find(end.id.sequence);
+  const service::PipelineRef pipeline = found != waits.end() ? found->second.lock() : nullptr;
+  if (pipeline != nullptr && pipeline->origin.process == end.id.process)
+    context_.service.waiters.Interrupt(pipeline, end.why);
 }
 
 std::shared_ptr<service::Watch> ForwardReceiver::WatchFor(Origin& origin,
@@ -109,10 +143,22 @@ void ForwardReceiver::OnForward(NodeId from, const Forward& forward) {
 
   // The connection number only makes the queue of expensive commands fair between the nodes.
   auto pipeline = std::make_shared<service::Pipeline>(from, context_.service.memory);
-  pipeline->origin = {from, forward.id.process, forward.id.sequence};
+  if (origin.link == 0) origin.link = ++last_link_;
+  pipeline->origin = {from, forward.id.process, forward.id.sequence, origin.link};
   pipeline->route = service::Route::kWrite;
   pipeline->dialect = forward.dialect;
   if (!Fill(*pipeline, origin, forward).ok()) return Reply(*pipeline);
+  // A command that may block needs its wait even if the sender has omitted it.
+  const service::Command& first = pipeline->commands().front();
+  if (first.spec != nullptr && first.spec->WaitMs(pipeline->ArgsOf(first))) {
+    const Forward::Wait sent = forward.wait.value_or(Forward::Wait());
+    service::Wait& wait = pipeline->wait;
+    wait.Reset(0);
+    wait.end = sent.end;
+    wait.has_begun = sent.has_begun;
+    wait.wanted.memo = sent.memo;
+    origin.waits[forward.id.sequence] = pipeline;
+  }
   pipeline->Send();
   runnable_.Push(std::move(pipeline));
 }
@@ -121,7 +167,7 @@ void ForwardReceiver::OnFence(NodeId from, const Fence& fence, std::uint64_t las
   if (term_ == 0 || fence.term != term_) return;
   ForwardId& last = origins_[from].fence;
   if (last.process != fence.last.process || last.sequence < fence.last.sequence) last = fence.last;
-  runnable_.RemoveIf([&](const service::Pipeline& pipeline) {
+  Drop([&](const service::Pipeline& pipeline) {
     return pipeline.origin.node == from && pipeline.origin.process == fence.last.process &&
            pipeline.origin.sequence <= fence.last.sequence;
   });
@@ -156,6 +202,8 @@ ForwardResult ForwardReceiver::RecordOf(const service::Pipeline& pipeline) {
 }
 
 void ForwardReceiver::Reply(const service::Pipeline& pipeline) {
+  if (pipeline.wait.command != service::Wait::kNoCommand)
+    origins_[pipeline.origin.node].waits.erase(pipeline.origin.sequence);
   ForwardResult result{
       {pipeline.origin.process, pipeline.origin.sequence}, pipeline.next, pipeline.replies};
   if (pipeline.selected)

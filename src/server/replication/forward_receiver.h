@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <vector>
@@ -29,7 +30,14 @@ class ForwardReceiver {
   // `last_proposal` is the number of the sequencer's latest proposal.
   void OnFence(NodeId from, const Fence& fence, std::uint64_t last_proposal);
   void OnEndWatches(NodeId from, const EndWatches& ended);
-  void OnLinkChange(NodeId node) { origins_[node].watches.clear(); }
+  void OnEndWait(NodeId from, const EndWait& end);
+  // Drops the node's watches and waits, because its clients may be gone. If the node is still
+  // there, it sends a fence and then the waits again.
+  void OnLinkChange(NodeId node);
+
+  // Returns whether a forwarded pipeline that returns from a cold read may still run.
+  bool MayRun(const service::Pipeline& pipeline) const;
+  void AnnounceWait(const service::Pipeline& pipeline);
 
   // Returns what a log entry records about a forwarded pipeline that its turn has run.
   static ForwardResult RecordOf(const service::Pipeline& pipeline);
@@ -41,7 +49,10 @@ class ForwardReceiver {
  private:
   struct Origin {
     ForwardId fence;
+    std::uint64_t link = 0;  // see Pipeline::Origin; 0 until a forward has arrived on this link
     std::map<std::uint64_t, std::shared_ptr<service::Watch>> watches;
+    // The forwards that may block, by their sequence numbers.
+    std::map<std::uint64_t, std::weak_ptr<service::Pipeline>> waits;
   };
   struct WaitingFence {
     NodeId node;
@@ -49,6 +60,8 @@ class ForwardReceiver {
     std::uint64_t proposal;
   };
 
+  // Drops the forwards that `selects` chooses, unless a turn has already run them.
+  void Drop(const std::function<bool(const service::Pipeline&)>& selects);
   Status Fill(service::Pipeline& pipeline, Origin& origin, const Forward& forward);
   std::shared_ptr<service::Watch> WatchFor(Origin& origin, const Forward::Item& item);
 
@@ -56,6 +69,7 @@ class ForwardReceiver {
   StepOutput& output_;
   service::FairQueue& runnable_;
   std::uint64_t term_ = 0;
+  std::uint64_t last_link_ = 0;
   std::map<NodeId, Origin> origins_;
   std::vector<WaitingFence> fences_;
 };

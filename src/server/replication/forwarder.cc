@@ -47,12 +47,39 @@ void Forwarder::Send(service::PipelineRef pipeline, Leadership to) {
     item.watch = command.watch->number;
     item.watch_is_broken = command.watch->broken;
   }
+  if (const service::Wait& wait = pipeline->wait; wait.command == pipeline->next)
+    forward.wait = {wait.end, wait.has_begun, wait.wanted.memo};
+  pipeline->forward_sequence = last_sequence_;
   output_.to_loop.messages.push_back({to.leader, EncodeMessage(message)});
   sent_.emplace(last_sequence_, Sent{std::move(pipeline), to});
   ++context_.shared.forwards;
 }
 
+void Forwarder::OnWaitBegun(const WaitBegun& begun) {
+  const auto found = sent_.find(begun.id.sequence);
+  if (begun.id.process != context_.process || found == sent_.end()) return;
+  Sent& sent = found->second;
+  sent.pipeline->wait.wanted.memo = begun.memo;
+  sent.pipeline->wait.has_begun = true;
+  service::Relaxed& count = context_.service.waiters.blocked_clients;
+  count.Add();
+  sent.blocked.reset(&count);
+}
+
+void Forwarder::OnInterrupted(const service::Pipeline& pipeline) {
+  const auto found = sent_.find(pipeline.forward_sequence);
+  if (found == sent_.end() || pipeline.wait.command != pipeline.next) return;
+  const service::WaitEnd why =
+      pipeline.abandoned() ? service::WaitEnd::kTimeout : pipeline.wait.end.load();
+  output_.to_loop.messages.push_back(
+      {found->second.to.leader, EncodeMessage(EndWait{{context_.process, found->first}, why})});
+}
+
 void Forwarder::Answer(Sent& sent) const {
+  // The time of a wait does not count as the command's latency.
+  service::Pipeline::Timing& timing = sent.pipeline->timing;
+  if (sent.blocked != nullptr) timing.sent = timing.taken = timing.run = context_.Now();
+  sent.blocked.reset();
   sent.pipeline->work_class = service::WorkClass::kShort;
   sent.pipeline->Account();
   output_.answered->push_back(std::move(sent.pipeline));
@@ -155,6 +182,7 @@ void Forwarder::Sweep(Leadership current) {
     Sent& sent = entry->second;
     const bool is_lost = now >= sent.give_up_at;
     if (is_lost) AnswerLost(sent, sent.recorded_commands, "the leader's reply was lost");
+    if (!is_lost && sent.pipeline->abandoned()) OnInterrupted(*sent.pipeline);
     entry = is_lost || sent.pipeline->abandoned() ? sent_.erase(entry) : std::next(entry);
   }
 

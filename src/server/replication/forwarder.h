@@ -12,6 +12,8 @@
 //   the index of a fence is applied.            Otherwise its writes are answered with UNKNOWN.
 //   A snapshot skips the entries of its term.   Its writes are answered with UNKNOWN.
 //
+// A blocked command has no entry until it is served, so it is sent again to each new leader.
+//
 // A fence is sent when a link is replaced within a term, because messages may have been lost.
 //
 // Only the sequencer's thread uses this class.
@@ -53,6 +55,9 @@ class Forwarder {
   void OnLinkUp(NodeId node);
   void OnLinkDown(NodeId node) { linked_.erase(node); }
   void OnResult(const ForwardResult& result);  // from the leader or from an applied entry
+  void OnWaitBegun(const WaitBegun& begun);
+  // Asks the leader to end the pipeline's wait, if the pipeline has been forwarded.
+  void OnInterrupted(const service::Pipeline& pipeline);
   void OnFenceReply(const FenceReply& reply) { fences_.push_back(reply); }
   // Call this after OnResult for all entries up to `applied`.
   void OnApplied(LogPosition applied);
@@ -62,11 +67,16 @@ class Forwarder {
   void Sweep(Leadership current);
 
  private:
+  struct Uncount {
+    void operator()(service::Relaxed* count) const { count->Subtract(); }
+  };
   struct Sent {
     service::PipelineRef pipeline;
     Leadership to;
     std::uint64_t recorded_commands = 0;  // set if an entry has recorded it without its replies
     std::uint64_t give_up_at = UINT64_MAX;
+    // Counts the client as blocked for as long as it is not null.
+    std::unique_ptr<service::Relaxed, Uncount> blocked = {};
   };
 
   void Answer(Sent& sent) const;

@@ -14,6 +14,7 @@
 #include "consensus/core.h"
 #include "protocol/reply.h"
 #include "raft_store/entry.h"
+#include "service/wait.h"
 
 namespace beachdb::cluster {
 
@@ -131,9 +132,18 @@ struct Forward {
   std::string_view user;
   bool by_password = false;
   std::vector<Item> commands = {};
+  // The state of the first command's wait, if that command may block (see service/wait.h).
+  struct Wait {
+    service::WaitEnd end = service::WaitEnd::kNone;
+    bool has_begun = false;
+    std::string_view memo = {};
+
+    static void Fields(auto& self, auto& visit) { visit(self.end, self.has_begun, self.memo); }
+  };
+  std::optional<Wait> wait = {};
 
   static void Fields(auto& self, auto& visit) {
-    visit(self.id, self.term, self.dialect, self.user, self.by_password, self.commands);
+    visit(self.id, self.term, self.dialect, self.user, self.by_password, self.commands, self.wait);
   }
 };
 
@@ -159,11 +169,28 @@ struct EndWatches {
   static void Fields(auto& self, auto& visit) { visit(self.watches); }
 };
 
+// Tells the sender of a forward that its first command has begun to wait on the leader.
+struct WaitBegun {
+  ForwardId id;
+  std::string_view memo;
+
+  static void Fields(auto& self, auto& visit) { visit(self.id, self.memo); }
+};
+
+// Asks the leader to end the wait of a forward. The leader answers with the forward's result.
+struct EndWait {
+  ForwardId id;
+  service::WaitEnd why = service::WaitEnd::kTimeout;
+
+  static void Fields(auto& self, auto& visit) { visit(self.id, self.why); }
+};
+
 // The order is part of the protocol. A ForwardResult with no commands means that the leader had no
 // memory for the forward.
-using PeerMessage = std::variant<RaftFrame, NodeReport, SnapshotOffer, ReadRequest, ReadReply,
-                                 JoinRequest, ChangeRequest, ChangeRefusal, NotMember, SharedCursor,
-                                 Forward, ForwardResult, Fence, FenceReply, EndWatches>;
+using PeerMessage =
+    std::variant<RaftFrame, NodeReport, SnapshotOffer, ReadRequest, ReadReply, JoinRequest,
+                 ChangeRequest, ChangeRefusal, NotMember, SharedCursor, Forward, ForwardResult,
+                 Fence, FenceReply, EndWatches, WaitBegun, EndWait>;
 
 std::string EncodeMessage(const PeerMessage& message);
 std::optional<PeerMessage> DecodeMessage(std::string_view bytes);

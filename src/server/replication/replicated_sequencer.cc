@@ -72,6 +72,7 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
   receiver_.AnswerFences(turns_.empty() ? last_number_ : turns_.front().number - 1,
                          applier_.state().position.index);
 
+  RouteInterrupted();
   RouteWaiting();
   // Replies go out before the next turn begins, because a turn can take milliseconds.
   const bool begun = answered.empty() && BeginTurn();
@@ -121,6 +122,11 @@ void ReplicatedSequencer::SetLeadership(Leadership leadership) {
   leadership_ = leadership;
   receiver_.Reset(leadership.leader == context_.id ? leadership.term : 0);
   while (!runnable_.empty()) output_.waiting->Push(runnable_.Pop());
+  for (service::PipelineRef& pipeline :
+       service_.waiters.RemoveIf([](const auto&) { return true; })) {
+    pipeline->wait.order = 0;
+    output_.waiting->Push(std::move(pipeline));
+  }
   proposed_time_ms_ = wanted_time_ms_ = 0;
   wants_comparison_ = false;
 }
@@ -151,6 +157,10 @@ void ReplicatedSequencer::OnPeerEvent(const PeerEvent& event) {
     forwarder_.OnFenceReply(*reply);
   } else if (const auto* ended = std::get_if<EndWatches>(&*message)) {
     receiver_.OnEndWatches(event.node, *ended);
+  } else if (const auto* begun = std::get_if<WaitBegun>(&*message)) {
+    forwarder_.OnWaitBegun(*begun);
+  } else if (const auto* end = std::get_if<EndWait>(&*message)) {
+    receiver_.OnEndWait(event.node, *end);
   }
 }
 
@@ -182,9 +192,20 @@ void ReplicatedSequencer::RouteWaiting() {
   if (!is_local && !forwarder_.IsLinked(leadership_.leader)) return;
   while (!output_.waiting->empty()) {
     service::PipelineRef pipeline = output_.waiting->Pop();
+    if (pipeline->is_forwarded()) {
+      if (receiver_.MayRun(*pipeline)) runnable_.Push(std::move(pipeline));
+      continue;
+    }
     BindWatches(*pipeline, leadership_.term);
     is_local ? runnable_.Push(std::move(pipeline))
              : forwarder_.Send(std::move(pipeline), leadership_);
+  }
+}
+
+void ReplicatedSequencer::RouteInterrupted() {
+  for (service::PipelineRef& pipeline : service_.waiters.TakeInterrupted()) {
+    service_.waiters.Remove(*pipeline) ? runnable_.Push(std::move(pipeline))
+                                       : forwarder_.OnInterrupted(*pipeline);
   }
 }
 
@@ -197,7 +218,8 @@ bool ReplicatedSequencer::BeginTurn() {
                            (turns_.empty() && now_ms >= logged_ms + kIdleEntryMs);
   // An entry for the time ignores the limit, because the pending turns may be waiting for it.
   const bool has_room = turns_.size() < kPendingTurnsMax;
-  if (cluster_ms == 0 || !(needs_entry || (has_room && !runnable_.empty()))) return false;
+  const bool has_work = !runnable_.empty() || service_.waiters.has_ready();
+  if (cluster_ms == 0 || !(needs_entry || (has_room && has_work))) return false;
 
   service::WriteSet* const below = turns_.empty() ? nullptr : &turns_.back().proposal.writes;
   Turn& turn = turns_.emplace_back(service_);
@@ -210,9 +232,14 @@ bool ReplicatedSequencer::BeginTurn() {
   service::Evaluator evaluator(service_, {.writes = &proposal.writes, .logged_ms = logged_ms},
                                now_ms);
   if (has_room) proposal.Fill(evaluator, runnable_);
+  for (const service::PipelineRef& pipeline : proposal.parked) {
+    if (pipeline->is_forwarded()) receiver_.AnnounceWait(*pipeline);
+  }
   proposal.BuildBatch();
-  if (proposal.batch.bytes().size() > context_.shared.free_bytes / 2 && proposal.puts)
+  if (proposal.batch.bytes().size() > context_.shared.free_bytes / 2 && proposal.puts) {
     RefuseForSpace(proposal);
+    service_.waiters.NoteAllChanged();
+  }
   proposal.sync = true;  // A cluster has no buffered writes.
 
   Entry entry{.time_ms = now_ms, .number = turn.number};
@@ -263,6 +290,7 @@ void ReplicatedSequencer::CommitOldestTurn() {
 // log.
 void ReplicatedSequencer::FailTurns(Failure failure) {
   for (auto turn = turns_.rbegin(); turn != turns_.rend(); ++turn) turn->proposal.writes.Rewind({});
+  service_.waiters.NoteAllChanged();
   for (Turn& turn : turns_) {
     for (service::Proposal::PipelineSlice& slice : turn.proposal.slices) {
       service::Pipeline& pipeline = *slice.pipeline;

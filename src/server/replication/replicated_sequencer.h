@@ -60,6 +60,7 @@ class ReplicatedSequencer {
 
   bool leads() const;
   void RouteWaiting();
+  void RouteInterrupted();
   bool BeginTurn();
   void Propose(Turn& turn, Entry entry);
   void CommitOldestTurn();

@@ -1,6 +1,8 @@
 #include "service/call.h"
 
+#include <forward_list>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -36,6 +38,12 @@ class EachKey final : public Task {
   std::int64_t count_ = 0;
 };
 
+// The arguments of a pipeline's command are stored back to back in one buffer, so their total size
+// is the distance from the start of the first to the end of the last.
+std::uint64_t BytesOfAdjacent(Arguments args) {
+  return static_cast<std::uint64_t>(args.back().end() - args.front().begin());
+}
+
 }  // namespace
 
 Call::Call(Evaluator& evaluator, Pipeline& its_pipeline, std::size_t index, std::size_t planned,
@@ -52,11 +60,26 @@ Call::Call(Evaluator& evaluator, Pipeline& its_pipeline, std::size_t index, std:
       write_set_mark_(evaluator.place_.writes != nullptr ? writes().mark() : WriteSet::Mark()),
       write_set_bytes_at_start_(evaluator.place_.writes != nullptr ? writes().bytes() : 0) {}
 
+Call::Call(Call& outer, const Command& its_command, Arguments its_args, protocol::Reply& its_reply)
+    : service(outer.service),
+      pipeline(outer.pipeline),
+      command(its_command),
+      args(its_args),
+      reply(its_reply),
+      evaluator_(outer.evaluator_),
+      index_(outer.index_),
+      planned_(Evaluator::kUnplanned),
+      reply_mark_(its_reply.mark()),
+      write_set_mark_(writes().mark()) {}
+
 Status Call::Run() {
   if (command.spec == nullptr) return Replied(reply.Raw(args[0]));
-  // The command's arguments are stored back to back in one buffer, so their total size is the
-  // distance from the start of the first to the end of the last.
-  const auto arg_bytes = static_cast<std::uint64_t>(args.back().end() - args.front().begin());
+  const Wait& wait = pipeline.wait;
+  if (index_ == wait.command && wait.has_begun && wait.end != WaitEnd::kNone) return EndWait();
+  return RunHandler(BytesOfAdjacent(args));
+}
+
+Status Call::RunHandler(std::uint64_t arg_bytes) {
   RETURN_IF_ERROR(Spend(kEntryWork + arg_bytes + args.size() * sizeof(std::string_view)));
   Status done = command.spec->run(*this);
   work() += reply.mark() - reply_mark_;
@@ -77,23 +100,78 @@ void Call::Fail(const Error& error) {
   reply.Failure(error);
 }
 
-Status Call::RunMember(std::size_t i) {
-  Call member(evaluator_, pipeline, index_ + 1 + i, planned_, reply, reply.mark());
-  member.write_set_bytes_at_start_ = write_set_bytes_at_start_;
+Status Call::RunEnclosed(Call& enclosed, std::uint64_t arg_bytes) {
+  enclosed.write_set_bytes_at_start_ = write_set_bytes_at_start_;
+  enclosed.is_enclosed_ = true;
   const std::uint64_t work_before = work();
   const std::uint64_t loaded_before = evaluator_.bytes_loaded_;
   const std::uint64_t began = service.clock.MonotonicNanos();
-  const Status done = member.Run();
+  Status done = enclosed.RunHandler(arg_bytes);
   // A command may use CPU time that it does not report as work units, so count at least one unit
   // for every two nanoseconds that it ran. Skip this if the command read from disk, because the
   // elapsed time then includes waiting.
   if (evaluator_.bytes_loaded_ == loaded_before)
     work() = std::max(work(), work_before + (service.clock.MonotonicNanos() - began) / 2);
-  if (done.ok()) return done;
-  // An exceeded limit (kNotSupported) or a lack of memory (kBusy) fails the whole transaction.
-  if (done.error().code() == Code::kNotSupported || done.error().code() == Code::kBusy) return done;
+  return done;
+}
+
+Status Call::RunMember(std::size_t i) {
+  Call member(evaluator_, pipeline, index_ + 1 + i, planned_, reply, reply.mark());
+  if (member.command.spec == nullptr) return member.Run();
+  Status done = RunEnclosed(member, BytesOfAdjacent(member.args));
+  if (done.ok() || EndsEnclosingCommand(done.error())) return done;
   member.Fail(done.error());
   return OkStatus();
+}
+
+Status Call::RunNested(const CommandSpec& spec, Arguments its_args, std::uint8_t database,
+                       protocol::Reply& its_reply) {
+  RETURN_IF_ERROR(CheckCommandRight(&user(), spec));
+  std::vector<std::string_view> stored_args;  // used only if a key needs a prefix
+  std::forward_list<std::string> stored_keys;
+  const KeyIndexes keys = spec.KeysOf(its_args);
+  for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
+    RETURN_IF_ERROR(CheckKey(database, its_args[i]));
+    RETURN_IF_ERROR(CheckKeyRight(user(), spec, i, its_args[i]));
+    if (PrefixOf(database, its_args[i]).empty()) continue;
+    if (stored_args.empty()) stored_args.assign(its_args.begin(), its_args.end());
+    stored_args[i] = stored_keys.emplace_front(StoredKey(database, its_args[i]));
+  }
+  std::uint64_t arg_bytes = 0;
+  for (const std::string_view arg : its_args) arg_bytes += arg.size();
+
+  const Command its_command{&spec, command.id, database, command.buffered};
+  Call nested(*this, its_command, stored_args.empty() ? its_args : stored_args, its_reply);
+  Status done = RunEnclosed(nested, arg_bytes);
+  if (!done.ok()) nested.Undo();
+  return done;
+}
+
+Status Call::Block(WaitFor wanted) {
+  if (!may_block()) return Replied(reply.NullArray());
+  Wait& wait = pipeline.wait;
+  if (index_ == wait.command) {
+    if (wait.end != WaitEnd::kNone) return EndWait();
+    if (!wait.has_begun) {
+      const std::size_t keys = command.spec->KeysOf(args).count();
+      RETURN_IF_ERROR(Spend(keys * 4 * kEntryWork));
+      RETURN_IF_ERROR(records().Hold(keys * Waiters::kBytesPerKey + wanted.memo.size()));
+    }
+    wait.wanted = std::move(wanted);
+    wait.has_begun = true;
+  } else if (!command.spec->WaitMs(args)) {
+    return Replied(reply.NullArray());
+  }
+  evaluator_.blocked_ = true;
+  return OkStatus();
+}
+
+Status Call::EndWait() {
+  const WaitEnd why = pipeline.wait.end;
+  if (why == WaitEnd::kStopping) return TryAgain("the server is stopping");
+  if (why == WaitEnd::kUnblocked)
+    return InvalidArgument("UNBLOCKED client unblocked via CLIENT UNBLOCK");
+  return Replied(reply.NullArray());
 }
 
 Status Call::RunInSlices(std::unique_ptr<Task> task) {
@@ -175,10 +253,52 @@ Result<Found> Call::SpendOn(Result<Found> value) {
   return value;
 }
 
-Result<Found> Call::Get(std::size_t i) { return SpendOn(LookUp(i)); }
+Result<Found> Call::GetAny(std::size_t i) { return SpendOn(LookUp(i)); }
 
-Result<Found> Call::Find(std::string_view key) {
-  return SpendOn(evaluator_.Read(key, Evaluator::kUnplanned));
+Result<Found> Call::Get(std::size_t i) {
+  Result<Found> value = GetAny(i);
+  if (value.ok() && *value && (*value)->is_head) value = WrongType();
+  return value;
+}
+
+Result<Found> Call::Find(std::string_view key) { return SpendOn(evaluator_.ReadRecord(key)); }
+
+Result<types::Collection> Call::Open(std::size_t i, types::Type type) {
+  ASSIGN_OR_RETURN(const Found value, GetAny(i));
+  return Open(args[i], value, type);
+}
+
+Result<types::Collection> Call::Open(std::string_view key, const Found& value, types::Type type) {
+  if (!value) return types::Collection(records(), key, type);
+  if (!value->is_head) return WrongType();
+  auto collection = types::Collection::Open(records(), {key, value->bytes, value->expires_at_ms});
+  if (collection.ok() && collection->head.type != type) collection = WrongType();
+  return collection;
+}
+
+Status Call::Remove(std::string_view key, const Value& value) {
+  if (!value.is_head) return Delete(key);
+  auto collection = types::Collection::Open(records(), {key, value.bytes});
+  // A head that cannot be decoded can still be deleted. The sweeper then deletes its body.
+  return collection.ok() ? collection->Remove() : Delete(key);
+}
+
+Result<bool> Call::Remove(std::size_t i) {
+  ASSIGN_OR_RETURN(const Found value, LookUp(i));
+  if (value) RETURN_IF_ERROR(Remove(args[i], *value));
+  return value.has_value();
+}
+
+Status Call::PublishEvent(std::string_view event, std::string_view key) {
+  const std::uint64_t channels = service.settings.keyspace_events;
+  if ((channels & kKeyspaceChannel) != 0) {
+    RETURN_IF_ERROR(
+        Write({Change::What::kPublish,
+               fmt::format("__keyspace@{}__:{}", DatabaseOf(key), ClientKey(key)), event}));
+  }
+  if ((channels & kKeyeventChannel) == 0) return OkStatus();
+  return Write({Change::What::kPublish, fmt::format("__keyevent@{}__:{}", DatabaseOf(key), event),
+                ClientKey(key)});
 }
 
 Result<bool> Call::Exists(std::size_t i) {
@@ -188,10 +308,13 @@ Result<bool> Call::Exists(std::size_t i) {
 
 Result<Found> Call::LookUp(std::size_t i) {
   const KeySpec& keys = command.spec->keys;
-  Result<Found> value =
-      command.looks_up
-          ? evaluator_.Read(args[i], planned_ + command.first_lookup + (i - keys.first) / keys.step)
-          : evaluator_.Read(args[i], Evaluator::kUnplanned);
+  // A destination comes before the other keys.
+  const std::size_t position =
+      i < command.first_key ? 0
+                            : (i - command.first_key) / keys.step + (keys.has_destination ? 1 : 0);
+  Result<Found> value = command.looks_up && planned_ != Evaluator::kUnplanned
+                            ? evaluator_.Read(args[i], planned_ + command.first_lookup + position)
+                            : evaluator_.ReadRecord(args[i]);
   if (value.ok() && command.spec->route == Route::kRead) CountRead(*value);
   return value;
 }
@@ -206,8 +329,8 @@ Status Call::CheckValueSize(std::uint64_t bytes) const {
 
 Status Call::Put(std::string_view key, Value value) {
   if (value.expires_at_ms != 0 && value.expires_at_ms <= evaluator_.now_ms_) return Delete(key);
-  RETURN_IF_ERROR(CheckValueSize(value.bytes.size()));
-  return Write({Change::What::kPut, key, value.bytes, value.expires_at_ms});
+  if (!value.is_head) RETURN_IF_ERROR(CheckValueSize(value.bytes.size()));
+  return Write({Change::What::kPut, key, value.bytes, value.expires_at_ms, value.is_head});
 }
 
 Status Call::DeleteRange(int database, const KeyRange& range) {
@@ -236,8 +359,12 @@ Status Call::Write(Change change) {
   // pub/sub message.
   constexpr std::size_t kChangeBytes = 192;
   RETURN_IF_ERROR(writes().Reserve(size + kChangeBytes));
+  // A blocked pipeline can move to another node before its turn ends, so its writes must not point
+  // into it.
+  const bool may_share = command.spec->timeout == Timeout::kNone;
   for (std::string_view* bytes : {&change.value, &change.key}) {
-    if (bytes->empty() || pipeline.Holds(*bytes) || writes().IsNewestBuffer(*bytes)) continue;
+    if (bytes->empty() || (may_share && pipeline.Holds(*bytes)) || writes().IsNewestBuffer(*bytes))
+      continue;
     RETURN_IF_ERROR(writes().Reserve(bytes->size()));
     *bytes = writes().Keep(*bytes);
   }

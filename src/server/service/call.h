@@ -18,7 +18,10 @@
 
 #include "protocol/reply.h"
 #include "protocol/words.h"
+#include "service/call_records.h"
 #include "service/evaluator.h"
+#include "service/key_events.h"
+#include "types/collection.h"
 
 namespace beachdb::service {
 
@@ -36,6 +39,26 @@ class Call {
   // Runs the i-th queued command of this EXEC. Returns an error only if the whole transaction must
   // fail. Any other error becomes the reply of that queued command.
   Status RunMember(std::size_t i);
+  // Runs a command for a script, in `database`, and appends its reply to `its_reply`. It checks the
+  // user's rights, and adds the database's prefix to the keys. If the command fails, its writes and
+  // its reply are undone, and the error is returned; see EndsEnclosingCommand.
+  // REQUIRES: this command has Route::kWrite, and `its_args` fits the arity of `spec`.
+  Status RunNested(const CommandSpec& spec, Arguments its_args, std::uint8_t database,
+                   protocol::Reply& its_reply);
+
+  // Returns whether Block can wait. It cannot in a transaction or a script.
+  bool may_block() const { return !is_enclosed_ && in_turn(); }
+  // Ends a blocking command that has found no data. The handler must return the result at once,
+  // without a reply of its own. It runs again from its start when one of its keys is written. When
+  // the timeout passes, or at once if the command may not block, the reply is a null array.
+  //
+  // Earlier writes of the command are kept, so it must not repeat them when it runs again.
+  Status Block(WaitFor wanted);
+  // Returns WaitFor::memo of this command's previous run, or an empty string in its first run.
+  std::string_view wait_memo() const {
+    return may_block() && index_ == pipeline.wait.command ? pipeline.wait.wanted.memo
+                                                          : std::string_view();
+  }
 
   // Adds `units` to the amount of work that the command has done (see work.h). Returns an error if
   // the command would exceed its work limit. Handlers need not report lookups, writes, arguments
@@ -88,14 +111,36 @@ class Call {
   // subcommand in argument 1.
   Status CheckAdmin() const;
 
-  // Returns the value of the key in argument i, or nullopt if the key does not exist.
+  // Returns the string under the key in argument i, or nullopt if the key does not exist. Returns
+  // WRONGTYPE if the key holds a collection.
   Result<Found> Get(std::size_t i);
-  // Returns the value of `key`, or nullopt if it does not exist. Use it for a key that is not one
-  // of the command's arguments. The key must include its database prefix.
+  // Works like Get, but also returns the head of a collection.
+  Result<Found> GetAny(std::size_t i);
+  // Works like GetAny, for a key that is not one of the command's arguments. The key must include
+  // its database prefix.
   Result<Found> Find(std::string_view key);
   // Returns whether the key in argument i exists. Unlike Get, it does not count the size of the
   // value against the command's work limit.
   Result<bool> Exists(std::size_t i);
+  // Returns the collection under the key in argument i, or a new empty one if the key does not
+  // exist. Returns WRONGTYPE if the key holds anything but `type`.
+  Result<types::Collection> Open(std::size_t i, types::Type type);
+  // Works like Open, for a `value` that was already read from `key`. The key must outlive the
+  // result.
+  Result<types::Collection> Open(std::string_view key, const Found& value, types::Type type);
+  // Deletes `key`, which holds `value`, together with its body if it has one.
+  Status Remove(std::string_view key, const Value& value);
+  // Deletes whatever the key in argument i holds. Returns whether the key existed.
+  Result<bool> Remove(std::size_t i);
+  // Returns the records that collections use. A command that uses them outside the sequencer needs
+  // the flag kReadsBodies.
+  types::Records& records() { return records_ ? *records_ : records_.emplace(*this, evaluator_); }
+  // Publishes a keyspace notification with the commit, if its class is switched on. `key` includes
+  // its database prefix.
+  Status Notify(EventClass event_class, std::string_view event, std::string_view key) {
+    return (service.settings.keyspace_events & event_class) == 0 ? OkStatus()
+                                                                 : PublishEvent(event, key);
+  }
   // Calls `visit` with the index of each argument after the command name, and may pause between
   // calls to let other connections run. It then calls `finish` with the number of visits that
   // returned true.
@@ -143,6 +188,14 @@ class Call {
   protocol::Reply& reply;
 
  private:
+  // Creates the call of a command that a script runs within `outer`.
+  Call(Call& outer, const Command& its_command, Arguments its_args, protocol::Reply& its_reply);
+
+  Status RunHandler(std::uint64_t arg_bytes);
+  // Runs a command within this one, and returns its status.
+  Status RunEnclosed(Call& enclosed, std::uint64_t arg_bytes);
+  Status EndWait();
+  Status PublishEvent(std::string_view event, std::string_view key);
   Result<Found> LookUp(std::size_t i);
   Result<Found> SpendOn(Result<Found> value);
 
@@ -161,6 +214,8 @@ class Call {
   std::unique_ptr<Buffer> buffer_;
   // The value of WriteSet::bytes() when this command, or its transaction, started.
   std::size_t write_set_bytes_at_start_ = 0;
+  bool is_enclosed_ = false;  // true in a transaction or a script
+  std::optional<CallRecords> records_;
 };
 
 }  // namespace beachdb::service

@@ -45,6 +45,7 @@ struct ClientActivity {
   static constexpr std::uint64_t kNoTransaction = UINT64_MAX;
   Relaxed received_at;  // monotonic nanoseconds; 0 before the first request
   Relaxed channels, patterns;
+  Relaxed waits;  // the number of blocking commands in progress
   Relaxed queued = kNoTransaction;
   Relaxed unparsed_bytes, input_capacity_bytes, unsent_bytes, memory_bytes;
 

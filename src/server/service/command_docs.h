@@ -24,6 +24,15 @@ enum DocFlag : std::uint8_t {
   kDocPubsub = 32,
 };
 
+inline constexpr unsigned kFastRead = kDocReads | kDocFast, kFastWrite = kDocWrites | kDocFast;
+// These strings are the flags that COMMAND INFO reports for a command's keys, as Redis defines
+// them. RO means read-only, RW read-write, OW overwrite and RM remove. The lower-case words say
+// what the command does with the value.
+inline constexpr std::string_view kReadsValue = "RO access", kInspectsKey = "RO",
+                                  kReplacesValue = "OW update", kCreatesKey = "OW insert",
+                                  kEditsValue = "RW update", kExchangesValue = "RW access update",
+                                  kTakesValue = "RW access delete", kRemovesKey = "RM delete";
+
 struct CommandDoc {
   std::string_view name;
   std::string_view group;
@@ -34,6 +43,8 @@ struct CommandDoc {
   // The COMMAND INFO flags of the command's second key. Set this only if they differ from the flags
   // of the first key, as they do for RENAME.
   std::string_view second_key_flags = {};
+  // How the time of the command grows, such as "O(log n + m) for m returned members".
+  const char* cost = nullptr;
 };
 
 struct SubcommandDoc {
@@ -47,11 +58,9 @@ struct SubcommandDoc {
   const char* summary;
   // The flags that COMMAND INFO reports for the subcommand's key, or empty if it takes no key.
   std::string_view key_flags = {};
+  const char* cost = nullptr;  // see CommandDoc::cost
 };
 
-// Returns the description of the command with this lower-case name, or nullptr if there is none. A
-// test ensures that every command has a description.
-const CommandDoc* FindCommandDoc(std::string_view name);
 std::span<const SubcommandDoc> AllSubcommands();
 // Returns the subcommands of a command, or an empty span if it has none.
 std::span<const SubcommandDoc> SubcommandsOf(const CommandSpec& spec);

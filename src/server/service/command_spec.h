@@ -2,8 +2,10 @@
 // that are keys. Key lookups, the COMMAND command and the ACL checks all use this table.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <unordered_map>
@@ -75,7 +77,7 @@ enum class Special : std::uint8_t {
   kWatch,
 };
 
-enum CommandFlag : std::uint16_t {
+enum CommandFlag : std::uint32_t {
   kNoFlags = 0,
   kBlind = 1,         // The command writes its keys without reading them.
   kAdmin = 2,         // Only admins may run the command.
@@ -90,8 +92,25 @@ enum CommandFlag : std::uint16_t {
   // works without a quorum. If it is also a kSession command, a cluster refuses it in a
   // transaction.
   kThisNode = 512,
-  kCopiesData = 1024,  // The command is a kMaintenance command that needs a read barrier.
+  kCopiesData = 1024,      // The command is a kMaintenance command that needs a read barrier.
+  kWritesFirstKey = 2048,  // The command writes, but needs only read access to its later keys.
+  // The command may read the bodies of collections, so it needs a snapshot outside the sequencer.
+  kReadsBodies = 4096,
+  // The user needs the right to run scripts. The keys need only read access, because each command
+  // of a script is checked when it runs.
+  kScripting = 8192,
+  kNotInScripts = 16384,  // A script cannot call the command, although a transaction can.
 };
+
+// Says where a blocking command has its timeout.
+enum class Timeout : std::uint8_t {
+  kNone,           // The command never blocks.
+  kFirstArgument,  // in seconds
+  kLastArgument,   // in seconds
+  kBlockOption,    // BLOCK milliseconds. Without that option, the command does not block.
+};
+// Parses the timeout of a blocking command, and returns it in milliseconds; 0 means no limit.
+Result<std::uint64_t> ParseTimeoutSeconds(std::string_view text);
 
 // Describes which arguments are keys. They are the arguments at first, first + step, and so on, up
 // to and including last.
@@ -100,9 +119,33 @@ struct KeySpec {
   static constexpr int kToTheEnd = -1;
   // Set `last` to kCounted if the argument before the first key gives the number of keys.
   static constexpr int kCounted = -2;
+  // Set `last` to kAllButLast if one more argument follows the keys.
+  static constexpr int kAllButLast = -3;
+  // Set `last` to kAfterStreams if the keys are the first half of the arguments after STREAMS.
+  static constexpr int kAfterStreams = -4;
   int first = 0;  // the index of the first key; 0 if the command has no keys
   int last = 0;
   int step = 1;
+  bool has_destination = false;  // If true, argument 1 is one more key, as in ZUNIONSTORE.
+};
+
+// The indexes of the key arguments of one request:
+//
+//   for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) use(args[i]);
+struct KeyIndexes {
+  std::size_t Front() const { return has_destination ? 1 : first < end ? first : 0; }
+  std::size_t After(std::size_t i) const {
+    const std::size_t next = i < first ? first : i + step;
+    return next < end ? next : 0;
+  }
+  std::size_t count() const {
+    return (has_destination ? 1 : 0) + (first < end ? (end - first + step - 1) / step : 0);
+  }
+
+  std::size_t first = 0;
+  std::size_t end = 0;  // the index after the last key; at most `first` if the request is malformed
+  std::size_t step = 1;
+  bool has_destination = false;
 };
 inline constexpr KeySpec kNoKey, kOneKey{1, 1}, kTwoKeys{1, 2}, kAllKeys{1, KeySpec::kToTheEnd};
 
@@ -117,6 +160,7 @@ struct CommandSpec {
   const char* syntax;  // the syntax of the arguments, for COMMAND DOCS
   unsigned flags = kNoFlags;
   Special special = Special::kNone;
+  Timeout timeout = Timeout::kNone;
 
   bool is(Special command) const { return special == command; }
   bool has(CommandFlag flag) const { return (flags & flag) != 0; }
@@ -128,8 +172,17 @@ struct CommandSpec {
                                  : (route == Route::kScan && !has(kThisNode)) || has(kCopiesData);
   }
   Status CheckArity(Arguments args) const;
-  // Returns the index after the last key argument, or 0 if the command has no keys.
-  std::size_t KeysEnd(Arguments args) const;
+  KeyIndexes KeysOf(Arguments args) const {
+    if (keys.last < 0) return MovableKeysOf(args);
+    return {static_cast<std::size_t>(keys.first),
+            keys.first == 0 ? 0 : std::min<std::size_t>(keys.last + 1, args.size()),
+            static_cast<std::size_t>(keys.step)};
+  }
+  KeyIndexes MovableKeysOf(Arguments args) const;
+  // Returns how many milliseconds the request may block, where 0 means no limit. Returns nullopt if
+  // it never blocks, or if its timeout is invalid. Such a request runs on the sequencer, whatever
+  // the route of its command.
+  std::optional<std::uint64_t> WaitMs(Arguments args) const;
   // Returns whether the server should prefetch the values of the command's keys. Returns false for
   // a write that does not read the old value, such as a SET without conditions.
   bool LooksUp(Arguments args) const;

@@ -20,6 +20,15 @@ inline Error UnknownOutcome(const std::string& why) {
   return {Code::kIoError, "UNKNOWN the write may or may not have been applied: " + why};
 }
 inline Error SyntaxError() { return InvalidArgument("syntax error"); }
+inline Error WrongType() {
+  return InvalidArgument("WRONGTYPE Operation against a key holding the wrong kind of value");
+}
+// Returns whether the error of one command also ends the transaction or script that contains it.
+// That is so for an exceeded limit (kNotSupported), and for a lack of memory or a read that must
+// first be fetched from the disk (kBusy).
+inline bool EndsEnclosingCommand(const Error& error) {
+  return error.code() == Code::kNotSupported || error.code() == Code::kBusy;
+}
 inline Error WrongArity(std::string_view command_name) {
   return InvalidArgument("wrong number of arguments for '" + std::string(command_name) +
                          "' command");

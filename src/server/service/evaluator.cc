@@ -41,14 +41,13 @@ bool Evaluator::Allows(std::size_t reply_bytes, std::size_t capacity) {
 
 void Evaluator::LookUp(std::string_view key, std::size_t planned, std::uint64_t load_bytes_max) {
   held_from_ = planned;
-  const bool alone = planned == kUnplanned || load_bytes_max != kLookaheadBytes;
+  const bool alone = load_bytes_max != kLookaheadBytes;
   held_[0].resize(alone ? 1 : std::min(kLookahead, plan_.size() - planned));
   for (std::size_t i = 0; i < held_[0].size(); ++i)
     held_[0][i].key = i == 0 ? key : plan_[planned + i];
   const std::uint64_t loaded = db_->LookupBounded(
-      held_[0],
-      {.snapshot = snapshot_ ? &*snapshot_ : nullptr, .memory_only = place_.session != nullptr},
-      load_bytes_max, place_.logged_ms != 0 ? place_.logged_ms : now_ms_);
+      held_[0], {.snapshot = snapshot(), .memory_only = place_.session != nullptr}, load_bytes_max,
+      place_.logged_ms != 0 ? place_.logged_ms : now_ms_);
   bytes_loaded_ += loaded;
   work_ += loaded;
 }
@@ -59,15 +58,52 @@ Found Evaluator::UnlessExpired(Value value) {
   return std::nullopt;
 }
 
+Found Evaluator::ValueOf(const Change& change) {
+  if (change.what != Change::What::kPut) return std::nullopt;
+  return UnlessExpired({change.value, change.expires_at_ms, change.is_head});
+}
+
+Result<Found> Evaluator::ValueOf(const KeyLookup& lookup) {
+  if (!lookup.status.ok()) return lookup.status.error();
+  if (!lookup.value) return Found();
+  return UnlessExpired({lookup.value->view(), lookup.expires_at_ms, lookup.marked()});
+}
+
+Error Evaluator::NoteMiss(ColdRead read) {
+  needs_disk_ = true;
+  if (place_.writes != nullptr) pipeline_->cold_read = std::make_unique<ColdRead>(std::move(read));
+  return TryAgain("a record is not in memory");
+}
+
+Random& Evaluator::random() {
+  return random_ ? *random_ : random_.emplace(service_.environment.Seed());
+}
+
+Result<Found> Evaluator::ReadRecord(std::string_view key) {
+  RETURN_IF_ERROR(Spend(kEntryWork));
+  if (const Change* change = place_.writes != nullptr ? place_.writes->Find(key) : nullptr)
+    return ValueOf(*change);
+  RETURN_IF_ERROR(Spend(3 * kEntryWork));
+  records_[1] = std::exchange(records_[0], {key});
+  KeyLookup& lookup = records_[0];
+  // On the sequencer, a refusal must have a single cause, so only one of the two limits applies.
+  const bool defers = place_.writes != nullptr && AvoidsDisk();
+  const bool is_bounded = pipeline_->work_class == WorkClass::kShort && !defers;
+  const std::uint64_t loaded =
+      db_->LookupBounded({&lookup, 1}, {.snapshot = snapshot(), .memory_only = AvoidsDisk()},
+                         is_bounded ? kShortCommandWork : UINT64_MAX,
+                         place_.logged_ms != 0 ? place_.logged_ms : now_ms_);
+  bytes_loaded_ += loaded;
+  work_ += loaded;
+  if (lookup.status.ok() || lookup.status.error().code() != Code::kBusy) return ValueOf(lookup);
+  return AvoidsDisk() ? NoteMiss({std::string(key)}) : ExceedBudget().error();
+}
+
 Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
   RETURN_IF_ERROR(Spend(kEntryWork));
-  if (const Change* change = place_.writes != nullptr ? place_.writes->Find(key) : nullptr) {
-    return change->what == Change::What::kPut
-               ? UnlessExpired({change->value, change->expires_at_ms})
-               : Found();
-  }
-  const bool is_held =
-      planned != kUnplanned && planned >= held_from_ && planned - held_from_ < held_[0].size();
+  if (const Change* change = place_.writes != nullptr ? place_.writes->Find(key) : nullptr)
+    return ValueOf(*change);
+  const bool is_held = planned >= held_from_ && planned - held_from_ < held_[0].size();
   if (!is_held) {
     std::swap(held_[0], held_[1]);
     LookUp(key, planned, kLookaheadBytes);
@@ -89,9 +125,7 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
     LookUp(key, planned, is_short ? kShortCommandWork : UINT64_MAX);
     if (was_refused()) return ExceedBudget().error();
   }
-  const KeyLookup& lookup = held_[0][planned - held_from_];
-  if (!lookup.status.ok()) return lookup.status.error();
-  return lookup.value ? UnlessExpired({lookup.value->view(), lookup.expires_at_ms}) : Found();
+  return ValueOf(held_[0][planned - held_from_]);
 }
 
 // Checks the user's permissions for the pipeline's next command again. They were already checked
@@ -104,8 +138,8 @@ Status Evaluator::CheckRights(const Pipeline& pipeline) const {
     const CommandSpec& spec = *command.spec;
     const Arguments args = pipeline.ArgsOf(command);
     RETURN_IF_ERROR(CheckCommandRight(user, spec));
-    for (std::size_t key = spec.keys.first, end = spec.KeysEnd(args); key < end;
-         key += spec.keys.step)
+    const KeyIndexes keys = spec.KeysOf(args);
+    for (std::size_t key = keys.Front(); key != 0; key = keys.After(key))
       RETURN_IF_ERROR(CheckKeyRight(*user, spec, key, ClientKey(args[key])));
   }
   return OkStatus();
@@ -130,7 +164,7 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   const Command& command = pipeline.commands()[pipeline.next];
   pipeline_ = &pipeline;
   needs_ = pipeline.work_class;
-  over_budget_ = reply_memory_refused_ = false;
+  over_budget_ = reply_memory_refused_ = needs_disk_ = blocked_ = false;
   const bool is_short = needs_ == WorkClass::kShort && StartsAsShortWork(pipeline.route);
   command_work_end_ = work_ + (is_short ? kShortCommandWork : LongCommandWork(service_.settings));
   if (pipeline.login.Refresh(service_.users)) pipeline.rights_changed = true;
@@ -158,12 +192,19 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
     pipeline.work_class = needs_;
     return false;
   }
+  if (blocked_) {
+    key_reads_ = reads_before;
+    out.resize(begin);
+    pipeline.work_class = WorkClass::kShort;
+    return false;
+  }
   if (over_budget_) service_.metrics.too_large.Add();
   if (reply.overflowed() && command.spec != nullptr) done = ReplyError();
   if (!done.ok()) call.Fail(done.error());
   reply.End(command.id);
   NoteTime(pipeline);
   pipeline.work_class = WorkClass::kShort;
+  pipeline.cold_tries = 0;
   pipeline.next = pipeline.After(pipeline.next);
   return true;
 }
@@ -209,6 +250,10 @@ bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& ou
     // in more than one batch. Otherwise the command's reads could see different states of the
     // database.
     snapshot_ = db_->GetSnapshot();
+  } else if (pipeline.reads_bodies && !snapshot_) {
+    // A head and its body must come from one state, so drop the keys that were looked up earlier.
+    snapshot_ = db_->GetSnapshot();
+    held_from_ = kUnplanned;
   }
   BeginSlice();
   const std::size_t enough =

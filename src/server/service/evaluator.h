@@ -24,6 +24,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/random.h"
 #include "beachdb/db.h"
 #include "service/pipeline.h"
 #include "service/relaxed.h"
@@ -38,6 +39,7 @@ class Session;
 struct Value {
   std::string_view bytes;
   std::uint64_t expires_at_ms = 0;  // in milliseconds since 1970; 0 if the key has no TTL
+  bool is_head = false;             // true if the bytes are the head of a collection
 };
 using Found = std::optional<Value>;
 
@@ -66,6 +68,8 @@ class Evaluator final : private protocol::ReplyMemory {
   // The number of keys that are looked up together. It matches the number of reads that the engine
   // keeps in flight.
   static constexpr std::size_t kLookahead = 16;
+  // Pass this to Run as `planned` if Plan was not called for the pipeline.
+  static constexpr std::size_t kUnplanned = SIZE_MAX;
 
   // Describes where the commands run, which determines the state that they may use. An event loop
   // thread provides the session, the sequencer provides the write set, and a worker pool provides
@@ -93,8 +97,9 @@ class Evaluator final : private protocol::ReplyMemory {
   // of the pipeline's first key in that list, which the caller must pass to Run as `planned`.
   std::size_t Plan(const Pipeline& pipeline);
   // Runs the pipeline's next command and appends its reply to `out`. Returns false if the command
-  // has not finished, for one of three reasons:
-  //  - It must read from disk, but this is an event loop thread.
+  // has not finished, for one of four reasons:
+  //  - It must read from disk, but this is an event loop thread or the sequencer (see cold_read.h).
+  //  - It waits for data (see blocked). Its writes, if any, are kept.
   //  - It exceeded its work limit, and must run again with a higher work_class.
   //  - It was suspended at the end of its time slice.
   bool Run(Pipeline& pipeline, std::size_t planned, std::string& out);
@@ -112,13 +117,15 @@ class Evaluator final : private protocol::ReplyMemory {
     return work_ >= slice_work_end_ || pipeline.timing.run - pipeline.timing.taken > kSliceNanos;
   }
   std::uint64_t work() const { return work_; }
+  // Returns whether the latest Run has ended because its command waits for data.
+  bool blocked() const { return blocked_; }
   // Returns whether a command has found a key that expired after Place::logged_ms. The turn must
   // then log its time even if it wrote nothing, or a later read could find the key alive again.
   bool saw_new_expiry() const { return saw_new_expiry_; }
 
  private:
   friend class Call;
-  static constexpr std::size_t kUnplanned = SIZE_MAX;
+  friend class CallRecords;
   static constexpr std::uint64_t kLookaheadBytes = kShortCommandWork / 2;
 
   bool Allows(std::size_t reply_bytes, std::size_t capacity) override;
@@ -132,6 +139,20 @@ class Evaluator final : private protocol::ReplyMemory {
   Status ExceedBudget();
   Found UnlessExpired(Value value);
   Result<Found> Read(std::string_view key, std::size_t planned);
+  // Looks up one key that Plan does not know, without disturbing the prefetched keys.
+  Result<Found> ReadRecord(std::string_view key);
+  Found ValueOf(const Change& change);
+  Result<Found> ValueOf(const KeyLookup& lookup);
+  // Returns whether reads that Plan does not know must fail instead of waiting for the disk.
+  bool AvoidsDisk() const {
+    return place_.session != nullptr ||
+           (place_.writes != nullptr && pipeline_->cold_tries < ColdRead::kTriesMax);
+  }
+  // Makes the running command run again once `read` no longer needs the disk, and returns the error
+  // that its handler must pass on.
+  Error NoteMiss(ColdRead read);
+  const Snapshot* snapshot() const { return snapshot_ ? &*snapshot_ : nullptr; }
+  Random& random();
   void LookUp(std::string_view key, std::size_t planned, std::uint64_t load_bytes_max);
   Status CheckRights(const Pipeline& pipeline) const;
   Status ReplyError() const;
@@ -150,6 +171,8 @@ class Evaluator final : private protocol::ReplyMemory {
   // returned values in memory. held_from_ is the index in plan_ of the newer batch's first key.
   std::array<std::vector<KeyLookup>, 2> held_;
   std::size_t held_from_ = kUnplanned;
+  std::array<KeyLookup, 2> records_;  // the two latest results of ReadRecord, the newer one first
+  std::optional<Random> random_;
   // Keyspace hits and misses. They are collected here and added to the shared metrics in the
   // destructor, which avoids an atomic addition per command.
   KeyReads key_reads_;
@@ -164,6 +187,7 @@ class Evaluator final : private protocol::ReplyMemory {
   WorkClass needs_ = WorkClass::kShort;
   bool over_budget_ = false;
   bool needs_disk_ = false;
+  bool blocked_ = false;
   bool reply_memory_refused_ = false;
   std::unique_ptr<Task> unfinished_;
 };

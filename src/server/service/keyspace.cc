@@ -17,8 +17,6 @@ constexpr auto kDatabasePrefixes = [] {
   return all;
 }();
 
-constexpr std::uint64_t kSeekWork = 16 * kEntryWork;
-
 }  // namespace
 
 std::string_view PrefixOf(int database, std::string_view key) {
@@ -27,6 +25,10 @@ std::string_view PrefixOf(int database, std::string_view key) {
 
 std::string_view ClientKey(std::string_view stored) {
   return stored.starts_with(kReservedPrefix) ? stored.substr(kPrefixSize) : stored;
+}
+
+int DatabaseOf(std::string_view stored) {
+  return stored.starts_with(kReservedPrefix) ? stored[kPrefixSize - 1] : 0;
 }
 
 Status CheckKey(int database, std::string_view key) {

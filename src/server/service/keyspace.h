@@ -6,7 +6,12 @@
 //                         `beach` tool see the same key as the client.
 //   \xff\xff d <n> key    A key of database n, from 1 to 15. The empty key of database 0 is also
 //                         stored in this form.
-//   \xff\xff c ...        Reserved for the cluster. No range that this file returns includes it.
+//   \xff\xff c ...        Reserved for the cluster.
+//   \xff\xff e, i, o ...  The bodies of large collections (see types/body_keys.h).
+//   \xff\xff s ...        The stored scripts.
+//   \xff\xff x ...        The index of expiry times, for keyspace notifications.
+//
+// The ranges that this file returns include only the first two forms.
 #pragma once
 
 #include <cstddef>
@@ -29,6 +34,8 @@ inline std::string StoredKey(int database, std::string_view key) {
 }
 // Returns the key as the client knows it, without the prefix of its database.
 std::string_view ClientKey(std::string_view stored);
+// Returns the number of the database that a stored key of a client belongs to.
+int DatabaseOf(std::string_view stored);
 // Returns kInvalidArgument if the key is too long, or if it is in database 0 and starts with
 // kReservedPrefix.
 Status CheckKey(int database, std::string_view key);

@@ -38,6 +38,7 @@ Status CheckCommandRight(const User* user, const CommandSpec& spec) {
   if (user == nullptr)
     return spec.has(kBeforeLogin) ? OkStatus() : InvalidArgument("NOAUTH Authentication required.");
   if ((spec.has(kAdmin) && !user->admin) ||
+      (spec.has(kScripting) && !user->admin && !user->scripts) ||
       (spec.has(kReadsAllKeys) && !user->May(Right::kRead, ""))) {
     return InvalidArgument(fmt::format("NOPERM User {} has no permissions to run the '{}' command",
                                        user->name, spec.name));

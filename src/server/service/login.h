@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "service/command_spec.h"
 #include "service/relaxed.h"
@@ -63,7 +64,10 @@ Status CheckCommandRight(const User* user, const CommandSpec& spec);
 // Returns NOPERM if the user is not allowed to access `key`, which is argument i of the command.
 inline Status CheckKeyRight(const User& user, const CommandSpec& spec, std::size_t i,
                             std::string_view key) {
-  const bool writes = spec.writes() && (i > 1 || !spec.has(kKeepsSource));
+  const bool is_first = spec.keys.has_destination ? i == 1 : std::cmp_equal(i, spec.keys.first);
+  const bool only_reads =
+      spec.has(kScripting) || (is_first ? spec.has(kKeepsSource) : spec.has(kWritesFirstKey));
+  const bool writes = spec.writes() && !only_reads;
   return user.Check(writes ? Right::kWrite : Right::kRead, key);
 }
 

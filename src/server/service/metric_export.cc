@@ -131,6 +131,8 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats)
   section = "Clients";
   add("connected_clients", "connections", m.connections,
       "Number of open client connections, not counting HTTP.");
+  add("blocked_clients", "connections_blocked", service.waiters.blocked_clients,
+      "Number of connections that wait in a blocking command, such as BLPOP.");
   add("maxclients", "connections_max", service.ConnectionsMax(),
       "Maximum number of client connections: the option max-connections, or less if the open "
       "file limit is too low for it.");

@@ -78,7 +78,7 @@ struct Metrics {
   StatsBaseline baseline;
   alignas(64) Relaxed turns;
   Relaxed changes_since_sync, keys_expired_by_commands;
-  Relaxed writes_refused, writes_unknown;
+  Relaxed writes_refused, writes_unknown, writes_deferred;
 };
 
 }  // namespace beachdb::service

@@ -128,11 +128,12 @@ void Pipeline::Append(Command command, Arguments args, Keys keys) {
   command.arg_count = static_cast<std::uint32_t>(args.size());
   command.first_lookup = static_cast<std::uint32_t>(lookups_.size());
   command.looks_up = spec != nullptr && spec->LooksUp(args);
-  const std::size_t keys_end = spec != nullptr ? spec->KeysEnd(args) : 0;
-  for (std::size_t i = 0, key = keys_end > 0 ? spec->keys.first : 0; i < args.size(); ++i) {
+  const KeyIndexes key_indexes = spec != nullptr ? spec->KeysOf(args) : KeyIndexes();
+  command.first_key = static_cast<std::uint32_t>(key_indexes.first);
+  for (std::size_t i = 0, key = key_indexes.Front(); i < args.size(); ++i) {
     const std::size_t begin = bytes_.size();
-    if (i == key && i < keys_end) {
-      key += spec->keys.step;
+    if (i == key && i != 0) {
+      key = key_indexes.After(i);
       if (command.looks_up) lookups_.push_back(static_cast<std::uint32_t>(args_.size()));
       const std::string_view prefix = PrefixOf(command.database, args[i]);
       if (keys == Keys::kAsSent && !prefix.empty())
@@ -168,7 +169,8 @@ void Pipeline::Clear() {
   clear(lookups_);
   clear(replies);
   next = 0;
-  closed = rights_changed = reads_data = reads_latest = false;
+  closed = rights_changed = reads_data = reads_latest = reads_bodies = false;
+  cold_tries = 0;
   work_class = WorkClass::kShort;
   suspension.reset();
   verified = nullptr;

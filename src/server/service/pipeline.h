@@ -26,8 +26,10 @@
 #include "base/shared_atomic.h"
 #include "protocol/reply.h"
 #include "service/budget.h"
+#include "service/cold_read.h"
 #include "service/command_spec.h"
 #include "service/login.h"
+#include "service/wait.h"
 #include "service/work.h"
 
 namespace beachdb::service {
@@ -54,6 +56,7 @@ struct Command {
   std::uint32_t first_arg = 0;
   std::uint32_t arg_count = 0;
   std::uint32_t first_lookup = 0;
+  std::uint32_t first_key = 0;  // KeyIndexes::first
 };
 
 class Pipeline {
@@ -134,7 +137,8 @@ class Pipeline {
   // true if it must also see every acknowledged write, which is not so after READONLY.
   bool reads_data = false;
   bool reads_latest = false;
-  bool closed = false;  // If true, no more commands may be added.
+  bool reads_bodies = false;  // true if a command has the flag kReadsBodies
+  bool closed = false;        // If true, no more commands may be added.
   // How long the connection waits for a worker each time it submits the pipeline, in nanoseconds.
   std::uint64_t timeout = 0;
 
@@ -143,7 +147,11 @@ class Pipeline {
     std::uint64_t node = 0;
     std::uint64_t process = 0;
     std::uint64_t sequence = 0;
+    std::uint64_t link = 0;  // the leader's number for the link on which the forward arrived
   } origin;
+  // On a follower, the sequence number of the pipeline's latest forward. Only the sequencer uses
+  // it.
+  std::uint64_t forward_sequence = 0;
   bool is_forwarded() const { return origin.node != 0; }
 
   // The following fields hold the progress and the results of running the commands.
@@ -154,6 +162,11 @@ class Pipeline {
   // The saved state of the command at index `next` while it is paused between two time slices. Null
   // at all other times.
   std::shared_ptr<Suspension> suspension;
+  Wait wait;
+  // The read that the command at index `next` has just missed on the sequencer, and the number of
+  // its misses so far.
+  std::unique_ptr<ColdRead> cold_read;
+  std::uint8_t cold_tries = 0;
   // True if the user's permissions may have changed since the commands were first checked.
   bool rights_changed = false;
   struct Selection {

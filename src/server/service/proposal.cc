@@ -21,6 +21,8 @@ void Proposal::Fill(Evaluator& evaluator, FairQueue& waiting) {
     return evaluator.work() < kTurnWorkMax &&
            (slices.empty() || slices.back().pipeline->timing.run - began < 5 * kSliceNanos);
   };
+  ServeWaiters(evaluator);
+  AddServedSlices();
   std::deque<PipelineRef>& short_work = waiting.short_work();
   std::vector<std::size_t> planned;
   for (std::size_t commands = 0;
@@ -55,6 +57,11 @@ void Proposal::RunSlice(Evaluator& evaluator, PipelineRef taken, std::size_t pla
     const std::optional<Effect> effect = RunNext(evaluator, pipeline, planned);
     if (!effect) break;
     effects.push_back(*effect);
+    if (service_.waiters.empty()) {
+      changes_shown_to_waiters_ = writes.changes().size();
+    } else {
+      ServeWaiters(evaluator);
+    }
   } while (!pipeline.done() && !evaluator.IsSliceOver(pipeline) &&
            pipeline.replies.size() < Pipeline::kBytesMax);
   if (pipeline.next > from) {
@@ -62,10 +69,65 @@ void Proposal::RunSlice(Evaluator& evaluator, PipelineRef taken, std::size_t pla
     const bool publishes = std::any_of(own.begin(), own.end(), [](const Change& change) {
       return change.what == Change::What::kPublish;
     });
-    return slices.push_back({std::move(taken), from, pipeline.next, publishes});
+    pipeline.cold_read.reset();
+    slices.push_back({std::move(taken), from, pipeline.next, publishes});
+    return AddServedSlices();
   }
-  if (pipeline.Requeue()) waiting.Push(taken);
-  skipped_.push_back(std::move(taken));
+  skipped_.push_back(taken);
+  PutOff(std::move(taken), evaluator.blocked(), waiting);
+}
+
+void Proposal::PutOff(PipelineRef pipeline, bool is_blocked, FairQueue& waiting) {
+  if (is_blocked) return Park(std::move(pipeline));
+  if (!pipeline->Requeue()) return;
+  if (pipeline->cold_read == nullptr) return waiting.Push(std::move(pipeline));
+  pipeline->cold_tries += pipeline->work_class == WorkClass::kShort ? 1 : ColdRead::kLongWorkTries;
+  service_.metrics.writes_deferred.Add();
+  service_.host.Prefetch(std::move(pipeline));
+}
+
+void Proposal::Park(PipelineRef pipeline) {
+  if (!pipeline->Requeue()) return;
+  service_.waiters.Park(pipeline);
+  parked.push_back(std::move(pipeline));
+}
+
+// A turn serves waiters for a limited time. The next turn continues with the queues that are left.
+void Proposal::ServeWaiters(Evaluator& evaluator) {
+  Waiters& waiters = service_.waiters;
+  for (;;) {
+    while (changes_shown_to_waiters_ < writes.changes().size())
+      waiters.NoteWrite(writes.changes()[changes_shown_to_waiters_++]);
+    if (!waiters.has_ready() || evaluator.work() >= 2 * kTurnWorkMax) return;
+    PipelineRef waiter = waiters.NextReady(writes);
+    if (waiter == nullptr) return;
+    std::optional<Effect> effect;
+    const std::size_t from = waiter->next;
+    if (waiter->Take()) {
+      // The time of the wait does not count as the command's latency.
+      const std::uint64_t now = service_.clock.MonotonicNanos();
+      waiter->timing = {.sent = now, .taken = now, .run = now, .slowest = from};
+      effect = RunNow(evaluator, *waiter, Evaluator::kUnplanned);
+      if (!effect && waiter->Requeue()) continue;
+    }
+    waiters.Remove(*waiter);
+    if (effect) served_.push_back({{waiter, from, waiter->next}, *effect});
+  }
+}
+
+void Proposal::AddServedSlices() {
+  for (auto& [slice, effect] : served_) {
+    slices.push_back(std::move(slice));
+    effects.push_back(effect);
+  }
+  served_.clear();
+}
+
+std::optional<Proposal::Effect> Proposal::RunNow(Evaluator& evaluator, Pipeline& pipeline,
+                                                 std::size_t planned) {
+  pipeline.work_class = WorkClass::kLong;
+  pipeline.cold_tries = ColdRead::kTriesMax;
+  return RunNext(evaluator, pipeline, planned);
 }
 
 std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline& pipeline,
@@ -73,7 +135,12 @@ std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline
   const std::size_t index = pipeline.next;
   const std::size_t replied = pipeline.replies.size();
   const WriteSet::Mark mark = writes.mark();
-  if (!evaluator.Run(pipeline, planned, pipeline.replies)) return std::nullopt;
+  if (!evaluator.Run(pipeline, planned, pipeline.replies)) {
+    // Only a blocked command can have left writes.
+    if (may_write != MayWrite::kAll) writes.Rewind(mark);
+    if (writes.changes().size() > mark.changes) sync = puts = true;
+    return std::nullopt;
+  }
 
   bool stores = false;
   bool has_put = false;

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "service/evaluator.h"
@@ -45,9 +46,15 @@ class Proposal {
   void Fill(Evaluator& evaluator, FairQueue& waiting);
 
   // Runs the pipeline's next command and returns whether it wrote (see Effect). Returns nullopt if
-  // the command turned out to be expensive and was undone, so that it can run again with a larger
-  // work limit.
+  // the command has not finished (see Evaluator::Run).
   std::optional<Effect> RunNext(Evaluator& evaluator, Pipeline& pipeline, std::size_t planned);
+
+  // Works like RunNext, for a command that must not be put off. It has the large work limit, and it
+  // waits for the disk. The result is nullopt only if the command blocks.
+  std::optional<Effect> RunNow(Evaluator& evaluator, Pipeline& pipeline, std::size_t planned);
+
+  // Hands a pipeline whose next command has blocked over to the server's waiters.
+  void Park(PipelineRef pipeline);
 
   void BuildBatch();  // Appends the writes to `batch`.
 
@@ -60,7 +67,8 @@ class Proposal {
 
   WriteSet writes;
   std::vector<PipelineSlice> slices;
-  std::vector<Effect> effects;  // one for each command in `slices`, in order
+  std::vector<Effect> effects;      // one for each command in `slices`, in order
+  std::vector<PipelineRef> parked;  // the pipelines that have begun to wait in this turn
   WriteBatch batch;
   bool sync = false;
   bool puts = false;
@@ -70,12 +78,20 @@ class Proposal {
 
  private:
   void RunSlice(Evaluator& evaluator, PipelineRef taken, std::size_t planned, FairQueue& waiting);
+  // Finds the next place for a pipeline that could not finish its first command.
+  void PutOff(PipelineRef pipeline, bool is_blocked, FairQueue& waiting);
+  // Runs the blocked commands whose keys have been written since the previous call.
+  void ServeWaiters(Evaluator& evaluator);
+  void AddServedSlices();
   void Publish();
 
   Service& service_;
   // The pipelines that were taken from the queue for this batch but ran no command. They are kept
   // alive because the evaluator's list of keys to prefetch points into them.
   std::vector<PipelineRef> skipped_;
+  std::size_t changes_shown_to_waiters_ = 0;
+  // The waiters that have finished during the current slice. Their slices follow that slice.
+  std::vector<std::pair<PipelineSlice, Effect>> served_;
 };
 
 // Returns the error for a command that was not applied because of `cause`. A full disk and a

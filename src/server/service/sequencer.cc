@@ -12,7 +12,11 @@ using Effect = Proposal::Effect;
 using MayWrite = Proposal::MayWrite;
 
 bool Sequencer::Step(FairQueue& waiting, std::vector<PipelineRef>& answered) {
-  const bool begins = !waiting.empty() && proposals_.size() < log_.depth();
+  Waiters& waiters = service_.waiters;
+  for (PipelineRef& pipeline : waiters.TakeInterrupted()) {
+    if (waiters.Remove(*pipeline)) waiting.Push(std::move(pipeline));
+  }
+  const bool begins = (!waiting.empty() || waiters.has_ready()) && proposals_.size() < log_.depth();
   if (begins) Begin(waiting);
   std::optional<ProposalResult> result = proposals_.empty() ? std::nullopt : log_.TakeResult();
   if (!result) return begins;
@@ -76,6 +80,7 @@ void Sequencer::Finish(ProposalResult result, std::vector<PipelineRef>& answered
   // again in their original order.
   for (auto proposal = proposals_.rbegin(); proposal != proposals_.rend(); ++proposal)
     proposal->writes.Rewind({});
+  service_.waiters.NoteAllChanged();
   WriteSet* below = nullptr;
   proposals_.remove_if([&](Proposal& proposal) {
     proposal.writes.below = below;
@@ -100,7 +105,7 @@ bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {
   proposal.follows_unsynced = unsynced_;
   Evaluator evaluator(service_, {.writes = &proposal.writes}, log_.BeginTurn());
   auto effect = proposal.effects.begin();
-  for (const Proposal::PipelineSlice& slice : proposal.slices) {
+  for (Proposal::PipelineSlice& slice : proposal.slices) {
     Pipeline& pipeline = *slice.pipeline;
     const std::size_t planned = evaluator.Plan(pipeline);
     pipeline.replies.clear();
@@ -110,11 +115,18 @@ bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {
         service_.metrics.writes_unknown.Add();
       }
       if (*effect != Effect::kUnknown && !gives_up) {
-        // Run the command with the large work limit of a long command. With the small limit it
-        // could be deferred to a later batch, which would change the order of the commands.
-        pipeline.work_class = WorkClass::kLong;
-        *effect = *proposal.RunNext(evaluator, pipeline, planned);
-        continue;
+        // The command must not be put off to a later batch, which would change the order of the
+        // commands.
+        const std::optional<Effect> redone = proposal.RunNow(evaluator, pipeline, planned);
+        *effect = redone.value_or(Effect::kNone);
+        if (redone) continue;
+        // The data that the command had found is gone. It can wait if nothing else of its pipeline
+        // has run.
+        if (pipeline.next == pipeline.wait.command && pipeline.After(pipeline.next) == slice.to) {
+          effect = proposal.effects.erase(effect);
+          proposal.Park(std::move(slice.pipeline));
+          break;
+        }
       }
       const Error& why = result.why.error();
       pipeline.Refuse(
@@ -124,6 +136,7 @@ bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {
       pipeline.next = pipeline.After(pipeline.next);
     }
   }
+  std::erase_if(proposal.slices, [](const auto& slice) { return slice.pipeline == nullptr; });
   if (!gives_up) Propose(proposal);
   return !gives_up;
 }

@@ -22,6 +22,7 @@
 #include "service/settings.h"
 #include "service/slow_log.h"
 #include "service/users.h"
+#include "service/waiters.h"
 #include "service/watches.h"
 
 namespace beachdb::service {
@@ -48,6 +49,11 @@ class Host {
   virtual ~Host() = default;
   virtual void Deliver(const std::shared_ptr<Broadcast>& broadcast) = 0;
   virtual void Disconnect(std::uint64_t connection) = 0;
+  // Ends the waits of the connection's blocking commands, if it has any.
+  virtual void EndWaits(std::uint64_t connection, WaitEnd why) = 0;
+  // Lets a worker pool perform the pipeline's cold read, and then return it to the sequencer.
+  virtual void Prefetch(PipelineRef pipeline) = 0;
+  virtual void WakeSequencer() = 0;
   virtual void AskToStop() = 0;
   virtual ProcessUsage Usage() = 0;
 };
@@ -96,6 +102,7 @@ struct Service {
   Channels channels;
   Relaxed broadcasts_pending;
   Watches watches;
+  Waiters waiters{memory};
   KeyCounts key_counts;
   ScanCursors cursors{environment.Seed(), memory};
   SlowLog slow_log;

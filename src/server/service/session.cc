@@ -115,7 +115,8 @@ Status Session::Check(const CommandSpec* spec, Arguments args) {
                     "are allowed in this context",
                     spec->name));
   }
-  for (std::size_t i = spec->keys.first, end = spec->KeysEnd(args); i < end; i += spec->keys.step) {
+  const KeyIndexes keys = spec->KeysOf(args);
+  for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
     RETURN_IF_ERROR(CheckKey(NextDatabase(), args[i]));
     RETURN_IF_ERROR(CheckKeyRight(*user, *spec, i, args[i]));
   }
@@ -191,6 +192,8 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   Status allowed = Check(spec, args);
   const bool answered_here = !allowed.ok() || IsAnsweredHere(*spec);
   Route route = answered_here ? Route::kRead : spec->route;
+  if (!answered_here && spec->timeout == Timeout::kBlockOption && spec->WaitMs(args))
+    route = Route::kWrite;
   if (route == Route::kPassword && !CredentialsIn(*spec, args)) route = Route::kSession;
   if (!Fit(pipeline, route, request)) return false;
   if (allowed.ok()) allowed = ReserveMemory(*spec, args, pipeline);
@@ -256,6 +259,7 @@ void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pip
     stale_reads_ = spec.is(Special::kReadOnly);
   if (spec.NeedsBarrier()) {
     pipeline.reads_data = true;
+    pipeline.reads_bodies = pipeline.reads_bodies || spec.has(kReadsBodies);
     pipeline.reads_latest = pipeline.reads_latest || !stale_reads_;
   }
   if (spec.is(Special::kWatch)) command.watch = transaction_.CurrentWatch();

@@ -148,6 +148,11 @@ constexpr Setting kSettings[] = {
          "Maximum size of a value."),
     Size("max-request-size", &Settings::max_request_size, 16 * kKiB, kGiB, kAnyTime,
          "Maximum size of a request, a transaction or a reply."),
+    Count("inline-elements", &Settings::inline_elements, 0, 4096, kAnyTime,
+          "Maximum number of elements of a hash, list, set or sorted set that is stored as one "
+          "record. A larger collection gets a record for each element."),
+    Size("inline-size", &Settings::inline_size, 0, 32 * kKiB, kAnyTime,
+         "Maximum size of a hash, list, set or sorted set that is stored as one record."),
     Duration("gather-time", &Settings::gather_time, 0,
              "Maximum time that a busy server delays a write so that more writes can share one "
              "sync (group commit). The value 0 disables the delay."),

@@ -70,6 +70,12 @@ struct Settings {
   Relaxed scan_timeout = 600 * kSecond;
   Relaxed drain_time;
 
+  Relaxed inline_elements = 128;
+  Relaxed inline_size = 4096;
+  Relaxed keyspace_events;  // a combination of EventClass bits
+  Relaxed script_time = 5 * kSecond;
+  Relaxed script_memory = 64u << 20;
+
   Relaxed slow_request = 10 * kMillisecond;
   Relaxed log_level = 1;  // the numeric value of a LogLevel
   Relaxed log_format;     // 0 for text, 1 for JSON

@@ -29,7 +29,8 @@ struct User {
   // empty prefix matches everything. Write access includes read access.
   std::vector<std::string> reads;
   std::vector<std::string> writes;
-  bool admin = false;  // An admin may run every command on every key.
+  bool admin = false;    // An admin may run every command on every key.
+  bool scripts = false;  // If true, the user may run Lua scripts.
 
   // Check() returns a NOPERM error unless the user has the permission `right` for the key, or for
   // the whole range. May() makes the same check and returns a bool.

@@ -17,6 +17,7 @@ namespace beachdb::service {
 // The fixed cost, in work units, of one command, lookup, write or scanned entry. Each of its bytes
 // costs one more unit.
 inline constexpr std::uint64_t kEntryWork = 128;
+inline constexpr std::uint64_t kSeekWork = 16 * kEntryWork;
 inline constexpr std::uint64_t kRangeDeleteWork = 64 * kEntryWork;
 inline constexpr std::uint64_t kGlobStepWork = 4;
 // The cost of sending one message to one subscriber.

@@ -1,5 +1,6 @@
 #include "service/write_set.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/try.h"
@@ -52,7 +53,16 @@ const Change* WriteSet::Find(std::string_view key) {
   return below != nullptr ? below->Find(key) : nullptr;
 }
 
+const WriteSet::OrderedKeys& WriteSet::ChangedKeys() {
+  for (; ordered_changes_ < changes_.size(); ++ordered_changes_) {
+    if (IsPointChange(changes_[ordered_changes_]))
+      ordered_keys_.insert(changes_[ordered_changes_].key);
+  }
+  return ordered_keys_;
+}
+
 void WriteSet::Rewind(Mark mark) {
+  ordered_changes_ = std::min(ordered_changes_, mark.changes);
   for (; replaced_.size() > mark.changes; replaced_.pop_back()) {
     const Change& change = changes_[replaced_.size() - 1];
     if (IsPointChange(change)) latest_[change.key] = replaced_.back();
@@ -75,9 +85,12 @@ Status WriteSet::WriteTo(WriteBatch& batch) const {
     if (i != kNone) replaced[i] = true;
   }
   for (std::size_t i = 0; i < changes_.size(); ++i) {
-    const auto& [what, key, value, expires_at_ms] = changes_[i];
+    const auto& [what, key, value, expires_at_ms, is_head] = changes_[i];
     if (replaced[i]) continue;
-    if (what == Change::What::kPut) RETURN_IF_ERROR(batch.PutExpiringMs(key, value, expires_at_ms));
+    if (what == Change::What::kPut) {
+      RETURN_IF_ERROR(is_head ? batch.PutMarked(key, value, expires_at_ms)
+                              : batch.PutExpiringMs(key, value, expires_at_ms));
+    }
     if (what == Change::What::kDelete) RETURN_IF_ERROR(batch.Delete(key));
     if (what == Change::What::kDeleteRange) RETURN_IF_ERROR(batch.DeleteRange(key, value));
   }

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <forward_list>
 #include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -37,6 +38,7 @@ struct Change {
   std::string_view key = {};
   std::string_view value = {};
   std::uint64_t expires_at_ms = 0;  // in milliseconds since 1970; 0 if the key has no TTL
+  bool is_head = false;             // true if a put writes the head of a collection
 };
 
 class WriteSet {
@@ -79,6 +81,11 @@ class WriteSet {
   // caller must then read the database.
   const Change* Find(std::string_view key);
 
+  // Returns the keys of this write set's puts and deletes in order, for scans (see merged_scan.h).
+  // The result may include keys whose changes were undone.
+  using OrderedKeys = std::set<std::string_view>;
+  const OrderedKeys& ChangedKeys();
+
   Mark mark() const { return {changes_.size(), watch_log_.size(), hooks_.size()}; }
   // Undoes all changes and watch updates since `mark`, and runs the rollback hooks that were added
   // since then, newest first.
@@ -112,6 +119,9 @@ class WriteSet {
   // For each indexed change, the position of the previous put or delete of the same key, or kNone.
   std::vector<std::size_t> replaced_;
   RangeIndex ranges_;
+  // This index is built by the first scan, and covers the first ordered_changes_ changes.
+  OrderedKeys ordered_keys_;
+  std::size_t ordered_changes_ = 0;
 };
 
 }  // namespace beachdb::service

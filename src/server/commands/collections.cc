@@ -1,0 +1,64 @@
+#include "commands/collections.h"
+
+#include <charconv>
+#include <string>
+
+#include "base/try.h"
+#include "commands/option_parser.h"
+#include "service/errors.h"
+
+namespace beachdb::service {
+
+Status NotifyChange(Call& call, EventClass event_class, std::string_view event,
+                    const types::Collection& collection) {
+  RETURN_IF_ERROR(call.Notify(event_class, event, collection.name()));
+  return collection.is_stored() ? OkStatus() : call.Notify(kGenericEvent, "del", collection.name());
+}
+
+// As in Redis, a cursor may have a plus sign and leading zeros.
+Result<std::uint64_t> ParseCursor(std::string_view text) {
+  if (text.starts_with('+')) text.remove_prefix(1);
+  std::uint64_t cursor = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), cursor);
+  if (error != std::errc() || end != text.data() + text.size())
+    return InvalidArgument("invalid cursor");
+  return cursor;
+}
+
+Result<MemberScanOptions> ParseMemberScanOptions(const Call& call,
+                                                 std::string_view names_only_flag) {
+  MemberScanOptions parsed;
+  for (OptionParser options(call.args, 3); !options.done();) {
+    if (options.TakeValue("match")) {
+      parsed.pattern = options.value();
+    } else if (options.TakeValue("count")) {
+      ASSIGN_OR_RETURN(const std::int64_t count, call.Integer(options.index()));
+      if (count < 1) return SyntaxError();
+      parsed.count = static_cast<std::uint64_t>(count);
+    } else if (!names_only_flag.empty() && options.TakeFlag(names_only_flag)) {
+      parsed.names_only = true;
+    } else {
+      return SyntaxError();
+    }
+  }
+  return parsed;
+}
+
+Result<bool> MatchesPattern(Call& call, std::string_view pattern, std::string_view name) {
+  constexpr std::uint64_t kStepsPerCheck = 4096;
+  for (protocol::GlobMatcher matcher(pattern, name);;) {
+    std::uint64_t steps = 0;
+    const std::optional<bool> matches = matcher.Advance(steps, kStepsPerCheck);
+    RETURN_IF_ERROR(call.Spend(steps * kGlobStepWork));
+    if (matches) return *matches;
+  }
+}
+
+Status FinishScanReply(Call& call, std::size_t mark, std::size_t count, std::uint64_t cursor) {
+  const std::size_t end = call.reply.mark();
+  call.reply.Array(2).Bytes(std::to_string(cursor)).Array(count);
+  call.reply.MoveBefore(mark, end);
+  return OkStatus();
+}
+
+}  // namespace beachdb::service

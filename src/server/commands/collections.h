@@ -1,0 +1,39 @@
+// Steps that the commands of all collection types share.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "service/call.h"
+#include "types/collection.h"
+
+namespace beachdb::service {
+
+// Publishes the event of a change to a collection that the caller has saved. If the change has
+// emptied and so removed the collection, it also publishes "del".
+Status NotifyChange(Call& call, EventClass event_class, std::string_view event,
+                    const types::Collection& collection);
+
+// Parses the cursor of SCAN or a similar command.
+Result<std::uint64_t> ParseCursor(std::string_view text);
+
+// The options of HSCAN, SSCAN and ZSCAN.
+struct MemberScanOptions {
+  std::optional<std::string_view> pattern;
+  std::uint64_t count = 10;
+  bool names_only = false;
+};
+// Parses the arguments after the cursor. `names_only_flag` is the option that omits the values,
+// such as "novalues", or empty if the command has none.
+Result<MemberScanOptions> ParseMemberScanOptions(const Call& call,
+                                                 std::string_view names_only_flag);
+
+// Returns whether `name` matches the glob pattern, and counts the cost against the work limit.
+Result<bool> MatchesPattern(Call& call, std::string_view pattern, std::string_view name);
+
+// Turns the `count` values that were written since `mark` into the reply of a scan.
+Status FinishScanReply(Call& call, std::size_t mark, std::size_t count, std::uint64_t cursor);
+
+}  // namespace beachdb::service

@@ -1,0 +1,85 @@
+#include "service/call_records.h"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "service/call.h"
+#include "service/errors.h"
+#include "service/merged_scan.h"
+
+namespace beachdb::service {
+
+CallRecords::CallRecords(Call& call, Evaluator& evaluator)
+    : call_(call),
+      evaluator_(evaluator),
+      charge_(call.service.memory, call.pipeline.charge().owner()) {}
+
+Result<bool> CallRecords::Get(std::string_view key, std::string& value) {
+  if (key.size() > kMaxKeySize) return false;
+  ASSIGN_OR_RETURN(const Found found, evaluator_.ReadRecord(key));
+  if (!found) return false;
+  RETURN_IF_ERROR(Spend(found->bytes.size()));
+  value.assign(found->bytes);
+  return true;
+}
+
+Status CallRecords::Scan(std::string_view from, std::string_view to, ScanOrder order,
+                         const types::RecordVisitor& visit) {
+  if (from >= to) return OkStatus();
+  RETURN_IF_ERROR(Spend(kSeekWork));
+  const ScanOptions options{.snapshot = evaluator_.snapshot(), .lower = from, .upper = to};
+  MergedScan scan(evaluator_.AvoidsDisk() ? call_.db()->NewMemoryOnlyIterator(options)
+                                          : call_.db()->NewIterator(options),
+                  evaluator_.place_.writes, from, to, order);
+  std::uint64_t steps = 0;
+  for (; scan.Next(); ++steps) {
+    const types::Record& record = scan.record();
+    RETURN_IF_ERROR(Spend(kEntryWork + record.key.size() + record.value.size()));
+    if (!scan.exists() || call_.HasExpired(record.expires_at_ms)) continue;
+    ASSIGN_OR_RETURN(const bool wants_more, visit(record));
+    if (!wants_more) return OkStatus();
+  }
+  Status status = scan.status();
+  if (status.ok() || status.error().code() != Code::kBusy || !evaluator_.AvoidsDisk())
+    return status;
+  return evaluator_.NoteMiss({std::string(from), std::string(to), order, steps + 1});
+}
+
+Status CallRecords::Put(const types::Record& record) {
+  if (record.key.size() > kMaxKeySize) {
+    return InvalidArgument(
+        fmt::format("a field, member or name is too long: shorten it by at least {} bytes",
+                    record.key.size() - kMaxKeySize));
+  }
+  return call_.Put(record.key, {record.value, record.expires_at_ms, record.is_head});
+}
+
+Status CallRecords::Delete(std::string_view key) {
+  return key.size() > kMaxKeySize ? OkStatus() : call_.Delete(key);
+}
+
+Status CallRecords::DeleteRange(std::string_view from, std::string_view to) {
+  if (from >= to) return OkStatus();
+  if (from.size() > kMaxKeySize || to.size() > kMaxKeySize)
+    return InvalidArgument("a range bound is longer than the maximum key size");
+  return call_.Write({Change::What::kDeleteRange, from, to});
+}
+
+Status CallRecords::Spend(std::uint64_t units) { return call_.Spend(units); }
+
+// The charge grows in steps, because each change of it writes to counters that all threads share.
+Status CallRecords::Hold(std::size_t bytes) {
+  held_bytes_ += bytes;
+  if (held_bytes_ <= charge_.bytes() + Budget::kSmall) return OkStatus();
+  return charge_.Grow(held_bytes_ - charge_.bytes());
+}
+
+Random& CallRecords::random() { return evaluator_.random(); }
+
+types::InlineLimits CallRecords::inline_limits() const {
+  return {call_.service.settings.inline_elements, call_.service.settings.inline_size};
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,42 @@
+// Gives the types access to the records as one command sees them. On the sequencer that is the
+// database under the writes of the pending turns. On any other thread it is a snapshot, and only
+// the reads may be used. Each access counts against the command's limits on work and memory.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "service/budget.h"
+#include "types/records.h"
+
+namespace beachdb::service {
+
+class Call;
+class Evaluator;
+
+class CallRecords final : public types::Records {
+ public:
+  CallRecords(Call& call, Evaluator& evaluator);
+
+  Result<bool> Get(std::string_view key, std::string& value) override;
+  // The range may also hold the keys of clients. The scan omits those that have expired.
+  Status Scan(std::string_view from, std::string_view to, ScanOrder order,
+              const types::RecordVisitor& visit) override;
+  Status Put(const types::Record& record) override;
+  Status Delete(std::string_view key) override;
+  Status DeleteRange(std::string_view from, std::string_view to) override;
+  Status Spend(std::uint64_t units) override;
+  Status Hold(std::size_t bytes) override;
+  Random& random() override;
+  types::InlineLimits inline_limits() const override;
+
+ private:
+  Call& call_;
+  Evaluator& evaluator_;
+  std::size_t held_bytes_ = 0;
+  Charge charge_;
+};
+
+}  // namespace beachdb::service

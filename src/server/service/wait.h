@@ -1,0 +1,53 @@
+// The state of a blocking command, such as BLPOP, while it waits. See waiters.h.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "types/head.h"
+
+namespace beachdb::service {
+
+// The reasons for which a wait can end without data. The numbers are sent to other nodes.
+enum class WaitEnd : std::uint8_t {
+  kNone,
+  kTimeout,    // The timeout has passed, or the client has closed its connection.
+  kUnblocked,  // CLIENT UNBLOCK has asked for an error.
+  kStopping,   // The connection's server is stopping, or has lost its cluster.
+};
+
+// Describes what a blocking command waits for. It waits on the keys in its arguments.
+struct WaitFor {
+  types::Type type = types::Type::kList;  // The command runs again when a key has this type.
+  bool only_first_key = false;
+  bool or_removal = false;  // If true, it also runs again when a key is deleted or replaced.
+  // The handler gets these bytes back from Call::wait_memo when it runs again, also on a new
+  // leader. XREAD uses them for the IDs that "$" stood for.
+  std::string memo = {};
+};
+
+struct Wait {
+  static constexpr std::size_t kNoCommand = SIZE_MAX;
+
+  // Prepares for the submission of a pipeline whose next command has the index `its_command`.
+  void Reset(std::size_t its_command) {
+    command = its_command;
+    end.store(WaitEnd::kNone, std::memory_order_relaxed);
+    has_begun.store(false, std::memory_order_relaxed);
+    order = 0;
+    wanted.memo.clear();
+  }
+
+  // The index of the only command that may wait during this submission of the pipeline. A later
+  // blocking command first lets the replies before it return to the connection.
+  std::size_t command = kNoCommand;
+  // Any thread may use the two atomic fields.
+  std::atomic<WaitEnd> end{WaitEnd::kNone};
+  std::atomic<bool> has_begun{false};
+  std::uint64_t order = 0;  // Waiters are served in this order. It is 0 until the wait begins.
+  WaitFor wanted;
+};
+
+}  // namespace beachdb::service

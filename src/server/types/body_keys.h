@@ -1,0 +1,54 @@
+// The engine keys of the records that belong to large collections. They are in the server's
+// reserved key space. See docs/reference/formats/collections.md.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/coding.h"
+
+namespace beachdb::types {
+
+inline constexpr std::string_view kBodyPrefix =
+    "\xff\xff"
+    "e";
+inline constexpr std::string_view kOwnerPrefix = "\xff\xffo";
+// The record that holds the latest body ID that was assigned.
+inline constexpr std::string_view kLastIdKey = "\xff\xffi";
+
+// The parts of a body. The letter follows the body's ID in each key.
+enum class Part : char {
+  kGroups = 'g',
+  kListElements = 'l',
+  kMembers = 'm',
+  kScores = 's',
+  kTreeNodes = 't',
+  kStreamEntries = 'x',
+};
+// The size of the prefix that all keys of one part share.
+inline constexpr std::size_t kPartPrefixSize = kBodyPrefix.size() + sizeof(std::uint64_t) + 1;
+
+// Numbers in keys are big-endian, so that the keys sort in numeric order.
+inline void AppendBigEndian(std::string& out, std::uint64_t number) {
+  PutFixed64(out, __builtin_bswap64(number));
+}
+// REQUIRES: `bytes` has at least eight bytes.
+inline std::uint64_t ReadBigEndian(std::string_view bytes) {
+  return __builtin_bswap64(LoadFixed64(bytes.data()));
+}
+
+inline std::string KeyWithId(std::string_view prefix, std::uint64_t id) {
+  constexpr std::size_t kUsualKeySize = 63;
+  std::string key;
+  key.reserve(kUsualKeySize);
+  AppendBigEndian(key.append(prefix), id);
+  return key;
+}
+// Returns the prefix of all keys of the body. The body's keys end at BodyKey(id + 1).
+inline std::string BodyKey(std::uint64_t id) { return KeyWithId(kBodyPrefix, id); }
+// Returns the key of the record that names the head of the body.
+inline std::string OwnerKey(std::uint64_t id) { return KeyWithId(kOwnerPrefix, id); }
+
+}  // namespace beachdb::types

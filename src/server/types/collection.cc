@@ -1,0 +1,108 @@
+#include "types/collection.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+
+namespace beachdb::types {
+
+Result<Collection> Collection::Open(Records& records, const Record& stored) {
+  Collection collection(records, stored.key, Type::kHash);
+  ASSIGN_OR_RETURN(collection.head, DecodeHead(stored.value));
+  collection.expires_at_ms = stored.expires_at_ms;
+  collection.is_stored_ = true;
+  return collection;
+}
+
+Status Collection::AddBody() {
+  std::string last;
+  ASSIGN_OR_RETURN(const bool has_last, records_->Get(kLastIdKey, last));
+  if (has_last && last.size() != sizeof head.id)
+    return Error(Code::kCorruption, "the counter of collection IDs is malformed");
+  head.id = (has_last ? ReadBigEndian(last) : 0) + 1;
+  head.seed = records_->random().Next();
+  head.records_written = 0;
+  last.clear();
+  AppendBigEndian(last, head.id);
+  RETURN_IF_ERROR(records_->Put({kLastIdKey, last}));
+  return records_->Put({OwnerKey(head.id), name_});
+}
+
+std::string Collection::KeyOf(Part part) const {
+  std::string key = BodyKey(head.id);
+  key += static_cast<char>(part);
+  return key;
+}
+
+std::string Collection::EndOf(Part part) const {
+  std::string key = KeyOf(part);
+  ++key.back();
+  return key;
+}
+
+Status Collection::Put(std::string_view key, std::string_view value) {
+  head.records_written = std::min(head.records_written + 1, kFewRecords);
+  return records_->Put({key, value});
+}
+
+Status Collection::Save() {
+  if (head.count == 0 && head.type != Type::kStream) return Remove();
+  is_stored_ = true;
+  return records_->Put({name_, EncodeHead(head), expires_at_ms, /*is_head=*/true});
+}
+
+Status DeleteWholeBody(Records& records, std::uint64_t id) {
+  RETURN_IF_ERROR(records.Delete(OwnerKey(id)));
+  return records.DeleteRange(BodyKey(id), BodyKey(id + 1));
+}
+
+Status Collection::DeleteBody() {
+  if (head.records_written >= kFewRecords) return DeleteWholeBody(*records_, head.id);
+  RETURN_IF_ERROR(records_->Delete(OwnerKey(head.id)));
+  return records_->Scan(BodyKey(head.id), BodyKey(head.id + 1), ScanOrder::kForward,
+                        [this](const Record& record) -> Result<bool> {
+                          RETURN_IF_ERROR(records_->Delete(record.key));
+                          return true;
+                        });
+}
+
+Status Collection::Remove() {
+  if (has_body()) RETURN_IF_ERROR(DeleteBody());
+  head = {head.type};
+  expires_at_ms = 0;
+  return std::exchange(is_stored_, false) ? records_->Delete(name_) : OkStatus();
+}
+
+Status Collection::MoveTo(std::string_view name) {
+  RETURN_IF_ERROR(records_->Delete(std::exchange(name_, name)));
+  if (has_body()) RETURN_IF_ERROR(records_->Put({OwnerKey(head.id), name_}));
+  return Save();
+}
+
+Status Collection::CopyTo(std::string_view name) const {
+  Collection copy(*records_, name, head.type);
+  copy.head = head;
+  copy.expires_at_ms = expires_at_ms;
+  if (!has_body()) return copy.Save();
+  RETURN_IF_ERROR(copy.AddBody());
+  copy.head.seed = head.seed;
+  const std::string prefix = BodyKey(copy.head.id);
+  std::string key;
+  RETURN_IF_ERROR(records_->Scan(BodyKey(head.id), BodyKey(head.id + 1), ScanOrder::kForward,
+                                 [&](const Record& record) -> Result<bool> {
+                                   key.assign(prefix).append(record.key.substr(prefix.size()));
+                                   RETURN_IF_ERROR(copy.Put(key, record.value));
+                                   return true;
+                                 }));
+  return copy.Save();
+}
+
+Error Collection::Damaged(std::string_view what) const {
+  return {Code::kCorruption,
+          fmt::format("the {} '{}' is damaged: {}", NameOf(head.type), EscapeBytes(name_), what)};
+}
+
+}  // namespace beachdb::types

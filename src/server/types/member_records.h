@@ -1,0 +1,45 @@
+// The records of a body that are found by name: the fields of a hash, and the members of a set or
+// sorted set. They are ordered by a seeded hash of the name. That order gives HSCAN, SSCAN and
+// ZSCAN a numeric cursor that is valid on every node, and it allows nearly uniform random choices.
+//
+// REQUIRES for all functions: the collection has a body.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "types/collection.h"
+
+namespace beachdb::types {
+
+// Receives a name and its value, which are valid during the call. Returns whether to continue.
+using MemberVisitor = std::function<Result<bool>(std::string_view name, std::string_view value)>;
+
+std::string MemberKey(const Collection& collection, std::string_view name);
+
+// Visits all members.
+Status VisitMembers(const Collection& collection, const MemberVisitor& visit);
+
+// Visits about `count` members from `cursor` on, and returns the next cursor. The first cursor is
+// 0, and a result of 0 means that the scan is complete. A cursor has at most 52 bits, so that
+// clients can hold it in a floating-point number. The result of `visit` is ignored unless it is an
+// error.
+Result<std::uint64_t> ScanMembers(const Collection& collection, std::uint64_t cursor,
+                                  std::uint64_t count, const MemberVisitor& visit);
+
+// Visits all members once, starting at a random one and wrapping around at the end.
+Status VisitMembersFromRandom(const Collection& collection, const MemberVisitor& visit);
+
+struct Member {
+  std::string name;
+  std::string value;
+};
+// Returns one member, chosen nearly uniformly.
+Result<Member> RandomMember(const Collection& collection);
+
+// Checks that each member is stored under its hash, and that their number equals the head's count.
+Status CheckMembers(const Collection& collection);
+
+}  // namespace beachdb::types

@@ -1,0 +1,49 @@
+// Records in a map, for tests of the types and for tools that build a collection before they store
+// it. It has no limits on work or memory.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "types/collection.h"
+#include "types/records.h"
+
+namespace beachdb::types {
+
+class MemoryRecords final : public Records {
+ public:
+  struct Stored {
+    std::string value;
+    std::uint64_t expires_at_ms = 0;
+    bool is_head = false;
+  };
+
+  explicit MemoryRecords(std::uint64_t seed, InlineLimits its_limits = {})
+      : limits(its_limits), random_(seed) {}
+
+  // Returns the stored collection `name`, or a new empty one. `name` must outlive the result.
+  Result<Collection> Open(std::string_view name, Type type);
+
+  Result<bool> Get(std::string_view key, std::string& value) override;
+  Status Scan(std::string_view from, std::string_view to, ScanOrder order,
+              const RecordVisitor& visit) override;
+  Status Put(const Record& record) override;
+  Status Delete(std::string_view key) override;
+  Status DeleteRange(std::string_view from, std::string_view to) override;
+  Status Spend(std::uint64_t /*units*/) override { return OkStatus(); }
+  Status Hold(std::size_t /*bytes*/) override { return OkStatus(); }
+  Random& random() override { return random_; }
+  InlineLimits inline_limits() const override { return limits; }
+
+  std::map<std::string, Stored, std::less<>> all;
+  InlineLimits limits;
+  // The number of records that were read, visited or written. Tests use it to check costs.
+  std::uint64_t accesses = 0;
+
+ private:
+  Random random_;
+};
+
+}  // namespace beachdb::types
