@@ -58,6 +58,8 @@ class Host {
   virtual ProcessUsage Usage() = 0;
 };
 
+class ScriptRuntime;
+
 struct Service {
   // The constructor does not open the database. Call db.Open() afterwards.
   Service(const CommandTable& its_commands, Settings& its_settings, Environment& its_environment,
@@ -106,6 +108,8 @@ struct Service {
   KeyCounts key_counts;
   ScanCursors cursors{environment.Seed(), memory};
   SlowLog slow_log;
+  // The Lua interpreters. The first script creates them, and only the sequencer uses them.
+  std::shared_ptr<ScriptRuntime> scripts;
   ServedDb db;
 };
 
