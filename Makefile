@@ -165,6 +165,14 @@ cluster-clients: client-libraries ## five client libraries through a failover, i
 	@scripts/build release beachd
 	@BEACHDB_BIN_DIR="$(CURDIR)/bin" tests/cluster_clients/cluster_clients_test.sh --all
 
+.PHONY: valkey-suite
+valkey-suite: ## Valkey's test suite, with the default inline limit and with 0: ARGS=options and units
+	@scripts/install-packages test
+	@scripts/install-rust
+	@scripts/build release beach beachd
+	@scripts/check-valkey-suite $(ARGS)
+	@scripts/check-valkey-suite --inline 0 $(ARGS)
+
 .PHONY: proof-programs
 proof-programs: client-libraries ## build what the proof runs
 	@scripts/install-packages check
