@@ -1,0 +1,124 @@
+// A count tree is a sequence of leaves, each with a label and a positive count of elements, under a
+// B-tree that knows the number of elements below each child. It finds the leaf that holds a rank,
+// and the rank of a leaf, in logarithmic time. The leaves are the runs of a list, or the buckets of
+// a sorted set. See docs/reference/formats/collections-count-tree.md.
+//
+// The root is encoded in the payload of the head, in at most about 600 bytes. A tree with up to 32
+// leaves and short labels has no other node. All other nodes are records in Part::kTreeNodes.
+//
+// The object has one cursor, which a Seek function places on a leaf. Every change writes the nodes
+// at once, but not the root: the caller finally stores EncodeRoot in the head. After an error the
+// object must not be used again.
+//
+// Lifetime: the collection must outlive the tree, must not move, and must have a body.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "beachdb/result.h"
+#include "types/collection.h"
+#include "types/count_tree/count_node.h"
+
+namespace beachdb::types {
+
+class CountTree {
+ public:
+  enum class Labels : std::uint8_t {
+    kUnordered,  // Leaves are found by rank only.
+    kOrdered,    // The caller keeps the labels strictly ascending, and SeekLabel is available.
+  };
+
+  // Decodes a root, which is copied. An empty `root` is an empty tree. The cursor is not placed.
+  static Result<CountTree> Open(Collection& collection, std::string_view root, Labels labels);
+  // Appends the root to `out`. The root does not encode its size, so put it last in the payload.
+  void EncodeRoot(std::string& out) const;
+
+  bool empty() const { return total() == 0; }
+  // Returns the sum of the counts of all leaves.
+  std::uint64_t total() const { return path_.front().node.total(); }
+
+  // Moves to the leaf that holds the element `rank`, counted from 0. Reports damage if `rank` is
+  // not below total(). Nodes that are on the cursor's path already are not read again.
+  Status SeekRank(std::uint64_t rank);
+  Status SeekFirst() { return SeekRank(0); }
+  Status SeekLast() { return SeekRank(total() - 1); }
+  // Moves to the last leaf whose label is at most `key`, or to the first leaf if there is none.
+  // Reports damage if the tree is empty. REQUIRES: the labels are ordered.
+  Status SeekLabel(std::string_view key);
+
+  // REQUIRES for the following functions: the cursor is on a leaf. Views are valid until the cursor
+  // moves or the tree changes, but they may be passed to the functions that change it.
+
+  // Move to the neighboring leaf. They return false and stay in place if there is none.
+  Result<bool> Next();
+  Result<bool> Previous();
+
+  std::string_view label() const { return path_.back().node.label(path_.back().index); }
+  std::uint64_t count() const { return path_.back().node.count(path_.back().index); }
+  // Returns the number of elements in all earlier leaves.
+  std::uint64_t rank() const { return rank_; }
+  bool is_first() const { return rank_ == 0; }
+  bool is_last() const { return rank_ + count() == total(); }
+  // Returns the label of the next leaf without reading a node. REQUIRES: the labels are ordered.
+  std::optional<std::string_view> NextLabel() const;
+
+  // REQUIRES: `count` is positive.
+  Status SetCount(std::uint64_t count);
+  Status SetLabel(std::string_view label);
+  // Insert a leaf next to the current one, and move to the new leaf. They also accept an empty
+  // tree. REQUIRES: `count` is positive.
+  Status InsertBefore(std::string_view label, std::uint64_t count);
+  Status InsertAfter(std::string_view label, std::uint64_t count);
+  // Removes the leaf, and moves to the next one, or to the previous one if it was the last. A tree
+  // without leaves has no records.
+  Status Erase();
+
+  // Checks the nodes, the order of ordered labels, and that Part::kTreeNodes has no other records.
+  // The caller compares total() and the leaves with its elements. The cursor is then not placed.
+  Status Check();
+
+ private:
+  using Children = std::vector<CountNode::Child>;
+  enum class NodeRecord : char { kCounts = 'c', kLabels = 'l' };
+
+  // A node on the path from the root to the cursor.
+  struct Step {
+    std::uint64_t id = 0;  // 0 for the root, and for a node that is not loaded
+    std::size_t index = 0;
+    CountNode node;
+  };
+
+  CountTree(Collection& collection, Labels labels) : collection_(&collection), labels_(labels) {}
+
+  std::size_t HeightAt(std::size_t depth) const { return path_.size() - 1 - depth; }
+  std::string NodeKey(std::uint64_t id, NodeRecord record) const;
+  Status Load(std::uint64_t id, std::uint64_t total, std::size_t height, CountNode& node) const;
+  // Loads the chosen child of the node at `depth` into the path.
+  Status Descend(std::size_t depth);
+  Status WriteCounts(std::uint64_t id, const CountNode& node);
+  // Sets the count of the chosen child at `depth`, and corrects the ancestors.
+  Status SetCountAt(std::size_t depth, std::uint64_t count);
+
+  // The functions that change the shape of the tree are in count_tree_edit.cc.
+  Status Insert(std::size_t index, std::string_view label, std::uint64_t count, std::uint64_t rank);
+  Status ReplaceLeaves(Children children, std::uint64_t new_rank);
+  Status Rebalance(Children children);
+  Status MergeWithSibling(std::size_t depth, Children& children, Children& siblings,
+                          std::size_t& index);
+  Result<Children> WriteNodes(std::uint64_t id, const Children& children);
+  Status DeleteNode(std::uint64_t id);
+  Status ReplaceRoot(Children children);
+
+  Collection* collection_;
+  Labels labels_;
+  std::uint64_t last_node_id_ = 0;
+  std::uint64_t rank_ = 0;
+  std::vector<Step> path_;  // It starts with the root, and has one step for each level.
+};
+
+}  // namespace beachdb::types
