@@ -180,6 +180,7 @@ std::string ValueText(const Setting& setting, std::uint64_t number) {
 std::string AcceptedValues(const Setting& setting) {
   if (setting.type == Setting::Type::kText || setting.type == Setting::Type::kChoice)
     return InlineCode(setting.form);
+  if (setting.type == Setting::Type::kEvents) return "letters from `KEg$lshzxetdmnA`";
   if (setting.type == Setting::Type::kPort) return "`0` to `65535`, or `off`";
   return ValueText(setting, setting.min) + " to " + ValueText(setting, setting.max);
 }

@@ -119,6 +119,7 @@ static constexpr CommandDoc kDocs[] = {
     {"beach.files", "beach", 0, "Lists or reads the files of the database."},
     {"beach.flush", "beach", 0, "Flushes the memtable to a table file."},
     {"beach.compact", "beach", 0, "Compacts a range of keys, or all of them."},
+    {"beach.sweep", "beach", kDocWrites, "Deletes unreachable collection bodies and indexed keys that have expired. The server runs it by itself.", {}, {}, "O(1), for at most 256 bodies or 512 keys"},
     {"beach.checkpoint", "beach", 0, "Makes a consistent copy of the database in a directory."},
     {"beach.backup", "beach", 0, "Adds a backup to a repository."},
     {"beach.verify", "beach", 0, "Checks the files of the database for corruption."},

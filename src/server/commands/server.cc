@@ -38,7 +38,7 @@ std::map<std::string, std::string> RedisOptions(const Service& service) {
       {"maxmemory", "0"},
       {"maxmemory-policy", "noeviction"},
       {"maxclients", std::to_string(service.ConnectionsMax())},
-      {"notify-keyspace-events", ""},
+      {"notify-keyspace-events", FormatEventClasses(service.settings.keyspace_events)},
       {"proto-max-bulk-len", std::to_string(largest_value)},
       {"slowlog-log-slower-than", std::to_string(service.settings.slow_request / 1000)},
       {"timeout", std::to_string(service.settings.idle_timeout / kSecond)}};
@@ -79,7 +79,8 @@ Status ConfigGet(Call& call) {
 
 // Runs CONFIG SET. Either all of the given options change, or none does.
 Status ConfigSet(Call& call) {
-  const auto fixed = RedisOptions(call.service);
+  auto fixed = RedisOptions(call.service);
+  fixed.erase(std::string(kEventsOption));
   Settings tried;
   std::vector<const Setting*> changed;
   for (std::size_t i = 2; i < call.args.size(); i += 2) {
@@ -98,6 +99,10 @@ Status ConfigSet(Call& call) {
     }
     RETURN_IF_ERROR(setting->Set(tried, call.args[i + 1]));
     changed.push_back(setting);
+    if (setting->name != kEventsOption || call.service.cluster == nullptr) continue;
+    if (!call.in_turn())
+      return InvalidArgument("in a cluster, set notify-keyspace-events with a command of its own");
+    RETURN_IF_ERROR(call.Put(kEventsOptionKey, {setting->Get(tried)}));
   }
   for (const Setting* setting : changed) {
     Relaxed& in_force = call.service.settings.*setting->number;

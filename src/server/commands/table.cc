@@ -10,7 +10,7 @@ const CommandTable& BuiltinCommands() {
     for (const auto part :
          {StringCommands, SubstringCommands, KeyCommands, ExpiryCommands, ScanCommands,
           RangeCommands, TransactionCommands, ChannelCommands, ConnectionCommands, ClientCommands,
-          ServerCommands, InfoCommands, IntrospectionCommands, SlowLogCommands, EngineCommands,
+          ServerCommands, InfoCommands, IntrospectionCommands, SlowLogCommands, EngineCommands, SweepCommands,
           ClusterAdminCommands, RedisClusterCommands, ScriptCommands, BitCommands}) {
       for (const CommandSpec& spec : part()) all.push_back(spec);
     }

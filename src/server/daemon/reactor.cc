@@ -85,12 +85,13 @@ void Reactor::Run() {
     DeliverSlice();
     if (loop_.now >= sweep_at_) Sweep();
     ServeAndFlush();
+    if (timer_) timer_at_ = timer_(loop_.now);
   }
 }
 
 std::span<const net::Poller::Ready> Reactor::Wait() {
-  const std::uint64_t nanos =
-      std::min(gathering_.timeout(), sweep_at_ - std::min(sweep_at_, loop_.now));
+  const std::uint64_t due = std::min(sweep_at_, timer_at_);
+  const std::uint64_t nanos = std::min(gathering_.timeout(), due - std::min(due, loop_.now));
   bool sleeps = !has_work_ && broadcasts_.empty() && nanos > 0;
   {
     MutexLock lock(mu_);

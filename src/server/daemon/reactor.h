@@ -39,6 +39,9 @@ class Reactor {
 
   // Makes this reactor accept connections and pass each one to `on_accept`. Call it before Run.
   Status Listen(std::vector<std::unique_ptr<net::Listener>> listeners, AcceptHandler on_accept);
+  // Makes the event loop call `timer` with the time in each iteration, and at the latest at the time
+  // that it returns. Call it before Run.
+  void SetTimer(std::function<std::uint64_t(std::uint64_t)> timer) { timer_ = std::move(timer); }
   // Runs the event loop. Returns once Stop has been called and all connections of the server are
   // closed.
   void Run();
@@ -92,6 +95,8 @@ class Reactor {
   // True if a connection in for_next_iteration_ can run without waiting for a read barrier.
   bool has_work_ = false;
   std::uint64_t sweep_at_ = 0;
+  std::function<std::uint64_t(std::uint64_t)> timer_;
+  std::uint64_t timer_at_ = service::kForever;
   Inbox taken_inbox_;
   std::deque<std::shared_ptr<service::Broadcast>> broadcasts_;
   // next_delivery_ and next_subscriber_ record how far the delivery of broadcasts_.front() has

@@ -10,6 +10,7 @@
 #include "daemon/cluster_config.h"
 #include "raft_store/member_directory.h"
 #include "replication/cluster_node.h"
+#include "service/key_events.h"
 #include "service/relaxed.h"
 #include "service/sequencer.h"
 
@@ -92,6 +93,7 @@ Status Server::Start(const Access& access) {
       reactors_.front()->Listen(std::move(listeners), std::bind_front(&Server::OnAccept, this)));
   RETURN_IF_ERROR(StartWorkers());
   RETURN_IF_ERROR(StartCommitting());
+  RETURN_IF_ERROR(StartSweeper());
   for (const auto& reactor : reactors_) {
     ASSIGN_OR_RETURN(threads_.emplace_back(),
                      network.Start("beachd-reactor", [&reactor] { reactor->Run(); }));
@@ -104,7 +106,10 @@ Status Server::OpenDatabase() {
   if (node_ == nullptr) {
     ASSIGN_OR_RETURN(const auto identity,
                      cluster::ReadNodeIdentity(service_.db.fs(), settings.dir));
-    if (!identity) return service_.db.Open();
+    if (!identity) {
+      RETURN_IF_ERROR(service_.db.Open());
+      return service::LoadKeyEventState(service_);
+    }
     return service::InvalidArgument(
         settings.dir +
         " belongs to a node of a cluster: start it with --cluster join, or make it "
@@ -156,6 +161,14 @@ Status Server::StartCommitting() {
       &service::Sequencer::Step, std::make_shared<service::Sequencer>(service_, context_.log)));
 }
 
+Status Server::StartSweeper() {
+  sweeper_.emplace(service_, context_.network, [this](service::PipelineRef pipeline) {
+    WorkersFor(service::Route::kWrite).Add({&pipeline, 1});
+  });
+  reactors_.front()->SetTimer(std::bind_front(&Sweeper::Tick, &*sweeper_));
+  return sweeper_->Start();
+}
+
 void Server::ReplaceAccess(const Access& access) {
   // Replace the trusted certificate authorities before the users. In the opposite order, a
   // certificate that is about to be revoked could briefly log in as a newly added user.
@@ -177,6 +190,7 @@ void Server::StopThreads() {
     });
   }
   threads_.clear();
+  sweeper_.reset();
   context_.log.OnProgress([] {});
   // The node's threads wake the workers, and the sequencer's thread uses the node.
   if (node_ != nullptr) node_->StopThreads();

@@ -22,6 +22,7 @@
 
 #include "cluster/commit_log.h"
 #include "daemon/reactor.h"
+#include "daemon/sweeper.h"
 #include "daemon/workers.h"
 #include "net/network.h"
 #include "net/tls.h"
@@ -97,6 +98,7 @@ class Server final : private service::Host {
   Status OpenDatabase();
   Status StartWorkers();
   Status StartCommitting();
+  Status StartSweeper();
   void OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream> stream) EXCLUDES(mu_);
   void Submit(std::vector<service::PipelineRef>& pipelines);
   void Complete(std::vector<service::PipelineRef>& pipelines);
@@ -114,6 +116,7 @@ class Server final : private service::Host {
   // because its commands run on the reactors.
   std::array<std::optional<Workers>, service::kRoutes - 1> workers_;
   std::optional<Workers> unbounded_workers_;
+  std::optional<Sweeper> sweeper_;
   std::vector<std::unique_ptr<net::Thread>> threads_;  // the threads of the reactors
 };
 

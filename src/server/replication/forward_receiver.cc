@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "service/errors.h"
+#include "service/key_events.h"
 #include "service/watches.h"
 
 namespace beachdb::cluster {
@@ -18,7 +19,7 @@ using service::Special;
 Result<const service::CommandSpec*> SpecOf(const service::Service& service,
                                            const Forward::Item& item, bool in_transaction) {
   const service::CommandSpec* const spec = service.commands.Find(item.args.front());
-  const bool may_run = spec != nullptr && (IsBatchable(spec->route) ||
+  const bool may_run = spec != nullptr && (IsBatchable(spec->route) || ConcernsEventsOption(*spec, item.args) ||
                                            (in_transaction && spec->has(service::kInMulti)));
   if (!may_run || (spec->is(Special::kWatch) && item.watch == 0))
     return service::InvalidArgument("the cluster's leader does not know this command; upgrade it");

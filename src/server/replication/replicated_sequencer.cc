@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "service/evaluator.h"
+#include "service/key_events.h"
 #include "service/watches.h"
 
 namespace beachdb::cluster {
@@ -63,6 +64,10 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
 
   const bool applied = applier_.ApplySome(
       [this](const LogEntry& entry, const Entry& content) { OnApplied(entry, content); });
+  if (std::exchange(reloads_event_state_, false)) {
+    if (const Status loaded = service::LoadKeyEventState(service_); !loaded.ok())
+      context_.Fail(loaded.error());
+  }
   forwarder_.OnApplied(applier_.state().position);
   // A barrier that another leader has confirmed passes only after this node has applied an entry of
   // that leader, which has failed the turn.
@@ -102,6 +107,7 @@ void ReplicatedSequencer::Handle(SequencerInput input) {
   if (input.installed) {
     applier_.Restart(*std::move(input.installed));
     FailTurns(Failure::kUnknown);
+    reloads_event_state_ = true;
     forwarder_.OnSnapshot(applier_.state().position);
   }
   applier_.Add(input.committed);
@@ -172,6 +178,8 @@ void ReplicatedSequencer::OnApplied(const LogEntry& entry, const Entry& content)
     if (!content.messages.empty()) output_.to_loop.announce_commit = true;
     return;
   }
+  if (content.batch.find(service::kEventStatePrefix) != std::string_view::npos)
+    reloads_event_state_ = true;
   for (const ForwardResult& result : content.forwards) forwarder_.OnResult(result);
   if (entry.index <= replay_end_.index && entry.term <= replay_end_.term) return;
   std::shared_ptr<service::Broadcast> broadcast;

@@ -82,6 +82,8 @@ class ReplicatedSequencer {
   std::uint64_t proposed_time_ms_ = 0;  // of the latest entry that this leader has proposed
   std::uint64_t wanted_time_ms_ = 0;
   bool wants_comparison_ = false;
+  // True if entries of other leaders may have changed the state of keyspace notifications.
+  bool reloads_event_state_ = true;
   Status space_;  // an error while the disk is almost full
 };
 

@@ -289,18 +289,6 @@ Result<bool> Call::Remove(std::size_t i) {
   return value.has_value();
 }
 
-Status Call::PublishEvent(std::string_view event, std::string_view key) {
-  const std::uint64_t channels = service.settings.keyspace_events;
-  if ((channels & kKeyspaceChannel) != 0) {
-    RETURN_IF_ERROR(
-        Write({Change::What::kPublish,
-               fmt::format("__keyspace@{}__:{}", DatabaseOf(key), ClientKey(key)), event}));
-  }
-  if ((channels & kKeyeventChannel) == 0) return OkStatus();
-  return Write({Change::What::kPublish, fmt::format("__keyevent@{}__:{}", DatabaseOf(key), event),
-                ClientKey(key)});
-}
-
 Result<bool> Call::Exists(std::size_t i) {
   ASSIGN_OR_RETURN(const Found value, LookUp(i));
   return value.has_value();
@@ -315,7 +303,12 @@ Result<Found> Call::LookUp(std::size_t i) {
   Result<Found> value = command.looks_up && planned_ != Evaluator::kUnplanned
                             ? evaluator_.Read(args[i], planned_ + command.first_lookup + position)
                             : evaluator_.ReadRecord(args[i]);
-  if (value.ok() && command.spec->route == Route::kRead) CountRead(*value);
+  if (value.ok() && command.spec->route == Route::kRead) {
+    CountRead(*value);
+    if (!*value) {
+      if (Status told = Notify(kMissEvent, "keymiss", args[i]); !told.ok()) value = told.error();
+    }
+  }
   return value;
 }
 
@@ -367,6 +360,12 @@ Status Call::Write(Change change) {
       continue;
     RETURN_IF_ERROR(writes().Reserve(bytes->size()));
     *bytes = writes().Keep(*bytes);
+  }
+  if ((service.settings.keyspace_events | service.has_expiry_index) != 0) [[unlikely]] {
+    const std::size_t handlers = std::exchange(evaluator_.latest_record_, 2);
+    const Status noted = NoteKeyChange(*this, change);
+    evaluator_.latest_record_ = handlers;
+    RETURN_IF_ERROR(noted);
   }
   writes().Add(change);
   return OkStatus();

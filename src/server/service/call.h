@@ -139,7 +139,7 @@ class Call {
   // its database prefix.
   Status Notify(EventClass event_class, std::string_view event, std::string_view key) {
     return (service.settings.keyspace_events & event_class) == 0 ? OkStatus()
-                                                                 : PublishEvent(event, key);
+                                                                 : PublishKeyEvent(*this, event, key);
   }
   // Calls `visit` with the index of each argument after the command name, and may pause between
   // calls to let other connections run. It then calls `finish` with the number of visits that
@@ -195,7 +195,6 @@ class Call {
   // Runs a command within this one, and returns its status.
   Status RunEnclosed(Call& enclosed, std::uint64_t arg_bytes);
   Status EndWait();
-  Status PublishEvent(std::string_view event, std::string_view key);
   Result<Found> LookUp(std::size_t i);
   Result<Found> SpendOn(Result<Found> value);
 

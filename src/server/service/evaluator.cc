@@ -84,8 +84,7 @@ Result<Found> Evaluator::ReadRecord(std::string_view key) {
   if (const Change* change = place_.writes != nullptr ? place_.writes->Find(key) : nullptr)
     return ValueOf(*change);
   RETURN_IF_ERROR(Spend(3 * kEntryWork));
-  records_[1] = std::exchange(records_[0], {key});
-  KeyLookup& lookup = records_[0];
+  KeyLookup& lookup = records_[latest_record_ ^= 1] = {key};
   // On the sequencer, a refusal must have a single cause, so only one of the two limits applies.
   const bool defers = place_.writes != nullptr && AvoidsDisk();
   const bool is_bounded = pipeline_->work_class == WorkClass::kShort && !defers;

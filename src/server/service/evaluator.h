@@ -171,7 +171,10 @@ class Evaluator final : private protocol::ReplyMemory {
   // returned values in memory. held_from_ is the index in plan_ of the newer batch's first key.
   std::array<std::vector<KeyLookup>, 2> held_;
   std::size_t held_from_ = kUnplanned;
-  std::array<KeyLookup, 2> records_;  // the two latest results of ReadRecord, the newer one first
+  // The results of ReadRecord, which alternates within one pair. The second pair serves the reads
+  // that a write causes, so that a write does not invalidate the handler's values.
+  std::array<KeyLookup, 4> records_;
+  std::size_t latest_record_ = 0;
   std::optional<Random> random_;
   // Keyspace hits and misses. They are collected here and added to the shared metrics in the
   // destructor, which avoids an atomic addition per command.

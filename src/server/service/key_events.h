@@ -1,10 +1,28 @@
-// The classes of keyspace notifications. The option notify-keyspace-events holds a combination of
-// them, and commands report their events with Call::Notify.
+// Keyspace notifications. Commands report their events with Call::Notify, and the events are
+// published like any other message when the turn commits.
+//
+// The engine does not announce that a key expires. So while expiry events are on, the sequencer keeps
+// an index of expiry times, and the sweeper (daemon/sweeper.h) deletes the keys that are due:
+//
+//   Key, after \xff\xff       Value
+//   x time hash-of-key        the stored key
+//   y key                     the time; an x record without a matching y record is outdated
+//   ni                        "1" once the index has all keys, and empty before that
+//   no                        in a cluster, the value of notify-keyspace-events
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "beachdb/result.h"
+#include "service/command_spec.h"
 
 namespace beachdb::service {
+
+struct Change;
+struct Service;
 
 // The comments give the letters that select the classes in the option.
 enum EventClass : std::uint16_t {
@@ -23,5 +41,39 @@ enum EventClass : std::uint16_t {
   kMissEvent = 4096,      // m
   kNewKeyEvent = 8192,    // n
 };
+
+inline constexpr std::string_view kEventsOption = "notify-keyspace-events";
+// Convert between a combination of classes and its letters.
+std::optional<std::uint64_t> ParseEventClasses(std::string_view letters);
+std::string FormatEventClasses(std::uint64_t classes);
+inline bool WantsExpiryEvents(std::uint64_t classes) {
+  return (classes & kExpiredEvent) != 0 && (classes & (kKeyspaceChannel | kKeyeventChannel)) != 0;
+}
+
+// Publishes an event of the stored key `key`. Use Call::Notify, which first checks the class.
+Status PublishKeyEvent(Call& call, std::string_view event, std::string_view key);
+// Call::Write calls this before it adds `change`, if any events are on. It updates the index, and
+// publishes the events "new" and "expired" where the change reveals them.
+Status NoteKeyChange(Call& call, const Change& change);
+
+inline constexpr std::string_view kEventStatePrefix = "\xff\xffn";
+inline constexpr std::string_view kExpiryIndexStateKey = "\xff\xffni";
+inline constexpr std::string_view kEventsOptionKey = "\xff\xffno";
+// Returns the first key of the index whose time is at least `ms`.
+std::string ExpiryIndexKey(std::uint64_t ms);
+
+// Adds the stored key to the index if it has a TTL.
+Status AddToExpiryIndex(Call& call, std::string_view key);
+// Deletes up to `count` keys that have expired at `from_ms` or later, and publishes their events.
+Status ExpireIndexedKeys(Call& call, std::uint64_t from_ms, std::uint64_t count);
+// Marks the index as complete if expiry events are on, and deletes it if they are off.
+Status FinishExpiryIndex(Call& call);
+Status DropExpiryIndex(Call& call);
+
+// Returns whether the request is a CONFIG SET or GET of notify-keyspace-events alone. A cluster runs
+// it on the leader and stores the value, so that it holds for all nodes and across a failover.
+bool ConcernsEventsOption(const CommandSpec& spec, Arguments args);
+// Reads the state of the notifications from the database into `service`.
+Status LoadKeyEventState(Service& service);
 
 }  // namespace beachdb::service

@@ -9,7 +9,7 @@
 //   \xff\xff c ...        Reserved for the cluster.
 //   \xff\xff e, i, o ...  The bodies of large collections (see types/body_keys.h).
 //   \xff\xff s ...        The stored scripts.
-//   \xff\xff x ...        The index of expiry times, for keyspace notifications.
+//   \xff\xff n, x, y ...  The state of keyspace notifications (see key_events.h).
 //
 // The ranges that this file returns include only the first two forms.
 #pragma once
@@ -34,6 +34,11 @@ inline std::string StoredKey(int database, std::string_view key) {
 }
 // Returns the key as the client knows it, without the prefix of its database.
 std::string_view ClientKey(std::string_view stored);
+// Returns whether a stored key is the key of a client, and not one of the server's own records.
+inline bool IsClientKey(std::string_view stored) {
+  return !stored.starts_with(kReservedPrefix) ||
+         (stored.size() >= 4 && stored[2] == 'd' && static_cast<unsigned char>(stored[3]) < kDatabases);
+}
 // Returns the number of the database that a stored key of a client belongs to.
 int DatabaseOf(std::string_view stored);
 // Returns kInvalidArgument if the key is too long, or if it is in database 0 and starts with

@@ -77,7 +77,7 @@ struct Metrics {
   Rates rates;
   StatsBaseline baseline;
   alignas(64) Relaxed turns;
-  Relaxed changes_since_sync, keys_expired_by_commands;
+  Relaxed changes_since_sync, keys_expired_by_commands, bodies_swept;
   Relaxed writes_refused, writes_unknown, writes_deferred;
 };
 

@@ -105,6 +105,9 @@ struct Service {
   Relaxed broadcasts_pending;
   Watches watches;
   Waiters waiters{memory};
+  // It is 1 while the database has an index of expiry times (see key_events.h). Only the sequencer
+  // changes it.
+  Relaxed has_expiry_index;
   KeyCounts key_counts;
   ScanCursors cursors{environment.Seed(), memory};
   SlowLog slow_log;

@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "protocol/words.h"
 #include "service/errors.h"
+#include "service/key_events.h"
 #include "service/time_units.h"
 #include "service/watches.h"
 
@@ -193,6 +194,8 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   const bool answered_here = !allowed.ok() || IsAnsweredHere(*spec);
   Route route = answered_here ? Route::kRead : spec->route;
   if (!answered_here && spec->timeout == Timeout::kBlockOption && spec->WaitMs(args))
+    route = Route::kWrite;
+  if (route == Route::kSession && service_.cluster != nullptr && ConcernsEventsOption(*spec, args))
     route = Route::kWrite;
   if (route == Route::kPassword && !CredentialsIn(*spec, args)) route = Route::kSession;
   if (!Fit(pipeline, route, request)) return false;

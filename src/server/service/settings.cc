@@ -10,6 +10,7 @@
 
 #include "base/strings.h"
 #include "protocol/words.h"
+#include "service/key_events.h"
 #include "service/relaxed.h"
 #include "service/time_units.h"
 
@@ -153,6 +154,10 @@ constexpr Setting kSettings[] = {
           "record. A larger collection gets a record for each element."),
     Size("inline-size", &Settings::inline_size, 0, 32 * kKiB, kAnyTime,
          "Maximum size of a hash, list, set or sorted set that is stored as one record."),
+    {"notify-keyspace-events", "CLASSES", Type::kEvents, kAnyTime, nullptr,
+     &Settings::keyspace_events, 0, kForever,
+     "Classes of keyspace notifications to publish, as the letters that Redis uses, such as KEA. "
+     "In a cluster, a value that was set with CONFIG SET is stored, and holds for all nodes."},
     Duration("gather-time", &Settings::gather_time, 0,
              "Maximum time that a busy server delays a write so that more writes can share one "
              "sync (group commit). The value 0 disables the delay."),
@@ -211,6 +216,7 @@ std::vector<std::string_view> ChoicesOf(std::string_view form) {
 
 // Returns the text of a numeric option's value, in a form that ParseSettingValue accepts.
 std::string FormatSettingValue(const Setting& setting, std::uint64_t number) {
+  if (setting.type == Type::kEvents) return FormatEventClasses(number);
   if (setting.type == Type::kChoice) return std::string(ChoicesOf(setting.form)[number]);
   if (setting.type == Type::kPort && number == kPortOff) return "off";
   for (const Unit& unit : UnitsOf(setting.type)) {
@@ -247,6 +253,7 @@ std::optional<std::uint64_t> ParseSettingValue(const Setting& setting, std::stri
 
 // Returns a description of the values that an option accepts, for an error message.
 std::string DescribeAcceptedValues(const Setting& setting) {
+  if (setting.type == Type::kEvents) return "event classes from the letters KEg$lshzxetdmnA";
   if (setting.type == Type::kChoice) return fmt::format("one of {}", setting.form);
   if (setting.type == Type::kPort) return "a port number from 0 to 65535, or off";
   const char* units = setting.type == Type::kDuration ? " with a unit (us, ms, s, m or h)" : "";
@@ -292,7 +299,7 @@ Status Setting::Set(Settings& settings, std::string_view value) const {
     settings.*text = value;
     return OkStatus();
   }
-  const std::optional<std::uint64_t> read = ParseSettingValue(*this, protocol::Lower(value));
+  const std::optional<std::uint64_t> read = type == Type::kEvents ? ParseEventClasses(value) : ParseSettingValue(*this, protocol::Lower(value));
   if (!read || *read < min || *read > max) {
     return Error(Code::kInvalidArgument,
                  fmt::format("{}: expected {}, found '{}'", name, DescribeAcceptedValues(*this),

@@ -83,7 +83,7 @@ struct Settings {
 
 // Describes one option. Either `text` or `number` points to the option's field in Settings.
 struct Setting {
-  enum class Type : std::uint8_t { kText, kChoice, kCount, kPort, kSize, kDuration };
+  enum class Type : std::uint8_t { kText, kChoice, kCount, kPort, kSize, kDuration, kEvents };
   enum class Changes : std::uint8_t { kAtStart, kByReload, kAnyTime };
 
   const char* name;

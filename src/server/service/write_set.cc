@@ -28,7 +28,7 @@ void WriteSet::RunCommitHooks() {
 void WriteSet::Add(const Change& change) {
   changes_.push_back(change);
   bytes_ += sizeof change + change.key.size() + change.value.size();
-  if (IsPointChange(change)) watches_.Touch(change.key, watch_log_);
+  if (IsPointChange(change) && !change.is_cleanup) watches_.Touch(change.key, watch_log_);
   if (change.what == Change::What::kDeleteRange)
     watches_.Touch(change.key, change.value, watch_log_);
 }
@@ -85,7 +85,7 @@ Status WriteSet::WriteTo(WriteBatch& batch) const {
     if (i != kNone) replaced[i] = true;
   }
   for (std::size_t i = 0; i < changes_.size(); ++i) {
-    const auto& [what, key, value, expires_at_ms, is_head] = changes_[i];
+    const auto& [what, key, value, expires_at_ms, is_head, is_cleanup] = changes_[i];
     if (replaced[i]) continue;
     if (what == Change::What::kPut) {
       RETURN_IF_ERROR(is_head ? batch.PutMarked(key, value, expires_at_ms)

@@ -39,6 +39,8 @@ struct Change {
   std::string_view value = {};
   std::uint64_t expires_at_ms = 0;  // in milliseconds since 1970; 0 if the key has no TTL
   bool is_head = false;             // true if a put writes the head of a collection
+  // If true, this deletes a key that has already expired, which does not concern WATCH.
+  bool is_cleanup = false;
 };
 
 class WriteSet {

@@ -31,7 +31,7 @@ Error BadReply(std::string_view what) {
 }
 
 bool IsKind(std::string_view reply, TransferReply kind) {
-  return reply.starts_with(static_cast<char>(kind));
+  return !reply.empty() && reply.front() == static_cast<char>(kind);
 }
 
 Result<std::string> ReceiveReply(Channel& channel, std::uint64_t timeout_nanos) {

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -50,5 +51,10 @@ inline std::string KeyWithId(std::string_view prefix, std::uint64_t id) {
 inline std::string BodyKey(std::uint64_t id) { return KeyWithId(kBodyPrefix, id); }
 // Returns the key of the record that names the head of the body.
 inline std::string OwnerKey(std::uint64_t id) { return KeyWithId(kOwnerPrefix, id); }
+// Returns the ID in the key of an owner record or of a body's record.
+inline std::optional<std::uint64_t> IdOf(std::string_view key) {
+  if (key.size() < kOwnerPrefix.size() + sizeof(std::uint64_t)) return std::nullopt;
+  return ReadBigEndian(key.substr(kOwnerPrefix.size()));
+}
 
 }  // namespace beachdb::types

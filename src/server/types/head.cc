@@ -44,4 +44,9 @@ Result<Head> DecodeHead(std::string_view bytes) {
   return head;
 }
 
+bool MayHaveBody(std::string_view bytes, std::uint64_t id) {
+  const Result<Head> head = DecodeHead(bytes);
+  return !head.ok() || head->id == id;
+}
+
 }  // namespace beachdb::types

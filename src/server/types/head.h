@@ -32,5 +32,8 @@ std::string EncodeHead(const Head& head);
 Result<Head> DecodeHead(std::string_view bytes);
 // Returns the type of an encoded head without decoding the rest, or nullopt if it is unknown.
 std::optional<Type> TypeOfHead(std::string_view bytes);
+// Returns false if the encoded head certainly does not have the body `id`. A head that cannot be
+// decoded may have any body.
+bool MayHaveBody(std::string_view bytes, std::uint64_t id);
 
 }  // namespace beachdb::types

@@ -1,0 +1,146 @@
+#include "daemon/sweeper.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "base/try.h"
+#include "commands/sweep.h"
+#include "service/key_events.h"
+#include "service/time_units.h"
+#include "types/body_keys.h"
+#include "types/head.h"
+
+namespace beachdb::server {
+namespace {
+
+constexpr std::uint64_t kBusyRoundInterval = 50 * service::kMillisecond;
+constexpr std::uint64_t kIdleRoundInterval = service::kSecond;
+constexpr std::size_t kSweepsPerRound = 16;
+
+}  // namespace
+
+std::uint64_t Sweeper::Tick(std::uint64_t now) {
+  const bool is_busy = has_more_ || service_.has_expiry_index != 0 ||
+                       service::WantsExpiryEvents(service_.settings.keyspace_events);
+  const std::uint64_t interval = is_busy ? kBusyRoundInterval : kIdleRoundInterval;
+  if (now < last_round_at_ + interval) return last_round_at_ + interval;
+  last_round_at_ = now;
+  const bool leads =
+      service_.cluster == nullptr || service_.cluster->status()->role == cluster::Role::kLeader;
+  if (leads && thread_.idle()) thread_.Post([this] { RunRound(); });
+  return now + interval;
+}
+
+void Sweeper::RunRound() {
+  // A pipeline is destroyed once it is answered, because no connection takes it back.
+  std::erase_if(sent_, [](const auto& pipeline) { return pipeline.expired(); });
+  if (!sent_.empty()) return;
+  // Keys that a failed command should have indexed would be missed, so the indexing starts again.
+  const std::uint64_t failures = service_.metrics.Of(*service_.commands.Find("beach.sweep")).failed +
+                                 service_.metrics.writes_refused + service_.metrics.writes_unknown;
+  const bool wants_events = service::WantsExpiryEvents(service_.settings.keyspace_events);
+  if (std::exchange(failures_, failures) != failures || !wants_events) next_unindexed_key_.clear();
+
+  const std::shared_ptr<Db> db = service_.db.Current();
+  Commands commands;
+  Status found = FindBodies(*db, commands);
+  if (found.ok() && wants_events) found = FindExpiredKeys(*db, commands);
+  if (found.ok() && wants_events) found = FindUnindexedKeys(*db, commands);
+  if (!wants_events && service_.has_expiry_index != 0) commands.push_back({"unindex"});
+  if (!std::exchange(has_warned_, !found.ok()) && !found.ok())
+    service_.logger.Warning("the sweeper cannot read the database: " + found.error().ToString());
+  Send(commands);
+}
+
+Status Sweeper::FindBodies(const Db& db, Commands& commands) {
+  const std::uint64_t now = service_.clock.MonotonicNanos();
+  if (!has_more_ && now < bodies_due_at_) return OkStatus();
+  bodies_due_at_ = now + kIdleRoundInterval / 2;
+  has_more_ = false;
+  const std::uint64_t first = std::exchange(next_body_, 0);
+  const std::string from = types::OwnerKey(first), to = types::OwnerKey(UINT64_MAX);
+  Iterator owner = db.NewIterator(ScanOptions{.lower = from, .upper = to});
+  std::uint64_t seen = 0;
+  for (owner.SeekToFirst(); owner.Valid(); owner.Next()) {
+    const std::uint64_t id = types::IdOf(owner.key()).value_or(0);
+    if (seen++ == service::kBodiesPerSweep) {
+      next_body_ = id;
+      break;
+    }
+    KeyLookup head{owner.value()};
+    db.LookupBounded({&head, 1}, {}, UINT64_MAX, service_.log.NowMs());
+    RETURN_IF_ERROR(head.status);
+    if (!head.value || !head.marked() || !types::MayHaveBody(head.value->view(), id))
+      has_more_ = true;
+  }
+  if (has_more_) commands.push_back({"bodies", std::to_string(first)});
+  return owner.status();
+}
+
+// The scan starts shortly before the first key that was due in the previous round, so that it passes
+// few deleted records. Now and then it starts at the beginning, for keys that were indexed late.
+Status Sweeper::FindExpiredKeys(const Db& db, Commands& commands) {
+  constexpr std::uint64_t kRoundsPerFullScan = 200, kMarginMs = 1000;
+  const std::uint64_t now_ms = service_.log.NowMs();
+  const std::string from =
+      service::ExpiryIndexKey(rounds_++ % kRoundsPerFullScan == 0 ? 0 : expired_from_ms_);
+  const std::string to = service::ExpiryIndexKey(now_ms + 1);
+  expired_from_ms_ = now_ms - std::min(now_ms, kMarginMs);
+  Iterator due = db.NewIterator(ScanOptions{.lower = from, .upper = to});
+  std::uint64_t seen = 0;
+  for (due.SeekToFirst(); due.Valid() && seen < kSweepsPerRound * service::kKeysPerSweep; due.Next()) {
+    const std::uint64_t its_ms = types::IdOf(due.key()).value_or(0);
+    expired_from_ms_ = std::min(expired_from_ms_, its_ms);
+    if (seen++ % service::kKeysPerSweep == 0) commands.push_back({"expired", std::to_string(its_ms)});
+  }
+  return due.status();
+}
+
+Status Sweeper::FindUnindexedKeys(const Db& db, Commands& commands) {
+  constexpr std::size_t kRoundBytes = 4u << 20;
+  KeyLookup state{service::kExpiryIndexStateKey};
+  db.LookupMany({&state, 1});
+  RETURN_IF_ERROR(state.status);
+  if (state.value && !state.value->view().empty()) return OkStatus();
+
+  const std::string from = std::exchange(next_unindexed_key_, {});
+  Iterator at = db.NewIterator(ScanOptions{.fill_cache = false, .lower = from});
+  std::vector<std::string> index = {"index"};
+  std::size_t bytes = 0;
+  for (at.SeekToFirst(); at.Valid() && at.key() < types::kBodyPrefix; at.Next()) {
+    if (bytes > kRoundBytes || index.size() > service::kKeysPerSweep) {
+      next_unindexed_key_ = at.key();
+      break;
+    }
+    bytes += service::kEntryWork + at.key().size() + at.value().size();
+    if (at.expires_at_ms() != 0 && service::IsClientKey(at.key())) index.emplace_back(at.key());
+  }
+  RETURN_IF_ERROR(at.status());
+  if (index.size() > 1) {
+    commands.push_back(std::move(index));
+    if (next_unindexed_key_.empty()) next_unindexed_key_ = types::kBodyPrefix;
+  } else if (next_unindexed_key_.empty()) {
+    commands.push_back({"indexed"});
+  }
+  return OkStatus();
+}
+
+void Sweeper::Send(const Commands& commands) {
+  static const service::UserRef kServer =
+      std::make_shared<service::User>(service::User{.name = "beachd", .admin = true});
+  for (const std::vector<std::string>& words : commands) {
+    std::vector<std::string_view> args = {"beach.sweep"};
+    args.insert(args.end(), words.begin(), words.end());
+    auto pipeline = std::make_shared<service::Pipeline>(0, service_.memory);
+    pipeline->route = service::Route::kWrite;
+    pipeline->login = {.user = kServer, .generation = service_.users.generation()};
+    // A sweep that a power cut undoes is repeated, so only its events need a sync.
+    pipeline->Add({.spec = service_.commands.Find(args[0]), .buffered = words[0] != "expired"}, args);
+    pipeline->Account();
+    pipeline->Send();
+    sent_.push_back(pipeline);
+    submit_(std::move(pipeline));
+  }
+}
+
+}  // namespace beachdb::server

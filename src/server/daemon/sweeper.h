@@ -1,0 +1,65 @@
+// Finds the work that no client's command does, and sends it to the sequencer as BEACH.SWEEP:
+//   - It deletes the bodies of collections whose heads have expired or were overwritten.
+//   - While expiry events are on, it indexes the keys with a TTL, and deletes those that are due.
+//
+// The sweeper reads on its own thread, so that the sequencer finds the records in memory. It does one
+// small round at a time, and in a cluster it works only on the leader. A command that fails, for
+// example during a failover, needs no handling: a later round finds the same work again.
+//
+// Thread safety: one thread calls Tick.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "net/network.h"
+#include "replication/task_thread.h"
+#include "service/pipeline.h"
+#include "service/service.h"
+
+namespace beachdb::server {
+
+class Sweeper {
+ public:
+  using Submit = std::function<void(service::PipelineRef)>;
+
+  Sweeper(service::Service& service, net::Network& network, Submit submit)
+      : service_(service), submit_(std::move(submit)), thread_(network) {}
+
+  Status Start() { return thread_.Start("beachd-sweep"); }
+  // Begins a round if one is due, and returns the time of the next.
+  std::uint64_t Tick(std::uint64_t now);
+
+ private:
+  using Commands = std::vector<std::vector<std::string>>;
+
+  void RunRound();
+  Status FindBodies(const Db& db, Commands& commands);
+  Status FindExpiredKeys(const Db& db, Commands& commands);
+  Status FindUnindexedKeys(const Db& db, Commands& commands);
+  void Send(const Commands& commands);
+
+  service::Service& service_;
+  const Submit submit_;
+  std::uint64_t last_round_at_ = service_.clock.MonotonicNanos();
+  std::atomic<bool> has_more_{false};  // true if the latest round has found unreachable bodies
+
+  // Only the sweeper's thread uses the following fields.
+  std::vector<std::weak_ptr<service::Pipeline>> sent_;
+  std::uint64_t failures_ = 0;
+  std::uint64_t next_body_ = 0;
+  std::uint64_t bodies_due_at_ = 0;
+  std::uint64_t expired_from_ms_ = 0;
+  std::uint64_t rounds_ = 0;
+  std::string next_unindexed_key_;
+  bool has_warned_ = false;
+
+  cluster::TaskThread thread_;  // It comes last, so that it stops before the other fields go.
+};
+
+}  // namespace beachdb::server
