@@ -47,6 +47,12 @@ add_compile_options("-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")
 
 if(PROJECT_IS_TOP_LEVEL)  # a new compiler warning must not break an embedding project
   add_compile_options(-Werror)
+  # GCC's optimizer gives these warnings for correct code, depending on what it has inlined. CI does
+  # not compile the server at -O3, so they must not break a user's build.
+  if(CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    add_compile_options(-Wno-error=maybe-uninitialized -Wno-error=array-bounds
+                        -Wno-error=stringop-overflow -Wno-error=stringop-overread)
+  endif()
 endif()
 add_compile_options(
   -Wall -Wextra -Wpedantic
