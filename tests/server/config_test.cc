@@ -62,7 +62,8 @@ std::string Loaded(const Words& words, const char* name) {
 TEST_F(ConfigTest, EveryNumericOptionAcceptsItsBoundsAndChangesOnlyItself) {
   for (const Setting& option : service::AllSettings()) {
     if (option.type == Setting::Type::kText || option.type == Setting::Type::kChoice ||
- option.type == Setting::Type::kEvents) continue;
+        option.type == Setting::Type::kEvents)
+      continue;
     SCOPED_TRACE(option.name);
     const bool is_time = option.type == Setting::Type::kDuration;
     const std::uint64_t unit = is_time ? 1000 : 1;

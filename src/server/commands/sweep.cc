@@ -32,22 +32,23 @@ Status SweepBodies(Call& call, std::uint64_t first_id) {
     return records.DeleteRange(types::BodyKey(std::exchange(run_begin, run_end)),
                                types::BodyKey(run_end));
   };
-  RETURN_IF_ERROR(records.Scan(
-      types::OwnerKey(first_id), types::OwnerKey(UINT64_MAX), ScanOrder::kForward,
-      [&](const types::Record& owner) -> Result<bool> {
-        const std::optional<std::uint64_t> id = types::IdOf(owner.key);
-        if (!id) return Error(Code::kCorruption, "the key of an owner record is malformed");
-        ASSIGN_OR_RETURN(const bool is_reachable, IsReachable(call, *id, owner.value));
-        if (is_reachable) {
-          RETURN_IF_ERROR(delete_run());
-        } else {
-          RETURN_IF_ERROR(records.Delete(owner.key));
-          if (run_begin == run_end) run_begin = *id;
-          run_end = *id + 1;
-          ++swept;
-        }
-        return ++seen < kBodiesPerSweep;
-      }));
+  RETURN_IF_ERROR(
+      records.Scan(types::OwnerKey(first_id), types::OwnerKey(UINT64_MAX), ScanOrder::kForward,
+                   [&](const types::Record& owner) -> Result<bool> {
+                     const std::optional<std::uint64_t> id = types::IdOf(owner.key);
+                     if (!id)
+                       return Error(Code::kCorruption, "the key of an owner record is malformed");
+                     ASSIGN_OR_RETURN(const bool is_reachable, IsReachable(call, *id, owner.value));
+                     if (is_reachable) {
+                       RETURN_IF_ERROR(delete_run());
+                     } else {
+                       RETURN_IF_ERROR(records.Delete(owner.key));
+                       if (run_begin == run_end) run_begin = *id;
+                       run_end = *id + 1;
+                       ++swept;
+                     }
+                     return ++seen < kBodiesPerSweep;
+                   }));
   RETURN_IF_ERROR(delete_run());
   call.AfterCommit([&metrics = call.service.metrics, swept] { metrics.bodies_swept.Add(swept); });
   return OkStatus();
@@ -69,8 +70,9 @@ Status Sweep(Call& call) {
     return call.NoSubcommand();
   ASSIGN_OR_RETURN(const std::int64_t from, call.Integer(2));
   if (from < 0) return SyntaxError();
-  return call.Is(1, "bodies") ? SweepBodies(call, static_cast<std::uint64_t>(from))
-                              : ExpireIndexedKeys(call, static_cast<std::uint64_t>(from), kKeysPerSweep);
+  return call.Is(1, "bodies")
+             ? SweepBodies(call, static_cast<std::uint64_t>(from))
+             : ExpireIndexedKeys(call, static_cast<std::uint64_t>(from), kKeysPerSweep);
 }
 
 }  // namespace
@@ -78,7 +80,8 @@ Status Sweep(Call& call) {
 std::span<const CommandSpec> SweepCommands() {
   static constexpr CommandSpec kCommands[] = {
       {"beach.sweep", -2, Route::kWrite, kNoKey, Sweep,
-       "BODIES first-id|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX", kAdmin | kNotInScripts},
+       "BODIES first-id|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX",
+       kAdmin | kNotInScripts},
   };
   return kCommands;
 }

@@ -8,10 +8,11 @@ const CommandTable& BuiltinCommands() {
   static const CommandTable kTable([] {
     std::vector<CommandSpec> all;
     for (const auto part :
-         {StringCommands, SubstringCommands, KeyCommands, ExpiryCommands, ScanCommands,
-          RangeCommands, TransactionCommands, ChannelCommands, ConnectionCommands, ClientCommands,
-          ServerCommands, InfoCommands, IntrospectionCommands, SlowLogCommands, EngineCommands, SweepCommands,
-          ClusterAdminCommands, RedisClusterCommands, ScriptCommands, BitCommands}) {
+         {StringCommands,        SubstringCommands,    KeyCommands,         ExpiryCommands,
+          ScanCommands,          RangeCommands,        TransactionCommands, ChannelCommands,
+          ConnectionCommands,    ClientCommands,       ServerCommands,      InfoCommands,
+          IntrospectionCommands, SlowLogCommands,      EngineCommands,      SweepCommands,
+          ClusterAdminCommands,  RedisClusterCommands, ScriptCommands,      BitCommands}) {
       for (const CommandSpec& spec : part()) all.push_back(spec);
     }
     for (const auto part :

@@ -39,8 +39,8 @@ class Reactor {
 
   // Makes this reactor accept connections and pass each one to `on_accept`. Call it before Run.
   Status Listen(std::vector<std::unique_ptr<net::Listener>> listeners, AcceptHandler on_accept);
-  // Makes the event loop call `timer` with the time in each iteration, and at the latest at the time
-  // that it returns. Call it before Run.
+  // Makes the event loop call `timer` with the time in each iteration, and at the latest at the
+  // time that it returns. Call it before Run.
   void SetTimer(std::function<std::uint64_t(std::uint64_t)> timer) { timer_ = std::move(timer); }
   // Runs the event loop. Returns once Stop has been called and all connections of the server are
   // closed.

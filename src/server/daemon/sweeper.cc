@@ -36,8 +36,9 @@ void Sweeper::RunRound() {
   std::erase_if(sent_, [](const auto& pipeline) { return pipeline.expired(); });
   if (!sent_.empty()) return;
   // Keys that a failed command should have indexed would be missed, so the indexing starts again.
-  const std::uint64_t failures = service_.metrics.Of(*service_.commands.Find("beach.sweep")).failed +
-                                 service_.metrics.writes_refused + service_.metrics.writes_unknown;
+  const std::uint64_t failures =
+      service_.metrics.Of(*service_.commands.Find("beach.sweep")).failed +
+      service_.metrics.writes_refused + service_.metrics.writes_unknown;
   const bool wants_events = service::WantsExpiryEvents(service_.settings.keyspace_events);
   if (std::exchange(failures_, failures) != failures || !wants_events) next_unindexed_key_.clear();
 
@@ -77,8 +78,9 @@ Status Sweeper::FindBodies(const Db& db, Commands& commands) {
   return owner.status();
 }
 
-// The scan starts shortly before the first key that was due in the previous round, so that it passes
-// few deleted records. Now and then it starts at the beginning, for keys that were indexed late.
+// The scan starts shortly before the first key that was due in the previous round, so that it
+// passes few deleted records. Now and then it starts at the beginning, for keys that were indexed
+// late.
 Status Sweeper::FindExpiredKeys(const Db& db, Commands& commands) {
   constexpr std::uint64_t kRoundsPerFullScan = 200, kMarginMs = 1000;
   const std::uint64_t now_ms = service_.log.NowMs();
@@ -88,10 +90,12 @@ Status Sweeper::FindExpiredKeys(const Db& db, Commands& commands) {
   expired_from_ms_ = now_ms - std::min(now_ms, kMarginMs);
   Iterator due = db.NewIterator(ScanOptions{.lower = from, .upper = to});
   std::uint64_t seen = 0;
-  for (due.SeekToFirst(); due.Valid() && seen < kSweepsPerRound * service::kKeysPerSweep; due.Next()) {
+  for (due.SeekToFirst(); due.Valid() && seen < kSweepsPerRound * service::kKeysPerSweep;
+       due.Next()) {
     const std::uint64_t its_ms = types::IdOf(due.key()).value_or(0);
     expired_from_ms_ = std::min(expired_from_ms_, its_ms);
-    if (seen++ % service::kKeysPerSweep == 0) commands.push_back({"expired", std::to_string(its_ms)});
+    if (seen++ % service::kKeysPerSweep == 0)
+      commands.push_back({"expired", std::to_string(its_ms)});
   }
   return due.status();
 }
@@ -135,7 +139,8 @@ void Sweeper::Send(const Commands& commands) {
     pipeline->route = service::Route::kWrite;
     pipeline->login = {.user = kServer, .generation = service_.users.generation()};
     // A sweep that a power cut undoes is repeated, so only its events need a sync.
-    pipeline->Add({.spec = service_.commands.Find(args[0]), .buffered = words[0] != "expired"}, args);
+    pipeline->Add({.spec = service_.commands.Find(args[0]), .buffered = words[0] != "expired"},
+                  args);
     pipeline->Account();
     pipeline->Send();
     sent_.push_back(pipeline);

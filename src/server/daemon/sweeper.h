@@ -2,9 +2,9 @@
 //   - It deletes the bodies of collections whose heads have expired or were overwritten.
 //   - While expiry events are on, it indexes the keys with a TTL, and deletes those that are due.
 //
-// The sweeper reads on its own thread, so that the sequencer finds the records in memory. It does one
-// small round at a time, and in a cluster it works only on the leader. A command that fails, for
-// example during a failover, needs no handling: a later round finds the same work again.
+// The sweeper reads on its own thread, so that the sequencer finds the records in memory. It does
+// one small round at a time, and in a cluster it works only on the leader. A command that fails,
+// for example during a failover, needs no handling: a later round finds the same work again.
 //
 // Thread safety: one thread calls Tick.
 #pragma once

@@ -19,8 +19,9 @@ using service::Special;
 Result<const service::CommandSpec*> SpecOf(const service::Service& service,
                                            const Forward::Item& item, bool in_transaction) {
   const service::CommandSpec* const spec = service.commands.Find(item.args.front());
-  const bool may_run = spec != nullptr && (IsBatchable(spec->route) || ConcernsEventsOption(*spec, item.args) ||
-                                           (in_transaction && spec->has(service::kInMulti)));
+  const bool may_run =
+      spec != nullptr && (IsBatchable(spec->route) || ConcernsEventsOption(*spec, item.args) ||
+                          (in_transaction && spec->has(service::kInMulti)));
   if (!may_run || (spec->is(Special::kWatch) && item.watch == 0))
     return service::InvalidArgument("the cluster's leader does not know this command; upgrade it");
   RETURN_IF_ERROR(spec->CheckArity(item.args));

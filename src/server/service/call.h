@@ -138,8 +138,9 @@ class Call {
   // Publishes a keyspace notification with the commit, if its class is switched on. `key` includes
   // its database prefix.
   Status Notify(EventClass event_class, std::string_view event, std::string_view key) {
-    return (service.settings.keyspace_events & event_class) == 0 ? OkStatus()
-                                                                 : PublishKeyEvent(*this, event, key);
+    return (service.settings.keyspace_events & event_class) == 0
+               ? OkStatus()
+               : PublishKeyEvent(*this, event, key);
   }
   // Calls `visit` with the index of each argument after the command name, and may pause between
   // calls to let other connections run. It then calls `finish` with the number of visits that

@@ -26,7 +26,8 @@ constexpr std::pair<char, EventClass> kEventLetters[] = {
 // The classes that the letter A stands for.
 constexpr std::uint64_t kUsualEvents = kMissEvent - kGenericEvent;
 
-// A read outside the sequencer has no commit, so its event goes to this server's subscribers at once.
+// A read outside the sequencer has no commit, so its event goes to this server's subscribers at
+// once.
 Status PublishOn(Call& call, std::string_view channel, std::string_view text) {
   if (call.in_turn()) return call.Write({Change::What::kPublish, channel, text});
   std::shared_ptr<Broadcast> broadcast;

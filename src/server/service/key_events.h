@@ -1,8 +1,8 @@
 // Keyspace notifications. Commands report their events with Call::Notify, and the events are
 // published like any other message when the turn commits.
 //
-// The engine does not announce that a key expires. So while expiry events are on, the sequencer keeps
-// an index of expiry times, and the sweeper (daemon/sweeper.h) deletes the keys that are due:
+// The engine does not announce that a key expires. So while expiry events are on, the sequencer
+// keeps an index of expiry times, and the sweeper (daemon/sweeper.h) deletes the keys that are due:
 //
 //   Key, after \xff\xff       Value
 //   x time hash-of-key        the stored key
@@ -70,8 +70,8 @@ Status ExpireIndexedKeys(Call& call, std::uint64_t from_ms, std::uint64_t count)
 Status FinishExpiryIndex(Call& call);
 Status DropExpiryIndex(Call& call);
 
-// Returns whether the request is a CONFIG SET or GET of notify-keyspace-events alone. A cluster runs
-// it on the leader and stores the value, so that it holds for all nodes and across a failover.
+// Returns whether the request is a CONFIG SET or GET of notify-keyspace-events alone. A cluster
+// runs it on the leader and stores the value, so that it holds for all nodes and across a failover.
 bool ConcernsEventsOption(const CommandSpec& spec, Arguments args);
 // Reads the state of the notifications from the database into `service`.
 Status LoadKeyEventState(Service& service);

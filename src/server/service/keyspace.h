@@ -37,7 +37,8 @@ std::string_view ClientKey(std::string_view stored);
 // Returns whether a stored key is the key of a client, and not one of the server's own records.
 inline bool IsClientKey(std::string_view stored) {
   return !stored.starts_with(kReservedPrefix) ||
-         (stored.size() >= 4 && stored[2] == 'd' && static_cast<unsigned char>(stored[3]) < kDatabases);
+         (stored.size() >= 4 && stored[2] == 'd' &&
+          static_cast<unsigned char>(stored[3]) < kDatabases);
 }
 // Returns the number of the database that a stored key of a client belongs to.
 int DatabaseOf(std::string_view stored);

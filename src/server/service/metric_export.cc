@@ -172,6 +172,9 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats)
   add("expired_keys", "keys_expired_by_commands_total", m.keys_expired_by_commands,
       "Number of keys that EXPIRE or GETEX deleted because the expiry time was in the past. Keys "
       "whose TTL runs out are not counted.");
+  add("bodies_swept", "bodies_swept_total", m.bodies_swept,
+      "Number of large collections whose space the server has reclaimed after they expired or were "
+      "overwritten.");
   add("pubsub_channels", "pubsub_channels", service.channels.CountDistinct(/*patterns=*/false),
       "Number of channels that have at least one subscriber.");
   add("pubsub_patterns", "pubsub_patterns", service.channels.CountDistinct(/*patterns=*/true),
@@ -182,6 +185,8 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats)
   add("turns", "turns_total", m.turns,
       "Number of committed turns. A turn is a group of write commands that the server commits "
       "together.");
+  add("writes_deferred", "writes_deferred_total", m.writes_deferred,
+      "Number of times that a write command was put off until a record was read from the disk.");
   add("writes_refused", "writes_refused_total", m.writes_refused,
       "Number of writes that the server rejected because the disk was full or had failed.");
   add("writes_unknown", "writes_unknown_total", m.writes_unknown,

@@ -299,7 +299,9 @@ Status Setting::Set(Settings& settings, std::string_view value) const {
     settings.*text = value;
     return OkStatus();
   }
-  const std::optional<std::uint64_t> read = type == Type::kEvents ? ParseEventClasses(value) : ParseSettingValue(*this, protocol::Lower(value));
+  const std::optional<std::uint64_t> read = type == Type::kEvents
+                                                ? ParseEventClasses(value)
+                                                : ParseSettingValue(*this, protocol::Lower(value));
   if (!read || *read < min || *read > max) {
     return Error(Code::kInvalidArgument,
                  fmt::format("{}: expected {}, found '{}'", name, DescribeAcceptedValues(*this),
