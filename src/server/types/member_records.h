@@ -2,6 +2,10 @@
 // sorted set. They are ordered by a seeded hash of the name. That order gives HSCAN, SSCAN and
 // ZSCAN a numeric cursor that is valid on every node, and it allows nearly uniform random choices.
 //
+// The keys of a set also contain a generation. A set with many tombstones moves its members, a few
+// at a time, to the next generation, so that seeks no longer pass those tombstones. The payload of
+// its head records the progress. See docs/reference/formats/collections-set.md.
+//
 // REQUIRES for all functions: the collection has a body.
 #pragma once
 
@@ -32,6 +36,11 @@ Result<std::uint64_t> ScanMembers(const Collection& collection, std::uint64_t cu
 // Visits all members once, starting at a random one and wrapping around at the end.
 Status VisitMembersFromRandom(const Collection& collection, const MemberVisitor& visit);
 
+// Visits the members in a random range of hashes that holds `expected` members on average. Every
+// member is equally likely to be in the range. REQUIRES: 0 < expected < the head's count.
+Status VisitRandomMembers(const Collection& collection, std::uint64_t expected,
+                          const MemberVisitor& visit);
+
 struct Member {
   std::string name;
   std::string value;
@@ -39,6 +48,12 @@ struct Member {
 // Returns one member, chosen nearly uniformly.
 Result<Member> RandomMember(const Collection& collection);
 
+// Counts `removed` deleted members of a set, and moves some members to the next generation if the
+// tombstones far outnumber the members. The caller then saves the head.
+Status LimitTombstones(Collection& collection, std::uint64_t removed);
+
+// Checks the payload of a hash or set, on which MemberKey depends. It takes constant time.
+Status CheckMemberState(const Collection& collection);
 // Checks that each member is stored under its hash, and that their number equals the head's count.
 Status CheckMembers(const Collection& collection);
 

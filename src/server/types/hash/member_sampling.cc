@@ -1,0 +1,112 @@
+// The random choices of MemberTable. A sample that is a large share of the table is taken in one
+// pass over all members. A smaller sample is taken with seeks.
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/try.h"
+#include "types/hash/member_table.h"
+
+namespace beachdb::types {
+namespace {
+
+// One random choice costs about as much as passing this many members.
+constexpr std::uint64_t kMembersPerSeek = 16;
+// A pass over more members would use much of the work limit of a command.
+constexpr std::uint64_t kSamplePassMax = 50'000;
+// A sample of more members takes several neighbors with each seek.
+constexpr std::uint64_t kSampleSeeksMax = 1024;
+constexpr std::uint64_t kSampledMemberWork = 64;
+
+bool PassIsCheaper(const MemberTable& table, std::uint64_t count) {
+  if (!table.collection().has_body()) return true;
+  return count > 1 && table.size() <= kSamplePassMax && count >= table.size() / kMembersPerSeek;
+}
+
+Status AddToSample(Records& records, std::vector<Member>& sample, std::string_view name,
+                   std::string_view value) {
+  RETURN_IF_ERROR(records.Spend(kSampledMemberWork));
+  RETURN_IF_ERROR(records.Hold(2 * sizeof(Member) + name.size() + value.size()));
+  sample.push_back({std::string(name), std::string(value)});
+  return OkStatus();
+}
+
+// Uses selection sampling (Knuth, Algorithm 3.4.2 S). REQUIRES: count <= table.size().
+Result<std::vector<Member>> SampleInOnePass(const MemberTable& table, std::uint64_t count) {
+  Records& records = table.collection().records();
+  std::vector<Member> sample;
+  std::uint64_t unvisited = table.size();
+  RETURN_IF_ERROR(
+      table.VisitPairs([&](std::string_view name, std::string_view value) -> Result<bool> {
+        if (records.random().Uniform(unvisited--) < count - sample.size())
+          RETURN_IF_ERROR(AddToSample(records, sample, name, value));
+        return sample.size() < count;
+      }));
+  return sample;
+}
+
+// REQUIRES: the table has a body, and count <= table.size() / 2.
+Result<std::vector<Member>> SampleWithSeeks(const MemberTable& table, std::uint64_t count) {
+  constexpr int kFruitlessSeeksMax = 64;
+  const Collection& collection = table.collection();
+  std::vector<Member> sample;
+  std::set<std::string> chosen;
+  int fruitless_seeks = 0;
+  const MemberVisitor add = [&](std::string_view name, std::string_view value) -> Result<bool> {
+    if (!chosen.emplace(name).second) return true;
+    fruitless_seeks = 0;
+    RETURN_IF_ERROR(collection.records().Hold(2 * sizeof(std::string) + name.size()));
+    RETURN_IF_ERROR(AddToSample(collection.records(), sample, name, value));
+    return sample.size() < count;
+  };
+  while (sample.size() < count) {
+    // The pass also finds out whether the head counts members that do not exist.
+    if (++fruitless_seeks > kFruitlessSeeksMax) return SampleInOnePass(table, count);
+    if (count > kSampleSeeksMax) {
+      RETURN_IF_ERROR(VisitRandomMembers(collection, count / kSampleSeeksMax, add));
+    } else {
+      ASSIGN_OR_RETURN(const Member member, RandomMember(collection));
+      RETURN_IF_ERROR(add(member.name, member.value));
+    }
+  }
+  return sample;
+}
+
+}  // namespace
+
+Result<std::vector<Member>> MemberTable::Sample(std::uint64_t count) const {
+  count = std::min(count, size());
+  std::vector<Member> sample;
+  if (count == 0) return sample;
+  if (count == 1 && collection_.has_body()) {
+    ASSIGN_OR_RETURN(sample.emplace_back(), RandomMember(collection_));
+    return sample;
+  }
+  ASSIGN_OR_RETURN(sample, count > size() / 2 || PassIsCheaper(*this, count)
+                               ? SampleInOnePass(*this, count)
+                               : SampleWithSeeks(*this, count));
+  if (count == size()) return sample;
+  for (std::size_t n = sample.size(); n > 1; --n)
+    std::swap(sample[n - 1], sample[collection_.records().random().Uniform(n)]);
+  return sample;
+}
+
+Status MemberTable::SampleWithRepeats(std::uint64_t count, const MemberVisitor& visit) const {
+  Records& records = collection_.records();
+  std::vector<Member> all;
+  if (count > 0 && PassIsCheaper(*this, count)) {
+    ASSIGN_OR_RETURN(all, SampleInOnePass(*this, size()));
+  }
+  Member sought;
+  for (bool wants_more = true; wants_more && count > 0; --count) {
+    if (all.empty()) {
+      ASSIGN_OR_RETURN(sought, RandomMember(collection_));
+    }
+    const Member& member = all.empty() ? sought : all[records.random().Uniform(all.size())];
+    RETURN_IF_ERROR(records.Spend(kSampledMemberWork + member.name.size() + member.value.size()));
+    ASSIGN_OR_RETURN(wants_more, visit(member.name, member.value));
+  }
+  return OkStatus();
+}
+
+}  // namespace beachdb::types

@@ -1,0 +1,233 @@
+#include "types/hash/member_table.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/coding.h"
+#include "base/try.h"
+
+namespace beachdb::types {
+namespace {
+
+// The work of passing one packed member (see Records::Spend).
+constexpr std::uint64_t kPackedMemberWork = 4;
+
+// Works like GetLengthPrefixed, with an inline path for a size of one byte.
+inline bool GetPackedString(std::string_view& in, std::string_view& bytes) {
+  if (in.empty()) return false;
+  const std::size_t size = static_cast<unsigned char>(in.front());
+  if (size >= 0x80 || size >= in.size()) return GetLengthPrefixed(in, bytes);
+  bytes = {in.data() + 1, size};
+  in.remove_prefix(1 + size);
+  return true;
+}
+
+}  // namespace
+
+std::optional<std::int64_t> IntegerOfMember(std::string_view name) {
+  if (name.starts_with("-0") || (name.size() > 1 && name.front() == '0')) return std::nullopt;
+  std::int64_t number = 0;
+  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number);
+  if (error != std::errc() || end != name.data() + name.size()) return std::nullopt;
+  return number;
+}
+
+bool MemberTable::NextPacked(Packed& entry) const {
+  std::string_view rest = collection_.head.payload;
+  rest.remove_prefix(entry.end);
+  if (!GetPackedString(rest, entry.name) || !(is_set() || GetPackedString(rest, entry.value)))
+    return false;
+  entry.begin = std::exchange(entry.end, collection_.head.payload.size() - rest.size());
+  return true;
+}
+
+Status MemberTable::CheckPackedEnd(const Packed& last, std::uint64_t count) const {
+  if (last.end != collection_.head.payload.size())
+    return collection_.Damaged("a packed member is truncated");
+  if (count != size()) return collection_.Damaged("its head has a wrong count of members");
+  return OkStatus();
+}
+
+Result<std::optional<MemberTable::Packed>> MemberTable::FindPacked(std::string_view name) const {
+  RETURN_IF_ERROR(collection_.records().Spend(collection_.head.payload.size() / 8));
+  Packed entry;
+  std::uint64_t passed = 0;
+  for (; passed < size() && NextPacked(entry); ++passed)
+    if (entry.name == name) return std::optional(entry);
+  RETURN_IF_ERROR(CheckPackedEnd(entry, passed));
+  return std::optional<Packed>();
+}
+
+Result<bool> MemberTable::Get(std::string_view name, std::string& value) const {
+  if (collection_.has_body()) {
+    RETURN_IF_ERROR(CheckMemberState(collection_));
+    return collection_.records().Get(MemberKey(collection_, name), value);
+  }
+  ASSIGN_OR_RETURN(const std::optional<Packed> entry, FindPacked(name));
+  if (entry) value = entry->value;
+  return entry.has_value();
+}
+
+Result<bool> MemberTable::Contains(std::string_view name) const {
+  if (collection_.has_body()) {
+    std::string value;
+    return Get(name, value);
+  }
+  ASSIGN_OR_RETURN(const std::optional<Packed> entry, FindPacked(name));
+  return entry.has_value();
+}
+
+// Callers announce size() members in a reply before they visit them, so the count is verified.
+Status MemberTable::VisitPairs(const MemberVisitor& visit) const {
+  std::uint64_t visited = 0;
+  bool wants_more = true;
+  if (collection_.has_body()) {
+    RETURN_IF_ERROR(VisitMembers(
+        collection_, [&](std::string_view name, std::string_view value) -> Result<bool> {
+          ++visited;
+          ASSIGN_OR_RETURN(wants_more, visit(name, value));
+          return wants_more;
+        }));
+    if (!wants_more || visited == size()) return OkStatus();
+    return collection_.Damaged("its head has a wrong count of members");
+  }
+  Packed entry;
+  for (; wants_more && NextPacked(entry); ++visited) {
+    ASSIGN_OR_RETURN(wants_more, visit(entry.name, entry.value));
+  }
+  RETURN_IF_ERROR(collection_.records().Spend(visited * kPackedMemberWork));
+  return wants_more ? CheckPackedEnd(entry, visited) : OkStatus();
+}
+
+Result<std::uint64_t> MemberTable::Scan(std::uint64_t cursor, std::uint64_t count,
+                                        const MemberVisitor& visit) const {
+  if (collection_.has_body()) return ScanMembers(collection_, cursor, count, visit);
+  RETURN_IF_ERROR(VisitPairs(visit));
+  return std::uint64_t{0};
+}
+
+std::size_t MemberTable::PositionFor(std::string_view name) const {
+  const std::optional<std::int64_t> number = is_set() ? IntegerOfMember(name) : std::nullopt;
+  for (Packed entry; number && NextPacked(entry);) {
+    const std::optional<std::int64_t> other = IntegerOfMember(entry.name);
+    if (!other || *other > *number) return entry.begin;
+  }
+  return collection_.head.payload.size();
+}
+
+Status MemberTable::PutPacked(std::size_t begin, std::size_t end, std::string_view name,
+                              std::string_view value) {
+  std::string& payload = collection_.head.payload;
+  const auto packed_size = [](std::string_view bytes) {
+    return static_cast<std::size_t>(VarintLength(bytes.size())) + bytes.size();
+  };
+  const std::size_t bytes = packed_size(name) + (is_set() ? 0 : packed_size(value));
+  if (!collection_.records().inline_limits().Allow(size(),
+                                                   payload.size() - (end - begin) + bytes)) {
+    payload.erase(begin, end - begin);
+    RETURN_IF_ERROR(MoveToBody());
+    return collection_.Put(MemberKey(collection_, name), value);
+  }
+  payload.replace(begin, end - begin, bytes, '\0');
+  char* out = std::ranges::copy(name, StoreVarint64(&payload[begin], name.size())).out;
+  if (!is_set()) std::ranges::copy(value, StoreVarint64(out, value.size()));
+  return OkStatus();
+}
+
+Status MemberTable::MoveToBody() {
+  Collection packed(collection_.records(), collection_.name(), collection_.head.type);
+  packed.head.payload = std::exchange(collection_.head.payload, {});
+  packed.head.count = size() - 1;  // The caller stores the remaining member.
+  RETURN_IF_ERROR(collection_.AddBody());
+  return MemberTable(std::move(packed))
+      .VisitPairs([&](std::string_view name, std::string_view value) -> Result<bool> {
+        RETURN_IF_ERROR(collection_.Put(MemberKey(collection_, name), value));
+        return true;
+      });
+}
+
+Result<bool> MemberTable::Put(std::string_view name, std::string_view value) {
+  if (collection_.has_body()) {
+    RETURN_IF_ERROR(CheckMemberState(collection_));
+    const std::string key = MemberKey(collection_, name);
+    std::string old;
+    ASSIGN_OR_RETURN(const bool exists, collection_.records().Get(key, old));
+    if (!exists || !is_set()) RETURN_IF_ERROR(collection_.Put(key, value));
+    if (!exists) ++collection_.head.count;
+    return !exists;
+  }
+  ASSIGN_OR_RETURN(const std::optional<Packed> entry, FindPacked(name));
+  if (!entry) {
+    RETURN_IF_ERROR(PutNew(name, value));
+  } else if (!is_set()) {
+    RETURN_IF_ERROR(PutPacked(entry->begin, entry->end, name, value));
+  }
+  return !entry;
+}
+
+Status MemberTable::PutNew(std::string_view name, std::string_view value) {
+  ++collection_.head.count;
+  if (collection_.has_body()) return collection_.Put(MemberKey(collection_, name), value);
+  const std::size_t position = PositionFor(name);
+  return PutPacked(position, position, name, value);
+}
+
+Result<bool> MemberTable::Remove(std::string_view name) {
+  ASSIGN_OR_RETURN(const bool exists, Contains(name));
+  if (exists) RETURN_IF_ERROR(RemoveExisting(name));
+  return exists;
+}
+
+Status MemberTable::RemoveExisting(std::string_view name) {
+  if (size() == 0) return collection_.Damaged("it has more members than its head counts");
+  if (collection_.has_body()) {
+    RETURN_IF_ERROR(collection_.records().Delete(MemberKey(collection_, name)));
+    ++removed_records_;
+  } else {
+    ASSIGN_OR_RETURN(const std::optional<Packed> entry, FindPacked(name));
+    if (!entry) return collection_.Damaged("a packed member is missing");
+    collection_.head.payload.erase(entry->begin, entry->end - entry->begin);
+  }
+  --collection_.head.count;
+  return OkStatus();
+}
+
+Status MemberTable::Save() {
+  const std::uint64_t removed = std::exchange(removed_records_, 0);
+  if (is_set() && removed > 0 && size() > 0) RETURN_IF_ERROR(LimitTombstones(collection_, removed));
+  return collection_.Save();
+}
+
+Status MemberTable::CheckPacked() const {
+  std::vector<std::string_view> names;
+  RETURN_IF_ERROR(VisitPairs([&](std::string_view name, std::string_view) -> Result<bool> {
+    RETURN_IF_ERROR(collection_.records().Hold(2 * sizeof name));
+    names.push_back(name);
+    return true;
+  }));
+  const auto belongs_before = [](std::string_view a, std::string_view b) {
+    const std::optional<std::int64_t> first = IntegerOfMember(a);
+    const std::optional<std::int64_t> second = IntegerOfMember(b);
+    return first && (!second || *first < *second);
+  };
+  if (is_set() && !std::is_sorted(names.begin(), names.end(), belongs_before))
+    return collection_.Damaged("its integers are out of order");
+  std::sort(names.begin(), names.end());
+  if (std::adjacent_find(names.begin(), names.end()) == names.end()) return OkStatus();
+  return collection_.Damaged("a member is stored twice");
+}
+
+Status MemberTable::Check() const {
+  if (size() == 0 && collection_.is_stored()) return collection_.Damaged("it is stored but empty");
+  if (!collection_.has_body()) return CheckPacked();
+  RETURN_IF_ERROR(CheckMembers(collection_));
+  const std::string members = collection_.KeyOf(Part::kMembers);
+  return collection_.records().Scan(
+      BodyKey(collection_.head.id), BodyKey(collection_.head.id + 1), ScanOrder::kForward,
+      [&](const Record& record) -> Result<bool> {
+        if (record.key.starts_with(members) && (!is_set() || record.value.empty())) return true;
+        return collection_.Damaged("its body has a record that is not a member");
+      });
+}
+
+}  // namespace beachdb::types
