@@ -1,0 +1,225 @@
+#include "types/list/list_body.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/coding.h"
+#include "base/try.h"
+#include "types/list/list_runs.h"
+
+namespace beachdb::types::list_body {
+namespace {
+
+using Run = ListRuns::Run;
+
+// A run of up to this many elements is read by lookups, which are cheaper than starting a scan.
+constexpr std::uint64_t kLookupsMax = 8;
+// Fewer elements are deleted singly, because many range deletes slow down all readers.
+constexpr std::uint64_t kRangeDeleteMin = Collection::kFewRecords;
+
+// Builds the keys of elements in one buffer.
+class ElementKey {
+ public:
+  explicit ElementKey(const Collection& list) : key_(list.KeyOf(Part::kListElements)) {
+    key_.resize(kPartPrefixSize + sizeof(std::uint64_t));
+  }
+
+  // The result is valid until the next call.
+  std::string_view Of(std::uint64_t number) {
+    StoreFixed64(key_.data() + kPartPrefixSize, __builtin_bswap64(number));
+    return key_;
+  }
+
+ private:
+  std::string key_;
+};
+
+// Reads the elements of runs in one direction.
+class RunReader {
+ public:
+  RunReader(const Collection& list, ListEnd from, const ListVisitor& visit)
+      : list_(list), is_forward_(from == ListEnd::kLeft), visit_(visit), key_(list) {}
+
+  // Visits the elements of the run, and returns whether the visitor wants more.
+  Result<bool> Read(Run run) {
+    unread_ = run;
+    RETURN_IF_ERROR(run.count <= kLookupsMax ? LookUp() : Scan());
+    if (wants_more_ && unread_.count > 0) return list_.Damaged("an element is missing");
+    return wants_more_;
+  }
+
+ private:
+  std::string_view NextKey() { return key_.Of(is_forward_ ? unread_.number : unread_.end() - 1); }
+
+  // Visits the next element, and returns whether to read another one of this run.
+  Result<bool> Deliver(std::string_view element) {
+    if (is_forward_) ++unread_.number;
+    --unread_.count;
+    ASSIGN_OR_RETURN(wants_more_, visit_(element));
+    return wants_more_ && unread_.count > 0;
+  }
+
+  Status LookUp() {
+    std::string element;
+    for (bool continues = true; continues;) {
+      ASSIGN_OR_RETURN(const bool exists, list_.records().Get(NextKey(), element));
+      if (!exists) break;
+      ASSIGN_OR_RETURN(continues, Deliver(element));
+    }
+    return OkStatus();
+  }
+
+  // The bounds enclose living elements only, so the scan meets no tombstones of earlier pops.
+  Status Scan() {
+    const std::string from(key_.Of(unread_.number));
+    const std::string to(key_.Of(unread_.end()));
+    return list_.records().Scan(from, to, is_forward_ ? ScanOrder::kForward : ScanOrder::kReverse,
+                                [this](const Record& record) -> Result<bool> {
+                                  if (record.key != NextKey()) return false;
+                                  return Deliver(record.value);
+                                });
+  }
+
+  const Collection& list_;
+  const bool is_forward_;
+  const ListVisitor& visit_;
+  ElementKey key_;
+  Run unread_;
+  bool wants_more_ = true;
+};
+
+Status DeleteAsRange(const Collection& list, Run run) {
+  return list.records().DeleteRange(ElementKey(list).Of(run.number),
+                                    ElementKey(list).Of(run.end()));
+}
+
+Status DeleteRun(const Collection& list, Run run) {
+  if (run.count >= kRangeDeleteMin) return DeleteAsRange(list, run);
+  ElementKey key(list);
+  for (std::uint64_t number = run.number; number < run.end(); ++number)
+    RETURN_IF_ERROR(list.records().Delete(key.Of(number)));
+  return OkStatus();
+}
+
+// Deletes the records of the elements in `range`. The numbers of pushed elements ascend along the
+// list, so one range delete covers them all, however many runs they form.
+Status DeleteElements(const Collection& list, ListRuns& runs, ListRange range) {
+  const bool is_long = range.count >= kRangeDeleteMin;
+  Run pushed;
+  RETURN_IF_ERROR(runs.Visit(range, ListEnd::kLeft, [&](Run run) -> Result<bool> {
+    if (is_long && run.is_pushed()) {
+      if (pushed.count == 0) pushed.number = run.number;
+      pushed.count = run.end() - pushed.number;
+    } else {
+      RETURN_IF_ERROR(DeleteRun(list, run));
+    }
+    return true;
+  }));
+  return pushed.count == 0 ? OkStatus() : DeleteAsRange(list, pushed);
+}
+
+// Checks that no two runs of inserted elements share a number.
+Status CheckInsertedRuns(const Collection& list, ListRuns& runs) {
+  std::vector<Run> inserted;
+  RETURN_IF_ERROR(runs.Visit({0, list.head.count}, ListEnd::kLeft, [&](Run run) -> Result<bool> {
+    if (run.is_pushed()) return true;
+    RETURN_IF_ERROR(list.records().Hold(2 * sizeof run));
+    inserted.push_back(run);
+    return true;
+  }));
+  std::sort(inserted.begin(), inserted.end(), [](Run a, Run b) { return a.number < b.number; });
+  const auto overlap = std::adjacent_find(inserted.begin(), inserted.end(),
+                                          [](Run a, Run b) { return a.end() > b.number; });
+  return overlap == inserted.end() ? OkStatus() : list.Damaged("two runs share a number");
+}
+
+// Checks that the body has as many element records as the head says, and otherwise only tree nodes.
+Status CheckRecordCount(const Collection& list, const ListRuns& runs) {
+  const std::string elements = list.KeyOf(Part::kListElements);
+  const std::string nodes = list.KeyOf(Part::kTreeNodes);
+  std::uint64_t count = 0;
+  RETURN_IF_ERROR(list.records().Scan(BodyKey(list.head.id), BodyKey(list.head.id + 1),
+                                      ScanOrder::kForward,
+                                      [&](const Record& record) -> Result<bool> {
+                                        if (runs.has_tree() && record.key.starts_with(nodes))
+                                          return true;
+                                        if (!record.key.starts_with(elements))
+                                          return list.Damaged("its body has a stray record");
+                                        ++count;
+                                        return true;
+                                      }));
+  return count == list.head.count ? OkStatus()
+                                  : list.Damaged("its element records do not match its count");
+}
+
+}  // namespace
+
+Status Visit(const Collection& list, ListRange range, ListEnd from, const ListVisitor& visit) {
+  Collection copy = list;  // ListRuns takes a mutable collection, even if it only reads.
+  ListRuns runs(copy);
+  RETURN_IF_ERROR(runs.Load());
+  RunReader reader(list, from, visit);
+  return runs.Visit(range, from, [&reader](Run run) { return reader.Read(run); });
+}
+
+Status Push(Collection& list, ListEnd end, ListElements elements) {
+  ListRuns runs(list);
+  if (list.head.count > 0) RETURN_IF_ERROR(runs.Load());
+  ASSIGN_OR_RETURN(const Run added, runs.Push(end, elements.size()));
+  ElementKey key(list);
+  for (std::size_t i = 0; i < elements.size(); ++i) {
+    const std::uint64_t number = end == ListEnd::kLeft ? added.end() - 1 - i : added.number + i;
+    RETURN_IF_ERROR(list.Put(key.Of(number), elements[i]));
+  }
+  return runs.Store();
+}
+
+Status Insert(Collection& list, std::uint64_t index, std::string_view element) {
+  ListRuns runs(list);
+  RETURN_IF_ERROR(runs.Load());
+  ASSIGN_OR_RETURN(const std::uint64_t number, runs.Insert(index));
+  RETURN_IF_ERROR(list.Put(ElementKey(list).Of(number), element));
+  return runs.Store();
+}
+
+Status Set(Collection& list, std::uint64_t index, std::string_view element) {
+  ListRuns runs(list);
+  RETURN_IF_ERROR(runs.Load());
+  ASSIGN_OR_RETURN(const std::uint64_t number, runs.NumberAt(index));
+  return list.Put(ElementKey(list).Of(number), element);
+}
+
+Status Erase(Collection& list, std::span<const ListRange> ranges) {
+  ListRuns runs(list);
+  RETURN_IF_ERROR(runs.Load());
+  // Going from right to left keeps the indexes of the remaining ranges valid.
+  for (std::size_t i = ranges.size(); i-- > 0;) {
+    RETURN_IF_ERROR(DeleteElements(list, runs, ranges[i]));
+    RETURN_IF_ERROR(runs.Erase(ranges[i]));
+  }
+  return runs.Store();
+}
+
+Status DeleteIfShort(Collection& list) {
+  ListRuns runs(list);
+  RETURN_IF_ERROR(runs.Load());
+  if (runs.has_tree() || list.head.count >= kRangeDeleteMin) return OkStatus();
+  RETURN_IF_ERROR(DeleteElements(list, runs, {0, list.head.count}));
+  RETURN_IF_ERROR(list.records().Delete(OwnerKey(list.head.id)));
+  list.head.id = 0;
+  return OkStatus();
+}
+
+Status Check(const Collection& list) {
+  Collection copy = list;
+  ListRuns runs(copy);
+  RETURN_IF_ERROR(runs.Load());
+  RETURN_IF_ERROR(CheckRecordCount(list, runs));
+  RETURN_IF_ERROR(runs.Check());
+  RETURN_IF_ERROR(CheckInsertedRuns(list, runs));
+  return Visit(list, {0, list.head.count}, ListEnd::kLeft,
+               [](std::string_view /*element*/) -> Result<bool> { return true; });
+}
+
+}  // namespace beachdb::types::list_body
