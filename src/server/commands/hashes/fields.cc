@@ -1,0 +1,231 @@
+// The commands of hashes.
+#include <cmath>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/try.h"
+#include "commands/collections.h"
+#include "commands/hashes/member_replies.h"
+#include "commands/table.h"
+#include "protocol/words.h"
+#include "service/call.h"
+#include "service/errors.h"
+#include "types/hash/hash.h"
+
+namespace beachdb::service {
+namespace {
+
+using types::Hash;
+
+Result<Hash> OpenHash(Call& call) {
+  ASSIGN_OR_RETURN(types::Collection collection, call.Open(1, types::Type::kHash));
+  return Hash(std::move(collection));
+}
+
+Status SaveHash(Call& call, Hash& hash, std::string_view event) {
+  RETURN_IF_ERROR(hash.Save());
+  return NotifyChange(call, kHashEvent, event, hash.collection());
+}
+
+// Stores the pairs of HSET or HMSET, and returns the number of new fields.
+Result<std::int64_t> SetFields(Call& call, std::string_view command_name) {
+  if (call.args.size() % 2 != 0) return WrongArity(command_name);
+  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  const std::uint64_t old_size = hash.size();
+  for (std::size_t i = 2; i < call.args.size(); i += 2)
+    RETURN_IF_ERROR(hash.Put(call.args[i], call.args[i + 1]));
+  RETURN_IF_ERROR(SaveHash(call, hash, "hset"));
+  return static_cast<std::int64_t>(hash.size() - old_size);
+}
+
+Status HSet(Call& call) {
+  ASSIGN_OR_RETURN(const std::int64_t added, SetFields(call, "hset"));
+  return call.ReplyInteger(added);
+}
+
+Status HMSet(Call& call) {
+  RETURN_IF_ERROR(SetFields(call, "hmset"));
+  return call.ReplyOk();
+}
+
+Status HSetNx(Call& call) {
+  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(const bool exists, hash.Contains(call.args[2]));
+  if (exists) return call.ReplyInteger(0);
+  RETURN_IF_ERROR(hash.PutNew(call.args[2], call.args[3]));
+  RETURN_IF_ERROR(SaveHash(call, hash, "hset"));
+  return call.ReplyInteger(1);
+}
+
+// Replies with the value of a field or with a null, and returns whether the field exists.
+Result<bool> ReplyField(Call& call, const Hash& hash, std::string_view field, std::string& buffer) {
+  ASSIGN_OR_RETURN(const bool exists, hash.Get(field, buffer));
+  if (exists) {
+    call.reply.Bytes(buffer);
+  } else {
+    call.reply.Null();
+  }
+  return exists;
+}
+
+Status HGet(Call& call) {
+  ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
+  std::string buffer;
+  RETURN_IF_ERROR(ReplyField(call, hash, call.args[2], buffer));
+  return OkStatus();
+}
+
+Status HMGet(Call& call) {
+  ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
+  call.reply.Array(call.args.size() - 2);
+  std::string buffer;
+  for (std::size_t i = 2; i < call.args.size() && !call.reply.overflowed(); ++i)
+    RETURN_IF_ERROR(ReplyField(call, hash, call.args[i], buffer));
+  return OkStatus();
+}
+
+Status HDel(Call& call) {
+  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  const std::uint64_t old_size = hash.size();
+  for (std::size_t i = 2; i < call.args.size() && hash.size() > 0; ++i)
+    RETURN_IF_ERROR(hash.Remove(call.args[i]));
+  if (hash.size() != old_size) RETURN_IF_ERROR(SaveHash(call, hash, "hdel"));
+  return call.ReplyInteger(static_cast<std::int64_t>(old_size - hash.size()));
+}
+
+// Redis 7.2 has no HGETDEL. The errors are those of Valkey.
+Status HGetDel(Call& call) {
+  constexpr std::size_t kFirstField = 4;
+  if (!call.Is(2, "fields")) return SyntaxError();
+  ASSIGN_OR_RETURN(const std::int64_t count, call.Integer(3));
+  if (std::cmp_not_equal(count, call.args.size() - kFirstField)) {
+    return InvalidArgument(
+        "numfields should be greater than 0 and match the provided number of fields");
+  }
+  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  const std::uint64_t old_size = hash.size();
+  call.reply.Array(call.args.size() - kFirstField);
+  std::string buffer;
+  for (std::size_t i = kFirstField; i < call.args.size(); ++i) {
+    ASSIGN_OR_RETURN(const bool exists, ReplyField(call, hash, call.args[i], buffer));
+    if (exists) RETURN_IF_ERROR(hash.RemoveExisting(call.args[i]));
+  }
+  return hash.size() == old_size ? OkStatus() : SaveHash(call, hash, "hdel");
+}
+
+Status HLen(Call& call) {
+  ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
+  return call.ReplyInteger(static_cast<std::int64_t>(hash.size()));
+}
+
+Status HStrLen(Call& call) {
+  ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
+  std::string value;
+  RETURN_IF_ERROR(hash.Get(call.args[2], value));
+  return call.ReplyInteger(static_cast<std::int64_t>(value.size()));
+}
+
+Status HExists(Call& call) {
+  ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(const bool exists, hash.Contains(call.args[2]));
+  return call.ReplyInteger(exists ? 1 : 0);
+}
+
+enum class HashPart : std::uint8_t { kFields, kValues, kBoth };
+
+Status ReplyWholeHash(Call& call, HashPart part) {
+  ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
+  if (part == HashPart::kBoth) {
+    call.reply.Map(hash.size());
+  } else {
+    call.reply.Array(hash.size());
+  }
+  return hash.VisitPairs([&](std::string_view field, std::string_view value) {
+    if (part != HashPart::kValues) call.reply.Bytes(field);
+    if (part != HashPart::kFields) call.reply.Bytes(value);
+    return !call.reply.overflowed();
+  });
+}
+
+Status HKeys(Call& call) { return ReplyWholeHash(call, HashPart::kFields); }
+Status HVals(Call& call) { return ReplyWholeHash(call, HashPart::kValues); }
+Status HGetAll(Call& call) { return ReplyWholeHash(call, HashPart::kBoth); }
+
+Status HIncrBy(Call& call) {
+  ASSIGN_OR_RETURN(const std::int64_t step, call.Integer(3));
+  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  std::string old = "0";
+  RETURN_IF_ERROR(hash.Get(call.args[2], old));
+  const std::optional<std::int64_t> number = protocol::ParseInteger(old);
+  if (!number) return InvalidArgument("hash value is not an integer");
+  std::int64_t sum = 0;
+  if (__builtin_add_overflow(*number, step, &sum))
+    return InvalidArgument("increment or decrement would overflow");
+  RETURN_IF_ERROR(hash.Put(call.args[2], std::to_string(sum)));
+  RETURN_IF_ERROR(SaveHash(call, hash, "hincrby"));
+  return call.ReplyInteger(sum);
+}
+
+Status HIncrByFloat(Call& call) {
+  const std::optional<long double> step = protocol::ParseFloat(call.args[3]);
+  if (!step) return InvalidArgument("value is not a valid float");
+  if (!std::isfinite(*step)) return InvalidArgument("value is NaN or Infinity");
+  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  std::string old = "0";
+  RETURN_IF_ERROR(hash.Get(call.args[2], old));
+  const std::optional<long double> number = protocol::ParseFloat(old);
+  if (!number) return InvalidArgument("hash value is not a float");
+  if (!std::isfinite(*number + *step))
+    return InvalidArgument("increment would produce NaN or Infinity");
+  const std::string sum = protocol::FormatFloat(*number + *step);
+  RETURN_IF_ERROR(hash.Put(call.args[2], sum));
+  call.reply.Bytes(sum);
+  return SaveHash(call, hash, "hincrbyfloat");
+}
+
+Status HRandField(Call& call) {
+  if (call.args.size() == 2) {
+    ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
+    return ReplyRandomName(call, hash);
+  }
+  ASSIGN_OR_RETURN(const std::int64_t count, ParseSampleCount(call, 2));
+  const bool with_values = call.Is(3, "withvalues");
+  if (call.args.size() != (with_values ? 4 : 3)) return SyntaxError();
+  if (with_values && (count < -INT64_MAX / 2 || count > INT64_MAX / 2))
+    return InvalidArgument("value is out of range");
+  ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
+  return ReplySample(call, hash, count,
+                     with_values ? MemberReply::kNamesAndValues : MemberReply::kNames);
+}
+
+Status HScan(Call& call) { return ScanMemberTable(call, types::Type::kHash); }
+
+}  // namespace
+
+std::span<const CommandSpec> HashCommands() {
+  using enum Route;
+  static constexpr CommandSpec kCommands[] = {
+      {"hset", -4, kWrite, kOneKey, HSet, "key field value [field value ...]"},
+      {"hmset", -4, kWrite, kOneKey, HMSet, "key field value [field value ...]"},
+      {"hsetnx", 4, kWrite, kOneKey, HSetNx, "key field value"},
+      {"hget", 3, kRead, kOneKey, HGet, "key field", kReadsBodies},
+      {"hmget", -3, kRead, kOneKey, HMGet, "key field [field ...]", kReadsBodies},
+      {"hdel", -3, kWrite, kOneKey, HDel, "key field [field ...]"},
+      {"hgetdel", -5, kWrite, kOneKey, HGetDel, "key FIELDS numfields field [field ...]"},
+      {"hlen", 2, kRead, kOneKey, HLen, "key"},
+      {"hstrlen", 3, kRead, kOneKey, HStrLen, "key field", kReadsBodies},
+      {"hexists", 3, kRead, kOneKey, HExists, "key field", kReadsBodies},
+      {"hkeys", 2, kRead, kOneKey, HKeys, "key", kReadsBodies},
+      {"hvals", 2, kRead, kOneKey, HVals, "key", kReadsBodies},
+      {"hgetall", 2, kRead, kOneKey, HGetAll, "key", kReadsBodies},
+      {"hincrby", 4, kWrite, kOneKey, HIncrBy, "key field increment"},
+      {"hincrbyfloat", 4, kWrite, kOneKey, HIncrByFloat, "key field increment"},
+      {"hrandfield", -2, kRead, kOneKey, HRandField, "key [count [WITHVALUES]]", kReadsBodies},
+      {"hscan", -3, kRead, kOneKey, HScan, "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
+       kReadsBodies},
+  };
+  return kCommands;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,78 @@
+#include "commands/hashes/member_replies.h"
+
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "commands/collections.h"
+#include "service/errors.h"
+
+namespace beachdb::service {
+
+Status ScanMemberTable(Call& call, types::Type type) {
+  ASSIGN_OR_RETURN(const std::uint64_t cursor, ParseCursor(call.args[2]));
+  ASSIGN_OR_RETURN(types::Collection collection, call.Open(1, type));
+  const types::MemberTable table(std::move(collection));
+  const std::size_t mark = call.reply.mark();
+  // As in Redis, the options are not checked if the key does not exist.
+  if (table.size() == 0) return FinishScanReply(call, mark, 0, 0);
+  const bool is_hash = type == types::Type::kHash;
+  ASSIGN_OR_RETURN(const MemberScanOptions options,
+                   ParseMemberScanOptions(call, is_hash ? "novalues" : ""));
+  const bool with_values = is_hash && !options.names_only;
+  std::size_t replied = 0;
+  const types::MemberVisitor reply = [&](std::string_view name,
+                                         std::string_view value) -> Result<bool> {
+    if (options.pattern) {
+      ASSIGN_OR_RETURN(const bool matches, MatchesPattern(call, *options.pattern, name));
+      if (!matches) return true;
+    }
+    call.reply.Bytes(name);
+    if (with_values) call.reply.Bytes(value);
+    replied += with_values ? 2 : 1;
+    return true;
+  };
+  ASSIGN_OR_RETURN(const std::uint64_t next, table.Scan(cursor, options.count, reply));
+  return FinishScanReply(call, mark, replied, next);
+}
+
+Result<std::int64_t> ParseSampleCount(const Call& call, std::size_t i) {
+  ASSIGN_OR_RETURN(const std::int64_t count, call.Integer(i));
+  if (count != INT64_MIN) return count;
+  return InvalidArgument(
+      fmt::format("value is out of range, value must between {} and {}", -INT64_MAX, INT64_MAX));
+}
+
+Status ReplyRandomName(Call& call, const types::MemberTable& table) {
+  ASSIGN_OR_RETURN(const std::vector<types::Member> sample, table.Sample(1));
+  return Call::Replied(sample.empty() ? call.reply.Null() : call.reply.Bytes(sample.front().name));
+}
+
+Status ReplySample(Call& call, const types::MemberTable& table, std::int64_t count,
+                   MemberReply contents) {
+  if (table.size() == 0) return Call::Replied(call.reply.Array(0));
+  const bool with_values = contents == MemberReply::kNamesAndValues;
+  const bool as_pairs = with_values && call.reply.dialect() == protocol::Dialect::kResp3;
+  const std::size_t values_per_member = with_values && !as_pairs ? 2 : 1;
+  const auto reply = [&](std::string_view name, std::string_view value) {
+    if (as_pairs) call.reply.Array(2);
+    call.reply.Bytes(name);
+    if (with_values) call.reply.Bytes(value);
+    return !call.reply.overflowed();
+  };
+  if (count < 0) {
+    const auto repeats = static_cast<std::uint64_t>(-count);
+    call.reply.Array(repeats * values_per_member);
+    return table.SampleWithRepeats(repeats, reply);
+  }
+  ASSIGN_OR_RETURN(const std::vector<types::Member> sample,
+                   table.Sample(static_cast<std::uint64_t>(count)));
+  call.reply.Array(sample.size() * values_per_member);
+  for (const types::Member& member : sample) reply(member.name, member.value);
+  return OkStatus();
+}
+
+}  // namespace beachdb::service

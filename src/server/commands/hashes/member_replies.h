@@ -1,0 +1,25 @@
+// The scans and random choices that the commands of hashes and sets share.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "service/call.h"
+#include "types/hash/member_table.h"
+
+namespace beachdb::service {
+
+enum class MemberReply : std::uint8_t { kNames, kNamesAndValues };
+
+// Runs HSCAN or SSCAN, depending on `type`.
+Status ScanMemberTable(Call& call, types::Type type);
+
+// Parses the count of HRANDFIELD or SRANDMEMBER in argument i.
+Result<std::int64_t> ParseSampleCount(const Call& call, std::size_t i);
+// Replies with the name of one random member, or with a null if the table is empty.
+Status ReplyRandomName(Call& call, const types::MemberTable& table);
+// Replies with up to `count` distinct members, or with exactly -count independently chosen members.
+Status ReplySample(Call& call, const types::MemberTable& table, std::int64_t count,
+                   MemberReply contents);
+
+}  // namespace beachdb::service

@@ -1,8 +1,0 @@
-#include "commands/table.h"
-
-namespace beachdb::service {
-
-std::span<const CommandSpec> HashCommands() { return {}; }
-std::span<const CommandDoc> HashDocs() { return {}; }
-
-}  // namespace beachdb::service
