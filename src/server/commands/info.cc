@@ -124,7 +124,7 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
   }
   if (section == "Persistence") return PersistenceLines(service, stats);
   if (section == "Stats") return RateLines(service) + "evicted_keys:0\r\n";
-  if (section == "Clients") return "blocked_clients:0\r\ntracking_clients:0\r\n";
+  if (section == "Clients") return "tracking_clients:0\r\n";
   if (section == "Memory")
     return "maxmemory:0\r\nmaxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\n";
   if (section == "Replication") {
