@@ -77,6 +77,16 @@ constexpr SubcommandDoc kSubcommandDocs[] = {
     {"slowlog", "len", 2, kDocAdmin, "", "Returns the number of entries."},
     {"slowlog", "reset", 2, kDocAdmin, "", "Empties the slow log."},
     {"slowlog", "help", 2, kDocAdmin, "", kHelpSummary},
+    {"xgroup", "create", -5, kDocWrites, "key group id|$ [MKSTREAM] [ENTRIESREAD count]", "Creates a group that delivers the entries after an ID.", "RW insert", "O(1)"},
+    {"xgroup", "setid", -5, kDocWrites, "key group id|$ [ENTRIESREAD count]", "Sets the ID after which a group delivers entries.", kEditsValue, "O(1)"},
+    {"xgroup", "destroy", 4, kDocWrites, "key group", "Removes a group with its consumers and pending entries.", "RW delete", "O(1)"},
+    {"xgroup", "createconsumer", 5, kDocWrites, "key group consumer", "Adds a consumer to a group.", "RW insert", "O(1)"},
+    {"xgroup", "delconsumer", 5, kDocWrites, "key group consumer", "Removes a consumer with its pending entries.", "RW delete", "O(m) for m pending entries of the consumer"},
+    {"xgroup", "help", 2, 0, "", kHelpSummary},
+    {"xinfo", "stream", -3, kDocReads, "key [FULL [COUNT count]]", "Describes a stream. FULL adds its entries, groups and consumers.", kReadsValue, "O(1); with FULL, O(m) for m returned items"},
+    {"xinfo", "groups", 3, kDocReads, "key", "Describes the groups of a stream.", kReadsValue, "O(g) for g groups"},
+    {"xinfo", "consumers", 4, kDocReads, "key group", "Describes the consumers of a group.", kReadsValue, "O(c) for c consumers"},
+    {"xinfo", "help", 2, 0, "", kHelpSummary},
 };
 // clang-format on
 

@@ -1,8 +1,55 @@
 #include "commands/table.h"
 
+#include "commands/streams/stream_commands.h"
+
 namespace beachdb::service {
 
-std::span<const CommandSpec> StreamCommands() { return {}; }
-std::span<const CommandDoc> StreamDocs() { return {}; }
+std::span<const CommandSpec> StreamCommands() {
+  using enum Route;
+  constexpr KeySpec kAfterSubcommand{2, 2}, kStreams{1, KeySpec::kAfterStreams};
+  // clang-format off
+  static constexpr CommandSpec kCommands[] = {
+      {"xadd", -5, kWrite, kOneKey, XAdd, "key [NOMKSTREAM] [MAXLEN|MINID [=|~] threshold [LIMIT count]] *|id field value [field value ...]"},
+      {"xlen", 2, kRead, kOneKey, XLen, "key"},
+      {"xrange", -4, kRead, kOneKey, XRange, "key start end [COUNT count]", kReadsBodies},
+      {"xrevrange", -4, kRead, kOneKey, XRevRange, "key end start [COUNT count]", kReadsBodies},
+      {"xdel", -3, kWrite, kOneKey, XDel, "key id [id ...]"},
+      {"xtrim", -4, kWrite, kOneKey, XTrim, "key MAXLEN|MINID [=|~] threshold [LIMIT count]"},
+      {"xsetid", -3, kWrite, kOneKey, XSetId, "key last-id [ENTRIESADDED count] [MAXDELETEDID id]"},
+      {"xread", -4, kRead, kStreams, XRead, "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]", kReadsBodies, Special::kNone, Timeout::kBlockOption},
+      {"xreadgroup", -7, kWrite, kStreams, XReadGroup, "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]", kNoFlags, Special::kNone, Timeout::kBlockOption},
+      {"xack", -4, kWrite, kOneKey, XAck, "key group id [id ...]"},
+      {"xpending", -3, kRead, kOneKey, XPending, "key group [[IDLE milliseconds] start end count [consumer]]", kReadsBodies},
+      {"xclaim", -6, kWrite, kOneKey, XClaim, "key group consumer min-idle-time id [id ...] [IDLE milliseconds] [TIME unix-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]"},
+      {"xautoclaim", -6, kWrite, kOneKey, XAutoClaim, "key group consumer min-idle-time start [COUNT count] [JUSTID]"},
+      {"xgroup", -2, kWrite, kAfterSubcommand, XGroup, "subcommand [argument ...]"},
+      {"xinfo", -2, kRead, kAfterSubcommand, XInfo, "subcommand [argument ...]", kReadsBodies},
+  };
+  // clang-format on
+  return kCommands;
+}
+
+std::span<const CommandDoc> StreamDocs() {
+  // clang-format off
+  static constexpr CommandDoc kDocs[] = {
+      {"xadd", "stream", kFastWrite, "Appends an entry to a stream, and can trim the stream like XTRIM.", kEditsValue, {}, "O(1), plus O(m) for m trimmed entries"},
+      {"xlen", "stream", kFastRead, "Returns the number of entries in a stream.", kInspectsKey, {}, "O(1)"},
+      {"xrange", "stream", kDocReads, "Returns the entries in a range of IDs.", kReadsValue, {}, "O(m) for m returned entries"},
+      {"xrevrange", "stream", kDocReads, "Returns the entries in a range of IDs, newest first.", kReadsValue, {}, "O(m) for m returned entries"},
+      {"xdel", "stream", kFastWrite, "Removes entries from a stream.", "RW delete", {}, "O(1) for each ID"},
+      {"xtrim", "stream", kDocWrites, "Removes the oldest entries. With ~, it removes blocks of 100 entries.", "RW delete", {}, "O(m) for m removed entries, or for m kept entries if they are far fewer"},
+      {"xsetid", "stream", kFastWrite, "Sets the last ID and the counters of a stream.", kEditsValue, {}, "O(1)"},
+      {"xread", "stream", kDocReads, "Returns the entries after an ID from each stream, and can wait for one.", kReadsValue, {}, "O(k + m) for k keys and m returned entries"},
+      {"xreadgroup", "stream", kDocWrites, "Delivers new or pending entries to a consumer, and can wait for one. A read that finds nothing updates the consumer's seen-time about once a second.", kReadsValue, {}, "O(k + m) for k keys and m returned entries"},
+      {"xack", "stream", kFastWrite, "Acknowledges pending entries of a group.", kEditsValue, {}, "O(1) for each ID"},
+      {"xpending", "stream", kDocReads, "Summarizes or lists the pending entries of a group.", kReadsValue, {}, "O(m) for m examined entries; the summary is O(c) for c consumers"},
+      {"xclaim", "stream", kFastWrite, "Transfers pending entries to a consumer.", kEditsValue, {}, "O(1) for each ID"},
+      {"xautoclaim", "stream", kFastWrite, "Finds idle pending entries and transfers them to a consumer.", "RW delete", {}, "O(count)"},
+      {"xgroup", "stream", 0, "Manages the groups of a stream and their consumers.", {}, {}, "depends on the subcommand"},
+      {"xinfo", "stream", 0, "Describes a stream, its groups or their consumers.", {}, {}, "depends on the subcommand"},
+  };
+  // clang-format on
+  return kDocs;
+}
 
 }  // namespace beachdb::service

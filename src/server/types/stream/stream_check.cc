@@ -1,0 +1,107 @@
+// Checks the invariants of a stream. The checks reach records through the counts and bounds, as
+// commands do, and then compare their number with the number of records in the whole body.
+#include <cstddef>
+#include <cstdint>
+#include <set>
+
+#include "base/try.h"
+#include "types/stream/stream.h"
+#include "types/stream/stream_group.h"
+
+namespace beachdb::types {
+namespace {
+
+// The memory of one element of a std::set of numbers.
+constexpr std::size_t kBytesPerNumberSeen = 64;
+
+// Counts pending entries in ascending order, and compares them with their summary.
+struct PendingTally {
+  bool Add(StreamId id) {
+    if (count++ == 0) lowest = id;
+    return true;
+  }
+  bool Matches(const PendingSummary& summary) const {
+    return count == summary.count &&
+           (count == 0 || summary.lowest_is_pending == (lowest == summary.bounds.from));
+  }
+
+  std::uint64_t count = 0;
+  StreamId lowest;
+};
+
+Status CheckStreamEntries(const Stream& stream, StreamId trim_hint) {
+  std::uint64_t count = 0;
+  std::uint64_t below_hint = 0;
+  StreamId first;
+  RETURN_IF_ERROR(
+      stream.Visit({}, ScanOrder::kForward, [&](const StreamEntry& entry) -> Result<bool> {
+        if (count++ == 0) first = entry.id;
+        if (entry.id < trim_hint) ++below_hint;
+        return true;
+      }));
+  const Collection& collection = stream.collection();
+  if (count != stream.size()) return collection.Damaged("it has fewer entries than it counts");
+  if (first != stream.first_id() || (count > 0 && first == kMinStreamId))
+    return collection.Damaged("the first ID in its head is wrong");
+  if (below_hint >= Stream::kBlockEntries || trim_hint > stream.last_id())
+    return collection.Damaged("the trim hint in its head is too high");
+  return OkStatus();
+}
+
+}  // namespace
+
+Result<std::uint64_t> StreamGroup::Check() const {
+  PendingTally all;
+  RETURN_IF_ERROR(
+      VisitPending({}, ScanOrder::kForward,
+                   [&](const PendingEntry& entry) -> Result<bool> { return all.Add(entry.id); }));
+  if (!all.Matches(pending_))
+    return collection().Damaged("a group's summary of its pending entries is wrong");
+  std::set<std::uint64_t> numbers;
+  std::uint64_t owned = 0;
+  RETURN_IF_ERROR(VisitConsumers([&](const StreamConsumer& consumer) -> Result<bool> {
+    RETURN_IF_ERROR(collection().records().Hold(kBytesPerNumberSeen));
+    if (consumer.number > last_consumer_number_ || !numbers.insert(consumer.number).second)
+      return collection().Damaged("the number of a consumer is not unique");
+    PendingTally its;
+    RETURN_IF_ERROR(VisitPendingOf(consumer, {}, [&](const PendingEntry& entry) -> Result<bool> {
+      return its.Add(entry.id);
+    }));
+    if (!its.Matches(consumer.pending))
+      return collection().Damaged("a consumer's summary of its pending entries is wrong");
+    owned += its.count;
+    return true;
+  }));
+  if (numbers.size() != consumer_count_)
+    return collection().Damaged("a group's count of its consumers is wrong");
+  if (owned != pending_.count) return collection().Damaged("a pending entry has no consumer");
+  return 1 + consumer_count_ + 2 * pending_.count;
+}
+
+Status CheckStream(const Collection& collection) {
+  ASSIGN_OR_RETURN(Stream stream, Stream::Open(collection));
+  if (!collection.is_stored()) return OkStatus();
+  RETURN_IF_ERROR(CheckStreamEntries(stream, stream.trim_hint_));
+  std::uint64_t expected = stream.size();
+  std::set<std::uint64_t> numbers;
+  RETURN_IF_ERROR(StreamGroup::VisitAll(stream, [&](const StreamGroup& group) -> Result<bool> {
+    RETURN_IF_ERROR(collection.records().Hold(kBytesPerNumberSeen));
+    if (!numbers.insert(group.number_).second)
+      return collection.Damaged("the number of a group is not unique");
+    ASSIGN_OR_RETURN(const std::uint64_t its_records, group.Check());
+    expected += its_records;
+    return true;
+  }));
+  if (numbers.size() != stream.group_count())
+    return collection.Damaged("its count of groups is wrong");
+  std::uint64_t found = 0;
+  const std::uint64_t body = collection.head.id;
+  RETURN_IF_ERROR(collection.records().Scan(BodyKey(body), BodyKey(body + 1), ScanOrder::kForward,
+                                            [&found](const Record&) -> Result<bool> {
+                                              ++found;
+                                              return true;
+                                            }));
+  return found == expected ? OkStatus() : collection.Damaged("its body has stray records");
+}
+
+}  // namespace beachdb::types

@@ -1,0 +1,250 @@
+// Implements the records of groups and consumers. stream_pending.cc has the pending entries.
+#include "types/stream/stream_group.h"
+
+#include <utility>
+
+#include "base/coding.h"
+#include "base/try.h"
+
+namespace beachdb::types {
+namespace {
+
+// The letters that follow Part::kGroups in a key.
+constexpr char kGroupData = 'd', kGroupNames = 'n';
+
+std::string GroupKey(const Collection& collection, std::string_view name) {
+  std::string key = collection.KeyOf(Part::kGroups);
+  key += kGroupNames;
+  key += name;
+  return key;
+}
+
+// Returns the first key after all keys that start with `prefix`, which ends with a letter.
+std::string AfterSection(std::string prefix) {
+  ++prefix.back();
+  return prefix;
+}
+
+void PutOptionalNumber(std::string& out, std::optional<std::uint64_t> number) {
+  PutVarint64(out, number ? *number + 1 : 0);
+}
+
+bool GetOptionalNumber(std::string_view& in, std::optional<std::uint64_t>& number) {
+  std::uint64_t stored = 0;
+  if (!GetVarint64(in, stored)) return false;
+  number = stored == 0 ? std::nullopt : std::optional(stored - 1);
+  return true;
+}
+
+void PutPendingSummary(std::string& out, const PendingSummary& summary) {
+  PutVarint64(out, summary.count);
+  if (summary.count == 0) return;
+  PutStreamId(out, summary.bounds.from);
+  PutStreamId(out, summary.bounds.to);
+  PutVarint64(out, 2 * summary.removals + (summary.lowest_is_pending ? 1 : 0));
+}
+
+bool GetPendingSummary(std::string_view& in, PendingSummary& summary) {
+  if (!GetVarint64(in, summary.count)) return false;
+  if (summary.count == 0) return true;
+  std::uint64_t state = 0;
+  if (!GetStreamId(in, summary.bounds.from) || !GetStreamId(in, summary.bounds.to) ||
+      !GetVarint64(in, state))
+    return false;
+  summary.removals = state / 2;
+  summary.lowest_is_pending = state % 2 == 1;
+  return true;
+}
+
+std::string EncodeConsumer(const StreamConsumer& consumer) {
+  std::string out;
+  PutVarint64(out, consumer.number);
+  PutVarint64(out, consumer.seen_at_ms);
+  PutOptionalNumber(out, consumer.active_at_ms);
+  PutPendingSummary(out, consumer.pending);
+  return out;
+}
+
+Result<StreamConsumer> DecodeConsumer(const Collection& collection, std::string_view name,
+                                      std::string_view in) {
+  StreamConsumer consumer{std::string(name)};
+  if (!GetVarint64(in, consumer.number) || !GetVarint64(in, consumer.seen_at_ms) ||
+      !GetOptionalNumber(in, consumer.active_at_ms) || !GetPendingSummary(in, consumer.pending) ||
+      !in.empty())
+    return collection.Damaged("the record of a consumer is malformed");
+  return consumer;
+}
+
+// Returns whether an entry at or after `id` may have been deleted from the middle of the stream.
+bool MayHaveGapFrom(const Stream& stream, StreamId id) {
+  const StreamId deleted = stream.counters().max_deleted_id;
+  return stream.size() > 0 && deleted != kMinStreamId && id <= deleted;
+}
+
+// Returns how many entries were ever added up to `id`, or nullopt if the counters do not tell.
+std::optional<std::uint64_t> EntriesAddedUpTo(const Stream& stream, StreamId id) {
+  const auto& [last_id, max_deleted_id, added] = stream.counters();
+  if (added == 0 || id == last_id || (stream.size() == 0 && id < last_id)) return added;
+  if (id > stream.first_id() || max_deleted_id >= stream.first_id()) return std::nullopt;
+  return added - stream.size() + (id == stream.first_id() ? 1 : 0);
+}
+
+}  // namespace
+
+std::string StreamGroup::Encode() const {
+  std::string out;
+  PutVarint64(out, number_);
+  PutStreamId(out, last_delivered);
+  PutOptionalNumber(out, entries_read);
+  PutVarint64(out, consumer_count_);
+  PutVarint64(out, last_consumer_number_);
+  PutPendingSummary(out, pending_);
+  return out;
+}
+
+Status StreamGroup::Decode(std::string_view value) {
+  stored_ = value;
+  if (!GetVarint64(value, number_) || !GetStreamId(value, last_delivered) ||
+      !GetOptionalNumber(value, entries_read) || !GetVarint64(value, consumer_count_) ||
+      !GetVarint64(value, last_consumer_number_) || !GetPendingSummary(value, pending_) ||
+      !value.empty() || number_ > stream_->last_group_number_)
+    return collection().Damaged("the record of a group is malformed");
+  return OkStatus();
+}
+
+std::string StreamGroup::DataKey(std::uint64_t group_number) const {
+  std::string key = collection().KeyOf(Part::kGroups);
+  key += kGroupData;
+  AppendBigEndian(key, group_number);
+  return key;
+}
+
+std::string StreamGroup::KeyOf(Section section) const {
+  return DataKey(number_) + static_cast<char>(section);
+}
+
+Result<std::optional<StreamGroup>> StreamGroup::Find(Stream& stream, std::string_view name) {
+  std::optional<StreamGroup> group;
+  if (stream.group_count_ == 0) return group;
+  std::string value;
+  ASSIGN_OR_RETURN(const bool exists,
+                   stream.collection_.records().Get(GroupKey(stream.collection_, name), value));
+  if (!exists) return group;
+  group = StreamGroup(stream, name);
+  RETURN_IF_ERROR(group->Decode(value));
+  return group;
+}
+
+Result<StreamGroup> StreamGroup::Create(Stream& stream, std::string_view name) {
+  RETURN_IF_ERROR(stream.EnsureBody());
+  StreamGroup group(stream, name);
+  group.number_ = ++stream.last_group_number_;
+  ++stream.group_count_;
+  return group;
+}
+
+Status StreamGroup::VisitAll(Stream& stream, const Visitor& visit) {
+  if (stream.group_count_ == 0) return OkStatus();
+  const std::string prefix = GroupKey(stream.collection_, "");
+  return stream.collection_.records().Scan(
+      prefix, AfterSection(prefix), ScanOrder::kForward, [&](const Record& record) -> Result<bool> {
+        StreamGroup group(stream, record.key.substr(prefix.size()));
+        RETURN_IF_ERROR(group.Decode(record.value));
+        return visit(group);
+      });
+}
+
+std::optional<std::int64_t> StreamGroup::Lag() const {
+  const std::uint64_t added = stream_->counters().entries_added;
+  if (added == 0) return 0;
+  const bool is_counted = entries_read && last_delivered >= stream_->first_id() &&
+                          stream_->size() > 0 && !MayHaveGapFrom(*stream_, last_delivered);
+  const std::optional<std::uint64_t> read =
+      is_counted ? entries_read : EntriesAddedUpTo(*stream_, last_delivered);
+  if (!read) return std::nullopt;
+  return static_cast<std::int64_t>(added - *read);
+}
+
+void StreamGroup::Advance(StreamId id) {
+  const bool is_counted = entries_read && last_delivered >= stream_->first_id() &&
+                          !MayHaveGapFrom(*stream_, last_delivered);
+  entries_read = is_counted ? *entries_read + 1 : EntriesAddedUpTo(*stream_, id);
+  last_delivered = id;
+}
+
+Result<StreamConsumer*> StreamGroup::FindConsumer(std::string_view name) {
+  const auto open = open_consumers_.find(name);
+  if (open != open_consumers_.end()) return &open->second.consumer;
+  Records& records = collection().records();
+  std::string value;
+  ASSIGN_OR_RETURN(const bool exists, records.Get(KeyOf(Section::kConsumers).append(name), value));
+  if (!exists) return static_cast<StreamConsumer*>(nullptr);
+  RETURN_IF_ERROR(records.Hold(sizeof(OpenConsumer) + 2 * name.size() + value.size()));
+  ASSIGN_OR_RETURN(StreamConsumer consumer, DecodeConsumer(collection(), name, value));
+  OpenConsumer& opened = open_consumers_[std::string(name)];
+  opened = {std::move(consumer), std::move(value)};
+  return &opened.consumer;
+}
+
+Result<StreamConsumer*> StreamGroup::FindOrAddConsumer(std::string_view name,
+                                                       std::uint64_t seen_at_ms) {
+  ASSIGN_OR_RETURN(StreamConsumer* const found, FindConsumer(name));
+  if (found != nullptr) return found;
+  StreamConsumer& added = open_consumers_[std::string(name)].consumer;
+  added = {std::string(name), seen_at_ms, std::nullopt, ++last_consumer_number_};
+  ++consumer_count_;
+  return &added;
+}
+
+Status StreamGroup::RemoveConsumer(StreamConsumer& consumer) {
+  RETURN_IF_ERROR(ScanIds(collection(), PendingRecordsOf(consumer), {}, ScanOrder::kForward,
+                          [this](StreamId id, std::string_view) { return Acknowledge(id); }));
+  if (consumer.pending.count != 0)
+    return collection().Damaged("a consumer has fewer pending entries than it counts");
+  RETURN_IF_ERROR(collection().records().Delete(KeyOf(Section::kConsumers) + consumer.name));
+  open_consumers_.erase(open_consumers_.find(consumer.name));
+  --consumer_count_;
+  has_written_ = true;
+  return OkStatus();
+}
+
+Status StreamGroup::VisitConsumers(const ConsumerVisitor& visit) const {
+  if (consumer_count_ == 0) return OkStatus();
+  const std::string prefix = KeyOf(Section::kConsumers);
+  return collection().records().Scan(
+      prefix, AfterSection(prefix), ScanOrder::kForward, [&](const Record& record) -> Result<bool> {
+        ASSIGN_OR_RETURN(
+            const StreamConsumer consumer,
+            DecodeConsumer(collection(), record.key.substr(prefix.size()), record.value));
+        return visit(consumer);
+      });
+}
+
+Status StreamGroup::PutIfChanged(const std::string& key, std::string value, std::string& stored) {
+  if (value == stored) return OkStatus();
+  stored = std::move(value);
+  has_written_ = true;
+  return collection().Put(key, stored);
+}
+
+Status StreamGroup::Save() {
+  for (auto& [name, open] : open_consumers_) {
+    RETURN_IF_ERROR(RaiseLowerBound(open.consumer.pending, PendingRecordsOf(open.consumer)));
+    RETURN_IF_ERROR(PutIfChanged(KeyOf(Section::kConsumers) + name, EncodeConsumer(open.consumer),
+                                 open.stored));
+  }
+  RETURN_IF_ERROR(RaiseLowerBound(pending_, PendingRecords()));
+  RETURN_IF_ERROR(PutIfChanged(GroupKey(collection(), name_), Encode(), stored_));
+  return std::exchange(has_written_, false) ? stream_->Save() : OkStatus();
+}
+
+Status StreamGroup::Destroy() {
+  Records& records = collection().records();
+  RETURN_IF_ERROR(records.Delete(GroupKey(collection(), name_)));
+  if (consumer_count_ > 0)
+    RETURN_IF_ERROR(records.DeleteRange(DataKey(number_), DataKey(number_ + 1)));
+  --stream_->group_count_;
+  return stream_->Save();
+}
+
+}  // namespace beachdb::types

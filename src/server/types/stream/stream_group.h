@@ -1,0 +1,144 @@
+// A consumer group of a stream, with its consumers and its pending entries. An entry is pending
+// from its delivery until its acknowledgement, even if it is removed from the stream in between.
+// See docs/reference/formats/collections-stream.md.
+//
+// Invariants:
+//   1. A pending entry has two records: one under its ID, and one under its consumer and its ID.
+//   2. The group and each consumer count their pending entries and have bounds for their IDs.
+//   3. The number of a group or consumer is never used twice, so a new one has no tombstones.
+//
+// To load a group, call Create, set its public fields, call FindOrAddConsumer and Assign for its
+// consumers and pending entries, and call Save.
+//
+// Lifetime: the stream must outlive the group, and must not move.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "types/stream/stream.h"
+
+namespace beachdb::types {
+
+// Summarizes the pending entries of a group or consumer. Only StreamGroup changes it.
+struct PendingSummary {
+  std::uint64_t count = 0;
+  StreamRange bounds;
+  bool lowest_is_pending = false;  // whether bounds.from is the ID of a pending entry
+  std::uint64_t removals = 0;      // since the lower bound was last made exact by a scan
+};
+
+struct StreamConsumer {
+  std::string name;
+  std::uint64_t seen_at_ms = 0;  // the last attempt to read or claim entries
+  std::optional<std::uint64_t> active_at_ms = std::nullopt;  // the last attempt that succeeded
+  std::uint64_t number = 0;
+  PendingSummary pending = {};
+};
+
+struct PendingEntry {
+  StreamId id;
+  std::string consumer;
+  std::uint64_t delivered_at_ms = 0;
+  std::uint64_t deliveries = 1;
+};
+
+class StreamGroup {
+ public:
+  // Each visitor returns whether to continue.
+  using Visitor = std::function<Result<bool>(const StreamGroup&)>;
+  using ConsumerVisitor = std::function<Result<bool>(const StreamConsumer&)>;
+  using PendingVisitor = std::function<Result<bool>(const PendingEntry&)>;
+
+  static Result<std::optional<StreamGroup>> Find(Stream& stream, std::string_view name);
+  // Returns a new group, which Save then stores. REQUIRES: the stream has no group of this name.
+  static Result<StreamGroup> Create(Stream& stream, std::string_view name);
+  // Visits the groups in the order of their names.
+  static Status VisitAll(Stream& stream, const Visitor& visit);
+
+  const std::string& name() const { return name_; }
+  std::uint64_t consumer_count() const { return consumer_count_; }
+  std::uint64_t pending_count() const { return pending_.count; }
+
+  // Returns the number of entries that are still to be delivered, or nullopt if deletions have made
+  // it unknown.
+  std::optional<std::int64_t> Lag() const;
+  // Updates `last_delivered` and `entries_read`. REQUIRES: `id` is the stream's first entry after
+  // `last_delivered`.
+  void Advance(StreamId id);
+
+  // Returns the consumer, or null if there is none. The consumer lives as long as this object, and
+  // Save stores any changes of its times.
+  Result<StreamConsumer*> FindConsumer(std::string_view name);
+  // Works like FindConsumer, but adds the consumer if there is none.
+  Result<StreamConsumer*> FindOrAddConsumer(std::string_view name, std::uint64_t seen_at_ms);
+  // Removes and destroys a consumer that FindConsumer has returned, with its pending entries.
+  Status RemoveConsumer(StreamConsumer& consumer);
+  // Visits the saved consumers in the order of their names.
+  Status VisitConsumers(const ConsumerVisitor& visit) const;
+
+  Result<std::optional<PendingEntry>> FindPending(StreamId id) const;
+  // Visit the pending entries of the group or of one consumer. The visitor may assign or
+  // acknowledge the entry that it receives, but no other.
+  Status VisitPending(StreamRange range, ScanOrder order, const PendingVisitor& visit) const;
+  Status VisitPendingOf(const StreamConsumer& consumer, StreamRange range,
+                        const PendingVisitor& visit) const;
+  // Stores a pending entry, and takes it from its former consumer if it has one. Returns
+  // kInvalidArgument if the new consumer does not exist.
+  Status Assign(const PendingEntry& entry);
+  // Removes a pending entry, and returns whether it existed.
+  Result<bool> Acknowledge(StreamId id);
+
+  // Writes the records that have changed, and the head of the stream. Writes nothing if nothing has
+  // changed.
+  Status Save();
+  // Deletes the group with all its records, and writes the head of the stream.
+  Status Destroy();
+  // Checks the invariants, and returns the number of records that belong to the group.
+  Result<std::uint64_t> Check() const;
+
+  StreamId last_delivered;
+  // The number of entries that were ever added up to `last_delivered`, or nullopt if it is unknown.
+  std::optional<std::uint64_t> entries_read;
+
+ private:
+  friend Status CheckStream(const Collection& collection);
+
+  // The letters that follow the group's number in the keys of its records.
+  enum class Section : char { kConsumers = 'c', kByConsumer = 'o', kPending = 'p' };
+  struct OpenConsumer {
+    StreamConsumer consumer;
+    std::string stored;  // the value of its record; empty if it has none yet
+  };
+
+  StreamGroup(Stream& stream, std::string_view name) : stream_(&stream), name_(name) {}
+
+  Collection& collection() const { return stream_->collection_; }
+  std::string Encode() const;
+  Status Decode(std::string_view value);
+  std::string DataKey(std::uint64_t group_number) const;
+  std::string KeyOf(Section section) const;
+  IdRecords PendingRecords() const;
+  IdRecords PendingRecordsOf(const StreamConsumer& consumer) const;
+  Result<PendingEntry> DecodePending(StreamId id, std::string_view value) const;
+  Status TakeFromConsumer(const PendingEntry& entry);
+  Status NoteRemoved(PendingSummary& summary, StreamId id) const;
+  Status RaiseLowerBound(PendingSummary& summary, const IdRecords& set) const;
+  Status PutIfChanged(const std::string& key, std::string value, std::string& stored);
+
+  Stream* stream_;
+  std::string name_;
+  std::uint64_t number_ = 0;
+  std::uint64_t consumer_count_ = 0;
+  std::uint64_t last_consumer_number_ = 0;
+  PendingSummary pending_;
+  std::string stored_;  // the value of the group's record; empty if it has none yet
+  std::map<std::string, OpenConsumer, std::less<>> open_consumers_;
+  bool has_written_ = false;  // since the head was last saved
+};
+
+}  // namespace beachdb::types
