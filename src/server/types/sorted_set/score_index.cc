@@ -1,0 +1,141 @@
+// Reads the order of a sorted set.
+#include "types/sorted_set/score_index.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/coding.h"
+#include "base/try.h"
+
+namespace beachdb::types {
+
+Status ScoreIndex::Open() {
+  std::string_view in = collection_.head.payload;
+  if (in.empty() && collection_.head.count == 0) return OkStatus();
+  std::string_view lowest;
+  std::string_view highest;
+  if (!GetLengthPrefixed(in, lowest) || !GetLengthPrefixed(in, highest) ||
+      lowest.size() < kScoreSize || highest.size() < kScoreSize || highest >= kEndOfSortKeys)
+    return collection_.Damaged("the bounds in its head are malformed");
+  lowest_ = lowest;
+  highest_ = highest;
+  root_offset_ = collection_.head.payload.size() - in.size();
+  return OkStatus();
+}
+
+Status ScoreIndex::OpenTree() {
+  if (tree_) return OkStatus();
+  const std::string_view root = std::string_view(collection_.head.payload).substr(root_offset_);
+  ASSIGN_OR_RETURN(tree_, CountTree::Open(collection_, root, CountTree::Labels::kOrdered));
+  if (tree_->total() == collection_.head.count) return OkStatus();
+  return collection_.Damaged("the count in its head differs from its count tree");
+}
+
+void ScoreIndex::Flush() {
+  if (!tree_) return;
+  std::string& payload = collection_.head.payload;
+  payload.clear();
+  PutLengthPrefixed(payload, lowest_);
+  PutLengthPrefixed(payload, highest_);
+  tree_->EncodeRoot(payload);
+}
+
+std::string ScoreIndex::RecordKey(std::string_view key) const {
+  std::string record_key = collection_.KeyOf(Part::kScores);
+  record_key += key;
+  return record_key;
+}
+
+std::string ScoreIndex::UpperBound() const {
+  if (highest_.size() < kMaxEdgeSize) return highest_ + '\0';
+  std::string bound = highest_.substr(0, highest_.find_last_not_of('\xff') + 1);
+  bound.back() = static_cast<char>(static_cast<unsigned char>(bound.back()) + 1);
+  return bound;
+}
+
+std::optional<std::uint64_t> ScoreIndex::CommonScoreCode() const {
+  const std::uint64_t code = ReadBigEndian(lowest_);
+  return code == ReadBigEndian(highest_) ? std::optional(code) : std::nullopt;
+}
+
+Status ScoreIndex::VisitKeys(std::string_view from, std::string_view to, ScanOrder order,
+                             const SortKeyVisitor& visit) const {
+  const std::string upper_bound = UpperBound();
+  from = std::max<std::string_view>(from, lowest_);
+  to = std::min<std::string_view>(to, upper_bound);
+  if (from >= to) return OkStatus();
+  return collection_.records().Scan(RecordKey(from), RecordKey(to), order,
+                                    [&](const Record& record) -> Result<bool> {
+                                      if (record.key.size() < kPartPrefixSize + kScoreSize)
+                                        return collection_.Damaged("a sort key has no score");
+                                      return visit(record.key.substr(kPartPrefixSize));
+                                    });
+}
+
+Result<std::uint64_t> ScoreIndex::CountBelow(std::string_view key) {
+  if (key <= lowest_) return std::uint64_t{0};
+  if (EdgeOf(key) > highest_) return collection_.head.count;
+  RETURN_IF_ERROR(OpenTree());
+  RETURN_IF_ERROR(tree_->SeekLabel(key));
+  std::uint64_t below = 0;
+  const std::uint64_t bucket_size = tree_->count();
+  RETURN_IF_ERROR(
+      VisitKeys(tree_->label(), key, ScanOrder::kForward,
+                [&](std::string_view /*key*/) -> Result<bool> { return ++below < bucket_size; }));
+  return tree_->rank() + below;
+}
+
+Status ScoreIndex::VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVisitor& visit) {
+  std::string_view from;
+  std::string_view to = kEndOfSortKeys;
+  std::uint64_t skips = 0;
+  // A scan from either end needs no tree, unless the key in the head is cut.
+  if (order == ScanOrder::kForward && (ranks.begin > 0 || lowest_.size() == kMaxEdgeSize)) {
+    RETURN_IF_ERROR(OpenTree());
+    RETURN_IF_ERROR(tree_->SeekRank(ranks.begin));
+    from = tree_->label();
+    skips = ranks.begin - tree_->rank();
+  } else if (order != ScanOrder::kForward && ranks.end < collection_.head.count) {
+    RETURN_IF_ERROR(OpenTree());
+    RETURN_IF_ERROR(tree_->SeekRank(ranks.end - 1));
+    to = tree_->NextLabel().value_or(kEndOfSortKeys);
+    skips = tree_->rank() + tree_->count() - ranks.end;
+  }
+  std::uint64_t left = ranks.size();
+  RETURN_IF_ERROR(VisitKeys(from, to, order, [&](std::string_view key) -> Result<bool> {
+    if (skips > 0) {
+      --skips;
+      return true;
+    }
+    ASSIGN_OR_RETURN(const bool wants_more, visit(key));
+    left = wants_more ? left - 1 : 0;
+    return left > 0;
+  }));
+  if (left == 0) return OkStatus();
+  return collection_.Damaged("it has fewer sort keys than its head counts");
+}
+
+Status ScoreIndex::Check(const SortKeyVisitor& visit) {
+  RETURN_IF_ERROR(OpenTree());
+  RETURN_IF_ERROR(tree_->Check());
+  std::uint64_t rank = 0;
+  RETURN_IF_ERROR(collection_.records().Scan(
+      collection_.KeyOf(Part::kScores), collection_.EndOf(Part::kScores), ScanOrder::kForward,
+      [&](const Record& record) -> Result<bool> {
+        const std::string_view key = record.key.substr(kPartPrefixSize);
+        if (key.size() < kScoreSize || !record.value.empty())
+          return collection_.Damaged("the record of a sort key is malformed");
+        RETURN_IF_ERROR(tree_->SeekRank(rank));
+        if (key < tree_->label() || key >= tree_->NextLabel().value_or(kEndOfSortKeys))
+          return collection_.Damaged("a bucket of its count tree has a wrong count");
+        if ((rank == 0 && EdgeOf(key) != lowest_) ||
+            (rank + 1 == tree_->total() && EdgeOf(key) != highest_))
+          return collection_.Damaged("its head has a wrong lowest or highest key");
+        ++rank;
+        return visit(key);
+      }));
+  if (rank == tree_->total()) return OkStatus();
+  return collection_.Damaged("it has fewer sort keys than its head counts");
+}
+
+}  // namespace beachdb::types

@@ -1,0 +1,83 @@
+// The order of a sorted set that has a body: one record in Part::kScores for each sort key, and a
+// count tree whose leaves are buckets of adjacent keys. The caller maintains the member records.
+//
+//   payload = length-prefixed lowest key, length-prefixed highest key, root of the count tree
+//
+// Invariants:
+//   1. A bucket holds the keys from its label up to the label of the next bucket.
+//   2. The payload has the lowest and the highest key, each cut to kMaxEdgeSize bytes. All scans
+//      stay between them, so they do not pass over the tombstones of earlier pops.
+//   3. The first bucket has an empty label until its lowest key is removed. After that, a new
+//      lowest key gets a new bucket. Popping that key again then skips the tombstones after it.
+//
+// Lifetime: the collection must outlive the index, and must not move.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "types/collection.h"
+#include "types/count_tree/count_tree.h"
+#include "types/sorted_set/sort_key.h"
+
+namespace beachdb::types {
+
+class ScoreIndex {
+ public:
+  explicit ScoreIndex(Collection& collection) : collection_(collection) {}
+
+  // Decodes the lowest and highest key. Call it first. The tree is decoded when it is needed.
+  Status Open();
+  // Stores the changes in the payload of the head. REQUIRES: the index is not empty.
+  void Flush();
+
+  // Returns the code of the score that all members share, or nullopt if their scores differ.
+  std::optional<std::uint64_t> CommonScoreCode() const;
+  // Returns the number of keys that are less than `key`.
+  Result<std::uint64_t> CountBelow(std::string_view key);
+  // Visits the keys in [from, to).
+  Status VisitKeys(std::string_view from, std::string_view to, ScanOrder order,
+                   const SortKeyVisitor& visit) const;
+  // REQUIRES: `ranks` is not empty, and is within the index.
+  Status VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVisitor& visit);
+
+  // The changes also update the count in the head. A removal must leave at least one key.
+  // REQUIRES: `key` is absent.
+  Status Insert(std::string_view key);
+  // REQUIRES: `key` is present.
+  Status Erase(std::string_view key);
+  // Passes each key to `visit` before it is removed. The visitor cannot stop the removal.
+  Status EraseRanks(RankRange ranks, ScanOrder order, const SortKeyVisitor& visit);
+
+  // Checks the invariants, and visits all keys.
+  Status Check(const SortKeyVisitor& visit);
+
+ private:
+  static constexpr std::size_t kMaxEdgeSize = 72;
+  static std::string_view EdgeOf(std::string_view key) { return key.substr(0, kMaxEdgeSize); }
+
+  Status OpenTree();
+  std::string RecordKey(std::string_view key) const;
+  // Returns a key that is greater than all keys of the index, and close to the highest.
+  std::string UpperBound() const;
+
+  // These functions are in score_index_edit.cc.
+  Status AddToBucket(std::string_view key);
+  Status SplitBucket();
+  // Removes `count` keys from the bucket at the tree's cursor.
+  Status ShrinkBucket(std::uint64_t count);
+  Status SetLowest(std::string_view key);
+  Status FindLowest();
+  Status FindHighest();
+
+  Collection& collection_;
+  std::string lowest_;
+  std::string highest_;
+  std::size_t root_offset_ = 0;  // in the payload
+  std::optional<CountTree> tree_;
+};
+
+}  // namespace beachdb::types

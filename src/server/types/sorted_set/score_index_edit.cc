@@ -1,0 +1,151 @@
+// Changes the order of a sorted set, and splits and merges its buckets.
+#include <algorithm>
+#include <string>
+
+#include "base/try.h"
+#include "types/sorted_set/score_index.h"
+
+namespace beachdb::types {
+namespace {
+
+// A rank costs a walk over half a bucket on average, while a split or merge rewrites a tree node.
+constexpr std::uint64_t kFullBucket = 128;
+constexpr std::uint64_t kFilledBucket = 96;  // Appends and merges fill a bucket up to this size.
+constexpr std::uint64_t kSparseBucket = 16;
+
+// Returns the shortest prefix of `upper` that is greater than `lower`. REQUIRES: lower < upper.
+std::string_view SeparatorOf(std::string_view lower, std::string_view upper) {
+  const auto difference = std::mismatch(lower.begin(), lower.end(), upper.begin(), upper.end());
+  return upper.substr(0, static_cast<std::size_t>(difference.second - upper.begin()) + 1);
+}
+
+}  // namespace
+
+Status ScoreIndex::Insert(std::string_view key) {
+  RETURN_IF_ERROR(OpenTree());
+  RETURN_IF_ERROR(collection_.Put(RecordKey(key), {}));
+  RETURN_IF_ERROR(AddToBucket(key));
+  if (collection_.head.count++ == 0 || key < lowest_) lowest_ = EdgeOf(key);
+  if (key > highest_) highest_ = EdgeOf(key);
+  return tree_->count() > kFullBucket ? SplitBucket() : OkStatus();
+}
+
+Status ScoreIndex::AddToBucket(std::string_view key) {
+  CountTree& tree = *tree_;
+  if (tree.empty()) return tree.InsertAfter({}, 1);
+  RETURN_IF_ERROR(tree.SeekLabel(key));
+  if (!tree.label().empty() && (key < lowest_ || key < tree.label())) {  // See invariant 3.
+    if (tree.label() < lowest_) RETURN_IF_ERROR(tree.SetLabel(lowest_));
+    return tree.InsertBefore({}, 1);
+  }
+  if (tree.count() >= kFilledBucket && EdgeOf(key) > highest_)
+    return tree.InsertAfter(SeparatorOf(highest_, key), 1);
+  return tree.SetCount(tree.count() + 1);
+}
+
+Status ScoreIndex::SplitBucket() {
+  const std::uint64_t size = tree_->count();
+  const std::uint64_t middle = tree_->rank() + size / 2;
+  std::string lower;
+  std::string label;
+  RETURN_IF_ERROR(VisitRanks({middle - 1, middle + 1}, ScanOrder::kForward,
+                             [&](std::string_view key) -> Result<bool> {
+                               if (lower.empty()) {
+                                 lower = key;
+                               } else {
+                                 label = SeparatorOf(lower, key);
+                               }
+                               return true;
+                             }));
+  RETURN_IF_ERROR(tree_->SetCount(size / 2));
+  return tree_->InsertAfter(label, size - size / 2);
+}
+
+Status ScoreIndex::ShrinkBucket(std::uint64_t count) {
+  CountTree& tree = *tree_;
+  collection_.head.count -= count;
+  const std::uint64_t left = tree.count() - count;
+  if (left == 0) return tree.Erase();
+  RETURN_IF_ERROR(tree.SetCount(left));
+  // The buckets at both ends are not merged, because pops will soon empty them.
+  if (left >= kSparseBucket || tree.is_first() || tree.is_last()) return OkStatus();
+  RETURN_IF_ERROR(tree.Previous());
+  if (tree.is_first() || tree.count() + left > kFilledBucket) return OkStatus();
+  RETURN_IF_ERROR(tree.SetCount(tree.count() + left));
+  RETURN_IF_ERROR(tree.Next());
+  return tree.Erase();
+}
+
+Status ScoreIndex::SetLowest(std::string_view key) {
+  lowest_ = EdgeOf(key);
+  RETURN_IF_ERROR(tree_->SeekFirst());
+  return tree_->label().empty() ? tree_->SetLabel(lowest_) : OkStatus();
+}
+
+Status ScoreIndex::FindLowest() {
+  RETURN_IF_ERROR(tree_->SeekFirst());
+  std::string lowest;
+  RETURN_IF_ERROR(VisitKeys(tree_->label(), kEndOfSortKeys, ScanOrder::kForward,
+                            [&](std::string_view key) -> Result<bool> {
+                              lowest = EdgeOf(key);
+                              return false;
+                            }));
+  if (lowest.empty()) return collection_.Damaged("it has fewer sort keys than its head counts");
+  return SetLowest(lowest);
+}
+
+Status ScoreIndex::FindHighest() {
+  const std::uint64_t count = collection_.head.count;
+  return VisitRanks({count - 1, count}, ScanOrder::kReverse,
+                    [&](std::string_view key) -> Result<bool> {
+                      highest_ = EdgeOf(key);
+                      return false;
+                    });
+}
+
+Status ScoreIndex::Erase(std::string_view key) {
+  RETURN_IF_ERROR(OpenTree());
+  RETURN_IF_ERROR(collection_.records().Delete(RecordKey(key)));
+  RETURN_IF_ERROR(tree_->SeekLabel(key));
+  const bool may_be_lowest = tree_->is_first() && EdgeOf(key) == lowest_;
+  const bool may_be_highest = tree_->is_last() && EdgeOf(key) == highest_;
+  RETURN_IF_ERROR(ShrinkBucket(1));
+  if (may_be_lowest) RETURN_IF_ERROR(FindLowest());
+  return may_be_highest ? FindHighest() : OkStatus();
+}
+
+Status ScoreIndex::EraseRanks(RankRange ranks, ScanOrder order, const SortKeyVisitor& visit) {
+  RETURN_IF_ERROR(OpenTree());
+  RETURN_IF_ERROR(tree_->SeekRank(ranks.begin));
+  const bool erases_lowest = ranks.begin == 0;
+  const bool erases_highest = ranks.end == collection_.head.count;
+  // A pop reads one more key, which is the new lowest or highest. That saves a second scan.
+  RankRange scanned = ranks;
+  if (order == ScanOrder::kForward && erases_lowest && ranks.end < tree_->count()) ++scanned.end;
+  if (order == ScanOrder::kReverse && erases_highest) --scanned.begin;
+  std::uint64_t left = ranks.size();
+  std::string next;
+  RETURN_IF_ERROR(VisitRanks(scanned, order, [&](std::string_view key) -> Result<bool> {
+    if (left == 0) {
+      next = EdgeOf(key);
+      return false;
+    }
+    --left;
+    RETURN_IF_ERROR(visit(key));
+    RETURN_IF_ERROR(collection_.records().Delete(RecordKey(key)));
+    return true;
+  }));
+  for (left = ranks.size(); left > 0;) {
+    RETURN_IF_ERROR(tree_->SeekRank(ranks.begin));
+    const std::uint64_t count = std::min(left, tree_->rank() + tree_->count() - ranks.begin);
+    RETURN_IF_ERROR(ShrinkBucket(count));
+    left -= count;
+  }
+  if (erases_lowest) return next.empty() ? FindLowest() : SetLowest(next);
+  if (!erases_highest) return OkStatus();
+  if (next.empty()) return FindHighest();
+  highest_ = next;
+  return OkStatus();
+}
+
+}  // namespace beachdb::types

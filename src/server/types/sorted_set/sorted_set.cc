@@ -1,0 +1,232 @@
+#include "types/sorted_set/sorted_set.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/try.h"
+#include "types/member_records.h"
+#include "types/sorted_set/packed_scores.h"
+
+namespace beachdb::types {
+namespace {
+
+SortKeyVisitor DecodingSortKeys(const ScoreVisitor& visit) {
+  return [&visit](std::string_view key) { return visit(MemberOfSortKey(key), ScoreOfSortKey(key)); };
+}
+
+std::uint64_t CountPackedBelow(const std::vector<std::string_view>& keys, std::string_view key) {
+  return static_cast<std::uint64_t>(std::lower_bound(keys.begin(), keys.end(), key) - keys.begin());
+}
+
+Status VisitPackedRanks(const std::vector<std::string_view>& keys, RankRange ranks, ScanOrder order,
+                        const ScoreVisitor& visit) {
+  for (std::uint64_t i = 0; i < ranks.size(); ++i) {
+    const std::string_view key =
+        keys[order == ScanOrder::kForward ? ranks.begin + i : ranks.end - 1 - i];
+    ASSIGN_OR_RETURN(const bool wants_more, visit(MemberOfSortKey(key), ScoreOfSortKey(key)));
+    if (!wants_more) break;
+  }
+  return OkStatus();
+}
+
+Result<double> ScoreOfMemberRecord(const Collection& collection, std::string_view value) {
+  if (value.size() != kScoreSize) return collection.Damaged("a member's score is malformed");
+  return ScoreOfSortKey(value);
+}
+
+}  // namespace
+
+Result<ScoreIndex*> SortedSet::Index() {
+  if (!index_) RETURN_IF_ERROR(index_.emplace(collection_).Open());
+  return &*index_;
+}
+
+Result<std::optional<double>> SortedSet::Score(std::string_view member) const {
+  if (!collection_.has_body()) {
+    ASSIGN_OR_RETURN(const auto key, FindPackedMember(collection_, member));
+    return key ? std::optional(ScoreOfSortKey(*key)) : std::nullopt;
+  }
+  std::string value;
+  ASSIGN_OR_RETURN(const bool exists,
+                   collection_.records().Get(MemberKey(collection_, member), value));
+  if (!exists) return std::optional<double>();
+  ASSIGN_OR_RETURN(const double score, ScoreOfMemberRecord(collection_, value));
+  return std::optional(score);
+}
+
+Result<std::uint64_t> SortedSet::CountBelow(std::string_view key) {
+  if (collection_.has_body()) {
+    ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
+    return index->CountBelow(key);
+  }
+  ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_));
+  return CountPackedBelow(keys, key);
+}
+
+Result<RankRange> SortedSet::RanksOf(const SortKeyRange& range) {
+  RankRange ranks;
+  if (range.from >= range.to) return ranks;
+  ASSIGN_OR_RETURN(ranks.begin, CountBelow(range.from));
+  ASSIGN_OR_RETURN(ranks.end, CountBelow(range.to));
+  return ranks;
+}
+
+Result<RankRange> SortedSet::RanksOfNames(const NameBound& from, const NameBound& to) {
+  RankRange ranks;
+  if (!from || (to && *from >= *to)) return ranks;
+  ASSIGN_OR_RETURN(ranks.begin, RankOfName(from, 0));
+  ASSIGN_OR_RETURN(ranks.end, RankOfName(to, ranks.begin));
+  return ranks;
+}
+
+Result<std::uint64_t> SortedSet::RankOfName(const NameBound& bound, std::uint64_t begin) {
+  if (!bound) return size();
+  if (bound->empty()) return begin;
+  if (!collection_.has_body()) {
+    ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_));
+    while (begin < keys.size() && MemberOfSortKey(keys[begin]) < *bound) ++begin;
+    return begin;
+  }
+  ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
+  if (const auto code = index->CommonScoreCode()) return index->CountBelow(SortKey(*code, *bound));
+  for (std::uint64_t end = size(); begin < end;) {
+    const std::uint64_t middle = begin + (end - begin) / 2;
+    RETURN_IF_ERROR(index->VisitRanks({middle, middle + 1}, ScanOrder::kForward,
+                                      [&](std::string_view key) -> Result<bool> {
+                                        if (MemberOfSortKey(key) < *bound) {
+                                          begin = middle + 1;
+                                        } else {
+                                          end = middle;
+                                        }
+                                        return false;
+                                      }));
+  }
+  return begin;
+}
+
+Status SortedSet::VisitRanks(RankRange ranks, ScanOrder order, const ScoreVisitor& visit) {
+  if (ranks.size() == 0) return OkStatus();
+  if (collection_.has_body()) {
+    ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
+    return index->VisitRanks(ranks, order, DecodingSortKeys(visit));
+  }
+  ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_));
+  return VisitPackedRanks(keys, ranks, order, visit);
+}
+
+Status SortedSet::VisitRange(const SortKeyRange& range, ScanOrder order,
+                             const ScoreVisitor& visit) {
+  if (collection_.has_body()) {
+    ASSIGN_OR_RETURN(const ScoreIndex* const index, Index());
+    return index->VisitKeys(range.from, range.to, order, DecodingSortKeys(visit));
+  }
+  ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_));
+  return VisitPackedRanks(
+      keys, {CountPackedBelow(keys, range.from), CountPackedBelow(keys, range.to)}, order, visit);
+}
+
+Result<std::uint64_t> SortedSet::Scan(std::uint64_t cursor, std::uint64_t count,
+                                      const ScoreVisitor& visit) {
+  if (!collection_.has_body()) {
+    RETURN_IF_ERROR(Visit(visit));
+    return std::uint64_t{0};
+  }
+  return ScanMembers(collection_, cursor, count,
+                     [&](std::string_view member, std::string_view value) -> Result<bool> {
+                       ASSIGN_OR_RETURN(const double score, ScoreOfMemberRecord(collection_, value));
+                       return visit(member, score);
+                     });
+}
+
+Status SortedSet::AddToBody(std::string_view key) {
+  ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
+  RETURN_IF_ERROR(
+      collection_.Put(MemberKey(collection_, MemberOfSortKey(key)), key.substr(0, kScoreSize)));
+  return index->Insert(key);
+}
+
+Status SortedSet::MoveToBody() {
+  const Collection packed = collection_;
+  ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(packed));
+  collection_.head.payload.clear();
+  collection_.head.count = 0;
+  RETURN_IF_ERROR(collection_.AddBody());
+  for (const std::string_view key : keys) RETURN_IF_ERROR(AddToBody(key));
+  return OkStatus();
+}
+
+Status SortedSet::Add(std::string_view member, double score) {
+  const std::string key = SortKey(CodeOfScore(score), member);
+  if (!collection_.has_body()) {
+    const std::uint64_t bytes = collection_.head.payload.size() + key.size() +
+                                static_cast<std::size_t>(VarintLength(key.size()));
+    if (collection_.records().inline_limits().Allow(size() + 1, bytes))
+      return InsertPackedKey(collection_, key);
+    RETURN_IF_ERROR(MoveToBody());
+  }
+  return AddToBody(key);
+}
+
+Status SortedSet::Rescore(std::string_view member, double old_score, double score) {
+  if (!collection_.has_body()) {
+    RETURN_IF_ERROR(Remove(member));
+    return Add(member, score);
+  }
+  // The new key is added first, so that the index is never empty.
+  RETURN_IF_ERROR(AddToBody(SortKey(CodeOfScore(score), member)));
+  return index_->Erase(SortKey(CodeOfScore(old_score), member));
+}
+
+Status SortedSet::Clear() {
+  index_.reset();
+  return collection_.Remove();
+}
+
+Result<bool> SortedSet::Remove(std::string_view member) {
+  if (!collection_.has_body()) {
+    ASSIGN_OR_RETURN(const auto key, FindPackedMember(collection_, member));
+    if (key) ErasePackedKeys(collection_, *key, *key, 1);
+    return key.has_value();
+  }
+  ASSIGN_OR_RETURN(const std::optional<double> score, Score(member));
+  if (!score) return false;
+  if (size() == 1) {
+    RETURN_IF_ERROR(Clear());
+    return true;
+  }
+  ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
+  RETURN_IF_ERROR(collection_.records().Delete(MemberKey(collection_, member)));
+  RETURN_IF_ERROR(index->Erase(SortKey(CodeOfScore(*score), member)));
+  return true;
+}
+
+Status SortedSet::RemoveRanks(RankRange ranks, ScanOrder order, const ScoreVisitor& visit) {
+  if (ranks.size() == 0) return OkStatus();
+  const ScoreVisitor report = [&](std::string_view member, double score) -> Result<bool> {
+    if (visit) RETURN_IF_ERROR(visit(member, score));
+    return true;
+  };
+  if (ranks.size() == size()) {
+    if (visit) RETURN_IF_ERROR(VisitRanks(ranks, order, report));
+    return Clear();
+  }
+  if (!collection_.has_body()) {
+    ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_));
+    RETURN_IF_ERROR(VisitPackedRanks(keys, ranks, order, report));
+    ErasePackedKeys(collection_, keys[ranks.begin], keys[ranks.end - 1], ranks.size());
+    return OkStatus();
+  }
+  ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
+  return index->EraseRanks(ranks, order, [&](std::string_view key) -> Result<bool> {
+    RETURN_IF_ERROR(collection_.records().Delete(MemberKey(collection_, MemberOfSortKey(key))));
+    return report(MemberOfSortKey(key), ScoreOfSortKey(key));
+  });
+}
+
+Status SortedSet::Save() {
+  if (index_) index_->Flush();
+  return collection_.Save();
+}
+
+}  // namespace beachdb::types
