@@ -1,0 +1,118 @@
+#include "commands/sorted_sets/scores.h"
+
+#include <algorithm>
+#include <cctype>
+#include <cerrno>
+#include <charconv>
+#include <cmath>
+#include <cstdint>
+#include <cstdlib>
+#include <string>
+
+#include "base/try.h"
+#include "service/errors.h"
+
+namespace beachdb::service::sorted_sets {
+namespace {
+
+struct Number {
+  double value = 0;
+  bool is_out_of_range = false;
+};
+
+// Accepts what strtod accepts, except NaN. That includes leading spaces and an empty text.
+std::optional<Number> ParseNumber(std::string_view text) {
+  Number number;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number.value);
+  if (error != std::errc() || end != text.data() + text.size()) {
+    const std::string terminated(text);
+    char* stop = nullptr;
+    errno = 0;
+    number.value = std::strtod(terminated.c_str(), &stop);
+    if (stop != terminated.c_str() + terminated.size()) return std::nullopt;
+    number.is_out_of_range = errno == ERANGE && (std::isinf(number.value) || number.value == 0);
+  }
+  return std::isnan(number.value) ? std::nullopt : std::optional(number);
+}
+
+enum class Side : std::uint8_t { kMin, kMax };
+
+Result<std::string> ParseScoreBound(std::string_view text, Side side) {
+  const bool is_exclusive = text.starts_with('(');
+  const std::optional<Number> number = ParseNumber(text.substr(is_exclusive ? 1 : 0));
+  if (!number) return InvalidArgument("min or max is not a float");
+  const bool is_after_score = is_exclusive == (side == Side::kMin);
+  return types::SortKey(types::CodeOfScore(number->value) + (is_after_score ? 1 : 0));
+}
+
+Result<types::NameBound> ParseNameBound(std::string_view text, Side side) {
+  if (text == "+") return types::NameBound();
+  if (text == "-") return types::NameBound("");
+  if (!text.starts_with('(') && !text.starts_with('['))
+    return InvalidArgument("min or max not valid string range item");
+  types::NameBound bound(text.substr(1));
+  if (text.starts_with('(') == (side == Side::kMin)) bound->push_back('\0');
+  return bound;
+}
+
+// Writes a finite number, and returns the end of the text.
+char* WriteShortest(char* out, char* limit, double number) {
+  char* const end = std::to_chars(out, limit, number, std::chars_format::scientific).ptr;
+  char* const first_digit = out + (number < 0 ? 1 : 0);
+  char* const letter_e = std::find(first_digit, end, 'e');
+  int exponent = 0;
+  std::from_chars(letter_e + (letter_e[1] == '+' ? 2 : 1), end, exponent);
+  std::array<char, 17> digits = {};
+  const auto count =
+      static_cast<int>(std::remove_copy(first_digit, letter_e, digits.data(), '.') - digits.data());
+  const int decimals = count - 1 - exponent;
+  if (decimals <= 0 ? decimals < -7 : decimals > 6 && std::abs(exponent) > 3)
+    return std::to_chars(letter_e + 2, limit, std::abs(exponent)).ptr;  // without a leading zero
+  out = first_digit;
+  if (decimals <= 0) return std::fill_n(std::copy_n(digits.data(), count, out), -decimals, '0');
+  const int whole_digits = std::max(exponent + 1, 0);
+  out = whole_digits > 0 ? std::copy_n(digits.data(), whole_digits, out) : std::fill_n(out, 1, '0');
+  *out++ = '.';
+  out = std::fill_n(out, std::max(-exponent - 1, 0), '0');
+  return std::copy_n(digits.data() + whole_digits, count - whole_digits, out);
+}
+
+}  // namespace
+
+std::optional<double> ParseScore(std::string_view text) {
+  if (text.empty() || std::isspace(static_cast<unsigned char>(text.front())) != 0)
+    return std::nullopt;
+  const std::optional<Number> number = ParseNumber(text);
+  return number && !number->is_out_of_range ? std::optional(number->value) : std::nullopt;
+}
+
+Result<types::SortKeyRange> ParseScoreRange(std::string_view min, std::string_view max) {
+  types::SortKeyRange range;
+  ASSIGN_OR_RETURN(range.from, ParseScoreBound(min, Side::kMin));
+  ASSIGN_OR_RETURN(range.to, ParseScoreBound(max, Side::kMax));
+  return range;
+}
+
+Result<NameRange> ParseNameRange(std::string_view min, std::string_view max) {
+  NameRange range;
+  ASSIGN_OR_RETURN(range.from, ParseNameBound(min, Side::kMin));
+  ASSIGN_OR_RETURN(range.to, ParseNameBound(max, Side::kMax));
+  return range;
+}
+
+ScoreText::ScoreText(double score) {
+  constexpr double kLargestPlainInteger = 0x1p62;
+  char* const out = text_.data();
+  char* const limit = out + text_.size();
+  const char* end = nullptr;
+  if (!std::isfinite(score) || (score == 0 && std::signbit(score))) {
+    end = std::to_chars(out, limit, score).ptr;
+  } else if (std::abs(score) <= kLargestPlainInteger && score == std::trunc(score)) {
+    end = std::to_chars(out, limit, static_cast<std::int64_t>(score)).ptr;
+  } else {
+    end = WriteShortest(out, limit, score);
+  }
+  size_ = static_cast<std::size_t>(end - out);
+}
+
+}  // namespace beachdb::service::sorted_sets
