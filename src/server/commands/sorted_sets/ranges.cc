@@ -42,7 +42,8 @@ Result<types::RankRange> RanksWithin(types::SortedSet& set, const Bounds& bounds
   if (bounds.by == By::kScore) return set.RanksOf(bounds.scores);
   if (bounds.by == By::kName) return set.RanksOfNames(bounds.names.from, bounds.names.to);
   const auto size = static_cast<std::int64_t>(set.size());
-  const std::int64_t start = std::max<std::int64_t>(bounds.start + (bounds.start < 0 ? size : 0), 0);
+  const std::int64_t start =
+      std::max<std::int64_t>(bounds.start + (bounds.start < 0 ? size : 0), 0);
   const std::int64_t stop = std::min(bounds.stop + (bounds.stop < 0 ? size : 0), size - 1);
   if (start > stop) return types::RankRange();
   const auto begin = static_cast<std::uint64_t>(start);

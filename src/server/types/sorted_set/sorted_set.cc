@@ -12,7 +12,8 @@ namespace beachdb::types {
 namespace {
 
 SortKeyVisitor DecodingSortKeys(const ScoreVisitor& visit) {
-  return [&visit](std::string_view key) { return visit(MemberOfSortKey(key), ScoreOfSortKey(key)); };
+  return
+      [&visit](std::string_view key) { return visit(MemberOfSortKey(key), ScoreOfSortKey(key)); };
 }
 
 std::uint64_t CountPackedBelow(const std::vector<std::string_view>& keys, std::string_view key) {
@@ -134,7 +135,8 @@ Result<std::uint64_t> SortedSet::Scan(std::uint64_t cursor, std::uint64_t count,
   }
   return ScanMembers(collection_, cursor, count,
                      [&](std::string_view member, std::string_view value) -> Result<bool> {
-                       ASSIGN_OR_RETURN(const double score, ScoreOfMemberRecord(collection_, value));
+                       ASSIGN_OR_RETURN(const double score,
+                                        ScoreOfMemberRecord(collection_, value));
                        return visit(member, score);
                      });
 }

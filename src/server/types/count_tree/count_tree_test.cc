@@ -1,0 +1,134 @@
+#include "types/count_tree/count_tree.h"
+
+#include <algorithm>
+#include <numeric>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "base/random.h"
+#include "tests/support/campaign_seeds.h"
+#include "types/memory_records.h"
+
+namespace beachdb::types {
+namespace {
+
+// A tree beside a vector of its leaves. Labels are ascending numbers after a common prefix.
+class CountTreeModel {
+ public:
+  CountTreeModel(std::uint64_t seed, CountTree::Labels labels, std::size_t prefix_size)
+      : records(seed), labels_(labels), prefix_(prefix_size, 'p') {
+    EXPECT_TRUE(collection_.AddBody().ok());
+  }
+
+  void Change(std::uint64_t insert_percent) {
+    Random& random = records.random();
+    CountTree tree = CountTree::Open(collection_, root, labels_).value();
+    const std::uint64_t count = 1 + random.Uniform(200);
+    if (leaves.empty()) {
+      leaves.push_back({UINT64_MAX / 2, count});
+      ASSERT_EQ(tree.InsertAfter(Label(0), count).ToString(), "ok");
+    } else {
+      ChangeAt(tree, random.Uniform(leaves.size()), count, random.Uniform(100) < insert_percent);
+    }
+    root.clear();
+    tree.EncodeRoot(root);
+    ASSERT_LE(root.size(), 600u);
+  }
+
+  void Compare() {
+    CountTree tree = CountTree::Open(collection_, root, labels_).value();
+    ASSERT_EQ(tree.Check().ToString(), "ok");
+    std::uint64_t rank = 0;
+    for (std::size_t i = 0; i < leaves.size(); rank += leaves[i++].count) {
+      if (labels_ == CountTree::Labels::kOrdered) {
+        ASSERT_EQ(tree.SeekLabel(Label(i) + (i % 2 == 0 ? "" : "x")).ToString(), "ok");
+        ASSERT_EQ(tree.NextLabel().value_or(""), i + 1 < leaves.size() ? Label(i + 1) : "");
+      } else {
+        ASSERT_EQ(tree.SeekRank(rank + leaves[i].count - 1).ToString(), "ok");
+      }
+      ASSERT_TRUE(tree.label() == Label(i) && tree.count() == leaves[i].count) << i;
+      ASSERT_EQ(tree.rank(), rank);
+    }
+    ASSERT_EQ(tree.total(), rank);
+  }
+
+  struct Leaf {
+    std::uint64_t number;
+    std::uint64_t count;
+  };
+  MemoryRecords records;
+  std::vector<Leaf> leaves;
+  std::string root;
+
+ private:
+  std::string Label(std::size_t i) const {
+    std::string label = prefix_;
+    AppendBigEndian(label, leaves[i].number);
+    return label;
+  }
+
+  void ChangeAt(CountTree& tree, std::size_t i, std::uint64_t count, bool inserts) {
+    std::uint64_t rank = 0;
+    for (std::size_t j = 0; j < i; ++j) rank += leaves[j].count;
+    ASSERT_EQ(tree.SeekRank(rank).ToString(), "ok");
+    const std::uint64_t below = std::midpoint(leaves[i].number, i > 0 ? leaves[i - 1].number : 0);
+    const std::uint64_t above =
+        std::midpoint(leaves[i].number, i + 1 < leaves.size() ? leaves[i + 1].number : UINT64_MAX);
+    const auto position = leaves.begin() + static_cast<std::ptrdiff_t>(i);
+    if (count % 8 == 0) {
+      position->count = count;
+      ASSERT_EQ(tree.SetCount(count).ToString(), "ok");
+    } else if (count % 8 == 1) {
+      position->number = above;
+      ASSERT_EQ(tree.SetLabel(Label(i)).ToString(), "ok");
+    } else if (!inserts) {
+      leaves.erase(position);
+      ASSERT_EQ(tree.Erase().ToString(), "ok");
+      if (leaves.empty()) return;
+      i = std::min(i, leaves.size() - 1);
+    } else if (count % 2 == 0 && below != position->number) {
+      leaves.insert(position, {below, count});
+      ASSERT_EQ(tree.InsertBefore(Label(i), count).ToString(), "ok");
+    } else if (above != position->number) {
+      leaves.insert(position + 1, {above, count});
+      ASSERT_EQ(tree.InsertAfter(Label(++i), count).ToString(), "ok");
+    }
+    ASSERT_EQ(tree.label(), Label(i));
+  }
+
+  Collection collection_{records, "tree", Type::kSortedSet};
+  CountTree::Labels labels_;
+  std::string prefix_;
+};
+
+void GrowAndShrinkTree(std::uint64_t seed, CountTree::Labels labels, std::size_t prefix_size) {
+  CountTreeModel model(seed, labels, prefix_size);
+  const std::size_t records_without_nodes = model.records.all.size();
+  for (int step = 0; model.leaves.size() < 120; ++step) {
+    ASSERT_NO_FATAL_FAILURE(model.Change(90));
+    if (step % 64 != 0) continue;
+    ASSERT_NO_FATAL_FAILURE(model.Compare());
+  }
+  for (int step = 0; !model.leaves.empty(); ++step) {
+    ASSERT_NO_FATAL_FAILURE(model.Change(10));
+    if (step % 32 != 0) continue;
+    ASSERT_NO_FATAL_FAILURE(model.Compare());
+  }
+  EXPECT_EQ(model.records.all.size(), records_without_nodes);
+}
+
+TEST(CountTreeTest, GrowsAndShrinksLikeAVectorAndLeavesNoNodes) {
+  for (CampaignSeeds seeds(1); const auto seed = seeds.Next();) {
+    SCOPED_TRACE("BEACHDB_SEED=" + std::to_string(*seed));
+    for (const auto labels : {CountTree::Labels::kOrdered, CountTree::Labels::kUnordered}) {
+      // Long labels make a tall tree from few leaves.
+      for (const std::size_t prefix_size : {0u, 3000u})
+        ASSERT_NO_FATAL_FAILURE(GrowAndShrinkTree(*seed, labels, prefix_size));
+    }
+  }
+}
+
+}  // namespace
+}  // namespace beachdb::types

@@ -1,0 +1,232 @@
+#include "types/sorted_set/sorted_set.h"
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "base/try.h"
+#include "tests/support/campaign_seeds.h"
+#include "types/memory_records.h"
+
+namespace beachdb::types {
+namespace {
+
+using ScoredName = std::pair<double, std::string>;
+
+// Runs one command on the sorted set "z", and saves it.
+Status ChangeSortedSet(MemoryRecords& records, const std::function<Status(SortedSet&)>& change) {
+  ASSIGN_OR_RETURN(Collection collection, records.Open("z", Type::kSortedSet));
+  SortedSet set(collection);
+  RETURN_IF_ERROR(change(set));
+  return set.Save();
+}
+
+Status CheckStoredSortedSet(MemoryRecords& records) {
+  ASSIGN_OR_RETURN(const Collection collection, records.Open("z", Type::kSortedSet));
+  return CheckSortedSet(collection);
+}
+
+ScoreVisitor AppendingTo(std::vector<ScoredName>& out) {
+  return [&out](std::string_view member, double score) {
+    out.emplace_back(score, member);
+    return true;
+  };
+}
+
+// A sorted set beside a sorted vector of its members.
+class SortedSetModel {
+ public:
+  SortedSetModel(std::uint64_t seed, InlineLimits limits, std::size_t prefix_size)
+      : records(seed, limits), prefix_(prefix_size, '\xff') {}
+
+  Status Step(SortedSet& set, std::uint64_t put_percent) {
+    const std::uint64_t choice = Draw(100);
+    if (choice < put_percent || sorted.empty()) return Put(set);
+    if (choice % 4 == 0) return Read(set);
+    if (choice % 4 == 1) return RemoveRange(set, put_percent > 50 ? 3 : 70);
+    const std::size_t rank = RandomBegin(1);
+    ASSIGN_OR_RETURN(const bool removed, set.Remove(sorted[rank].second));
+    EXPECT_TRUE(removed);
+    Forget({rank, rank + 1});
+    return OkStatus();
+  }
+
+  MemoryRecords records;
+  std::vector<ScoredName> sorted;
+
+ private:
+  std::uint64_t Draw(std::uint64_t n) { return records.random().Uniform(n); }
+  auto At(std::uint64_t rank) { return sorted.begin() + static_cast<std::ptrdiff_t>(rank); }
+  std::uint64_t RankOf(const ScoredName& entry) {
+    return static_cast<std::uint64_t>(std::lower_bound(sorted.begin(), sorted.end(), entry) -
+                                      sorted.begin());
+  }
+  // Prefers both ends of the set.
+  std::uint64_t RandomBegin(std::uint64_t count) {
+    const std::uint64_t last = sorted.size() - count;
+    return Draw(2) == 0 ? Draw(last + 1) : Draw(2) * last;
+  }
+  RankRange RandomRanks(std::uint64_t max_count) {
+    const std::uint64_t count = 1 + Draw(std::min<std::uint64_t>(max_count, sorted.size()));
+    const std::uint64_t begin = RandomBegin(count);
+    return {begin, begin + count};
+  }
+  ScoredName RandomEntry() {
+    const double scores[] = {0, static_cast<double>(Draw(40)) / 4 - 5, ++clock_, -clock_,
+                             Draw(2) == 0 ? HUGE_VAL : -HUGE_VAL};
+    return {scores[Draw(Draw(200) == 0 ? 5 : 4)], prefix_ + std::to_string(Draw(3000))};
+  }
+  std::vector<ScoredName> Expected(RankRange ranks, ScanOrder order) {
+    std::vector<ScoredName> expected(At(ranks.begin), At(ranks.begin + ranks.size()));
+    if (order == ScanOrder::kReverse) std::reverse(expected.begin(), expected.end());
+    return expected;
+  }
+  void Forget(RankRange ranks) {
+    for (auto entry = At(ranks.begin); entry != At(ranks.end); ++entry)
+      scores_.erase(entry->second);
+    sorted.erase(At(ranks.begin), At(ranks.end));
+  }
+
+  Status Put(SortedSet& set) {
+    const ScoredName entry = RandomEntry();
+    const auto& [score, name] = entry;
+    ASSIGN_OR_RETURN(const std::optional<double> old, set.Score(name));
+    EXPECT_TRUE(scores_.contains(name) ? old == scores_[name] : !old);
+    if (old == score) return OkStatus();
+    if (old) sorted.erase(At(RankOf({*old, name})));
+    sorted.insert(At(RankOf(entry)), entry);
+    scores_[name] = score;
+    return old ? set.Rescore(name, *old, score) : set.Add(name, score);
+  }
+
+  Status RemoveRange(SortedSet& set, std::uint64_t max_count) {
+    const RankRange ranks = RandomRanks(max_count);
+    const auto order = static_cast<ScanOrder>(Draw(2));
+    std::vector<ScoredName> seen;
+    RETURN_IF_ERROR(set.RemoveRanks(ranks, order, AppendingTo(seen)));
+    EXPECT_TRUE(seen == Expected(ranks, order));
+    Forget(ranks);
+    return OkStatus();
+  }
+
+  Status Read(SortedSet& set) {
+    const auto order = static_cast<ScanOrder>(Draw(2));
+    RankRange ranks = RandomRanks(20);
+    std::vector<ScoredName> seen;
+    RETURN_IF_ERROR(set.VisitRanks(ranks, order, AppendingTo(seen)));
+    EXPECT_TRUE(seen == Expected(ranks, order));
+
+    const ScoredName from = RandomEntry();
+    const ScoredName to = sorted[ranks.end - 1];
+    const SortKeyRange range = {SortKey(CodeOfScore(from.first), from.second),
+                                SortKey(CodeOfScore(to.first), to.second)};
+    ranks = {RankOf(from), RankOf(to)};
+    ASSIGN_OR_RETURN(const std::uint64_t below, set.CountBelow(range.from));
+    EXPECT_EQ(below, ranks.begin);
+    seen.clear();
+    RETURN_IF_ERROR(set.VisitRange(range, order, AppendingTo(seen)));
+    EXPECT_TRUE(seen == Expected(ranks, order));
+    return OkStatus();
+  }
+
+  const std::string prefix_;
+  std::map<std::string, double> scores_;
+  double clock_ = 0;
+};
+
+void GrowAndShrinkSortedSet(std::uint64_t seed, InlineLimits limits, std::size_t prefix_size) {
+  const std::size_t largest_size = CampaignSeeds::IsCampaign() ? 1500 : 300;
+  SortedSetModel model(seed, limits, prefix_size);
+  bool grows = true;
+  for (int step = 0; grows || !model.sorted.empty(); ++step) {
+    const auto change = [&](SortedSet& set) { return model.Step(set, grows ? 85 : 30); };
+    ASSERT_EQ(ChangeSortedSet(model.records, change).ToString(), "ok") << step;
+    ASSERT_FALSE(testing::Test::HasFailure()) << step;
+    grows = grows && model.sorted.size() < largest_size;
+    if (model.sorted.empty() || step % (grows ? 100 : 10) != 0) continue;
+    ASSERT_EQ(CheckStoredSortedSet(model.records).ToString(), "ok") << step;
+    if (limits.elements == 0) {
+      ASSERT_LT(model.records.all["z"].value.size(), 800u);
+    }
+  }
+  EXPECT_EQ(model.records.all.size(), 1u) << "only the counter of IDs remains";
+}
+
+TEST(SortedSetTest, BehavesLikeASortedVector) {
+  for (CampaignSeeds seeds(1); const auto seed = seeds.Next();) {
+    SCOPED_TRACE("BEACHDB_SEED=" + std::to_string(*seed));
+    ASSERT_NO_FATAL_FAILURE(GrowAndShrinkSortedSet(*seed, {}, 0));
+    ASSERT_NO_FATAL_FAILURE(GrowAndShrinkSortedSet(*seed, {0, 0}, 1000));
+  }
+}
+
+// Fills the set with members whose scores are their ranks.
+Status FillSortedSet(MemoryRecords& records, int count) {
+  return ChangeSortedSet(records, [&](SortedSet& set) -> Status {
+    for (int i = 0; i < count; ++i) RETURN_IF_ERROR(set.Add(std::to_string(i), i));
+    return OkStatus();
+  });
+}
+
+TEST(SortedSetTest, RanksAndPopsTouchFewRecordsAndAQueueLeavesNoNodes) {
+  constexpr int kMembers = 3200;  // The tree of this set does not fit into the head.
+  MemoryRecords records(1);
+  ASSERT_TRUE(FillSortedSet(records, kMembers).ok());
+  ASSERT_GT(records.all.size(), 2u * kMembers + 3);
+  const auto accesses_of = [&](const std::function<Status(SortedSet&)>& change) {
+    records.accesses = 0;
+    EXPECT_EQ(ChangeSortedSet(records, change).ToString(), "ok");
+    return records.accesses;
+  };
+  std::vector<ScoredName> seen;
+  EXPECT_LT(accesses_of([&](SortedSet& set) {
+              return set.VisitRanks({2000, 2001}, ScanOrder::kForward, AppendingTo(seen));
+            }),
+            110u);
+  EXPECT_EQ(seen.at(0).second, "2000");
+  const auto pop = [](std::uint64_t count) {
+    return [=](SortedSet& set) {
+      return set.RemoveRanks({0, count}, ScanOrder::kForward, nullptr);
+    };
+  };
+  accesses_of(pop(1));
+  EXPECT_EQ(accesses_of(pop(1)), 7u) << "a node, two sort keys, two deletes and the head";
+  accesses_of(pop(kMembers - 12));
+  EXPECT_EQ(records.all.size(), 2u * 10 + 3) << "the members, head, owner and counter remain";
+  EXPECT_EQ(CheckStoredSortedSet(records).ToString(), "ok");
+}
+
+TEST(SortedSetTest, TheCheckerReportsEachMissingOrChangedRecord) {
+  MemoryRecords records(1, {0, 0});
+  ASSERT_TRUE(FillSortedSet(records, 5).ok());
+  const auto intact = records.all;
+  for (const auto& [key, stored] : intact) {
+    if (!key.starts_with(kBodyPrefix)) continue;
+    records.all[key].value += 'x';
+    EXPECT_FALSE(CheckStoredSortedSet(records).ok());
+    records.all.erase(key);
+    EXPECT_FALSE(CheckStoredSortedSet(records).ok());
+    records.all[key] = stored;
+  }
+}
+
+TEST(SortedSetTest, ATruncatedHeadIsReportedAsDamage) {
+  for (const InlineLimits limits : {InlineLimits{}, InlineLimits{0, 0}}) {
+    MemoryRecords records(1, limits);
+    ASSERT_TRUE(FillSortedSet(records, 5).ok());
+    Collection collection = records.Open("z", Type::kSortedSet).value();
+    while (!collection.head.payload.empty()) {
+      collection.head.payload.pop_back();
+      EXPECT_FALSE(CheckSortedSet(collection).ok());
+      EXPECT_FALSE(SortedSet(collection).RemoveRanks({1, 2}, ScanOrder::kForward, nullptr).ok());
+    }
+  }
+}
+
+}  // namespace
+}  // namespace beachdb::types
