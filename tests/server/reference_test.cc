@@ -93,8 +93,9 @@ std::string UpperCase(std::string_view text) {
 
 // The groups of COMMAND DOCS with their headings, in the order of the page.
 constexpr std::pair<std::string_view, std::string_view> kGroups[] = {
-    {"string", "Strings"},        {"bitmap", "Bitmaps"},
-    {"generic", "Keys and TTLs"}, {"transactions", "Transactions"},
+    {"string", "Strings"}, {"bitmap", "Bitmaps"}, {"hyperloglog", "HyperLogLogs"}, {"hash", "Hashes"},
+    {"list", "Lists"}, {"set", "Sets"}, {"sorted-set", "Sorted sets"}, {"stream", "Streams"},
+    {"generic", "Keys and TTLs"}, {"transactions", "Transactions"}, {"scripting", "Scripts"},
     {"pubsub", "Pub/Sub"},        {"connection", "Connections"},
     {"server", "Server"},         {"beach", "BeachDB extensions"}};
 
@@ -116,6 +117,8 @@ std::string RequiredRight(const CommandSpec& spec, std::string_view full_name, u
   if (spec.has(service::kAdmin) || (doc_flags & service::kDocAdmin) != 0) return "admin";
   if (spec.has(service::kBeforeLogin)) return "none";
   if (spec.has(service::kReadsAllKeys)) return "read all";
+  if (spec.has(service::kScripting)) return "scripts";
+  if (spec.has(service::kWritesFirstKey)) return "read the sources, write the destination";
   if (spec.has(service::kKeepsSource)) return "read the source, write the destination";
   if (has_keys) return spec.writes() ? "write" : "read";
   for (const auto& [name, right] : kSelfCheckedRights) {
@@ -134,13 +137,16 @@ std::string Synopsis(std::string_view name, std::string_view syntax) {
 std::string CommandRows(const CommandSpec& spec, const service::CommandDoc& doc) {
   const auto subcommands = service::SubcommandsOf(spec);
   const bool needs_subcommand = !subcommands.empty() && spec.arity < -1;
+  const auto has_cost = [](const service::SubcommandDoc& sub) { return sub.cost != nullptr; };
+  EXPECT_TRUE(doc.cost != nullptr || std::any_of(subcommands.begin(), subcommands.end(), has_cost))
+      << spec.name << " needs a cost in its CommandDoc";
   std::string rows =
-      Row({Synopsis(spec.name, spec.syntax), doc.summary,
+      Row({Synopsis(spec.name, spec.syntax), doc.summary, doc.cost != nullptr ? doc.cost : "",
            needs_subcommand ? "see the subcommands"
                             : RequiredRight(spec, spec.name, doc.flags, spec.keys.first != 0)});
   for (const service::SubcommandDoc& sub : subcommands) {
     const std::string name = fmt::format("{} {}", spec.name, sub.name);
-    rows += Row({Synopsis(name, sub.syntax), sub.summary,
+    rows += Row({Synopsis(name, sub.syntax), sub.summary, has_cost(sub) ? sub.cost : "",
                  RequiredRight(spec, name, sub.flags, !sub.key_flags.empty())});
   }
   return rows;
@@ -155,7 +161,7 @@ TEST(ReferenceTest, TheCommandsPageIsCurrent) {
   }
   std::string text;
   for (const auto& [group, heading] : kGroups) {
-    text += TableHeader(fmt::format("## {}", heading), {"syntax", "summary", "required right"});
+    text += TableHeader(fmt::format("## {}", heading), {"syntax", "summary", "cost", "required right"});
     for (const auto& [name, rows] : rows_by_group[group]) text += rows;
   }
   ASSERT_EQ(rows_by_group.size(), std::size(kGroups)) << "add the new group to kGroups";

@@ -1,0 +1,90 @@
+// Implements PFADD, PFCOUNT and PFMERGE on the strings that hyperloglog.h describes.
+#include <optional>
+#include <string>
+
+#include "base/try.h"
+#include "commands/bits/handlers.h"
+#include "commands/bits/hyperloglog.h"
+#include "commands/substrings.h"
+
+namespace beachdb::service::bits {
+namespace {
+
+// The cost of decoding, encoding or counting all registers.
+constexpr std::uint64_t kAllRegistersWork = HyperLogLog::kRegisters;
+
+Status MergeInto(Call& call, HyperLogLog& sketch, const Found& stored) {
+  if (!stored) return OkStatus();
+  RETURN_IF_ERROR(call.Spend(kAllRegistersWork));
+  return sketch.Merge(stored->bytes);
+}
+
+Status StoreSketch(Call& call, Value value) {
+  RETURN_IF_ERROR(call.Put(call.args[1], value));
+  return call.Notify(kStringEvent, "pfadd", call.args[1]);
+}
+
+// Runs PFADD on a dense value. Most elements change no register, so it copies the value only when
+// one does.
+Status AddElementsToDense(Call& call, const Value& old) {
+  std::string* changed = nullptr;
+  for (std::size_t i = 2; i < call.args.size(); ++i) {
+    const HyperLogLog::Observation observation = HyperLogLog::Observe(call.args[i]);
+    if (HyperLogLog::Covers(old.bytes, observation)) continue;
+    if (changed == nullptr) {
+      ASSIGN_OR_RETURN(changed, PaddedCopy(call, old, 0));
+    }
+    HyperLogLog::AddToDense(*changed, observation);
+  }
+  call.reply.Integer(changed != nullptr ? 1 : 0);
+  return changed != nullptr ? StoreSketch(call, {*changed, old.expires_at_ms}) : OkStatus();
+}
+
+}  // namespace
+
+Status PfAdd(Call& call) {
+  ASSIGN_OR_RETURN(const Found old, call.Get(1));
+  if (old) {
+    RETURN_IF_ERROR(HyperLogLog::CheckHeader(old->bytes));
+    if (HyperLogLog::IsDense(old->bytes)) return AddElementsToDense(call, *old);
+  }
+  RETURN_IF_ERROR(call.Spend(kAllRegistersWork));
+  HyperLogLog sketch;
+  if (old) RETURN_IF_ERROR(sketch.Merge(old->bytes));
+  bool changed = !old;
+  for (std::size_t i = 2; i < call.args.size(); ++i)
+    changed = sketch.Add(HyperLogLog::Observe(call.args[i])) || changed;
+  call.reply.Integer(changed ? 1 : 0);
+  return changed ? StoreSketch(call, {sketch.Encode(), old ? old->expires_at_ms : 0}) : OkStatus();
+}
+
+// PFCOUNT is a read, so it uses a count that Redis has cached in the value, but never stores one.
+Status PfCount(Call& call) {
+  HyperLogLog sketch;
+  for (std::size_t i = 1; i < call.args.size(); ++i) {
+    ASSIGN_OR_RETURN(const Found stored, call.Get(i));
+    if (stored && call.args.size() == 2) {
+      RETURN_IF_ERROR(HyperLogLog::CheckHeader(stored->bytes));
+      if (const auto count = HyperLogLog::CachedCount(stored->bytes))
+        return call.ReplyInteger(*count);
+    }
+    RETURN_IF_ERROR(MergeInto(call, sketch, stored));
+  }
+  RETURN_IF_ERROR(call.Spend(kAllRegistersWork));
+  return call.ReplyInteger(sketch.Count());
+}
+
+Status PfMerge(Call& call) {
+  HyperLogLog sketch;
+  std::uint64_t expires_at_ms = 0;
+  for (std::size_t i = 1; i < call.args.size(); ++i) {
+    ASSIGN_OR_RETURN(const Found stored, call.Get(i));
+    if (i == 1 && stored) expires_at_ms = stored->expires_at_ms;
+    RETURN_IF_ERROR(MergeInto(call, sketch, stored));
+  }
+  RETURN_IF_ERROR(call.Spend(kAllRegistersWork));
+  call.reply.Ok();
+  return StoreSketch(call, {sketch.Encode(), expires_at_ms});
+}
+
+}  // namespace beachdb::service::bits
