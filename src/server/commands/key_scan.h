@@ -1,6 +1,9 @@
 // The base class for commands that iterate over many keys. A scan reads from one snapshot, and runs
 // in time slices so that other clients are served in between. It closes its iterator after each
 // slice, so a suspended scan keeps no values in memory.
+//
+// In a transaction or a script, the scan runs on the sequencer instead. It then sees the writes of
+// the current turn, cannot pause, and fails if it exceeds the work limit.
 #pragma once
 
 #include <cstddef>
@@ -9,38 +12,21 @@
 #include <utility>
 #include <vector>
 
-#include "base/try.h"
 #include "service/call.h"
 
 namespace beachdb::service {
 
+// Returns the name that the TYPE command reports for a string or a head.
+std::string_view TypeNameOf(const types::Record& record);
+
+// Visits a range of client keys in the command's database, including the writes of the current
+// turn. The visitor gets each key without its database prefix. REQUIRES: call.in_turn().
+Status ScanInTurn(Call& call, const KeyRange& range, ScanOrder order,
+                  const types::RecordVisitor& visit);
+
 class KeyScan : public Task {
  public:
-  Result<bool> Run(Call& call) final {
-    for (; next_range_ < ranges_.size(); ++next_range_) {
-      KeyRange& rest = ranges_[next_range_];
-      KeyIterator keys(db(), snapshot(), database_, rest, order_, call.work());
-      // Visit at least one key before yielding to other connections. Otherwise the scan would never
-      // advance if the initial seek always used up its time slice.
-      for (bool first = true; keys.Valid() && !call.reply_unwanted(); keys.Next(), first = false) {
-        ASSIGN_OR_RETURN(const Step step,
-                         !first && call.ShouldYield() ? Step::kYield : Visit(call, keys));
-        if (step == Step::kStop) return End(call, keys.key());
-        if (step == Step::kNext) continue;
-        if (order_ == ScanOrder::kForward) {
-          rest.from = keys.key();
-        } else {
-          rest.to = std::string(keys.key()) + '\0';
-        }
-        return false;
-      }
-      if (!keys.status().ok()) {
-        RETURN_IF_ERROR(OnReadError(call, keys.status()));
-        return true;
-      }
-    }
-    return End(call, std::nullopt);
-  }
+  Result<bool> Run(Call& call) final;
 
  protected:
   enum class Step : std::uint8_t {
@@ -62,7 +48,8 @@ class KeyScan : public Task {
     if (shared_snapshot == nullptr) own_snapshot_ = db_->GetSnapshot();
   }
 
-  virtual Result<Step> Visit(Call& call, const KeyIterator& at) = 0;
+  // Receives a record with the key as the client knows it. It must not yield on the sequencer.
+  virtual Result<Step> Visit(Call& call, const types::Record& at) = 0;
   // Completes the reply. `next` is the key at which Visit stopped the scan, or nullopt if the scan
   // reached the end.
   virtual Status Finish(Call& call, std::optional<std::string_view> next) = 0;
@@ -74,10 +61,8 @@ class KeyScan : public Task {
   const Snapshot& snapshot() const {
     return shared_snapshot_ != nullptr ? *shared_snapshot_ : *own_snapshot_;
   }
-  Result<bool> End(Call& call, std::optional<std::string_view> next) {
-    RETURN_IF_ERROR(Finish(call, next));
-    return true;
-  }
+  Result<bool> RunInTurn(Call& call);
+  Result<bool> End(Call& call, std::optional<std::string_view> next);
 
   const std::shared_ptr<Db> db_;
   const Snapshot* const shared_snapshot_;

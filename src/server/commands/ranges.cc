@@ -17,6 +17,16 @@ namespace {
 
 constexpr std::size_t kPageBytes = 1u << 20;
 
+// Writes a record as its key, its value and the given expiry time. The head of a collection is not a
+// value, so a collection has a null in that place, and its type as one more element.
+void WriteRecord(protocol::Reply& reply, const types::Record& record,
+                 std::optional<std::int64_t> expires_at_ms) {
+  reply.Array(2 + (expires_at_ms ? 1 : 0) + (record.is_head ? 1 : 0)).Bytes(record.key);
+  record.is_head ? reply.Null() : reply.Bytes(record.value);
+  if (expires_at_ms) reply.Integer(*expires_at_ms);
+  if (record.is_head) reply.Bytes(TypeNameOf(record));
+}
+
 // Implements BEACH.RANGE, which replies with the records of a range, and BEACH.COUNT, which replies
 // with their number.
 class ReadRange final : public KeyScan {
@@ -30,8 +40,8 @@ class ReadRange final : public KeyScan {
         mark_(call.reply.mark()) {}
 
  private:
-  Result<Step> Visit(Call& call, const KeyIterator& at) override {
-    if (answer_ == Answer::kRecords) call.reply.Array(2).Bytes(at.key()).Bytes(at.at().value());
+  Result<Step> Visit(Call& call, const types::Record& at) override {
+    if (answer_ == Answer::kRecords) WriteRecord(call.reply, at, std::nullopt);
     return ++count_ < limit_ ? Step::kNext : Step::kStop;
   }
   Status Finish(Call& call, std::optional<std::string_view> /*next*/) override {
@@ -103,11 +113,10 @@ class ReadPage final : public KeyScan {
   }
 
  private:
-  Result<Step> Visit(Call& call, const KeyIterator& at) override {
+  Result<Step> Visit(Call& call, const types::Record& at) override {
     if (count_ == limit_ || call.reply.mark() >= enough_) return Step::kStop;
-    call.reply.Array(3).Bytes(at.key()).Bytes(at.at().value());
-    call.reply.Integer(std::min<std::uint64_t>(at.at().expires_at_ms(), INT64_MAX));
-    last_ = at.key();
+    WriteRecord(call.reply, at, std::min<std::uint64_t>(at.expires_at_ms, INT64_MAX));
+    last_ = at.key;
     ++count_;
     return Step::kNext;
   }

@@ -26,6 +26,18 @@ void JsonBody::Record(std::string_view key, std::string_view value, std::uint64_
   Bytes("key", key);
   parts_.back().json += ',';
   Bytes("value", value);
+  EndRecord(expires_at_ms);
+}
+
+void JsonBody::Collection(std::string_view key, std::string_view type,
+                          std::uint64_t expires_at_ms) {
+  Raw("{");
+  Bytes("key", key);
+  parts_.back().json += fmt::format(R"(,"value":null,"type":"{}")", type);
+  EndRecord(expires_at_ms);
+}
+
+void JsonBody::EndRecord(std::uint64_t expires_at_ms) {
   parts_.back().json +=
       expires_at_ms != 0 ? fmt::format(",\"expires_at_ms\":{}}}", expires_at_ms) : "}";
 }

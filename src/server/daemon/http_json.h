@@ -23,6 +23,8 @@ class JsonBody {
   void Bytes(std::string_view name, std::string_view bytes);
   // Appends a record as a JSON object. The expiry time is omitted if `expires_at_ms` is 0.
   void Record(std::string_view key, std::string_view value, std::uint64_t expires_at_ms);
+  // Works like Record for a collection, which has a null value and the name of its type.
+  void Collection(std::string_view key, std::string_view type, std::uint64_t expires_at_ms);
 
   // Encodes the body and returns the response. Returns an error if the body exceeds
   // max-request-size or client-memory, or if the monotonic clock passes `deadline`.
@@ -35,6 +37,7 @@ class JsonBody {
     bool base64 = false;
   };
 
+  void EndRecord(std::uint64_t expires_at_ms);
   // Passes the body to `emit` in small pieces, and stops at its first error.
   template <typename Emit>
   Status Encode(Emit emit) const;

@@ -9,6 +9,7 @@
 #include "base/json_object.h"
 #include "base/try.h"
 #include "commands/command_runner.h"
+#include "commands/key_scan.h"
 #include "daemon/http_json.h"
 #include "net/address.h"
 #include "protocol/reply.h"
@@ -72,7 +73,12 @@ class HttpReader {
     RETURN_IF_ERROR(lookup.status);
     if (!lookup.value) return HttpError(404, "no such key");
     JsonBody json;
-    json.Record(key, lookup.value->view(), lookup.expires_at_ms);
+    const types::Record record{key, lookup.value->view(), lookup.expires_at_ms, lookup.marked()};
+    if (record.is_head) {
+      json.Collection(key, service::TypeNameOf(record), record.expires_at_ms);
+    } else {
+      json.Record(key, record.value, record.expires_at_ms);
+    }
     json.Raw("\n");
     return json.Finish(service_, deadline_);
   }
@@ -95,7 +101,12 @@ class HttpReader {
     json.Raw(R"({"records":[)");
     for (const Answer& record : page.items) {
       if (&record != page.items.data()) json.Raw(",");
-      json.Record(*record.items[0].bytes, *record.items[1].bytes, *record.items[2].integer);
+      const std::vector<Answer>& fields = record.items;
+      if (fields[1].bytes) {
+        json.Record(*fields[0].bytes, *fields[1].bytes, *fields[2].integer);
+      } else {
+        json.Collection(*fields[0].bytes, *fields[3].bytes, *fields[2].integer);
+      }
     }
     json.Raw(more.items.empty() ? R"(],"more":false)" : R"(],"more":true,)");
     if (!more.items.empty())
