@@ -93,11 +93,21 @@ std::string UpperCase(std::string_view text) {
 
 // The groups of COMMAND DOCS with their headings, in the order of the page.
 constexpr std::pair<std::string_view, std::string_view> kGroups[] = {
-    {"string", "Strings"}, {"bitmap", "Bitmaps"}, {"hyperloglog", "HyperLogLogs"}, {"hash", "Hashes"},
-    {"list", "Lists"}, {"set", "Sets"}, {"sorted-set", "Sorted sets"}, {"stream", "Streams"},
-    {"generic", "Keys and TTLs"}, {"transactions", "Transactions"}, {"scripting", "Scripts"},
-    {"pubsub", "Pub/Sub"},        {"connection", "Connections"},
-    {"server", "Server"},         {"beach", "BeachDB extensions"}};
+    {"string", "Strings"},
+    {"bitmap", "Bitmaps"},
+    {"hyperloglog", "HyperLogLogs"},
+    {"hash", "Hashes"},
+    {"list", "Lists"},
+    {"set", "Sets"},
+    {"sorted-set", "Sorted sets"},
+    {"stream", "Streams"},
+    {"generic", "Keys and TTLs"},
+    {"transactions", "Transactions"},
+    {"scripting", "Scripts"},
+    {"pubsub", "Pub/Sub"},
+    {"connection", "Connections"},
+    {"server", "Server"},
+    {"beach", "BeachDB extensions"}};
 
 // These commands check rights themselves, so the command table does not show what they need.
 constexpr std::pair<std::string_view, std::string_view> kSelfCheckedRights[] = {
@@ -161,7 +171,8 @@ TEST(ReferenceTest, TheCommandsPageIsCurrent) {
   }
   std::string text;
   for (const auto& [group, heading] : kGroups) {
-    text += TableHeader(fmt::format("## {}", heading), {"syntax", "summary", "cost", "required right"});
+    text +=
+        TableHeader(fmt::format("## {}", heading), {"syntax", "summary", "cost", "required right"});
     for (const auto& [name, rows] : rows_by_group[group]) text += rows;
   }
   ASSERT_EQ(rows_by_group.size(), std::size(kGroups)) << "add the new group to kGroups";

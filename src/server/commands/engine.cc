@@ -1,16 +1,23 @@
 // Implements the BEACH.* commands that inspect and maintain the storage engine of a running server.
 // None of these commands writes a key.
 #include <algorithm>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "base/json_object.h"
+#include "base/strings.h"
 #include "base/try.h"
 #include "beachdb/backup.h"
 #include "commands/ranges.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "types/body_keys.h"
+#include "types/head.h"
 
 namespace beachdb::service {
 namespace {
@@ -31,12 +38,57 @@ Status ReplyReport(Call& call, const Report& report) {
   return Call::Replied(call.reply.Text(call.Is(1, "json") ? report.ToJson() : report.ToString()));
 }
 
+// Returns the head under `key` at the snapshot, or nullopt if the key holds no collection.
+Result<std::optional<types::Head>> HeadAt(const Db& db, const Snapshot& state,
+                                          std::string_view key) {
+  KeyLookup lookup{key};
+  db.LookupMany({&lookup, 1}, {.snapshot = &state});
+  RETURN_IF_ERROR(lookup.status);
+  if (!lookup.marked()) return std::optional<types::Head>();
+  ASSIGN_OR_RETURN(types::Head head, types::DecodeHead(lookup.value->view()));
+  return std::optional(std::move(head));
+}
+
+// Adds the field "collection" to a JSON object that has at least one field.
+std::string WithCollection(std::string json, const types::Head& head) {
+  JsonObject collection;
+  collection.Add("type", types::NameOf(head.type)).Add("count", head.count);
+  collection.Add("layout", std::string_view(head.id == 0 ? "packed" : "body"));
+  if (head.id != 0) {
+    collection.Add("body_id", head.id).Add("body_from", types::BodyKey(head.id));
+    collection.Add("body_to", types::BodyKey(head.id + 1));
+  }
+  json.insert(json.size() - 1, ",\"collection\":" + collection.Text());
+  return json;
+}
+
+std::string CollectionLine(const types::Head& head) {
+  const std::string layout = head.id == 0
+                                 ? "packed into this value"
+                                 : fmt::format("stored in body {}, the keys from {} to {}", head.id,
+                                               EscapeBytes(types::BodyKey(head.id)),
+                                               EscapeBytes(types::BodyKey(head.id + 1)));
+  return fmt::format("The value is the head of a {} with {} element{}, {}.\n",
+                     types::NameOf(head.type), head.count, head.count == 1 ? "" : "s", layout);
+}
+
+Status ExplainKey(Call& call, std::string_view key) {
+  const Snapshot state = call.db()->GetSnapshot();
+  ASSIGN_OR_RETURN(GetExplanation explanation, call.db()->Explain(key, {.snapshot = &state}));
+  if (!explanation.value) return ReplyReport(call, explanation);
+  ASSIGN_OR_RETURN(const std::optional<types::Head> head, HeadAt(*call.db(), state, key));
+  if (!head) return ReplyReport(call, explanation);
+  if (!call.Is(1, "json"))
+    return Call::Replied(call.reply.Text(explanation.ToString() + CollectionLine(*head)));
+  explanation.value.reset();
+  return Call::Replied(call.reply.Text(WithCollection(explanation.ToJson(), *head)));
+}
+
 Status Explain(Call& call) {
   const std::size_t what = call.Is(1, "json") ? 2 : 1;
   if (call.Is(what, "get")) {
     ASSIGN_OR_RETURN(const std::string key, KeyAt(call, what + 1));
-    ASSIGN_OR_RETURN(const GetExplanation explanation, call.db()->Explain(key));
-    return ReplyReport(call, explanation);
+    return ExplainKey(call, key);
   }
   if (!call.Is(what, "range")) return call.NoSubcommand();
   ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, what + 1));
@@ -50,13 +102,19 @@ Status Explain(Call& call) {
 }
 
 Status History(Call& call) {
+  const Snapshot state = call.db()->GetSnapshot();
   ASSIGN_OR_RETURN(std::vector<KeyVersion> versions, call.db()->History(call.args[1]));
   // Hide versions that are in the memtable but not yet synced, because they may still be lost.
-  std::erase_if(versions, [visible = call.db()->GetSnapshot().seqno()](const KeyVersion& version) {
-    return version.seqno > visible;
-  });
+  std::erase_if(versions, [&](const KeyVersion& version) { return version.seqno > state.seqno(); });
+  std::optional<types::Head> head;
+  if (!versions.empty() && versions.front().kind == VersionKind::kPutMarked) {
+    ASSIGN_OR_RETURN(head, HeadAt(*call.db(), state, call.args[1]));
+  }
   call.reply.Array(versions.size());
-  for (const KeyVersion& version : versions) call.reply.Bytes(version.ToJson());
+  for (const KeyVersion& version : versions) {
+    const bool is_current_head = head && &version == versions.data();
+    call.reply.Bytes(is_current_head ? WithCollection(version.ToJson(), *head) : version.ToJson());
+  }
   return OkStatus();
 }
 

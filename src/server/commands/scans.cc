@@ -209,7 +209,8 @@ std::span<const CommandSpec> ScanCommands() {
   using enum Route;
   static constexpr CommandSpec kCommands[] = {
       {"keys", 2, kScan, kNoKey, Keys, "pattern", kInMulti},
-      {"scan", -2, kScan, kNoKey, Scan, "cursor [MATCH pattern] [COUNT count] [TYPE type]", kInMulti},
+      {"scan", -2, kScan, kNoKey, Scan, "cursor [MATCH pattern] [COUNT count] [TYPE type]",
+       kInMulti},
       {"dbsize", 1, kScan, kNoKey, DbSize, "", kReadsAllKeys | kInMulti},
       {"randomkey", 1, kScan, kNoKey, RandomKey, "", kReadsAllKeys | kInMulti},
   };

@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "service/time_units.h"
 #include "service/work.h"
+#include "types/body_keys.h"
 
 namespace beachdb::service {
 namespace {
@@ -25,6 +26,22 @@ Result<KeyCount> CountWithin(const Db& db, int database, std::uint64_t work_max,
     count.Add(keys.at(), now_ms);
   RETURN_IF_ERROR(keys.status());
   count.exact = !keys.Valid();
+  return count;
+}
+
+// Counts the records in the bodies of collections, as far as a quick count may read.
+Result<KeyCount> CountBodyRecords(const Db& db) {
+  const KeyRange bodies = KeyRange::OfPrefix(types::kBodyPrefix);
+  Iterator records =
+      db.NewIterator({.fill_cache = false, .lower = bodies.from, .upper = bodies.to});
+  KeyCount count;
+  std::uint64_t work = 0;
+  for (records.SeekToFirst(); records.Valid() && work < kQuickCountWork; records.Next()) {
+    ++count.keys;
+    work += kEntryWork + records.key().size() + records.value().size();
+  }
+  RETURN_IF_ERROR(records.status());
+  count.exact = !records.Valid();
   return count;
 }
 
@@ -70,7 +87,7 @@ Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint6
   const Stats stats = db.GetStats();
   // `own` counts the entries of tables that lie entirely within this database's key range. `shared`
   // counts the entries of memtables and of other overlapping tables, which may also belong to other
-  // databases.
+  // databases or to the bodies of collections.
   double own = 0;
   double shared = 0;
   ASSIGN_OR_RETURN(const GetExplanation explanation, db.Explain(kReservedPrefix));
@@ -85,16 +102,19 @@ Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint6
         static_cast<double>(table.entries) - 2 * static_cast<double>(table.tombstones);
   }
   double sharers = 1;
+  const auto leave_out = [&](const KeyCount& other) {
+    if (other.exact) {
+      shared = std::max(shared - static_cast<double>(other.keys), std::min(shared, 0.0));
+    } else {
+      ++sharers;
+    }
+  };
+  ASSIGN_OR_RETURN(const KeyCount bodies, CountBodyRecords(db));
+  leave_out(bodies);
   {
     MutexLock lock(mu_);
     for (int other = 0; other < kDatabases; ++other) {
-      if (other == database || !cached_[other]) continue;
-      if (cached_[other]->count.exact) {
-        shared = std::max(shared - static_cast<double>(cached_[other]->count.keys),
-                          std::min(shared, 0.0));
-      } else {
-        ++sharers;
-      }
+      if (other != database && cached_[other]) leave_out(cached_[other]->count);
     }
   }
   ASSIGN_OR_RETURN(const double live, LiveFraction(db, stored, tables));

@@ -34,8 +34,7 @@ Status TransactionState::Check(const CommandSpec& spec, Arguments args) const {
   if (spec.has(kNotQueued)) return OkStatus();
   if (spec.is(Special::kMulti) || spec.is(Special::kWatch) ||
       (!IsBatchable(spec.route) && !spec.has(kInMulti))) {
-    return InvalidArgument(
-        fmt::format("Command '{}' not allowed inside a transaction", spec.name));
+    return InvalidArgument(fmt::format("Command '{}' not allowed inside a transaction", spec.name));
   }
   if (service_.cluster != nullptr && spec.has(kThisNode) && spec.route == Route::kSession) {
     return InvalidArgument(

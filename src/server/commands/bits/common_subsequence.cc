@@ -2,8 +2,8 @@
 //
 // Let L(i, j) be the length of that subsequence for the first i bytes of `a` and the first j bytes
 // of `b`. Neighbouring entries of a row differ by at most 1, so a row is stored as one bit for each
-// entry, and one addition computes 64 entries. The method is from Crochemore, Iliopoulos, Pinzon and
-// Reid, "A fast and practical bit-vector algorithm for the longest common subsequence problem".
+// entry, and one addition computes 64 entries. The method is from Crochemore, Iliopoulos, Pinzon
+// and Reid, "A fast and practical bit-vector algorithm for the longest common subsequence problem".
 #include <bit>
 #include <string>
 #include <vector>
