@@ -118,12 +118,14 @@ Status SetUserField(service::User& user, std::string_view name, const toml::node
     ASSIGN_OR_RETURN((name == "read" ? user.reads : user.writes), StringsOf(node));
   } else if (name == "admin" && node.is_boolean()) {
     user.admin = node.as_boolean()->get();
+  } else if (name == "scripts" && node.is_boolean()) {
+    user.scripts = node.as_boolean()->get();
   } else if ((name == "password-hash" || name == "password_hash") && node.is_string()) {
     user.password_hash = node.as_string()->get();
     return service::CheckPasswordHash(user.password_hash);
   } else {
     return InvalidArgument(
-        R"(invalid field; a user has password-hash = "...", read = ["prefix"], write = ["prefix"], admin = true)");
+        R"(invalid field; a user has password-hash = "...", read = ["prefix"], write = ["prefix"], scripts = true, admin = true)");
   }
   return OkStatus();
 }

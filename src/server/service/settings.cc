@@ -158,6 +158,12 @@ constexpr Setting kSettings[] = {
      &Settings::keyspace_events, 0, kForever,
      "Classes of keyspace notifications to publish, as the letters that Redis uses, such as KEA. "
      "In a cluster, a value that was set with CONFIG SET is stored, and holds for all nodes."},
+    Duration("script-time", &Settings::script_time, kMillisecond,
+             "Maximum time that a Lua script may run. All other writes wait for a script. At this "
+             "limit the script fails, and its writes are undone."),
+    Size("script-memory", &Settings::script_memory, kMiB, 256 * kMiB, kAnyTime,
+         "Maximum memory that a Lua script may allocate. At this limit the script fails, and its "
+         "writes are undone."),
     Duration("gather-time", &Settings::gather_time, 0,
              "Maximum time that a busy server delays a write so that more writes can share one "
              "sync (group commit). The value 0 disables the delay."),

@@ -108,8 +108,11 @@ void Users::Replace(const std::vector<User>& users) {
   verified_.clear();
   for (const User& user : users) users_[user.name] = std::make_shared<User>(user);
   std::string rights;
-  for (const auto& [name, user] : users_)
+  for (const auto& [name, user] : users_) {
     cluster::Encoder{rights}(name, user->reads, user->writes, user->admin);
+    // Users without this right keep the digest that older versions compute.
+    if (user->scripts) rights += "scripts";
+  }
   digest_ = crc32c::Value(rights);
   anonymous_ =
       users.empty() ? std::make_shared<User>(User{.name = "default", .admin = true}) : nullptr;

@@ -1,0 +1,117 @@
+#include "commands/scripts/script_host.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "protocol/words.h"
+#include "service/errors.h"
+#include "service/login.h"
+
+namespace beachdb::service {
+namespace {
+
+bool IsAllowedInScripts(const CommandSpec& spec) {
+  if (spec.has(kScripting) || spec.has(kNotInScripts)) return false;
+  if (spec.is(Special::kSelect) || spec.is(Special::kPing) || spec.is(Special::kSet)) return true;
+  // The other special commands control transactions or the state of the connection.
+  return spec.is(Special::kNone) &&
+         (IsBatchable(spec.route) || (spec.route == Route::kScan && spec.has(kInMulti)));
+}
+
+Error WrongArityInScript() {
+  return InvalidArgument("Wrong number of args calling command from script");
+}
+
+}  // namespace
+
+ScriptHost::ScriptHost(Call& call)
+    : call_(call),
+      began_nanos_(call.service.clock.MonotonicNanos()),
+      began_work_(call.work()),
+      database_(call.command.database) {}
+
+std::uint64_t ScriptHost::ElapsedNanos() {
+  return call_.service.clock.MonotonicNanos() - began_nanos_;
+}
+
+std::uint64_t ScriptHost::Seed() { return call_.records().random().Next(); }
+
+Status ScriptHost::Spend(std::uint64_t units) {
+  RETURN_IF_ERROR(call_.Spend(units));
+  // The work counts as time too, because the simulation's clock stands still while a script runs.
+  const std::uint64_t nanos_max = call_.service.settings.script_time;
+  if (std::max(ElapsedNanos(), call_.work() - began_work_) <= nanos_max) return OkStatus();
+  return Error(Code::kNotSupported,
+               fmt::format("ERR the script ran for more than {} ms (script-time), and its writes "
+                           "were undone: split it, or raise that option",
+                           nanos_max / kMillisecond));
+}
+
+Status ScriptHost::CheckCallable(const CommandSpec& spec, Arguments args) const {
+  if (!FitsArity(spec.arity, args)) return WrongArityInScript();
+  if (!IsAllowedInScripts(spec))
+    return InvalidArgument("This Redis command is not allowed from script");
+  if (spec.writes() && !may_write_)
+    return InvalidArgument("Write commands are not allowed from read-only scripts.");
+  return OkStatus();
+}
+
+Status ScriptHost::Select(Arguments args, protocol::Reply& reply) {
+  const std::optional<std::int64_t> number = protocol::ParseInteger(args[1]);
+  if (!number) return InvalidArgument("value is not an integer or out of range");
+  if (*number != 0 && call_.service.in_redis_cluster_mode())
+    return InvalidArgument("SELECT is not allowed in cluster mode");
+  if (*number < 0 || *number >= kDatabases) return InvalidArgument("DB index is out of range");
+  database_ = static_cast<std::uint8_t>(*number);
+  return Call::Replied(reply.Ok());
+}
+
+Status ScriptHost::RunCommand(Arguments args, protocol::Reply& reply) {
+  const CommandSpec* const spec = call_.service.commands.Find(args[0]);
+  if (spec == nullptr)
+    return Call::Replied(reply.Failure(InvalidArgument("Unknown command called from script")));
+  CommandMetrics& metrics = call_.service.metrics.Of(*spec);
+  if (const Status callable = CheckCallable(*spec, args); !callable.ok()) {
+    metrics.rejected.Add();
+    return Call::Replied(reply.Failure(callable.error()));
+  }
+  Status done = spec->is(Special::kSelect) ? Select(args, reply)
+                                           : call_.RunNested(*spec, args, database_, reply);
+  if (!done.ok() && EndsEnclosingCommand(done.error())) return done;
+  metrics.calls.Add();
+  if (done.ok()) return done;
+  metrics.failed.Add();
+  return Call::Replied(reply.Failure(done.error()));
+}
+
+Result<bool> ScriptHost::MayRun(Arguments args) {
+  const CommandSpec* const spec = call_.service.commands.Find(args[0]);
+  if (spec == nullptr) return InvalidArgument("Invalid command passed to server.acl_check_cmd()");
+  if (!FitsArity(spec->arity, args)) return WrongArityInScript();
+  if (!CheckCommandRight(&call_.user(), *spec).ok()) return false;
+  const KeyIndexes keys = spec->KeysOf(args);
+  for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
+    if (!CheckKeyRight(call_.user(), *spec, i, args[i]).ok()) return false;
+  }
+  return true;
+}
+
+void ScriptHost::Log(scripts::Severity severity, std::string_view line) {
+  LogLevel level = LogLevel::kDebug;
+  if (severity == scripts::Severity::kNotice) level = LogLevel::kInfo;
+  if (severity == scripts::Severity::kWarning) level = LogLevel::kWarning;
+  std::string text = fmt::format("script of user {}: {}", call_.user().name, line);
+  // A control character could forge another line of the log.
+  std::replace_if(
+      text.begin(), text.end(), [](unsigned char c) { return c < ' ' || c == 127; }, ' ');
+  // A script may run several times, but only one run commits.
+  call_.AfterCommit(
+      [&logger = call_.service.logger, level, text = std::move(text)] { logger.Log(level, text); });
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,47 @@
+// Keeps one Lua interpreter for each user who has recently run a script, so that a flaw in the
+// sandbox does not expose one user's scripts to another's. An interpreter is only a cache of
+// compiled scripts, and may be dropped between any two commands.
+//
+// Thread safety: only the sequencer uses it. Limits: at most kInterpretersMax interpreters, which
+// keep at most an eighth of client-memory and are charged to it.
+#pragma once
+
+#include <cstddef>
+#include <list>
+#include <string>
+#include <string_view>
+
+#include "scripts/interpreter.h"
+#include "service/budget.h"
+#include "service/service.h"
+
+namespace beachdb::service {
+
+class ScriptRuntime {
+ public:
+  static constexpr std::size_t kInterpretersMax = 32;
+  static constexpr std::size_t kInterpreterBytesMax = 16u << 20;
+
+  // Returns the runtime of the service, and creates it at the first call.
+  static ScriptRuntime& Of(Service& service);
+  explicit ScriptRuntime(Service& service) : settings_(service.settings), charge_(service.memory) {}
+
+  // Returns the user's interpreter, which is valid until Release.
+  scripts::Interpreter& Acquire(std::string_view user);
+  // Ends the use of the interpreter that Acquire returned, and enforces the limits.
+  void Release();
+  void Clear();
+
+ private:
+  struct Entry {
+    explicit Entry(std::string_view its_user) : user(its_user) {}
+    std::string user;
+    scripts::Interpreter interpreter{kRedisVersion};
+  };
+
+  const Settings& settings_;
+  Charge charge_;
+  std::list<Entry> entries_;  // the most recently used one first
+};
+
+}  // namespace beachdb::service

@@ -1,0 +1,140 @@
+#include "scripts/context.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstdlib>
+#include <utility>
+
+#include "base/strings.h"
+
+namespace beachdb::scripts {
+
+void* Context::Allocate(void* context, void* block, std::size_t old_size, std::size_t new_size) {
+  Context& self = *static_cast<Context*>(context);
+  if (new_size == 0) {
+    self.bytes_ -= old_size;
+    std::free(block);
+    return nullptr;
+  }
+  void* moved = nullptr;
+  if (new_size <= old_size || self.Admits(new_size - old_size))
+    moved = block == nullptr ? std::malloc(new_size) : std::realloc(block, new_size);
+  if (moved == nullptr) {
+    self.has_refused_ = true;
+    self.StopForMemory();
+    return nullptr;
+  }
+  self.bytes_ += new_size - old_size;
+  return moved;
+}
+
+bool Context::Admits(std::size_t more) {
+  if (host == nullptr) return true;
+  if (more > bytes_left()) {
+    StopForMemory();
+    return must_allocate;
+  }
+  // Counting allocations bounds every library function whose time is proportional to its result.
+  constexpr std::uint64_t kAllocationWork = 32;
+  Count(kAllocationWork + more);
+  return true;
+}
+
+void Context::Begin(Host& its_host, std::size_t memory_max) {
+  host = &its_host;
+  dialect = protocol::Dialect::kResp2;
+  random.reset();
+  error_line = 0;
+  must_allocate = false;
+  unreported_ = 0;
+  memory_max_ = memory_max;
+  bytes_max_ = bytes_ + memory_max;
+  NoteCollection();
+}
+
+Status Context::End() {
+  Report();
+  host = nullptr;
+  bytes_max_ = collect_at_ = SIZE_MAX;
+  constexpr std::size_t kKeptBytes = 32u << 10;
+  if (buffer.capacity() > kKeptBytes) std::string().swap(buffer);
+  if (numbers.capacity() > kKeptBytes) std::string().swap(numbers);
+  if (args.capacity() * sizeof(std::string_view) > kKeptBytes) decltype(args)().swap(args);
+  return stop_ ? Status(*std::exchange(stop_, std::nullopt)) : OkStatus();
+}
+
+void Context::Stop(const Error& error) {
+  if (stop_) return;
+  stop_ = error;
+  // A library function cannot see that the run has stopped, so let its allocations fail soon. The
+  // margin lets most functions finish, which keeps the state usable.
+  constexpr std::size_t kMargin = 4u << 20;
+  bytes_max_ = std::min(bytes_max_, bytes_ + kMargin);
+}
+
+void Context::StopForMemory() {
+  if (stop_) return;
+  Stop(Error(Code::kNotSupported,
+             "ERR the script needed more than " + FormatBytes(memory_max_) +
+                 " (script-memory), and its writes were undone: split it, or raise that option"));
+}
+
+bool Context::Report() {
+  if (stop_) return false;
+  const Status spent = host->Spend(std::exchange(unreported_, 0));
+  if (!spent.ok()) Stop(spent.error());
+  return spent.ok();
+}
+
+void Context::NoteCollection() {
+  collect_at_ = bytes_ + std::max(bytes_left() / 2, memory_max_ / 16);
+}
+
+void Raise(lua_State* lua) {
+  lua_error(lua);
+  std::abort();  // lua_error does not return.
+}
+
+void Raise(lua_State* lua, const char* message) {
+  luaL_where(lua, 1);
+  lua_pushstring(lua, message);
+  lua_concat(lua, 2);
+  Raise(lua);
+}
+
+void RaiseIfStopped(lua_State* lua) {
+  Context& context = ContextOf(lua);
+  context.must_allocate = false;
+  if (!context.stopped()) return;
+  lua_pushnil(lua);
+  Raise(lua);
+}
+
+void RequireMemory(lua_State* lua, std::uint64_t bytes) {
+  Context& context = ContextOf(lua);
+  if (bytes <= context.bytes_left()) return;
+  context.StopForMemory();
+  RaiseIfStopped(lua);
+}
+
+void CollectGarbage(lua_State* lua) {
+  Context& context = ContextOf(lua);
+  Spend(lua, context.bytes() / 2);
+  lua_gc(lua, LUA_GCCOLLECT, 0);
+  context.NoteCollection();
+}
+
+bool PushField(lua_State* lua, std::string_view name, int type) {
+  PushString(lua, name);
+  lua_rawget(lua, -2);
+  if (lua_type(lua, -1) == type) return true;
+  lua_pop(lua, 1);
+  return false;
+}
+
+std::optional<std::int64_t> ExactInteger(double number) {
+  if (!(number >= -0x1p63 && number < 0x1p63) || std::trunc(number) != number) return std::nullopt;
+  return static_cast<std::int64_t>(number);
+}
+
+}  // namespace beachdb::scripts

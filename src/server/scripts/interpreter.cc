@@ -1,0 +1,188 @@
+#include "scripts/interpreter.h"
+
+#include <initializer_list>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+#include "base/try.h"
+#include "scripts/context.h"
+#include "scripts/conversions.h"
+#include "scripts/libraries.h"
+#include "scripts/sandbox.h"
+
+namespace beachdb::scripts {
+namespace {
+
+constexpr int kHookInstructions = 256;
+constexpr std::uint64_t kInstructionWork = 4;
+constexpr std::uint64_t kCompiledByteWork = 16;
+
+// Runs `body` so that a Lua error cannot pass the caller's destructors. Returns false, and leaves
+// the error on the stack, if `body` raised one.
+template <typename Body>
+bool RunProtected(lua_State* lua, Body body) {
+  const lua_CFunction run = [](lua_State* its_lua) {
+    (*static_cast<Body*>(lua_touserdata(its_lua, 1)))();
+    return 0;
+  };
+  return lua_cpcall(lua, run, &body) == 0;
+}
+
+// Reports to the host each time, because one instruction can take long, and the host checks the
+// clock.
+void CountInstructions(lua_State* lua, lua_Debug* /*event*/) {
+  Context& context = ContextOf(lua);
+  context.Count(kHookInstructions * kInstructionWork);
+  if (!context.Report()) RaiseIfStopped(lua);
+  if (context.NeedsCollection()) CollectGarbage(lua);
+}
+
+// Gives the compiler its input in pieces, so that a limit can end a slow compilation.
+const char* ReadSourcePiece(lua_State* lua, void* rest_of_code, std::size_t* size) {
+  constexpr std::size_t kPieceSize = 1024;
+  std::string_view& rest = *static_cast<std::string_view*>(rest_of_code);
+  const std::string_view piece = rest.substr(0, kPieceSize);
+  rest.remove_prefix(piece.size());
+  *size = ContextOf(lua).Count(piece.size() * kCompiledByteWork) ? piece.size() : 0;
+  return piece.data();
+}
+
+// Handles an error that the script does not catch, by noting the line that raised it.
+int NoteErrorLine(lua_State* lua) {
+  constexpr int kLevelsMax = 8;
+  lua_Debug frame;
+  for (int level = 1; level < kLevelsMax && lua_getstack(lua, level, &frame) != 0; ++level) {
+    if (lua_getinfo(lua, "l", &frame) == 0 || frame.currentline <= 0) continue;
+    ContextOf(lua).error_line = frame.currentline;
+    break;
+  }
+  return 1;
+}
+
+// Sets a field of the table on top of the stack to an array of strings.
+void SetStrings(lua_State* lua, std::string_view name, protocol::Arguments strings) {
+  PushString(lua, name);
+  lua_createtable(lua, static_cast<int>(strings.size()), 0);
+  for (std::size_t i = 0; i < strings.size(); ++i) {
+    Spend(lua, kValueWork);
+    PushString(lua, strings[i]);
+    lua_rawseti(lua, -2, static_cast<int>(i) + 1);
+  }
+  lua_rawset(lua, -3);
+}
+
+void WriteScriptError(protocol::Reply& reply, std::string_view prefix, std::string_view text,
+                      const Script& script, int line) {
+  reply.Failure(Code::kInvalidArgument, fmt::format("{}{} script: {}, on @user_script:{}.", prefix,
+                                                    text, script.digest.view(), line));
+}
+
+// Writes the reply for the error on top of the stack.
+void WriteRaisedError(lua_State* lua, const Script& script, protocol::Reply& reply) {
+  std::string_view prefix = "ERR ", text = "unknown error";
+  if (lua_istable(lua, -1) && PushField(lua, "err", LUA_TSTRING)) prefix = "";
+  if (lua_isstring(lua, -1) != 0) text = StringAt(lua, -1);
+  WriteScriptError(reply, prefix, text, script, ContextOf(lua).error_line);
+}
+
+// Removes the error that RunProtected has left on the stack, and returns its text.
+std::string PopErrorText(lua_State* lua) {
+  std::string text(lua_type(lua, -1) == LUA_TSTRING ? StringAt(lua, -1) : "unknown error");
+  lua_pop(lua, 1);
+  return text;
+}
+
+}  // namespace
+
+Interpreter::Interpreter(std::string_view redis_version)
+    : context_(std::make_unique<Context>()), lua_(lua_newstate(Context::Allocate, context_.get())) {
+  CHECK(lua_ != nullptr);
+  const bool opened = RunProtected(lua_, [&] {
+    OpenStandardLibraries(lua_);
+    OpenJson(lua_);
+    OpenMessagePack(lua_);
+    OpenServerLibrary(lua_, redis_version);
+    ProtectGlobals(lua_);
+    globals_ = luaL_ref(lua_, LUA_REGISTRYINDEX);
+    // Every reply looks up these fields. A reference saves allocating their names each time.
+    for (const char* name :
+         {"err", "ok", "double", "big_number", "verbatim_string", "map", "set"}) {
+      lua_pushstring(lua_, name);
+      luaL_ref(lua_, LUA_REGISTRYINDEX);
+    }
+  });
+  CHECK(opened);
+}
+
+Interpreter::~Interpreter() { lua_close(lua_); }
+
+const Script* Interpreter::Find(const Digest& digest) const {
+  const auto found = scripts_.find(digest);
+  return found != scripts_.end() ? &found->second : nullptr;
+}
+
+Result<const Script*> Interpreter::Compile(const Digest& digest, std::string_view text,
+                                           const Invocation& invocation) {
+  ASSIGN_OR_RETURN(Source source, ParseSource(text));
+  Script script{digest, source.writes};
+  context_->Begin(invocation.host, invocation.memory_max);
+  // The parser of Lua 5.1.5 can use a string after the collector has freed it (CVE-2025-49844).
+  lua_gc(lua_, LUA_GCSTOP, 0);
+  const bool compiled = RunProtected(lua_, [&] {
+    if (lua_load(lua_, ReadSourcePiece, &source.code, "@user_script") != 0) Raise(lua_);
+    context_->Report();
+    RaiseIfStopped(lua_);  // The compiler may have seen only a part of the code.
+    script.function = luaL_ref(lua_, LUA_REGISTRYINDEX);
+  });
+  lua_gc(lua_, LUA_GCRESTART, 0);
+  const std::string error = compiled ? "" : PopErrorText(lua_);
+  const Script* const cached = compiled ? &scripts_.emplace(digest, script).first->second : nullptr;
+  RETURN_IF_ERROR(context_->End());
+  if (compiled) return cached;
+  return Error(Code::kInvalidArgument, "Error compiling script (new function): " + error);
+}
+
+Result<Outcome> Interpreter::Run(const Script& script, const Invocation& invocation,
+                                 protocol::Reply& reply) {
+  CHECK(invocation.memory_max <= kMemoryLimitMax);
+  context_->Begin(invocation.host, invocation.memory_max);
+  lua_sethook(lua_, CountInstructions, LUA_MASKCOUNT, kHookInstructions);
+  Outcome outcome = Outcome::kErrorReply;
+  const bool replied = RunProtected(lua_, [&] {
+    ResetJson(lua_);
+    lua_rawgeti(lua_, LUA_REGISTRYINDEX, globals_);
+    SetStrings(lua_, "KEYS", invocation.keys);
+    SetStrings(lua_, "ARGV", invocation.args);
+    lua_pushcclosure(lua_, NoteErrorLine, 0);
+    lua_rawgeti(lua_, LUA_REGISTRYINDEX, script.function);
+    const bool returned = lua_pcall(lua_, 0, 1, -2) == 0;
+    RaiseIfStopped(lua_);
+    if (!returned) return WriteRaisedError(lua_, script, reply);
+    if (!PopAsReply(lua_, reply)) outcome = Outcome::kValue;
+  });
+  if (!replied) context_->Stop(Error(Code::kNotSupported, "ERR " + PopErrorText(lua_)));
+  RETURN_IF_ERROR(context_->End());
+  return outcome;
+}
+
+std::size_t Interpreter::bytes() const {
+  constexpr std::size_t kCacheEntryBytes = 128;
+  return context_->bytes() + scripts_.size() * kCacheEntryBytes;
+}
+
+bool Interpreter::Trim(std::size_t bytes_max) {
+  if (context_->has_refused()) return false;
+  if (bytes() <= bytes_max) return true;
+  const bool collected = RunProtected(lua_, [&] {
+    lua_rawgeti(lua_, LUA_REGISTRYINDEX, globals_);
+    SetStrings(lua_, "KEYS", {});
+    SetStrings(lua_, "ARGV", {});
+    lua_gc(lua_, LUA_GCCOLLECT, 0);
+  });
+  // The collector lets the memory double between its cycles.
+  return collected && bytes() <= bytes_max / 2;
+}
+
+}  // namespace beachdb::scripts

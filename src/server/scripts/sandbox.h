@@ -1,0 +1,18 @@
+// Makes the global variables and the libraries read-only, so that no script can leave state behind.
+//
+// Lua 5.1 has no read-only tables. Scripts therefore see an empty proxy for each such table. The
+// proxy's metatable forwards reads and refuses writes, and the functions that bypass metatables
+// check for proxies.
+#pragma once
+
+#include <lua5.1/lua.hpp>
+
+namespace beachdb::scripts {
+
+// Protects the global table, every table in it, and the metatable of strings. Pushes the real
+// global table, which the caller must keep away from scripts.
+void ProtectGlobals(lua_State* lua);
+// Raises an error if the value at `index` is a read-only table.
+void CheckWritable(lua_State* lua, int index);
+
+}  // namespace beachdb::scripts
