@@ -93,6 +93,9 @@ Result<std::vector<Member>> MemberTable::Sample(std::uint64_t count) const {
 
 Status MemberTable::SampleWithRepeats(std::uint64_t count, const MemberVisitor& visit) const {
   Records& records = collection_.records();
+  // The fixed work is counted first, so that a huge count fails before it builds a huge reply.
+  constexpr std::uint64_t kBeyondAnyLimit = std::uint64_t{1} << 48;
+  RETURN_IF_ERROR(records.Spend(std::min(count, kBeyondAnyLimit) * kSampledMemberWork));
   std::vector<Member> all;
   if (count > 0 && PassIsCheaper(*this, count)) {
     ASSIGN_OR_RETURN(all, SampleInOnePass(*this, size()));
@@ -103,7 +106,7 @@ Status MemberTable::SampleWithRepeats(std::uint64_t count, const MemberVisitor& 
       ASSIGN_OR_RETURN(sought, RandomMember(collection_));
     }
     const Member& member = all.empty() ? sought : all[records.random().Uniform(all.size())];
-    RETURN_IF_ERROR(records.Spend(kSampledMemberWork + member.name.size() + member.value.size()));
+    RETURN_IF_ERROR(records.Spend(member.name.size() + member.value.size()));
     ASSIGN_OR_RETURN(wants_more, visit(member.name, member.value));
   }
   return OkStatus();
