@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/try.h"
+#include "commands/lists/sort_options.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
@@ -94,7 +95,8 @@ FlagWords FlagsOf(const CommandDescription& command) {
   if ((command.flags & kDocFast) != 0) flags.emplace_back("fast");
   if (command.spec->timeout != Timeout::kNone) flags.emplace_back("blocking");
   if (command.spec->has(kBeforeLogin)) flags.emplace_back("no_auth");
-  if (AreMovable(command.keys)) flags.emplace_back("movablekeys");
+  // Clients that see this flag find the keys with COMMAND GETKEYS.
+  if (AreMovable(command.keys) || command.name == "sort") flags.emplace_back("movablekeys");
   return flags;
 }
 
@@ -289,12 +291,16 @@ Status CommandGetKeys(Call& call) {
   const FlagWords first_flags = SplitFlags(command.key_flags);
   const FlagWords later_flags =
       command.second_key_flags.empty() ? first_flags : SplitFlags(command.second_key_flags);
-  call.reply.Array(keys.count());
-  for (std::size_t i = keys.Front(); i != 0 && !call.reply.overflowed(); i = keys.After(i)) {
+  const auto write_key = [&](std::size_t i, const FlagWords& flags) {
     if (with_flags) call.reply.Array(2);
     call.reply.Bytes(args[i]);
-    if (with_flags) WriteFlagWords(i == keys.Front() ? first_flags : later_flags, call.reply);
-  }
+    if (with_flags) WriteFlagWords(flags, call.reply);
+  };
+  const std::size_t sort_destination = spec->name == "sort" ? FindSortDestination(args) : 0;
+  call.reply.Array(keys.count() + (sort_destination != 0 ? 1 : 0));
+  for (std::size_t i = keys.Front(); i != 0 && !call.reply.overflowed(); i = keys.After(i))
+    write_key(i, i == keys.Front() ? first_flags : later_flags);
+  if (sort_destination != 0) write_key(sort_destination, SplitFlags(kReplacesValue));
   return OkStatus();
 }
 

@@ -46,4 +46,7 @@ Status LRem(Call& call);
 Status LInsert(Call& call);
 Status LPos(Call& call);
 
+// sort.cc
+Status Sort(Call& call);  // also SORT_RO
+
 }  // namespace beachdb::service::lists

@@ -1,4 +1,4 @@
-// Registers and describes the list commands.
+// Registers and describes the list commands and SORT.
 #include "commands/table.h"
 
 #include "commands/lists/list_commands.h"
@@ -34,6 +34,8 @@ std::span<const CommandSpec> ListCommands() {
       {"lrem", 4, kWrite, kOneKey, lists::LRem, "key count element"},
       {"linsert", 5, kWrite, kOneKey, lists::LInsert, "key BEFORE|AFTER pivot element"},
       {"lpos", -3, kRead, kOneKey, lists::LPos, "key element [RANK rank] [COUNT count] [MAXLEN length]", kReadsBodies},
+      {"sort", -2, kWrite, kOneKey, lists::Sort, "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC|DESC] [ALPHA] [STORE destination]", kKeepsSource},
+      {"sort_ro", -2, kRead, kOneKey, lists::Sort, "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC|DESC] [ALPHA]", kReadsBodies},
   };
   // clang-format on
   return kCommands;
@@ -46,6 +48,8 @@ std::span<const CommandDoc> ListDocs() {
   constexpr const char* kPopCost = "O(m) for m returned elements";
   constexpr const char* kMultiPopCost = "O(k + m) for k keys and m returned elements";
   constexpr const char* kIndexCost = "O(1); O(log n) after many changes in the middle";
+  constexpr const char* kSortCost =
+      "O(n log n) for n elements, and one lookup per element and pattern";
   // clang-format off
   static constexpr CommandDoc kDocs[] = {
       {"lpush", "list", kFastWrite, "Adds elements at the left end of a list.", kInserts, {}, kPushCost},
@@ -70,6 +74,8 @@ std::span<const CommandDoc> ListDocs() {
       {"lrem", "list", kDocWrites, "Deletes elements with a given value from a list.", kDeletes, {}, "O(n) for n searched elements"},
       {"linsert", "list", kDocWrites, "Inserts an element next to another element of a list.", kInserts, {}, "O(n) for n elements before the pivot"},
       {"lpos", "list", kDocReads, "Returns the indexes of the elements with a given value in a list.", kReadsValue, {}, "O(n) for n searched elements"},
+      {"sort", "generic", kDocWrites | kDocDangerous, "Sorts a list, set or sorted set, and returns or stores the result.", kReadsValue, {}, kSortCost},
+      {"sort_ro", "generic", kDocReads | kDocDangerous, "Works like SORT without STORE.", kReadsValue, {}, kSortCost},
   };
   // clang-format on
   return kDocs;

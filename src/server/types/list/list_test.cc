@@ -43,7 +43,7 @@ class ListModel {
     std::uint64_t removed = 0;
     if (from == kRight) std::reverse(want.begin(), want.end());
     for (const std::string& each : want)
-      each == element && removed < limit ? void(++removed) : kept.push_back(each);
+      each == element&& removed < limit ? void(++removed) : kept.push_back(each);
     if (from == kRight) std::reverse(kept.begin(), kept.end());
     want = kept;
     List list = Open();
