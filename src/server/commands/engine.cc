@@ -18,6 +18,8 @@
 #include "service/errors.h"
 #include "types/body_keys.h"
 #include "types/head.h"
+#include "types/checker.h"
+#include "types/snapshot_records.h"
 
 namespace beachdb::service {
 namespace {
@@ -161,8 +163,14 @@ Status Backup(Call& call) {
 Status VerifyFiles(Call& call) {
   if (call.args.size() > (call.Is(1, "deep") ? 2 : 1)) return SyntaxError();
   ASSIGN_OR_RETURN(
-      const VerifyReport report,
+      VerifyReport report,
       call.db()->Verify({call.Is(1, "deep") ? VerifyDepth::kTree : VerifyDepth::kFiles}));
+  // The check of the collections would only repeat the errors of damaged files.
+  if (report.problems.empty()) {
+    types::SnapshotRecords records(*call.db());
+    ASSIGN_OR_RETURN(types::CollectionsReport collections, types::CheckAllCollections(records));
+    report.problems = std::move(collections.problems);
+  }
   call.reply.Map(5).Bytes("files").Integer(report.files).Bytes("bytes").Integer(report.bytes);
   call.reply.Bytes("blocks").Integer(report.blocks).Bytes("entries").Integer(report.entries);
   call.reply.Bytes("problems").Array(report.problems.size());

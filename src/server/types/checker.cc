@@ -1,0 +1,115 @@
+#include "types/checker.h"
+
+#include <optional>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "types/hash/hash.h"
+#include "types/list/list.h"
+#include "types/set/set.h"
+#include "types/sorted_set/sorted_set.h"
+#include "types/stream/stream.h"
+
+namespace beachdb::types {
+namespace {
+
+class DatabaseCheck {
+ public:
+  explicit DatabaseCheck(Records& records) : records_(records) {}
+
+  Result<CollectionsReport> Run() {
+    std::string last;
+    ASSIGN_OR_RETURN(const bool has_last, records_.Get(kLastIdKey, last));
+    if (last.size() == sizeof last_id_) last_id_ = ReadBigEndian(last);
+    if (has_last && last_id_ == 0) Note("the counter of collection IDs is malformed");
+    RETURN_IF_ERROR(records_.Scan(std::string_view("\0", 1), kBodyPrefix, ScanOrder::kForward,
+                                  [this](const Record& record) { return CheckHead(record); }));
+    RETURN_IF_ERROR(CheckOwners());
+    RETURN_IF_ERROR(CheckBodiesHaveOwners());
+    return report_;
+  }
+
+ private:
+  void Note(std::string problem) {
+    if (report_.problems.size() < CollectionsReport::kProblemsMax)
+      report_.problems.push_back(std::move(problem));
+  }
+
+  Result<bool> CheckHead(const Record& record) {
+    if (!record.is_head) return true;
+    ++report_.collections;
+    const Result<Collection> collection = Collection::Open(records_, record);
+    if (!collection.ok()) {
+      Note(fmt::format("key '{}': {}", EscapeBytes(record.key), collection.error().message()));
+      return true;
+    }
+    report_.elements += collection->head.count;
+    if (collection->has_body()) {
+      std::string owner;
+      ASSIGN_OR_RETURN(const bool has_owner, records_.Get(OwnerKey(collection->head.id), owner));
+      if (has_owner && owner == record.key) {
+        ++reachable_bodies_;
+      } else {
+        Note(collection->Damaged("the owner record of its body does not name it").message());
+      }
+    }
+    const Status checked = CheckCollection(*collection);
+    if (!checked.ok() && checked.error().code() != Code::kCorruption) return checked.error();
+    if (!checked.ok()) Note(checked.error().message());
+    return true;
+  }
+
+  Status CheckOwners() {
+    std::uint64_t owners = 0;
+    RETURN_IF_ERROR(records_.Scan(kOwnerPrefix, OwnerKey(UINT64_MAX), ScanOrder::kForward,
+                                  [&](const Record& owner) -> Result<bool> {
+                                    ++owners;
+                                    if (IdOf(owner.key).value_or(UINT64_MAX) > last_id_)
+                                      Note("the ID of a body is beyond the counter of IDs");
+                                    return true;
+                                  }));
+    report_.unreachable_bodies = owners - reachable_bodies_;
+    return OkStatus();
+  }
+
+  // Visits only the first record of each body.
+  Status CheckBodiesHaveOwners() {
+    for (std::uint64_t next = 0;;) {
+      std::optional<std::uint64_t> id;
+      RETURN_IF_ERROR(records_.Scan(BodyKey(next), BodyKey(UINT64_MAX), ScanOrder::kForward,
+                                    [&](const Record& record) -> Result<bool> {
+                                      id = IdOf(record.key);
+                                      return false;
+                                    }));
+      if (!id) return OkStatus();
+      std::string owner;
+      ASSIGN_OR_RETURN(const bool has_owner, records_.Get(OwnerKey(*id), owner));
+      if (!has_owner) Note(fmt::format("body {} has no owner record, so it is never deleted", *id));
+      next = *id + 1;
+    }
+  }
+
+  Records& records_;
+  CollectionsReport report_;
+  std::uint64_t last_id_ = 0;
+  std::uint64_t reachable_bodies_ = 0;
+};
+
+}  // namespace
+
+Status CheckCollection(const Collection& collection) {
+  if (collection.head.type == Type::kStream) return CheckStream(collection);
+  if (collection.head.count == 0) return collection.Damaged("it is stored without elements");
+  if (collection.head.type == Type::kHash) return CheckHash(collection);
+  if (collection.head.type == Type::kList) return CheckList(collection);
+  return collection.head.type == Type::kSet ? CheckSet(collection) : CheckSortedSet(collection);
+}
+
+Result<CollectionsReport> CheckAllCollections(Records& records) {
+  return DatabaseCheck(records).Run();
+}
+
+}  // namespace beachdb::types
