@@ -8,6 +8,7 @@
 #include "tests/cluster/random_clients.h"
 #include "tests/cluster/random_faults.h"
 #include "tests/cluster/random_operator.h"
+#include "tests/cluster/random_queues.h"
 #include "tests/cluster/sim_cluster.h"
 #include "tests/support/campaign_seeds.h"
 
@@ -30,9 +31,13 @@ class CampaignRun : public SimCluster {
     settings.raft_log_size = random_.OneIn(4) ? 1u << 20 : 64u << 10;
     settings.deadline = random_.OneIn(2) ? kSecond : 30 * kSecond;
     if (random_.OneIn(4)) settings.reactors = 2;
+    const bool has_queues = random_.OneIn(2);
+    if (has_queues) settings.inline_elements = random_.OneIn(2) ? 0 : 4;
     Form(kSizes[random_.Uniform(std::size(kSizes))]);
     if (random_.OneIn(2)) SlowDownSnapshots();
 
+    std::optional<RandomQueues> queues;
+    if (has_queues) queues.emplace(*this, random_.Next());
     RandomFaults& faults = faults_.emplace(*this, random_.Next(), counts_);
     RandomClients load(*this, random_.Next());
     RandomOperator admin(*this, faults, random_.Next(), counts_);
@@ -41,6 +46,7 @@ class CampaignRun : public SimCluster {
     faults.EndAll();
     Recover(admin);
     load.Stop();
+    if (queues) queues->Stop();
     if (random_.OneIn(3)) {
       faults.CutAllPower();
       Recover(admin);
@@ -49,6 +55,10 @@ class CampaignRun : public SimCluster {
     load.ReadEverything(admin.DrawMember());
     if (testing::Test::HasFailure()) return;
     EXPECT_EQ(FindViolation(load.history()), "");
+    if (queues) {
+      counts_["delivered_jobs"] += queues->Check(admin.DrawMember());
+      EXPECT_THAT(Ask(admin.DrawMember(), "BEACH.VERIFY"), HasSubstr("\"problems\" []"));
+    }
     // A sole voter has no other clock to compare its own with.
     if (!faults.has_set_a_clock() || !admin.had_one_voter())
       load.ExpectCorrectExpiry(admin.DrawMember());
