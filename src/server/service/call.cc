@@ -75,7 +75,11 @@ Call::Call(Call& outer, const Command& its_command, Arguments its_args, protocol
 Status Call::Run() {
   if (command.spec == nullptr) return Replied(reply.Raw(args[0]));
   const Wait& wait = pipeline.wait;
-  if (index_ == wait.command && wait.has_begun && wait.end != WaitEnd::kNone) return EndWait();
+  if (index_ == wait.command && wait.has_begun) {
+    // The time of a wait does not count as the command's latency.
+    pipeline.timing.sent = pipeline.timing.taken;
+    if (wait.end != WaitEnd::kNone) return EndWait();
+  }
   return RunHandler(BytesOfAdjacent(args));
 }
 

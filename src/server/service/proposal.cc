@@ -104,9 +104,7 @@ void Proposal::ServeWaiters(Evaluator& evaluator) {
     std::optional<Effect> effect;
     const std::size_t from = waiter->next;
     if (waiter->Take()) {
-      // The time of the wait does not count as the command's latency.
-      const std::uint64_t now = service_.clock.MonotonicNanos();
-      waiter->timing = {.sent = now, .taken = now, .run = now, .slowest = from};
+      waiter->timing.taken = waiter->timing.run = service_.clock.MonotonicNanos();
       effect = RunNow(evaluator, *waiter, Evaluator::kUnplanned);
       if (!effect && waiter->Requeue()) continue;
     }
