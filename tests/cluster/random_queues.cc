@@ -15,7 +15,8 @@ bool IsQueueOutcomeUnknown(const std::string& reply) {
 // Returns the numbers of the jobs that a reply names, such as "job7".
 std::set<std::uint64_t> JobsIn(const std::string& reply) {
   std::set<std::uint64_t> jobs;
-  for (std::size_t at = reply.find("\"job"); at != std::string::npos; at = reply.find("\"job", at + 1))
+  for (std::size_t at = reply.find("\"job"); at != std::string::npos;
+       at = reply.find("\"job", at + 1))
     EXPECT_TRUE(jobs.insert(std::stoul(reply.substr(at + 4, 20))).second) << reply;
   return jobs;
 }
@@ -38,7 +39,8 @@ void RandomQueues::Stop() {
 std::string RandomQueues::Send(std::optional<RespClient>& client, const std::string& lines) {
   if (!client || random_.OneIn(10)) {
     client.emplace(cluster_.Connect(
-        static_cast<int>(random_.Uniform(static_cast<std::uint64_t>(cluster_.size()))), 2 * kSecond));
+        static_cast<int>(random_.Uniform(static_cast<std::uint64_t>(cluster_.size()))),
+        2 * kSecond));
   }
   if (!client->connected()) {
     client.reset();
@@ -102,7 +104,8 @@ std::uint64_t RandomQueues::Check(int node) {
   EXPECT_EQ(read("XRANGE q:stream - +"), stored);
   EXPECT_EQ(read("MULTI\nLRANGE q:list 0 -1\nLRANGE q:done 0 -1\nEXEC"), stored);
   EXPECT_TRUE(contains(read("LRANGE q:done 0 -1"), delivered_[kList]));
-  EXPECT_TRUE(contains(read("XREADGROUP GROUP group consumer STREAMS q:stream 0"), delivered_[kStream]));
+  EXPECT_TRUE(
+      contains(read("XREADGROUP GROUP group consumer STREAMS q:stream 0"), delivered_[kStream]));
 
   Jobs known = read("ZRANGE q:zset 0 -1");
   for (const std::uint64_t job : delivered_[kSortedSet])

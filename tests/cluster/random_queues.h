@@ -1,5 +1,6 @@
-// Clients that use all collection types as job queues while the campaign injects faults. Producers add
-// each job to five collections in one script or transaction, and blocked consumers take the jobs.
+// Clients that use all collection types as job queues while the campaign injects faults. Producers
+// add each job to five collections in one script or transaction, and blocked consumers take the
+// jobs.
 #pragma once
 
 #include <cstdint>

@@ -13,7 +13,8 @@ namespace {
 constexpr const char* kStepScript =
     "local call = redis.call local n = call('INCR', 'steps') "
     "for i = 1, 40 do local e = n * 100 + i call('RPUSH', 'list', e) call('SADD', 'set', e) "
-    "call('HSET', 'hash', e, n) call('ZADD', 'zset', e % 97, e) call('XADD', 'stream', e, 'f', e) end "
+    "call('HSET', 'hash', e, n) call('ZADD', 'zset', e % 97, e) call('XADD', 'stream', e, 'f', e) "
+    "end "
     "for i = 1, 10 do local e = n * 100 + 3 * i call('LREM', 'list', -1, e) call('SREM', 'set', e) "
     "call('HDEL', 'hash', e) call('ZPOPMIN', 'zset') call('XDEL', 'stream', e) end "
     "if n % 5 == 0 then call('COPY', 'zset', 'copy', 'REPLACE') end return n";

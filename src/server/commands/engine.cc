@@ -17,8 +17,8 @@
 #include "service/call.h"
 #include "service/errors.h"
 #include "types/body_keys.h"
-#include "types/head.h"
 #include "types/checker.h"
+#include "types/head.h"
 #include "types/snapshot_records.h"
 
 namespace beachdb::service {

@@ -42,7 +42,8 @@ void ExpectSameScan(Random& random, const Db& db, WriteSet& writes, const Model&
   std::vector<std::pair<std::string, std::string>> seen,
       expected(model.lower_bound(from), model.lower_bound(to));
   if (order == ScanOrder::kReverse) std::reverse(expected.begin(), expected.end());
-  MergedScan scan(db.NewIterator(ScanOptions{.lower = from, .upper = to}), &writes, from, to, order);
+  MergedScan scan(db.NewIterator(ScanOptions{.lower = from, .upper = to}), &writes, from, to,
+                  order);
   while (scan.Next()) {
     if (scan.exists()) seen.emplace_back(scan.record().key, scan.record().value);
   }
@@ -55,8 +56,9 @@ TEST(MergedScanTest, AScanSeesTheDatabaseUnderAllPendingWrites) {
   Budget budget(limit);
   Watches watches;
   SimDisk disk;
-  SimWorld world(disk, 1);
-  Result<Db> db = Db::Open("/db", {.log = [](LogLevel, std::string_view) {}, .environment = &world});
+  SimWorld world(disk, 1, SimWorld::Threads::kInline);
+  Result<Db> db =
+      Db::Open("/db", {.log = [](LogLevel, std::string_view) {}, .environment = &world});
   ASSERT_TRUE(db.ok());
   Model model;
   for (CampaignSeeds seeds(100); const auto seed = seeds.Next();) {
