@@ -15,6 +15,7 @@ Status ScoreIndex::Open() {
   std::string_view lowest;
   std::string_view highest;
   if (!GetLengthPrefixed(in, lowest) || !GetLengthPrefixed(in, highest) ||
+      !GetVarint64(in, top_removals_) ||
       lowest.size() < kScoreSize || highest.size() < kScoreSize || highest >= kEndOfSortKeys)
     return collection_.Damaged("the bounds in its head are malformed");
   lowest_ = lowest;
@@ -37,6 +38,7 @@ void ScoreIndex::Flush() {
   payload.clear();
   PutLengthPrefixed(payload, lowest_);
   PutLengthPrefixed(payload, highest_);
+  PutVarint64(payload, top_removals_);
   tree_->EncodeRoot(payload);
 }
 
@@ -86,16 +88,23 @@ Result<std::uint64_t> ScoreIndex::CountBelow(std::string_view key) {
 }
 
 Status ScoreIndex::VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVisitor& visit) {
+  const bool is_at_edge =
+      order == ScanOrder::kForward ? ranks.begin == 0 : ranks.end == collection_.head.count;
+  const std::string& edge = order == ScanOrder::kForward ? lowest_ : highest_;
+  if (is_at_edge && ranks.size() == 1 && edge.size() < kMaxEdgeSize) {
+    RETURN_IF_ERROR(visit(edge));
+    return OkStatus();
+  }
   std::string_view from;
   std::string_view to = kEndOfSortKeys;
   std::uint64_t skips = 0;
   // A scan from either end needs no tree, unless the key in the head is cut.
-  if (order == ScanOrder::kForward && (ranks.begin > 0 || lowest_.size() == kMaxEdgeSize)) {
+  if (order == ScanOrder::kForward && (!is_at_edge || edge.size() == kMaxEdgeSize)) {
     RETURN_IF_ERROR(OpenTree());
     RETURN_IF_ERROR(tree_->SeekRank(ranks.begin));
     from = tree_->label();
     skips = ranks.begin - tree_->rank();
-  } else if (order != ScanOrder::kForward && ranks.end < collection_.head.count) {
+  } else if (!is_at_edge) {
     RETURN_IF_ERROR(OpenTree());
     RETURN_IF_ERROR(tree_->SeekRank(ranks.end - 1));
     to = tree_->NextLabel().value_or(kEndOfSortKeys);

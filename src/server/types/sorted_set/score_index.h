@@ -1,7 +1,8 @@
 // The order of a sorted set that has a body: one record in Part::kScores for each sort key, and a
 // count tree whose leaves are buckets of adjacent keys. The caller maintains the member records.
 //
-//   payload = length-prefixed lowest key, length-prefixed highest key, root of the count tree
+//   payload = length-prefixed lowest key, length-prefixed highest key, varint removals at the top,
+//             root of the count tree
 //
 // Invariants:
 //   1. A bucket holds the keys from its label up to the label of the next bucket.
@@ -9,6 +10,8 @@
 //      stay between them, so they do not pass over the tombstones of earlier pops.
 //   3. The first bucket has an empty label until its lowest key is removed. After that, a new
 //      lowest key gets a new bucket. Popping that key again then skips the tombstones after it.
+//   4. Likewise, a new highest key gets a new bucket after many removals of the highest key. When
+//      that bucket is empty again, a forward scan of the previous one finds the highest key.
 //
 // Lifetime: the collection must outlive the index, and must not move.
 #pragma once
@@ -71,11 +74,16 @@ class ScoreIndex {
   Status ShrinkBucket(std::uint64_t count);
   Status SetLowest(std::string_view key);
   Status FindLowest();
-  Status FindHighest();
+  // Finds the highest key after `count` keys were removed at the top. Pass kForward if that has
+  // emptied a bucket; see invariant 4.
+  Status FindHighest(std::uint64_t count, ScanOrder order);
+  void SetHighest(std::string_view key, std::uint64_t removals);
 
   Collection& collection_;
   std::string lowest_;
   std::string highest_;
+  // The number of removals at the top since invariant 4 last added a bucket, up to a limit.
+  std::uint64_t top_removals_ = 0;
   std::size_t root_offset_ = 0;  // in the payload
   std::optional<CountTree> tree_;
 };

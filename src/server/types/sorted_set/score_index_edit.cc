@@ -12,6 +12,7 @@ namespace {
 constexpr std::uint64_t kFullBucket = 128;
 constexpr std::uint64_t kFilledBucket = 96;  // Appends and merges fill a bucket up to this size.
 constexpr std::uint64_t kSparseBucket = 16;
+constexpr std::uint64_t kManyTopRemovals = 32;
 
 // Returns the shortest prefix of `upper` that is greater than `lower`. REQUIRES: lower < upper.
 std::string_view SeparatorOf(std::string_view lower, std::string_view upper) {
@@ -37,6 +38,10 @@ Status ScoreIndex::AddToBucket(std::string_view key) {
   if (!tree.label().empty() && (key < lowest_ || key < tree.label())) {  // See invariant 3.
     if (tree.label() < lowest_) RETURN_IF_ERROR(tree.SetLabel(lowest_));
     return tree.InsertBefore({}, 1);
+  }
+  if (top_removals_ >= kManyTopRemovals && EdgeOf(key) > highest_) {  // See invariant 4.
+    top_removals_ = 0;
+    return tree.InsertAfter(EdgeOf(key), 1);
   }
   if (tree.count() >= kFilledBucket && EdgeOf(key) > highest_)
     return tree.InsertAfter(SeparatorOf(highest_, key), 1);
@@ -94,13 +99,24 @@ Status ScoreIndex::FindLowest() {
   return SetLowest(lowest);
 }
 
-Status ScoreIndex::FindHighest() {
-  const std::uint64_t count = collection_.head.count;
-  return VisitRanks({count - 1, count}, ScanOrder::kReverse,
-                    [&](std::string_view key) -> Result<bool> {
-                      highest_ = EdgeOf(key);
-                      return false;
-                    });
+Status ScoreIndex::FindHighest(std::uint64_t count, ScanOrder order) {
+  std::string highest;
+  const SortKeyVisitor take = [&](std::string_view key) -> Result<bool> {
+    highest = EdgeOf(key);
+    return false;
+  };
+  const std::uint64_t size = collection_.head.count;
+  const bool has_left_bucket = order == ScanOrder::kForward;
+  RETURN_IF_ERROR(has_left_bucket ? VisitRanks({size - 1, size}, order, take)
+                                : VisitKeys({}, kEndOfSortKeys, order, take));
+  if (highest.empty()) return collection_.Damaged("it has fewer sort keys than its head counts");
+  SetHighest(highest, has_left_bucket ? kManyTopRemovals : count);
+  return OkStatus();
+}
+
+void ScoreIndex::SetHighest(std::string_view key, std::uint64_t removals) {
+  highest_ = EdgeOf(key);
+  top_removals_ = std::min(top_removals_ + removals, kManyTopRemovals);
 }
 
 Status ScoreIndex::Erase(std::string_view key) {
@@ -109,9 +125,10 @@ Status ScoreIndex::Erase(std::string_view key) {
   RETURN_IF_ERROR(tree_->SeekLabel(key));
   const bool may_be_lowest = tree_->is_first() && EdgeOf(key) == lowest_;
   const bool may_be_highest = tree_->is_last() && EdgeOf(key) == highest_;
+  const ScanOrder search = tree_->count() == 1 ? ScanOrder::kForward : ScanOrder::kReverse;
   RETURN_IF_ERROR(ShrinkBucket(1));
   if (may_be_lowest) RETURN_IF_ERROR(FindLowest());
-  return may_be_highest ? FindHighest() : OkStatus();
+  return may_be_highest ? FindHighest(1, search) : OkStatus();
 }
 
 Status ScoreIndex::EraseRanks(RankRange ranks, ScanOrder order, const SortKeyVisitor& visit) {
@@ -119,10 +136,11 @@ Status ScoreIndex::EraseRanks(RankRange ranks, ScanOrder order, const SortKeyVis
   RETURN_IF_ERROR(tree_->SeekRank(ranks.begin));
   const bool erases_lowest = ranks.begin == 0;
   const bool erases_highest = ranks.end == collection_.head.count;
-  // A pop reads one more key, which is the new lowest or highest. That saves a second scan.
+  const bool starts_bucket = ranks.begin == tree_->rank();
+  // A pop reads one more key of its bucket, which is the new lowest or highest. That saves a scan.
   RankRange scanned = ranks;
   if (order == ScanOrder::kForward && erases_lowest && ranks.end < tree_->count()) ++scanned.end;
-  if (order == ScanOrder::kReverse && erases_highest) --scanned.begin;
+  if (order == ScanOrder::kReverse && erases_highest && !starts_bucket) --scanned.begin;
   std::uint64_t left = ranks.size();
   std::string next;
   RETURN_IF_ERROR(VisitRanks(scanned, order, [&](std::string_view key) -> Result<bool> {
@@ -143,8 +161,9 @@ Status ScoreIndex::EraseRanks(RankRange ranks, ScanOrder order, const SortKeyVis
   }
   if (erases_lowest) return next.empty() ? FindLowest() : SetLowest(next);
   if (!erases_highest) return OkStatus();
-  if (next.empty()) return FindHighest();
-  highest_ = next;
+  if (next.empty())
+    return FindHighest(ranks.size(), starts_bucket ? ScanOrder::kForward : ScanOrder::kReverse);
+  SetHighest(next, ranks.size());
   return OkStatus();
 }
 

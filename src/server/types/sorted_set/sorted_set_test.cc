@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -199,6 +201,70 @@ TEST(SortedSetTest, RanksAndPopsTouchFewRecordsAndAQueueLeavesNoNodes) {
   accesses_of(pop(kMembers - 12));
   EXPECT_EQ(records.all.size(), 2u * 10 + 3) << "the members, head, owner and counter remain";
   EXPECT_EQ(CheckStoredSortedSet(records).ToString(), "ok");
+}
+
+// Counts the deleted records that the scans of an LSM-tree would have to pass.
+class TombstoneCounter final : public Records {
+ public:
+  Status Scan(std::string_view from, std::string_view to, ScanOrder order,
+              const RecordVisitor& visit) override {
+    std::string bounds[] = {std::string(from), std::string(to)};
+    RETURN_IF_ERROR(memory.Scan(from, to, order, [&](const Record& record) -> Result<bool> {
+      ASSIGN_OR_RETURN(const bool wants_more, visit(record));
+      if (!wants_more) bounds[order == ScanOrder::kForward ? 1 : 0] = record.key;
+      return wants_more;
+    }));
+    passed += std::distance(deleted_.lower_bound(bounds[0]), deleted_.lower_bound(bounds[1]));
+    return OkStatus();
+  }
+  Status Delete(std::string_view key) override {
+    deleted_.emplace(key);
+    return memory.Delete(key);
+  }
+  Result<bool> Get(std::string_view key, std::string& out) override { return memory.Get(key, out); }
+  Status Put(const Record& record) override { return memory.Put(record); }
+  Status DeleteRange(std::string_view from, std::string_view to) override {
+    return memory.DeleteRange(from, to);
+  }
+  Status Spend(std::uint64_t /*units*/) override { return OkStatus(); }
+  Status Hold(std::size_t /*bytes*/) override { return OkStatus(); }
+  Random& random() override { return memory.random(); }
+  InlineLimits inline_limits() const override { return {0, 0}; }
+
+  MemoryRecords memory{1};
+  std::ptrdiff_t passed = 0;
+
+ private:
+  std::set<std::string> deleted_;
+};
+
+TEST(SortedSetTest, PopsDoNotPassTheTombstonesOfEarlierPops) {
+  // Each round adds two members with the time plus an offset as their scores, and pops two.
+  const struct {
+    const char* use;
+    double offset;
+    ScanOrder order;
+  } kUses[] = {{"queue", 0, ScanOrder::kForward},
+               {"urgent jobs before a backlog", -1e6, ScanOrder::kForward},
+               {"stack", 0, ScanOrder::kReverse}};
+  for (const auto& [use, offset, order] : kUses) {
+    SCOPED_TRACE(use);
+    TombstoneCounter records;
+    Collection collection(records, "z", Type::kSortedSet);
+    SortedSet set(collection);
+    for (int time = 0; time < 300; ++time) {
+      ASSERT_TRUE(set.Add(std::to_string(time), time + (time < 100 ? 0 : offset)).ok());
+      if (time < 10 || time % 2 == 0) continue;
+      records.passed = 0;
+      for (int pops = 0; pops < 2; ++pops) {
+        const std::uint64_t rank = order == ScanOrder::kForward ? 0 : set.size() - 1;
+        ASSERT_TRUE(set.RemoveRanks({rank, rank + 1}, order, nullptr).ok());
+      }
+      ASSERT_LE(records.passed, 40) << time;
+    }
+    ASSERT_TRUE(set.Save().ok());
+    EXPECT_EQ(CheckSortedSet(collection).ToString(), "ok");
+  }
 }
 
 TEST(SortedSetTest, TheCheckerReportsEachMissingOrChangedRecord) {
