@@ -15,8 +15,8 @@ Status ScoreIndex::Open() {
   std::string_view lowest;
   std::string_view highest;
   if (!GetLengthPrefixed(in, lowest) || !GetLengthPrefixed(in, highest) ||
-      !GetVarint64(in, top_removals_) ||
-      lowest.size() < kScoreSize || highest.size() < kScoreSize || highest >= kEndOfSortKeys)
+      !GetVarint64(in, top_removals_) || lowest.size() < kScoreSize ||
+      highest.size() < kScoreSize || highest >= kEndOfSortKeys)
     return collection_.Damaged("the bounds in its head are malformed");
   lowest_ = lowest;
   highest_ = highest;
