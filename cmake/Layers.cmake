@@ -70,8 +70,9 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
   beachdb_layer_files(${layer} sources headers BEACHDB_UNIT_TESTS_${layer})
   if(sources)
     add_library(beachdb_${layer} STATIC ${sources})
-    if(BEACHDB_LTO AND BEACHDB_FOLDER_${layer} MATCHES "^(server/|tools$)")
-      # Link-time optimisation joins these files anyway, and their headers take most of the time.
+    if((BEACHDB_LTO OR CMAKE_BUILD_TYPE STREQUAL "Release") AND
+       BEACHDB_FOLDER_${layer} MATCHES "^(server/|tools$)")
+      # The headers of these files take most of the time, and the compiler can inline across them.
       beachdb_compile_together(beachdb_${layer} ALWAYS)
     else()
       beachdb_compile_together(beachdb_${layer})
