@@ -157,8 +157,7 @@ Status StreamGroup::VisitAll(Stream& stream, const Visitor& visit) {
 std::optional<std::int64_t> StreamGroup::Lag() const {
   const std::uint64_t added = stream_->counters().entries_added;
   if (added == 0) return 0;
-  const bool is_counted = entries_read && last_delivered >= stream_->first_id() &&
-                          stream_->size() > 0 && !MayHaveGapFrom(*stream_, last_delivered);
+  const bool is_counted = entries_read && !MayHaveGapFrom(*stream_, last_delivered);
   const std::optional<std::uint64_t> read =
       is_counted ? entries_read : EntriesAddedUpTo(*stream_, last_delivered);
   if (!read) return std::nullopt;

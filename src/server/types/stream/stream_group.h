@@ -64,8 +64,8 @@ class StreamGroup {
   std::uint64_t consumer_count() const { return consumer_count_; }
   std::uint64_t pending_count() const { return pending_.count; }
 
-  // Returns the number of entries that are still to be delivered, or nullopt if deletions have made
-  // it unknown.
+  // Returns the number of entries that were added after `last_delivered`, or nullopt if deletions
+  // have made it unknown. As in Redis, the result may include entries that were trimmed.
   std::optional<std::int64_t> Lag() const;
   // Updates `last_delivered` and `entries_read`. REQUIRES: `id` is the stream's first entry after
   // `last_delivered`.

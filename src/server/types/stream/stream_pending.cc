@@ -81,8 +81,9 @@ Result<std::optional<PendingEntry>> StreamGroup::FindPending(StreamId id) const 
 Status StreamGroup::VisitPendingOf(const StreamConsumer& consumer, StreamRange range,
                                    const PendingVisitor& visit) const {
   return ScanIds(collection(), PendingRecordsOf(consumer), range, ScanOrder::kForward,
-                 [&](StreamId id, std::string_view) -> Result<bool> {
-                   ASSIGN_OR_RETURN(const std::optional<PendingEntry> entry, FindPending(id));
+                 [&](StreamId id, std::string_view value) -> Result<bool> {
+ if (!value.empty()) return collection().Damaged("a consumer's record of an entry is malformed");
+ ASSIGN_OR_RETURN(const std::optional<PendingEntry> entry, FindPending(id));
                    if (!entry || entry->consumer != consumer.name)
                      return collection().Damaged("a consumer lists an entry that it does not own");
                    return visit(*entry);
