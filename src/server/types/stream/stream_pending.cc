@@ -82,8 +82,9 @@ Status StreamGroup::VisitPendingOf(const StreamConsumer& consumer, StreamRange r
                                    const PendingVisitor& visit) const {
   return ScanIds(collection(), PendingRecordsOf(consumer), range, ScanOrder::kForward,
                  [&](StreamId id, std::string_view value) -> Result<bool> {
- if (!value.empty()) return collection().Damaged("a consumer's record of an entry is malformed");
- ASSIGN_OR_RETURN(const std::optional<PendingEntry> entry, FindPending(id));
+                   if (!value.empty())
+                     return collection().Damaged("a consumer's record of an entry is malformed");
+                   ASSIGN_OR_RETURN(const std::optional<PendingEntry> entry, FindPending(id));
                    if (!entry || entry->consumer != consumer.name)
                      return collection().Damaged("a consumer lists an entry that it does not own");
                    return visit(*entry);

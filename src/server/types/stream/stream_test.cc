@@ -38,9 +38,9 @@ class StreamRecords final : public Records {
       const auto first = memory.all.lower_bound(from);
       const std::string_view end =
           first == memory.all.end() ? to : std::min<std::string_view>(to, first->first);
-      tombstones_passed_max = std::max(
-          tombstones_passed_max,
-          std::distance(tombstones_.lower_bound(from), tombstones_.lower_bound(end)));
+      tombstones_passed_max =
+          std::max(tombstones_passed_max,
+                   std::distance(tombstones_.lower_bound(from), tombstones_.lower_bound(end)));
     }
     return memory.Scan(from, to, order, visit);
   }
@@ -190,7 +190,8 @@ void RunStreamGroupsModel(std::uint64_t seed) {
       stored[entry.id] = entry.consumer;
       return true;
     };
-    ASSERT_TRUE(FindOrCreateGroup(stream, name).VisitPending({}, ScanOrder::kForward, collect).ok());
+    ASSERT_TRUE(
+        FindOrCreateGroup(stream, name).VisitPending({}, ScanOrder::kForward, collect).ok());
     ASSERT_EQ(stored, owners);
     if (random.OneIn(60)) {
       ASSERT_TRUE(group.Destroy().ok());
