@@ -1,13 +1,14 @@
 #include "types/list/list.h"
 
 #include <algorithm>
-#include <cstdlib>
+#include <functional>
 #include <string>
 #include <vector>
 
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "tests/support/campaign_seeds.h"
 #include "types/memory_records.h"
 
 namespace beachdb::types {
@@ -125,27 +126,28 @@ std::vector<std::string> NumberedElements(int count) {
   return elements;
 }
 
-std::uint64_t ListTestSetting(const char* variable, std::uint64_t otherwise) {
-  const char* const text = std::getenv(variable);
-  return text != nullptr ? std::strtoull(text, nullptr, 10) : otherwise;
-}
-
-TEST(ListTest, BehavesLikeAVectorInBothLayouts) {
-  const std::uint64_t seed = ListTestSetting("BEACHDB_SEED", 1);
-  SCOPED_TRACE("replay with BEACHDB_SEED=" + std::to_string(seed));
+void CompareListWithVector(std::uint64_t seed) {
+  const std::uint64_t steps = CampaignSeeds::IsCampaign() ? 3000 : 150;
   const struct {
     InlineLimits limits;
     std::uint64_t target_size;
   } kCases[] = {{{}, 20}, {{6, 100}, 3}, {{0, 0}, 3}, {{0, 0}, 20}, {{}, 400}};
   for (const auto& c : kCases) {
     ListModel model(seed, c.limits);
-    for (std::uint64_t step = 0; step < ListTestSetting("BEACHDB_STEPS", 150); ++step) {
+    for (std::uint64_t step = 0; step < steps; ++step) {
       model.ChangeAtRandom(c.target_size);
       if (step % (1 + c.target_size / 8) == 0) model.CompareAll();
-      ASSERT_FALSE(HasFailure()) << "step " << step << " at a size near " << c.target_size;
+      ASSERT_FALSE(::testing::Test::HasFailure()) << "step " << step << " at a size near " << c.target_size;
     }
     model.Pop(kLeft, UINT64_MAX);
     model.CompareAll();
+  }
+}
+
+TEST(ListTest, BehavesLikeAVectorInBothLayouts) {
+  for (CampaignSeeds seeds(1); const auto seed = seeds.Next();) {
+    SCOPED_TRACE("BEACHDB_SEED=" + std::to_string(*seed));
+    ASSERT_NO_FATAL_FAILURE(CompareListWithVector(*seed));
   }
 }
 
