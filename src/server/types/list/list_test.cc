@@ -137,7 +137,8 @@ void CompareListWithVector(std::uint64_t seed) {
     for (std::uint64_t step = 0; step < steps; ++step) {
       model.ChangeAtRandom(c.target_size);
       if (step % (1 + c.target_size / 8) == 0) model.CompareAll();
-      ASSERT_FALSE(::testing::Test::HasFailure()) << "step " << step << " at a size near " << c.target_size;
+      ASSERT_FALSE(::testing::Test::HasFailure())
+          << "step " << step << " at a size near " << c.target_size;
     }
     model.Pop(kLeft, UINT64_MAX);
     model.CompareAll();
