@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/strings.h"
 #include "base/try.h"
 #include "client/client_link.h"
 
@@ -181,6 +182,15 @@ void ClientScan::Fetch() {
   };
   if (!std::all_of(answer.items.begin(), answer.items.end(), is_record)) {
     status_ = Error(Code::kIoError, "the server sent a scan page that is not a list of records");
+  }
+  // The record of a collection has no value, and its type as a fourth element.
+  for (const Answer& item : answer.items) {
+    if (item.items.size() != 4 || !item.items[0].bytes || !item.items[3].bytes) continue;
+    status_ = Error(Code::kNotSupported,
+                    "key '" + EscapeBytes(*item.items[0].bytes) + "' holds a " +
+                        *item.items[3].bytes +
+                        ", but a scan returns only strings: choose a range without collections");
+    break;
   }
   if (!status_.ok()) return;
   page_ = std::move(answer.items);
