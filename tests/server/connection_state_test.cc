@@ -56,7 +56,7 @@ SIM_TEST(ConnectionStateTest, EveryEndOfATransactionEndsItsWatchesAndNothingElse
       {"MULTI\nNOSUCH\nDISCARD", true},
       {"MULTI\nNOSUCH\nEXEC", true},
       {"MULTI\nGET\nEXEC", true},
-      {"MULTI\nKEYS *\nEXEC", true},
+      {"MULTI\nBEACH.COUNT\nEXEC", true},
       {"MULTI\nMULTI\nEXEC", true},
       {"MULTI\nWATCH x\nEXEC", true},
       {"MULTI\nEXEC now", true},

@@ -27,7 +27,8 @@ proc runner::needs_only_debug_switches {code} {
     foreach {-> subcommand} $uses {
         if {[string tolower $subcommand] ni $runner::debug_switches} { return 0 }
     }
-    expr {[llength $uses] > 0}
+    # Some tests that read the replication stream have only the tag needs:debug.
+    expr {[llength $uses] > 0 && ![string match *replication_stream* $code]}
 }
 
 rename ::valkey::__dispatch__raw__ ::valkey::send_command
