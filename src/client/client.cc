@@ -186,10 +186,10 @@ void ClientScan::Fetch() {
   // The record of a collection has no value, and its type as a fourth element.
   for (const Answer& item : answer.items) {
     if (item.items.size() != 4 || !item.items[0].bytes || !item.items[3].bytes) continue;
-    status_ = Error(Code::kNotSupported,
-                    "key '" + EscapeBytes(*item.items[0].bytes) + "' holds a " +
-                        *item.items[3].bytes +
-                        ", but a scan returns only strings: choose a range without collections");
+    status_ =
+        Error(Code::kNotSupported,
+              "key '" + EscapeBytes(*item.items[0].bytes) + "' holds a " + *item.items[3].bytes +
+                  ", but a scan returns only strings: choose a range without collections");
     break;
   }
   if (!status_.ok()) return;

@@ -177,9 +177,9 @@ Status SetNx(Call& call) {
 
 Status MSetEx(Call& call) {
   if (protocol::ParseInteger(call.args[1]).value_or(0) <= 0)
-    return InvalidArgument("invalid numkeys value");
+    return InvalidArgument("invalid numkeys value or out of range");
   const std::size_t end = call.command.spec->KeysOf(call.args).end;
-  if (end == 0) return InvalidArgument("wrong number of key-value pairs");
+  if (end == 0) return SyntaxError();
   ASSIGN_OR_RETURN(const SetOptions options, ParseSetOptions(call, end));
   if (options.get || options.compares()) return SyntaxError();
   ASSIGN_OR_RETURN(const bool set, SetPairs(call, options));

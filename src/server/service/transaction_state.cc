@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/strings.h"
+#include "protocol/words.h"
 #include "service/errors.h"
 #include "service/watches.h"
 
@@ -36,6 +37,8 @@ Status TransactionState::Check(const CommandSpec& spec, Arguments args) const {
       (!IsBatchable(spec.route) && !spec.has(kInMulti))) {
     return InvalidArgument(fmt::format("Command '{}' not allowed inside a transaction", spec.name));
   }
+  if (spec.name == "client" && args.size() > 1 && protocol::Is(args[1], "reply"))
+    return InvalidArgument("Command 'client|reply' not allowed inside a transaction");
   if (service_.cluster != nullptr && spec.has(kThisNode) && spec.route == Route::kSession) {
     return InvalidArgument(
         fmt::format("Command not allowed inside a transaction in a cluster: '{}' concerns this "
