@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include <fmt/format.h>
+
 #include "scripts/context.h"
 #include "scripts/conversions.h"
 #include "scripts/libraries.h"
@@ -37,10 +39,8 @@ const char* CollectArguments(lua_State* lua, Context& context) {
     // Lua's own conversion keeps only 14 digits.
     const double number = lua_tonumber(lua, i);
     const std::optional<std::int64_t> integer = ExactInteger(number);
-    char* const end =
-        integer
-            ? std::to_chars(unused, unused + kNumberSize, *integer).ptr
-            : std::to_chars(unused, unused + kNumberSize, number, std::chars_format::general).ptr;
+    char* const end = integer ? std::to_chars(unused, unused + kNumberSize, *integer).ptr
+                              : fmt::format_to(unused, "{}", number);
     context.args.emplace_back(unused, end);
     unused = end;
   }

@@ -7,10 +7,11 @@
 
 #include <fmt/format.h>
 
-#include "base/try.h"
+#include "base/strings.h"
 #include "protocol/words.h"
 #include "service/errors.h"
 #include "service/login.h"
+#include "service/work.h"
 
 namespace beachdb::service {
 namespace {
@@ -42,7 +43,13 @@ std::uint64_t ScriptHost::ElapsedNanos() {
 std::uint64_t ScriptHost::Seed() { return call_.records().random().Next(); }
 
 Status ScriptHost::Spend(std::uint64_t units) {
-  RETURN_IF_ERROR(call_.Spend(units));
+  if (!call_.Spend(units).ok()) {
+    return Error(Code::kNotSupported,
+                 "ERR the script exceeded the work limit of " +
+                     FormatBytes(LongCommandWork(call_.service.settings)) +
+                     " (four times max-request-size), and its writes were undone: split it, or "
+                     "raise that option");
+  }
   // The work counts as time too, because the simulation's clock stands still while a script runs.
   const std::uint64_t nanos_max = call_.service.settings.script_time;
   if (std::max(ElapsedNanos(), call_.work() - began_work_) <= nanos_max) return OkStatus();
