@@ -53,4 +53,15 @@ Status VisitBatch(std::string_view bytes, const std::function<Status(const Batch
   return OkStatus();
 }
 
+void VisitWrites(std::string_view validated, const std::function<void(const BatchStep&)>& visit) {
+  BatchReader reader(validated);
+  for (BatchOp op; reader.Next(op);) {
+    if (op.kind == Kind::kPutMarked) {
+      visit({BatchStep::What::kPut, op.key, ValueBehindExpiry(op.value), ExpiresAt(op.value)});
+    } else if (op.kind != Kind::kGuard) {
+      visit(*StepOf(op));
+    }
+  }
+}
+
 }  // namespace beachdb::protocol

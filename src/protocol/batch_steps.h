@@ -23,4 +23,8 @@ struct BatchStep {
 // number from a database other than the server's.
 Status VisitBatch(std::string_view bytes, const std::function<Status(const BatchStep&)>& visit);
 
+// Calls `visit` for each put, delete and range delete of a batch that a database has accepted.
+// Marked puts are reported as puts.
+void VisitWrites(std::string_view validated, const std::function<void(const BatchStep&)>& visit);
+
 }  // namespace beachdb::protocol

@@ -12,10 +12,12 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "commands/client_modes.h"
 #include "commands/option_parser.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
+#include "service/client_tracking.h"
 #include "service/errors.h"
 #include "service/time_units.h"
 
@@ -34,23 +36,30 @@ std::string ClientLine(const ClientInfo& info, std::uint64_t now) {
                       capacity = activity.input_capacity_bytes, unsent = activity.unsent_bytes;
   const bool in_transaction = queued != ClientActivity::kNoTransaction;
   std::string flags;
+  const TrackingOptions* const tracking = info.tracking.get();
+  if (info.monitors) flags += 'O';
   if (activity.subscribes()) flags += 'P';
   if (in_transaction) flags += 'x';
+  if (activity.waits + activity.paused > 0) flags += 'b';
+  if (tracking != nullptr) flags += 't';
+  if (tracking != nullptr && tracking->redirect_is_broken()) flags += 'R';
+  if (tracking != nullptr && tracking->broadcast) flags += 'B';
   if (info.no_evict) flags += 'e';
   if (info.no_touch) flags += 'T';
   return fmt::format(
-      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub=0 "
+      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
       "multi={} qbuf={} qbuf-free={} argv-mem=0 multi-mem=0 obl={} oll=0 omem={} tot-mem={} "
-      "events={} cmd={} user={} redir=-1 resp={} lib-name={} lib-ver={}\n",
+      "events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}\n",
       info.id, info.address, info.local_address, info.descriptor, info.name,
       SecondsSince(info.since, now),
       SecondsSince(std::max<std::uint64_t>(info.since, activity.received_at), now),
       flags.empty() ? "N" : flags, info.database, std::uint64_t{activity.channels},
-      std::uint64_t{activity.patterns}, in_transaction ? static_cast<std::int64_t>(queued) : -1,
-      unparsed, capacity - std::min(capacity, unparsed), unsent, unsent,
-      std::uint64_t{activity.memory_bytes}, unsent > 0 ? "rw" : "r",
-      activity.LatestCommand(BuiltinCommands()), info.user, info.resp, info.library,
-      info.library_version);
+      std::uint64_t{activity.patterns}, std::uint64_t{activity.shard_channels},
+      in_transaction ? static_cast<std::int64_t>(queued) : -1, unparsed,
+      capacity - std::min(capacity, unparsed), unsent, unsent, std::uint64_t{activity.memory_bytes},
+      unsent > 0 ? "rw" : "r", activity.LatestCommand(BuiltinCommands()), info.user,
+      tracking != nullptr ? static_cast<std::int64_t>(tracking->redirect) : -1, info.resp,
+      info.library, info.library_version);
 }
 
 // The filter of CLIENT LIST and CLIENT KILL. A connection must meet all conditions that are set.
@@ -222,12 +231,15 @@ Status RunClientCommand(Call& call) {
   if (subcommand == "setname") return SetClientName(call);
   if (subcommand == "setinfo") return SetClientLibrary(call);
   if (subcommand == "help") return ReplyHelp(call);
-  if (subcommand == "getredir") return call.ReplyInteger(-1);
-  if (subcommand == "capa" || subcommand == "unpause") return call.ReplyOk();
-  if (subcommand == "trackinginfo") {
-    call.reply.Map(3).Bytes("flags").Array(1).Bytes("off").Bytes("redirect").Integer(-1);
-    return Call::Replied(call.reply.Bytes("prefixes").Array(0));
-  }
+  if (subcommand == "tracking") return SetClientTracking(call);
+  if (subcommand == "caching") return SetClientCaching(call);
+  if (subcommand == "getredir") return ReplyTrackingRedirect(call);
+  if (subcommand == "trackinginfo") return ReplyTrackingInfo(call);
+  if (subcommand == "reply") return SetClientReplies(call);
+  if (subcommand == "unblock") return UnblockClient(call);
+  if (subcommand == "pause") return PauseClients(call);
+  if (subcommand == "unpause") return UnpauseClients(call);
+  if (subcommand == "capa") return call.ReplyOk();
   if (subcommand == "info" || subcommand == "getname") {
     const ClientInfo own = call.service.clients.InfoOf(call.pipeline.connection);
     if (subcommand == "getname")

@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "commands/client.h"
 #include "commands/option_parser.h"
+#include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
@@ -92,7 +93,25 @@ Status Quit(Call& call) {
 
 Status ResetSession(Call& call) {
   call.session().Reset();
+  call.pipeline.silent = false;
   return Call::Replied(call.reply.Word("RESET"));
+}
+
+Status Monitor(Call& call) {
+  if (!protocol::IsResp(call.pipeline.dialect))
+    return InvalidArgument("MONITOR is only available over RESP, not over the native protocol");
+  call.session().SetMonitoring(true);
+  return call.ReplyOk();
+}
+
+Status Acl(Call& call) {
+  if (FindSubcommand(*call.command.spec, call.args[1]) == nullptr) {
+    return InvalidArgument("ACL supports only WHOAMI and HELP, not '" + EscapeBytes(call.args[1]) +
+                           "': define users and their rights in the users file (option "
+                           "users-file), and reload it with SIGHUP");
+  }
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  return subcommand == "help" ? ReplyHelp(call) : call.ReplyValue(Value{call.user().name});
 }
 
 Status SetDurability(Call& call) {
@@ -127,6 +146,8 @@ std::span<const CommandSpec> ConnectionCommands() {
       {"select", 2, kSession, kNoKey, Select, "index", kInMulti, Special::kSelect},
       {"quit", -1, kSession, kNoKey, Quit, "", kAlways},
       {"reset", 1, kSession, kNoKey, ResetSession, "", kAlways},
+      {"monitor", 1, kSession, kNoKey, Monitor, "", kAdmin | kThisNode},
+      {"acl", -2, kRead, kNoKey, Acl, "WHOAMI", kNotInScripts},
       {"beach.durability", -1, kSession, kNoKey, SetDurability, "[SYNC|BUFFERED]"},
       {"beach.deadline", 2, kSession, kNoKey, SetDeadline, "ms"},
   };

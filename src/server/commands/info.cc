@@ -12,6 +12,7 @@
 #include "service/cluster_report.h"
 #include "service/metric_export.h"
 #include "service/time_units.h"
+#include "service/tracking.h"
 
 namespace beachdb::service {
 namespace {
@@ -123,8 +124,17 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
         (service.clock.MonotonicNanos() - service.started) / (24 * 3600 * kSecond));
   }
   if (section == "Persistence") return PersistenceLines(service, stats);
-  if (section == "Stats") return RateLines(service) + "evicted_keys:0\r\n";
-  if (section == "Clients") return "tracking_clients:0\r\n";
+  if (section == "Stats") {
+    const Tracking::Counts tracked = service.tracking->counts();
+    return RateLines(service) +
+           fmt::format(
+               "evicted_keys:0\r\npubsubshard_channels:{}\r\ntracking_total_keys:{}\r\n"
+               "tracking_total_items:{}\r\ntracking_total_prefixes:{}\r\n",
+               service.channels.CountDistinct(Subscription::Kind::kShardChannel), tracked.keys,
+               tracked.readers, tracked.prefixes);
+  }
+  if (section == "Clients")
+    return fmt::format("tracking_clients:{}\r\n", service.tracking->counts().clients);
   if (section == "Memory")
     return "maxmemory:0\r\nmaxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\n";
   if (section == "Replication") {

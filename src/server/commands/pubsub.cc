@@ -11,6 +11,7 @@
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
+#include "service/client_tracking.h"
 #include "service/errors.h"
 #include "service/session.h"
 
@@ -25,6 +26,13 @@ Status CheckChannel(std::string_view name) {
              : InvalidArgument("the channel name or pattern is too long: the limit is 1024 bytes");
 }
 
+// Returns the kind of subscription that the command adds or removes.
+Subscription::Kind SubscriptionKindOf(const Call& call) {
+  const std::string_view name = call.command.spec->name;
+  if (name == "ssubscribe" || name == "sunsubscribe") return Subscription::Kind::kShardChannel;
+  return name.starts_with('p') ? Subscription::Kind::kPattern : Subscription::Kind::kChannel;
+}
+
 // Returns the channels or patterns that the command's arguments name.
 Result<std::vector<Subscription>> SubscriptionsIn(const Call& call) {
   if (!protocol::IsResp(call.pipeline.dialect))
@@ -33,7 +41,7 @@ Result<std::vector<Subscription>> SubscriptionsIn(const Call& call) {
   std::vector<Subscription> named;
   for (const std::string_view name : call.args.subspan(1)) {
     RETURN_IF_ERROR(CheckChannel(name));
-    named.push_back({call.command.spec->name.starts_with('p'), std::string(name)});
+    named.push_back({SubscriptionKindOf(call), std::string(name)});
   }
   return named;
 }
@@ -41,12 +49,19 @@ Result<std::vector<Subscription>> SubscriptionsIn(const Call& call) {
 void Confirm(Call& call, const Subscription* subscription) {
   call.reply.Push(3).Bytes(call.command.spec->name);
   subscription != nullptr ? call.reply.Bytes(subscription->name) : call.reply.Null();
-  call.reply.Integer(std::ssize(call.session().subscriptions()));
+  const ClientActivity& activity = call.session().activity();
+  const bool is_sharded = SubscriptionKindOf(call) == Subscription::Kind::kShardChannel;
+  const std::uint64_t count =
+      is_sharded ? std::uint64_t{activity.shard_channels} : activity.channels + activity.patterns;
+  call.reply.Integer(static_cast<std::int64_t>(count));
 }
 
 Status Subscribe(Call& call) {
   ASSIGN_OR_RETURN(const std::vector<Subscription> named, SubscriptionsIn(call));
-  for (const auto& [is_pattern, name] : named) {
+  for (const auto& [kind, name] : named) {
+    // Every user may receive invalidations, which name only keys that the user may read.
+    if (kind == Subscription::Kind::kChannel && name == kInvalidationChannel) continue;
+    const bool is_pattern = kind == Subscription::Kind::kPattern;
     RETURN_IF_ERROR(
         call.user().Check(Right::kRead, is_pattern ? protocol::GlobPrefix(name) : name));
   }
@@ -65,8 +80,7 @@ Status Unsubscribe(Call& call) {
   ASSIGN_OR_RETURN(std::vector<Subscription> named, SubscriptionsIn(call));
   if (named.empty()) {
     for (const Subscription& subscription : call.session().subscriptions()) {
-      if (subscription.is_pattern == call.command.spec->name.starts_with('p'))
-        named.push_back(subscription);
+      if (subscription.kind == SubscriptionKindOf(call)) named.push_back(subscription);
     }
   }
   if (named.empty()) Confirm(call, nullptr);
@@ -86,9 +100,10 @@ Status Publish(Call& call) {
   constexpr std::uint64_t kBroadcastsPendingMax = 16;
   if (call.service.broadcasts_pending > kBroadcastsPendingMax && call.service.memory.left() == 0)
     return call.service.memory.Refusal();
+  const bool is_sharded = call.command.spec->name == "spublish";
   const std::uint64_t before = call.work();
   const Audiences audiences =
-      call.service.channels.AudiencesOf(call.args[1], call.work(), call.work_max());
+      call.service.channels.AudiencesOf(call.args[1], is_sharded, call.work(), call.work_max());
   std::uint64_t receivers = 0;
   for (const auto& audience : audiences) receivers += audience->connections.size();
   // Count the cost of finding the subscribers a second time, because the search is repeated after
@@ -99,17 +114,20 @@ Status Publish(Call& call) {
   RETURN_IF_ERROR(call.Spend(call.work() - before + receivers * (kDeliveryWork + copied)));
   RETURN_IF_ERROR(call.writes().Reserve(audiences.size() * sizeof(Broadcast::Delivery)));
   call.reply.Integer(static_cast<std::int64_t>(receivers));
-  return call.Write({Change::What::kPublish, call.args[1], call.args[2]});
+  return call.Write({.what = Change::What::kPublish,
+                     .key = call.args[1],
+                     .value = call.args[2],
+                     .is_sharded = is_sharded});
 }
 
 class ListChannels final : public Task {
  public:
-  ListChannels(const Call& call, std::string_view pattern)
-      : glob_(pattern), mark_(call.reply.mark()) {}
+  ListChannels(const Call& call, Subscription::Kind kind, std::string_view pattern)
+      : glob_(pattern), mark_(call.reply.mark()), next_{kind} {}
 
   Result<bool> Run(Call& call) override {
     const Channels& channels = call.service.channels;
-    for (auto at = channels.From(next_); at && !at->is_pattern && !call.reply_unwanted();
+    for (auto at = channels.From(next_); at && at->kind == next_.kind && !call.reply_unwanted();
          at = channels.From(next_)) {
       call.work() += kEntryWork + at->name.size();
       const std::optional<bool> matches = glob_.Matches(call, at->name);
@@ -133,20 +151,22 @@ class ListChannels final : public Task {
 };
 
 Status Pubsub(Call& call) {
+  using enum Subscription::Kind;
   const Channels& channels = call.service.channels;
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
   if (subcommand == "help") return ReplyHelp(call);
-  if (subcommand == "numpat") return call.ReplyInteger(channels.CountDistinct(true));
-  if (subcommand == "channels") {
+  if (subcommand == "numpat") return call.ReplyInteger(channels.CountDistinct(kPattern));
+  const Subscription::Kind kind = subcommand.starts_with("shard") ? kShardChannel : kChannel;
+  if (subcommand.ends_with("channels")) {
     if (call.args.size() > 3) return call.NoSubcommand();
     const std::string_view pattern = call.args.size() > 2 ? call.args[2] : "*";
     RETURN_IF_ERROR(CheckChannel(pattern));
-    return call.RunInSlices(std::make_unique<ListChannels>(call, pattern));
+    return call.RunInSlices(std::make_unique<ListChannels>(call, kind, pattern));
   }
   call.reply.Array(2 * (call.args.size() - 2));
   for (const std::string_view name : call.args.subspan(2)) {
     RETURN_IF_ERROR(call.user().Check(Right::kRead, name));
-    call.reply.Bytes(name).Integer(channels.CountOf({false, std::string(name)}));
+    call.reply.Bytes(name).Integer(channels.CountOf({kind, std::string(name)}));
   }
   return OkStatus();
 }
@@ -160,8 +180,13 @@ std::span<const CommandSpec> ChannelCommands() {
       {"psubscribe", -2, kSession, kNoKey, Subscribe, "pattern [pattern ...]", kSubscribed},
       {"unsubscribe", -1, kSession, kNoKey, Unsubscribe, "[channel ...]", kSubscribed},
       {"punsubscribe", -1, kSession, kNoKey, Unsubscribe, "[pattern ...]", kSubscribed},
+      {"ssubscribe", -2, kSession, kNoKey, Subscribe, "channel [channel ...]", kSubscribed},
+      {"sunsubscribe", -1, kSession, kNoKey, Unsubscribe, "[channel ...]", kSubscribed},
+      {"spublish", 3, kWrite, kNoKey, Publish, "channel message"},
       {"publish", 3, kWrite, kNoKey, Publish, "channel message"},
-      {"pubsub", -2, kScan, kNoKey, Pubsub, "CHANNELS [pattern]|NUMSUB [channel ...]|NUMPAT",
+      {"pubsub", -2, kScan, kNoKey, Pubsub,
+       "CHANNELS [pattern]|NUMSUB [channel ...]|NUMPAT|SHARDCHANNELS [pattern]|"
+       "SHARDNUMSUB [channel ...]",
        kThisNode},
   };
   return kCommands;

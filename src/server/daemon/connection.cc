@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "protocol/frame.h"
+#include "service/client_tracking.h"
 #include "service/errors.h"
 #include "service/evaluator.h"
 #include "service/time_units.h"
@@ -71,6 +72,7 @@ Connection::Connection(service::Service& service, LoopState& loop, std::uint64_t
 }
 
 Connection::~Connection() {
+  SetPausedUntil(0);
   for (const InFlight& submitted : in_flight_) submitted.pipeline->Abandon();
   EndWaits(service::WaitEnd::kTimeout);
 }
@@ -199,6 +201,8 @@ Connection::Wants Connection::Serve() {
                          ", which tls-client-ca no longer admits: " + trusted.error().message());
     Drop();
   }
+  if (session_.monitors() && phase_ == Phase::kOpen) SendMonitorLines();
+  if (tracks() && !SendInvalidations()) return Wants::kAnotherIteration;
   for (int pipelines = 0; phase_ == Phase::kOpen && !awaits_workers(); ++pipelines) {
     const bool full = unsent() > Budget::kSmall && unsent() >= Window();
     if (full && !paused_) service_.metrics.paused.Add();
@@ -206,13 +210,36 @@ Connection::Wants Connection::Serve() {
     if (full) break;
     if (pipelines == kPipelinesPerIteration) return Wants::kAnotherIteration;
     if (session_.closing || ((pipeline_ == nullptr || pipeline_->done()) && !FillPipeline())) {
-      if (session_.closing || input_ended_ || closes_when_answered_) phase_ = Phase::kClosing;
+      if (session_.closing || input_ended_ || closes_when_answered_) {
+        phase_ = Phase::kClosing;
+        session_.activity().closed = 1;
+      }
       break;
     }
+    if ((paused_until_ != 0 || service_.pause.IsActive(loop_.now)) && IsPausedByAdmin()) break;
     if (!Dispatch()) return Wants::kBarrier;
     Account();
   }
   return Wants::kNothing;
+}
+
+// The deadline of a request starts when it is dispatched, so the pause does not count against it.
+bool Connection::IsPausedByAdmin() {
+  const std::uint64_t until = loop_.stopping_since ? 0 : service_.pause.EndFor(*pipeline_);
+  SetPausedUntil(until > loop_.now ? until : 0);
+  if (paused_until_ == 0) return false;
+  barrier_.reset();
+  // Clients that give up during a long pause must not use up max-connections.
+  if (input_ended_ || peer_lost_) Drop();
+  return true;
+}
+
+void Connection::SetPausedUntil(std::uint64_t until) {
+  const bool was_paused = std::exchange(paused_until_, until) != 0;
+  if (was_paused == (until != 0)) return;
+  session_.activity().paused = was_paused ? 0 : 1;
+  if (was_paused) return service_.waiters.blocked_clients.Subtract();
+  service_.waiters.blocked_clients.Add();
 }
 
 bool Connection::Dispatch() {
@@ -247,12 +274,16 @@ bool Connection::Dispatch() {
     }
     barrier_.reset();
   }
+  reads_tracked_keys_ = session_.tracking != nullptr && session_.tracking->BeforeRun(pipeline);
   pipeline.timing = {.sent = loop_.now, .slowest = pipeline.next};
   if ((pipeline.route == Route::kRead && pipeline.work_class == service::WorkClass::kShort) ||
       pipeline.route == Route::kSession) {
     pipeline.timing.taken = pipeline.timing.run = service_.clock.MonotonicNanos();
+    std::string& out = out_.tail();
+    const std::size_t replied = out.size();
     const bool ran = service::Evaluator(service_, {.session = &session_}, service_.log.NowMs())
-                         .RunSome(pipeline, out_.tail());
+                         .RunSome(pipeline, out);
+    if (pipeline.silent) out.resize(replied);
     pipeline.Account();
     if (ran) {
       session_.NoteAnswered(pipeline, pipeline.timing.run);
@@ -305,8 +336,10 @@ void Connection::OnComplete(const service::PipelineRef& pipeline) {
                    [&](const InFlight& each) { return each.pipeline == pipeline; });
   if (submitted == in_flight_.end()) return;
   if (submitted->waits_until) session_.activity().waits.Subtract();
+  if (session_.tracking != nullptr) session_.tracking->AfterRun(*pipeline, submitted->from);
   in_flight_.erase(submitted);
   pipeline->wait.command = service::Wait::kNoCommand;
+  if (pipeline->silent) pipeline->replies.clear();
   out_.Take(pipeline->replies);
   Account();
   pipeline->Account();
@@ -321,40 +354,11 @@ void Connection::RefuseFrom(const Pipeline& pipeline, std::size_t from, const Er
     const service::CommandSpec* spec = pipeline.commands()[i].spec;
     const bool acts = spec != nullptr && (spec->writes() || spec->route == Route::kMaintenance);
     if (acts && &unknown != &why) service_.metrics.writes_unknown.Add();
-    pipeline.Refuse(i, acts ? unknown : why, out_.tail());
+    if (!pipeline.silent) pipeline.Refuse(i, acts ? unknown : why, out_.tail());
   }
 }
 
 // ---- sending replies ----------------------------------------------------------------------------
-
-// Queues a pub/sub message for this connection. A slow subscriber must not block publishers, so it
-// is disconnected when its unsent messages exceed the limit that Window returns.
-void Connection::DeliverMessage(const service::Subscription& subscription,
-                                const std::shared_ptr<const service::Message>& message) {
-  if (unsent() > Window()) Send();
-  if (phase_ != Phase::kOpen || !session_.Wants(subscription, *message)) return;
-  if (unsent() > Window()) {
-    service_.metrics.dropped_stalled.Add();
-    service_.logger.Info("dropping " + stream_->peer() +
-                         ", a subscriber whose unread messages exceed connection-window or its "
-                         "share of client-memory");
-    std::exchange(out_, {});
-    Account();
-    return Drop();
-  }
-  protocol::Reply reply(out_.tail(), session_.dialect);
-  subscription.is_pattern ? reply.Push(4).Bytes("pmessage").Bytes(subscription.name)
-                          : reply.Push(3).Bytes("message");
-  reply.Bytes(message->channel);
-  if (message->text.size() <= service::Message::kCopiedBytesMax) {
-    reply.Bytes(message->text);
-  } else {
-    reply.Raw("$" + std::to_string(message->text.size()) + "\r\n");
-    out_.Share({message, &message->text});
-    out_.tail() += "\r\n";
-  }
-  Account();
-}
 
 void Connection::Send() {
   if (peer_lost_) std::exchange(out_, {});
@@ -402,7 +406,9 @@ bool Connection::Flush(net::Poller& poller) {
   if (interest != std::exchange(interest_, interest) &&
       !poller.Watch(stream_->descriptor(), id(), interest).ok())
     Drop();
-  return phase_ == Phase::kOpen && ((paused_ && unsent() < Window()) || (had_peer && peer_lost_));
+  const bool needs_space = paused_ || (invalidations_need_space_ && tracks());
+  return phase_ == Phase::kOpen &&
+         ((needs_space && unsent() < Window()) || (had_peer && peer_lost_));
 }
 
 void Connection::Account() {
@@ -415,6 +421,8 @@ void Connection::Account() {
 std::uint64_t Connection::due() const {
   std::uint64_t due =
       barrier_ && !paused_ && phase_ == Phase::kOpen ? barrier_->deadline : kForever;
+  if (tracks()) due = std::min(due, invalidations_due_);
+  if (paused_until_ != 0 && !paused_ && phase_ == Phase::kOpen) due = std::min(due, paused_until_);
   for (const InFlight& submitted : in_flight_)
     due = std::min(due, submitted.waits_until.value_or(submitted.deadline));
   return due;
@@ -470,7 +478,9 @@ bool Connection::DropIfStalled() {
 bool Connection::Sweep() {
   if (AnswerTimedOut() || DropIfStalled()) return true;
   session_.CloseUnusedScans(loop_.now);
-  if (!in_flight_.empty()) return false;
+  if (tracks() && SweepTracking()) return true;
+  if (paused_until_ != 0 && phase_ == Phase::kOpen && !IsPausedByAdmin()) return true;
+  if (!in_flight_.empty()) return gone();
   const std::uint64_t silence = loop_.now - std::max(received_at_, sent_at_);
   const bool idle = needs_input_ && unsent() == 0 && (pipeline_ == nullptr || pipeline_->done());
   if (phase_ == Phase::kLingering &&
@@ -479,7 +489,8 @@ bool Connection::Sweep() {
            (loop_.stopping_since ? kLinger : std::uint64_t{service_.settings.stall_timeout})))
     Drop();
   if (const std::uint64_t timeout = service_.settings.idle_timeout;
-      timeout > 0 && silence > timeout && idle && session_.subscriptions().empty()) {
+      timeout > 0 && silence > timeout && idle && session_.subscriptions().empty() &&
+      !session_.monitors()) {
     service_.metrics.dropped_idle.Add();
     Drop();
   }

@@ -34,6 +34,7 @@
 #include "net/network.h"
 #include "protocol/resp_parser.h"
 #include "service/session.h"
+#include "service/time_units.h"
 
 namespace beachdb::server {
 
@@ -43,7 +44,8 @@ struct LoopState {
   std::optional<std::uint64_t> stopping_since;
   // The read barrier (see LogView::RequestBarrier) that all reads of this iteration share.
   std::optional<std::uint64_t> barrier;
-  std::size_t answered = 0;  // the number of pipelines that the reactor ran itself
+  std::size_t answered = 0;             // the number of pipelines that the reactor ran itself
+  std::uint64_t invalidation_work = 0;  // the work units that encoding invalidations has taken
   std::vector<service::PipelineRef> outgoing;
   protocol::Request request;
   std::vector<char> bytes = std::vector<char>(256u << 10);
@@ -63,6 +65,8 @@ class Connection {
   // Queues a published message for this subscriber.
   void DeliverMessage(const service::Subscription& subscription,
                       const std::shared_ptr<const service::Message>& message);
+  // Queues the invalidations that another connection has redirected to this one.
+  void DeliverInvalidations(const std::vector<std::string>& encoded);
   // Ends the waits of the blocking commands that are in progress.
   void EndWaits(service::WaitEnd why);
   void Drop() { phase_ = Phase::kGone; }
@@ -110,6 +114,9 @@ class Connection {
   // Handles a broken connection. All replies are discarded from now on, but the writes that were
   // already received still run.
   void LosePeer();
+  // Returns whether CLIENT PAUSE holds pipeline_ back, and updates paused_until_.
+  bool IsPausedByAdmin();
+  void SetPausedUntil(std::uint64_t until);
   // Runs pipeline_ on this thread, or submits it to a worker. Returns false if the pipeline must
   // first wait for its read barrier.
   bool Dispatch();
@@ -125,10 +132,23 @@ class Connection {
   void Send();
   void Account();
 
+  // connection_pushes.cc defines the next six functions.
+  // Returns whether a message may be queued. It drops a connection that has too many unsent bytes.
+  bool AcceptsPush();
+  void DropSlowSubscriber();
+  // Sends the connection's queued invalidations, unless they must wait. Returns false if the
+  // connection needs another event loop iteration for them. REQUIRES: tracking is on.
+  bool SendInvalidations();
+  void WriteInvalidations(const std::vector<std::string>& encoded);
+  // Returns true if the connection must be served. REQUIRES: tracking is on.
+  bool SweepTracking();
+  void SendMonitorLines();
+
   std::size_t Window();
   std::size_t unparsed() const { return in_.size() - parsed_; }
   std::size_t unsent() const { return out_.size(); }
   bool awaits_workers() const;
+  bool tracks() const { return session_.tracking != nullptr && phase_ == Phase::kOpen; }
 
   service::Service& service_;
   LoopState& loop_;
@@ -161,6 +181,13 @@ class Connection {
   };
   std::optional<Barrier> barrier_;  // the read barrier that pipeline_ is waiting for
   std::vector<InFlight> in_flight_;
+  std::uint64_t paused_until_ = 0;  // while CLIENT PAUSE holds pipeline_ back, the pause's end
+
+  // True if invalidations must wait for the replies of the pipeline that is in flight.
+  bool reads_tracked_keys_ = false;
+  bool invalidations_need_space_ = false;  // true if they wait for the client to read its replies
+  // The time at which invalidations stop waiting for a pipeline that reads no tracked keys.
+  std::uint64_t invalidations_due_ = service::kForever;
 
   std::optional<std::uint64_t> logged_out_since_;
   std::uint64_t lingering_since_ = 0;

@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "service/time_units.h"
+#include "service/tracking.h"
 
 namespace beachdb::server {
 namespace {
@@ -60,6 +61,10 @@ void Reactor::Wake() {
   Post([] {});
 }
 
+void Reactor::SweepSoon() {
+  Post([this] { sweep_at_ = loop_.now; });
+}
+
 void Reactor::Stop(std::function<void()> then) {
   Post([this, then = std::move(then)] {
     listeners_.clear();
@@ -78,9 +83,10 @@ void Reactor::Run() {
     const std::span<const net::Poller::Ready> ready = Wait();
     loop_.now = service_.clock.MonotonicNanos();
     loop_.barrier.reset();
-    loop_.answered = 0;
+    loop_.answered = loop_.invalidation_work = 0;
     for (const std::uint64_t id : for_next_iteration_) Schedule(id);
     Receive(ready);
+    if (service_.tracking->NanosUntilDue() == 0) service_.tracking->Maintain();
     ProcessInbox();
     DeliverSlice();
     if (loop_.now >= sweep_at_) Sweep();
@@ -91,7 +97,8 @@ void Reactor::Run() {
 
 std::span<const net::Poller::Ready> Reactor::Wait() {
   const std::uint64_t due = std::min(sweep_at_, timer_at_);
-  const std::uint64_t nanos = std::min(gathering_.timeout(), due - std::min(due, loop_.now));
+  const std::uint64_t nanos = std::min(
+      {gathering_.timeout(), due - std::min(due, loop_.now), service_.tracking->NanosUntilDue()});
   bool sleeps = !has_work_ && broadcasts_.empty() && nanos > 0;
   {
     MutexLock lock(mu_);

@@ -56,6 +56,8 @@ class Reactor {
   // over several iterations.
   void Deliver(std::shared_ptr<service::Broadcast> broadcast);
   void Wake();
+  // Checks the timeouts and pauses of all connections in the next iteration.
+  void SweepSoon();
   // Begins the shutdown. `then` runs on the reactor's thread once the listeners are closed.
   void Stop(std::function<void()> then = [] {});
 

@@ -274,6 +274,20 @@ void Server::EndWaits(std::uint64_t connection, service::WaitEnd why) {
   ReactorOf(connection).WithConnection(connection, [why](Connection& its) { its.EndWaits(why); });
 }
 
+void Server::WakeConnection(std::uint64_t connection) {
+  ReactorOf(connection).WithConnection(connection, [](Connection& /*scheduled*/) {});
+}
+
+void Server::RedirectInvalidations(std::uint64_t connection, std::vector<std::string> encoded) {
+  ReactorOf(connection).WithConnection(connection, [encoded = std::move(encoded)](Connection& its) {
+    its.DeliverInvalidations(encoded);
+  });
+}
+
+void Server::ResumePausedClients() {
+  for (const auto& reactor : reactors_) reactor->SweepSoon();
+}
+
 void Server::Disconnect(std::uint64_t connection) {
   ReactorOf(connection).WithConnection(connection, &Connection::Drop);
 }

@@ -88,6 +88,9 @@ class Server final : private service::Host {
   void Deliver(const std::shared_ptr<service::Broadcast>& broadcast) override;
   void Disconnect(std::uint64_t connection) override;
   void EndWaits(std::uint64_t connection, service::WaitEnd why) override;
+  void WakeConnection(std::uint64_t connection) override;
+  void RedirectInvalidations(std::uint64_t connection, std::vector<std::string> encoded) override;
+  void ResumePausedClients() override;
   void Prefetch(service::PipelineRef pipeline) override {
     WorkersFor(service::Route::kRead).Add({&pipeline, 1});
   }

@@ -50,9 +50,11 @@ struct ForwardResult {
   // The encoded replies. A log entry omits them if they are large.
   std::optional<std::string_view> replies = {};
   std::optional<Selection> selected = {};  // the latest SELECT inside a transaction
+  // The earliest expiry time of the keys that the commands have read, or 0 if none has a TTL.
+  std::uint64_t first_expiry_ms = 0;
 
   static void Fields(auto& self, auto& visit) {
-    visit(self.id, self.commands, self.replies, self.selected);
+    visit(self.id, self.commands, self.replies, self.selected, self.first_expiry_ms);
   }
 };
 
@@ -61,8 +63,9 @@ struct Entry {
   struct Message {
     std::string_view channel;
     std::string_view text;
+    bool is_sharded = false;
 
-    static void Fields(auto& self, auto& visit) { visit(self.channel, self.text); }
+    static void Fields(auto& self, auto& visit) { visit(self.channel, self.text, self.is_sharded); }
   };
   // The stored keys in [from, to). An empty bound means that the range is open on that side.
   struct Range {

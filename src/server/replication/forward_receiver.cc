@@ -197,6 +197,7 @@ ForwardResult ForwardReceiver::RecordOf(const service::Pipeline& pipeline) {
     return command.spec != nullptr && command.spec->is(Special::kSelect);
   };
   ForwardResult record{{pipeline.origin.process, pipeline.origin.sequence}, pipeline.next};
+  record.first_expiry_ms = pipeline.first_expiry_ms;
   if (pipeline.replies.size() <= kLoggedReplyBytesMax &&
       std::none_of(pipeline.commands().begin(), pipeline.commands().end(), selects))
     record.replies = pipeline.replies;
@@ -208,6 +209,7 @@ void ForwardReceiver::Reply(const service::Pipeline& pipeline) {
     origins_[pipeline.origin.node].waits.erase(pipeline.origin.sequence);
   ForwardResult result{
       {pipeline.origin.process, pipeline.origin.sequence}, pipeline.next, pipeline.replies};
+  result.first_expiry_ms = pipeline.first_expiry_ms;
   if (pipeline.selected)
     result.selected = {pipeline.selected->command, pipeline.selected->database};
   output_.to_loop.messages.push_back({pipeline.origin.node, EncodeMessage(result)});

@@ -110,6 +110,7 @@ void Forwarder::OnResult(const ForwardResult& result) {
                   "its reply does not fit into this node's client-memory");
   } else if (result.replies) {
     pipeline.replies = *result.replies;
+    pipeline.first_expiry_ms = result.first_expiry_ms;
     if (result.selected && result.selected->database < service::kDatabases)
       pipeline.selected = {pipeline.next + result.selected->command, result.selected->database};
     pipeline.next += commands;

@@ -7,8 +7,10 @@
 #include <utility>
 #include <variant>
 
+#include "protocol/batch_steps.h"
 #include "service/evaluator.h"
 #include "service/key_events.h"
+#include "service/tracking.h"
 #include "service/watches.h"
 
 namespace beachdb::cluster {
@@ -40,6 +42,20 @@ void RefuseForSpace(service::Proposal& proposal) {
     for (std::size_t i = slice.from; i < slice.to; i = pipeline.After(i))
       pipeline.Refuse(i, why, pipeline.replies);
   }
+}
+
+// Reports the writes of an applied batch to the clients of this node that cache keys.
+void InvalidateCaches(service::Tracking& tracking, std::string_view batch) {
+  using Step = protocol::BatchStep::What;
+  using What = service::Change::What;
+  if (batch.empty() || !tracking.IsInUse()) return;
+  protocol::VisitWrites(batch, [&tracking](const protocol::BatchStep& step) {
+    const What what = step.what == Step::kPut      ? What::kPut
+                      : step.what == Step::kDelete ? What::kDelete
+                                                   : What::kDeleteRange;
+    tracking.NoteWrite({what, step.key, step.value, step.expires_at_ms});
+  });
+  tracking.EndBatch();
 }
 
 }  // namespace
@@ -106,6 +122,7 @@ void ReplicatedSequencer::Handle(SequencerInput input) {
   for (const PeerEvent& event : input.peer_events) OnPeerEvent(event);
   if (input.installed) {
     applier_.Restart(*std::move(input.installed));
+    service_.tracking->InvalidateAll();
     FailTurns(Failure::kUnknown);
     reloads_event_state_ = true;
     forwarder_.OnSnapshot(applier_.state().position);
@@ -180,11 +197,12 @@ void ReplicatedSequencer::OnApplied(const LogEntry& entry, const Entry& content)
   }
   if (content.batch.find(service::kEventStatePrefix) != std::string_view::npos)
     reloads_event_state_ = true;
+  InvalidateCaches(*service_.tracking, content.batch);
   for (const ForwardResult& result : content.forwards) forwarder_.OnResult(result);
   if (entry.index <= replay_end_.index && entry.term <= replay_end_.term) return;
   std::shared_ptr<service::Broadcast> broadcast;
-  for (const auto& [channel, text] : content.messages)
-    service::AddDeliveries(service_, channel, text, broadcast);
+  for (const auto& [channel, text, is_sharded] : content.messages)
+    service::AddDeliveries(service_, channel, text, is_sharded, broadcast);
   if (broadcast != nullptr) service_.host.Deliver(broadcast);
 }
 
@@ -253,7 +271,7 @@ bool ReplicatedSequencer::BeginTurn() {
   Entry entry{.time_ms = now_ms, .number = turn.number};
   for (const service::Change& change : proposal.writes.changes()) {
     if (change.what == service::Change::What::kPublish)
-      entry.messages.push_back({change.key, change.value});
+      entry.messages.push_back({change.key, change.value, change.is_sharded});
   }
   if (needs_entry || !proposal.batch.empty() || !entry.messages.empty() ||
       evaluator.saw_new_expiry()) {

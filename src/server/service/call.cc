@@ -8,7 +8,9 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "service/client_tracking.h"
 #include "service/errors.h"
+#include "service/monitors.h"
 
 namespace beachdb::service {
 namespace {
@@ -42,6 +44,32 @@ class EachKey final : public Task {
 // is the distance from the start of the first to the end of the last.
 std::uint64_t BytesOfAdjacent(Arguments args) {
   return static_cast<std::uint64_t>(args.back().end() - args.front().begin());
+}
+
+// Tells client-side caching when a key that the command has read expires.
+void NoteExpiryOfRead(const Call& call, std::string_view key, std::uint64_t expires_at_ms) {
+  Pipeline& pipeline = call.pipeline;
+  if ((pipeline.tracker == nullptr && !pipeline.is_forwarded()) || !IsCacheable(*call.command.spec))
+    return;
+  if (pipeline.tracker != nullptr) {
+    call.service.tracking->NoteExpiry(*pipeline.tracker, key, expires_at_ms);
+  } else if (pipeline.first_expiry_ms == 0 || expires_at_ms < pipeline.first_expiry_ms) {
+    pipeline.first_expiry_ms = expires_at_ms;
+  }
+}
+
+// Shows a script's command to the monitors. That happens with the commit, because the script may be
+// undone and run again. The command is omitted if memory is scarce.
+void ShowScriptCommand(const Call& script, const CommandSpec& spec, Arguments args, int database) {
+  constexpr std::size_t kHookBytes = 256;
+  Service& service = script.service;
+  if (service.memory.left() < service.settings.client_memory / 4 * 3) return;
+  std::string text = Monitors::Describe(spec, args, Monitors::Keys::kAsSent, database, "lua");
+  auto charge = std::make_shared<Charge>(service.memory);
+  charge->Set(kHookBytes + text.size());
+  script.AfterCommit([&service, text = std::move(text), charge = std::move(charge)] {
+    service.monitors->Show(text);
+  });
 }
 
 }  // namespace
@@ -137,6 +165,10 @@ Status Call::RunNested(const CommandSpec& spec, Arguments its_args, std::uint8_t
   for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
     RETURN_IF_ERROR(CheckKey(database, its_args[i]));
     RETURN_IF_ERROR(CheckKeyRight(user(), spec, i, its_args[i]));
+    if (pipeline.tracker != nullptr && IsCacheable(spec)) {
+      RETURN_IF_ERROR(Spend(4 * kEntryWork));
+      service.tracking->NoteRead(*pipeline.tracker, StoredKey(database, its_args[i]));
+    }
     if (PrefixOf(database, its_args[i]).empty()) continue;
     if (stored_args.empty()) stored_args.assign(its_args.begin(), its_args.end());
     stored_args[i] = stored_keys.emplace_front(StoredKey(database, its_args[i]));
@@ -144,6 +176,7 @@ Status Call::RunNested(const CommandSpec& spec, Arguments its_args, std::uint8_t
   std::uint64_t arg_bytes = 0;
   for (const std::string_view arg : its_args) arg_bytes += arg.size();
 
+  if (!service.monitors->empty()) ShowScriptCommand(*this, spec, its_args, database);
   const Command its_command{&spec, command.id, database, command.buffered};
   Call nested(*this, its_command, stored_args.empty() ? its_args : stored_args, its_reply);
   Status done = RunEnclosed(nested, arg_bytes);
@@ -309,6 +342,8 @@ Result<Found> Call::LookUp(std::size_t i) {
                             : evaluator_.ReadRecord(args[i]);
   if (value.ok() && command.spec->route == Route::kRead) {
     CountRead(*value);
+    if (value.ok() && *value && (*value)->expires_at_ms != 0)
+      NoteExpiryOfRead(*this, args[i], (*value)->expires_at_ms);
     if (!*value) {
       if (Status told = Notify(kMissEvent, "keymiss", args[i]); !told.ok()) value = told.error();
     }
@@ -371,6 +406,7 @@ Status Call::Write(Change change) {
     evaluator_.latest_record_ = handlers;
     RETURN_IF_ERROR(noted);
   }
+  if (!pipeline.is_forwarded()) change.writer = pipeline.connection;
   writes().Add(change);
   return OkStatus();
 }

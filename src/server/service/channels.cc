@@ -7,7 +7,7 @@ namespace beachdb::service {
 
 void Channels::Add(const Subscription& subscription, std::uint64_t connection) {
   MutexLock lock(mu_);
-  if (subscription.is_pattern && !connections_.contains(subscription)) ++patterns_;
+  if (!connections_.contains(subscription)) ++counts_[static_cast<std::size_t>(subscription.kind)];
   Subscribers& subscribers = connections_[subscription];
   subscribers.all.insert(connection);
   subscribers.audience.reset();
@@ -19,17 +19,18 @@ void Channels::Remove(const Subscription& subscription, std::uint64_t connection
   subscribers.all.erase(connection);
   subscribers.audience.reset();
   if (!subscribers.all.empty()) return;
-  if (subscription.is_pattern) --patterns_;
+  --counts_[static_cast<std::size_t>(subscription.kind)];
   connections_.erase(subscription);
 }
 
-std::size_t Channels::CountDistinct(bool patterns) const {
+std::size_t Channels::CountDistinct(Subscription::Kind kind) const {
   MutexLock lock(mu_);
-  return patterns ? patterns_ : connections_.size() - patterns_;
+  return counts_[static_cast<std::size_t>(kind)];
 }
 
-Audiences Channels::AudiencesOf(std::string_view channel, std::uint64_t& work,
+Audiences Channels::AudiencesOf(std::string_view channel, bool is_sharded, std::uint64_t& work,
                                 std::uint64_t work_max) {
+  using enum Subscription::Kind;
   Audiences audiences;
   const auto add = [&](const Subscription& subscription, Subscribers& subscribers) {
     if (subscribers.audience == nullptr) {
@@ -39,11 +40,14 @@ Audiences Channels::AudiencesOf(std::string_view channel, std::uint64_t& work,
     audiences.push_back(subscribers.audience);
   };
   MutexLock lock(mu_);
-  if (const auto named = connections_.find({false, std::string(channel)});
+  if (const auto named =
+          connections_.find({is_sharded ? kShardChannel : kChannel, std::string(channel)});
       named != connections_.end())
     add(named->first, named->second);
-  for (auto pattern = connections_.lower_bound({true});
-       pattern != connections_.end() && work <= work_max; ++pattern) {
+  if (is_sharded) return audiences;
+  for (auto pattern = connections_.lower_bound({kPattern});
+       pattern != connections_.end() && pattern->first.kind == kPattern && work <= work_max;
+       ++pattern) {
     std::uint64_t steps = 0;
     const std::optional<bool> matches = protocol::GlobMatcher(pattern->first.name, channel)
                                             .Advance(steps, (work_max - work) / kGlobStepWork + 1);

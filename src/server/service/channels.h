@@ -18,11 +18,12 @@
 namespace beachdb::service {
 
 struct Subscription {
-  bool is_pattern = false;
-  std::string name;
+  enum class Kind : std::uint8_t { kChannel, kPattern, kShardChannel };
+  Kind kind = Kind::kChannel;
+  std::string name = {};
 
   friend bool operator<(const Subscription& a, const Subscription& b) {
-    return a.is_pattern != b.is_pattern ? b.is_pattern : a.name < b.name;
+    return a.kind != b.kind ? a.kind < b.kind : a.name < b.name;
   }
 };
 
@@ -55,18 +56,17 @@ class Channels {
   void Remove(const Subscription& subscription, std::uint64_t connection) EXCLUDES(mu_);
   // Returns the subscribers of the channel and of all patterns that match it, and adds the cost of
   // the search to `work`. If `work` exceeds `work_max`, the search stops early and returns only the
-  // subscribers found so far.
-  Audiences AudiencesOf(std::string_view channel, std::uint64_t& work, std::uint64_t work_max)
-      EXCLUDES(mu_);
+  // subscribers found so far. Shard channels have their own names, and match no patterns.
+  Audiences AudiencesOf(std::string_view channel, bool is_sharded, std::uint64_t& work,
+                        std::uint64_t work_max) EXCLUDES(mu_);
   // Returns the number of connections that have exactly this subscription.
   std::size_t CountOf(const Subscription& subscription) const EXCLUDES(mu_);
   // Returns the first subscription that sorts at or after `first`, or nullopt if there is none. To
   // list all subscriptions, call it repeatedly. The lock is released between calls, so a long
   // listing does not block publishers.
   std::optional<Subscription> From(const Subscription& first) const EXCLUDES(mu_);
-  // If `patterns` is true, returns the number of distinct patterns that have a subscriber.
-  // Otherwise it returns the number of distinct channels that have one.
-  std::size_t CountDistinct(bool patterns) const EXCLUDES(mu_);
+  // Returns the number of distinct names of this kind that have a subscriber.
+  std::size_t CountDistinct(Subscription::Kind kind) const EXCLUDES(mu_);
 
  private:
   struct Subscribers {
@@ -78,7 +78,8 @@ class Channels {
 
   mutable Mutex mu_;
   std::map<Subscription, Subscribers> connections_ GUARDED_BY(mu_);
-  std::size_t patterns_ GUARDED_BY(mu_) = 0;  // the number of patterns in connections_
+  // The number of entries in connections_, for each Subscription::Kind.
+  std::array<std::size_t, 3> counts_ GUARDED_BY(mu_) = {};
 };
 
 }  // namespace beachdb::service

@@ -15,10 +15,13 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "service/channels.h"
 #include "service/command_spec.h"
 #include "service/relaxed.h"
 
 namespace beachdb::service {
+
+struct TrackingOptions;
 
 // The part of a connection's state that can change with every request. It is updated without a
 // lock.
@@ -39,13 +42,18 @@ struct ClientActivity {
     Update(unsent_bytes, unsent);
     Update(memory_bytes, total);
   }
-  Relaxed& Subscriptions(bool of_patterns) { return of_patterns ? patterns : channels; }
-  bool subscribes() const { return channels + patterns > 0; }
+  Relaxed& Subscriptions(Subscription::Kind kind) {
+    using enum Subscription::Kind;
+    return kind == kChannel ? channels : kind == kPattern ? patterns : shard_channels;
+  }
+  bool subscribes() const { return channels + patterns + shard_channels > 0; }
 
   static constexpr std::uint64_t kNoTransaction = UINT64_MAX;
   Relaxed received_at;  // monotonic nanoseconds; 0 before the first request
-  Relaxed channels, patterns;
-  Relaxed waits;  // the number of blocking commands in progress
+  Relaxed channels, patterns, shard_channels;
+  Relaxed paused;  // 1 while CLIENT PAUSE holds a command back
+  Relaxed closed;  // 1 once the connection accepts no more requests or messages
+  Relaxed waits;   // the number of blocking commands in progress
   Relaxed queued = kNoTransaction;
   Relaxed unparsed_bytes, input_capacity_bytes, unsent_bytes, memory_bytes;
 
@@ -77,6 +85,8 @@ struct ClientInfo {
   int resp = 2;
   bool no_evict = false;
   bool no_touch = false;
+  bool monitors = false;
+  std::shared_ptr<const TrackingOptions> tracking = {};  // null while tracking is off
   std::shared_ptr<ClientActivity> activity = std::make_shared<ClientActivity>();
 
   // Restores the properties that a client can change to their defaults.

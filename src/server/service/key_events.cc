@@ -31,7 +31,7 @@ constexpr std::uint64_t kUsualEvents = kMissEvent - kGenericEvent;
 Status PublishOn(Call& call, std::string_view channel, std::string_view text) {
   if (call.in_turn()) return call.Write({Change::What::kPublish, channel, text});
   std::shared_ptr<Broadcast> broadcast;
-  AddDeliveries(call.service, channel, text, broadcast);
+  AddDeliveries(call.service, channel, text, /*is_sharded=*/false, broadcast);
   if (broadcast != nullptr) call.service.host.Deliver(broadcast);
   return OkStatus();
 }

@@ -175,9 +175,9 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats)
   add("bodies_swept", "bodies_swept_total", m.bodies_swept,
       "Number of large collections whose space the server has reclaimed after they expired or were "
       "overwritten.");
-  add("pubsub_channels", "pubsub_channels", service.channels.CountDistinct(/*patterns=*/false),
+  add("pubsub_channels", "pubsub_channels", service.channels.CountDistinct(Subscription::Kind::kChannel),
       "Number of channels that have at least one subscriber.");
-  add("pubsub_patterns", "pubsub_patterns", service.channels.CountDistinct(/*patterns=*/true),
+  add("pubsub_patterns", "pubsub_patterns", service.channels.CountDistinct(Subscription::Kind::kPattern),
       "Number of channel patterns that have at least one subscriber.");
   add("reads_from_device", "reads_from_device_total", m.reads_from_device,
       "Number of times that a read was passed to the read threads because its data was not in "

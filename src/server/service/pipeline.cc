@@ -168,7 +168,7 @@ void Pipeline::Clear() {
   clear(args_);
   clear(lookups_);
   clear(replies);
-  next = 0;
+  next = first_expiry_ms = 0;
   closed = rights_changed = reads_data = reads_latest = reads_bodies = false;
   cold_tries = 0;
   work_class = WorkClass::kShort;

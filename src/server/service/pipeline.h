@@ -36,6 +36,7 @@ namespace beachdb::service {
 
 class OpenScans;
 struct Suspension;
+class Tracker;
 struct Watch;
 
 struct Command {
@@ -130,7 +131,9 @@ class Pipeline {
   Login login;
   std::shared_ptr<FailedLogins> failed_logins;  // set only for Route::kPassword
   std::shared_ptr<OpenScans> scans;
+  std::shared_ptr<Tracker> tracker;  // set if the client caches the replies (see tracking.h)
   Route route = Route::kRead;
+  bool silent = false;  // If true, the connection discards the replies (CLIENT REPLY).
   // If true, the client accepts this pipeline's reply out of order.
   bool unordered = false;
   // `reads_data` is true if a command reads the database outside the sequencer. `reads_latest` is
@@ -174,6 +177,9 @@ class Pipeline {
     std::uint8_t database;
   };
   std::optional<Selection> selected;  // the latest SELECT inside a committed transaction
+  // The earliest expiry time of the keys that the commands have read on the cluster's leader, or 0.
+  // It is set only if the commands were forwarded.
+  std::uint64_t first_expiry_ms = 0;
   // For Route::kPassword, the user whose password was verified, or null if verification failed.
   UserRef verified;
   // The data for the latency metrics and the slow log: the pipeline's timestamps, in monotonic

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "service/errors.h"
+#include "service/tracking.h"
 
 namespace beachdb::service {
 
@@ -184,14 +185,22 @@ void Proposal::Commit(std::vector<PipelineRef>& answered) {
   service_.metrics.NoteCommitted(batch.count(), sync);
   service_.metrics.turns.Add();
   writes.RunCommitHooks();
+  InvalidateCaches();
   Publish();
   Complete(answered);
 }
 
+void Proposal::InvalidateCaches() {
+  Tracking& tracking = *service_.tracking;
+  if (!tracking.IsInUse()) return;
+  for (const Change& change : writes.changes()) tracking.NoteWrite(change);
+  tracking.EndBatch();
+}
+
 void AddDeliveries(Service& service, std::string_view channel, std::string_view text,
-                   std::shared_ptr<Broadcast>& broadcast) {
+                   bool is_sharded, std::shared_ptr<Broadcast>& broadcast) {
   std::uint64_t work = 0;
-  Audiences audiences = service.channels.AudiencesOf(channel, work, UINT64_MAX);
+  Audiences audiences = service.channels.AudiencesOf(channel, is_sharded, work, UINT64_MAX);
   if (audiences.empty()) return;
   if (broadcast == nullptr) broadcast = std::make_shared<Broadcast>(service.memory);
   const auto message = std::make_shared<const Message>(service.memory, channel, text);
@@ -207,7 +216,7 @@ void Proposal::Publish() {
   std::shared_ptr<Broadcast> broadcast;
   for (const Change& change : writes.changes()) {
     if (change.what == Change::What::kPublish)
-      AddDeliveries(service_, change.key, change.value, broadcast);
+      AddDeliveries(service_, change.key, change.value, change.is_sharded, broadcast);
   }
   if (broadcast == nullptr) return;
   for (PipelineSlice& slice : slices) {

@@ -83,6 +83,7 @@ class Proposal {
   // Runs the blocked commands whose keys have been written since the previous call.
   void ServeWaiters(Evaluator& evaluator);
   void AddServedSlices();
+  void InvalidateCaches();
   void Publish();
 
   Service& service_;
@@ -101,6 +102,6 @@ Error RefusalFor(const Error& cause);
 // Adds the deliveries of one committed pub/sub message to `broadcast`. It creates the broadcast if
 // that is null and the message has subscribers.
 void AddDeliveries(Service& service, std::string_view channel, std::string_view text,
-                   std::shared_ptr<Broadcast>& broadcast);
+                   bool is_sharded, std::shared_ptr<Broadcast>& broadcast);
 
 }  // namespace beachdb::service

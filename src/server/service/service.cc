@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/try.h"
+#include "service/monitors.h"
+#include "service/tracking.h"
 
 namespace beachdb::service {
 namespace {
@@ -41,10 +43,14 @@ Service::Service(const CommandTable& its_commands, Settings& its_settings,
       log(its_log),
       host(its_host),
       logger(sink),
+      tracking(std::make_unique<Tracking>(*this)),
+      monitors(std::make_unique<Monitors>(*this)),
       db(environment.file_system(), settings.dir, EngineOptions(settings, environment, sink),
          [this](Db& opened) { return Attach(*this, opened); }) {
   users.Replace({});
 }
+
+Service::~Service() = default;
 
 std::uint64_t Service::ConnectionsMax() const {
   constexpr std::uint64_t kSpareMin = 32;

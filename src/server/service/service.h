@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/logger.h"
 #include "cluster/cluster_control.h"
@@ -18,6 +20,7 @@
 #include "service/health.h"
 #include "service/key_counts.h"
 #include "service/metrics.h"
+#include "service/pause.h"
 #include "service/relaxed.h"
 #include "service/settings.h"
 #include "service/slow_log.h"
@@ -26,6 +29,9 @@
 #include "service/watches.h"
 
 namespace beachdb::service {
+
+class Monitors;
+class Tracking;
 
 std::string_view Version();
 // The Redis version that the server reports. Valkey reports the same version, and some clients
@@ -51,6 +57,13 @@ class Host {
   virtual void Disconnect(std::uint64_t connection) = 0;
   // Ends the waits of the connection's blocking commands, if it has any.
   virtual void EndWaits(std::uint64_t connection, WaitEnd why) = 0;
+  // Lets the connection send the invalidations or MONITOR lines that are queued for it.
+  virtual void WakeConnection(std::uint64_t connection) = 0;
+  // Sends another connection's invalidations (see ClientTracking::Take) to this connection.
+  virtual void RedirectInvalidations(std::uint64_t connection,
+                                     std::vector<std::string> encoded) = 0;
+  // Lets all connections check whether their pause has ended.
+  virtual void ResumePausedClients() = 0;
   // Lets a worker pool perform the pipeline's cold read, and then return it to the sequencer.
   virtual void Prefetch(PipelineRef pipeline) = 0;
   virtual void WakeSequencer() = 0;
@@ -64,6 +77,7 @@ struct Service {
   // The constructor does not open the database. Call db.Open() afterwards.
   Service(const CommandTable& its_commands, Settings& its_settings, Environment& its_environment,
           LogView& its_log, Host& its_host, const Logger::Sink& sink);
+  ~Service();
 
   // Return the maximum number of connections on the main, HTTP and Sentinel ports. The limits
   // are chosen so that a quarter of the process's file descriptors remain for the storage engine.
@@ -103,6 +117,9 @@ struct Service {
   Clients clients;
   Channels channels;
   Relaxed broadcasts_pending;
+  const std::unique_ptr<Tracking> tracking;
+  const std::unique_ptr<Monitors> monitors;
+  Pause pause;
   Watches watches;
   Waiters waiters{memory};
   // It is 1 while the database has an index of expiry times (see key_events.h). Only the sequencer

@@ -8,8 +8,10 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "protocol/words.h"
+#include "service/client_tracking.h"
 #include "service/errors.h"
 #include "service/key_events.h"
+#include "service/monitors.h"
 #include "service/time_units.h"
 #include "service/watches.h"
 
@@ -42,8 +44,15 @@ std::size_t BytesOf(const Subscription& subscription) { return 2 * subscription.
 constexpr std::size_t kWildcardBytesMax = 4096;
 std::size_t WildcardBytesOf(const Subscription& subscription) {
   const std::size_t star = subscription.name.find('*');
-  return subscription.is_pattern && star != std::string::npos ? subscription.name.size() - star - 1
-                                                              : 0;
+  return subscription.kind == Subscription::Kind::kPattern && star != std::string::npos
+             ? subscription.name.size() - star - 1
+             : 0;
+}
+
+// Returns whether the command is SUBSCRIBE or one of its relatives. Their confirmations are push
+// messages, which CLIENT REPLY does not suppress.
+bool ConfirmsSubscriptions(const CommandSpec* spec) {
+  return spec != nullptr && spec->name.ends_with("subscribe");
 }
 
 }  // namespace
@@ -51,9 +60,10 @@ std::size_t WildcardBytesOf(const Subscription& subscription) {
 Session::Session(Service& service, std::uint64_t id, std::string address)
     : service_(service),
       id_(id),
+      address_(std::move(address)),
       subscriptions_charge_(service.memory, memory_, Charge::Kind::kRetained) {
   service_.clients.Add({.id = id,
-                        .address = std::move(address),
+                        .address = address_,
                         .since = service_.clock.MonotonicNanos(),
                         .activity = activity_});
   // CurrentUser stores the user's name in the registry of connections as a side effect. Call it
@@ -62,12 +72,16 @@ Session::Session(Service& service, std::uint64_t id, std::string address)
 }
 
 Session::~Session() {
+  activity_->closed = 1;
   Reset();
   service_.clients.Remove(id_);
 }
 
 void Session::Reset() {
   while (!subscriptions_.empty()) Unsubscribe(Subscription(*subscriptions_.begin()));
+  tracking.reset();
+  SetMonitoring(false);
+  replies = Replies::kOn;
   transaction_.Reset();
   authenticator_.LogOut();
   scans_.reset();
@@ -112,8 +126,8 @@ Status Session::Check(const CommandSpec* spec, Arguments args) {
   RETURN_IF_ERROR(CheckCommandRight(user, *spec));
   if (in_subscribed_mode() && !spec->has(kSubscribed)) {
     return InvalidArgument(
-        fmt::format("Can't execute '{}': only (P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT / RESET "
-                    "are allowed in this context",
+        fmt::format("Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
+                    "RESET are allowed in this context",
                     spec->name));
   }
   const KeyIndexes keys = spec->KeysOf(args);
@@ -156,15 +170,19 @@ Status Session::ReserveMemory(const CommandSpec& spec, Arguments args, Pipeline&
   return spec.is(Special::kExec) ? transaction_.ReserveExec(pipeline) : pipeline.Reserve(args);
 }
 
-bool Session::Fit(Pipeline& pipeline, Route route, const protocol::Request& request) {
+bool Session::Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
+                  const protocol::Request& request) {
   std::uint64_t timeout = request.deadline_ms != 0 ? request.deadline_ms * kMillisecond : deadline;
   if (timeout == 0)
     timeout = route == Route::kMaintenance ? kForever : std::uint64_t{service_.settings.deadline};
   const Login& login = authenticator_.login();
   const bool unordered = request.unordered && !ChangesSession(route) && !transaction_.active();
+  const bool silent = replies != Replies::kOn && !ConfirmsSubscriptions(spec);
+  const bool tracked = tracking != nullptr && tracking->tracks_next();
   if (!pipeline.commands().empty()) {
     return CanJoin(route, pipeline.route) && timeout == pipeline.timeout && !unordered &&
-           pipeline.login.user == login.user;
+           pipeline.login.user == login.user && silent == pipeline.silent &&
+           tracked == (pipeline.tracker != nullptr);
   }
   if (route == Route::kScan && scans_ == nullptr) scans_ = std::make_shared<OpenScans>();
   if (pipeline.login.user != login.user || pipeline.login.generation != login.generation ||
@@ -172,6 +190,8 @@ bool Session::Fit(Pipeline& pipeline, Route route, const protocol::Request& requ
     pipeline.login = login;
   if (route == Route::kPassword) pipeline.failed_logins = failed_logins();
   pipeline.scans = route == Route::kScan ? scans_ : nullptr;
+  pipeline.tracker = tracked ? tracking->tracker() : nullptr;
+  pipeline.silent = silent;
   pipeline.dialect = dialect;
   pipeline.route = route;
   pipeline.timeout = timeout;
@@ -198,7 +218,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   if (route == Route::kSession && service_.cluster != nullptr && ConcernsEventsOption(*spec, args))
     route = Route::kWrite;
   if (route == Route::kPassword && !CredentialsIn(*spec, args)) route = Route::kSession;
-  if (!Fit(pipeline, route, request)) return false;
+  if (!Fit(pipeline, route, spec, request)) return false;
   if (allowed.ok()) allowed = ReserveMemory(*spec, args, pipeline);
   if (!allowed.ok() && !answered_here) {
     // The memory budget has no space for this request. If the pipeline already has commands, return
@@ -213,19 +233,48 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   activity_->NoteCommand(service_.commands, spec, args);
   if (spec != nullptr)
     (allowed.ok() ? service_.metrics.Of(*spec).calls : service_.metrics.Of(*spec).rejected).Add();
+  const std::size_t index = pipeline.commands().size();
+  const bool is_shown = !service_.monitors->empty() && allowed.ok() && !transaction_.Queues(*spec);
   if (answered_here || !allowed.ok()) {
     std::string answer;
     protocol::Reply reply(answer, dialect);
-    allowed.ok() ? AnswerHere(*spec, args, pipeline.commands().size(), reply)
-                 : Reject(spec, allowed.error(), reply);
+    allowed.ok() ? AnswerHere(*spec, args, index, reply) : Reject(spec, allowed.error(), reply);
     const std::string_view only = answer;
     pipeline.Add({.id = request.id}, {&only, 1});
   } else {
     Add(*spec, request, pipeline);
   }
+  if (is_shown) ShowToMonitors(*spec, args, pipeline, index);
+  if (replies == Replies::kSkipNext || tracking != nullptr) AdvanceModes(spec, pipeline);
   pipeline.closed = pipeline.closed || pipeline.commands().size() >= Pipeline::kCommandsMax ||
                     pipeline.size() >= Pipeline::kBytesMax;
   return true;
+}
+
+void Session::AdvanceModes(const CommandSpec* spec, Pipeline& pipeline) {
+  if (replies == Replies::kSkipNext) replies = Replies::kOn;
+  if (tracking == nullptr || transaction_.active()) return;
+  if (spec == nullptr || spec->name != "client") tracking->has_caching_command = false;
+  // Invalidations wait for the replies of tracked reads, so no read may follow a blocking command.
+  if (spec != nullptr && spec->timeout != Timeout::kNone) pipeline.closed = true;
+}
+
+void Session::ShowToMonitors(const CommandSpec& spec, Arguments args, const Pipeline& pipeline,
+                             std::size_t index) {
+  using enum Monitors::Keys;
+  Monitors& monitors = *service_.monitors;
+  for (std::size_t i = index + 1; i < pipeline.After(index); ++i) {
+    const Command& member = pipeline.commands()[i];
+    monitors.Show(Monitors::Describe(*member.spec, pipeline.ArgsOf(member), kAsStored,
+                                     member.database, address_));
+  }
+  monitors.Show(Monitors::Describe(spec, args, kAsSent, database_, address_));
+}
+
+void Session::SetMonitoring(bool on) {
+  if (std::exchange(monitors_, on) == on) return;
+  on ? service_.monitors->Add(id_) : service_.monitors->Remove(id_);
+  service_.clients.Update(id_, [on](ClientInfo& info) { info.monitors = on; });
 }
 
 void Session::Reject(const CommandSpec* spec, const Error& why, protocol::Reply& reply) {
@@ -312,14 +361,14 @@ Status Session::Subscribe(const Subscription& subscription) {
   RETURN_IF_ERROR(subscriptions_charge_.Grow(BytesOf(subscription)));
   wildcard_bytes_ += WildcardBytesOf(subscription);
   subscriptions_.insert(subscription);
-  activity_->Subscriptions(subscription.is_pattern).Add();
+  activity_->Subscriptions(subscription.kind).Add();
   service_.channels.Add(subscription, id_);
   return OkStatus();
 }
 
 void Session::Unsubscribe(const Subscription& subscription) {
   if (subscriptions_.erase(subscription) == 0) return;
-  activity_->Subscriptions(subscription.is_pattern).Subtract();
+  activity_->Subscriptions(subscription.kind).Subtract();
   wildcard_bytes_ -= WildcardBytesOf(subscription);
   subscriptions_charge_.Set(subscriptions_charge_.bytes() - BytesOf(subscription));
   service_.channels.Remove(subscription, id_);

@@ -25,6 +25,8 @@
 
 namespace beachdb::service {
 
+class ClientTracking;
+
 class Session {
  public:
   Session(Service& service, std::uint64_t id, std::string address);
@@ -58,12 +60,16 @@ class Session {
   const std::shared_ptr<FailedLogins>& failed_logins() { return authenticator_.failed_logins(); }
   const std::shared_ptr<ConnectionMemory>& memory() const { return memory_; }
   bool logged_in() { return CurrentUser() != nullptr; }
+  // Returns the current user, or nullptr if the client is not authenticated.
+  const User* user() { return CurrentUser().get(); }
   // Restores the state of a new connection, as the RESET command requires.
   void Reset();
 
   Status Subscribe(const Subscription& subscription);
   void Unsubscribe(const Subscription& subscription);
   const std::set<Subscription>& subscriptions() const { return subscriptions_; }
+  void SetMonitoring(bool on);
+  bool monitors() const { return monitors_; }
   std::uint64_t id() const { return id_; }
   ClientActivity& activity() { return *activity_; }
 
@@ -72,6 +78,9 @@ class Session {
   // The timeout of requests, in nanoseconds; 0 for the server's default.
   std::uint64_t deadline = 0;
   bool closing = false;  // If true, the connection closes after sending its pending replies.
+  enum class Replies : std::uint8_t { kOn, kOff, kSkipNext };
+  Replies replies = Replies::kOn;            // the mode of CLIENT REPLY
+  std::unique_ptr<ClientTracking> tracking;  // null while client-side caching is off
 
  private:
   // Returns the user after applying any reload of the users, or nullptr if the client is not
@@ -94,7 +103,14 @@ class Session {
   bool IsAnsweredHere(const CommandSpec& spec) const;
   // Returns whether the request, which runs on `route`, can be appended to the pipeline. An empty
   // pipeline accepts any request, and takes its route and timeout from that request.
-  bool Fit(Pipeline& pipeline, Route route, const protocol::Request& request);
+  bool Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
+           const protocol::Request& request);
+  // Ends the modes that last for one command, after that command was added to the pipeline.
+  void AdvanceModes(const CommandSpec* spec, Pipeline& pipeline);
+  // Shows an accepted command to the monitors. For EXEC, it first shows the transaction's commands,
+  // which follow the EXEC at `index` in the pipeline.
+  void ShowToMonitors(const CommandSpec& spec, Arguments args, const Pipeline& pipeline,
+                      std::size_t index);
   void Reject(const CommandSpec* spec, const Error& why, protocol::Reply& reply);
   void AnswerHere(const CommandSpec& spec, Arguments args, std::size_t index,
                   protocol::Reply& reply);
@@ -102,10 +118,12 @@ class Session {
 
   Service& service_;
   const std::uint64_t id_;
+  const std::string address_;
   const std::shared_ptr<ClientActivity> activity_ = std::make_shared<ClientActivity>();
   const CommandSpec* latest_spec_ = nullptr;  // caches the latest lookup in the command table
   const std::shared_ptr<ConnectionMemory> memory_ = std::make_shared<ConnectionMemory>();
   std::uint8_t database_ = 0;
+  bool monitors_ = false;
   bool stale_reads_ = false;  // true after READONLY
   // True if it is not yet known which logical database later commands will use. This happens when
   // the current pipeline contains a transaction with a SELECT, which takes effect only if the

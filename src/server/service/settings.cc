@@ -149,6 +149,9 @@ constexpr Setting kSettings[] = {
          "Maximum size of a value."),
     Size("max-request-size", &Settings::max_request_size, 16 * kKiB, kGiB, kAnyTime,
          "Maximum size of a request, a transaction or a reply."),
+    Count("tracking-table-max-keys", &Settings::tracking_table_max_keys, 0, 1'000'000'000, kAnyTime,
+          "Maximum number of keys that the server tracks for client-side caching, or 0 for no "
+          "limit. Beyond it, or beyond a quarter of client-memory, it invalidates the oldest keys."),
     Count("inline-elements", &Settings::inline_elements, 0, 4096, kAnyTime,
           "Maximum number of elements of a hash, list, set or sorted set that is stored as one "
           "record. A larger collection gets a record for each element."),

@@ -69,6 +69,7 @@ struct Settings {
   Relaxed idle_timeout;
   Relaxed scan_timeout = 600 * kSecond;
   Relaxed drain_time;
+  Relaxed tracking_table_max_keys = 1'000'000;
 
   Relaxed inline_elements = 128;
   Relaxed inline_size = 4096;

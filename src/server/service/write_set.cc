@@ -85,14 +85,16 @@ Status WriteSet::WriteTo(WriteBatch& batch) const {
     if (i != kNone) replaced[i] = true;
   }
   for (std::size_t i = 0; i < changes_.size(); ++i) {
-    const auto& [what, key, value, expires_at_ms, is_head, is_cleanup] = changes_[i];
+    const Change& change = changes_[i];
     if (replaced[i]) continue;
-    if (what == Change::What::kPut) {
-      RETURN_IF_ERROR(is_head ? batch.PutMarked(key, value, expires_at_ms)
-                              : batch.PutExpiringMs(key, value, expires_at_ms));
+    if (change.what == Change::What::kPut) {
+      RETURN_IF_ERROR(change.is_head
+                          ? batch.PutMarked(change.key, change.value, change.expires_at_ms)
+                          : batch.PutExpiringMs(change.key, change.value, change.expires_at_ms));
     }
-    if (what == Change::What::kDelete) RETURN_IF_ERROR(batch.Delete(key));
-    if (what == Change::What::kDeleteRange) RETURN_IF_ERROR(batch.DeleteRange(key, value));
+    if (change.what == Change::What::kDelete) RETURN_IF_ERROR(batch.Delete(change.key));
+    if (change.what == Change::What::kDeleteRange)
+      RETURN_IF_ERROR(batch.DeleteRange(change.key, change.value));
   }
   return OkStatus();
 }

@@ -41,6 +41,8 @@ struct Change {
   bool is_head = false;             // true if a put writes the head of a collection
   // If true, this deletes a key that has already expired, which does not concern WATCH.
   bool is_cleanup = false;
+  bool is_sharded = false;   // true if a message is published on a shard channel
+  std::uint64_t writer = 0;  // the connection of this node that made the change, or 0
 };
 
 class WriteSet {

@@ -157,7 +157,7 @@ class RaftDumper {
       out_(line);
     }
     for (const cluster::Entry::Message& message : entry.messages)
-      out_(DumpLine::PartOf("publish")
+      out_(DumpLine::PartOf(message.is_sharded ? "spublish" : "publish")
                .Bytes("channel", message.channel)
                .Bytes("text", message.text));
     if (const auto& range = entry.compare)
