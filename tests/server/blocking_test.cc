@@ -79,6 +79,33 @@ SIM_TEST(BlockingTest, AClientThatBlockedBehindARefusedPopIsServed) {
   EXPECT_EQ(waiter.Read(), R"(["q" "x"])");
 }
 
+SIM_TEST(BlockingTest, AWaiterThatARedoneTurnParksSeesTheLaterWritesOfThatTurn) {
+  RespClient waiter = BlockedIn(*this, "BLPOP q 0");
+  log.HoldTurns();
+  const RespClient earlier = BlockedIn(*this, "DEL nothing"),
+                   first = BlockedIn(*this, "RPUSH q x\nLPOP q"),
+                   second = BlockedIn(*this, "RPUSH q y\nRPUSH other z");
+  log.Decide(ProposalOutcome::kCommitted);
+  Pass();
+  log.Decide(ProposalOutcome::kReplaced);
+  log.Release();
+  EXPECT_EQ(waiter.Read(), R"(["q" "y"])");
+}
+
+SIM_TEST(BlockingTest, AWaiterOnManyKeysRunsOnceAfterATransactionThatWritesThemAll) {
+  std::string keys, ids, writes = "MULTI";
+  for (int i = 0; i < 500; ++i) {
+    keys += " s" + std::to_string(i);
+    ids += " 9";
+    writes += "\nXADD s" + std::to_string(i) + " 1 f v";
+  }
+  const RespClient waiter = BlockedIn(*this, "XREAD BLOCK 0 STREAMS" + keys + ids);
+  const std::uint64_t turns = service().metrics.turns;
+  Ask(writes + "\nEXEC");
+  Pass();
+  EXPECT_LE(service().metrics.turns, turns + 2);
+}
+
 SIM_TEST(BlockingTest, AStoppingServerEndsTheWaits) {
   RespClient client = BlockedIn(*this, "XREAD BLOCK 0 STREAMS s $");
   EXPECT_TRUE(server->Stop().ok());

@@ -1,6 +1,8 @@
 // Lua scripts in a whole server. src/server/scripts/interpreter_test.cc tests the sandbox.
 #include <string>
 
+#include "service/evaluator.h"
+#include "service/session.h"
 #include "tests/server/scenario.h"
 
 namespace beachdb::server_test::scripts_test {
@@ -30,6 +32,19 @@ SIM_TEST(ScriptsTest, APowerCutLeavesAllOrNoneOfAScript) {
     (acknowledged ? was_acknowledged : was_lost) = true;
   }
   EXPECT_TRUE(was_lost && was_acknowledged);
+}
+
+SIM_TEST(ScriptsTest, AScriptWhoseClientHasGoneStillSeesTheTruth) {
+  Ask("SET a 1");
+  service::Session session(service(), 1'000'000, "test");
+  service::Pipeline pipeline(session.id(), service().memory);
+  session.Admit({{"EVAL", "return redis.call('EXISTS', 'a') + #redis.call('MGET', 'a')", "0"}},
+                pipeline);
+  pipeline.Abandon();
+  service::WriteSet turn(service().watches, service().memory);
+  service::Evaluator evaluator(service(), {.writes = &turn}, service().log.NowMs());
+  EXPECT_TRUE(evaluator.Run(pipeline, evaluator.Plan(pipeline), pipeline.replies));
+  EXPECT_EQ(pipeline.replies, ":2\r\n");
 }
 
 SIM_TEST(ScriptsTest, StoredScriptsSurviveAPowerCutAndFlushall) {

@@ -28,6 +28,7 @@ Result<bool> IsReachable(Call& call, std::uint64_t id, std::string_view name) {
 Status SweepBodies(Call& call, std::uint64_t first_id) {
   types::Records& records = call.records();
   std::uint64_t seen = 0, swept = 0, run_begin = 0, run_end = 0;
+  const std::uint64_t work_end = call.work() + kSliceWork;
   const auto delete_run = [&] {
     return records.DeleteRange(types::BodyKey(std::exchange(run_begin, run_end)),
                                types::BodyKey(run_end));
@@ -47,7 +48,10 @@ Status SweepBodies(Call& call, std::uint64_t first_id) {
                        run_end = *id + 1;
                        ++swept;
                      }
-                     return ++seen < kBodiesPerSweep;
+                     // Large strings under former names must not make the sweep exceed its work
+                     // limit. The next
+                     // sweep continues.
+                     return ++seen < kBodiesPerSweep && (swept == 0 || call.work() < work_end);
                    }));
   RETURN_IF_ERROR(delete_run());
   call.AfterCommit([&metrics = call.service.metrics, swept] { metrics.bodies_swept.Add(swept); });

@@ -170,8 +170,9 @@ class Call {
   }
   static Status Replied(const protocol::Reply& /*reply*/) { return OkStatus(); }
   // Returns whether the client will never get the reply, because the reply is too large or the
-  // pipeline was abandoned. A long scan should then stop.
-  bool reply_unwanted() const { return reply.overflowed() || pipeline.abandoned(); }
+  // pipeline was abandoned. A long scan should then stop. In a turn, a script may need the reply
+  // even if the client is gone.
+  bool reply_unwanted() const { return reply.overflowed() || (!in_turn() && pipeline.abandoned()); }
 
   const std::shared_ptr<Db>& db() const { return evaluator_.db_; }
   std::int64_t now_ms() const { return static_cast<std::int64_t>(evaluator_.now_ms_); }

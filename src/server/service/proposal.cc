@@ -17,13 +17,17 @@ Error RefusalFor(const Error& cause) {
 }
 
 void Proposal::Fill(Evaluator& evaluator, FairQueue& waiting) {
-  const std::uint64_t began = service_.clock.MonotonicNanos();
-  const auto has_capacity = [&] {
-    return evaluator.work() < kTurnWorkMax &&
-           (slices.empty() || slices.back().pipeline->timing.run - began < 5 * kSliceNanos);
-  };
+  // The waiters that are left from earlier turns must not use up the share of the other commands.
   ServeWaiters(evaluator);
   AddServedSlices();
+  const std::uint64_t work_end = evaluator.work() + kTurnWorkMax;
+  const std::size_t first_slice = slices.size();
+  const std::uint64_t began = service_.clock.MonotonicNanos();
+  const auto has_capacity = [&] {
+    return evaluator.work() < work_end &&
+           (slices.size() == first_slice ||
+            slices.back().pipeline->timing.run - began < 5 * kSliceNanos);
+  };
   std::deque<PipelineRef>& short_work = waiting.short_work();
   std::vector<std::size_t> planned;
   for (std::size_t commands = 0;

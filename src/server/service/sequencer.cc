@@ -80,7 +80,6 @@ void Sequencer::Finish(ProposalResult result, std::vector<PipelineRef>& answered
   // again in their original order.
   for (auto proposal = proposals_.rbegin(); proposal != proposals_.rend(); ++proposal)
     proposal->writes.Rewind({});
-  service_.waiters.NoteAllChanged();
   WriteSet* below = nullptr;
   proposals_.remove_if([&](Proposal& proposal) {
     proposal.writes.below = below;
@@ -89,6 +88,7 @@ void Sequencer::Finish(ProposalResult result, std::vector<PipelineRef>& answered
     if (!reproposed) proposal.Complete(answered);
     return !reproposed;
   });
+  service_.waiters.NoteAllChanged();
 }
 
 bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {

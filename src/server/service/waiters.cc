@@ -37,7 +37,7 @@ std::vector<PipelineRef> Waiters::TakeInterrupted() {
 void Waiters::Park(const PipelineRef& pipeline) {
   Wait& wait = pipeline->wait;
   if (wait.order == 0) wait.order = ++last_order_;
-  parked_.insert(pipeline.get());
+  parked_.emplace(pipeline.get(), changes_);
   ForEachAwaitedKey(*pipeline, [&](std::string_view key) {
     queues_.emplace(Place{key, wait.wanted.type, wait.order}, pipeline);
   });
@@ -73,6 +73,7 @@ void Waiters::MarkReady(std::string_view from, std::optional<std::string_view> t
   for (auto next = queues_.lower_bound({from, {}, 0}); next != queues_.end();) {
     const auto [key, type, order] = next->first;
     if (to ? !to->empty() && key >= *to : key != from) return;
+    ++changes_;
     if (untouched_.emplace(key, type).second) ready_.push_back({std::string(key), type});
     next = queues_.upper_bound({key, type, UINT64_MAX});
   }
@@ -100,7 +101,10 @@ PipelineRef Waiters::NextReady(WriteSet& writes) {
       const auto& [key, type, order] = next->first;
       if (key != ready.key || type != ready.type) break;
       ready.next_order = order + 1;
-      if (may_have_type || next->second->wait.wanted.or_removal) return next->second;
+      const PipelineRef& waiter = next->second;
+      if ((may_have_type || waiter->wait.wanted.or_removal) &&
+          std::exchange(parked_[waiter.get()], changes_) != changes_)
+        return waiter;
     }
   }
   return nullptr;

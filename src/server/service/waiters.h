@@ -20,7 +20,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
-#include <unordered_set>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -77,7 +77,10 @@ class Waiters {
   void MarkReady(std::string_view from, std::optional<std::string_view> to);
 
   std::map<Place, PipelineRef> queues_;  // The keys point into the pipelines.
-  std::unordered_set<const Pipeline*> parked_;
+  // For each waiter, the value of changes_ when it last ran. A waiter with many keys thus runs once
+  // after a transaction that writes all of them.
+  std::unordered_map<const Pipeline*, std::uint64_t> parked_;
+  std::uint64_t changes_ = 0;
   std::deque<Ready> ready_;
   // The queues in ready_ of which no waiter has been returned yet.
   std::set<std::pair<std::string, types::Type>> untouched_;

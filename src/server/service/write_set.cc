@@ -54,6 +54,7 @@ const Change* WriteSet::Find(std::string_view key) {
 }
 
 const WriteSet::OrderedKeys& WriteSet::ChangedKeys() {
+  Index();
   for (; ordered_changes_ < changes_.size(); ++ordered_changes_) {
     if (IsPointChange(changes_[ordered_changes_]))
       ordered_keys_.insert(changes_[ordered_changes_].key);
@@ -65,7 +66,14 @@ void WriteSet::Rewind(Mark mark) {
   ordered_changes_ = std::min(ordered_changes_, mark.changes);
   for (; replaced_.size() > mark.changes; replaced_.pop_back()) {
     const Change& change = changes_[replaced_.size() - 1];
-    if (IsPointChange(change)) latest_[change.key] = replaced_.back();
+    if (!IsPointChange(change)) continue;
+    if (replaced_.back() != kNone) {
+      latest_[change.key] = replaced_.back();
+      continue;
+    }
+    // The indexes must not keep a view of the key, because its pipeline may be reused.
+    latest_.erase(change.key);
+    ordered_keys_.erase(change.key);
   }
   changes_.resize(mark.changes);
   ranges_.RemoveFrom(mark.changes);

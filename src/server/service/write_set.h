@@ -86,7 +86,6 @@ class WriteSet {
   const Change* Find(std::string_view key);
 
   // Returns the keys of this write set's puts and deletes in order, for scans (see merged_scan.h).
-  // The result may include keys whose changes were undone.
   using OrderedKeys = std::set<std::string_view>;
   const OrderedKeys& ChangedKeys();
 
