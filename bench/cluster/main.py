@@ -31,19 +31,28 @@ def first_line(*command: str) -> str:
     return result.stdout.partition("\n")[0].strip() or "unknown"
 
 
-def describe_run(options: Options) -> str:
-    """Returns a Markdown list with the versions, the machine and the settings."""
+def describe_commit() -> str:
     commit = first_line("git", "describe", "--always", "--dirty", "--exclude=*") if shutil.which("git") else "unknown"
-    versions = [first_line(program, "--version") for program in [options.beachd, *peers(options).values()]]
+    return f"The source tree is at commit {commit}."
+
+
+def describe_machine(directory: str) -> str:
     model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
     memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    file_system = first_line("findmnt", "--noheadings", "--output", "FSTYPE", "--target", options.directory)
+    file_system = first_line("findmnt", "--noheadings", "--output", "FSTYPE", "--target", directory)
     return (
-        f"- Versions: {'; '.join(version.partition(' sha=')[0] for version in versions)}. "
-        f"The source tree is at commit {commit}.\n"
-        f"- Machine: {len(os.sched_getaffinity(0))} CPUs ({model[1] if model else platform.machine()}), "
+        f"{len(os.sched_getaffinity(0))} CPUs ({model[1] if model else platform.machine()}), "
         f"{memory / 2**30:.0f} GiB of memory, Linux {platform.release()}, {file_system}. "
-        f"The load average at the start was {os.getloadavg()[0]:.1f}.\n"
+        f"The load average at the start was {os.getloadavg()[0]:.1f}."
+    )
+
+
+def describe_run(options: Options) -> str:
+    """Returns a Markdown list with the versions, the machine and the settings."""
+    versions = [first_line(program, "--version") for program in [options.beachd, *peers(options).values()]]
+    return (
+        f"- Versions: {'; '.join(version.partition(' sha=')[0] for version in versions)}. {describe_commit()}\n"
+        f"- Machine: {describe_machine(options.directory)}\n"
         f"- Settings: {options.rounds} rounds of {options.ms} ms, {options.keys:,} keys, values of 100 bytes. "
         f"Further options of beachd: {' '.join(options.beachd_options) or 'none'}."
     )

@@ -81,6 +81,14 @@ class Node:
         fields = Path(f"/proc/{self._process.pid}/stat").read_text().rpartition(")")[2].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
+    def memory_bytes(self, field: str) -> int:
+        """Returns a size from the status file of the running process, such as VmRSS or VmHWM."""
+        self.check()
+        if self._process is None:
+            raise BenchError(f"{self.directory.name} is not running")
+        status = Path(f"/proc/{self._process.pid}/status").read_text()
+        return int(status.partition(f"\n{field}:")[2].split()[0]) * 1024
+
 
 def await_result(attempt: Callable[[], T], nodes: Sequence[Node], seconds: float = 60, pause: float = 0.02) -> T:
     """Calls `attempt` until it raises neither NotReadyError nor OSError, and returns its result.

@@ -1,0 +1,168 @@
+"""Measures the rows of redis-benchmark beside Redis and Kvrocks."""
+
+import csv
+import random
+import subprocess
+from collections.abc import Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass
+from pathlib import Path
+
+import servers
+from processes import HOST, BenchError, Node, await_idle
+from report import Table, progress
+from resp import Client, Word, encode, expect
+from results import Rounds, rounds_header
+from settings import Settings
+
+KEY_RANGE = 100_000
+PIPELINE = 16
+CLIENTS = 50
+PILOT_REQUESTS = (16, 128, 1024, 8192)
+# These are redis-benchmark's own keys, with the commands that add and count their elements.
+COLLECTIONS = {
+    "mylist": ("RPUSH", "LLEN"),
+    "myset": ("SADD", "SCARD"),
+    "myhash": ("HSET", "HLEN"),
+    "myzset": ("ZADD", "ZCARD"),
+}
+
+
+@dataclass(frozen=True)
+class Row:
+    name: str
+    key: str = ""
+    kind: str = "write"  # "write", "add" (of random members), "pop" or "read"
+    command: str = ""  # Without a command, the row is redis-benchmark's test of that name.
+
+
+ROWS = [
+    Row("SET"),
+    Row("INCR"),
+    Row("LPUSH", "mylist"),
+    Row("RPUSH", "mylist"),
+    Row("LPOP", "mylist", "pop"),
+    Row("RPOP", "mylist", "pop"),
+    Row("SADD", "myset", "add"),
+    Row("HSET", "myhash", "add"),
+    Row("SPOP", "myset", "pop"),
+    Row("ZADD", "myzset", "add"),
+    Row("ZPOPMIN", "myzset", "pop"),
+    Row("MSET"),
+    Row("XADD", "mystream"),
+    Row("HGET", "myhash", "read", "HGET myhash element:__rand_int__"),
+    Row("ZSCORE", "myzset", "read", "ZSCORE myzset element:__rand_int__"),
+    Row("LRANGE", "mylist", "read", "LRANGE mylist 0 99"),
+]
+
+
+def _add_command(key: str, numbers: Sequence[int]) -> bytes:
+    words: list[Word] = []
+    for number in numbers:
+        if key == "myzset":
+            words.append(number * 7919 % KEY_RANGE)
+        if key != "mylist":
+            words.append(b"element:%012d" % number)
+        if key in ("mylist", "myhash"):
+            words.append(b"xxx")
+    return encode(COLLECTIONS[key][0], key, *words)
+
+
+def _prepare(settings: Settings, node: Node, row: Row, requests: int) -> None:
+    """Replaces the row's collection with one that is ready for `requests` requests."""
+    numbers: Sequence[int] = []
+    if row.kind == "read":
+        numbers = range(KEY_RANGE)
+    elif row.kind == "pop":
+        # redis-benchmark can send up to one pipeline per client more than it was asked to.
+        numbers = range(max(settings.requests, 2 * sum(PILOT_REQUESTS)) + 2 * CLIENTS * PIPELINE)
+    elif row.kind == "add":
+        # The share of new members falls during a full run. A shorter run therefore measures the middle of a full one.
+        numbers = random.Random(1).choices(range(KEY_RANGE), k=(settings.requests - requests) // 2)
+    if row.key:
+        with Client(node.port) as client:
+            client.call("DEL", row.key)
+            client.load(_add_command(row.key, numbers[i : i + 1000]) for i in range(0, len(numbers), 1000))
+    if numbers:
+        await_idle([node], 2)
+
+
+def _count(node: Node, key: str) -> int:
+    with Client(node.port) as client:
+        return int(client.call(COLLECTIONS[key][1], key))
+
+
+def _run(settings: Settings, node: Node, row: Row, requests: int) -> float:
+    """Runs redis-benchmark, which fails on an error reply. Returns the seconds that the requests took."""
+    clients = max(1, min(CLIENTS, requests // PIPELINE))
+    options = f"-h {HOST} -p {node.port} -r {KEY_RANGE} -P {PIPELINE} -c {clients} -n {requests} --csv"
+    command = [settings.redis_benchmark, *options.split(), *(row.command.split() or ["-t", row.name])]
+    before = _count(node, row.key) if row.kind == "pop" else 0
+    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=600)
+    lines = list(csv.DictReader(result.stdout.splitlines()))
+    if result.returncode != 0 or len(lines) != 1:
+        raise BenchError(f"{row.name} failed on {node.directory.name}: {result.stdout} {result.stderr}")
+    if row.kind == "pop" and (popped := before - _count(node, row.key)) < requests:
+        raise BenchError(f"{requests} requests of {row.name} removed only {popped} elements on {node.directory.name}")
+    if row.kind == "read":
+        expect(f"the size of {row.key}", _count(node, row.key), KEY_RANGE)
+    return max(requests / float(lines[0]["rps"]), 0.001)  # redis-benchmark measures whole milliseconds.
+
+
+def _choose_requests(settings: Settings, node: Node, row: Row) -> int:
+    """Returns the number of requests for a round, based on short runs that also warm the server up."""
+    _prepare(settings, node, row, settings.requests)
+    limit = settings.ms / 1000
+    for requests in PILOT_REQUESTS:
+        seconds = _run(settings, node, row, requests)
+        if seconds > limit / 4:
+            seconds = min(seconds, _run(settings, node, row, requests))  # One slow sync must not shorten the rounds.
+        if seconds > limit / 4:
+            break
+    affordable = int(requests / seconds * limit) // PIPELINE * PIPELINE
+    if 4 * affordable >= CLIENTS * PIPELINE:
+        affordable = max(affordable, CLIENTS * PIPELINE)  # With fewer clients, fewer writes would share a sync.
+    return min(settings.requests, max(PIPELINE, affordable))
+
+
+def _measure(settings: Settings, nodes: dict[str, Node], row: Row) -> dict[str, Rounds]:
+    requests = {name: _choose_requests(settings, node, row) for name, node in nodes.items()}
+    results = {name: Rounds() for name in nodes}
+    for _ in range(settings.rounds):
+        for name, node in nodes.items():
+            if row.kind != "read":
+                _prepare(settings, node, row, requests[name])
+            cpu_before = node.cpu_seconds()
+            seconds = _run(settings, node, row, requests[name])
+            await_idle([node], 2)
+            results[name].add(requests[name], seconds, node.cpu_seconds() - cpu_before)
+    summary = [f"{name} {results[name].cells()[0]} with {requests[name]} requests" for name in nodes]
+    progress(f"{row.name}: {', '.join(summary)}")
+    return results
+
+
+def rates(settings: Settings, directory: Path) -> list[Table]:
+    with ExitStack() as stack:
+        nodes = {"BeachDB": stack.enter_context(servers.beachdb(settings, directory / "BeachDB"))}
+        if not settings.no_peers:
+            nodes["Redis"] = stack.enter_context(servers.redis(settings, directory / "Redis"))
+            nodes["Kvrocks"] = stack.enter_context(servers.kvrocks(settings, directory / "Kvrocks"))
+        costs = Table(["command", *rounds_header(list(nodes))])
+        ratios = Table(["command", "times Redis", "times Kvrocks", "required", "goal", "meets"])
+        for row in ROWS:
+            if row.name in settings.only:
+                results = _measure(settings, nodes, row)
+                costs.rows.append([row.name, *(cell for rounds in results.values() for cell in rounds.cells())])
+                if not settings.no_peers:
+                    ratios.rows.append(_ratio_row(row, results))
+    return [ratios, costs]
+
+
+def _ratio_row(row: Row, results: dict[str, Rounds]) -> list[str]:
+    ratios = {peer: results["BeachDB"].rate() / results[peer].rate() for peer in ("Redis", "Kvrocks")}
+    required: dict[str, float] = {"Kvrocks": 1.5} if row.kind == "read" else {"Redis": 0.7, "Kvrocks": 1.5}
+    goal: dict[str, float] = {"Redis": 1} if row.kind == "read" else {"Redis": 1.3, "Kvrocks": 3}
+    meets = [all(ratios[peer] >= ratio for peer, ratio in target.items()) for target in (required, goal)]
+    verdict = "goal" if all(meets) else "required" if meets[0] else "**neither**"
+    targets = [", ".join(f"{ratio:g} {peer}" for peer, ratio in target.items()) for target in (required, goal)]
+    return [row.name, *(f"{ratio:.2f}" for ratio in ratios.values()), *targets, verdict]
