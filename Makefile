@@ -133,6 +133,16 @@ bench-cluster: ## three beachd nodes beside etcd and Valkey: 8 minutes; ARGS=sec
 	@scripts/build release beachd bench_load
 	@scripts/bench-cluster $(ARGS)
 
+.PHONY: bench-types
+bench-types: ## collections and BullMQ beside Redis and Kvrocks: 25 minutes; ARGS=sections and options
+	@scripts/install-packages run
+	@scripts/install-rust
+	@$(if $(and $(REDIS),$(REDIS_BENCHMARK)),,scripts/install-conda-packages redis-server redis-server)
+	@$(if $(KVROCKS),,scripts/install-conda-packages kvrocks kvrocks)
+	@$(if $(BULLMQ_MODULES),,scripts/install-npm-packages tests/job_queues build/job-queues)
+	@scripts/build release beachd
+	@scripts/bench-types $(ARGS)
+
 .PHONY: bench-micro
 bench-micro: ## the speed of each structure on its hot path: FILTER=regex for some of them
 	@scripts/install-packages bench
@@ -165,6 +175,19 @@ cluster-clients: client-libraries ## five client libraries through a failover, i
 	@scripts/build release beachd
 	@BEACHDB_BIN_DIR="$(CURDIR)/bin" tests/cluster_clients/cluster_clients_test.sh --all
 
+.PHONY: job-queue-libraries
+job-queue-libraries: ## install BullMQ and Celery, which job-queues tests
+	@$(if $(BULLMQ_MODULES),,scripts/install-npm-packages tests/job_queues build/job-queues)
+	@$(if $(CELERY_PYTHON),,scripts/install-conda-packages celery celery redis-py)
+
+.PHONY: job-queues
+job-queues: job-queue-libraries ## three job queues through ten failovers, beside Valkey: 5 minutes; ARGS=options
+	@scripts/install-packages run
+	@scripts/install-rust
+	@$(if $(VALKEY),,scripts/install-conda-packages valkey-server valkey-server)
+	@scripts/build release beachd
+	@scripts/job-queue-failover $(ARGS)
+
 .PHONY: valkey-suite
 valkey-suite: ## Valkey's test suite, with the default inline limit and with 0: ARGS=options and units
 	@scripts/install-packages test
@@ -174,7 +197,7 @@ valkey-suite: ## Valkey's test suite, with the default inline limit and with 0: 
 	@scripts/check-valkey-suite --inline 0 $(ARGS)
 
 .PHONY: proof-programs
-proof-programs: client-libraries ## build what the proof runs
+proof-programs: client-libraries job-queue-libraries ## build what the proof runs
 	@scripts/install-packages check
 	@scripts/install-rust
 	@scripts/build-go-program tests/cluster_processes

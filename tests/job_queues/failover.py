@@ -1,0 +1,184 @@
+"""Counts the jobs that three job queues lose while the leader is killed repeatedly. See README.md."""
+
+import argparse
+import os
+import shlex
+import shutil
+import signal
+import sys
+import tempfile
+import time
+from collections import Counter
+from contextlib import ExitStack
+from pathlib import Path
+
+from job_queue import JobQueue
+from options import positive
+from processes import BenchError, NotReadyError, await_result
+from report import Table, progress
+from resp import Client
+from sentinel_clusters import BeachDbWithSentinel, SentinelCluster, ValkeyWithSentinel
+
+HERE = Path(__file__).parent
+BEACHD = f"{os.environ.get('BEACHDB_BIN_DIR') or 'bin'}/beachd"
+SERVERS = {"beachdb": BEACHD, "valkey": os.environ.get("VALKEY") or "build/conda/valkey-server/bin/valkey-server"}
+MODULES = os.environ.get("BULLMQ_MODULES") or "build/job-queues/node_modules"
+CLIENTS = {
+    "bullmq": ["node", str(HERE / "node_jobs.cjs")],
+    "stream": ["node", str(HERE / "node_jobs.cjs")],
+    "celery": [os.environ.get("CELERY_PYTHON") or "build/conda/celery/bin/python", str(HERE / "celery_jobs.py")],
+}
+ENVIRONMENT = """environment (the defaults are the programs that `make job-queues` installs into build):
+  BEACHDB_BIN_DIR  the folder of beachd (bin)
+  VALKEY           the program valkey-server
+  BULLMQ_MODULES   a node_modules folder with bullmq and ioredis
+  CELERY_PYTHON    a Python interpreter with celery and redis-py
+  DIR              the folder for the data and the logs, which are kept if the run fails (build)"""
+# Celery looks for unacknowledged jobs ten seconds after it connects, so a shorter wait would count them as lost.
+QUIET_SECONDS = 15
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(
+        prog="scripts/job-queue-failover",
+        description="Fails if BeachDB loses an acknowledged job of BullMQ or of the stream. Prints a Markdown table.",
+        epilog=ENVIRONMENT,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    for name, default, text in [
+        ("jobs", 20_000, "jobs of each queue"),
+        ("kills", 10, "number of times that the leader is killed"),
+        ("rate", 300, "highest number of jobs per second that a producer adds"),
+    ]:
+        parser.add_argument(f"--{name}", type=positive, default=default, metavar="N", help=f"{text} ({default})")
+    parser.add_argument("--systems", nargs="+", choices=list(SERVERS), default=list(SERVERS), help="(all)")
+    parser.add_argument("--queues", nargs="+", choices=list(CLIENTS), default=list(CLIENTS), help="(all)")
+    parser.add_argument(
+        "--beachd-options", type=shlex.split, default="", metavar="TEXT", help="further options for every beachd"
+    )
+    parser.add_argument("--keep", action="store_true", help="keep the data and the logs of a successful run")
+    return parser.parse_args()
+
+
+def await_jobs(cluster: SentinelCluster, queues: list[JobQueue], acknowledged: int, processed: int = 0) -> None:
+    """Waits until each queue has at least the given numbers of acknowledged and processed jobs."""
+
+    def check() -> None:
+        for queue in queues:
+            queue.update()
+        for queue in queues:
+            if len(queue.acknowledged) < acknowledged or len(queue.processed) < processed:
+                counts = f"{len(queue.acknowledged)} acknowledged and {len(queue.processed)} processed jobs"
+                raise NotReadyError(f"{queue.name} has only {counts}")
+
+    await_result(check, [*cluster.nodes, *(client for queue in queues for client in queue.clients)], 600, pause=0.05)
+
+
+def await_workers(cluster: SentinelCluster, queues: list[JobQueue]) -> None:
+    """Waits until each queue has processed all jobs, or has processed none for QUIET_SECONDS."""
+    start = time.monotonic()
+    while any(q.missing() and time.monotonic() < max(start, q.last_progress) + QUIET_SECONDS for q in queues):
+        time.sleep(0.1)
+        await_jobs(cluster, queues, 0)
+
+
+def run(arguments: argparse.Namespace, cluster: SentinelCluster, directory: Path, table: Table) -> dict[str, int]:
+    """Runs the queues on a started cluster, and adds their rows. Returns the number of lost jobs of each queue."""
+    with Client(cluster.leader().port) as client:
+        client.call("XGROUP", "CREATE", "stream", "group", 0, "MKSTREAM")
+    ports = cluster.sentinel_ports
+    queues = [JobQueue(name, CLIENTS[name], directory, ports, arguments.rate) for name in arguments.queues]
+    kills_under_load: Counter[str] = Counter()
+    with ExitStack() as stack:
+        for queue in queues:
+            stack.callback(queue.stop)
+            queue.start()
+            queue.allow(1)
+        await_jobs(cluster, queues, 1, 1)
+
+        start = time.monotonic()
+        for kill in range(arguments.kills):
+            first, end = (max(1, arguments.jobs * share // arguments.kills) for share in (kill, kill + 1))
+            for queue in queues:
+                queue.allow(end)
+            await_jobs(cluster, queues, first + (end - first) // 5)
+            kills_under_load.update(queue.name for queue in queues if len(queue.acknowledged) < end)
+            cluster.fail_over()
+            await_jobs(cluster, queues, end)
+            done = ", ".join(f"{queue.name} {len(queue.processed)}" for queue in queues)
+            progress(f"{cluster.name}, kill {kill + 1}, {time.monotonic() - start:.0f} s: processed {done} of {end}")
+
+        await_workers(cluster, queues)
+        # The server may still have a job that the workers no longer fetch. Such a job is not lost.
+        stuck = {queue.name: len(queue.missing()) for queue in queues}
+        for queue in queues:
+            if stuck[queue.name]:
+                queue.add_worker()
+        await_workers(cluster, queues)
+
+    lost = {queue.name: len(queue.missing()) for queue in queues}
+    for queue in queues:
+        twice = sum(count > 1 for count in queue.processed.values())
+        counts = [len(queue.acknowledged), lost[queue.name], twice, stuck[queue.name] - lost[queue.name]]
+        counts += [kills_under_load[queue.name], round(queue.last_progress - start)]
+        table.rows.append([cluster.name, queue.name, *(f"{count:,}" for count in counts)])
+        if lost[queue.name]:
+            progress(f"{cluster.name}, {queue.name}: the first lost jobs are {sorted(queue.missing())[:20]}")
+    if lost.get("celery"):
+        with Client(cluster.leader().port) as client:
+            stored = client.call("LLEN", "celery") + client.call("HLEN", "unacked")
+        progress(f"{cluster.name}, celery: {stored} jobs are still queued or unacknowledged on the server")
+    return lost
+
+
+def run_system(arguments: argparse.Namespace, system: str, directory: Path, table: Table) -> bool:
+    """Returns whether the run was complete, and BeachDB lost no job of BullMQ or of the stream."""
+    cluster: SentinelCluster
+    if system == "beachdb":
+        cluster = BeachDbWithSentinel(SERVERS[system], directory, arguments.beachd_options)
+    else:
+        cluster = ValkeyWithSentinel(SERVERS[system], directory)
+    try:
+        with cluster:
+            lost = run(arguments, cluster, directory, table)
+    except (BenchError, OSError) as error:
+        progress(f"job-queue-failover: the run on {cluster.name} failed: {error}")
+        return False
+    if system == "beachdb" and (lost.get("bullmq") or lost.get("stream")):
+        progress("job-queue-failover: BeachDB lost acknowledged jobs")
+        return False
+    return True
+
+
+def main() -> int:
+    arguments = parse_arguments()
+    parent = os.environ.get("DIR") or "build"
+    programs = [*(SERVERS[name] for name in arguments.systems), *(CLIENTS[name][0] for name in arguments.queues)]
+    folders = [parent, *([f"{MODULES}/bullmq"] if "node" in programs else [])]
+    if missing := [p for p in programs if not shutil.which(p)] + [f for f in folders if not Path(f).is_dir()]:
+        progress(f"job-queue-failover: cannot find {', '.join(missing)}: run make job-queues, or see --help")
+        return 2
+    os.environ["NODE_PATH"] = os.path.abspath(MODULES)
+    # Exiting by an exception stops the servers and the clients.
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda received, _: sys.exit(128 + received))
+
+    counts = ["acknowledged", "lost", "processed twice", "needed a new worker", "kills under load", "seconds"]
+    table = Table(["system", "queue", *counts])
+    passed = True
+    for system in arguments.systems:
+        directory = Path(tempfile.mkdtemp(prefix=f"job-queues.{system}.", dir=parent)).resolve()
+        succeeded = run_system(arguments, system, directory, table)
+        passed &= succeeded
+        if succeeded and not arguments.keep:
+            shutil.rmtree(directory)
+        else:
+            progress(f"job-queue-failover: the logs and the records are in {directory}")
+    print(table.markdown())
+    if passed and "beachdb" in arguments.systems:
+        print(f"\nPROOF job-queues jobs={arguments.jobs * len(arguments.queues)} kills={arguments.kills}")
+    return 0 if passed else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
