@@ -104,7 +104,8 @@ class ValkeyWithSentinel(SentinelCluster):
         self._check_replication(primary)
         for sentinel in self.sentinel_ports:
             others = ask_sentinel(sentinel, "REPLICAS") + ask_sentinel(sentinel, "SENTINELS")
-            flags = sorted(fields[fields.index(b"flags") + 1] for fields in others)
+            # The flag master_down stays set after a failover.
+            flags = sorted(fields[fields.index(b"flags") + 1].replace(b",master_down", b"") for fields in others)
             if flags != [b"sentinel", b"sentinel", b"slave", b"slave"]:
                 raise NotReadyError(f"a Sentinel sees its peers and the replicas as {flags}")
         return primary
