@@ -111,15 +111,25 @@ constexpr std::pair<std::string_view, std::string_view> kGroups[] = {
 
 // These commands check rights themselves, so the command table does not show what they need.
 constexpr std::pair<std::string_view, std::string_view> kSelfCheckedRights[] = {
-    {"keys", "filtered"},        {"scan", "filtered"},
-    {"flushdb", "write all"},    {"flushall", "write all"},
-    {"subscribe", "read"},       {"psubscribe", "read"},
-    {"unsubscribe", "login"},    {"punsubscribe", "login"},
-    {"publish", "write"},        {"pubsub channels", "filtered"},
-    {"pubsub numsub", "read"},   {"pubsub numpat", "login"},
-    {"beach.range", "read"},     {"beach.count", "read"},
-    {"beach.open", "read"},      {"beach.next", "read"},
-    {"beach.delrange", "write"}, {"beach.write", "write; read for preconditions"}};
+    {"keys", "filtered"},
+    {"scan", "filtered"},
+    {"flushdb", "write all"},
+    {"flushall", "write all"},
+    {"subscribe", "read"},
+    {"psubscribe", "read"},
+    {"unsubscribe", "login"},
+    {"punsubscribe", "login"},
+    {"publish", "write"},
+    {"pubsub channels", "filtered"},
+    {"pubsub numsub", "read"},
+    {"pubsub numpat", "login"},
+    {"beach.range", "read"},
+    {"beach.count", "read"},
+    {"beach.open", "read"},
+    {"beach.next", "read"},
+    {"beach.stored", "read"},
+    {"beach.delrange", "write"},
+    {"beach.write", "write; read for preconditions"}};
 
 // Returns the right that a command or subcommand needs, in the terms that commands.md defines.
 std::string RequiredRight(const CommandSpec& spec, std::string_view full_name, unsigned doc_flags,

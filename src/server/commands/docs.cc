@@ -119,6 +119,8 @@ static constexpr CommandDoc kDocs[] = {
     {"beach.open", "beach", kDocReads, "Opens a scan of a range on a snapshot.", {}, {}, kConstant},
     {"beach.next", "beach", kDocReads, "Returns the next page of an open scan.", {}, {}, "O(b) for b bytes in the records that it reads"},
     {"beach.close", "beach", kDocFast, "Closes an open scan.", {}, {}, kConstant},
+    {"beach.stored", "beach", kDocReads, "Returns the stored records of a collection at the snapshot of an open scan.", {}, {}, "O(b) for b bytes in the records that it reads"},
+    {"beach.import", "beach", kDocWrites, "Stores one chunk of an exported collection.", kReplacesValue, {}, "O(n log m) for n elements in the chunk and m in the collection"},
     {"beach.write", "beach", kDocWrites, "Applies a batch if its preconditions hold.", {}, {}, "O(b) for a batch of b bytes"},
     {"beach.durability", "beach", kDocFast, "Reads or sets whether this connection's writes wait for a sync. In a cluster, BUFFERED behaves like SYNC.", {}, {}, kConstant},
     {"beach.deadline", "beach", kDocFast, "Sets the timeout of this connection's requests.", {}, {}, kConstant},

@@ -6,8 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/format.h>
-
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
@@ -16,8 +14,8 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
-#include "types/body_keys.h"
 #include "types/checker.h"
+#include "types/description.h"
 #include "types/head.h"
 #include "types/snapshot_records.h"
 
@@ -51,29 +49,6 @@ Result<std::optional<types::Head>> HeadAt(const Db& db, const Snapshot& state,
   return std::optional(std::move(head));
 }
 
-// Adds the field "collection" to a JSON object that has at least one field.
-std::string WithCollection(std::string json, const types::Head& head) {
-  JsonObject collection;
-  collection.Add("type", types::NameOf(head.type)).Add("count", head.count);
-  collection.Add("layout", std::string_view(head.id == 0 ? "packed" : "body"));
-  if (head.id != 0) {
-    collection.Add("body_id", head.id).Add("body_from", types::BodyKey(head.id));
-    collection.Add("body_to", types::BodyKey(head.id + 1));
-  }
-  json.insert(json.size() - 1, ",\"collection\":" + collection.Text());
-  return json;
-}
-
-std::string CollectionLine(const types::Head& head) {
-  const std::string layout = head.id == 0
-                                 ? "packed into this value"
-                                 : fmt::format("stored in body {}, the keys from {} to {}", head.id,
-                                               EscapeBytes(types::BodyKey(head.id)),
-                                               EscapeBytes(types::BodyKey(head.id + 1)));
-  return fmt::format("The value is the head of a {} with {} element{}, {}.\n",
-                     types::NameOf(head.type), head.count, head.count == 1 ? "" : "s", layout);
-}
-
 Status ExplainKey(Call& call, std::string_view key) {
   const Snapshot state = call.db()->GetSnapshot();
   ASSIGN_OR_RETURN(GetExplanation explanation, call.db()->Explain(key, {.snapshot = &state}));
@@ -81,9 +56,9 @@ Status ExplainKey(Call& call, std::string_view key) {
   ASSIGN_OR_RETURN(const std::optional<types::Head> head, HeadAt(*call.db(), state, key));
   if (!head) return ReplyReport(call, explanation);
   if (!call.Is(1, "json"))
-    return Call::Replied(call.reply.Text(explanation.ToString() + CollectionLine(*head)));
+    return Call::Replied(call.reply.Text(explanation.ToString() + types::CollectionLine(*head)));
   explanation.value.reset();
-  return Call::Replied(call.reply.Text(WithCollection(explanation.ToJson(), *head)));
+  return Call::Replied(call.reply.Text(types::WithCollection(explanation.ToJson(), *head)));
 }
 
 Status Explain(Call& call) {
@@ -115,7 +90,8 @@ Status History(Call& call) {
   call.reply.Array(versions.size());
   for (const KeyVersion& version : versions) {
     const bool is_current_head = head && &version == versions.data();
-    call.reply.Bytes(is_current_head ? WithCollection(version.ToJson(), *head) : version.ToJson());
+    call.reply.Bytes(is_current_head ? types::WithCollection(version.ToJson(), *head)
+                                     : version.ToJson());
   }
   return OkStatus();
 }

@@ -10,6 +10,7 @@
 #include "commands/key_scan.h"
 #include "commands/option_parser.h"
 #include "commands/table.h"
+#include "commands/transfer.h"
 #include "service/errors.h"
 
 namespace beachdb::service {
@@ -208,6 +209,8 @@ std::span<const CommandSpec> RangeCommands() {
       {"beach.open", -3, kScan, kNoKey, OpenScan, "from to [PREFIX prefix] [REV]"},
       {"beach.next", 3, kScan, kNoKey, NextPage, "scan count", kNoFlags, Special::kScanNext},
       {"beach.close", 2, kScan, kNoKey, CloseScan, "scan"},
+      {"beach.stored", -2, kScan, kNoKey, ReadStored, "scan key [from to count] | SCRIPTS"},
+      {"beach.import", 4, kWrite, kOneKey, ImportChunk, "key unix-time-milliseconds chunk"},
   };
   return kCommands;
 }

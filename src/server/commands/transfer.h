@@ -1,0 +1,15 @@
+// The two commands through which `beach` exports and loads collections.
+#pragma once
+
+#include "service/call.h"
+
+namespace beachdb::service {
+
+// Implements BEACH.STORED, which reads the head or the body of a collection at the snapshot of an
+// open scan. It does not move the scan. BEACH.STORED SCRIPTS replies whether any script is stored.
+Status ReadStored(Call& call);
+// Implements BEACH.IMPORT. The first chunk of a collection replaces the key, and later chunks
+// extend the collection (see types/transfer/chunk.h).
+Status ImportChunk(Call& call);
+
+}  // namespace beachdb::service

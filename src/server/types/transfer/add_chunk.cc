@@ -1,0 +1,115 @@
+// Adds the rows of a chunk to a collection. Chunk::Decode has checked the form of each row.
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "types/hash/member_table.h"
+#include "types/list/list.h"
+#include "types/sorted_set/sorted_set.h"
+#include "types/stream/stream.h"
+#include "types/stream/stream_group.h"
+#include "types/transfer/chunk.h"
+#include "types/transfer/row_numbers.h"
+
+namespace beachdb::types {
+namespace {
+
+Error RepeatedRow(std::string_view what, std::string_view name) {
+  return {Code::kInvalidArgument, fmt::format("the {} '{}' occurs twice", what, EscapeBytes(name))};
+}
+
+// Calls `add` for each row, and then saves `target`.
+template <typename Target>
+Status AddRowsAndSave(Target& target, const Chunk& chunk, const std::function<Status(Row)>& add) {
+  RETURN_IF_ERROR(chunk.VisitRows([&](Row row) -> Result<bool> {
+    RETURN_IF_ERROR(add(row));
+    return true;
+  }));
+  return target.Save();
+}
+
+// Keeps the latest group open, because the rows of a group are consecutive.
+class StreamBuilder {
+ public:
+  explicit StreamBuilder(Stream& stream) : stream_(stream) {}
+
+  Status Add(Row row) {
+    const auto id = [&](std::size_t i) { return ParseRowId(row[i]).value_or(kMinStreamId); };
+    const auto count = [&](std::size_t i) { return ParseRowCount(row[i]).value_or(0); };
+    if (row[0] == "entry") return stream_.Append({id(1), row.subspan(2)});
+    if (row[0] == "counters") {
+      if (id(2) > id(1))
+        return Error(Code::kInvalidArgument, "a stream cannot have a deleted ID above its last ID");
+      return stream_.SetCounters({id(1), id(2), count(3)});
+    }
+    RETURN_IF_ERROR(OpenGroup(row[1]));
+    if (row[0] == "group") {
+      if (group_) return RepeatedRow("group", row[1]);
+      ASSIGN_OR_RETURN(group_, StreamGroup::Create(stream_, row[1]));
+      group_->last_delivered = id(2);
+      group_->entries_read = ParseRowCount(row[3]);
+      return OkStatus();
+    }
+    if (!group_) {
+      return Error(Code::kInvalidArgument,
+                   fmt::format("the group '{}' is used before its own row", EscapeBytes(row[1])));
+    }
+    if (row[0] == "pending")
+      return group_->Assign({id(2), std::string(row[3]), count(4), count(5)});
+    ASSIGN_OR_RETURN(StreamConsumer* const consumer, group_->FindOrAddConsumer(row[2], count(3)));
+    consumer->active_at_ms = ParseRowCount(row[4]);
+    return OkStatus();
+  }
+
+  Status Save() {
+    if (group_) RETURN_IF_ERROR(group_->Save());
+    return stream_.Save();
+  }
+
+ private:
+  // Sets group_ to the group `name`, or to nullopt if the stream has no such group.
+  Status OpenGroup(std::string_view name) {
+    if (group_ && group_->name() == name) return OkStatus();
+    if (group_) RETURN_IF_ERROR(group_->Save());
+    ASSIGN_OR_RETURN(group_, StreamGroup::Find(stream_, name));
+    return OkStatus();
+  }
+
+  Stream& stream_;
+  std::optional<StreamGroup> group_;
+};
+
+}  // namespace
+
+Status AddChunk(Collection collection, const Chunk& chunk) {
+  if (chunk.type == Type::kList) {
+    List list(std::move(collection));
+    return AddRowsAndSave(list, chunk, [&](Row row) { return list.Append(row[0]); });
+  }
+  if (chunk.type == Type::kSortedSet) {
+    SortedSet set(collection);
+    return AddRowsAndSave(set, chunk, [&](Row row) -> Status {
+      ASSIGN_OR_RETURN(const std::optional<double> old_score, set.Score(row[0]));
+      if (old_score) return RepeatedRow("member", row[0]);
+      return set.Add(row[0], ParseRowScore(row[1]).value_or(0));
+    });
+  }
+  if (chunk.type == Type::kStream) {
+    ASSIGN_OR_RETURN(Stream stream, Stream::Open(std::move(collection)));
+    StreamBuilder builder(stream);
+    return AddRowsAndSave(builder, chunk, [&](Row row) { return builder.Add(row); });
+  }
+  MemberTable table(std::move(collection));
+  const bool is_hash = chunk.type == Type::kHash;
+  return AddRowsAndSave(table, chunk, [&](Row row) -> Status {
+    ASSIGN_OR_RETURN(const bool is_new, table.Put(row[0], is_hash ? row[1] : std::string_view()));
+    if (!is_new) return RepeatedRow(is_hash ? "field" : "member", row[0]);
+    return OkStatus();
+  });
+}
+
+}  // namespace beachdb::types

@@ -1,0 +1,107 @@
+#include "types/transfer/chunk.h"
+
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/coding.h"
+#include "base/strings.h"
+#include "base/try.h"
+#include "types/transfer/row_numbers.h"
+
+namespace beachdb::types {
+namespace {
+
+Error MalformedChunk() { return {Code::kInvalidArgument, "a chunk of a collection is malformed"}; }
+
+bool IsStreamRow(Row row) {
+  const auto is_id = [&](std::size_t i) { return ParseRowId(row[i]).has_value(); };
+  const auto is_count = [&](std::size_t i) { return ParseRowCount(row[i]).has_value(); };
+  const auto may_be_count = [&](std::size_t i) { return row[i].empty() || is_count(i); };
+  if (row[0] == "entry") return row.size() >= 4 && row.size() % 2 == 0 && is_id(1);
+  if (row[0] == "counters") return row.size() == 4 && is_id(1) && is_id(2) && is_count(3);
+  if (row[0] == "group") return row.size() == 4 && is_id(2) && may_be_count(3);
+  if (row[0] == "consumer") return row.size() == 5 && is_count(3) && may_be_count(4);
+  return row[0] == "pending" && row.size() == 6 && is_id(2) && is_count(4) && is_count(5);
+}
+
+// Returns what a row of the type must look like, or null if `row` is well formed.
+const char* FaultOfRow(Type type, Row row) {
+  switch (type) {
+    case Type::kHash:
+      return row.size() == 2 ? nullptr : "a field and a value";
+    case Type::kList:
+    case Type::kSet:
+      return row.size() == 1 ? nullptr : "one string";
+    case Type::kSortedSet:
+      return row.size() == 2 && ParseRowScore(row[1]) ? nullptr : "a member and a numeric score";
+    case Type::kStream:
+      break;
+  }
+  return IsStreamRow(row) ? nullptr : "a valid entry, counters, group, consumer or pending row";
+}
+
+}  // namespace
+
+void AppendRow(std::string& rows, Row row) {
+  PutVarint64(rows, row.size());
+  for (const std::string_view text : row) PutLengthPrefixed(rows, text);
+}
+
+std::optional<Type> TypeNamed(std::string_view name) {
+  for (const Type type : {Type::kHash, Type::kList, Type::kSet, Type::kSortedSet, Type::kStream}) {
+    if (NameOf(type) == name) return type;
+  }
+  return std::nullopt;
+}
+
+std::string Chunk::Encode() const {
+  std::string bytes(1, static_cast<char>(type));
+  PutVarint64(bytes, part);
+  bytes += static_cast<char>(more);
+  return bytes.append(rows);
+}
+
+Result<Chunk> Chunk::Decode(std::string_view bytes) {
+  const std::optional<Type> its_type = TypeOfHead(bytes);
+  if (!its_type)
+    return Error(Code::kInvalidArgument, "a collection has an unknown type; upgrade BeachDB");
+  Chunk chunk{*its_type};
+  bytes.remove_prefix(1);
+  if (!GetVarint64(bytes, chunk.part) || bytes.empty() || (bytes[0] != 0 && bytes[0] != 1))
+    return MalformedChunk();
+  chunk.more = bytes[0] == 1;
+  chunk.rows = bytes.substr(1);
+  if (chunk.rows.empty() && chunk.type != Type::kStream) {
+    return Error(Code::kInvalidArgument,
+                 fmt::format("a {} needs at least one element", NameOf(chunk.type)));
+  }
+  RETURN_IF_ERROR(chunk.VisitRows([&](Row row) -> Result<bool> {
+    const char* const expected = FaultOfRow(chunk.type, row);
+    if (expected == nullptr) return true;
+    return Error(Code::kInvalidArgument,
+                 fmt::format("expected {} in the element of a {} that starts with '{}'", expected,
+                             NameOf(chunk.type), EscapeBytes(row[0])));
+  }));
+  return chunk;
+}
+
+Status Chunk::VisitRows(const RowVisitor& visit) const {
+  // This is far above the number of arguments of a command, and bounds the memory of `row`.
+  constexpr std::uint64_t kStringsMax = 1u << 21;
+  std::vector<std::string_view> row;
+  for (std::string_view in = rows; !in.empty();) {
+    std::uint64_t strings = 0;
+    if (!GetVarint64(in, strings) || strings == 0 || strings > in.size() || strings > kStringsMax)
+      return MalformedChunk();
+    row.resize(strings);
+    for (std::string_view& text : row) {
+      if (!GetLengthPrefixed(in, text)) return MalformedChunk();
+    }
+    ASSIGN_OR_RETURN(const bool wants_more, visit(row));
+    if (!wants_more) break;
+  }
+  return OkStatus();
+}
+
+}  // namespace beachdb::types
