@@ -20,6 +20,12 @@ Status ExportWriter::Put(std::string_view key, std::string_view value, std::uint
   return batch_.bytes().size() < kExportBatchBytes ? OkStatus() : WriteBatchRecord();
 }
 
+Status ExportWriter::PutChunk(std::string_view key, std::string_view chunk,
+                              std::uint64_t expires_at_ms) {
+  RETURN_IF_ERROR(batch_.PutMarked(key, chunk, expires_at_ms));
+  return batch_.bytes().size() < kExportBatchBytes ? OkStatus() : WriteBatchRecord();
+}
+
 Status ExportWriter::Finish() {
   if (!batch_.empty()) RETURN_IF_ERROR(WriteBatchRecord());
   return WriteBatchRecord();

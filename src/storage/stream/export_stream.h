@@ -44,6 +44,8 @@ class ExportWriter {
   // `expires_at_ms` is not 0, it is used instead.
   Status Put(std::string_view key, std::string_view value, std::uint64_t expires_at,
              std::uint64_t expires_at_ms = 0);
+  // Adds a chunk of a collection as a marked put. `expires_at_ms` is 0 for no TTL.
+  Status PutChunk(std::string_view key, std::string_view chunk, std::uint64_t expires_at_ms);
   // Writes the remaining data and the end marker. Without the marker, a reader reports the stream
   // as truncated.
   Status Finish();

@@ -35,9 +35,32 @@ Status DatabaseUse::Write(const WriteBatch& batch) {
 }
 
 Records DatabaseUse::Walk(const IteratorOptions& options, ScanOrder order) {
-  if (remote_ == nullptr) return {local().NewIterator(options), order};
-  return Records(remote_->client().Scan(
-      {options.lower, options.upper, options.prefix, order == ScanOrder::kReverse}));
+  const bool asks_for_reserved =
+      options.prefix.starts_with(kServerPrefix) || options.lower.starts_with(kServerPrefix);
+  return Walk(options, order, asks_for_reserved ? ServerRecords::kAll : ServerRecords::kNone);
+}
+
+Records DatabaseUse::Walk(const IteratorOptions& options, ScanOrder order, ServerRecords included) {
+  if (remote_ == nullptr) return {local(), options, order, included};
+  return Records(std::make_unique<RemoteScan>(
+      remote_->client(), ClientScanOptions{options.lower, options.upper, options.prefix,
+                                           order == ScanOrder::kReverse}));
+}
+
+Records DatabaseUse::WalkKey(std::string_view key) {
+  const std::string after = std::string(key) + '\0';
+  IteratorOptions options;
+  options.lower = key;
+  options.upper = after;
+  return Walk(options);
+}
+
+Result<std::optional<types::Head>> DatabaseUse::HeadOf(std::string_view key) {
+  const Records at = WalkKey(key);
+  RETURN_IF_ERROR(at.status());
+  if (!at.Valid() || !at.is_collection()) return std::optional<types::Head>();
+  ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
+  return std::optional(collection.head);
 }
 
 Result<std::vector<KeyVersion>> DatabaseUse::History(std::string_view key) {

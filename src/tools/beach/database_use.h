@@ -12,38 +12,11 @@
 
 #include "beachdb/client.h"
 #include "beachdb/db.h"
+#include "tools/beach/records.h"
 #include "tools/beach/remote.h"
+#include "types/head.h"
 
 namespace beachdb::tools {
-
-// Iterates over a range of a local or remote database in one direction.
-class Records {
- public:
-  Records(Iterator iterator, ScanOrder order) : local_(std::move(iterator)), order_(order) {
-    order == ScanOrder::kForward ? local_->SeekToFirst() : local_->SeekToLast();
-  }
-  explicit Records(ClientScan scan) : remote_(std::move(scan)) {}
-
-  bool Valid() const { return local_ ? local_->Valid() : remote_->Valid(); }
-  void Next() {
-    if (!local_) return remote_->Next();
-    order_ == ScanOrder::kForward ? local_->Next() : local_->Prev();
-  }
-  std::string_view key() const { return local_ ? local_->key() : remote_->key(); }
-  std::string_view value() const { return local_ ? local_->value() : remote_->value(); }
-  std::uint64_t expires_at_ms() const {
-    return local_ ? local_->expires_at_ms() : remote_->expires_at_ms();
-  }
-  std::uint64_t expires_at() const {
-    return local_ ? local_->expires_at() : (expires_at_ms() + 999) / 1000;
-  }
-  Status status() const { return local_ ? local_->status() : remote_->status(); }
-
- private:
-  std::optional<Iterator> local_;
-  std::optional<ClientScan> remote_;
-  ScanOrder order_ = ScanOrder::kForward;
-};
 
 class DatabaseUse {
  public:
@@ -53,7 +26,14 @@ class DatabaseUse {
 
   Result<std::optional<std::string>> Get(std::string_view key);
   Status Write(const WriteBatch& batch);
+  // Scans the keys of users. It includes the server's own records only if the range starts within
+  // their prefix.
   Records Walk(const IteratorOptions& options, ScanOrder order = ScanOrder::kForward);
+  Records Walk(const IteratorOptions& options, ScanOrder order, ServerRecords included);
+  // Returns a scan of the one key.
+  Records WalkKey(std::string_view key);
+  // Returns the head of the collection under `key`, or nullopt if the key holds no collection.
+  Result<std::optional<types::Head>> HeadOf(std::string_view key);
   Result<std::vector<KeyVersion>> History(std::string_view key);
   Status Flush();
   Status CompactRange(std::string_view from, std::string_view to);

@@ -2,6 +2,7 @@
 // record of each in memory.
 #include <cstdint>
 #include <ctime>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,6 +16,7 @@
 #include "tools/beach/record_lines.h"
 #include "tools/cli/numbers.h"
 #include "tools/cli/progress.h"
+#include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
 namespace {
@@ -57,6 +59,32 @@ Result<int> WhoIsNext(const Records& first, const Records& second) {
   return first.key().compare(second.key());
 }
 
+// Returns a 64-bit digest of a collection's contents that does not depend on its layout.
+Result<std::uint64_t> DigestOf(const types::Collection& collection) {
+  const types::Type type = collection.head.type;
+  const bool is_ordered = type != types::Type::kHash && type != types::Type::kSet;
+  std::uint64_t digest = 0;
+  std::string bytes;
+  RETURN_IF_ERROR(types::VisitContents(collection, [&](types::Row row) -> Result<bool> {
+    bytes = is_ordered ? std::to_string(digest) + ' ' : "";
+    types::AppendRow(bytes, row);
+    digest += std::hash<std::string>()(bytes);
+    return true;
+  }));
+  return digest;
+}
+
+Result<bool> HaveSameValue(const Records& first, const Records& second) {
+  if (first.is_collection() != second.is_collection()) return false;
+  if (!first.is_collection()) return first.value() == second.value();
+  ASSIGN_OR_RETURN(const types::Collection one, first.OpenCollection());
+  ASSIGN_OR_RETURN(const types::Collection other, second.OpenCollection());
+  if (one.head.type != other.head.type || one.head.count != other.head.count) return false;
+  ASSIGN_OR_RETURN(const std::uint64_t digest, DigestOf(one));
+  ASSIGN_OR_RETURN(const std::uint64_t other_digest, DigestOf(other));
+  return digest == other_digest;
+}
+
 Result<Differences> Compare(Records& first, Records& second, const DiffArguments& arguments,
                             ScanFormat format, Console& console) {
   const auto print = [&](char side, const Records& at) -> Status {
@@ -74,7 +102,7 @@ Result<Differences> Compare(Records& first, Records& second, const DiffArguments
   Differences found;
   while ((first.Valid() || second.Valid()) && !console.closed()) {
     ASSIGN_OR_RETURN(const int next, WhoIsNext(first, second));
-    const bool same = next == 0 && first.value() == second.value();
+    ASSIGN_OR_RETURN(const bool same, next == 0 ? HaveSameValue(first, second) : false);
     if (!same) {
       if (next <= 0) RETURN_IF_ERROR(print('-', first));
       if (next >= 0) RETURN_IF_ERROR(print('+', second));

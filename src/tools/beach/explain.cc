@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <optional>
+#include <string>
 
 #include <fmt/format.h>
 
@@ -7,6 +9,7 @@
 #include "text/encodings.h"
 #include "tools/beach/database.h"
 #include "tools/cli/numbers.h"
+#include "types/description.h"
 
 namespace beachdb::tools {
 namespace {
@@ -82,8 +85,18 @@ Outcome ExplainGet(const Common& common, const ExplainGetArguments& arguments, C
     ASSIGN_OR_RETURN(const Answer exists, common.remote->Ask({"EXISTS", key}));
     return exists.integer == 1 ? kExitDone : kExitNotFound;
   }
-  ASSIGN_OR_RETURN(const GetExplanation explanation, db.local().Explain(key));
+  ASSIGN_OR_RETURN(GetExplanation explanation, db.local().Explain(key));
+  std::optional<types::Head> head;
+  if (explanation.value && types::TypeOfHead(*explanation.value)) {
+    ASSIGN_OR_RETURN(head, db.HeadOf(key));
+  }
   RETURN_IF_ERROR(db.Close());
+  if (head) {
+    const std::string text = explanation.ToString() + types::CollectionLine(*head);
+    explanation.value.reset();
+    Print(common, text, types::WithCollection(explanation.ToJson(), *head), console);
+    return kExitDone;
+  }
   Print(common, explanation.ToString(), explanation.ToJson(), console);
   return explanation.value ? kExitDone : kExitNotFound;
 }
@@ -118,14 +131,21 @@ Outcome History(const Common& common, const HistoryArguments& arguments, Console
   ASSIGN_OR_RETURN(const std::string key, ArgumentBytes(common, arguments.key));
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
   ASSIGN_OR_RETURN(const std::vector<KeyVersion> versions, db.History(key));
+  std::optional<types::Head> head;
+  if (!versions.empty() && versions.front().kind == VersionKind::kPutMarked) {
+    ASSIGN_OR_RETURN(head, db.HeadOf(key));
+  }
   RETURN_IF_ERROR(db.Close());
   for (const KeyVersion& version : versions) {
+    const bool is_current_head = head && &version == versions.data();
     if (common.json) {
-      console.WriteLine(version.ToJson());
+      console.WriteLine(is_current_head ? types::WithCollection(version.ToJson(), *head)
+                                        : version.ToJson());
       continue;
     }
     console.WriteLine(
         fmt::format("seqno {:<12} {:<24} {}", version.seqno, Described(version), PlaceOf(version)));
+    if (is_current_head) console.Write("  " + types::CollectionLine(*head));
   }
   if (versions.empty() && !common.json) {
     Say("beach", "no version of this key is stored: " + Readable(key));

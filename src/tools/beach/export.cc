@@ -16,12 +16,15 @@
 #include "stream/export_stream.h"
 #include "text/csv_text.h"
 #include "text/record_text.h"
+#include "tools/beach/collection_text.h"
 #include "tools/beach/database.h"
 #include "tools/cli/descriptor.h"
 #include "tools/cli/numbers.h"
 #include "tools/cli/progress.h"
+#include "tools/import/chunk_json.h"
 #include "tools/import/load_input.h"
 #include "tools/import/text_input.h"
+#include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
 namespace {
@@ -109,6 +112,31 @@ struct Exported {
   std::uint64_t ends_lost = 0;  // number of records whose TTL was dropped by the export format
 };
 
+// Writes the current record, which is a collection. Returns false if it has expired before any of
+// it was written.
+Result<bool> WriteCollection(const Records& at, ExportFormat format, ExportWriter& stream,
+                             Output& out) {
+  ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
+  if (format == ExportFormat::kTsv || format == ExportFormat::kCsv) {
+    const Error refusal =
+        FormatHoldsOnlyStrings(format == ExportFormat::kTsv ? "TSV" : "CSV", collection);
+    return Error(refusal.code(), refusal.message() + " or batches");
+  }
+  bool has_begun = false;
+  const Status written = types::WriteChunks(collection, [&](const types::Chunk& chunk) -> Status {
+    has_begun = true;
+    if (format == ExportFormat::kBatches) {
+      return stream.PutChunk(at.key().empty() ? kStoredEmptyKey : at.key(), chunk.Encode(),
+                             at.expires_at_ms());
+    }
+    ASSIGN_OR_RETURN(const std::string line, ToChunkLine(at.key(), chunk, at.expires_at_ms()));
+    return out.Write(line + "\n");
+  });
+  if (written.ok()) return true;
+  if (written.error().code() == Code::kConflict && !has_begun) return false;
+  return AboutCollection(at.key(), written.error());
+}
+
 // Writes all records of the iterator in the given format, and returns their counts.
 Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId& database,
                               Output& out, Progress& progress) {
@@ -116,6 +144,11 @@ Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId
   Exported exported;
   if (format == ExportFormat::kCsv) RETURN_IF_ERROR(out.Write(std::string(kCsvHeader) + "\n"));
   for (; it.Valid() && !out.closed(); it.Next()) {
+    if (it.is_collection()) {
+      ASSIGN_OR_RETURN(const bool written, WriteCollection(it, format, stream, out));
+      if (written) progress.Show(++exported.records, 0, 0);
+      continue;
+    }
     const bool is_table = format == ExportFormat::kTsv || format == ExportFormat::kCsv;
     if (is_table && it.key().empty() && it.value().empty()) {
       return Error(Code::kInvalidArgument,
@@ -186,6 +219,20 @@ Status NoteOtherDatabases(const Common& common) {
   return OkStatus();
 }
 
+// Prints a note if the server has stored scripts, which a client cannot read.
+Status NoteScripts(const Common& common) {
+  const Answer stored = common.remote->client().Call({"BEACH.STORED", "SCRIPTS"});
+  // A server that does not know the command has no scripts.
+  if (!stored.status.ok() && stored.status.error().code() != Code::kInvalidArgument)
+    return stored.status;
+  if (stored.integer == 1) {
+    Say("beach",
+        "note: the server's stored scripts were not exported; an export of its directory or of a "
+        "checkpoint includes them");
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 Outcome Export(const Common& common, const ExportArguments& arguments, Console& console) {
@@ -211,17 +258,21 @@ Outcome Export(const Common& common, const ExportArguments& arguments, Console& 
   Exported exported;
   {
     Progress progress(console, "exporting", "records");
-    Records it = db.Walk(options);
+    Records it = db.Walk(options, ScanOrder::kForward, ServerRecords::kScripts);
     const auto written = WriteRecords(it, arguments.format, database, out, progress);
     if (!written.ok()) {
-      if (written.error().code() == Code::kInvalidArgument) RETURN_IF_ERROR(out.Discard());
+      const Code code = written.error().code();
+      if (code == Code::kInvalidArgument || code == Code::kConflict) RETURN_IF_ERROR(out.Discard());
       return written.error();
     }
     exported = *written;
   }
   RETURN_IF_ERROR(out.Finish());
   RETURN_IF_ERROR(db.Close());
-  if (common.remote != nullptr) RETURN_IF_ERROR(NoteOtherDatabases(common));
+  if (common.remote != nullptr) {
+    RETURN_IF_ERROR(NoteOtherDatabases(common));
+    RETURN_IF_ERROR(NoteScripts(common));
+  }
   if (exported.ends_lost > 0) {
     Say("beach", fmt::format("note: the TTL of {} was not exported, because {} cannot store it; "
                              "--format jsonl and batches keep TTLs",

@@ -1,14 +1,50 @@
+#include <optional>
+#include <string>
+#include <utility>
+
 #include "base/json_object.h"
 #include "base/try.h"
 #include "text/encodings.h"
+#include "tools/beach/collection_text.h"
 #include "tools/beach/database.h"
+#include "types/head.h"
 
 namespace beachdb::tools {
+namespace {
+
+// Prints the collection under `key`, and returns false if the key holds no collection.
+Result<bool> PrintIfCollection(const Common& common, const GetArguments& arguments, DatabaseUse& db,
+                               const std::string& key, Console& console) {
+  const Records at = db.WalkKey(key);
+  RETURN_IF_ERROR(at.status());
+  if (!at.Valid() || !at.is_collection()) return false;
+  ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
+  if (arguments.raw && !common.json) {
+    return AboutCollection(
+        key, {Code::kInvalidArgument, "--raw prints only strings: leave it out, or use --json"});
+  }
+  RETURN_IF_ERROR(PrintCollection(common, collection, console));
+  return true;
+}
+
+}  // namespace
 
 Outcome Get(const Common& common, const GetArguments& arguments, Console& console) {
   ASSIGN_OR_RETURN(const std::string key, ArgumentBytes(common, arguments.key));
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
-  ASSIGN_OR_RETURN(const auto value, db.Get(key));
+  Result<std::optional<std::string>> got = db.Get(key);
+  // A server refuses to get a collection, whereas the library returns its head.
+  const bool may_be_collection =
+      got.ok() ? common.remote == nullptr && got->has_value() && types::TypeOfHead(**got)
+               : got.error().message().starts_with("WRONGTYPE");
+  if (may_be_collection) {
+    ASSIGN_OR_RETURN(const bool printed, PrintIfCollection(common, arguments, db, key, console));
+    if (printed) {
+      RETURN_IF_ERROR(db.Close());
+      return kExitDone;
+    }
+  }
+  ASSIGN_OR_RETURN(const auto value, std::move(got));
   RETURN_IF_ERROR(db.Close());
   if (common.json) {
     JsonObject json;

@@ -16,12 +16,15 @@
 #include "kv/batch_format.h"
 #include "kv/expiry.h"
 #include "tools/beach/database.h"
+#include "tools/beach/load_target.h"
 #include "tools/cli/descriptor.h"
 #include "tools/cli/numbers.h"
 #include "tools/cli/progress.h"
+#include "tools/import/chunk_sequence.h"
 #include "tools/import/load_input.h"
 #include "tools/import/load_position.h"
 #include "tools/import/repeated_keys.h"
+#include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
 namespace {
@@ -63,42 +66,6 @@ class AckLog {
   std::string path_;
 };
 
-// Writes the batch to a server. A server allows the empty key but a WriteBatch does not, so the
-// batch contains the placeholder kStoredEmptyKey instead. Records with the placeholder are sent
-// separately, as SET commands for the empty key.
-Status WriteToServer(Remote& server, const WriteBatch& batch) {
-  if (batch.bytes().find(kStoredEmptyKey) == std::string_view::npos)
-    return server.client().Write(batch);
-  WriteBatch others;
-  std::vector<BatchOp> of_empty_key;
-  BatchReader reader(batch.bytes());
-  for (BatchOp op; reader.Next(op);) {
-    if (op.kind == Kind::kPutMarked || (op.kind != Kind::kPut && !IsExpiring(op.kind))) {
-      return server.client().Write(batch);
-    }
-    if (op.key == kStoredEmptyKey) {
-      of_empty_key.push_back(op);
-    } else if (op.kind == Kind::kPut) {
-      RETURN_IF_ERROR(others.Put(op.key, op.value));
-    } else {
-      const std::string_view value = ValueBehindExpiry(op.value);
-      RETURN_IF_ERROR(op.kind == Kind::kPutExpiring
-                          ? others.PutExpiring(op.key, value, ExpiresAt(op.value))
-                          : others.PutExpiringMs(op.key, value, ExpiresAt(op.value)));
-    }
-  }
-  if (!others.empty()) RETURN_IF_ERROR(server.client().Write(others));
-  for (const BatchOp& op : of_empty_key) {
-    if (op.kind == Kind::kPut) {
-      RETURN_IF_ERROR(server.Ask({"SET", "", op.value}));
-      continue;
-    }
-    const std::string expires_at_ms = std::to_string(EndOf(op.kind, op.value).Ms());
-    RETURN_IF_ERROR(server.Ask({"SET", "", ValueBehindExpiry(op.value), "PXAT", expires_at_ms}));
-  }
-  return OkStatus();
-}
-
 class Loader {
  public:
   // If `position` is not null, the loader saves its progress in that file, for use by --resume.
@@ -127,14 +94,18 @@ class Loader {
   // Loads the input until its end or the first invalid line. All records before an invalid line are
   // committed.
   Status Run(Progress& progress) {
-    read_ = done_;
+    resumable_ = read_ = done_;
     for (;;) {
       const auto more = input_.Next();
       if (!more.ok() || !*more) {
         RETURN_IF_ERROR(Commit());
         RETURN_IF_ERROR(more);
-        return OkStatus();
+        return chunks_.CheckEnd();
       }
+      // If the next piece of input is large, commit the pending records first. The piece may be a
+      // batch from an export file that already has the maximum batch size. Adding it to the pending
+      // records would then exceed that size.
+      if (input_.size() > kBatchBytes) RETURN_IF_ERROR(Commit());
       if (const Status taken = Take(); !taken.ok()) {
         RETURN_IF_ERROR(Commit());
         return taken.error().WithContext(input_.Where());
@@ -147,6 +118,7 @@ class Loader {
   }
 
   std::uint64_t committed() const { return committed_; }
+  bool is_within_collection() const { return chunks_.is_within_collection(); }
 
   // Prints notes about records that were not stored exactly as they appear in the input, for
   // example because a key was repeated.
@@ -169,12 +141,12 @@ class Loader {
 
  private:
   Status Take() {
-    // If the next piece of input is large, commit the pending records first. The piece may be a
-    // batch from an export file that already has the maximum batch size. Adding it to the pending
-    // records would then exceed that size.
-    if (input_.size() > kBatchBytes) RETURN_IF_ERROR(Commit());
-    RETURN_IF_ERROR(input_.AddTo(batch_));
+    unit_.Clear();
+    RETURN_IF_ERROR(input_.AddTo(unit_));
+    RETURN_IF_ERROR(chunks_.Check(unit_));
+    RETURN_IF_ERROR(batch_.Append(unit_));
     Advance(read_);
+    if (!chunks_.is_within_collection()) resumable_ = read_;
     return OkStatus();
   }
 
@@ -187,16 +159,23 @@ class Loader {
 
   Status Commit() {
     if (batch_.empty()) return {};
-    RETURN_IF_ERROR(server_ != nullptr ? WriteToServer(*server_, batch_) : db_.Write(batch_));
+    RETURN_IF_ERROR(server_ != nullptr ? WriteToServer(*server_, batch_)
+                                       : WriteToDirectory(db_.local(), batch_));
     const Moment now{static_cast<std::uint64_t>(std::time(nullptr))};
     BatchReader reader(batch_.bytes());
     for (BatchOp op; reader.Next(op);) {
+      if (op.kind == Kind::kPutMarked) {
+        // A collection counts as one record when its last chunk is stored.
+        ASSIGN_OR_RETURN(const auto chunk, types::Chunk::Decode(ValueBehindExpiry(op.value)));
+        if (chunk.more) continue;
+      }
+      ++committed_;
       keys_.Add(op.key);
       if (HasTtl(op.kind, op.value) && !EndOf(op.kind, op.value).IsAfter(now)) ++expired_;
     }
-    committed_ += batch_.count();
     batch_.Clear();
-    done_ = read_;
+    if (done_ == resumable_) return OkStatus();
+    done_ = resumable_;
     if (position_ != nullptr) RETURN_IF_ERROR(position_->Write(done_));
     return ack_log_.Append(done_.lines != 0 ? done_.lines : done_.records);
   }
@@ -206,8 +185,13 @@ class Loader {
   LoadInput& input_;
   LoadPositionFile* position_;
   AckLog ack_log_;
+  WriteBatch unit_;  // the operations of the current line, row or batch of the input
   WriteBatch batch_;
+  ChunkSequence chunks_;
   LoadPosition read_;  // how far the input has been read, including uncommitted records
+  // The latest read position that is not within a collection. A resumed load starts a collection
+  // again from its first chunk, because appending a chunk twice would duplicate list elements.
+  LoadPosition resumable_;
   LoadPosition done_;  // how far the input has been durably stored in the database
   std::uint64_t committed_ = 0;
   RepeatedKeys keys_;
@@ -235,13 +219,17 @@ Status CheckBefore(LoadInput& input, const LoadArguments& arguments, const Conso
   const bool whole = input.is_file() && !arguments.resume;
   Progress progress(console, "checking ", "records");
   WriteBatch batch;
+  ChunkSequence chunks;
   std::uint64_t records = 0;
   for (;;) {
     const auto more = input.Next();
     Status taken = more.ok() ? OkStatus() : Status(more.error());
     if (more.ok() && *more) {
       taken = input.AddTo(batch);
+      if (taken.ok()) taken = chunks.Check(batch);
       if (!taken.ok()) taken = taken.error().WithContext(input.Where());
+    } else if (more.ok()) {
+      taken = chunks.CheckEnd();
     }
     if (!taken.ok()) {
       const std::string before =
@@ -306,6 +294,8 @@ Outcome Load(const Common& common, const LoadArguments& arguments, Console& cons
   }
   if (loader.committed() > 0 || loaded.ok()) loader.SayNotes();
   if (!loaded.ok()) {
+    if (loader.is_within_collection())
+      Say("beach", "note: the last collection may be stored only in part; load it again");
     return Error(loaded.error().code(),
                  fmt::format("{}; {} before it committed", loaded.error().message(),
                              Counted(resumed_at.records + loader.committed(), "record")));

@@ -24,6 +24,9 @@ Status VisitUnit(LoadInput& input, WriteBatch& batch, Add add) {
   RETURN_IF_ERROR(input.AddTo(batch));
   BatchReader reader(batch.bytes());
   for (BatchOp op; reader.Next(op);) {
+    if (op.kind == Kind::kPutMarked)
+      return Error(Code::kInvalidArgument,
+                   "a sorted load supports only strings: leave out --sorted");
     if (op.kind != Kind::kPut) {
       return Error(Code::kInvalidArgument,
                    "a sorted load supports only puts without a TTL: leave out --sorted");

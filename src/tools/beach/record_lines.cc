@@ -7,6 +7,7 @@
 #include "text/csv_text.h"
 #include "text/encodings.h"
 #include "text/record_text.h"
+#include "tools/beach/collection_text.h"
 #include "tools/beach/database.h"
 
 namespace beachdb::tools {
@@ -25,6 +26,10 @@ Result<IteratorOptions> OptionsOf(const Common& common, const ScanArguments& arg
 }
 
 Result<std::string> ToLine(ScanFormat format, const Records& at) {
+  if (at.is_collection()) {
+    ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
+    return CollectionPreview(format, collection);
+  }
   const std::string_view key = at.key();
   const std::string_view value = at.value();
   switch (format) {

@@ -21,7 +21,8 @@ Result<IteratorOptions> OptionsOf(const Common& common, const ScanArguments& arg
                                   Bounds& bytes);
 
 // Formats the current record as one line of output, without a trailing newline. Fails with
-// kInvalidArgument if the format is CSV and the record contains binary data.
+// kInvalidArgument if the format is CSV and the record contains binary data, or if the format
+// cannot show a collection.
 Result<std::string> ToLine(ScanFormat format, const Records& at);
 
 }  // namespace beachdb::tools

@@ -1,3 +1,5 @@
+#include <utility>
+
 #include <fmt/format.h>
 
 #include "base/json_object.h"
@@ -18,7 +20,9 @@ Status PrintRecords(Records& it, const ScanArguments& arguments, ScanFormat form
   if (format == ScanFormat::kCsv) console.WriteLine(kCsvHeader);
   std::uint64_t shown = 0;
   for (; it.Valid(); it.Next()) {
-    ASSIGN_OR_RETURN(const std::string line, ToLine(format, it));
+    Result<std::string> formatted = ToLine(format, it);
+    if (!formatted.ok() && formatted.error().code() == Code::kConflict) continue;  // It expired.
+    ASSIGN_OR_RETURN(const std::string line, std::move(formatted));
     if (shown == 0 && format == ScanFormat::kTsv && !console.out_is_terminal()) {
       console.Write(ByteOrderMarkFor(line));
     }

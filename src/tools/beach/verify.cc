@@ -1,12 +1,21 @@
+#include <string>
+#include <utility>
+
 #include <fmt/format.h>
 
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "format/current.h"
+#include "format/file_header.h"
+#include "format/file_names.h"
+#include "io/file_system.h"
 #include "text/encodings.h"
 #include "tools/beach/database.h"
 #include "tools/cli/numbers.h"
 #include "tools/cli/progress.h"
+#include "types/checker.h"
+#include "types/snapshot_records.h"
 
 namespace beachdb::tools {
 namespace {
@@ -27,13 +36,41 @@ std::string ReportAsJson(const VerifyReport& report) {
       .Text();
 }
 
+// Returns whether the MANIFEST announces marked puts, without which there are no collections.
+Result<bool> AnnouncesMarkedPuts(const std::string& directory) {
+  constexpr std::uint64_t kLineMax = 4096;
+  FileSystem& fs = PosixFileSystem();
+  ASSIGN_OR_RETURN(const std::string line,
+                   fs.ReadFile(JoinPath(directory, kCurrentName), kLineMax));
+  ASSIGN_OR_RETURN(const std::uint64_t number, DecodeCurrent(line));
+  const std::string name = ManifestName(number);
+  ASSIGN_OR_RETURN(const auto file, fs.Open(JoinPath(directory, name), OpenMode::kRead));
+  std::string bytes(kFileHeaderSize, '\0');
+  RETURN_IF_ERROR(file->ReadAt(0, bytes));
+  ASSIGN_OR_RETURN(const FileHeader header, DecodeFileHeader(bytes, kManifestMagic));
+  return (header.incompatible_features & kFeatureMarkedPut) != 0;
+}
+
+// Checks the collections of a local database. A server does that itself.
+Status VerifyCollections(const Common& common, DatabaseUse& db, VerifyReport& report) {
+  // In damaged files, this check would only repeat the errors.
+  if (common.remote != nullptr || !report.problems.empty()) return OkStatus();
+  // A running writer can replace the MANIFEST, so a failure only means that the check is needed.
+  const Result<bool> may_have_collections = AnnouncesMarkedPuts(common.directory);
+  if (may_have_collections.ok() && !*may_have_collections) return OkStatus();
+  types::SnapshotRecords records(db.local());
+  ASSIGN_OR_RETURN(types::CollectionsReport collections, types::CheckAllCollections(records));
+  report.problems = std::move(collections.problems);
+  return OkStatus();
+}
+
 }  // namespace
 
 Outcome Verify(const Common& common, const VerifyArguments& arguments, Console& console) {
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
   VerifyOptions options;
   options.depth = arguments.deep ? VerifyDepth::kTree : VerifyDepth::kFiles;
-  const auto report = [&] {
+  auto report = [&] {
     Progress progress(console, "verifying", Progress::kBytes);
     options.progress = [&](std::uint64_t done, std::uint64_t whole) {
       progress.Show(done, done, whole);
@@ -41,6 +78,7 @@ Outcome Verify(const Common& common, const VerifyArguments& arguments, Console& 
     return db.Verify(options);
   }();
   if (!report.ok()) return report.error();
+  RETURN_IF_ERROR(VerifyCollections(common, db, *report));
   RETURN_IF_ERROR(db.Close());
   if (common.json) {
     console.WriteLine(ReportAsJson(*report));

@@ -13,6 +13,7 @@
 #include "text/encodings.h"
 #include "text/record_text.h"
 #include "tools/cli/numbers.h"
+#include "tools/import/chunk_json.h"
 #include "tools/import/load_remedy.h"
 
 namespace beachdb::tools {
@@ -345,14 +346,13 @@ std::vector<std::string> LoadInput::Notes() const {
   return notes;
 }
 
-Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
-  std::string_view key = record.key;
+Result<std::optional<std::string_view>> LoadInput::KeyToStore(std::string_view key) {
   keys_ascend_ = keys_ascend_ && key >= last_key_;
   if (keys_ascend_) last_key_ = key;
   if (key.empty()) {
     if (source_.skip_empty_keys) {
       Note("a row with an empty key was skipped");
-      return OkStatus();
+      return std::optional<std::string_view>();
     }
     // An empty key usually means that a cell is missing, so it is an error. The exception is the
     // first record of a file that may have been exported from a server. Servers allow the empty
@@ -367,6 +367,21 @@ Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
     Note("the key is empty; only a server shows such a record under the empty key");
     key = kStoredEmptyKey;
   }
+  return std::optional(key);
+}
+
+Status LoadInput::AddChunkTo(WriteBatch& batch, std::string_view line) {
+  ASSIGN_OR_RETURN(const TextRecord record, ParseChunkLine(line));
+  // A collection under the empty key can take several lines, and its key cannot be a missing cell.
+  const bool is_empty_key = record.key.empty() && !source_.skip_empty_keys;
+  ASSIGN_OR_RETURN(const auto key, KeyToStore(is_empty_key ? kStoredEmptyKey : record.key));
+  return key ? batch.PutMarked(*key, record.value, record.expires_at_ms.value_or(0)) : OkStatus();
+}
+
+Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
+  ASSIGN_OR_RETURN(const auto stored_key, KeyToStore(record.key));
+  if (!stored_key) return OkStatus();
+  const std::string_view key = *stored_key;
   if (record.expires_at_ms) return batch.PutExpiringMs(key, record.value, *record.expires_at_ms);
   // An expiry time of 0 means that the value never expires.
   const std::uint64_t second = record.expires_at.value_or(0);
@@ -414,6 +429,12 @@ Status LoadInput::AddLineTo(WriteBatch& batch) {
                           ? ParseJsonLine(line)
                           : ParseJsonObject(line, {.key = source_.key, .value = source_.value});
   if (!record.ok()) {
+    const auto has = [line](std::string_view name) {
+      return line.find(name) != std::string_view::npos;
+    };
+    if (source_.format == LoadFormat::kJsonl && source_.key.empty() && has("\"type\"") &&
+        has("\"elements\""))
+      return AddChunkTo(batch, line);
     return Error(record.error().code(), record.error().message() + RemedyFor(source_.format, line));
   }
   if (source_.hex) {

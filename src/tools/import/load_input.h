@@ -64,7 +64,8 @@ class LoadInput {
   // previous call of Next must have returned true.
   void Stay() { stays_ = true; }
   // Appends the records of the current line, row or batch of the input to `batch`. A blank line or
-  // a header adds nothing. On an error, `batch` is unchanged.
+  // a header adds nothing. A chunk of a collection becomes a marked put. On an error, `batch` is
+  // unchanged.
   Status AddTo(WriteBatch& batch);
   // Returns warnings about parts of the input that may not have been loaded as the user expects,
   // such as skipped rows. There is one warning for each kind of problem.
@@ -101,6 +102,9 @@ class LoadInput {
   Status AddLineTo(WriteBatch& batch);
   Status AddRowTo(WriteBatch& batch);
   Status AddRecordTo(WriteBatch& batch, const TextRecord& record);
+  Status AddChunkTo(WriteBatch& batch, std::string_view line);
+  // Returns the key under which a record is stored, or nullopt if the record is skipped.
+  Result<std::optional<std::string_view>> KeyToStore(std::string_view key);
   std::string CellText(std::string_view cell);
   // Guesses why the input does not end in a newline. Returns true if the input was probably
   // truncated, and false if a text editor probably omitted the newline. The function assumes

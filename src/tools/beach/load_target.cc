@@ -1,0 +1,147 @@
+#include "tools/beach/load_target.h"
+
+#include <cstdint>
+#include <deque>
+#include <random>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/try.h"
+#include "kv/batch_format.h"
+#include "kv/expiry.h"
+#include "tools/beach/batch_records.h"
+#include "tools/beach/records.h"
+#include "tools/beach/server_records.h"
+#include "tools/import/load_input.h"
+#include "types/transfer/chunk.h"
+
+namespace beachdb::tools {
+namespace {
+
+template <typename Predicate>
+bool HasOperation(const WriteBatch& batch, Predicate matches) {
+  BatchReader reader(batch.bytes());
+  for (BatchOp op; reader.Next(op);) {
+    if (matches(op)) return true;
+  }
+  return false;
+}
+
+Status CopyOperation(const BatchOp& op, WriteBatch& batch) {
+  if (op.kind == Kind::kPut) return batch.Put(op.key, op.value);
+  if (op.kind == Kind::kPutExpiring)
+    return batch.PutExpiring(op.key, ValueBehindExpiry(op.value), ExpiresAt(op.value));
+  if (op.kind == Kind::kPutExpiringMs)
+    return batch.PutExpiringMs(op.key, ValueBehindExpiry(op.value), ExpiresAt(op.value));
+  if (op.kind == Kind::kDelete) return batch.Delete(op.key);
+  if (op.kind == Kind::kDeleteRange) return batch.DeleteRange(op.key, op.value);
+  return Error(Code::kInvalidArgument, "a batch with collections cannot have preconditions");
+}
+
+Status StoreChunk(BatchRecords& records, const BatchOp& op) {
+  ASSIGN_OR_RETURN(const types::Chunk chunk, types::Chunk::Decode(ValueBehindExpiry(op.value)));
+  // As after any put, the server's sweeper reclaims the body of a collection that is replaced.
+  types::Collection collection(records, op.key, chunk.type);
+  if (chunk.part != 0) {
+    ASSIGN_OR_RETURN(collection, records.Reopen(op.key));
+  }
+  collection.expires_at_ms = chunk.more ? 0 : ExpiresAt(op.value);
+  return types::AddChunk(std::move(collection), chunk);
+}
+
+// Sends strings with BEACH.WRITE and everything else as pipelined commands, in the given order.
+class ServerWriter {
+ public:
+  explicit ServerWriter(Remote& server) : server_(server) {}
+
+  Status Add(const BatchOp& op) {
+    // A server allows the empty key but a WriteBatch does not, so the batch has a placeholder.
+    const bool is_empty_key = op.key == kStoredEmptyKey;
+    if (op.kind == Kind::kPutMarked) return AddChunk(is_empty_key ? "" : op.key, op.value);
+    if (op.kind == Kind::kPut && IsScriptRecord(op.key)) {
+      // SCRIPT LOAD creates the other records of the script.
+      return op.key.starts_with(kScriptTextPrefix) ? Queue({"SCRIPT", "LOAD", op.value})
+                                                   : OkStatus();
+    }
+    if (is_empty_key && op.kind == Kind::kPut) return Queue({"SET", "", op.value});
+    if (is_empty_key && IsExpiring(op.kind)) {
+      return Queue(
+          {"SET", "", ValueBehindExpiry(op.value), "PXAT", Keep(EndOf(op.kind, op.value).Ms())});
+    }
+    if (!commands_.empty()) RETURN_IF_ERROR(Flush());
+    return CopyOperation(op, strings_);
+  }
+
+  Status Flush() {
+    if (!strings_.empty()) RETURN_IF_ERROR(server_.client().Write(strings_));
+    strings_.Clear();
+    if (commands_.empty()) return OkStatus();
+    const std::vector<Answer> answers = server_.client().Pipeline(commands_);
+    for (std::size_t i = 0; i < answers.size(); ++i) {
+      const Status& status = answers[i].status;
+      if (status.ok()) continue;
+      return commands_[i][0] == kImport ? AboutCollection(commands_[i][1], status.error()) : status;
+    }
+    commands_.clear();
+    return OkStatus();
+  }
+
+ private:
+  static constexpr std::string_view kImport = "BEACH.IMPORT";
+
+  Status AddChunk(std::string_view key, std::string_view stored) {
+    const std::string_view bytes = ValueBehindExpiry(stored);
+    ASSIGN_OR_RETURN(const types::Chunk chunk, types::Chunk::Decode(bytes));
+    RETURN_IF_ERROR(Queue({kImport, key, Keep(chunk.more ? 0 : ExpiresAt(stored)), bytes}));
+    // The next chunk must not be stored if this one fails.
+    return chunk.more ? Flush() : OkStatus();
+  }
+  Status Queue(Client::Words command) {
+    // This limits the replies that the server has to keep while the client is still sending.
+    constexpr std::size_t kCommandsMax = 1000;
+    commands_.push_back(std::move(command));
+    return commands_.size() < kCommandsMax ? OkStatus() : Flush();
+  }
+  std::string_view Keep(std::uint64_t number) {
+    return numbers_.emplace_back(std::to_string(number));
+  }
+
+  Remote& server_;
+  WriteBatch strings_;  // precedes commands_
+  std::vector<Client::Words> commands_;
+  std::deque<std::string> numbers_;
+};
+
+}  // namespace
+
+Status WriteToDirectory(Db& db, const WriteBatch& batch) {
+  if (!HasOperation(batch, [](const BatchOp& op) { return op.kind == Kind::kPutMarked; }))
+    return db.Write(batch);
+  BatchRecords records(db, std::random_device()());
+  BatchReader reader(batch.bytes());
+  for (BatchOp op; reader.Next(op);) {
+    if (op.kind != Kind::kPutMarked) {
+      RETURN_IF_ERROR(CopyOperation(op, records.batch()));
+    } else if (const Status stored = StoreChunk(records, op); !stored.ok()) {
+      return AboutCollection(op.key, stored.error());
+    }
+  }
+  return db.Write(records.batch());
+}
+
+Status WriteToServer(Remote& server, const WriteBatch& batch) {
+  const auto needs_command = [](const BatchOp& op) {
+    return op.kind == Kind::kPutMarked || op.key == kStoredEmptyKey || IsScriptRecord(op.key);
+  };
+  const auto is_guard = [](const BatchOp& op) { return op.kind == Kind::kGuard; };
+  if (!HasOperation(batch, needs_command) || HasOperation(batch, is_guard))
+    return server.client().Write(batch);
+  ServerWriter writer(server);
+  BatchReader reader(batch.bytes());
+  for (BatchOp op; reader.Next(op);) RETURN_IF_ERROR(writer.Add(op));
+  return writer.Flush();
+}
+
+}  // namespace beachdb::tools

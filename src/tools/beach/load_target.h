@@ -1,0 +1,20 @@
+// Stores the batches that `beach load` has read. In such a batch, a marked put holds a chunk of a
+// collection (see types/transfer/chunk.h), not a head.
+//
+// The first chunk of a collection replaces its key, so a repeated load duplicates nothing. The TTL
+// is set with the last chunk, so that the collection cannot expire between its chunks.
+#pragma once
+
+#include "beachdb/db.h"
+#include "beachdb/write_batch.h"
+#include "tools/beach/remote.h"
+
+namespace beachdb::tools {
+
+// Writes the batch atomically.
+Status WriteToDirectory(Db& db, const WriteBatch& batch);
+// Writes the batch in order. It takes several requests if the batch has collections, scripts or the
+// empty key.
+Status WriteToServer(Remote& server, const WriteBatch& batch);
+
+}  // namespace beachdb::tools

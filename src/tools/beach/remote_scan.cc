@@ -1,0 +1,141 @@
+#include "tools/beach/remote_scan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/try.h"
+
+namespace beachdb::tools {
+namespace {
+
+Error MalformedPage() {
+  return {Code::kIoError, "the server sent a scan page that is not a list of records"};
+}
+
+}  // namespace
+
+RemoteScan::RemoteScan(Client& client, const ClientScanOptions& options) : client_(client) {
+  Client::Words words = {"BEACH.OPEN", options.lower, options.upper, "PREFIX", options.prefix};
+  if (options.reverse) words.emplace_back("REV");
+  const Answer opened = client.Call(words);
+  status_ = opened.status;
+  if (!opened.integer) return;
+  id_ = std::to_string(*opened.integer);
+  Fetch();
+}
+
+RemoteScan::~RemoteScan() {
+  if (id_.empty() || Client::IsUnknown(status_)) return;
+  // The result is ignored. If the connection fails, the server closes the scan anyway.
+  const Client::Words close = {"BEACH.CLOSE", id_};
+  client_.Pipeline({&close, 1});
+}
+
+Result<Answer> RemoteScan::AskOnce(const Client::Words& words) {
+  Answer answer = std::move(client_.Pipeline({&words, 1}).front());
+  RETURN_IF_ERROR(answer.status);
+  return answer;
+}
+
+void RemoteScan::Next() {
+  read_ahead_.clear();
+  if (++at_ == page_.size()) Fetch();
+}
+
+void RemoteScan::Fetch() {
+  page_.clear();
+  at_ = 0;
+  while (page_.empty() && !id_.empty() && status_.ok()) {
+    Result<std::vector<Item>> page = ReadPage();
+    if (page.ok()) {
+      page_ = *std::move(page);
+    } else {
+      status_ = page.error();
+    }
+  }
+}
+
+Result<std::vector<RemoteScan::Item>> RemoteScan::ReadPage() {
+  constexpr std::size_t kPageRecordsMax = 8192;
+  const std::string count = std::to_string(page_size_);
+  page_size_ = std::min(4 * page_size_, kPageRecordsMax);
+  ASSIGN_OR_RETURN(Answer answer, AskOnce({"BEACH.NEXT", id_, count}));
+  if (answer.items.empty()) id_.clear();
+  std::vector<Item> page;
+  page.reserve(answer.items.size());
+  for (Answer& record : answer.items) {
+    // A collection has a null value, and its type as a fourth element.
+    std::vector<Answer>& fields = record.items;
+    const bool is_head = fields.size() == 4;
+    if (!is_head && (fields.size() != 3 || !fields[1].bytes)) return MalformedPage();
+    if (!fields[0].bytes || !fields[2].integer) return MalformedPage();
+    page.push_back({*std::move(fields[0].bytes), std::move(fields[1].bytes).value_or(""),
+                    static_cast<std::uint64_t>(*fields[2].integer), is_head});
+  }
+  RETURN_IF_ERROR(ReadHeads(page));
+  return page;
+}
+
+Status RemoteScan::ReadHeads(std::vector<Item>& page) {
+  std::vector<Client::Words> requests;
+  for (const Item& item : page) {
+    if (item.is_head) requests.push_back({"BEACH.STORED", id_, item.key});
+  }
+  if (requests.empty()) return OkStatus();
+  std::vector<Answer> answers = client_.Pipeline(requests);
+  auto answer = answers.begin();
+  for (Item& item : page) {
+    if (!item.is_head) continue;
+    RETURN_IF_ERROR(answer->status);
+    item.value = std::move(answer->bytes).value_or("");
+    ++answer;
+  }
+  std::erase_if(page, [](const Item& item) { return item.is_head && item.value.empty(); });
+  return OkStatus();
+}
+
+Result<std::vector<RemoteScan::Item>> RemoteScan::ReadBody(std::string_view from,
+                                                           std::string_view to, std::size_t count) {
+  ASSIGN_OR_RETURN(Answer answer,
+                   AskOnce({"BEACH.STORED", id_, item().key, from, to, std::to_string(count)}));
+  if (answer.items.empty())
+    return Error(Code::kConflict, "it expired while it was being read; run the command again");
+  std::vector<Answer>& words = answer.items[0].items;
+  std::vector<Item> records;
+  for (std::size_t i = 0; i < words.size(); i += 2) {
+    if (i + 1 == words.size() || !words[i].bytes || !words[i + 1].bytes) return MalformedPage();
+    records.push_back({*std::move(words[i].bytes), *std::move(words[i + 1].bytes)});
+  }
+  return records;
+}
+
+Result<bool> RemoteScan::Get(std::string_view key, std::string& value) {
+  constexpr std::size_t kReadAhead = 128;
+  if (read_ahead_.empty() || key < read_ahead_.front().key || key > read_ahead_.back().key) {
+    ASSIGN_OR_RETURN(read_ahead_, ReadBody(key, "", kReadAhead));
+  }
+  const auto found = std::partition_point(read_ahead_.begin(), read_ahead_.end(),
+                                          [key](const Item& record) { return record.key < key; });
+  if (found == read_ahead_.end() || found->key != key) return false;
+  value = found->value;
+  return true;
+}
+
+Status RemoteScan::Scan(std::string_view from, std::string_view to, ScanOrder order,
+                        const types::RecordVisitor& visit) {
+  constexpr std::size_t kBodyPageMax = 1024;
+  if (order != ScanOrder::kForward)
+    return Error(Code::kNotSupported, "a collection on a server can be read only forwards");
+  std::string next(from);
+  for (std::size_t count = 16;; count = std::min(8 * count, kBodyPageMax)) {
+    ASSIGN_OR_RETURN(const std::vector<Item> records, ReadBody(next, to, count));
+    if (records.empty()) return OkStatus();
+    for (const Item& record : records) {
+      ASSIGN_OR_RETURN(const bool wants_more, visit({record.key, record.value}));
+      if (!wants_more) return OkStatus();
+    }
+    next = records.back().key + '\0';
+  }
+}
+
+}  // namespace beachdb::tools

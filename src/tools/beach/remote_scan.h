@@ -1,0 +1,76 @@
+// Scans a range of keys on a server, and reads the collections in it from the same snapshot. It
+// takes the place of ClientScan, which knows only strings.
+//
+// Lifetime: the client must outlive the scan.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "beachdb/client.h"
+#include "types/records.h"
+
+namespace beachdb::tools {
+
+// As types::Records, the scan reads the body of its current record, and only forwards. These reads
+// return kConflict if the collection has expired since the scan reached it.
+class RemoteScan final : public types::Records {
+ public:
+  RemoteScan(Client& client, const ClientScanOptions& options);
+  ~RemoteScan() override;
+  RemoteScan(const RemoteScan&) = delete;
+  RemoteScan& operator=(const RemoteScan&) = delete;
+
+  struct Item {
+    std::string key;
+    std::string value;
+    std::uint64_t expires_at_ms = 0;
+    bool is_head = false;
+  };
+
+  // These functions work like those of Iterator.
+  bool Valid() const { return at_ < page_.size(); }
+  void Next();
+  const Item& item() const { return page_[at_]; }
+  Status status() const { return status_; }
+
+  Result<bool> Get(std::string_view key, std::string& value) override;
+  Status Scan(std::string_view from, std::string_view to, ScanOrder order,
+              const types::RecordVisitor& visit) override;
+  Status Put(const types::Record& /*record*/) override { return ReadOnly(); }
+  Status Delete(std::string_view /*key*/) override { return ReadOnly(); }
+  Status DeleteRange(std::string_view /*from*/, std::string_view /*to*/) override {
+    return ReadOnly();
+  }
+  Status Spend(std::uint64_t /*units*/) override { return OkStatus(); }
+  Status Hold(std::size_t /*bytes*/) override { return OkStatus(); }
+  Random& random() override { return random_; }
+  types::InlineLimits inline_limits() const override { return {}; }
+
+ private:
+  static Error ReadOnly() { return {Code::kNotSupported, "a scan cannot be written"}; }
+  // Sends a request without retries, because a new connection does not have the scan.
+  Result<Answer> AskOnce(const Client::Words& words);
+  void Fetch();
+  Result<std::vector<Item>> ReadPage();
+  // Fills in the values of the heads in `page`, and removes the heads that have expired.
+  Status ReadHeads(std::vector<Item>& page);
+  // Returns the first records of the current body in [from, to). An empty `to` is no bound.
+  Result<std::vector<Item>> ReadBody(std::string_view from, std::string_view to, std::size_t count);
+
+  Client& client_;
+  std::string id_;  // empty once the server has closed the scan
+  std::size_t page_size_ = 64;
+  std::vector<Item> page_;
+  std::size_t at_ = 0;
+  Status status_;
+  // Consecutive records of the current body. A list reads its elements in the order of their keys,
+  // so Get reads ahead.
+  std::vector<Item> read_ahead_;
+  Random random_{0};
+};
+
+}  // namespace beachdb::tools

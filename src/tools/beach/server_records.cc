@@ -1,0 +1,52 @@
+#include "tools/beach/server_records.h"
+
+#include <cstddef>
+#include <cstdint>
+
+#include "base/try.h"
+#include "types/body_keys.h"
+
+namespace beachdb::tools {
+
+Result<std::vector<ServerRange>> FindServerRanges(types::Records& records) {
+  constexpr std::string_view kIndexStateKey = "\xff\xffni", kEventsOptionKey = "\xff\xffno";
+  std::vector<ServerRange> ranges;
+  const auto add_key = [&](std::string_view key) {
+    ranges.push_back({std::string(key), std::string(key) + '\0'});
+  };
+  const auto add_prefix = [&](std::string_view prefix) {
+    ranges.push_back({std::string(prefix), std::string(prefix)});
+    ++ranges.back().to.back();
+  };
+  std::string value;
+  ASSIGN_OR_RETURN(const bool has_counter, records.Get(types::kLastIdKey, value));
+  if (has_counter && value.size() == sizeof(std::uint64_t)) {
+    add_key(types::kLastIdKey);
+    add_prefix(types::kBodyPrefix);
+    add_prefix(types::kOwnerPrefix);
+  }
+  ASSIGN_OR_RETURN(const bool has_index, records.Get(kIndexStateKey, value));
+  if (has_index && (value.empty() || value == "1")) {
+    add_key(kIndexStateKey);
+    add_key(kEventsOptionKey);
+    add_prefix("\xff\xffx");
+    add_prefix("\xff\xffy");
+  }
+  return ranges;
+}
+
+bool IsScriptRecord(std::string_view key) {
+  constexpr std::string_view kPrefix = "\xff\xffs";
+  constexpr std::size_t kDigestSize = 40;
+  if (!key.starts_with(kPrefix) || key.size() == kPrefix.size()) return false;
+  const char letter = key[kPrefix.size()];
+  const std::string_view rest = key.substr(kPrefix.size() + 1);
+  const auto consists_of = [rest](std::string_view digits) {
+    return !rest.empty() && rest.find_first_not_of(digits) == std::string_view::npos;
+  };
+  if (letter == 'k' || letter == 't')
+    return rest.size() == kDigestSize && consists_of("0123456789abcdef");
+  return letter == 'q' ? consists_of("0123456789") : letter == 'n' && rest.empty();
+}
+
+}  // namespace beachdb::tools
