@@ -1,6 +1,5 @@
 #include "service/write_set.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/try.h"
@@ -33,48 +32,51 @@ void WriteSet::Add(const Change& change) {
     watches_.Touch(change.key, change.value, watch_log_);
 }
 
+std::string_view WriteSet::Keep(std::string_view bytes) {
+  constexpr std::size_t kSmallBytesMax = 1024;
+  if (bytes.size() > kSmallBytesMax) return kept_.emplace_front(bytes);
+  char* const copy = static_cast<char*>(small_objects_.allocate(bytes.size(), 1));
+  return {copy, bytes.copy(copy, bytes.size())};
+}
+
 void WriteSet::Index() {
-  for (std::size_t i = replaced_.size(); i < changes_.size(); ++i) {
+  for (std::size_t i = latest_.size(); i < changes_.size(); ++i) {
     const Change& change = changes_[i];
     if (change.what == Change::What::kDeleteRange) ranges_.Add(change.key, change.value, i);
-    replaced_.push_back(IsPointChange(change)
-                            ? std::exchange(latest_.try_emplace(change.key, kNone).first->second, i)
-                            : kNone);
+    latest_.Add(IsPointChange(change) ? change.key : std::string_view());
   }
 }
 
 const Change* WriteSet::Find(std::string_view key) {
-  Index();
-  const auto found = latest_.find(key);
-  const std::size_t latest = found == latest_.end() ? kNone : found->second;
-  if (const auto range = ranges_.Find(key); range && (latest == kNone || *range > latest))
-    return &changes_[*range];
-  if (latest != kNone) return &changes_[latest];
-  return below != nullptr ? below->Find(key) : nullptr;
+  const std::uint32_t hash = KeyIndex::HashOf(key);
+  for (WriteSet* set = this; set != nullptr; set = set->below) {
+    set->Index();
+    const std::uint32_t latest = set->latest_.Find(key, hash);
+    const RangeIndex::Number range = set->ranges_.Find(key);
+    if (range && (latest == KeyIndex::kNone || *range > latest)) return &set->changes_[*range];
+    if (latest != KeyIndex::kNone) return &set->changes_[latest];
+  }
+  return nullptr;
+}
+
+// A key is listed by its first change, and stays listed until that change is undone.
+bool WriteSet::IsFirstOfKey(std::size_t i) const {
+  return IsPointChange(changes_[i]) && latest_.ReplacedBy(i) == KeyIndex::kNone;
 }
 
 const WriteSet::OrderedKeys& WriteSet::ChangedKeys() {
   Index();
   for (; ordered_changes_ < changes_.size(); ++ordered_changes_) {
-    if (IsPointChange(changes_[ordered_changes_]))
-      ordered_keys_.insert(changes_[ordered_changes_].key);
+    if (IsFirstOfKey(ordered_changes_)) ordered_keys_.insert(changes_[ordered_changes_].key);
   }
   return ordered_keys_;
 }
 
 void WriteSet::Rewind(Mark mark) {
-  ordered_changes_ = std::min(ordered_changes_, mark.changes);
-  for (; replaced_.size() > mark.changes; replaced_.pop_back()) {
-    const Change& change = changes_[replaced_.size() - 1];
-    if (!IsPointChange(change)) continue;
-    if (replaced_.back() != kNone) {
-      latest_[change.key] = replaced_.back();
-      continue;
-    }
-    // The indexes must not keep a view of the key, because its pipeline may be reused.
-    latest_.erase(change.key);
-    ordered_keys_.erase(change.key);
+  while (ordered_changes_ > mark.changes) {
+    if (IsFirstOfKey(--ordered_changes_)) ordered_keys_.erase(changes_[ordered_changes_].key);
   }
+  while (latest_.size() > mark.changes) latest_.RemoveLast();
   changes_.resize(mark.changes);
   ranges_.RemoveFrom(mark.changes);
   for (; watch_log_.size() > mark.watch_steps; watch_log_.pop_back())
@@ -89,8 +91,8 @@ void WriteSet::Rewind(Mark mark) {
 // counter that is incremented many times appears in the batch at most twice.
 Status WriteSet::WriteTo(WriteBatch& batch) const {
   std::vector<bool> replaced(changes_.size());
-  for (const std::size_t i : replaced_) {
-    if (i != kNone) replaced[i] = true;
+  for (std::size_t i = 0; i < latest_.size(); ++i) {
+    if (latest_.ReplacedBy(i) != KeyIndex::kNone) replaced[latest_.ReplacedBy(i)] = true;
   }
   for (std::size_t i = 0; i < changes_.size(); ++i) {
     const Change& change = changes_[i];

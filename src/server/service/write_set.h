@@ -13,14 +13,15 @@
 #include <cstdint>
 #include <forward_list>
 #include <functional>
+#include <memory_resource>
 #include <set>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "beachdb/write_batch.h"
+#include "service/key_index.h"
 #include "service/range_index.h"
 #include "service/watches.h"
 
@@ -79,14 +80,14 @@ class WriteSet {
   // Appends a change. If clients watch (WATCH) a key that it writes, their transactions will abort.
   void Add(const Change& change);
   // Returns a copy of `bytes` that lives as long as the WriteSet.
-  std::string_view Keep(std::string_view bytes) { return kept_.emplace_front(bytes); }
+  std::string_view Keep(std::string_view bytes);
   // Returns the latest put, delete or range delete that affects `key`. It searches this write set
   // and then the earlier uncommitted ones (see `below`). Returns nullptr if there is none, and the
   // caller must then read the database.
   const Change* Find(std::string_view key);
 
   // Returns the keys of this write set's puts and deletes in order, for scans (see merged_scan.h).
-  using OrderedKeys = std::set<std::string_view>;
+  using OrderedKeys = std::pmr::set<std::string_view>;
   const OrderedKeys& ChangedKeys();
 
   Mark mark() const { return {changes_.size(), watch_log_.size(), hooks_.size()}; }
@@ -104,9 +105,9 @@ class WriteSet {
   WriteSet* below = nullptr;
 
  private:
-  static constexpr std::size_t kNone = SIZE_MAX;
   static constexpr std::size_t kFreeBytes = 8u << 20;
   void Index();
+  bool IsFirstOfKey(std::size_t i) const;
 
   Watches& watches_;
   Watches::Log watch_log_;
@@ -116,14 +117,12 @@ class WriteSet {
   std::vector<Change> changes_;
   std::size_t bytes_ = 0;
   std::forward_list<std::string> kept_;
-  // The index for Find. It maps each key to the position in changes_ of its latest put or delete.
-  // The index is built lazily, and covers only the first replaced_.size() changes.
-  std::unordered_map<std::string_view, std::size_t> latest_;
-  // For each indexed change, the position of the previous put or delete of the same key, or kNone.
-  std::vector<std::size_t> replaced_;
+  std::pmr::monotonic_buffer_resource small_objects_;  // short keys and values, and ordered_keys_
+  // The indexes for Find are built lazily, and cover only the first latest_.size() changes.
+  KeyIndex latest_;
   RangeIndex ranges_;
   // This index is built by the first scan, and covers the first ordered_changes_ changes.
-  OrderedKeys ordered_keys_;
+  OrderedKeys ordered_keys_{&small_objects_};
   std::size_t ordered_changes_ = 0;
 };
 
