@@ -41,7 +41,10 @@ class CampaignRun : public SimCluster {
     RandomFaults& faults = faults_.emplace(*this, random_.Next(), counts_);
     RandomClients load(*this, random_.Next());
     RandomOperator admin(*this, faults, random_.Next(), counts_);
-    for (std::uint64_t count = 4 + random_.Uniform(12); count > 0; --count) faults.InjectOne();
+    // Most runs are short, so that the ordinary suite can try many clusters and thread orders.
+    const std::uint64_t fault_count =
+        random_.OneIn(6) ? 4 + random_.Uniform(16) : 1 + random_.Uniform(3);
+    for (std::uint64_t left = fault_count; left > 0; --left) faults.InjectOne();
     admin.Stop();
     faults.EndAll();
     Recover(admin);
@@ -105,7 +108,7 @@ class CampaignRun : public SimCluster {
 
 // Runs the seeds of one part of the ordinary suite, or those that the environment selects.
 void RunCampaign(std::uint64_t part) {
-  constexpr std::uint64_t kSeedsPerPart = 16;
+  constexpr std::uint64_t kSeedsPerPart = 50;
   const bool is_selected = CampaignSeeds::IsCampaign() || std::getenv("BEACHDB_SEED") != nullptr;
   if (is_selected && part != 0) GTEST_SKIP() << "the first part runs the selected seeds";
   CampaignSeeds seeds(kSeedsPerPart);

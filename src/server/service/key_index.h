@@ -1,7 +1,8 @@
 // A hash index that finds the latest of a write set's changes to a key. Additions are undone in
 // reverse order. Unlike std::unordered_map, it allocates no memory for each key.
 //
-// Thread safety: none. Lifetime: the index does not copy the keys, so they must outlive their entries.
+// Thread safety: none. Lifetime: the index does not copy the keys, so they must outlive their
+// entries.
 #pragma once
 
 #include <algorithm>
@@ -18,7 +19,9 @@ namespace beachdb::service {
 class KeyIndex {
  public:
   static constexpr std::uint32_t kNone = UINT32_MAX;
-  static std::uint32_t HashOf(std::string_view key) { return static_cast<std::uint32_t>(Hash64(key)); }
+  static std::uint32_t HashOf(std::string_view key) {
+    return static_cast<std::uint32_t>(Hash64(key));
+  }
 
   // Entries are numbered from 0, in the order in which they were added.
   std::size_t size() const { return entries_.size(); }
@@ -61,7 +64,8 @@ class KeyIndex {
   void Link(std::size_t i) {
     Entry& entry = entries_[i];
     if (entry.key.empty()) return;
-    entry.replaced = std::exchange(slots_[SlotOf(entry.key, entry.hash)], static_cast<std::uint32_t>(i));
+    entry.replaced =
+        std::exchange(slots_[SlotOf(entry.key, entry.hash)], static_cast<std::uint32_t>(i));
   }
   void Grow() {
     constexpr std::size_t kSlotsMin = 64;
