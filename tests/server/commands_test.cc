@@ -1,34 +1,54 @@
+#include <filesystem>
 #include <fstream>
-#include <iterator>
+#include <map>
 #include <set>
 
 #include <fmt/format.h>
 
+#include "base/strings.h"
 #include "commands/table.h"
 #include "tests/server/sim_server.h"
 
 namespace beachdb::server_test {
 namespace {
 
-std::string TextOf(const char* path) {
-  std::ifstream file(std::string(BEACHDB_SOURCE_DIR "/") + path);
-  return {std::istreambuf_iterator<char>(file), {}};
+// Returns the lines of each script in tests/server/commands, by the name of its file.
+std::map<std::string, std::vector<std::string>> CommandScripts() {
+  std::map<std::string, std::vector<std::string>> scripts;
+  for (const auto& entry :
+       std::filesystem::directory_iterator(BEACHDB_SOURCE_DIR "/tests/server/commands")) {
+    std::ifstream file(entry.path());
+    for (std::string line; std::getline(file, line);)
+      scripts[entry.path().filename()].push_back(line);
+  }
+  return scripts;
 }
 
-SIM_TEST(CommandsTest, EachAnswersAsTheScriptSays) {
-  RespClient client = Connect();
-  std::istringstream script(TextOf("tests/server/commands.txt"));
-  std::set<const service::CommandSpec*> used;
-  for (std::string line; std::getline(script, line);) {
-    if (line.starts_with('@')) Pass(std::stoul(line.substr(1)));
+// Runs the lines of a script in order on one connection. A line has the form COMMAND => REPLY, and
+// a reply that ends with ... only has to match up to that point. A reply may write bytes as \xNN.
+// "@ N" lets N milliseconds pass.
+void RunCommandScript(SimServer& sim, const std::vector<std::string>& lines) {
+  RespClient client = sim.Connect();
+  for (const std::string& line : lines) {
+    if (line.starts_with('@')) sim.Pass(std::stoul(line.substr(1)));
     const std::size_t arrow = line.find(" => ");
     if (arrow == std::string::npos || line.starts_with('#')) continue;
-    used.insert(service::BuiltinCommands().Find(line.substr(0, line.find(' '))));
     const std::string reply = client.Ask(line.substr(0, arrow));
     const std::string want = line.substr(arrow + 4);
     EXPECT_TRUE(want.ends_with("...") ? reply.starts_with(want.substr(0, want.size() - 3))
-                                      : reply == want)
+                                      : reply == want || EscapeBytes(reply, 1000) == want)
         << line << "\nbut " << reply;
+  }
+}
+
+TEST(CommandsTest, EachAnswersAsTheScriptsSay) {
+  std::set<const service::CommandSpec*> used;
+  for (const auto& script : CommandScripts()) {
+    SCOPED_TRACE(script.first);
+    SimServer sim;
+    sim.Run([&] { RunCommandScript(sim, script.second); });
+    for (const std::string& line : script.second)
+      used.insert(service::BuiltinCommands().Find(line.substr(0, line.find(' '))));
   }
   for (const service::CommandSpec& spec : service::BuiltinCommands().all())
     EXPECT_TRUE(used.contains(&spec)) << spec.name;

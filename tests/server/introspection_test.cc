@@ -44,7 +44,9 @@ SIM_TEST(IntrospectionTest, EveryCommandIsDescribedAsItBehaves) {
     SCOPED_TRACE(name);
     const service::CommandDoc* const doc = service::FindCommandDoc(name);
     ASSERT_NE(doc, nullptr) << "add a row to src/server/service/command_docs.cc";
-    const bool writes_keys = spec.writes() && name != "exec" && name != "publish";
+    // As in Redis, scripts have no flag for writes, and XGROUP has it on its subcommands.
+    const bool writes_keys = spec.writes() && !spec.has(service::kScripting) && name != "exec" &&
+                             name != "xgroup" && !name.ends_with("publish");
     EXPECT_EQ((doc->flags & service::kDocWrites) != 0, writes_keys);
     const auto its_subcommands = service::SubcommandsOf(spec);
     const bool has_keys = spec.keys.first != 0 && its_subcommands.empty();
@@ -59,7 +61,7 @@ SIM_TEST(IntrospectionTest, EveryCommandIsDescribedAsItBehaves) {
       EXPECT_THAT(client.Ask(name + " HELP"), HasSubstr(subcommand.summary));
       if (subcommand.arity < 0) continue;
       EXPECT_EQ(
-          client.Ask(fmt::format("{} {} a b c", name, subcommand.name)),
+          client.Ask(fmt::format("{} {} a b c d", name, subcommand.name)),
           fmt::format("-ERR wrong number of arguments for '{}|{}' command", name, subcommand.name));
     }
   }

@@ -9,6 +9,7 @@
 #include "service/evaluator.h"
 #include "service/session.h"
 #include "tests/server/sim_server.h"
+#include "tests/server/work_budget_collections.h"
 
 namespace beachdb::server_test {
 namespace work_budget_test {
@@ -24,13 +25,17 @@ enum class Cost {
 const std::map<Cost, std::string> kRows = {
     {Cost::kLong,
      "GET big|MGET big big|SET big v GET|SETNX big v|SETEX a 1 <big>|PSETEX a 1 <big>|GETSET big v|"
-     "GETDEL big|GETEX big|MSET a <big>|MSETNX big v|MSETEX 1 big v NX|DELEX big|DELIFEQ big v|"
+     "GETDEL big|GETEX big|MSET a <big>|MSETNX big v|MSETEX 1 big v NX|DELEX big IFEQ v|"
+     "DELIFEQ big v|"
      "INCR big|DECR big|INCRBY big 1|DECRBY big 1|INCRBYFLOAT big 1|STRLEN big|APPEND big v|"
      "GETRANGE big 0 0|SUBSTR big 0 0|SETRANGE a 3000000 v|GETBIT big 0|SETBIT a 24000000 1|"
      "BITCOUNT big|DEL big|UNLINK big|EXISTS big|TOUCH big|TYPE big|RENAME big a|RENAMENX big a|"
      "COPY big a|MOVE big 1|DUMP big|RESTORE big 0 x|OBJECT ENCODING big|MEMORY USAGE big|"
      "EXPIRE big 1|PEXPIRE big 1|EXPIREAT big 1|PEXPIREAT big 1|TTL big|PTTL big|EXPIRETIME big|"
      "PEXPIRETIME big|PERSIST big|WATCH big|MULTI;STRLEN big;EXEC|BEACH.WRITE <big>|"
+     "BITOP NOT a big|BITPOS big 1|BITFIELD a SET u8 24000000 1|BITFIELD_RO big GET u8 0|"
+     "LCS big k1|PFADD a <big>|PFCOUNT big|PFMERGE a big|SPUBLISH c <big>|MULTI;KEYS k*x;EXEC|"
+     "MULTI;SCAN 0 MATCH k*x COUNT 99999;EXEC|MULTI;DBSIZE;EXEC|"
      "PUBLISH c <big>|PING <big>|ECHO <big>|BEACH.EXPLAIN RANGE k l"},
     {Cost::kSliced,
      "KEYS k*x|SCAN 0 MATCH k*x COUNT 99999|DBSIZE|BEACH.RANGE k l|BEACH.COUNT k l|"
@@ -41,7 +46,7 @@ const std::map<Cost, std::string> kRows = {
      "SELECT 1|QUIT|RESET|CLIENT LIST|BEACH.DURABILITY|BEACH.DEADLINE 1|CONFIG GET *|TIME|SAVE|"
      "BGSAVE|LASTSAVE|WAIT 0 0|WAITAOF 0 0 0|ROLE|READONLY|READWRITE|FUNCTION LIST|SHUTDOWN|"
      "COMMAND|SLOWLOG GET|LATENCY DOCTOR|BEACH.HISTORY k1|BEACH.STATS|BEACH.FILES|"
-     "CLUSTER SLOTS|ASKING|"
+     "CLUSTER SLOTS|ASKING|SSUBSCRIBE c|SUNSUBSCRIBE|MONITOR|ACL WHOAMI|"
      // These run in the pool for maintenance, which only administrators can use.
      "BEACH.FLUSH|BEACH.COMPACT a b|BEACH.CHECKPOINT x|BEACH.BACKUP x|BEACH.VERIFY x|"
      "BEACH.CLUSTER STATUS"}};
@@ -60,6 +65,32 @@ void Fill(SimServer& sim) {
   ASSERT_TRUE(sim.db().Write(batch).ok() && sim.db().Flush().ok());
 }
 
+std::string Element(int number) { return fmt::format("{:04}{}", number, std::string(1020, 'e')); }
+
+// Creates the keys that work_budget_collections.h describes.
+void FillCollections(SimServer& sim) {
+  std::vector<std::vector<std::string>> commands = {
+      {"HSET", "h"}, {"RPUSH", "l"}, {"SADD", "s"}, {"ZADD", "z"}};
+  for (int i = 1; i <= kLargeElements; ++i) {
+    commands[0].insert(commands[0].end(), {Element(i), "1"});
+    commands[1].push_back(Element(i));
+    commands[2].push_back(Element(i));
+    commands[3].insert(commands[3].end(), {i < kLargeElements ? "0" : "1", Element(i)});
+    commands.push_back({"XADD", "x", std::to_string(i), "f", Element(i)});
+  }
+  commands.push_back({"XGROUP", "CREATE", "x", "g", "0"});
+  commands.push_back({"XGROUP", "CREATE", "x", "new", "0"});
+  commands.push_back({"XREADGROUP", "GROUP", "g", "c", "STREAMS", "x", ">"});
+  commands.push_back({"SADD", "small", Element(1)});
+  commands.push_back({"HSET", "wide", "big", std::string(1200u << 10, 'b')});
+  std::string requests;
+  for (const auto& words : commands) requests += RespRequest(words);
+  RespClient client = sim.Connect();
+  client.SendBytes(requests);
+  for (const auto& words : commands)
+    ASSERT_THAT(client.Read(), testing::Not(testing::ContainsRegex("^[-(]"))) << words[0];
+}
+
 // Runs the commands of a row until each finishes or yields, and returns the cost class of the last
 // one.
 Cost Try(service::Service& service, const std::string& row) {
@@ -70,10 +101,15 @@ Cost Try(service::Service& service, const std::string& row) {
     std::vector<std::string> words = Split(line, ' ');
     for (std::string& word : words) {
       if (word == "<big>") word.assign(3u << 20, 'b');
+      if (word.ends_with("<first>")) word.replace(word.find('<'), word.size(), Element(1));
+      if (word.ends_with("<last>"))
+        word.replace(word.find('<'), word.size(), Element(kLargeElements));
       if (word == "<pattern>") word = "*" + std::string(500, 'a') + "b";
     }
     service::Pipeline pipeline(session.id(), service.memory);
     session.Admit({{words.begin(), words.end()}}, pipeline);
+    // The sequencer then reads from the disk at once, instead of running the command again later.
+    pipeline.cold_tries = service::ColdRead::kTriesMax;
     service::Evaluator evaluator(
         service,
         {.session = pipeline.route >= service::Route::kPassword ? &session : nullptr,
@@ -92,14 +128,22 @@ Cost Try(service::Service& service, const std::string& row) {
   return cost;
 }
 
-SIM_TEST(WorkBudgetTest, EveryCommandHasARowAndGivesWayAsItsRowSays) {
+TEST(WorkBudgetTest, EveryCommandHasARow) {
+  std::string rows = fmt::format("{}|{}", kLongCollectionRows, kConstantCollectionRows);
+  for (const auto& [cost, more] : kRows) rows += "|" + more;
+  std::set<const service::CommandSpec*> covered;
+  for (const std::string& row : Split(rows, '|'))
+    covered.insert(service::BuiltinCommands().Find(Split(Split(row, ';').back(), ' ').front()));
+  for (const service::CommandSpec& spec : service::BuiltinCommands().all())
+    EXPECT_TRUE(covered.contains(&spec)) << spec.name;
+}
+
+SIM_TEST(WorkBudgetTest, EveryCommandGivesWayAsItsRowSays) {
   Fill(*this);
   std::optional<RespClient> subscriber;
-  std::set<const service::CommandSpec*> covered;
   for (const auto& [cost, rows] : kRows) {
     for (const std::string& row : Split(rows, '|')) {
       SCOPED_TRACE(row);
-      covered.insert(service::BuiltinCommands().Find(Split(Split(row, ';').back(), ' ').front()));
       // Finding a key in a cached block is free, so DEL and EXISTS are only expensive with a cold
       // cache.
       if (row.starts_with("DEL big") || row.starts_with("UNLINK") || row.starts_with("EXISTS") ||
@@ -113,8 +157,16 @@ SIM_TEST(WorkBudgetTest, EveryCommandHasARowAndGivesWayAsItsRowSays) {
       EXPECT_EQ(Try(service(), row), cost);
     }
   }
-  for (const service::CommandSpec& spec : service::BuiltinCommands().all())
-    EXPECT_TRUE(covered.contains(&spec)) << spec.name;
+}
+
+SIM_TEST(WorkBudgetTest, EveryCommandForCollectionsGivesWayAsItsRowSays) {
+  settings.memory = 128u << 20;  // No command then counts the blocks that it loads.
+  CutPower();
+  FillCollections(*this);
+  for (const std::string& row : Split(kLongCollectionRows, '|'))
+    EXPECT_EQ(Try(service(), row), Cost::kLong) << row;
+  for (const std::string& row : Split(kConstantCollectionRows, '|'))
+    EXPECT_EQ(Try(service(), row), Cost::kConstant) << row;
 }
 
 SIM_TEST(WorkBudgetTest, SlicedCommandsGiveWholeAnswers) {

@@ -14,6 +14,7 @@ namespace {
 const std::vector<Row> kClusterRows = {
     // The reply counts only the subscribers on the leader, and this test has none there.
     {"PUBLISH <channel> <value>", Row::Oracle::kEffect, ":0"},
+    {"SPUBLISH <channel> <value>", Row::Oracle::kEffect, ":0"},
     // A second node has every acknowledged write on disk.
     {"WAIT 0 0", Row::Oracle::kPattern, ":1"},
     {"WAITAOF 1 0 0", Row::Oracle::kPattern, R"(\[:1 :1\])"},
@@ -35,7 +36,9 @@ class FollowerRun final : public ModelRun {
       sim_.Spawn([&] {
             sim_.Form(3);
             AdvanceTime(1000);
-            RunSteps(steps);
+            // Three families share a run, because the default is a single seed.
+            RunSteps(steps, {seed_ % kCollectionTypes, (seed_ + 2) % kCollectionTypes,
+                             (seed_ + 3) % kCollectionTypes});
           })
           .reset();
       has_ended_ = true;
@@ -69,6 +72,16 @@ class FollowerRun final : public ModelRun {
   void AwaitMessages() override {
     Expect(sim_.Ask(kFollower, "EXISTS none"), "0");
     sim_.Pass(1);
+  }
+
+  // The client must keep waiting if the leader ends.
+  void LetClientWait() override {
+    sim_.Pass(20);
+    if (random_.OneIn(2)) Restart();
+  }
+
+  void Configure(const std::string& options) override {
+    for (int i = 0; i < 3; ++i) Expect(sim_.Ask(i, "CONFIG SET " + options), "OK");
   }
 
   // Holds the wall clocks of all nodes at wall_ms_ until the run has ended.
@@ -122,7 +135,7 @@ class FollowerRun final : public ModelRun {
     const int leader = sim_.Leader();
     const std::uint64_t how = random_.Uniform(3);
     how == 0 ? sim_.Stop(leader) : how == 1 ? sim_.Crash(leader) : sim_.CutPower(leader);
-    CompareState();
+    CompareState(Depth::kEverything);
     sim_.Start(leader);
     Settle();
   }

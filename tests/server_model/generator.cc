@@ -1,10 +1,11 @@
-// Generates random commands from the forms in rows.cc. Each valid time is sent to Redis as an
+// Generates random commands from the forms in the rows. Each valid time is sent to Redis as an
 // absolute time on BeachDB's clock, so no result depends on the real time.
+#include "tests/server_model/generator.h"
+
+#include <cctype>
 #include <sstream>
-#include <stdexcept>
 
 #include "beachdb/write_batch.h"
-#include "tests/server_model/rows.h"
 
 namespace beachdb::server_model {
 namespace {
@@ -25,21 +26,15 @@ constexpr const char* kScriptPrelude =
     return found end
 )";
 
-Words Split(const std::string& text, char separator) {
-  Words parts;
-  std::istringstream stream(text);
-  for (std::string part; std::getline(stream, part, separator);) parts.push_back(part);
-  return parts;
-}
+// Lua code that also precedes the script of a Row::Oracle::kChoice row. `R` holds the strings and
+// numbers in BeachDB's reply, and `resp3` tells the protocol. See Drawn::ForPeer.
+constexpr const char* kChoicePrelude = R"(local resp3, R = table.remove(A) == '3', {}
+  for i = tonumber(table.remove(A)), 1, -1 do R[i] = table.remove(A) end
+)";
 
-std::string OneOf(Random& random, const Words& words) {
-  return words[random.Uniform(words.size())];
-}
-Drawn ForBoth(const Words& words) { return {words, words}; }
-
-void Append(Drawn& to, const Drawn& more) {
-  to.ours.insert(to.ours.end(), more.ours.begin(), more.ours.end());
-  to.peers.insert(to.peers.end(), more.peers.begin(), more.peers.end());
+void AppendScalars(const Response& reply, Words& to) {
+  for (const Response& item : reply.items) AppendScalars(item, to);
+  if (reply.text.find_first_of("\":,") == 0) to.push_back(reply.bytes);
 }
 
 std::string NonEmptyKey(Random& random) {
@@ -95,12 +90,40 @@ Drawn AnyBatch(Random& random, std::uint64_t now) {
 
 }  // namespace
 
+Words Split(const std::string& text, char separator) {
+  Words parts;
+  std::istringstream stream(text);
+  for (std::string part; std::getline(stream, part, separator);) parts.push_back(part);
+  return parts;
+}
+
+std::string OneOf(Random& random, const Words& words) {
+  return words[random.Uniform(words.size())];
+}
+
+void Append(Drawn& to, const Drawn& more) {
+  to.ours.insert(to.ours.end(), more.ours.begin(), more.ours.end());
+  to.peers.insert(to.peers.end(), more.peers.begin(), more.peers.end());
+}
+
+Words Drawn::ForPeer(const Response& our_reply, bool resp3) const {
+  Words words = peers;
+  if (!replays_choice) return words;
+  AppendScalars(our_reply, words);
+  words.push_back(std::to_string(words.size() - peers.size()));
+  words.emplace_back(resp3 ? "3" : "2");
+  return words;
+}
+
 Drawn Generator::Fill(const std::string& placeholder) {
   const auto is = [&](const char* name) { return placeholder == name; };
   const auto one_of = [&](const char* words) {
     return ForBoth({OneOf(random, Split(words, ' '))});
   };
-  if (is("<key>")) return ForBoth({AnyKey(random)});
+  if (is("<key>")) {
+    const bool is_favoured = !favoured_keys.empty() && random.OneIn(6);
+    return ForBoth({is_favoured ? OneOf(random, favoured_keys) : AnyKey(random)});
+  }
   if (is("<bound>")) return ForBoth({random.OneIn(4) ? "" : AnyKey(random)});
   if (is("<value>")) return ForBoth({AnyValue(random)});
   if (is("<integer>")) return ForBoth({AnyInteger(random)});
@@ -109,6 +132,9 @@ Drawn Generator::Fill(const std::string& placeholder) {
     return random.OneIn(4) ? ForBoth({std::to_string(random.Uniform(17))})
                            : one_of("0 0 0 1 1 15 -1");
   if (is("<bad-time>")) return one_of("0 -1 x 9223372036854775807");
+  if (is("<type>")) return one_of("string hash list set zset stream");
+  if (is("<script>")) return ForBoth({OneOf(random, SampleScripts())});
+  if (is("<sha>")) return ForBoth({OneOf(random, digests)});
   if (is("<channel>")) return one_of("a ab b");
   if (is("<pattern>")) return one_of("* a* a? ?b* *b [ab] [^a]* [a-b]* [b-a] \\a* a*c ab k1* k*2");
   if (is("<path>")) return ForBoth({"/copy" + std::to_string(random.Next())});
@@ -124,7 +150,7 @@ Drawn Generator::Fill(const std::string& placeholder) {
     Append(drawn, Fill(form[1]));
     return drawn;
   }
-  if (!is("<keys>") && !is("<pairs>")) throw std::invalid_argument("unknown " + placeholder);
+  if (!is("<keys>") && !is("<pairs>")) return FillForCollection(placeholder);
   // Sometimes use more keys than one batched lookup can hold.
   for (std::uint64_t left = random.Uniform(40); left > 0; --left) {
     Append(drawn, ForBoth({random.OneIn(2) ? AnyKey(random) : "k" + std::to_string(left)}));
@@ -133,7 +159,7 @@ Drawn Generator::Fill(const std::string& placeholder) {
   return drawn;
 }
 
-Drawn Generator::Draw(const Row& row) {
+Drawn Generator::Draw(const Row& row, const std::string& key) {
   Drawn drawn;
   for (std::string part : Split(row.form, ' ')) {
     if (part.ends_with('?')) {
@@ -141,8 +167,10 @@ Drawn Generator::Draw(const Row& row) {
       part.pop_back();
     }
     for (const std::string& word : Split(OneOf(random, Split(part, '|')), ',')) {
-      if (word.starts_with('+')) {
+      if (word.size() > 1 && word[0] == '+' && std::isupper(word[1]) != 0) {
         drawn.peers.push_back(word.substr(1));
+      } else if (word == "KEY") {
+        Append(drawn, ForBoth({key}));
       } else {
         Append(drawn, word.starts_with('<') ? Fill(word) : ForBoth({word}));
       }
@@ -151,15 +179,24 @@ Drawn Generator::Draw(const Row& row) {
   if (row.oracle == Row::Oracle::kPattern) return {drawn.ours, {}, row.detail};
   if (row.oracle == Row::Oracle::kEffect) return {drawn.ours, drawn.peers, row.detail};
   if (row.oracle == Row::Oracle::kRenamed) drawn.peers[0] = row.detail;
-  if (row.oracle == Row::Oracle::kScript) {
-    drawn.peers.insert(drawn.peers.begin(),
-                       {"EVAL", kScriptPrelude + row.detail, "0", std::to_string(now_ms)});
-  } else if (drawn.ours.size() > 1 && drawn.ours == drawn.peers && random.OneIn(30) &&
-             row.command() != "ping" && !row.command().starts_with("flush")) {
-    drawn = ForBoth({drawn.ours[0]});  // Send the command without its arguments.
-    if (row.command() == "command") drawn = ForBoth({"NOSUCHCOMMAND"});
+  drawn.match = row.match;
+  drawn.replays_choice = row.oracle == Row::Oracle::kChoice;
+  if (row.oracle == Row::Oracle::kScript || drawn.replays_choice) {
+    const std::string script =
+        std::string(kScriptPrelude) + (drawn.replays_choice ? kChoicePrelude : "") + row.detail;
+    drawn.peers.insert(drawn.peers.begin(), {"EVAL", script, "0", std::to_string(now_ms)});
   }
   return drawn;
+}
+
+Drawn Generator::DrawOrSpoil(const Row& row) {
+  const Drawn drawn = Draw(row);
+  const bool may_spoil =
+      drawn.ours.size() > 1 && drawn.ours == drawn.peers && drawn.pattern.empty();
+  if (!may_spoil || !random.OneIn(50)) return drawn;
+  const std::string command = row.command();
+  if (command == "ping" || command.starts_with("flush")) return drawn;
+  return ForBoth({command == "command" ? "NOSUCHCOMMAND" : drawn.ours[0]});
 }
 
 }  // namespace beachdb::server_model

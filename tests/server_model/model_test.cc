@@ -2,6 +2,7 @@
 #include <set>
 #include <string>
 
+#include "commands/table.h"
 #include "tests/server/sim_server.h"
 #include "tests/server_model/model_run.h"
 #include "tests/support/campaign_seeds.h"
@@ -40,7 +41,8 @@ class StandaloneRun final : public ModelRun {
     log_.now_ms = now_ms_;
     sim_.world.Run([&] {
       Start();
-      RunSteps(steps);
+      RunSteps(steps, {seed_ % kCollectionTypes});
+      if (!testing::Test::HasFailure()) TryRemainingCommands();
       clients_.clear();
       subscribers_.clear();
       sim_.server.reset();
@@ -54,6 +56,12 @@ class StandaloneRun final : public ModelRun {
 
   void AdvanceTime(std::uint64_t ms) override { log_.now_ms = now_ms_ += ms; }
 
+  void LetClientWait() override { sim_.Pass(5); }
+
+  void Configure(const std::string& options) override {
+    Expect(sim_.Ask("CONFIG SET " + options), "OK");
+  }
+
   // The clients send commands in a known order while commits are held back. Their writes therefore
   // share a turn, or depend on turns that are not committed yet.
   void DisturbCommits() override {
@@ -63,8 +71,11 @@ class StandaloneRun final : public ModelRun {
     for (Pair& client : clients_) {
       const Drawn one = AnyCommand(true);
       const service::CommandSpec* spec = service::BuiltinCommands().Find(one.ours[0]);
-      sent.push_back(spec != nullptr && spec->writes() ? std::vector{one} : Transaction());
-      Send(client.ours, sent.back(), &Drawn::ours);
+      // A later client could serve a blocking command, which would change the order.
+      const bool keeps_order =
+          spec != nullptr && spec->writes() && spec->timeout == service::Timeout::kNone;
+      sent.push_back(keeps_order ? std::vector{one} : Transaction());
+      Send(client, sent.back());
       sim_.Pass(5);
     }
     log_.held = false;
@@ -88,7 +99,7 @@ class StandaloneRun final : public ModelRun {
   void Restart() override {
     const bool cuts_power = random_.OneIn(2);
     if (cuts_power) Expect(Ask(clients_[0].ours, {"SAVE"}).text, "+OK");
-    for (Pair& pair : subscribers_) Exchange(pair, {Plain({"RESET"}), Plain({"QUIT"})});
+    for (Pair& pair : subscribers_) Exchange(pair, {ForBoth({"RESET"}), ForBoth({"QUIT"})});
     if (!cuts_power) Expect(Ask(clients_[0].ours, {"SHUTDOWN"}).text, "+OK");
     clients_.clear();
     subscribers_.clear();
@@ -99,7 +110,7 @@ class StandaloneRun final : public ModelRun {
     sim_.disk.CutPower({}, 1);
     Start();
     ConnectAll();
-    CompareState();
+    CompareState(Depth::kEverything);
   }
 
   server_test::SimServer sim_;
@@ -117,10 +128,10 @@ TEST(ModelTest, EveryCommandHasARow) {
 TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
   const Peer peer;
   std::set<std::string> succeeded;
-  CampaignSeeds seeds(5);
+  CampaignSeeds seeds(kCollectionTypes);
   while (const auto seed = HasFailure() ? std::nullopt : seeds.Next()) {
     SCOPED_TRACE("replay: BEACHDB_SEED=" + std::to_string(*seed));
-    StandaloneRun(*seed, peer, succeeded).Run(400);
+    StandaloneRun(*seed, peer, succeeded).Run(250);
   }
   if (HasFailure() || seeds.given() == 1) return;
   // These commands always fail on a standalone server.

@@ -28,8 +28,9 @@ class Peer {
       ::prctl(PR_SET_PDEATHSIG, SIGKILL);
       ::dup2(log[1], STDOUT_FILENO);
       ::setenv("LC_ALL", "C", 1);  // Lua then compares strings by their bytes.
+      // With a high frequency, Redis notices the timeout of a blocking command sooner.
       ::execlp(program.c_str(), "redis-server", "--port", "0", "--unixsocket", socket.c_str(),
-               "--save", "", "--dir", directory_.c_str(), nullptr);
+               "--save", "", "--hz", "500", "--dir", directory_.c_str(), nullptr);
       ::_exit(127);
     }
     ::close(log[1]);
@@ -49,6 +50,13 @@ class Peer {
   }
 
   Wire Connect() const { return {net::PosixNetwork(), {.path = directory_ + "/socket"}}; }
+
+  // Returns the version of Redis, as 100 * major + minor.
+  int Version() const {
+    const std::string info = Connect().Ask({"INFO", "server"}).bytes;
+    const std::size_t major = info.find(':', info.find("redis_version:")) + 1;
+    return 100 * std::stoi(info.substr(major)) + std::stoi(info.substr(info.find('.', major) + 1));
+  }
 
  private:
   // Debian's redis-check-rdb is the whole server, and acts as one when it is called redis-server.

@@ -1,4 +1,4 @@
-// Tries every row of rights_rows.h as every kind of user, with every prefix in every key position.
+// Tries every RightsRow as every kind of user, with every prefix in every key position.
 #include <map>
 #include <set>
 #include <sstream>
@@ -9,7 +9,7 @@
 #include "protocol/words.h"
 #include "service/command_docs.h"
 #include "tests/server/sim_server.h"
-#include "tests/server_model/rights_rows.h"
+#include "tests/server_model/rows.h"
 #include "tests/server_model/wire.h"
 
 namespace beachdb::server_model::rights {
@@ -22,6 +22,19 @@ using testing::Not;
 constexpr std::string_view kPrefixes = "rwx";  // The keys are r:key, w:key and x:key.
 constexpr const char* kFill = "MSET r:key r:secret w:key w:secret x:key x:secret";
 
+// A path that ends with % is tried with each key prefix, and requires permission to read that
+// prefix.
+constexpr RightsRow kHttpRows[] = {
+    {"/", Need::kNothing},
+    {"/health", Need::kNothing},
+    {"/ready", Need::kNothing},
+    {"/metrics"},
+    {"/status"},
+    {"/v1/keys/%"},
+    {"/v1/range%"},
+    {"/v1/range", Need::kReadAll},
+};
+
 struct Kind {
   service::User user;  // The password equals the name. A user without a name does not log in.
   std::string readable;
@@ -32,7 +45,10 @@ struct Kind {
 const std::vector<Kind> kKinds = {
     {{}, "", "", Need::kNothing},
     {{"guest"}, "", "", Need::kLogin},
-    {{"shop", "", {"q:", "r:"}, {"v:", "w:"}}, "rw", "w", Need::kLogin},
+    {{.name = "shop", .reads = {"q:", "r:"}, .writes = {"v:", "w:"}, .scripts = true},
+     "rw",
+     "w",
+     Need::kLogin},
     {{"auditor", "", {""}, {"w:"}}, "rwx", "w", Need::kReadAll},
     {{"loader", "", {}, {""}}, "rwx", "rwx", Need::kWriteAll},
     {{"admin", "", {}, {}, true}, "rwx", "rwx", Need::kAdmin}};
@@ -79,7 +95,9 @@ Attempt Fill(const std::string& word, char prefix, const Kind& kind) {
 }
 
 std::vector<Attempt> AttemptsOf(const RightsRow& row, const Kind& kind) {
-  std::vector<Attempt> attempts = {{{}, kind.level >= row.need}};
+  const bool may_script = kind.user.scripts || kind.user.admin;
+  std::vector<Attempt> attempts = {
+      {{}, row.need == Need::kScripts ? may_script : kind.level >= row.need}};
   std::istringstream form(row.form);
   for (std::string word; form >> word;) {
     std::vector<Attempt> longer;
@@ -131,7 +149,7 @@ void ExpectNoSecret(const std::string& received, const Kind& kind) {
 
 TEST(RightsTest, EveryCommandAndSubcommandHasARow) {
   const auto has_row = [](const std::string& words) {
-    return std::any_of(std::begin(kRightsRows), std::end(kRightsRows), [&](const RightsRow& row) {
+    return std::any_of(AllRightsRows().begin(), AllRightsRows().end(), [&](const RightsRow& row) {
       return (protocol::Lower(row.form) + " ").starts_with(protocol::Lower(words) + " ");
     });
   };
@@ -147,7 +165,7 @@ SIM_TEST(RightsTest, EachUserMayDoExactlyWhatTheRowsSay) {
   RespClient admin = AddUsers(*this);
   for (const Kind& kind : kKinds) {
     const std::string refusal = kind.user.name.empty() ? "-NOAUTH" : "-NOPERM";
-    for (const RightsRow& row : kRightsRows) {
+    for (const RightsRow& row : AllRightsRows()) {
       for (const Attempt& attempt : AttemptsOf(row, kind)) {
         for (const Way way : {Way::kAlone, Way::kNativeBehindAWrite, Way::kInTransaction}) {
           if (way != Way::kAlone && kind.user.name != "shop") continue;
@@ -173,6 +191,23 @@ SIM_TEST(RightsTest, EachUserMayDoExactlyWhatTheRowsSay) {
       }
     }
   }
+}
+
+// SORT computes the names of these keys from its patterns, so they are not among its arguments.
+SIM_TEST(RightsTest, ThePatternsOfSortRevealNoForbiddenKey) {
+  RespClient admin = AddUsers(*this);
+  admin.Ask("RPUSH w:names key hash\nHSET x:hash field x:secret\nRPUSH w:whole x:key");
+  EXPECT_THAT(admin.Ask("SORT w:names ALPHA GET x:*"), HasSubstr("x:secret"));
+  RespClient shop = Connect();
+  shop.Ask("AUTH shop shop");
+  for (const char* line :
+       {"SORT w:names ALPHA GET x:*", "SORT_RO w:names ALPHA GET x:*->field",
+        "SORT w:whole ALPHA GET *", "SORT w:names ALPHA BY x:*",
+        "SORT w:names ALPHA GET x:* STORE w:out",
+        R"(EVAL "return redis.call('SORT', 'w:whole', 'ALPHA', 'GET', '*') " 0)"}) {
+    EXPECT_THAT(shop.Ask(line), testing::StartsWith("-")) << line;
+  }
+  EXPECT_EQ(admin.Ask("EXISTS w:out"), "0");
 }
 
 SIM_TEST(RightsTest, EachUserGetsExactlyTheHttpPathsThatTheRowsSay) {

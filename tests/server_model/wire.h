@@ -1,7 +1,7 @@
 // A test client for RESP2, RESP3 and the native protocol. It renders replies as text that preserves
-// their types: +OK, :7, "bytes", nil, [a b], {k v} and >[push]. An error is rendered as its first
-// word, such as -ERR, because the rest differs between servers. A native reply is rendered like its
-// RESP3 form.
+// their types: +OK, :7, ,1.5, #t, "bytes", nil, [a b], ~[set], {k v} and >[push]. An error is
+// rendered as its first word, such as -ERR, because the rest differs between servers. A native
+// reply is rendered in the same way.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,7 @@ using Words = std::vector<std::string>;
 
 struct Response {
   std::string text;
-  std::string bytes = {};  // the content of a string or an integer
+  std::string bytes = {};  // the content of a string or a number
   std::vector<Response> items = {};
 
   bool failed() const { return text.starts_with('-') || text.starts_with('('); }
@@ -86,7 +86,7 @@ class Wire {
   }
 
   static Response Aggregate(char sign, std::vector<Response> items) {
-    std::string text = sign == '%' ? "{" : sign == '>' ? ">[" : "[";
+    std::string text = sign == '%' ? "{" : sign == '*' ? "[" : sign + std::string("[");
     for (const Response& item : items) text.append(&item == items.data() ? "" : " ") += item.text;
     return {text + (sign == '%' ? "}" : "]"), "", std::move(items)};
   }
@@ -97,7 +97,7 @@ class Wire {
     const char sign = in.front();
     const std::string line(in.substr(1, end - 1));
     in.remove_prefix(end + 2);
-    if (sign == '+' || sign == ':' || sign == '-') return Scalar(sign, line);
+    if (std::string_view("+:-,#").find(sign) != std::string_view::npos) return Scalar(sign, line);
     if (sign == '_') return Response{"nil"};
     if (line == "-1") return Response{sign + std::string("nil")};
     const std::size_t count = std::stoul(line);
