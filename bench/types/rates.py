@@ -106,7 +106,9 @@ def _run(settings: Settings, node: Node, row: Row, requests: int) -> float:
         raise BenchError(f"{requests} requests of {row.name} removed only {popped} elements on {node.directory.name}")
     if row.kind == "read":
         expect(f"the size of {row.key}", _count(node, row.key), KEY_RANGE)
-    return max(requests / float(lines[0]["rps"]), 0.001)  # redis-benchmark measures whole milliseconds.
+    # redis-benchmark measures whole milliseconds, and reports a rate of 0 or infinity for a shorter run.
+    rate = float(lines[0]["rps"])
+    return max(requests / rate, 0.001) if rate > 0 else 0.001
 
 
 def _choose_requests(settings: Settings, node: Node, row: Row) -> int:
