@@ -176,7 +176,8 @@ Status SetNx(Call& call) {
 }
 
 Status MSetEx(Call& call) {
-  if (protocol::ParseInteger(call.args[1]).value_or(0) <= 0)
+  if (const std::int64_t count = protocol::ParseInteger(call.args[1]).value_or(0);
+      count <= 0 || count > INT32_MAX)
     return InvalidArgument("invalid numkeys value or out of range");
   const std::size_t end = call.command.spec->KeysOf(call.args).end;
   if (end == 0) return SyntaxError();
