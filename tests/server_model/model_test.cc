@@ -134,8 +134,8 @@ TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
     StandaloneRun(*seed, peer, succeeded).Run(250);
   }
   if (HasFailure() || seeds.given() == 1) return;
-  // These commands always fail on a standalone server.
-  succeeded.insert({"asking", "beach.cluster", "cluster"});
+  // These commands always fail on a standalone server, or in the forms of their rows.
+  succeeded.insert({"asking", "beach.cluster", "cluster", "beach.stored", "beach.import"});
   for (const Row& row : AllRows())
     EXPECT_TRUE(succeeded.contains(row.command())) << row.form << " has never succeeded";
 }

@@ -69,6 +69,9 @@ Family ServerFamily() {
       {"BEACH.FILES", kPattern, R"(\[.*"CURRENT".*\])"},
       {"BEACH.FLUSH", kPattern, kOk},
       {"BEACH.SWEEP BODIES 0", kPattern, kOk},
+      // Redis has no equivalent of these two, so the model only sends forms that must fail.
+      {"BEACH.STORED 999999 <key>", kPattern, "-ERR"},
+      {"BEACH.IMPORT <key> x x", kPattern, "-ERR"},
       {"BEACH.COMPACT a,b?", kPattern, kOk},
       {"BEACH.VERIFY DEEP?", kPattern, R"(.*"problems" \[\].)"},
       {"BEACH.CHECKPOINT <path>", kPattern, kOk},
@@ -175,6 +178,8 @@ Family ServerFamily() {
       {"BEACH.FILES", Need::kAdmin},
       {"BEACH.FLUSH", Need::kAdmin},
       {"BEACH.SWEEP BODIES 0", Need::kAdmin},
+      {"BEACH.STORED 1 w:key"},
+      {"BEACH.IMPORT <w> x x"},
       {"BEACH.COMPACT", Need::kAdmin},
       {"BEACH.CHECKPOINT relative", Need::kAdmin},
       {"BEACH.BACKUP relative", Need::kAdmin},
