@@ -61,6 +61,9 @@ def _measure(node: Node, pool: ProcessPoolExecutor, size: int, seconds: float) -
     """Writes a hot key beside writers of `size` elements, or alone if that is 0. Returns the figures of one row."""
     latencies = []
     with Client(node.port) as client:
+        for number in range(CACHED_ELEMENTS):  # The previous load may have evicted these elements.
+            reads = [encode("HGET", "hash", number), encode("ZSCORE", "zset", _element(number))]
+            client.pipeline([*reads, encode("LINDEX", "list", number)])
         deferred = _deferred_writes(client)
         writers = [pool.submit(_write_elements, node.port, size, seconds) for _ in range(WRITERS if size else 0)]
         deadline = time.monotonic() + seconds
