@@ -94,7 +94,9 @@ def run(arguments: argparse.Namespace, cluster: SentinelCluster, directory: Path
             stack.callback(queue.stop)
             queue.start()
             queue.allow(1)
-        await_jobs(cluster, queues, 1, 1)
+        for queue in queues:
+            await_jobs(cluster, [queue], 1, 1)
+            progress(f"{cluster.name}: {queue.name} has processed its first job")
 
         start = time.monotonic()
         for kill in range(arguments.kills):
