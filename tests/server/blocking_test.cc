@@ -106,10 +106,10 @@ SIM_TEST(BlockingTest, AWaiterOnManyKeysRunsOnceAfterATransactionThatWritesThemA
   EXPECT_LE(service().metrics.turns, turns + 2);
 }
 
-SIM_TEST(BlockingTest, AStoppingServerEndsTheWaits) {
+SIM_TEST(BlockingTest, AStoppingServerClosesABlockedConnectionWithoutAnError) {
   RespClient client = BlockedIn(*this, "XREAD BLOCK 0 STREAMS s $");
   EXPECT_TRUE(server->Stop().ok());
-  EXPECT_EQ(client.Read(), "-TRYAGAIN the server is stopping");
+  EXPECT_EQ(client.Read(), RespClient::kClosed);
 }
 
 SIM_TEST(BlockingTest, AWriteThatMissesTheCacheLetsOtherWritersGoFirst) {

@@ -40,18 +40,6 @@ void Consume(std::string& buffer, std::size_t& used) {
   if (buffer.capacity() > 4 * std::max(buffer.size(), Pipeline::kBytesMax)) buffer.shrink_to_fit();
 }
 
-std::uint64_t Later(std::uint64_t now, std::uint64_t nanos) {
-  return now + std::min(nanos, kForever - now);
-}
-
-// Returns when a wait of `ms` milliseconds ends, where 0 means never. The time is rounded up, so
-// that the timeouts of many connections share one sweep of the reactor.
-std::uint64_t EndOfWait(std::uint64_t now, std::uint64_t ms) {
-  constexpr std::uint64_t kResolution = 5 * kMillisecond;
-  if (ms == 0 || ms > (kForever - now) / kMillisecond / 2) return kForever;
-  return (now + ms * kMillisecond + kResolution - 1) / kResolution * kResolution;
-}
-
 }  // namespace
 
 Connection::Connection(service::Service& service, LoopState& loop, std::uint64_t id,
@@ -266,7 +254,7 @@ bool Connection::Dispatch() {
   }
   if (pipeline.route != Route::kWrite && pipeline.reads_latest) {
     if (!loop_.barrier && !barrier_) loop_.barrier = service_.log.RequestBarrier();
-    if (!barrier_) barrier_ = {*loop_.barrier, Later(loop_.now, pipeline.timeout)};
+    if (!barrier_) barrier_ = {*loop_.barrier, service::Later(loop_.now, pipeline.timeout)};
     if (!service_.log.HasPassed(barrier_->number)) {
       if (loop_.now < barrier_->deadline) return false;
       service_.metrics.deadlines_passed.Add(pipeline.commands().size() - pipeline.next);
@@ -295,67 +283,6 @@ bool Connection::Dispatch() {
   }
   Submit();
   return true;
-}
-
-void Connection::Submit() {
-  Pipeline& pipeline = *pipeline_;
-  InFlight& submitted = in_flight_.emplace_back(
-      InFlight{pipeline_, pipeline.next, loop_.now, Later(loop_.now, pipeline.timeout)});
-  const service::Command& first = pipeline.commands()[pipeline.next];
-  const std::optional<std::uint64_t> wait_ms =
-      first.spec != nullptr && first.spec->timeout != service::Timeout::kNone
-          ? first.spec->WaitMs(pipeline.ArgsOf(first))
-          : std::nullopt;
-  if (wait_ms) {
-    pipeline.wait.Reset(pipeline.next);
-    submitted.waits_until = EndOfWait(loop_.now, *wait_ms);
-    submitted.deadline = Later(*submitted.waits_until, pipeline.timeout);
-    session_.activity().waits.Add();
-    // Nobody is there to wait, but the command still takes data that is available at once.
-    if (input_ended_ || peer_lost_) EndWait(submitted, service::WaitEnd::kTimeout);
-  }
-  pipeline.Send();
-  loop_.outgoing.push_back(std::move(pipeline_));
-}
-
-void Connection::EndWait(InFlight& submitted, service::WaitEnd why) {
-  if (!std::exchange(submitted.waits_until, std::nullopt)) return;
-  session_.activity().waits.Subtract();
-  submitted.deadline = std::min(submitted.deadline, Later(loop_.now, submitted.pipeline->timeout));
-  service_.waiters.Interrupt(submitted.pipeline, why);
-  service_.host.WakeSequencer();
-}
-
-void Connection::EndWaits(service::WaitEnd why) {
-  for (InFlight& submitted : in_flight_) EndWait(submitted, why);
-}
-
-void Connection::OnComplete(const service::PipelineRef& pipeline) {
-  const auto submitted =
-      std::find_if(in_flight_.begin(), in_flight_.end(),
-                   [&](const InFlight& each) { return each.pipeline == pipeline; });
-  if (submitted == in_flight_.end()) return;
-  if (submitted->waits_until) session_.activity().waits.Subtract();
-  if (session_.tracking != nullptr) session_.tracking->AfterRun(*pipeline, submitted->from);
-  in_flight_.erase(submitted);
-  pipeline->wait.command = service::Wait::kNoCommand;
-  if (pipeline->silent) pipeline->replies.clear();
-  out_.Take(pipeline->replies);
-  Account();
-  pipeline->Account();
-  session_.NoteAnswered(*pipeline, std::max(loop_.now, pipeline->timing.run));
-  if (pipeline->route == Route::kPassword) pipeline->route = Route::kSession;
-  if (!pipeline->unordered) pipeline_ = pipeline;
-}
-
-void Connection::RefuseFrom(const Pipeline& pipeline, std::size_t from, const Error& why,
-                            const Error& unknown) {
-  for (std::size_t i = from; i < pipeline.commands().size(); i = pipeline.After(i)) {
-    const service::CommandSpec* spec = pipeline.commands()[i].spec;
-    const bool acts = spec != nullptr && (spec->writes() || spec->route == Route::kMaintenance);
-    if (acts && &unknown != &why) service_.metrics.writes_unknown.Add();
-    if (!pipeline.silent) pipeline.Refuse(i, acts ? unknown : why, out_.tail());
-  }
 }
 
 // ---- sending replies ----------------------------------------------------------------------------
@@ -417,40 +344,6 @@ void Connection::Account() {
 }
 
 // ---- timeouts -----------------------------------------------------------------------------------
-
-std::uint64_t Connection::due() const {
-  std::uint64_t due =
-      barrier_ && !paused_ && phase_ == Phase::kOpen ? barrier_->deadline : kForever;
-  if (tracks()) due = std::min(due, invalidations_due_);
-  if (paused_until_ != 0 && !paused_ && phase_ == Phase::kOpen) due = std::min(due, paused_until_);
-  for (const InFlight& submitted : in_flight_)
-    due = std::min(due, submitted.waits_until.value_or(submitted.deadline));
-  return due;
-}
-
-bool Connection::AnswerTimedOut() {
-  const Status available = in_flight_.empty() ? OkStatus() : service_.log.Available();
-  for (InFlight& submitted : in_flight_) {
-    if (loop_.stopping_since || !available.ok()) EndWait(submitted, service::WaitEnd::kStopping);
-    if (submitted.waits_until <= loop_.now) EndWait(submitted, service::WaitEnd::kTimeout);
-  }
-  const auto answer_if_late = [&](const InFlight& submitted) {
-    const bool hopeless = !available.ok() && submitted.pipeline->route == Route::kWrite;
-    if (submitted.deadline > loop_.now && !hopeless) return false;
-    closes_when_answered_ = closes_when_answered_ || hopeless;
-    const Error refused =
-        hopeless ? available.error() : service::TryAgain("the deadline has passed");
-    const Error unknown =
-        service::UnknownOutcome(hopeless ? "this node has lost contact with the cluster's leader"
-                                         : "its deadline has passed while it was in progress");
-    RefuseFrom(*submitted.pipeline, submitted.from, refused,
-               submitted.pipeline->Abandon() ? refused : unknown);
-    session_.NoteLate(*submitted.pipeline, submitted.from, submitted.sent, loop_.now);
-    service_.metrics.deadlines_passed.Add(submitted.pipeline->commands().size() - submitted.from);
-    return true;
-  };
-  return std::erase_if(in_flight_, answer_if_late) > 0;
-}
 
 bool Connection::DropIfStalled() {
   const std::uint64_t timeout = service_.settings.stall_timeout;
