@@ -1,5 +1,5 @@
-// The part of Connection that follows its pipelines while worker threads have them: their submission,
-// the waits of blocking commands, their replies and their deadlines.
+// The part of Connection that follows its pipelines while worker threads have them: their
+// submission, the waits of blocking commands, their replies and their deadlines.
 #include <algorithm>
 #include <utility>
 
@@ -67,7 +67,8 @@ void Connection::OnComplete(const service::PipelineRef& pipeline) {
   if (submitted->waits_until) session_.activity().waits.Subtract();
   if (session_.tracking != nullptr) session_.tracking->AfterRun(*pipeline, submitted->from);
   in_flight_.erase(submitted);
-  if (std::exchange(pipeline->wait.command, service::Wait::kNoCommand) != service::Wait::kNoCommand &&
+  if (std::exchange(pipeline->wait.command, service::Wait::kNoCommand) !=
+          service::Wait::kNoCommand &&
       pipeline->wait.end == service::WaitEnd::kStopping && pipeline->replies.starts_with('-')) {
     pipeline->replies.clear();  // See RefuseFrom.
     session_.closing = true;

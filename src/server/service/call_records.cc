@@ -30,21 +30,41 @@ Status CallRecords::Scan(std::string_view from, std::string_view to, ScanOrder o
   if (from >= to) return OkStatus();
   RETURN_IF_ERROR(Spend(kSeekWork));
   const ScanOptions options{.snapshot = evaluator_.snapshot(), .lower = from, .upper = to};
-  MergedScan scan(evaluator_.AvoidsDisk() ? call_.db()->NewMemoryOnlyIterator(options)
-                                          : call_.db()->NewIterator(options),
-                  evaluator_.place_.writes, from, to, order);
+  Iterator stored = evaluator_.AvoidsDisk() ? call_.db()->NewMemoryOnlyIterator(options)
+                                            : call_.db()->NewIterator(options);
   std::uint64_t steps = 0;
-  for (; scan.Next(); ++steps) {
-    const types::Record& record = scan.record();
-    RETURN_IF_ERROR(Spend(kEntryWork + record.key.size() + record.value.size()));
-    if (!scan.exists() || call_.HasExpired(record.expires_at_ms)) continue;
-    ASSIGN_OR_RETURN(const bool wants_more, visit(record));
-    if (!wants_more) return OkStatus();
+  Status status;
+  if (!call_.in_turn() && from.starts_with(types::kBodyPrefix) &&
+      to.starts_with(types::kBodyPrefix)) {
+    RETURN_IF_ERROR(ScanStored(stored, order, visit, steps));
+    status = stored.status();
+  } else {
+    MergedScan scan(std::move(stored), evaluator_.place_.writes, from, to, order);
+    for (; scan.Next(); ++steps) {
+      const types::Record& record = scan.record();
+      RETURN_IF_ERROR(Spend(kEntryWork + record.key.size() + record.value.size()));
+      if (!scan.exists() || call_.HasExpired(record.expires_at_ms)) continue;
+      ASSIGN_OR_RETURN(const bool wants_more, visit(record));
+      if (!wants_more) return OkStatus();
+    }
+    status = scan.status();
   }
-  Status status = scan.status();
   if (status.ok() || status.error().code() != Code::kBusy || !evaluator_.AvoidsDisk())
     return status;
   return evaluator_.NoteMiss({std::string(from), std::string(to), order, steps + 1});
+}
+
+Status CallRecords::ScanStored(Iterator& at, ScanOrder order, const types::RecordVisitor& visit,
+                               std::uint64_t& steps) {
+  const bool forward = order == ScanOrder::kForward;
+  for (forward ? at.SeekToFirst() : at.SeekToLast(); at.Valid(); forward ? at.Next() : at.Prev()) {
+    const types::Record record{at.key(), at.value()};
+    RETURN_IF_ERROR(Spend(kEntryWork + record.key.size() + record.value.size()));
+    ASSIGN_OR_RETURN(const bool wants_more, visit(record));
+    if (!wants_more) break;
+    ++steps;
+  }
+  return OkStatus();
 }
 
 Status CallRecords::Put(const types::Record& record) {
@@ -74,6 +94,11 @@ Status CallRecords::Hold(std::size_t bytes) {
   held_bytes_ += bytes;
   if (held_bytes_ <= charge_.bytes() + Budget::kSmall) return OkStatus();
   return charge_.Grow(held_bytes_ - charge_.bytes());
+}
+
+std::vector<std::string>* CallRecords::PopCandidates(std::uint64_t id) {
+  if (std::exchange(evaluator_.pop_candidates_of_, id) != id) evaluator_.pop_candidates_.clear();
+  return &evaluator_.pop_candidates_;
 }
 
 Random& CallRecords::random() { return evaluator_.random(); }

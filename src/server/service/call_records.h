@@ -7,7 +7,9 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "beachdb/iterator.h"
 #include "service/budget.h"
 #include "types/records.h"
 
@@ -31,8 +33,13 @@ class CallRecords final : public types::Records {
   Status Hold(std::size_t bytes) override;
   Random& random() override;
   types::InlineLimits inline_limits() const override;
+  std::vector<std::string>* PopCandidates(std::uint64_t id) override;
 
  private:
+  // Scans a part of a body when there are no pending writes. Its records have no TTL and no mark.
+  Status ScanStored(Iterator& at, ScanOrder order, const types::RecordVisitor& visit,
+                    std::uint64_t& steps);
+
   Call& call_;
   Evaluator& evaluator_;
   std::size_t held_bytes_ = 0;

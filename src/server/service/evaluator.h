@@ -176,6 +176,9 @@ class Evaluator final : private protocol::ReplyMemory {
   std::array<KeyLookup, 4> records_;
   std::size_t latest_record_ = 0;
   std::optional<Random> random_;
+  // See Records::PopCandidates. They belong to the body pop_candidates_of_.
+  std::vector<std::string> pop_candidates_;
+  std::uint64_t pop_candidates_of_ = 0;
   // Keyspace hits and misses. They are collected here and added to the shared metrics in the
   // destructor, which avoids an atomic addition per command.
   KeyReads key_reads_;

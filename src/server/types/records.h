@@ -11,6 +11,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/random.h"
 #include "beachdb/explain.h"
@@ -66,6 +67,9 @@ class Records {
 
   virtual Random& random() = 0;
   virtual InlineLimits inline_limits() const = 0;
+  // Returns a list in which a pop can leave members of the body `id` for the next few commands, or
+  // null if there is no such place. The list is only a hint, and may be emptied at any time.
+  virtual std::vector<std::string>* PopCandidates(std::uint64_t /*id*/) { return nullptr; }
 };
 
 }  // namespace beachdb::types

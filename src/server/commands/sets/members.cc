@@ -122,7 +122,11 @@ Status SPop(Call& call) {
   if (call.args.size() > 3) return SyntaxError();
   if (call.args.size() == 2) {
     ASSIGN_OR_RETURN(types::Set set, OpenSet(call, 1));
-    return set.size() == 0 ? Call::Replied(call.reply.Null()) : PopMembers(call, set, 1);
+    if (set.size() == 0) return Call::Replied(call.reply.Null());
+    ASSIGN_OR_RETURN(const std::string member, set.ChooseForPop());
+    call.reply.Bytes(member);
+    RETURN_IF_ERROR(set.RemoveExisting(member));
+    return SaveSet(call, set, "spop");
   }
   const std::optional<std::int64_t> wanted = protocol::ParseInteger(call.args[2]);
   if (!wanted || *wanted < 0) return InvalidArgument("value is out of range, must be positive");

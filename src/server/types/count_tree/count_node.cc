@@ -8,12 +8,28 @@
 namespace beachdb::types {
 namespace {
 
-// Behaves like GetVarint64. Most numbers of a node have one byte, and that case is inlined.
+// Behaves like GetVarint64. Nearly all numbers of a node have one or two bytes. The copies for the
+// other cases let the compiler keep the arguments in registers.
 inline bool GetNodeNumber(std::string_view& in, std::uint64_t& number) {
-  if (in.empty() || static_cast<unsigned char>(in.front()) >= 0x80) return GetVarint64(in, number);
-  number = static_cast<unsigned char>(in.front());
-  in.remove_prefix(1);
-  return true;
+  const auto byte = [&in](std::size_t i) -> std::uint64_t {
+    return static_cast<unsigned char>(in[i]);
+  };
+  if (!in.empty() && byte(0) < 0x80) {
+    number = byte(0);
+    in.remove_prefix(1);
+    return true;
+  }
+  if (in.size() >= 2 && byte(1) < 0x80 && byte(1) != 0) {
+    number = (byte(0) & 0x7f) | byte(1) << 7;
+    in.remove_prefix(2);
+    return true;
+  }
+  std::string_view rest = in;
+  std::uint64_t large = 0;
+  const bool is_valid = GetVarint64(rest, large);
+  in = rest;
+  number = large;
+  return is_valid;
 }
 
 }  // namespace
@@ -25,18 +41,18 @@ bool CountNode::Decode(std::string labels, std::string_view counts, std::uint64_
   std::uint64_t omitted = 0;
   if (!GetNodeNumber(counts, omitted)) return false;
   std::size_t size = 0;
+  const std::size_t labels_size = labels_.size();
   for (std::string_view in = labels_; !in.empty(); ++size) {
-    std::uint64_t label_size = 0;
+    std::uint64_t label_size = 0, id = 0, count = 0;
     if (size == kMaxChildren || !GetNodeNumber(in, label_size) || label_size > in.size())
       return false;
-    Slot& slot = slots_[size];
-    slot = {static_cast<std::uint32_t>(labels_.size() - in.size()),
-            static_cast<std::uint32_t>(label_size), 0, 0};
+    const auto label_offset = static_cast<std::uint32_t>(labels_size - in.size());
     in.remove_prefix(label_size);
-    if (height > 0 && (!GetNodeNumber(in, slot.id) || slot.id == 0)) return false;
-    if (size == omitted) continue;
-    if (!GetNodeNumber(counts, slot.count) || slot.count == 0 || slot.count >= total) return false;
-    total -= slot.count;
+    if (height > 0 && (!GetNodeNumber(in, id) || id == 0)) return false;
+    if (size != omitted && (!GetNodeNumber(counts, count) || count == 0 || count >= total))
+      return false;
+    total -= count;
+    slots_[size] = {label_offset, static_cast<std::uint32_t>(label_size), count, id};
   }
   if (omitted >= size || total == 0 || !counts.empty()) return false;
   size_ = size;
@@ -72,13 +88,11 @@ void CountNode::EncodeCounts(std::string& out) const {
   constexpr std::size_t kMaxVarintSize = 10;
   char buffer[kMaxChildren * kMaxVarintSize];
   char* end = StoreVarint64(buffer, omitted_);
-  for (std::size_t i = 0; i < size_; ++i) {
-    if (i == omitted_) continue;
-    if (count(i) < 0x80) {
-      *end++ = static_cast<char>(count(i));
-    } else {
-      end = StoreVarint64(end, count(i));
-    }
+  for (std::size_t i = 0, size = size_, omitted = omitted_; i < size; ++i) {
+    if (i == omitted) continue;
+    std::uint64_t rest = count(i);
+    for (; rest >= 0x80; rest >>= 7) *end++ = static_cast<char>(rest | 0x80);
+    *end++ = static_cast<char>(rest);
   }
   out.append(buffer, static_cast<std::size_t>(end - buffer));
 }

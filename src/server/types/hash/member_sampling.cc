@@ -91,6 +91,43 @@ Result<std::vector<Member>> MemberTable::Sample(std::uint64_t count) const {
   return sample;
 }
 
+// One seek yields all members of a random range of hashes, which has the same chance to hold each
+// member. The pops of one turn share them. A small table needs an exact choice for each pop.
+Result<std::string> MemberTable::ChooseForPop() const {
+  constexpr std::uint64_t kLargeTable = 2048, kCandidates = 12;
+  constexpr std::size_t kCandidateBytesMax = 256;
+  Records& records = collection_.records();
+  std::vector<std::string>* const candidates = collection_.has_body() && size() >= kLargeTable
+                                                   ? records.PopCandidates(collection_.head.id)
+                                                   : nullptr;
+  while (candidates != nullptr && !candidates->empty()) {
+    std::string name = std::move(candidates->back());
+    candidates->pop_back();
+    ASSIGN_OR_RETURN(const bool exists, Contains(name));
+    if (exists) return name;
+  }
+  std::vector<std::string> found;
+  bool are_short = true;
+  if (candidates != nullptr) {
+    RETURN_IF_ERROR(VisitRandomMembers(
+        collection_, kCandidates, [&](std::string_view name, std::string_view) -> Result<bool> {
+          are_short = name.size() <= kCandidateBytesMax;
+          if (are_short) found.emplace_back(name);
+          return are_short;
+        }));
+  }
+  if (found.empty() || !are_short) {
+    ASSIGN_OR_RETURN(std::vector<Member> sample, Sample(1));
+    return std::move(sample.front().name);
+  }
+  for (std::size_t n = found.size(); n > 1; --n)
+    std::swap(found[n - 1], found[records.random().Uniform(n)]);
+  std::string name = std::move(found.back());
+  found.pop_back();
+  *candidates = std::move(found);
+  return name;
+}
+
 Status MemberTable::SampleWithRepeats(std::uint64_t count, const MemberVisitor& visit) const {
   Records& records = collection_.records();
   // The fixed work is counted first, so that a huge count fails before it builds a huge reply.

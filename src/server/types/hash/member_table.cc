@@ -201,7 +201,7 @@ Status MemberTable::Save() {
 Status MemberTable::CheckPacked() const {
   std::vector<std::string_view> names;
   RETURN_IF_ERROR(VisitPairs([&](std::string_view name, std::string_view) -> Result<bool> {
-    RETURN_IF_ERROR(collection_.records().Hold(2 * sizeof name));
+    RETURN_IF_ERROR(collection_.records().Hold(2 * sizeof(std::string_view)));
     names.push_back(name);
     return true;
   }));

@@ -43,6 +43,8 @@ class MemberTable {
                              const MemberVisitor& visit) const;
   // Returns `count` distinct random members in random order, or all members if there are no more.
   Result<std::vector<Member>> Sample(std::uint64_t count) const;
+  // Returns a random member that the caller is about to remove. REQUIRES: size() > 0.
+  Result<std::string> ChooseForPop() const;
   // Visits `count` independently chosen members. REQUIRES: size() > 0.
   Status SampleWithRepeats(std::uint64_t count, const MemberVisitor& visit) const;
 
