@@ -154,6 +154,18 @@ TEST(MemberTableTest, APackedHashKeepsInsertionOrder) {
   EXPECT_EQ(hash.collection().head.payload, "\1b\2xy\0012\2xy\0011\2xy");
 }
 
+TEST(MemberTableTest, AReplacedValueDoesNotCountAgainstTheInlineSize) {
+  TombstoneRecords records(1, {.elements = 1, .bytes = 5});
+  MemberTable hash = records.Open(Type::kHash);
+  for (const char* value : {"ab", "cd"}) {
+    ASSERT_TRUE(hash.Put("f", value).ok());
+    EXPECT_FALSE(hash.collection().has_body()) << value;
+  }
+  ASSERT_TRUE(hash.Put("f", "efg").ok());
+  EXPECT_TRUE(hash.collection().has_body());
+  ExpectTableHolds(hash, {{"f", "efg"}});
+}
+
 TEST(MemberTableTest, APackedSetStartsWithItsIntegersInNumericOrder) {
   TombstoneRecords records(1);
   MemberTable set = records.Open(Type::kSet);

@@ -203,6 +203,17 @@ TEST(SortedSetTest, RanksAndPopsTouchFewRecordsAndAQueueLeavesNoNodes) {
   EXPECT_EQ(CheckStoredSortedSet(records).ToString(), "ok");
 }
 
+TEST(SortedSetTest, MembersThatShareTheCutKeyInTheHeadHaveTheirOwnRanks) {
+  MemoryRecords records(1, {0, 0});
+  Collection collection(records, "z", Type::kSortedSet);
+  SortedSet set(collection);
+  const std::string prefix(100, 'p');  // The head stores only 72 bytes of a sort key.
+  for (const char last : {'a', 'b', 'c'}) ASSERT_TRUE(set.Add(prefix + last, 1).ok());
+  std::uint64_t rank = 0;
+  for (const char last : {'a', 'b', 'c', 'd'})
+    EXPECT_EQ(set.CountBelow(SortKey(CodeOfScore(1), prefix + last)).value(), rank++) << last;
+}
+
 // Counts the deleted records that the scans of an LSM-tree would have to pass.
 class TombstoneCounter final : public Records {
  public:

@@ -229,6 +229,37 @@ TEST(StreamTest, ApproximateTrimmingScansAndDeletesOncePerBlock) {
   }
 }
 
+TEST(StreamTest, ApproximateTrimmingWorksAfterTheLastIdWasLowered) {
+  StreamRecords records;
+  Stream stream = records.Open();
+  for (std::uint64_t i = 1; i <= 3; ++i) AppendEntry(stream, {1000 + i, 0});
+  // This trim removes nothing, and sets the trim hint to the newest ID.
+  ASSERT_EQ(stream.Trim({.min_id = StreamId{1002, 0}, .is_approximate = true}).value(), 0u);
+  ASSERT_EQ(stream.Trim({.max_length = 0}).value(), 3u);
+  ASSERT_TRUE(stream.SetCounters({}).ok());
+  for (std::uint64_t i = 1; i <= 150; ++i) AppendEntry(stream, {i, 0});
+  EXPECT_EQ(stream.Trim({.min_id = StreamId{120, 0}, .is_approximate = true}).value(),
+            Stream::kBlockEntries);
+}
+
+TEST(StreamTest, TheLagIsUnknownAfterADeletionAtOrAfterTheLastDeliveredEntry) {
+  // The stream has the entries 1 to 5, and the group has read up to 3. Redis reports the same lags.
+  const struct {
+    std::uint64_t deleted;
+    std::optional<std::int64_t> lag;
+  } kCases[] = {{2, 2}, {3, std::nullopt}, {4, std::nullopt}};
+  for (const auto& [deleted, lag] : kCases) {
+    StreamRecords records;
+    Stream stream = records.Open();
+    StreamGroup group = FindOrCreateGroup(stream, "g");
+    for (std::uint64_t i = 1; i <= 5; ++i) AppendEntry(stream, {i, 0});
+    for (std::uint64_t i = 1; i <= 3; ++i) group.Advance({i, 0});
+    ASSERT_EQ(group.Lag(), 2);
+    ASSERT_TRUE(stream.Erase({deleted, 0}).value());
+    EXPECT_EQ(group.Lag(), lag) << "after deleting entry " << deleted;
+  }
+}
+
 TEST(StreamTest, AQueueDoesNotScanTheTombstonesOfItsPast) {
   constexpr std::uint64_t kInFlight = 5;
   StreamRecords records;
