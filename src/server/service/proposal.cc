@@ -16,7 +16,7 @@ Error RefusalFor(const Error& cause) {
   return persistent ? cause : TryAgain(cause.ToString());
 }
 
-void Proposal::Fill(Evaluator& evaluator, FairQueue& waiting) {
+void Proposal::Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nanos_max) {
   // The waiters that are left from earlier turns must not use up the share of the other commands.
   ServeWaiters(evaluator);
   AddServedSlices();
@@ -26,7 +26,7 @@ void Proposal::Fill(Evaluator& evaluator, FairQueue& waiting) {
   const auto has_capacity = [&] {
     return evaluator.work() < work_end &&
            (slices.size() == first_slice ||
-            slices.back().pipeline->timing.run - began < 5 * kSliceNanos);
+            slices.back().pipeline->timing.run - began < nanos_max);
   };
   std::deque<PipelineRef>& short_work = waiting.short_work();
   std::vector<std::size_t> planned;

@@ -27,6 +27,7 @@ class Proposal {
   // then expensive ones, until it reaches this limit. If expensive commands are waiting, it always
   // runs at least one, so that they do not starve.
   static constexpr std::uint64_t kTurnWorkMax = 2 * kSliceWork;
+  static constexpr std::uint64_t kTurnNanosMax = 5 * kSliceNanos;
 
   enum class MayWrite : std::uint8_t { kAll, kDeletions, kNothing };
   // The commands of one pipeline that ran as part of a batch. Their indexes are [from, to).
@@ -42,8 +43,9 @@ class Proposal {
   explicit Proposal(Service& service)
       : writes(service.watches, service.memory), service_(service) {}
 
-  // Takes pipelines from `waiting` and runs their commands, up to the limits of one turn.
-  void Fill(Evaluator& evaluator, FairQueue& waiting);
+  // Takes pipelines from `waiting` and runs their commands, up to the limits of one turn. It takes no
+  // further pipeline after `nanos_max`.
+  void Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nanos_max = kTurnNanosMax);
 
   // Runs the pipeline's next command and returns whether it wrote (see Effect). Returns nullopt if
   // the command has not finished (see Evaluator::Run).

@@ -1,5 +1,6 @@
 #include "service/sequencer.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -34,7 +35,10 @@ void Sequencer::Begin(FairQueue& waiting) {
 
   proposal.follows_unsynced = unsynced_;
   Evaluator evaluator(service_, {.writes = &proposal.writes}, log_.BeginTurn());
-  proposal.Fill(evaluator, waiting);
+  // A turn that takes much longer than its sync saves little by growing. If it ends, the clients that
+  // it answers prepare their next requests while the others are served.
+  constexpr std::uint64_t kTurnNanosMin = 2 * kMillisecond;
+  proposal.Fill(evaluator, waiting, std::clamp(3 * apply_nanos_ / 2, kTurnNanosMin, Proposal::kTurnNanosMax));
   Propose(proposal);
 }
 
@@ -46,7 +50,9 @@ void Sequencer::Propose(Proposal& proposal) {
 ProposalResult Sequencer::Apply(const Proposal& proposal) {
   const std::shared_ptr<Db> db = service_.db.Current();
   BatchWrite write{&proposal.batch, {proposal.sync ? Durability::kSync : Durability::kBuffered}};
+  const std::uint64_t began = service_.clock.MonotonicNanos();
   db->WriteMany({&write, 1});
+  apply_nanos_ = service_.clock.MonotonicNanos() - began;
   if (write.result.ok() && proposal.sync && proposal.batch.empty() && unsynced_)
     write.result = db->SyncWal();
   if (write.result.ok()) unsynced_ = !proposal.sync && (unsynced_ || !proposal.batch.empty());

@@ -65,6 +65,7 @@ class Sequencer {
   CommitLog& log_;
   Service& service_;
   bool unsynced_ = false;  // True if the database may contain writes that are not durable yet.
+  std::uint64_t apply_nanos_ = 0;  // how long the latest batch took to be written and synced
   std::list<Proposal> proposals_;  // the pending proposals, oldest first
 };
 
