@@ -48,6 +48,24 @@ SIM_TEST(SweeperTest, LargeStringsUnderFormerNamesDivideASweep) {
   EXPECT_EQ(service().metrics.bodies_swept, 2u);
 }
 
+SIM_TEST(SweeperTest, DeletingAFewLargeElementsDoesNotReadThem) {
+  Connect().AskWords({"HSET", "h", "field", std::string(2u << 20, 'v')});
+  Ask("BEACH.FLUSH");
+  CutPower();
+  EXPECT_EQ(Ask("DEL h"), "1");
+  EXPECT_EQ(service().metrics.writes_deferred, 0u);
+  EXPECT_EQ(CountRecords(db(), types::kBodyPrefix), 0);
+}
+
+SIM_TEST(SweeperTest, ASmallValueLimitDoesNotKeepACollectionInItsHead) {
+  Ask("CONFIG SET max-value-size 1kb");
+  RespClient client = Connect();
+  EXPECT_EQ(client.AskWords({"HSET", "h", "a", std::string(3000, 'v')}), "1");
+  EXPECT_EQ(client.AskWords({"HSET", "h", "b", std::string(3000, 'v')}), "1");
+  EXPECT_THAT(client.AskWords({"HSET", "h", "c", std::string(40'000, 'v')}),
+              HasSubstr("max-value-size"));
+}
+
 SIM_TEST(SweeperTest, TheCheckerFindsDamagedOwnersAndCounts) {
   Ask("CONFIG SET inline-elements 0\nSADD s x y");
   const auto problems_after = [&](const BatchBuilder& damage) {

@@ -1,5 +1,6 @@
 #include "service/call_records.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
@@ -10,6 +11,37 @@
 #include "service/merged_scan.h"
 
 namespace beachdb::service {
+namespace {
+
+// Makes a scan cost at least one unit of work for every two nanoseconds, because the engine does
+// not report the deleted records that it passes. A scan that may wait for the disk is not timed.
+class ElapsedWork {
+ public:
+  ElapsedWork(Call& call, bool is_timed)
+      : call_(call), is_timed_(is_timed), work_before_(call.work()), began_(Now()) {}
+  ElapsedWork(const ElapsedWork&) = delete;
+  ElapsedWork& operator=(const ElapsedWork&) = delete;
+  ~ElapsedWork() { call_.work() = std::max(call_.work(), work_before_ + (Now() - began_) / 2); }
+
+ private:
+  std::uint64_t Now() const { return is_timed_ ? call_.service.clock.MonotonicNanos() : 0; }
+
+  Call& call_;
+  const bool is_timed_;
+  const std::uint64_t work_before_;
+  const std::uint64_t began_;
+};
+
+// Returns whether the option max-value-size concerns this record of a body. It does not concern the
+// nodes of a count tree, or an element that a head could have held.
+bool IsLimitedElement(const types::Record& record) {
+  constexpr std::size_t kInlineSizeMax = 32u << 10;
+  return record.value.size() > kInlineSizeMax &&
+         !(record.key.starts_with(types::kBodyPrefix) &&
+           record.key[types::kPartPrefixSize - 1] == static_cast<char>(types::Part::kTreeNodes));
+}
+
+}  // namespace
 
 CallRecords::CallRecords(Call& call, Evaluator& evaluator)
     : call_(call),
@@ -21,6 +53,8 @@ Result<bool> CallRecords::Get(std::string_view key, std::string& value) {
   ASSIGN_OR_RETURN(const Found found, evaluator_.ReadRecord(key));
   if (!found) return false;
   RETURN_IF_ERROR(Spend(found->bytes.size()));
+  if (found->bytes.size() > std::max(value.capacity(), Budget::kSmall))
+    RETURN_IF_ERROR(Hold(found->bytes.size()));
   value.assign(found->bytes);
   return true;
 }
@@ -29,6 +63,7 @@ Status CallRecords::Scan(std::string_view from, std::string_view to, ScanOrder o
                          const types::RecordVisitor& visit) {
   if (from >= to) return OkStatus();
   RETURN_IF_ERROR(Spend(kSeekWork));
+  const ElapsedWork elapsed(call_, evaluator_.AvoidsDisk());
   const ScanOptions options{.snapshot = evaluator_.snapshot(), .lower = from, .upper = to};
   Iterator stored = evaluator_.AvoidsDisk() ? call_.db()->NewMemoryOnlyIterator(options)
                                             : call_.db()->NewIterator(options);
@@ -73,6 +108,8 @@ Status CallRecords::Put(const types::Record& record) {
         fmt::format("a field, member or name is too long: shorten it by at least {} bytes",
                     record.key.size() - kMaxKeySize));
   }
+  if (!record.is_head && !IsLimitedElement(record))
+    return call_.Write({Change::What::kPut, record.key, record.value});
   return call_.Put(record.key, {record.value, record.expires_at_ms, record.is_head});
 }
 

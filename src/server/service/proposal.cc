@@ -25,8 +25,7 @@ void Proposal::Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nano
   const std::uint64_t began = service_.clock.MonotonicNanos();
   const auto has_capacity = [&] {
     return evaluator.work() < work_end &&
-           (slices.size() == first_slice ||
-            slices.back().pipeline->timing.run - began < nanos_max);
+           (slices.size() == first_slice || slices.back().pipeline->timing.run - began < nanos_max);
   };
   std::deque<PipelineRef>& short_work = waiting.short_work();
   std::vector<std::size_t> planned;

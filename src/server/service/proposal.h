@@ -43,8 +43,8 @@ class Proposal {
   explicit Proposal(Service& service)
       : writes(service.watches, service.memory), service_(service) {}
 
-  // Takes pipelines from `waiting` and runs their commands, up to the limits of one turn. It takes no
-  // further pipeline after `nanos_max`.
+  // Takes pipelines from `waiting` and runs their commands, up to the limits of one turn. It takes
+  // no further pipeline after `nanos_max`.
   void Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nanos_max = kTurnNanosMax);
 
   // Runs the pipeline's next command and returns whether it wrote (see Effect). Returns nullopt if

@@ -35,10 +35,11 @@ void Sequencer::Begin(FairQueue& waiting) {
 
   proposal.follows_unsynced = unsynced_;
   Evaluator evaluator(service_, {.writes = &proposal.writes}, log_.BeginTurn());
-  // A turn that takes much longer than its sync saves little by growing. If it ends, the clients that
-  // it answers prepare their next requests while the others are served.
+  // A turn that takes much longer than its sync saves little by growing. If it ends, the clients
+  // that it answers prepare their next requests while the others are served.
   constexpr std::uint64_t kTurnNanosMin = 2 * kMillisecond;
-  proposal.Fill(evaluator, waiting, std::clamp(3 * apply_nanos_ / 2, kTurnNanosMin, Proposal::kTurnNanosMax));
+  proposal.Fill(evaluator, waiting,
+                std::clamp(3 * apply_nanos_ / 2, kTurnNanosMin, Proposal::kTurnNanosMax));
   Propose(proposal);
 }
 

@@ -44,7 +44,10 @@ std::string Collection::EndOf(Part part) const {
 }
 
 Status Collection::Put(std::string_view key, std::string_view value) {
-  head.records_written = std::min(head.records_written + 1, kFewRecords);
+  // A large record counts as several, because deleting records one by one reads their values.
+  constexpr std::size_t kRecordBytes = 4096;
+  head.records_written =
+      std::min(head.records_written + 1 + value.size() / kRecordBytes, kFewRecords);
   return records_->Put({key, value});
 }
 

@@ -201,7 +201,7 @@ Status StoreSorted(Call& call, const SortOptions& options, const std::vector<Sor
   std::vector<std::string> values;
   RETURN_IF_ERROR(EmitValues(call, options, items, [&](OptionalText value) {
     values.push_back(std::move(value).value_or(""));
-    return call.records().Hold(2 * sizeof(std::string) + sizeof key + values.back().size());
+    return call.records().Hold(3 * sizeof(std::string) + values.back().size());
   }));
   call.reply.Integer(std::ssize(values));
   ASSIGN_OR_RETURN(const Found old, call.Find(key));

@@ -5,6 +5,7 @@
 
 #include "base/coding.h"
 #include "base/try.h"
+#include "beachdb/options.h"
 
 namespace beachdb::types {
 namespace {
@@ -147,6 +148,12 @@ Status MemberTable::MoveToBody() {
 }
 
 Result<bool> MemberTable::Put(std::string_view name, std::string_view value) {
+  // The key must also fit when a set's generation has its longest encoding.
+  constexpr std::size_t kNameBytesMax = kMaxKeySize - 32;
+  if (name.size() > kNameBytesMax) {
+    return Error(Code::kInvalidArgument, "a field or member is too long: the limit is " +
+                                             std::to_string(kNameBytesMax) + " bytes");
+  }
   if (collection_.has_body()) {
     RETURN_IF_ERROR(CheckMemberState(collection_));
     const std::string key = MemberKey(collection_, name);

@@ -62,6 +62,9 @@ Status List::Insert(std::uint64_t index, std::string_view element) {
 }
 
 Status List::Set(std::uint64_t index, std::string_view element) {
+  // An element that no head can hold is not copied into the head first.
+  if (!collection_.records().inline_limits().Allow(1, element.size()))
+    RETURN_IF_ERROR(Reserve(0, element.size()));
   if (!collection_.has_body()) {
     RETURN_IF_ERROR(packed_list::Replace(collection_, {index, 1}, element));
     return Reserve(0, 0);
