@@ -75,11 +75,11 @@ test: ## all tests under the address and undefined-behaviour sanitizers
 	@scripts/run-tests asan-ubsan -j $(TEST_JOBS)
 
 .PHONY: check
-check: check-code tsan ## check-code, then the tests under the thread sanitizer
+check: check-code lint-alone check-instructions tsan ## check-code, each file alone, instruction counts, the thread sanitizer
 	@echo "make check: all passed"
 
 .PHONY: check-code
-check-code: ## format, shell, Python and Rust code, instruction counts, lint
+check-code: ## format, shell, Python and Rust code, lint
 	@scripts/install-packages check
 	@scripts/install-rust check
 	@scripts/install-ruff
@@ -89,14 +89,23 @@ check-code: ## format, shell, Python and Rust code, instruction counts, lint
 	@scripts/check-rust
 	@scripts/check-the-checks
 	@scripts/check-mutants --apply-only
-	@scripts/bench-instructions --self-test
-	@$(MAKE) bench-instructions
 	@$(MAKE) lint
 
+.PHONY: check-instructions
+check-instructions: ## bench-instructions, after a test of its script
+	@scripts/install-packages check
+	@scripts/bench-instructions --self-test
+	@$(MAKE) bench-instructions
+
 .PHONY: lint
-lint: ## clang-tidy, clang's thread-safety analysis, every header alone
+lint: ## clang-tidy, clang's thread-safety analysis, every public header alone
 	@scripts/install-packages check
 	@scripts/build clang lint all_verify_interface_header_sets
+
+.PHONY: lint-alone
+lint-alone: ## parse every source file and header alone, with the compiler of the fuzzers
+	@scripts/install-packages check
+	@scripts/build clang lint_alone
 
 .PHONY: tsan
 tsan: ## the tests under the thread sanitizer

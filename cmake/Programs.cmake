@@ -117,3 +117,6 @@ endif()
 # all_verify_interface_header_sets, which compiles each public header separately.
 get_property(linted GLOBAL PROPERTY BEACHDB_LINTED)
 add_custom_target(lint DEPENDS ${linted})
+# The target lint_alone checks that each file includes what it needs. It takes seven minutes.
+get_property(parsed_alone GLOBAL PROPERTY BEACHDB_PARSED_ALONE)
+add_custom_target(lint_alone DEPENDS ${parsed_alone})
