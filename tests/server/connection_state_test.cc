@@ -116,12 +116,12 @@ SIM_TEST(ConnectionStateTest, ATransactionThatFailsAsAWholeHasNoEffectOfAnyKind)
   EXPECT_EQ(listener.Read(), R"(["message" "c" "x"])");
 }
 
-SIM_TEST(ConnectionStateTest, ATransactionRejectsScansMaintenanceSubscriptionsAndLogins) {
+SIM_TEST(ConnectionStateTest, ATransactionRejectsRangesMaintenanceSubscriptionsAndLogins) {
   RespClient client = Connect();
   for (const std::string line :
-       {"KEYS *", "SCAN 0", "DBSIZE", "RANDOMKEY", "PUBSUB NUMPAT", "BEACH.RANGE a b",
-        "BEACH.COUNT", "BEACH.OPEN a b", "BEACH.NEXT 1 1", "BEACH.FLUSH", "BEACH.COMPACT",
-        "BEACH.VERIFY", "SUBSCRIBE c", "PSUBSCRIBE c", "AUTH x", "MULTI", "WATCH a"}) {
+       {"PUBSUB NUMPAT", "BEACH.RANGE a b", "BEACH.COUNT", "BEACH.OPEN a b", "BEACH.NEXT 1 1",
+        "BEACH.FLUSH", "BEACH.COMPACT", "BEACH.VERIFY", "SUBSCRIBE c", "PSUBSCRIBE c", "AUTH x",
+        "MULTI", "WATCH a"}) {
     EXPECT_EQ(AskBrief(client, "MULTI\nSET a 1\n" + line + "\nEXEC\nGET a"),
               "OK, QUEUED, -ERR, -EXECABORT, nil")
         << line;

@@ -45,10 +45,12 @@ FAKE_CLUSTER_TEST(SentinelTest, ItDescribesTheLeaderAsTheMaster) {
       {"CLIENT SETNAME a\nCLIENT SETINFO LIB-NAME b\nCLIENT GETNAME", R"(OK, OK, "a")"},
       {"AUTH x\nAUTH default x", "default user., OK"},
       {"HELLO 4", "-NOPROTO"},
-      {"GET a", "data is served on port 6379"},
-      {"QUIT\nPING", "OK, (closed)"}};
+      {"GET a", "data is served on port 6379"}};
   for (const auto& [lines, want] : cases)
     EXPECT_THAT(sentinel.Ask(lines), HasSubstr(want)) << lines;
+  RespClient leaving = sentinel.Connect();
+  EXPECT_EQ(leaving.Ask("QUIT"), "OK");
+  EXPECT_EQ(leaving.Read(), RespClient::kClosed);
   fake.view.members[1].live = false;
   EXPECT_THAT(sentinel.Ask("SENTINEL CKQUORUM mymaster"), StartsWith("-NOQUORUM 1 usable"));
   fake.view = {.self = 1};
