@@ -1,5 +1,7 @@
 // Tests that the space of unreachable bodies comes back, and the keyspace notifications that depend
 // on the sweeper.
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "tests/server/collection_checks.h"
@@ -64,6 +66,26 @@ SIM_TEST(SweeperTest, ASmallValueLimitDoesNotKeepACollectionInItsHead) {
   EXPECT_EQ(client.AskWords({"HSET", "h", "b", std::string(3000, 'v')}), "1");
   EXPECT_THAT(client.AskWords({"HSET", "h", "c", std::string(40'000, 'v')}),
               HasSubstr("max-value-size"));
+}
+
+SIM_TEST(SweeperTest, AnUnreadableHeadKeepsItsBodyAndDoesNotStopTheSweep) {
+  // EXPIRE moves the head of `a` to the newest table, which holds nothing else.
+  Ask("CONFIG SET inline-elements 0\nSADD a x\nBEACH.FLUSH\nEXPIRE a 9999\nBEACH.FLUSH");
+  CutPower();
+  const auto names = fs.List("/db");
+  std::string newest;
+  for (const std::string& name : *names) {
+    if (name.ends_with(".sst")) newest = std::max(newest, name);
+  }
+  fs.Inject({.ops = {FileOp::kRead}, .name = newest});
+  ASSERT_THAT(Ask("SCARD a"), StartsWith("-ERR"));
+  EXPECT_EQ(Ask("SADD b x\nSET b 1"), "1, OK");
+  Pass(4000);
+  EXPECT_EQ(service().metrics.bodies_swept, 1u);
+  EXPECT_THAT(logged, HasSubstr("the sweeper cannot read"));
+  EXPECT_EQ(logged.find("the sweeper cannot read"), logged.rfind("the sweeper cannot read"));
+  fs.Heal();
+  EXPECT_EQ(Ask("SMEMBERS a"), R"(["x"])");
 }
 
 SIM_TEST(SweeperTest, TheCheckerFindsDamagedOwnersAndCounts) {

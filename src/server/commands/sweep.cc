@@ -16,7 +16,10 @@ namespace {
 
 // Returns whether the head that the owner record names still has this body.
 Result<bool> IsReachable(Call& call, std::uint64_t id, std::string_view name) {
-  ASSIGN_OR_RETURN(const Found value, call.Find(name));
+  const Result<Found> read = call.Find(name);
+  // A head that cannot be read may still have its body. The sweeper logs that error.
+  if (!read.ok()) return EndsEnclosingCommand(read.error()) ? Result<bool>(read.error()) : true;
+  const Found& value = *read;
   // An expired head goes with its body. Otherwise a clock that is set back could revive it alone.
   if (!value && IsClientKey(name))
     RETURN_IF_ERROR(call.Write({.what = Change::What::kDelete, .key = name, .is_cleanup = true}));

@@ -44,13 +44,22 @@ void Sweeper::RunRound() {
 
   const std::shared_ptr<Db> db = service_.db.Current();
   Commands commands;
-  Status found = FindBodies(*db, commands);
-  if (found.ok() && wants_events) found = FindExpiredKeys(*db, commands);
-  if (found.ok() && wants_events) found = FindUnindexedKeys(*db, commands);
+  // The three searches are independent, so an error in one does not stop the others.
+  for (const auto find :
+       {&Sweeper::FindBodies, &Sweeper::FindExpiredKeys, &Sweeper::FindUnindexedKeys}) {
+    if (const Status found = (this->*find)(*db, commands); !found.ok()) Warn(found.error());
+    if (!wants_events) break;
+  }
   if (!wants_events && service_.has_expiry_index != 0) commands.push_back({"unindex"});
-  if (!std::exchange(has_warned_, !found.ok()) && !found.ok())
-    service_.logger.Warning("the sweeper cannot read the database: " + found.error().ToString());
   Send(commands);
+}
+
+void Sweeper::Warn(const Error& error) {
+  constexpr std::uint64_t kWarningInterval = 600 * service::kSecond;
+  const std::uint64_t now = service_.clock.MonotonicNanos();
+  if (now < next_warning_at_) return;
+  next_warning_at_ = now + kWarningInterval;
+  service_.logger.Warning("the sweeper cannot read the database: " + error.ToString());
 }
 
 Status Sweeper::FindBodies(const Db& db, Commands& commands) {
@@ -70,9 +79,11 @@ Status Sweeper::FindBodies(const Db& db, Commands& commands) {
     }
     KeyLookup head{owner.value()};
     db.LookupBounded({&head, 1}, {}, UINT64_MAX, service_.log.NowMs());
-    RETURN_IF_ERROR(head.status);
-    if (!head.value || !head.marked() || !types::MayHaveBody(head.value->view(), id))
+    if (!head.status.ok()) {
+      Warn(head.status.error());
+    } else if (!head.value || !head.marked() || !types::MayHaveBody(head.value->view(), id)) {
       has_more_ = true;
+    }
   }
   if (has_more_) commands.push_back({"bodies", std::to_string(first)});
   return owner.status();

@@ -39,6 +39,8 @@ class Sweeper {
   using Commands = std::vector<std::vector<std::string>>;
 
   void RunRound();
+  // Logs a read error, at most once in ten minutes, because each round meets it again.
+  void Warn(const Error& error);
   Status FindBodies(const Db& db, Commands& commands);
   Status FindExpiredKeys(const Db& db, Commands& commands);
   Status FindUnindexedKeys(const Db& db, Commands& commands);
@@ -57,7 +59,7 @@ class Sweeper {
   std::uint64_t expired_from_ms_ = 0;
   std::uint64_t rounds_ = 0;
   std::string next_unindexed_key_;
-  bool has_warned_ = false;
+  std::uint64_t next_warning_at_ = 0;
 
   cluster::TaskThread thread_;  // It comes last, so that it stops before the other fields go.
 };
