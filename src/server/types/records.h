@@ -1,6 +1,6 @@
 // The interface through which collections read and write their records. The server implements it on
 // top of the running command (service/call_records.h), the tools on top of a snapshot
-// (snapshot_records.h), and the tests on top of a map (memory_records.h).
+// (snapshot_records.h), and the tests on top of a map (memory_records_test_util.h).
 //
 // Any function can fail because the command has reached a limit, or must first fetch a record from
 // the disk. Callers return such an error unchanged. The server then undoes the command's writes.

@@ -10,7 +10,7 @@
 
 #include "tests/support/campaign_seeds.h"
 #include "types/hash/hash.h"
-#include "types/memory_records.h"
+#include "types/memory_records_test_util.h"
 #include "types/set/set.h"
 
 namespace beachdb::types {

@@ -9,7 +9,7 @@
 
 #include "base/random.h"
 #include "tests/support/campaign_seeds.h"
-#include "types/memory_records.h"
+#include "types/memory_records_test_util.h"
 
 namespace beachdb::types {
 namespace {

@@ -13,7 +13,7 @@
 
 #include "base/try.h"
 #include "tests/support/campaign_seeds.h"
-#include "types/memory_records.h"
+#include "types/memory_records_test_util.h"
 
 namespace beachdb::types {
 namespace {

@@ -11,7 +11,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/support/campaign_seeds.h"
-#include "types/memory_records.h"
+#include "types/memory_records_test_util.h"
 #include "types/stream/stream_group.h"
 
 namespace beachdb::types {

@@ -1,5 +1,4 @@
-// Records in a map, for tests of the types and for tools that build a collection before they store
-// it. It has no limits on work or memory.
+// Keeps records in a map, for the tests of the types. It has no limits on work or memory.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "types/memory_records.h"
+#include "types/memory_records_test_util.h"
 
 #include "base/try.h"
 
