@@ -41,7 +41,8 @@ void Connection::Submit() {
     submitted.waits_until = EndOfWait(loop_.now, *wait_ms);
     submitted.deadline = Later(*submitted.waits_until, pipeline.timeout);
     session_.activity().waits.Add();
-    // Nobody is there to wait, but the command still takes data that is available at once.
+    // The client has closed its connection, so the command must not wait. It still takes data that
+    // is available at once.
     if (input_ended_ || peer_lost_) EndWait(submitted, service::WaitEnd::kTimeout);
   }
   pipeline.Send();
