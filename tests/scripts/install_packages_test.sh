@@ -16,6 +16,10 @@ beta-dev   # with a remark
 
 [test]
 gamma
+
+[programs]
+epsilon unless sed
+zeta unless zeta-program
 END
 
 stub() {  # PATH BODY
@@ -70,6 +74,8 @@ check "--only installs the named packages that are missing" \
 run 0 none "$work/bin" --list test
 check "--list names the missing ones" "beta-dev gamma" "${output//$'\n'/ }"
 check "--list changes nothing" "" "$calls"
+run 0 none "$work/bin" --list programs
+check "a package is skipped if its program is on the PATH" "beta-dev gamma zeta" "${output//$'\n'/ }"
 
 run 1000 none "$work/bin-sudo:$work/bin" run
 check "not root: asks sudo" \
