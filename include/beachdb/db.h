@@ -408,6 +408,12 @@ class Db {
   // Returns the current statistics (see stats.h). They are all zero if the database is closed.
   Stats GetStats() const;
 
+  // Returns the memtables, newest first. The list is empty if the database is closed.
+  std::vector<MemTableStats> MemTables() const;
+
+  // Returns the flushes and compactions that are writing tables now, oldest first.
+  std::vector<JobStats> RunningJobs() const;
+
   // Registers `listener` to be notified of events such as flushes and compactions (see events.h).
   // It replaces any earlier listener, and an empty function removes the listener.
   //

@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "beachdb/events.h"
+
 namespace beachdb {
 
 // Statistics for one level of the LSM tree.
@@ -40,6 +42,30 @@ struct TableStats {
   bool ingested = false;  // true if the table came from Db::Ingest or a bulk load
   std::string smallest_key;
   std::string largest_key;
+};
+
+// Describes one memtable, as returned by Db::MemTables.
+struct MemTableStats {
+  bool active = false;  // true for the memtable that receives new writes
+  std::uint64_t entries = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t bytes_max = 0;  // the size at which a memtable is flushed
+  // The range of the memtable's keys, without range deletes. Both are empty if it has no entries.
+  std::string smallest_key = {};
+  std::string largest_key = {};
+};
+
+// Describes a flush or compaction that is running, as returned by Db::RunningJobs.
+struct JobStats {
+  EventKind kind = EventKind::kFlush;  // kFlush or kCompaction
+  std::uint64_t job = 0;               // the number that the job's event will have in Event::job
+  std::string reason = {};             // one of the reasons in docs/reference/formats/events.md
+  int input_level = -1;                // -1 for a flush
+  int output_level = 0;
+  std::vector<std::uint64_t> inputs = {};  // the numbers of the input tables; empty for a flush
+  std::uint64_t input_bytes = 0;
+  double progress = 0;       // the fraction of the input entries that the job has read, from 0 to 1
+  std::uint64_t micros = 0;  // the time since the job started, in microseconds
 };
 
 struct Stats {

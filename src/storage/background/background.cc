@@ -155,6 +155,7 @@ Status Background::FlushOldest(const MemTableRun& run) {
   const std::uint64_t started = context_.clock.MonotonicNanos();
   JobResult written;
   std::uint64_t job = 0;
+  std::optional<RunningJobs::Entry> listed;
   if (!run.table->empty()) {
     // Every write in the memtable must already be visible to readers (invariant 1 in background.h).
     CHECK(run.last_seqno <= context_.snapshots.visible());
@@ -178,6 +179,8 @@ Status Background::FlushOldest(const MemTableRun& run) {
     output.progress = &flush_;
     flush_.Begin(run.table->entries());
     job = next_job_.fetch_add(1);
+    listed.emplace(jobs_, JobStats{.job = job, .reason = run.reason, .input_bytes = bytes}, flush_,
+                   started);
     ASSIGN_OR_RETURN(written, RunFlush(output, table, entries, ranges, context_.snapshots.Live(),
                                        job, run.logs));
     Smooth(flush_rate_, bytes, context_.clock.MonotonicNanos() - started);
@@ -192,6 +195,7 @@ Status Background::FlushOldest(const MemTableRun& run) {
   event.job = job;
   event.output_level = 0;
   event.inputs = run.logs;
+  event.detail = run.reason;
   CrashPoint("flush_after_file_sync");                 // FAILPOINT: flush_after_file_sync
   Status installed = ErrorPoint("sst_publish_error");  // FAILPOINT: sst_publish_error
   if (installed.ok()) installed = tree_.InstallFlush(std::move(written.outputs));

@@ -29,6 +29,7 @@
 #include "background/health_tracker.h"
 #include "background/range_deleted_tables.h"
 #include "background/reserve_manager.h"
+#include "background/running_jobs.h"
 #include "background/space_survey.h"
 #include "background/write_stall.h"
 #include "base/mutex.h"
@@ -103,6 +104,7 @@ class Background {
   // REQUIRES: all memtables are empty, and no flush runs during the call.
   Status InstallTables(const std::vector<FileMetadata>& tables, Seqno last_seqno);
 
+  const RunningJobs& jobs() const { return jobs_; }
   HealthTracker& health() { return health_; }
   ReserveManager& reserve() { return reserve_; }
   // Returns true if a fatal error has made the database read-only.
@@ -247,6 +249,7 @@ class Background {
 
   SharedAtomic<bool> stop_{false};
   std::atomic<std::uint64_t> next_job_{1};
+  RunningJobs jobs_;
   // The values of the database's get counter and block cache lookup counter at the start of the
   // latest flush. Only the flush thread uses these two fields.
   std::uint64_t gets_at_flush_ = 0;

@@ -16,13 +16,34 @@
 namespace beachdb {
 namespace {
 
-// Copies the levels and the input file numbers of `plan` into `event`.
+// Copies the reason, the levels and the input file numbers of `plan` into `event`.
 void Describe(const CompactionPlan& plan, Event& event) {
+  event.detail = plan.reason;
   event.input_level = plan.input_level;
   event.output_level = plan.output_level;
   for (const auto* files : {&plan.inputs, &plan.overlapping}) {
     for (const FileRef& file : *files) event.inputs.push_back(file->number);
   }
+}
+
+JobStats JobOf(const CompactionPlan& plan, std::uint64_t job) {
+  Event event;
+  Describe(plan, event);
+  return {.kind = EventKind::kCompaction,
+          .job = job,
+          .reason = plan.reason,
+          .input_level = plan.input_level,
+          .output_level = plan.output_level,
+          .inputs = std::move(event.inputs),
+          .input_bytes = SizeOf(plan.inputs) + SizeOf(plan.overlapping)};
+}
+
+std::uint64_t InputEntries(const CompactionPlan& plan) {
+  std::uint64_t entries = 0;
+  for (const auto* files : {&plan.inputs, &plan.overlapping}) {
+    for (const FileRef& file : *files) entries += file->entries;
+  }
+  return entries;
 }
 
 }  // namespace
@@ -75,17 +96,13 @@ std::optional<CompactionPlan> Background::PickLocked() {
 }
 
 void Background::MarkBusyLocked(const CompactionPlan& plan) {
-  std::uint64_t entries = 0;
   for (const auto* files : {&plan.inputs, &plan.overlapping}) {
-    for (const FileRef& file : *files) {
-      CHECK(busy_.insert(file->number).second);
-      entries += file->entries;
-    }
+    for (const FileRef& file : *files) CHECK(busy_.insert(file->number).second);
   }
   writing_.push_back(ExtentOf(plan));
   if (plan.EmptiesLevel0()) {
     level0_merge_runs_.store(static_cast<int>(plan.inputs.size()), std::memory_order_relaxed);
-    level0_merge_.Begin(entries);
+    level0_merge_.Begin(InputEntries(plan));
   }
 }
 
@@ -235,9 +252,12 @@ Status Background::RunMerge(const CompactionPlan& plan) {
                            .compression = CompressionAt(plan.output_level, *version, options)};
   OutputContext output = OutputOf(context_, tree_, stop_, &context_.blocks);
   if (IsReadSoon(plan.output_level, SizeOf(plan.inputs))) output.io = IoMode::kBuffered;
-  if (plan.EmptiesLevel0()) output.progress = &level0_merge_;
+  JobProgress progress;
+  progress.Begin(InputEntries(plan));
+  output.progress = plan.EmptiesLevel0() ? &level0_merge_ : &progress;
   const std::uint64_t started = context_.clock.MonotonicNanos();
   const std::uint64_t job = next_job_.fetch_add(1);
+  const RunningJobs::Entry listed(jobs_, JobOf(plan, job), *output.progress, started);
   std::optional<VersionFinder> finder;
   ObsoleteTest is_obsolete;
   if (plan.drop_obsolete) {

@@ -173,7 +173,7 @@ std::optional<CompactionPlan> Background::PickSparseLocked(const Version& versio
   plan.input_level = plan.output_level = next->level;
   plan.inputs = {next->file};
   plan.drop_obsolete = true;
-  plan.reason = "dead bytes";
+  plan.reason = "obsolete data";
   sparse_.erase(next);
   return plan;
 }

@@ -302,7 +302,7 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OfUnknownEnds() const {
   for (int level = 1; level < kLevels; ++level) {
     for (const FileRef& file : version_.levels[level]) {
       if (file->endings.has_value() || busy_.contains(file->number)) continue;
-      CompactionPlan plan = Draft(level, level, {file}, "unknown ends");
+      CompactionPlan plan = Draft(level, level, {file}, "unknown expiry times");
       plan.work = PlanWork::kExamine;
       return plan;
     }
@@ -411,7 +411,7 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OfDeadEntries(int spared
       const bool ended = IsMostlyEnded(*file, now_);
       const bool due = ended || (tombstones && level < kBottomLevel);
       if (!due && !(IsMostlyDead(*file) && HeldByNoSnapshot(*file))) continue;
-      const char* reason = ended ? "ended values" : tombstones ? "tombstones" : "old versions";
+      const char* reason = ended ? "expired values" : tombstones ? "tombstones" : "old versions";
       if (Plan plan = Make(level, NextLevelInUse(level), {file}, reason)) return plan;
     }
   }
@@ -446,7 +446,7 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OfNothing(int level) con
   if (plan.inputs.empty()) return std::nullopt;
   plan.input_level = plan.output_level = level;
   plan.work = PlanWork::kDrop;
-  plan.reason = "nothing left";
+  plan.reason = "no live data";
   return plan;
 }
 

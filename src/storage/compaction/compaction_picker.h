@@ -75,9 +75,7 @@ struct CompactionPlan {
   bool drop_obsolete = false;
   double score = 0;
   bool EmptiesLevel0() const { return input_level == 0 && output_level > 0; }
-  // Why the plan was chosen. One of "level 0 runs", "level size", "tombstones", "old versions",
-  // "reads", "ended values", "unknown ends", "deleted ranges", "nothing left", "idle", "manual" and
-  // "dead bytes".
+  // Why the plan was chosen. docs/reference/formats/events.md lists the reasons.
   const char* reason = "";
 };
 

@@ -257,6 +257,14 @@ std::uint64_t Db::AppliedIndex() const { return IsOpen(engine_) ? engine_->appli
 std::uint64_t Db::DurableIndex() const { return IsOpen(engine_) ? engine_->durable_index() : 0; }
 Stats Db::GetStats() const { return IsOpen(engine_) ? engine_->GetStats() : Stats{}; }
 
+std::vector<MemTableStats> Db::MemTables() const {
+  return IsOpen(engine_) ? engine_->MemTables() : std::vector<MemTableStats>();
+}
+
+std::vector<JobStats> Db::RunningJobs() const {
+  return IsOpen(engine_) ? engine_->ListJobs() : std::vector<JobStats>();
+}
+
 Status Db::SetEventListener(std::function<void(const Event&)> listener) {
   if (!IsOpen(engine_)) return WhyClosed(engine_);
   engine_->events().SetListener(std::move(listener));

@@ -104,6 +104,8 @@ class Engine {
   }
   std::uint64_t durable_index() const { return tree_->durable_index(); }
   Stats GetStats() const;
+  std::vector<MemTableStats> MemTables() const;
+  std::vector<JobStats> ListJobs() const;
   EventLog& events() { return context_.events; }
   Result<VerifyReport> Verify(const VerifyOptions& options);
 

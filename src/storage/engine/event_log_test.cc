@@ -180,6 +180,7 @@ TEST_F(EventLogTest, ADatabaseTellsItsLife) {
     ASSERT_TRUE(db.CompactRange().ok());
     for (const Event& event : db.RecentEvents()) {
       if (event.kind != EventKind::kFlush) continue;
+      EXPECT_EQ(event.detail, "manual");
       EXPECT_EQ(event.entries, 2u);
       EXPECT_EQ(event.shadowed, 1u);
       EXPECT_EQ(event.inputs.size(), 1u);
@@ -197,6 +198,7 @@ TEST_F(EventLogTest, ADatabaseTellsItsLife) {
             (std::vector<std::string>{"create", "open", "flush", "flush", "compaction", "close"}));
   EXPECT_EQ(compaction["entries"], 2);
   EXPECT_EQ(compaction["shadowed"], 1);
+  EXPECT_EQ(compaction["reason"], "manual");
   EXPECT_EQ(compaction["input_level"], 0);
   EXPECT_EQ(compaction["inputs"][0], flushed) << "newest first";
 }

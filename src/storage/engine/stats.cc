@@ -31,6 +31,33 @@ void AddWork(const EngineCounters::Level& work, LevelStats& stats) {
 
 }  // namespace
 
+std::vector<MemTableStats> Engine::MemTables() const {
+  const ReadStateRef state = tree_->TakeCurrent();
+  std::vector<MemTableStats> all;
+  const auto add = [&](const MemTable& table) {
+    MemTableStats stats{.active = all.empty(),
+                        .entries = table.entries(),
+                        .bytes = table.BytesUsed(),
+                        .bytes_max = MemTableBytes(context_.options)};
+    MemTable::Iterator entries = table.NewIterator();
+    entries.SeekToFirst();
+    if (entries.Valid()) {
+      stats.smallest_key = entries.user_key();
+      entries.SeekToLast();
+      stats.largest_key = entries.user_key();
+    }
+    all.push_back(std::move(stats));
+  };
+  add(*state->active);
+  for (const MemTableRef& table : state->waiting) add(*table);
+  return all;
+}
+
+std::vector<JobStats> Engine::ListJobs() const {
+  if (background_ == nullptr) return {};
+  return background_->jobs().List(context_.clock.MonotonicNanos());
+}
+
 Stats Engine::GetStats() const {
   const EngineCounters& work = context_.counters;
   const ManifestState durable = tree_->manifest_state();

@@ -48,7 +48,9 @@ std::string Event::ToJson() const {
   number("shadowed", shadowed);
   number("tombstones_dropped", tombstones_dropped);
   number("micros", micros);
-  if (!detail.empty()) json.Add("detail", detail);
+  const bool has_reason =
+      kind == EventKind::kFlush || kind == EventKind::kCompaction || kind == EventKind::kMove;
+  if (!detail.empty()) json.Add(has_reason ? "reason" : "detail", detail);
   return json.Text();
 }
 

@@ -46,10 +46,11 @@ void LsmTree::GiveLog(std::shared_ptr<LogWriter> log) {
 }
 
 void LsmTree::Switch(Seqno last_seqno, std::uint64_t applied_index, MemTableRef fresh,
-                     std::uint64_t now) {
+                     std::uint64_t now, const char* reason) {
   ReadState* before = nullptr;
   {
     MutexLock lock(mu_);
+    active_.reason = reason;
     active_.last_seqno = last_seqno;
     active_.applied_index = applied_index;
     waiting_.push_back(std::exchange(active_, {}));

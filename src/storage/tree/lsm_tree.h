@@ -64,6 +64,8 @@ struct MemTableRun {
   std::uint64_t applied_index = 0;
   // The time in seconds at which the memtable became active (ExpiryClock::AtMemTable).
   std::uint64_t began_at = 0;
+  // Why the memtable became immutable. docs/reference/formats/events.md lists the reasons.
+  const char* reason = "recovery";
 };
 
 class LsmTree {
@@ -93,8 +95,8 @@ class LsmTree {
   // Makes the active memtable immutable and queues it for flushing. `last_seqno` and
   // `applied_index` describe the latest write in that memtable. `fresh` becomes the active
   // memtable, and has no WAL file yet. `now` is the start time of `fresh`, from
-  // ExpiryClock::AtMemTable.
-  void Switch(Seqno last_seqno, std::uint64_t applied_index, MemTableRef fresh, std::uint64_t now);
+  // ExpiryClock::AtMemTable. `reason` is recorded in the event of the flush.
+  void Switch(Seqno last_seqno, std::uint64_t applied_index, MemTableRef fresh, std::uint64_t now, const char* reason);
 
   // Returns the oldest memtable that is waiting to be flushed. If no memtable is waiting, the
   // `table` field of the result is nullptr.

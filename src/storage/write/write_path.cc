@@ -206,7 +206,7 @@ Status WritePath::CheckLogName() {
   // The WAL file has been removed or replaced, so its acknowledged writes now exist only in the
   // memtable. Try to save them with a flush, which works if the directory still exists.
   const std::string path = log->path();
-  Status saved = SwitchMemTable();
+  Status saved = SwitchMemTable("WAL failure");
   if (saved.ok())
     saved = background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt);
   if (!saved.ok()) {
@@ -286,7 +286,7 @@ void WritePath::InstallAllTables(const Group& group) {
 Status WritePath::InstallTables(std::vector<FileMetadata>& tables) {
   RETURN_IF_ERROR(health_.CheckWritable());
   RETURN_IF_ERROR(AwaitRecovered(Background::RetryPolicy::kLastAttempt));
-  if (NeedsFlush()) RETURN_IF_ERROR(SwitchMemTable());
+  if (NeedsFlush()) RETURN_IF_ERROR(SwitchMemTable("ingest"));
   RETURN_IF_ERROR(background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt));
   RETURN_IF_ERROR(health_.CheckWritable());
   Seqno seqno = last_seqno_;

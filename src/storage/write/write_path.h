@@ -185,7 +185,9 @@ class WritePath {
   Status SettleManifest();
   Status AwaitRecovered(Background::RetryPolicy retry);
   Status ReplaceBrokenLog(Background::RetryPolicy retry);
-  Status SwitchMemTable(Background::RetryPolicy retry = Background::RetryPolicy::kLastAttempt);
+  // Returns the reason why the active memtable cannot take the group.
+  const char* FullReason(const Group& group) const;
+  Status SwitchMemTable(const char* reason, Background::RetryPolicy retry = Background::RetryPolicy::kLastAttempt);
   void Pace(std::size_t bytes, const WriteDelay& delay);
   void NoteStall(std::uint64_t nanos, const char* reason);
   Status AppendToLog(Group& group);

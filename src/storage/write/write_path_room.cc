@@ -48,7 +48,7 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
   const auto retry = whom == RoomFor::kAll ? Background::RetryPolicy::kLastAttempt
                                            : Background::RetryPolicy::kNewAttempt;
   RETURN_IF_ERROR(health_.CheckWritable());
-  if (group.flush && NeedsFlush()) RETURN_IF_ERROR(SwitchMemTable(retry));
+  if (group.flush && NeedsFlush()) RETURN_IF_ERROR(SwitchMemTable("manual", retry));
   if (pending_.load(std::memory_order_relaxed) != 0) [[unlikely]]
     RETURN_IF_ERROR(RunPendingSteps(group, whom, retry));
   if (group.batches == 0) return OkStatus();
@@ -78,7 +78,7 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
       // Do not seal the full memtable if the group has no operations and the database has no WAL.
       // Such a group only advances the applied index, which takes no space.
       if (whom == RoomFor::kDeletions && group.operations == 0 && logs_ == nullptr) break;
-      RETURN_IF_ERROR(SwitchMemTable(retry));
+      RETURN_IF_ERROR(SwitchMemTable(FullReason(group), retry));
       continue;
     }
     if (whom == RoomFor::kDeletions) return OkStatus();
@@ -121,7 +121,7 @@ Status WritePath::AddFeatures(std::uint32_t features) {
     return added;
   }
   if (logs_ != nullptr) logs_->SetFeatures(tree_.manifest_state().features);
-  if (tree_.active().log != nullptr) RETURN_IF_ERROR(SwitchMemTable());
+  if (tree_.active().log != nullptr) RETURN_IF_ERROR(SwitchMemTable("format change"));
   features_.fetch_or(features, std::memory_order_release);
   return OkStatus();
 }
@@ -266,7 +266,7 @@ Status WritePath::RegainReserve() {
 Status WritePath::FlushDeletions() {
   const MemTable& table = *tree_.active().table;
   const bool any = table.tombstones() > 0 || table.range_tombstones() > 0;
-  return any && tree_.waiting() == 0 ? SwitchMemTable() : OkStatus();
+  return any && tree_.waiting() == 0 ? SwitchMemTable("low disk space") : OkStatus();
 }
 
 bool WritePath::NeedsFlush() const {
@@ -299,13 +299,22 @@ Status WritePath::AwaitRecovered(Background::RetryPolicy retry) {
 
 Status WritePath::ReplaceBrokenLog(Background::RetryPolicy retry) {
   RARE_BRANCH("log_given_up");
-  if (tree_.active().log.get() == broken_log_) RETURN_IF_ERROR(SwitchMemTable(retry));
+  if (tree_.active().log.get() == broken_log_) RETURN_IF_ERROR(SwitchMemTable("WAL failure", retry));
   RETURN_IF_ERROR(background_.AwaitFlushed(tree_.sealed(), retry));
   broken_log_ = nullptr;
   return OkStatus();
 }
 
-Status WritePath::SwitchMemTable(Background::RetryPolicy retry) {
+const char* WritePath::FullReason(const Group& group) const {
+  const MemTableRun& active = tree_.active();
+  if (active.table->BytesUsed() >= memtable_bytes_) return "memtable full";
+  if (active.table->range_tombstones() >= MemTable::kRangeTombstonesMax || TombstonesNeedFlush())
+    return "tombstones";
+  const bool log_full = active.log != nullptr && !active.log->HasRoom(group.bytes, group.writer_count);
+  return log_full ? "WAL full" : "low disk space";
+}
+
+Status WritePath::SwitchMemTable(const char* reason, Background::RetryPolicy retry) {
   if (tree_.waiting() >= kWaitingMax) {
     RARE_BRANCH("write_waits_for_flush");
     const std::uint64_t started = context_.clock.MonotonicNanos();
@@ -324,7 +333,7 @@ Status WritePath::SwitchMemTable(Background::RetryPolicy retry) {
   context_.deletion_debt.Forgive();
   context_.empty_ranges.ForgetUpTo(sealed_seqno_);
   tree_.Switch(last_seqno_, last_index_, NewMemTable(context_, memtable_bytes_),
-               context_.expiry.AtMemTable());
+               context_.expiry.AtMemTable(), reason);
   sealed_seqno_ = last_seqno_;
   sealed_index_ = last_index_;
   CrashPoint("memtable_after_switch");  // FAILPOINT: memtable_after_switch
@@ -343,7 +352,7 @@ void WritePath::FlushWhenIdle() {
     const bool wanted =
         background_.WantsFlush() ||
         (context_.idle.is_idle() && (mostly || full || background_.HasIdleCompaction()));
-    return wanted && tree_.waiting() < kWaitingMax ? SwitchMemTable() : OkStatus();
+    return wanted && tree_.waiting() < kWaitingMax ? SwitchMemTable(background_.WantsFlush() ? "obsolete data" : "idle") : OkStatus();
   }));
   queue_.ReleaseCommitLock();
 }

@@ -144,6 +144,8 @@ std::string EventText(const nlohmann::json& event) {
   if (EventNumber(event, "micros") > 0) {
     story += (story.empty() ? "" : ", ") + Duration(EventNumber(event, "micros"));
   }
+  if (const std::string reason = EventWord(event, "reason"); !reason.empty())
+    story += " (reason: " + reason + ")";
   std::string text = fmt::format("{}  {:<10}  {}", EventWord(event, "time"), kind, story);
   // The event log may contain arbitrary bytes, so keep the event on one line and escape control
   // characters.
