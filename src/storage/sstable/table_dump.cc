@@ -357,10 +357,24 @@ class TableDumper {
   }
 
   void DumpDataBlock(std::uint32_t i, const BlockHandle& handle) {
+    if (i < options_.first_block || i >= options_.end_block) return;
+    if (IsTooLarge(handle)) {
+      return out_.Tell(DumpLine("skipped")
+                           .Number("block", i)
+                           .Number("offset", handle.offset)
+                           .Number("stored_bytes", handle.size));
+    }
     const auto problems = out_.problems();
     TellDataBlock(i, handle);
     if (out_.problems() == problems) ++blocks_;
     DumpHex(handle, {Part::kData, i});
+  }
+  bool IsTooLarge(const BlockHandle& handle) {
+    if (options_.block_bytes_max == UINT64_MAX) return false;
+    if (handle.size > options_.block_bytes_max) return true;
+    // TellDataBlock reports a block that cannot be read.
+    const auto stored = ReadBlock(handle, {Part::kData});
+    return stored.ok() && stored->raw_size > options_.block_bytes_max;
   }
   void TellDataBlock(std::uint32_t i, const BlockHandle& handle) {
     const TablePart part{Part::kData, i};
@@ -410,7 +424,7 @@ class TableDumper {
     out_.Tell(
         DumpLine("search").Number("offset", kFileHeaderSize).Words("what", "for data blocks"));
     std::uint64_t offset = kFileHeaderSize;
-    for (std::uint32_t i = 0;; ++i) {
+    for (std::uint32_t i = 0; i < options_.end_block; ++i) {
       const auto found = SearchBlock(file_, file_size_, seed_, offset, buffer_);
       if (!found.ok()) return Problem(fmt::format("block {}", i), offset, found.error());
       if (found->handle.size == 0 || found->type != BlockType::kData) {

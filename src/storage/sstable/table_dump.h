@@ -16,13 +16,14 @@
 //   separator  block, offset, stored_bytes, key, and seqno if the key continues across blocks
 //   block      index, offset, stored_bytes, raw_bytes, compression, checksum, entries, prefix
 //     put, delete   block, seqno, key, value
+//   skipped    block, offset and stored_bytes of a block above `block_bytes_max`
 //   hex        the annotated bytes of one part
 //   problem    the corrupt part, its offset, and the expected and actual values
 //   search     the offset from which blocks are located by their checksums
 //   total      the numbers of blocks, entries and problems
 //
 // The file, header, footer, problem and total lines always appear, and the options select the
-// others. The whole file is read and verified regardless of the options.
+// others. The whole file is read and verified, unless the options limit the data blocks.
 //
 // Thread safety: not thread-safe.
 // Memory: holds the index block and the largest other block, both stored and decompressed. Each is
@@ -63,6 +64,11 @@ struct TableDumpOptions {
   std::optional<TablePart> hex;
   // The expected identity of the file. If it is not set, the dump trusts the file's header.
   std::optional<FileIdentity> identity;
+  // Only the data blocks in [first_block, end_block) are read.
+  std::uint32_t first_block = 0;
+  std::uint32_t end_block = UINT32_MAX;
+  // A data block is skipped if it is larger than this, either stored or decompressed.
+  std::uint64_t block_bytes_max = UINT64_MAX;
 };
 
 // Dumps the table to `out` and returns the number of problems found. Returns an error if the file

@@ -96,7 +96,8 @@ class LsmTree {
   // `applied_index` describe the latest write in that memtable. `fresh` becomes the active
   // memtable, and has no WAL file yet. `now` is the start time of `fresh`, from
   // ExpiryClock::AtMemTable. `reason` is recorded in the event of the flush.
-  void Switch(Seqno last_seqno, std::uint64_t applied_index, MemTableRef fresh, std::uint64_t now, const char* reason);
+  void Switch(Seqno last_seqno, std::uint64_t applied_index, MemTableRef fresh, std::uint64_t now,
+              const char* reason);
 
   // Returns the oldest memtable that is waiting to be flushed. If no memtable is waiting, the
   // `table` field of the result is nullptr.

@@ -187,7 +187,8 @@ class WritePath {
   Status ReplaceBrokenLog(Background::RetryPolicy retry);
   // Returns the reason why the active memtable cannot take the group.
   const char* FullReason(const Group& group) const;
-  Status SwitchMemTable(const char* reason, Background::RetryPolicy retry = Background::RetryPolicy::kLastAttempt);
+  Status SwitchMemTable(const char* reason,
+                        Background::RetryPolicy retry = Background::RetryPolicy::kLastAttempt);
   void Pace(std::size_t bytes, const WriteDelay& delay);
   void NoteStall(std::uint64_t nanos, const char* reason);
   Status AppendToLog(Group& group);

@@ -299,7 +299,8 @@ Status WritePath::AwaitRecovered(Background::RetryPolicy retry) {
 
 Status WritePath::ReplaceBrokenLog(Background::RetryPolicy retry) {
   RARE_BRANCH("log_given_up");
-  if (tree_.active().log.get() == broken_log_) RETURN_IF_ERROR(SwitchMemTable("WAL failure", retry));
+  if (tree_.active().log.get() == broken_log_)
+    RETURN_IF_ERROR(SwitchMemTable("WAL failure", retry));
   RETURN_IF_ERROR(background_.AwaitFlushed(tree_.sealed(), retry));
   broken_log_ = nullptr;
   return OkStatus();
@@ -310,7 +311,8 @@ const char* WritePath::FullReason(const Group& group) const {
   if (active.table->BytesUsed() >= memtable_bytes_) return "memtable full";
   if (active.table->range_tombstones() >= MemTable::kRangeTombstonesMax || TombstonesNeedFlush())
     return "tombstones";
-  const bool log_full = active.log != nullptr && !active.log->HasRoom(group.bytes, group.writer_count);
+  const bool log_full =
+      active.log != nullptr && !active.log->HasRoom(group.bytes, group.writer_count);
   return log_full ? "WAL full" : "low disk space";
 }
 
@@ -352,7 +354,9 @@ void WritePath::FlushWhenIdle() {
     const bool wanted =
         background_.WantsFlush() ||
         (context_.idle.is_idle() && (mostly || full || background_.HasIdleCompaction()));
-    return wanted && tree_.waiting() < kWaitingMax ? SwitchMemTable(background_.WantsFlush() ? "obsolete data" : "idle") : OkStatus();
+    return wanted && tree_.waiting() < kWaitingMax
+               ? SwitchMemTable(background_.WantsFlush() ? "obsolete data" : "idle")
+               : OkStatus();
   }));
   queue_.ReleaseCommitLock();
 }
