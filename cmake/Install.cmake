@@ -103,6 +103,8 @@ if(BEACHDB_PROGRAMS)
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
   list(APPEND pkg_configs beachdb-client)
   install(TARGETS beachd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT server)
+  install(FILES packaging/monitoring/beachdb-alerts.yml packaging/monitoring/beachdb-dashboard.json
+    DESTINATION ${CMAKE_INSTALL_DATADIR}/beachdb/monitoring COMPONENT server)
   set(user_programs ${BEACHDB_TOOL_PROGRAMS})
   list(REMOVE_ITEM user_programs crash)
   install(TARGETS ${user_programs} RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tools)

@@ -42,6 +42,7 @@ check "beachdb-sst-dump: files" \
 # shellcheck disable=SC2046
 check "beachdb-server: files" \
   "$(expected usr/bin/beachd usr/share/man/man1/beachd.1.gz etc/beachdb/beachd.toml \
+    usr/share/beachdb/monitoring/beachdb-{alerts.yml,dashboard.json} \
     lib/systemd/system/beachd.service $(documents beachdb-server))" \
   "$(files beachdb-server)"
 check "the server takes its options" 'dir = "/var/lib/beachdb/data"' \

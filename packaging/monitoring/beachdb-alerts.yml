@@ -1,0 +1,232 @@
+# Prometheus alert rules for beachd. Add this file to rule_files in prometheus.yml.
+#
+# The rules expect a scrape interval of at most one minute, and a scrape job whose name starts with
+# "beachd". Give each cluster its own job. The thresholds are starting points, so adjust them to
+# your workload and disk.
+#
+# The severity "critical" means that clients get errors, "warning" announces a problem, and "info"
+# needs no action if the event was planned. beachd does not report free disk space, so monitor the
+# file system of the data directory separately.
+groups:
+  - name: beachdb-server
+    rules:
+      - alert: BeachDBNotScraped
+        expr: absent(up{job=~"beachd.*"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Prometheus has no beachd target.
+          cause: No scrape job whose name starts with "beachd" has a target, so BeachDBDown cannot fire.
+          remedy: Add or rename the scrape job, or change the job name in the alert rules.
+
+      - alert: BeachDBDown
+        expr: up{job=~"beachd.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus cannot scrape {{ $labels.instance }}.
+          cause: The server has stopped, is still recovering, is unreachable, or rejects the login of Prometheus.
+          remedy: >-
+            Read the scrape error on the targets page of Prometheus. If the server has stopped, read its log with
+            `journalctl -u beachd`. `beachd --help` explains the exit codes.
+
+      - alert: BeachDBNotReady
+        expr: beachd_ready == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The server {{ $labels.instance }} is not ready.
+          cause: The server is stopping, or it needs a restart, for example because a disk sync failed.
+          remedy: Read `messages` in /status. After a disk failure, check the disk and then restart the server.
+
+      - alert: BeachDBWritesRejected
+        expr: increase(beachd_writes_refused_total[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: The server {{ $labels.instance }} rejects writes.
+          cause: The disk is full or has failed.
+          remedy: >-
+            Read `messages` in /status. If the disk is full, free some space; writes then resume without a restart.
+
+      - alert: BeachDBWriteOutcomeUnknown
+        expr: increase(beachd_writes_unknown_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The server {{ $labels.instance }} answered writes with the error UNKNOWN.
+          cause: >-
+            A write timed out, a disk sync failed, or the cluster lost its leader during a write. These writes may or
+            may not have been applied.
+          remedy: >-
+            Check the disk for errors and high latency, and a cluster for a failover. Clients may repeat these writes
+            only if they are idempotent.
+
+      - alert: BeachDBRequestsTimeOut
+        # The duration is longer than the range, so that a single timeout does not fire the alert.
+        expr: rate(beachd_deadlines_passed_total[5m]) > 0
+        for: 6m
+        labels: {severity: critical}
+        annotations:
+          summary: Requests to {{ $labels.instance }} keep timing out.
+          cause: The server is overloaded, its disk is slow, or the deadline of the requests is too short.
+          remedy: Run `LATENCY DOCTOR` to see where slow requests spend their time.
+
+      - alert: BeachDBConnectionsRejected
+        expr: increase(beachd_connections_refused_total[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: The server {{ $labels.instance }} rejects new connections.
+          cause: The server has reached its connection limit.
+          remedy: Look for a connection leak with `CLIENT LIST`, or raise max-connections and the open file limit.
+
+      - alert: BeachDBClientMemoryExhausted
+        # The duration is longer than the range, so that a single large request does not fire the alert.
+        expr: rate(beachd_refused_for_memory_total[5m]) > 0
+        for: 6m
+        labels: {severity: critical}
+        annotations:
+          summary: The server {{ $labels.instance }} keeps rejecting requests for lack of memory.
+          cause: The requests or their replies do not fit into client-memory.
+          remedy: Raise client-memory, or send smaller requests.
+
+      - alert: BeachDBConnectionsNearLimit
+        expr: beachd_connections / beachd_connections_max > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The server {{ $labels.instance }} is at {{ $value | humanizePercentage }} of its connection limit.
+          cause: Clients leak connections, or their connection pools are too large for the limit.
+          remedy: Find these clients with `CLIENT LIST`, or raise max-connections and the open file limit.
+
+      - alert: BeachDBClientMemoryNearLimit
+        expr: beachd_client_memory_bytes / beachd_client_memory_max_bytes > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The clients of {{ $labels.instance }} use {{ $value | humanizePercentage }} of client-memory.
+          cause: Clients send large requests, read their replies slowly, or keep transactions and scans open.
+          remedy: Find the clients that use the most memory with `CLIENT LIST`, or raise client-memory.
+
+      - alert: BeachDBWritesStalled
+        expr: rate(beachd_write_stall_seconds_total[5m]) > 0.1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The server {{ $labels.instance }} stalls writes {{ $value | humanizePercentage }} of the time.
+          cause: Flushes or compactions cannot keep up with the writes.
+          remedy: Raise compaction-threads or write-buffer, or use a faster disk.
+
+      - alert: BeachDBWriteLatencyHigh
+        # The second condition ignores a nearly idle server, where one slow request sets the percentile.
+        expr: >-
+          histogram_quantile(0.99, rate(beachd_request_duration_seconds_bucket{route="write"}[5m])) > 0.1
+          and rate(beachd_request_duration_seconds_count{route="write"}[5m]) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The p99 write latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}.
+          cause: Disk syncs are slow, the engine stalls writes, or long scripts and transactions delay other writes.
+          remedy: Run `LATENCY DOCTOR`, and check the sync latency and the write stalls on the dashboard.
+
+      - alert: BeachDBReadLatencyHigh
+        expr: >-
+          histogram_quantile(0.99, rate(beachd_request_duration_seconds_bucket{route="read"}[5m])) > 0.01
+          and rate(beachd_request_duration_seconds_count{route="read"}[5m]) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The p99 read latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}.
+          cause: The working set does not fit into memory, or the server is overloaded.
+          remedy: Run `LATENCY DOCTOR`. If many reads go to the disk, raise the option memory or add RAM.
+
+      - alert: BeachDBLoginsFail
+        expr: rate(beachd_logins_failed_total[5m]) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value | humanize }} logins per second fail on {{ $labels.instance }}.'
+          cause: A client uses an outdated password, or is guessing passwords. Other logins queue behind its attempts.
+          remedy: Find the client's address in the server's log, and then correct its password or block it.
+
+      - alert: BeachDBRestarted
+        expr: beachd_uptime_seconds < 300
+        labels: {severity: info}
+        annotations:
+          summary: The server {{ $labels.instance }} started less than five minutes ago.
+          cause: An operator started the server, or it was restarted after a crash or by the out-of-memory killer.
+          remedy: If the restart was not planned, read the server's log and the kernel's log.
+
+  # A standalone server has none of the metrics of this group, so it never fires these alerts.
+  #
+  # Every node reports on every member. The alerts about members use only the leader's report, so
+  # that one problem fires one alert. They drop the label "instance", so that a change of leader
+  # does not restart their duration.
+  - name: beachdb-cluster
+    rules:
+      - alert: BeachDBNoLeader
+        expr: beachd_raft_has_leader == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The node {{ $labels.instance }} has no leader.
+          cause: The node cannot reach a majority of the voters, has not joined the cluster yet, or was removed.
+          remedy: >-
+            Run `beach cluster status` against this node. Start the members that it reports as missing, or repair the
+            network.
+
+      - alert: BeachDBMemberDown
+        expr: max without (instance) (beachd_raft_member_live and ignoring (member) beachd_raft_is_leader == 1) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The leader of {{ $labels.job }} cannot reach the member {{ $labels.member }}.
+          cause: The member has stopped, or the network between it and the leader has failed.
+          remedy: >-
+            Run `beach cluster status` for the member's address, and start it or repair the network. If it is lost for
+            good, start a new node with `--cluster join` and run `beach cluster replace {{ $labels.member }}`.
+
+      - alert: BeachDBQuorumAtRisk
+        expr: >-
+          max without (instance) (
+          beachd_raft_live_voters < beachd_raft_voters
+          and beachd_raft_live_voters <= floor(beachd_raft_voters / 2) + 1
+          and beachd_raft_is_leader == 1)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster {{ $labels.job }} cannot tolerate another failure.
+          cause: Voters are missing, and the leader needs all of the remaining {{ $value }} for a quorum.
+          remedy: Do not stop another node. Run `beach cluster status`, and start or replace the missing members.
+
+      - alert: BeachDBMemberLags
+        expr: >-
+          max without (instance) (
+          beachd_raft_member_lag_entries
+          and beachd_raft_member_live == 1
+          and ignoring (member) beachd_raft_is_leader == 1) > 10000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The member {{ $labels.member }} of {{ $labels.job }} is {{ $value | humanize }} log entries behind.
+          cause: The member's disk is slow or full, its network is slow, or it is fetching a snapshot.
+          remedy: >-
+            Run `beach cluster status`. For a snapshot, wait or raise snapshot-rate on the leader. Otherwise check the
+            member's disk and network.
+
+      - alert: BeachDBLeaderChangesOften
+        expr: max without (instance) (increase(beachd_raft_leader_changes_total[15m])) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: The leader of {{ $labels.job }} changed more than three times in 15 minutes.
+          cause: Nodes restart, or slow disks, overload or packet loss delay the leader's messages.
+          remedy: Check the disks and the network between the nodes, or raise election-timeout.
+
+      - alert: BeachDBClusterUnhealthy
+        expr: min without (instance) (beachd_raft_healthy) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: A node of {{ $labels.job }} reports that the cluster is not healthy.
+          cause: >-
+            A member is missing, behind or low on disk space, or its data, clock, configuration or version differs from
+            that of the other members.
+          remedy: Run `beach cluster status`, which names each problem and its remedy.
