@@ -6,6 +6,7 @@
 #   Packages.cmake   third-party libraries, each as one beachdb_pkg_* target
 #   RaftShim.cmake   the Rust crate around raft-rs, which only the server links
 #   Layers.cmake     one static library per layer, linked only to its allowed dependencies
+#   WebPage.cmake    the page of the inspector, which is built from web/ and embedded
 #   Programs.cmake   the programs in src/tools/*/*_main.cc, bench/ and examples/
 #   Install.cmake    libbeachdb.a, libbeachdb.so and the install rules
 #   Tests.cmake      unit tests, tests/, examples, fuzz corpora and script tests
@@ -43,6 +44,9 @@ if(NOT BEACHDB_LIBRARY_ALONE)
   include(RaftShim)
 endif()
 include(Layers)
+if(NOT BEACHDB_LIBRARY_ALONE)
+  include(WebPage)
+endif()
 if(BEACHDB_PROGRAMS)
   include(Programs)
 endif()

@@ -60,7 +60,8 @@ set(BEACHDB_PACKAGES_consensus raft)  # from RaftShim.cmake
 set(BEACHDB_PACKAGES_peers crypto)
 set(BEACHDB_PACKAGES_scripts cjson bitop lua crypto)
 set(BEACHDB_PACKAGES_service crypto)
-set(BEACHDB_PACKAGES_daemon beast toml)
+set(BEACHDB_PACKAGES_http beast)
+set(BEACHDB_PACKAGES_daemon toml)
 set(BEACHDB_PACKAGES_tools cli11 edit isal json lz4 zstd)
 
 # Finds another storage engine to compare with. It uses Debian's package unless BEACHDB_<NAME>_ROOT

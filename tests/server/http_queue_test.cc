@@ -51,7 +51,8 @@ SIM_TEST(HttpQueueTest, EachHostGetsHalfOfThePlacesAndEveryEndOfARequestFreesOne
   listener.inner = *network.Listen({"sim", 7});
   std::vector<std::unique_ptr<net::Listener>> listeners;
   listeners.push_back(std::move(owned));
-  server::HttpServer http(service(), network);
+  server::ServerSite site(service());
+  server::HttpServer http(site, network);
   ASSERT_TRUE(http.Start(std::move(listeners), std::nullopt).ok());
   http.NoteDatabaseOpen();
 

@@ -5,7 +5,8 @@
 #include <string_view>
 #include <utility>
 
-#include "daemon/http_server.h"
+#include "daemon/http_routes.h"
+#include "http/http_server.h"
 #include "net/blocking_stream.h"
 #include "tests/server/sim_server.h"
 
@@ -79,7 +80,8 @@ struct SimHttp {
   }
 
   SimServer& sim;
-  server::HttpServer server{sim.service(), sim.network};
+  server::ServerSite site{sim.service()};
+  server::HttpServer server{site, sim.network};
 };
 
 }  // namespace beachdb::server_test

@@ -446,9 +446,9 @@ TEST_F(BeachTest, HelpTeachesEveryCommandByExample) {
   EXPECT_EQ(help.exit_code, 0);
   EXPECT_NE(help.out.find("Exit codes:"), std::string::npos);
   for (const char* command :
-       {"put",    "get",    "delete",  "scan",   "load",    "explain",      "history",
-        "stats",  "tree",   "events",  "why",    "compact", "flush",        "checkpoint",
-        "verify", "backup", "salvage", "export", "repl",    "delete-range", "cluster"}) {
+       {"put",     "get",    "delete", "scan",         "load",    "explain",    "history", "stats",
+        "tree",    "events", "why",    "compact",      "flush",   "checkpoint", "verify",  "backup",
+        "salvage", "export", "repl",   "delete-range", "cluster", "inspect"}) {
     EXPECT_NE(help.out.find(std::string("\n  ") + command), std::string::npos) << command;
     const ProgramResult command_help = RunProgram("beach", {command, "--help"});
     EXPECT_EQ(command_help.exit_code, 0);

@@ -81,6 +81,13 @@ struct ClusterCounters {
   std::uint64_t forwards = 0;  // the pipelines that this node has sent to a leader
 };
 
+// Records that this node has learned of a new leader, or has lost its leader.
+struct LeaderChange {
+  std::uint64_t wall_ms = 0;
+  std::uint64_t term = 0;
+  NodeId leader = 0;  // 0 if the node has lost its leader
+};
+
 // One node's view of the cluster. It is available without a quorum.
 struct ClusterStatus {
   ClusterId cluster = 0;
@@ -99,6 +106,7 @@ struct ClusterStatus {
   // This node's own problems that the fields above do not show, as sentences for an operator.
   std::vector<std::string> problems;
   ClusterCounters counters;
+  std::vector<LeaderChange> recent_leaders;  // the latest 32 changes, oldest first
 };
 
 struct AdminRequest {

@@ -15,11 +15,13 @@
 #include "base/try.h"
 #include "cluster/local_commit_log.h"
 #include "daemon/config.h"
-#include "daemon/http_server.h"
+#include "daemon/http_routes.h"
 #include "daemon/log_writer.h"
 #include "daemon/process.h"
 #include "daemon/sentinel_server.h"
 #include "daemon/usage.h"
+#include "http/http_server.h"
+#include "inspector/page.h"
 #include "service/errors.h"
 #include "service/time_units.h"
 #include "text/encodings.h"
@@ -57,6 +59,10 @@ class Daemon {
     server_.ReplaceAccess(access);
     ASSIGN_OR_RETURN(auto http_listeners,
                      ListenOn(net::PosixNetwork(), settings_, settings_.http_port));
+    const std::string page =
+        http_listeners.empty()
+            ? ""
+            : inspector::PageUrl(access.tls ? "https" : "http", http_listeners.front()->address());
     RETURN_IF_ERROR(http_.Start(std::move(http_listeners), access.tls));
     std::vector<std::unique_ptr<net::Listener>> sentinel_listeners;
     if (settings_.cluster != service::kClusterOff) {
@@ -73,6 +79,7 @@ class Daemon {
       const std::string value = (*service::FindSetting(name))->Get(settings_);
       if (!value.empty()) where += fmt::format(" {}={}", name, value);
     }
+    if (!page.empty()) logger().Info("the inspector is at " + page);
     logger().Info(fmt::format("beachd {} is ready{}:{}", service::Version(),
                               access.tls ? ", with TLS" : "", where));
     Notify("READY=1");
@@ -164,7 +171,8 @@ class Daemon {
                  {SystemEnvironment(), net::PosixNetwork(), log_,
                   std::bind_front(&LogWriter::Log, &log_writer_), SignalStop, UsageOfProcess,
                   std::bind_front(&Daemon::EndAtOnce, this)}};
-  HttpServer http_{server_.service(), net::PosixNetwork()};
+  ServerSite site_{server_.service()};
+  HttpServer http_{site_, net::PosixNetwork()};
   SentinelServer sentinel_{server_.service(), net::PosixNetwork()};
 };
 

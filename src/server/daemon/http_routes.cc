@@ -1,6 +1,7 @@
 #include "daemon/http_routes.h"
 
 #include <algorithm>
+#include <memory>
 #include <span>
 #include <utility>
 #include <vector>
@@ -11,7 +12,8 @@
 #include "commands/command_runner.h"
 #include "commands/key_scan.h"
 #include "daemon/http_json.h"
-#include "net/address.h"
+#include "inspector/page.h"
+#include "inspector/routes.h"
 #include "protocol/reply.h"
 #include "protocol/words.h"
 #include "service/errors.h"
@@ -22,7 +24,6 @@
 namespace beachdb::server {
 namespace {
 
-constexpr const char* kPlainText = "text/plain; charset=utf-8";
 constexpr const char* kLoginNeeded = "authentication required: send a valid user name and password";
 constexpr std::string_view kKeyPath = "/v1/keys/";
 constexpr const char* kIndex =
@@ -55,6 +56,9 @@ class HttpReader {
             *session_.failed_logins()))
         .ok();
   }
+
+  // Returns the user, or nullptr if a reload has removed the user since LogIn.
+  const service::User* user() { return session_.user(); }
 
   Result<HttpResponse> Key(const std::string& key) {
     RETURN_IF_ERROR(Begin({"db"}));
@@ -149,35 +153,29 @@ class HttpReader {
 // rebinding). A password or TLS prevents that. Without either, the Host header must be a local
 // name.
 bool IsCrossSite(const service::Service& service, const HttpRequest& request) {
-  if (!request.origin.empty() && !request.origin.ends_with("://" + request.host)) return true;
+  if (HasForeignOrigin(request)) return true;
   const bool secured =
       service.users.WithoutPassword("") == nullptr || !service.settings.tls_cert.empty();
-  if (secured || service.settings.insecure != 0 || request.host.empty()) return false;
-  const auto named = net::Address::Parse(protocol::Lower(request.host), 0);
-  return !named.ok() || !named->path.empty() || !named->IsLocal();
-}
-
-}  // namespace
-
-HttpResponse HttpError(unsigned status, std::string_view message) {
-  return {status, JsonObject().Add("error", message).Text() + "\n"};
+  return !secured && service.settings.insecure == 0 && HasForeignHost(request);
 }
 
 bool IsPublicPath(std::string_view path) {
   return path == "/" || path == "/health" || path == "/ready";
 }
 
+// Returns the response to a request that needs neither a login nor the database, such as a health
+// probe. Returns nullopt for any other request. Never blocks.
 std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
                                                 const HttpRequest& request) {
   const std::string& path = request.path;
   // Allow OPTIONS on the paths that need no login, because HAProxy's health check uses that method
   // by default.
-  if (request.method != "GET" && request.method != "HEAD" &&
-      (request.method != "OPTIONS" || !IsPublicPath(path)))
-    return HttpError(405, "the HTTP interface is read-only: use GET or HEAD");
-  if (IsCrossSite(service, request))
-    return HttpError(403, "cross-site request refused: Host or Origin names another site");
+  if (!request.is_read() && (request.method != "OPTIONS" || !IsPublicPath(path)))
+    return MethodRefusal();
+  if (IsCrossSite(service, request)) return CrossSiteRefusal();
+  if (inspector::IsPagePath(path)) return inspector::ServePage(request);
   if (!IsPublicPath(path)) return std::nullopt;
+  if (path == "/" && request.accept.starts_with("text/html")) return inspector::RedirectToPage();
   if (path == "/") return HttpResponse{200, kIndex, kPlainText};
   if (path == "/health") return HttpResponse{200, "alive\n", kPlainText};
   if (service.health.ready() && service.log.ready())
@@ -185,8 +183,55 @@ std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
   return HttpResponse{503, "not ready: /status says why\n", kPlainText};
 }
 
-std::optional<HttpResponse> RefuseLogin(service::Service& service, const HttpRequest& request) {
-  if (HttpReader(service, request).LogIn()) return std::nullopt;
+HttpResponse Inspect(service::Service& service, const service::User& user,
+                     const HttpRequest& request) {
+  const inspector::Subject subject{.fs = service.db.fs(),
+                                   .clock = service.clock,
+                                   .started = service.started,
+                                   .directory = service.db.path(),
+                                   .db = service.db.Current(),
+                                   .service = &service};
+  HttpResponse response = inspector::Respond(subject, user, request);
+  response.charge = std::make_shared<service::Charge>(service.memory);
+  const Status charged = response.charge->Grow(response.body.size());
+  return charged.ok() ? std::move(response) : HttpError(503, charged.error().ToString());
+}
+
+}  // namespace
+
+HttpContext ServerSite::context() {
+  return {service_.clock,
+          service_.logger,
+          service_.memory,
+          service_.settings.deadline,
+          service_.settings.stall_timeout,
+          service_.metrics.protocol_errors,
+          service_.metrics.deadlines_passed};
+}
+
+bool ServerSite::IsPublic(std::string_view path) const {
+  return IsPublicPath(path) || inspector::IsPagePath(path);
+}
+
+std::optional<HttpResponse> ServerSite::RespondAtOnce(const HttpRequest& request) const {
+  return RespondWithoutLogin(service_, request);
+}
+
+HttpWork ServerSite::WorkOf(const HttpRequest& request) const {
+  return request.path.starts_with("/v1/") ? HttpWork::kRead : inspector::WorkOf(request.path);
+}
+
+void ServerSite::AddHeaders(const HttpRequest& request, HttpResponse& response) const {
+  // The inspector has its own login form, so its responses must not open the browser's prompt.
+  if (request.path.starts_with(inspector::kPagePath)) {
+    response.headers += inspector::kPolicyHeader;
+  } else if (response.status == 401) {
+    response.headers += "WWW-Authenticate: Basic realm=\"beachd\"\r\n";
+  }
+}
+
+std::optional<HttpResponse> ServerSite::CheckLogin(const HttpRequest& request) {
+  if (HttpReader(service_, request).LogIn()) return std::nullopt;
   return HttpError(401, kLoginNeeded);
 }
 
@@ -196,6 +241,10 @@ HttpResponse Respond(service::Service& service, const HttpRequest& request) {
   const std::string& path = request.path;
   HttpReader reader(service, request);
   if (!reader.LogIn()) return HttpError(401, kLoginNeeded);
+  if (path.starts_with(inspector::kApiPath)) {
+    const service::User* const user = reader.user();
+    return user != nullptr ? Inspect(service, *user, request) : HttpError(401, kLoginNeeded);
+  }
   if (path == "/metrics")
     return {200, MetricsText(service), "text/plain; version=0.0.4; charset=utf-8"};
   if (path == "/status") return {200, StatusJson(service) + "\n"};

@@ -22,6 +22,15 @@ std::string NodeStatus::WhyUnavailable(const ClusterStatus& status) const {
                                        : "this node has no leader, or cannot keep up with it";
 }
 
+void NodeStatus::NoteLeader(const ClusterStatus& status) {
+  constexpr std::size_t kChangesKept = 32;
+  const LeaderChange latest = recent_leaders_.empty() ? LeaderChange() : recent_leaders_.back();
+  if (status.leader == latest.leader && (status.leader == 0 || status.term == latest.term)) return;
+  if (recent_leaders_.size() == kChangesKept) recent_leaders_.erase(recent_leaders_.begin());
+  recent_leaders_.push_back(
+      {context_.service.clock.WallMicros() / 1000, status.term, status.leader});
+}
+
 void NodeStatus::Publish(ClusterStatus status, bool keeps_up) {
   SharedState& shared = context_.shared;
   leadership_ = {status.term, status.leader};
@@ -32,6 +41,8 @@ void NodeStatus::Publish(ClusterStatus status, bool keeps_up) {
         status.leader == status.self ? "this node" : "node " + IdText(status.leader), status.term));
   }
   status.counters.leader_changes = leader_changes_;
+  NoteLeader(status);
+  status.recent_leaders = recent_leaders_;
   if (keeps_up && status.role != Role::kJoining) led_at_ = context_.Now();
   // A node is not ready after its start until it has applied an entry of the current leader.
   caught_up_ = caught_up_ || (keeps_up && shared.applied_term == status.term);

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "cluster/cluster_control.h"
 #include "replication/shared_state.h"
@@ -27,10 +28,14 @@ class NodeStatus {
   // Returns why requests should not wait on this node, or an empty string if they should.
   std::string WhyUnavailable(const ClusterStatus& status) const;
 
+  // Records the leader of `status` in recent_leaders_, if it has changed.
+  void NoteLeader(const ClusterStatus& status);
+
   const NodeContext& context_;
   Leadership leadership_;
   Leadership latest_leader_;  // the latest leadership that had a leader
   std::uint64_t leader_changes_ = 0;
+  std::vector<LeaderChange> recent_leaders_;
   std::uint64_t led_at_;  // when this node last had a leader, or when it started
   bool caught_up_ = false;
 };

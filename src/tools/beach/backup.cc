@@ -12,11 +12,11 @@
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "file_views/event_file.h"
 #include "text/encodings.h"
+#include "text/numbers.h"
 #include "tools/beach/database.h"
-#include "tools/cli/numbers.h"
 #include "tools/cli/progress.h"
-#include "tools/inspect/event_file.h"
 
 namespace beachdb::tools {
 namespace {

@@ -9,8 +9,8 @@
 #include "base/json_object.h"
 #include "base/try.h"
 #include "io/clock.h"
+#include "text/numbers.h"
 #include "tools/beach/remote.h"
-#include "tools/cli/numbers.h"
 
 namespace beachdb::tools {
 namespace {

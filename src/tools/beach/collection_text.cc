@@ -9,8 +9,8 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "text/encodings.h"
+#include "text/numbers.h"
 #include "tools/beach/records.h"
-#include "tools/cli/numbers.h"
 #include "tools/import/chunk_json.h"
 #include "types/transfer/chunk.h"
 

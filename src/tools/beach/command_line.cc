@@ -251,8 +251,9 @@ ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string
     line.common.remote = remote->get();
   }
   // The commands read the database's files directly. A repl session follows ENGINE anew for each of
-  // its commands, because a snapshot may replace the database in the meantime.
-  if (line.needs_database && line.common.remote == nullptr && command != "repl") {
+  // its commands, because a snapshot may replace the database in the meantime. So does `inspect`.
+  if (line.needs_database && line.common.remote == nullptr && command != "repl" &&
+      command != "inspect") {
     const Result<std::string> path = DatabasePath(line.common.directory);
     if (!path.ok()) return Fail("beach", path.error());
     line.common.directory = *path;

@@ -124,6 +124,12 @@ struct WhyArguments {
   std::string file;
 };
 
+struct InspectArguments {
+  std::string bind = "127.0.0.1";
+  std::uint64_t port = 0;  // 0 lets the system choose a free port
+  bool insecure = false;   // allows an address that other machines can reach
+};
+
 struct CheckpointArguments {
   std::string directory;  // the directory of the new checkpoint
 };
@@ -184,6 +190,7 @@ Outcome History(const Common& common, const HistoryArguments& arguments, Console
 Outcome PrintStats(const Common& common, Console& console);
 Outcome PrintTree(const Common& common, const TreeArguments& arguments, Console& console);
 Outcome PrintEvents(const Common& common, const EventsArguments& arguments, Console& console);
+Outcome Inspect(const Common& common, const InspectArguments& arguments, Console& console);
 Outcome Why(const Common& common, const WhyArguments& arguments, Console& console);
 Outcome Compact(const Common& common, const CompactArguments& arguments, Console& console);
 Outcome Flush(const Common& common, Console& console);

@@ -3,8 +3,8 @@
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "text/numbers.h"
 #include "tools/beach/database.h"
-#include "tools/cli/numbers.h"
 
 namespace beachdb::tools {
 

@@ -18,7 +18,7 @@
 namespace beachdb::tools {
 namespace {
 
-using Clock = std::chrono::steady_clock;
+using SteadyClock = std::chrono::steady_clock;
 
 // The maximum age of the read-only database handle that a repl session uses until its first write.
 // An older handle is reopened, so that the session sees the writes of other processes.
@@ -37,13 +37,13 @@ Result<Db> OpenToChange(const Common& common, IfMissing if_missing) {
   RETURN_IF_ERROR(if_missing == IfMissing::kRefuse ? FindDatabase(common.directory)
                                                    : CheckMayBeDirectory(common.directory));
   NoteOtherOwner(common.directory);
-  const Clock::time_point end =
-      Clock::now() + std::chrono::seconds(std::min<std::uint64_t>(common.wait, 1u << 30));
+  const SteadyClock::time_point end =
+      SteadyClock::now() + std::chrono::seconds(std::min<std::uint64_t>(common.wait, 1u << 30));
   std::chrono::milliseconds pause(5);
   for (;;) {
     auto db = Db::Open(common.directory, OptionsOf(if_missing));
     if (db.ok() || db.error().code() != Code::kBusy) return db;
-    if (Clock::now() >= end) {
+    if (SteadyClock::now() >= end) {
       if (IsHeldByServer(db.error())) {
         const std::string& message = db.error().message();
         return Error(Code::kBusy,
@@ -99,11 +99,11 @@ Result<DatabaseUse> OpenToRead(const Common& common) {
   if (common.remote != nullptr) return DatabaseUse(common.remote);
   KeptDatabase* kept = common.kept;
   if (kept != nullptr && kept->db) return DatabaseUse(&*kept->db);
-  if (kept != nullptr && kept->view && Clock::now() - kept->viewed < kViewAge) {
+  if (kept != nullptr && kept->view && SteadyClock::now() - kept->viewed < kViewAge) {
     return DatabaseUse(&*kept->view);
   }
   if (kept != nullptr) kept->view.reset();
-  const Clock::time_point before = Clock::now();
+  const SteadyClock::time_point before = SteadyClock::now();
   ASSIGN_OR_RETURN(Db db, OpenView(common));
   if (kept == nullptr) return DatabaseUse(std::move(db));
   kept->view.emplace(std::move(db));

@@ -3,8 +3,8 @@
 #include <nlohmann/json.hpp>
 
 #include "base/try.h"
+#include "file_views/event_file.h"
 #include "format/file_names.h"
-#include "tools/inspect/event_file.h"
 
 namespace beachdb::tools {
 namespace {

@@ -33,6 +33,7 @@ struct CommandLine {
   TreeArguments tree;
   EventsArguments events;
   WhyArguments why;
+  InspectArguments inspect;
   CompactArguments compact;
   CheckpointArguments checkpoint;
   BackupArguments backup;
@@ -60,7 +61,7 @@ void AddRange(CLI::App& command, ScanArguments& scan);
 void AddRecordCommands(CLI::App& app, CommandLine& line);
 // Adds the commands export and load.
 void AddTransferCommands(CLI::App& app, CommandLine& line);
-// Adds the commands explain, history, stats, tree, events, why and dump.
+// Adds the commands explain, history, stats, tree, events, why, inspect and dump.
 void AddInsideCommands(CLI::App& app, CommandLine& line);
 // Adds the commands compact, flush, checkpoint, backup, verify and salvage.
 void AddFileCommands(CLI::App& app, CommandLine& line);

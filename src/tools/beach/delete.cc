@@ -5,9 +5,9 @@
 
 #include "base/json_object.h"
 #include "base/try.h"
+#include "text/numbers.h"
 #include "text/record_text.h"
 #include "tools/beach/database.h"
-#include "tools/cli/numbers.h"
 #include "tools/import/line_reader.h"
 
 namespace beachdb::tools {

@@ -12,9 +12,9 @@
 #include "base/json_object.h"
 #include "base/try.h"
 #include "text/csv_text.h"
+#include "text/numbers.h"
 #include "tools/beach/database.h"
 #include "tools/beach/record_lines.h"
-#include "tools/cli/numbers.h"
 #include "tools/cli/progress.h"
 #include "types/transfer/chunk.h"
 

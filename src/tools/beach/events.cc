@@ -4,14 +4,16 @@
 #include <thread>
 
 #include "base/try.h"
+#include "file_views/event_file.h"
 #include "tools/beach/commands.h"
 #include "tools/beach/remote.h"
-#include "tools/inspect/event_file.h"
+#include "tools/inspect/closed_database.h"
 
 namespace beachdb::tools {
 
 Outcome PrintEvents(const Common& common, const EventsArguments& arguments, Console& console) {
-  ASSIGN_OR_RETURN(EventFile file, EventFile::Open(FilesOf(common), common.directory));
+  if (common.remote == nullptr) RETURN_IF_ERROR(FindDatabase(common.directory));
+  EventFile file(FilesOf(common), common.directory);
   std::deque<std::string> newest;
   const auto shown = [&](const nlohmann::json& event, std::string_view line) {
     if (!arguments.kind.empty() && EventWord(event, "event") != arguments.kind) {

@@ -7,8 +7,8 @@
 #include "base/try.h"
 #include "format/file_names.h"
 #include "text/encodings.h"
+#include "text/numbers.h"
 #include "tools/beach/database.h"
-#include "tools/cli/numbers.h"
 #include "types/description.h"
 
 namespace beachdb::tools {

@@ -1,7 +1,7 @@
 #include "base/json_object.h"
 #include "base/try.h"
+#include "text/numbers.h"
 #include "tools/beach/database.h"
-#include "tools/cli/numbers.h"
 
 namespace beachdb::tools {
 

@@ -7,8 +7,8 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "kv/batch_format.h"
+#include "text/numbers.h"
 #include "tools/beach/database.h"
-#include "tools/cli/numbers.h"
 #include "tools/cli/progress.h"
 #include "tools/import/load_input.h"
 

@@ -8,8 +8,8 @@
 #include "base/json_object.h"
 #include "base/try.h"
 #include "text/encodings.h"
+#include "text/numbers.h"
 #include "tools/beach/commands.h"
-#include "tools/cli/numbers.h"
 #include "tools/cli/progress.h"
 
 namespace beachdb::tools {

@@ -6,9 +6,9 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "text/csv_text.h"
+#include "text/numbers.h"
 #include "tools/beach/database.h"
 #include "tools/beach/record_lines.h"
-#include "tools/cli/numbers.h"
 #include "tools/cli/progress.h"
 #include "tools/import/text_input.h"
 

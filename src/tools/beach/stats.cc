@@ -7,8 +7,8 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "text/numbers.h"
 #include "tools/beach/database.h"
-#include "tools/cli/numbers.h"
 #include "tools/inspect/running_writer.h"
 
 namespace beachdb::tools {

@@ -3,12 +3,12 @@
 #include <thread>
 
 #include "base/try.h"
+#include "file_views/event_file.h"
 #include "text/encodings.h"
+#include "text/numbers.h"
 #include "tools/beach/commands.h"
 #include "tools/beach/remote.h"
-#include "tools/cli/numbers.h"
 #include "tools/inspect/closed_database.h"
-#include "tools/inspect/event_file.h"
 #include "tools/inspect/running_writer.h"
 #include "tools/inspect/tree_picture.h"
 
@@ -20,7 +20,7 @@ constexpr std::size_t kJobsShown = 5;
 // Returns a text that lists the most recent flushes, compactions, moves of tables between levels
 // and ingestions, oldest first.
 Result<std::string> LatestJobs(const Common& common, const PictureOptions& options) {
-  ASSIGN_OR_RETURN(EventFile file, EventFile::Open(FilesOf(common), common.directory));
+  EventFile file(FilesOf(common), common.directory);
   std::deque<std::string> lines;
   RETURN_IF_ERROR(file.Read([&](const nlohmann::json& event, std::string_view) {
     const std::string kind = EventWord(event, "event");

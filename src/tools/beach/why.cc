@@ -1,78 +1,25 @@
 // Implements `beach why FILE`. It reconstructs the history of a table file from the table's
 // properties, the MANIFEST and the event log.
-#include <algorithm>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include <fmt/format.h>
 
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "file_views/event_file.h"
+#include "file_views/table_life.h"
 #include "format/file_names.h"
 #include "io/file_system.h"
 #include "text/encodings.h"
+#include "text/numbers.h"
 #include "tools/beach/commands.h"
 #include "tools/beach/remote.h"
-#include "tools/cli/numbers.h"
 #include "tools/inspect/closed_database.h"
-#include "tools/inspect/event_file.h"
 
 namespace beachdb::tools {
 namespace {
-
-using Json = nlohmann::json;
-
-struct Told {
-  std::string line;
-  Json event;
-};
-
-// The events that created a table, moved it to another level, or compacted it into other tables.
-struct Life {
-  std::vector<Told> events;
-  bool used_up = false;
-};
-
-bool Names(const Json& event, const char* field, std::uint64_t number) {
-  const auto files = event.find(field);
-  return files != event.end() && files->is_array() &&
-         std::find(files->begin(), files->end(), number) != files->end();
-}
-
-Result<Life> LifeOf(const Common& common, std::uint64_t number) {
-  ASSIGN_OR_RETURN(EventFile file, EventFile::Open(FilesOf(common), common.directory));
-  Life life;
-  RETURN_IF_ERROR(file.Read([&](const Json& event, std::string_view line) {
-    const std::string kind = EventWord(event, "event");
-    const bool reads_tables = kind == "compaction" || kind == "move";
-    const bool consumed = reads_tables && Names(event, "inputs", number);
-    const bool made = kind != "log" && Names(event, "outputs", number);
-    if (!consumed && !made) return;
-    life.events.push_back({std::string(line), event});
-    life.used_up = life.used_up || (kind == "compaction" && consumed);
-  }));
-  return life;
-}
-
-std::string InputsOf(const TableProperties& properties) {
-  std::string names;
-  for (const std::uint64_t input : properties.job.inputs) {
-    if (!names.empty()) names += ' ';
-    names += properties.job.origin == TableOrigin::kFlush ? LogName(input) : TableName(input);
-  }
-  return names;
-}
-
-std::string OriginOf(const TableProperties& properties) {
-  if (properties.job.origin == TableOrigin::kIngest) {
-    return "added as a complete file, by a sorted load or an ingestion";
-  }
-  return fmt::format("written by {} {} into level {}, from {}",
-                     TableOriginName(properties.job.origin), properties.job.id,
-                     properties.job.output_level, InputsOf(properties));
-}
 
 // Returns the level of the table, or nullopt if the MANIFEST does not list it.
 std::optional<int> LevelOf(const ClosedDatabase& database, std::uint64_t number) {
@@ -85,7 +32,7 @@ std::optional<int> LevelOf(const ClosedDatabase& database, std::uint64_t number)
 }
 
 void PrintText(std::uint64_t number, std::optional<int> level,
-               const std::optional<TableProperties>& properties, const Life& life,
+               const std::optional<TableProperties>& properties, const TableLife& life,
                Console& console) {
   console.WriteLine(fmt::format("{}: {}", TableName(number),
                                 level          ? fmt::format("alive in level {}", *level)
@@ -93,7 +40,8 @@ void PrintText(std::uint64_t number, std::optional<int> level,
                                                : "not part of the database"));
   if (properties) {
     const TableProperties& p = *properties;
-    console.WriteLine("  " + OriginOf(p));
+    console.WriteLine("  " + OriginText(TableOriginName(p.job.origin), p.job.id, p.job.output_level,
+                                        p.job.inputs));
     console.WriteLine(fmt::format(
         "  {}, {}, {} of keys and values in {}; seqnos {} to {}", Counted(p.entries, "entry"),
         Counted(p.tombstones, "tombstone"), FormatBytes(p.raw_key_bytes + p.raw_value_bytes),
@@ -101,18 +49,18 @@ void PrintText(std::uint64_t number, std::optional<int> level,
     console.WriteLine(
         fmt::format("  keys {} .. {}", Readable(p.smallest_key), Readable(p.largest_key)));
   }
-  for (const Told& told : life.events) console.WriteLine("  " + EventText(told.event));
+  for (const LoggedEvent& logged : life.events) console.WriteLine("  " + EventText(logged.event));
   if (life.events.empty()) {
     console.WriteLine("  EVENTS.log does not know it any more");
   }
 }
 
 std::string StoryAsJson(std::uint64_t number, std::optional<int> level,
-                        const std::optional<TableProperties>& properties, const Life& life) {
+                        const std::optional<TableProperties>& properties, const TableLife& life) {
   std::string events = "[";
-  for (const Told& told : life.events) {
+  for (const LoggedEvent& logged : life.events) {
     if (events.size() > 1) events += ",";
-    events += told.line;
+    events += logged.line;
   }
   JsonObject json;
   json.Bytes("file", TableName(number)).Add("alive", level.has_value());
@@ -147,7 +95,8 @@ Outcome Why(const Common& common, const WhyArguments& arguments, Console& consol
   }
   ASSIGN_OR_RETURN(const ClosedDatabase database,
                    ClosedDatabase::Read(FilesOf(common), common.directory));
-  ASSIGN_OR_RETURN(const Life life, LifeOf(common, parsed->number));
+  ASSIGN_OR_RETURN(const TableLife life,
+                   LifeOfTable(FilesOf(common), common.directory, parsed->number));
   const std::string path = JoinPath(common.directory, name);
   ASSIGN_OR_RETURN(const bool exists, FilesOf(common).Exists(path));
   std::optional<TableProperties> properties;

@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/strings.h"
-#include "tools/cli/numbers.h"
+#include "text/numbers.h"
 
 namespace beachdb::tools {
 

@@ -11,8 +11,8 @@
 #include "base/utf8.h"
 #include "kv/batch_format.h"
 #include "text/encodings.h"
+#include "text/numbers.h"
 #include "text/record_text.h"
-#include "tools/cli/numbers.h"
 #include "tools/import/chunk_json.h"
 #include "tools/import/load_remedy.h"
 

@@ -10,9 +10,9 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "file_views/event_file.h"
 #include "format/file_names.h"
 #include "tools/inspect/closed_database.h"
-#include "tools/inspect/event_file.h"
 
 namespace beachdb::tools {
 namespace {
@@ -121,7 +121,7 @@ Result<std::optional<RunningWriter>> RunningWriter::Of(const std::string& direct
   if (!holder) return std::optional<RunningWriter>();
   RunningWriter writer;
   writer.who = *std::move(holder);
-  ASSIGN_OR_RETURN(EventFile file, EventFile::Open(PosixFileSystem(), directory));
+  EventFile file(PosixFileSystem(), directory);
   Account account(SinceOf(writer.who));
   RETURN_IF_ERROR(file.Read([&](const Json& event, std::string_view) { account.Add(event); }));
   writer.background_error = account.BackgroundError();

@@ -10,7 +10,7 @@
 #include "base/strings.h"
 #include "format/file_names.h"
 #include "text/encodings.h"
-#include "tools/cli/numbers.h"
+#include "text/numbers.h"
 
 namespace beachdb::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "daemon/http_parser.h"
+#include "http/http_parser.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -64,6 +64,9 @@ class HttpParser::Message final : public http::basic_parser<true> {
     if (!SplitTarget({target.data(), target.size()}, request)) failure = http::error::bad_target;
   }
   void on_field_impl(http::field field, Text /*name*/, Text value, Failure& failure) override {
+    if (field == http::field::accept) request.accept.assign(value.data(), value.size());
+    if (field == http::field::if_none_match)
+      request.if_none_match.assign(value.data(), value.size());
     std::string* kept = nullptr;
     if (field == http::field::host) kept = &request.host;
     if (field == http::field::origin) kept = &request.origin;

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-namespace beachdb::tools {
+namespace beachdb {
 
 // Returns the number with thousands separators, for example "1,234,567".
 inline std::string Grouped(std::uint64_t number) {
@@ -30,4 +30,4 @@ inline std::string Counted(std::uint64_t number, std::string noun) {
   return Grouped(number) + " " + noun;
 }
 
-}  // namespace beachdb::tools
+}  // namespace beachdb

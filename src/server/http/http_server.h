@@ -4,6 +4,7 @@
 //   event thread -+- /health, /ready ------------------------------------------> response
 //                 +- password pool, for new credentials -+- /metrics, /status -> response
 //                                                        +- /v1/... -----------> response
+//                                                        +- /inspector/api/... > response
 //
 // At the connection limit, a new connection replaces the one that has been inactive the longest. A
 // connection that is waiting for a pool is never replaced. At most half of the connections may be
@@ -20,18 +21,18 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "daemon/http_connection.h"
-#include "daemon/http_pool.h"
+#include "http/http_connection.h"
+#include "http/http_pool.h"
+#include "http/http_site.h"
 #include "net/network.h"
 #include "net/tls.h"
-#include "service/service.h"
 
 namespace beachdb::server {
 
 class HttpServer {
  public:
-  HttpServer(service::Service& service, net::Network& network)
-      : service_(service), network_(network) {}
+  HttpServer(HttpSite& site, net::Network& network)
+      : site_(site), context_(site.context()), network_(network) {}
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
   ~HttpServer() { Stop(); }
@@ -65,12 +66,13 @@ class HttpServer {
   void Finish(const HttpJobRef& job, HttpResponse response) EXCLUDES(mu_);
   HttpPool& PoolFor(const HttpRequest& request);
 
-  service::Service& service_;
+  HttpSite& site_;
+  const HttpContext context_;
   net::Network& network_;
   std::atomic<bool> database_open_{false};
   std::atomic<bool> stopping_{false};
   std::unique_ptr<net::Poller> poller_;
-  std::optional<HttpPool> password_pool_, monitor_pool_, read_pool_;
+  std::optional<HttpPool> password_pool_, monitor_pool_, read_pool_, inspect_pool_;
   std::unique_ptr<net::Thread> thread_;
 
   // While the event thread is running, no other thread uses the following fields.

@@ -1,4 +1,4 @@
-#include "tools/inspect/event_file.h"
+#include "file_views/event_file.h"
 
 #include <algorithm>
 #include <utility>
@@ -11,10 +11,9 @@
 #include "format/file_names.h"
 #include "io/file_system.h"
 #include "text/encodings.h"
-#include "tools/cli/numbers.h"
-#include "tools/inspect/closed_database.h"
+#include "text/numbers.h"
 
-namespace beachdb::tools {
+namespace beachdb {
 namespace {
 
 using Json = nlohmann::json;
@@ -88,13 +87,12 @@ std::string Story(const Json& event, const std::string& kind) {
 
 }  // namespace
 
-Result<EventFile> EventFile::Open(FileSystem& fs, const std::string& directory) {
-  if (&fs == &PosixFileSystem()) RETURN_IF_ERROR(FindDatabase(directory));
-  return EventFile(fs, JoinPath(directory, kEventsName));
-}
+EventFile::EventFile(FileSystem& fs, const std::string& directory)
+    : fs_(fs), path_(JoinPath(directory, kEventsName)) {}
 
 Result<std::uint64_t> EventFile::Read(
-    const std::function<void(const nlohmann::json& event, std::string_view line)>& sink) {
+    const std::function<void(const nlohmann::json& event, std::string_view line)>& sink,
+    std::string_view containing) {
   ASSIGN_OR_RETURN(const bool exists, fs_.Exists(path_));
   if (!exists) return std::uint64_t{0};
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs_.Open(path_, OpenMode::kRead));
@@ -119,6 +117,7 @@ Result<std::uint64_t> EventFile::Read(
       const std::size_t line_end = piece.find('\n', at);
       const std::string_view line = std::string_view(piece).substr(at, line_end - at);
       at = line_end + 1;
+      if (line.find(containing) == std::string_view::npos) continue;
       const Json event = Json::parse(line, nullptr, false);
       if (!event.is_object()) continue;
       ++events;
@@ -138,12 +137,17 @@ std::string EventWord(const nlohmann::json& event, const char* name) {
   return found != event.end() && found->is_string() ? found->get<std::string>() : std::string();
 }
 
-std::string EventText(const nlohmann::json& event) {
-  const std::string kind = EventWord(event, "event");
-  std::string story = Story(event, kind);
+std::string EventSummary(const nlohmann::json& event) {
+  std::string story = Story(event, EventWord(event, "event"));
   if (EventNumber(event, "micros") > 0) {
     story += (story.empty() ? "" : ", ") + Duration(EventNumber(event, "micros"));
   }
+  return story;
+}
+
+std::string EventText(const nlohmann::json& event) {
+  const std::string kind = EventWord(event, "event");
+  std::string story = EventSummary(event);
   if (const std::string reason = EventWord(event, "reason"); !reason.empty())
     story += " (reason: " + reason + ")";
   std::string text = fmt::format("{}  {:<10}  {}", EventWord(event, "time"), kind, story);
@@ -154,4 +158,4 @@ std::string EventText(const nlohmann::json& event) {
   return ForTerminal(text);
 }
 
-}  // namespace beachdb::tools
+}  // namespace beachdb

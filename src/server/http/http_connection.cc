@@ -1,4 +1,4 @@
-#include "daemon/http_connection.h"
+#include "http/http_connection.h"
 
 #include <algorithm>
 #include <array>
@@ -21,6 +21,8 @@ constexpr std::size_t kHttpWriteBytesMax = 256u << 10;
 
 std::string_view ReasonPhrase(unsigned status) {
   constexpr std::pair<unsigned, std::string_view> kPhrases[] = {{200, "OK"},
+                                                                {302, "Found"},
+                                                                {304, "Not Modified"},
                                                                 {400, "Bad Request"},
                                                                 {401, "Unauthorized"},
                                                                 {403, "Forbidden"},
@@ -34,29 +36,35 @@ std::string_view ReasonPhrase(unsigned status) {
 }
 
 std::string ResponseHead(const HttpResponse& response, bool keep_alive, std::uint64_t wall_micros) {
+  const std::string length = response.status == 304
+                                 ? ""
+                                 : fmt::format("Content-Length: {}\r\n", response.content().size());
   std::string head = fmt::format(
       "HTTP/1.1 {} {}\r\nDate: {:%a, %d %b %Y %T} GMT\r\nConnection: {}\r\nContent-Type: {}\r\n"
-      "Content-Length: {}\r\nX-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n",
+      "{}X-Content-Type-Options: nosniff\r\nCache-Control: {}\r\n",
       response.status, ReasonPhrase(response.status),
       fmt::gmtime(static_cast<std::time_t>(wall_micros / 1'000'000)),
-      keep_alive ? "keep-alive" : "close", response.type, response.body.size());
-  if (response.status == 401) head += "WWW-Authenticate: Basic realm=\"beachd\"\r\n";
+      keep_alive ? "keep-alive" : "close", response.type, length,
+      response.etag.empty() ? "no-store" : "no-cache");
+  if (!response.etag.empty()) head += fmt::format("ETag: {}\r\n", response.etag);
   if (response.status == 405) head += "Allow: GET, HEAD\r\n";
-  return head + "\r\n";
+  return head + response.headers + "\r\n";
 }
 
 }  // namespace
 
-HttpConnection::HttpConnection(service::Service& service, std::unique_ptr<net::Stream> stream)
-    : service_(service),
+HttpConnection::HttpConnection(const HttpSite& site, const HttpContext& context,
+                               std::unique_ptr<net::Stream> stream)
+    : site_(site),
+      context_(context),
       stream_(std::move(stream)),
       peer_(stream_->peer()),
-      charge_(service.memory),
-      active_at_(service.clock.MonotonicNanos()) {}
+      charge_(context.memory),
+      active_at_(context.clock.MonotonicNanos()) {}
 
 void HttpConnection::Enter(Phase phase) {
   phase_ = phase;
-  active_at_ = service_.clock.MonotonicNanos();
+  active_at_ = context_.clock.MonotonicNanos();
 }
 
 HttpJobRef HttpConnection::Advance() {
@@ -75,14 +83,14 @@ void HttpConnection::Receive() {
   const Result<std::size_t> got = stream_->Read(bytes);
   if (!got.ok()) {
     if (got.error().code() != Code::kShutDown)
-      service_.logger.Log(LogLevel::kDebug, peer_ + ": " + got.error().message());
+      context_.logger.Log(LogLevel::kDebug, peer_ + ": " + got.error().message());
     return Enter(Phase::kClosed);
   }
   if (phase_ != Phase::kReading || *got == 0) return;
   if (input_.size() + *got > service::Budget::kSmall &&
-      service_.memory.left() < input_.size() + *got) {
+      context_.memory.left() < input_.size() + *got) {
     keep_alive_ = false;
-    return Answer(HttpError(503, service_.memory.Refusal().ToString()));
+    return Answer(HttpError(503, context_.memory.Refusal().ToString()));
   }
   input_.append(bytes.data(), *got);
   has_unparsed_input_ = true;
@@ -92,7 +100,7 @@ void HttpConnection::Parse() {
   const std::size_t available = parser_.memory_usage() + input_.size();
   Result<std::optional<HttpParser::Parsed>> parsed = parser_.Parse(input_);
   if (!parsed.ok()) {
-    service_.metrics.protocol_errors.Add();
+    context_.protocol_errors.Add();
     keep_alive_ = false;
     return Answer(HttpError(400, parsed.error().message()));
   }
@@ -100,17 +108,17 @@ void HttpConnection::Parse() {
   if (!complete) return;
   Enter(Phase::kWaiting);
   keep_alive_ = complete->keep_alive;
-  job_ = std::make_shared<HttpJob>(std::move(complete->request), service_.memory);
+  job_ = std::make_shared<HttpJob>(std::move(complete->request), context_.memory);
   job_->charge.Set(available - input_.size());
   job_->request.peer = peer_;
-  job_->request.deadline = active_at_ + service_.settings.deadline;
+  job_->request.deadline = active_at_ + context_.deadline;
   if (CheckPeer().ok()) job_->request.certified_name = stream_->certified_name();
   input_.shrink_to_fit();
 }
 
 void HttpConnection::NoteLogin(unsigned status) {
   const HttpRequest& request = job_->request;
-  if (request.authorization.empty() || IsPublicPath(request.path)) return;
+  if (request.authorization.empty() || site_.IsPublic(request.path)) return;
   if (status == 401 && ++failed_logins_ >= kHttpFailedLoginsMax) keep_alive_ = false;
   // Remember the credentials if the response proves that they are valid, so that the next request
   // can skip the password check. Only 200 and 404 prove that, because other statuses can be
@@ -119,11 +127,15 @@ void HttpConnection::NoteLogin(unsigned status) {
 }
 
 void HttpConnection::Answer(HttpResponse response) {
-  if (job_ != nullptr) NoteLogin(response.status);
-  head_ = ResponseHead(response, keep_alive_, service_.clock.WallMicros());
+  if (job_ != nullptr) {
+    NoteLogin(response.status);
+    site_.AddHeaders(job_->request, response);
+  }
+  head_ = ResponseHead(response, keep_alive_, context_.clock.WallMicros());
   if (job_ != nullptr && job_->request.method == "HEAD") response = {};
   // Append a small body to the headers, so that the whole response needs only one write.
-  if (response.body.size() <= service::Budget::kSmall) head_ += std::exchange(response, {}).body;
+  if (response.content().size() <= service::Budget::kSmall)
+    head_ += std::exchange(response, {}).content();
   response_ = std::move(response);
   job_.reset();
   sent_ = 0;
@@ -134,12 +146,12 @@ void HttpConnection::Answer(HttpResponse response) {
 void HttpConnection::Send() {
   const std::string_view rest = sent_ < head_.size()
                                     ? std::string_view(head_).substr(sent_)
-                                    : std::string_view(response_.body).substr(sent_ - head_.size());
+                                    : response_.content().substr(sent_ - head_.size());
   const Result<std::size_t> taken = stream_->Write(rest.substr(0, kHttpWriteBytesMax));
   if (!taken.ok()) return Enter(Phase::kClosed);
   if (*taken > 0) Enter(Phase::kWriting);
   sent_ += *taken;
-  if (sent_ < head_.size() + response_.body.size()) return;
+  if (sent_ < head_.size() + response_.content().size()) return;
   std::string().swap(head_);
   std::string().swap(response_.body);
   response_.charge.reset();
@@ -167,15 +179,14 @@ bool HttpConnection::Watch(net::Poller& poller, std::uint64_t tag) {
           phase_ == Phase::kWriting || has_unparsed_input_ || stream_->handshake_wants_to_write()};
   if (interest == std::exchange(interest_, interest)) return true;
   const Status watched = poller.Watch(stream_->descriptor(), tag, interest);
-  if (!watched.ok()) service_.logger.Warning(peer_ + ": " + watched.error().message());
+  if (!watched.ok()) context_.logger.Warning(peer_ + ": " + watched.error().message());
   return watched.ok();
 }
 
 std::uint64_t HttpConnection::due() const {
   if (job_ != nullptr) return job_->request.deadline;
-  return active_at_ + (phase_ == Phase::kLingering
-                           ? service::kSecond
-                           : std::uint64_t{service_.settings.stall_timeout});
+  return active_at_ +
+         (phase_ == Phase::kLingering ? service::kSecond : std::uint64_t{context_.stall_timeout});
 }
 
 }  // namespace beachdb::server

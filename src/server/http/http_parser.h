@@ -8,7 +8,7 @@
 #include <string>
 
 #include "beachdb/result.h"
-#include "daemon/http_routes.h"
+#include "http/http_message.h"
 
 namespace beachdb::server {
 

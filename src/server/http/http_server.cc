@@ -1,4 +1,4 @@
-#include "daemon/http_server.h"
+#include "http/http_server.h"
 
 #include <algorithm>
 #include <functional>
@@ -33,6 +33,7 @@ Status HttpServer::Start(std::vector<std::unique_ptr<net::Listener>> listeners,
   const auto run = std::bind_front(&HttpServer::RunJob, this);
   RETURN_IF_ERROR(read_pool_.emplace(network_, run).Start("beachd-http-get", kHttpReadThreads));
   RETURN_IF_ERROR(monitor_pool_.emplace(network_, run).Start("beachd-http-mon", 1));
+  RETURN_IF_ERROR(inspect_pool_.emplace(network_, run).Start("beachd-http-ins", 1));
   password_pool_.emplace(network_, std::bind_front(&HttpServer::CheckPassword, this));
   RETURN_IF_ERROR(password_pool_->Start("beachd-http-pw", 1));
   ASSIGN_OR_RETURN(thread_, network_.Start("beachd-http", [this] { Run(); }));
@@ -45,16 +46,17 @@ void HttpServer::Stop() {
   thread_.reset();
   listeners_.clear();
   connections_.clear();
-  password_pool_.reset();  // This pool adds jobs to the other two, so it must stop first.
+  password_pool_.reset();  // This pool adds jobs to the others, so it must stop first.
   monitor_pool_.reset();
   read_pool_.reset();
+  inspect_pool_.reset();
 }
 
 // ---- the event thread ---------------------------------------------------------------------------
 
 void HttpServer::Run() {
   while (!stopping_) {
-    const std::uint64_t now = service_.clock.MonotonicNanos();
+    const std::uint64_t now = context_.clock.MonotonicNanos();
     if (now >= sweep_at_) Sweep(now);
     for (const net::Poller::Ready& ready : poller_->Wait(sweep_at_ - std::min(sweep_at_, now))) {
       if (ready.tag >= kHttpListenerTag) {
@@ -79,16 +81,16 @@ Status HttpServer::WatchListeners(net::Interest interest) {
 void HttpServer::Accept(net::Listener& listener) {
   Result<std::unique_ptr<net::Stream>> stream = listener.Accept();
   if (!stream.ok()) {
-    service_.logger.Warning(stream.error().message() +
+    context_.logger.Warning(stream.error().message() +
                             "; accepting new HTTP connections is paused briefly");
     accepts_paused_ = WatchListeners({}).ok();
     return;
   }
   if (*stream == nullptr) return;
   if (tls_) stream = tls_->Accept(*std::move(stream), net::UntrustedClient::kAdmit);
-  if (!stream.ok()) return service_.logger.Warning(stream.error().message());
-  if (connections_.size() >= service_.HttpConnectionsMax()) CloseLeastActive();
-  connections_.try_emplace(++last_id_, service_, *std::move(stream));
+  if (!stream.ok()) return context_.logger.Warning(stream.error().message());
+  if (connections_.size() >= site_.ConnectionsMax()) CloseLeastActive();
+  connections_.try_emplace(++last_id_, site_, context_, *std::move(stream));
   Advance(last_id_);
 }
 
@@ -122,7 +124,7 @@ void HttpServer::Dispatch(std::uint64_t id, HttpConnection& connection, const Ht
   const bool probe = request.path == "/health" || request.path == "/ready";
   if (const Status trusted = connection.CheckPeer(); !trusted.ok() && !probe)
     return connection.Answer(CertificateRefusal(trusted.error()));
-  if (std::optional<HttpResponse> response = RespondWithoutLogin(service_, request))
+  if (std::optional<HttpResponse> response = site_.RespondAtOnce(request))
     return connection.Answer(*std::move(response));
   if (!CanQueue(*job))
     return connection.Answer(HttpError(503, "too many HTTP requests are waiting: try again later"));
@@ -135,7 +137,7 @@ void HttpServer::Dispatch(std::uint64_t id, HttpConnection& connection, const Ht
 // Returns whether the job may be queued in a thread pool. At most half of the maximum number of
 // connections may be waiting for a pool, and a single client may take at most half of those places.
 bool HttpServer::CanQueue(const HttpJob& job) const {
-  const std::uint64_t slots = service_.HttpConnectionsMax() / 2;
+  const std::uint64_t slots = site_.ConnectionsMax() / 2;
   if (waiting_jobs_ < slots / 2) return true;
   std::uint64_t own = 0;  // this client's jobs, including the new one
   for (const auto& [id, connection] : connections_) {
@@ -176,7 +178,7 @@ void HttpServer::Sweep(std::uint64_t now) {
       password_pool_->Cancel(job);
       PoolFor(job->request).Cancel(job);
       --waiting_jobs_;
-      service_.metrics.deadlines_passed.Add();
+      context_.deadlines_passed.Add();
       connection.Answer(HttpError(503, service::TryAgain("the deadline has passed").ToString()));
       Settle(current->first);
     } else {
@@ -188,18 +190,20 @@ void HttpServer::Sweep(std::uint64_t now) {
 // ---- the pools ----------------------------------------------------------------------------------
 
 HttpPool& HttpServer::PoolFor(const HttpRequest& request) {
-  return request.path.starts_with("/v1/") ? *read_pool_ : *monitor_pool_;
+  const HttpWork work = site_.WorkOf(request);
+  if (work == HttpWork::kInspect) return *inspect_pool_;
+  return work == HttpWork::kRead ? *read_pool_ : *monitor_pool_;
 }
 
 // Verifies the credentials of a request, and then passes the job to the pool that will answer it.
 // That pool logs in again, but cheaply, because the Users class caches a correct password.
 void HttpServer::CheckPassword(const HttpJobRef& job) {
-  if (std::optional<HttpResponse> refusal = RefuseLogin(service_, job->request))
+  if (std::optional<HttpResponse> refusal = site_.CheckLogin(job->request))
     return Finish(job, *std::move(refusal));
   PoolFor(job->request).Add(job);
 }
 
-void HttpServer::RunJob(const HttpJobRef& job) { Finish(job, Respond(service_, job->request)); }
+void HttpServer::RunJob(const HttpJobRef& job) { Finish(job, site_.Serve(job->request)); }
 
 void HttpServer::Finish(const HttpJobRef& job, HttpResponse response) {
   job->response = std::move(response);

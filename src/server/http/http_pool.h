@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "daemon/http_routes.h"
+#include "http/http_message.h"
 #include "net/network.h"
 
 namespace beachdb::server {

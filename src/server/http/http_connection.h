@@ -10,16 +10,18 @@
 #include <optional>
 #include <string>
 
-#include "daemon/http_parser.h"
-#include "daemon/http_pool.h"
-#include "daemon/http_routes.h"
+#include "http/http_message.h"
+#include "http/http_parser.h"
+#include "http/http_pool.h"
+#include "http/http_site.h"
 #include "net/network.h"
 
 namespace beachdb::server {
 
 class HttpConnection {
  public:
-  HttpConnection(service::Service& service, std::unique_ptr<net::Stream> stream);
+  HttpConnection(const HttpSite& site, const HttpContext& context,
+                 std::unique_ptr<net::Stream> stream);
 
   // Reads or writes once, and returns the next request if it is complete. The caller must answer
   // that request with Answer.
@@ -51,7 +53,8 @@ class HttpConnection {
   void Enter(Phase phase);
   std::size_t HeldBytes() const;
 
-  service::Service& service_;
+  const HttpSite& site_;
+  const HttpContext context_;
   const std::unique_ptr<net::Stream> stream_;
   const std::string peer_;
   service::Charge charge_;

@@ -1,4 +1,4 @@
-#include "daemon/http_pool.h"
+#include "http/http_pool.h"
 
 #include <algorithm>
 

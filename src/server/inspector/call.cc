@@ -1,0 +1,76 @@
+#include "inspector/call.h"
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "service/errors.h"
+#include "service/keyspace.h"
+#include "text/encodings.h"
+#include "types/transfer/row_numbers.h"
+
+namespace beachdb::inspector {
+
+Status Call::RequireAdmin() const {
+  if (user_.admin) return OkStatus();
+  return service::InvalidArgument(fmt::format("NOPERM User {} is not an admin", user_.name));
+}
+
+std::string_view Call::Text(const std::string& name) const {
+  const auto given = request_.query.find(name);
+  return given == request_.query.end() ? std::string_view() : given->second;
+}
+
+Result<std::string> Call::Bytes(const std::string& name) const {
+  std::string bytes;
+  for (std::string_view rest = Text(name); !rest.empty();) {
+    if (rest.front() != '\\' || rest.starts_with("\\\\")) {
+      bytes += rest.front();
+      rest.remove_prefix(rest.front() == '\\' ? 2 : 1);
+      continue;
+    }
+    const std::string byte =
+        rest.starts_with("\\x") ? HexDecode(rest.substr(2, 2)).value_or("") : "";
+    if (byte.empty())
+      return service::InvalidArgument(
+          name + ": a backslash must be doubled, or be followed by x and two hex digits");
+    bytes += byte;
+    rest.remove_prefix(4);
+  }
+  return bytes;
+}
+
+Result<std::uint64_t> Call::Number(const std::string& name,
+                                   std::optional<std::uint64_t> otherwise) const {
+  const std::optional<std::uint64_t> number =
+      Text(name).empty() ? otherwise : types::ParseRowCount(Text(name));
+  if (!number) return service::InvalidArgument(name + ": expected a number");
+  return *number;
+}
+
+Result<std::uint64_t> Call::Limit(std::uint64_t otherwise, std::uint64_t most) const {
+  ASSIGN_OR_RETURN(const std::uint64_t limit, Number("limit", otherwise));
+  if (limit >= 1 && limit <= most) return limit;
+  return service::InvalidArgument(fmt::format("limit: expected a number from 1 to {}", most));
+}
+
+Result<LogicalDb> Call::Database() const {
+  if (Text("db") == "raw" || (Text("db").empty() && subject_.service == nullptr)) {
+    RETURN_IF_ERROR(RequireAdmin());
+    return LogicalDb();
+  }
+  const Result<std::uint64_t> number = Number("db", 0);
+  if (number.ok() && *number < service::kDatabases) return LogicalDb(static_cast<int>(*number));
+  return service::InvalidArgument(
+      fmt::format("db: expected raw, or a number below {}", service::kDatabases));
+}
+
+Result<RequestedKey> Call::Key() const {
+  ASSIGN_OR_RETURN(const LogicalDb database, Database());
+  ASSIGN_OR_RETURN(const std::string key, Bytes("key"));
+  RETURN_IF_ERROR(user_.Check(service::Right::kRead, key));
+  if (!database) return RequestedKey{key, key};
+  RETURN_IF_ERROR(service::CheckKey(*database, key));
+  return RequestedKey{key, service::StoredKey(*database, key)};
+}
+
+}  // namespace beachdb::inspector

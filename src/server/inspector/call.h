@@ -1,0 +1,68 @@
+// One request for a route of the inspector. It validates the parameters, and translates the keys
+// of a logical database to the keys that the engine stores.
+//
+// Errors: an invalid parameter is kInvalidArgument. So is a missing right, whose message begins
+// with NOPERM.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "beachdb/db.h"
+#include "beachdb/result.h"
+#include "http/http_message.h"
+#include "inspector/subject.h"
+#include "service/users.h"
+
+namespace beachdb::inspector {
+
+using Reply = Result<server::HttpResponse>;
+
+inline server::HttpResponse JsonReply(std::string json) { return {200, std::move(json) + "\n"}; }
+// Returns the JSON for a time of expiry, which is null for a key without a TTL.
+inline std::string ExpiryJson(std::uint64_t ms) { return ms == 0 ? "null" : std::to_string(ms); }
+
+// The number of a logical database, or nullopt for the keys as the engine stores them.
+using LogicalDb = std::optional<int>;
+
+struct RequestedKey {
+  std::string name;    // the key as the user knows it
+  std::string stored;  // the key as the engine stores it
+};
+
+class Call {
+ public:
+  Call(const Subject& subject, const service::User& user, const server::HttpRequest& request)
+      : subject_(subject), user_(user), request_(request) {}
+
+  const Subject& subject() const { return subject_; }
+  const service::User& user() const { return user_; }
+  // REQUIRES: subject().db.ok(). That is checked in advance for the routes that read files.
+  const Db& db() const { return **subject_.db; }
+
+  Status RequireAdmin() const;
+
+  // Returns a parameter, which is empty if it is absent.
+  std::string_view Text(const std::string& name) const;
+  // Returns the bytes of a parameter that is escaped text.
+  Result<std::string> Bytes(const std::string& name) const;
+  // Returns a parameter that is a number. It is required if there is no `otherwise`.
+  Result<std::uint64_t> Number(const std::string& name,
+                               std::optional<std::uint64_t> otherwise = std::nullopt) const;
+  // Returns the parameter "limit", which must be between 1 and `most`.
+  Result<std::uint64_t> Limit(std::uint64_t otherwise, std::uint64_t most) const;
+  // Returns the parameter "db", if the user may use that database.
+  Result<LogicalDb> Database() const;
+  // Returns the parameter "key", if the user may read that key.
+  Result<RequestedKey> Key() const;
+
+ private:
+  const Subject& subject_;
+  const service::User& user_;
+  const server::HttpRequest& request_;
+};
+
+}  // namespace beachdb::inspector

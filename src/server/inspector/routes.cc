@@ -1,0 +1,97 @@
+#include "inspector/routes.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "inspector/call.h"
+#include "inspector/page.h"
+#include "inspector/views.h"
+#include "service/errors.h"
+
+namespace beachdb::inspector {
+namespace {
+
+using server::HttpWork;
+
+// The right that a route needs. With kUser, a route that shows keys checks each key itself.
+enum class Needs : std::uint8_t { kUser, kAllKeys, kAdmin };
+
+struct InspectorRoute {
+  std::string_view name;
+  Needs needs;
+  HttpWork work;
+  Reply (*view)(const Call&);
+  std::array<std::string_view, 5> parameters = {};
+};
+
+// clang-format off
+constexpr InspectorRoute kInspectorRoutes[] = {
+    {"session",  Needs::kUser,    HttpWork::kMonitor, SessionView},
+    {"overview", Needs::kUser,    HttpWork::kMonitor, OverviewView},
+    {"cluster",  Needs::kUser,    HttpWork::kMonitor, ClusterView},
+    {"slowlog",  Needs::kAdmin,   HttpWork::kMonitor, SlowLogView, {"after"}},
+    {"tree",     Needs::kAllKeys, HttpWork::kInspect, TreeView,    {"version"}},
+    {"events",   Needs::kAllKeys, HttpWork::kInspect, EventsView,  {"cursor"}},
+    {"table",    Needs::kAllKeys, HttpWork::kInspect, TableView,   {"number"}},
+    {"blocks",   Needs::kAdmin,   HttpWork::kInspect, BlocksView,  {"number", "cursor", "limit"}},
+    {"entries",  Needs::kAdmin,   HttpWork::kInspect, EntriesView, {"number", "block", "cursor", "limit"}},
+    {"bytes",    Needs::kAdmin,   HttpWork::kInspect, BytesView,   {"number", "part", "cursor", "limit"}},
+    {"keys",     Needs::kUser,    HttpWork::kInspect, KeysView,    {"db", "prefix", "delimiter", "cursor", "limit"}},
+    {"value",    Needs::kUser,    HttpWork::kInspect, ValueView,   {"db", "key", "cursor", "limit"}},
+    {"history",  Needs::kUser,    HttpWork::kInspect, HistoryView, {"db", "key"}},
+    {"explain",  Needs::kAllKeys, HttpWork::kInspect, ExplainView, {"db", "key"}},
+};
+// clang-format on
+
+const InspectorRoute* FindRoute(std::string_view path) {
+  if (!path.starts_with(kApiPath)) return nullptr;
+  for (const InspectorRoute& route : kInspectorRoutes) {
+    if (route.name == path.substr(kApiPath.size())) return &route;
+  }
+  return nullptr;
+}
+
+Reply RunRoute(const InspectorRoute& route, const Call& call, const server::HttpRequest& request) {
+  if (route.needs == Needs::kAdmin) RETURN_IF_ERROR(call.RequireAdmin());
+  if (route.needs == Needs::kAllKeys)
+    RETURN_IF_ERROR(call.user().Check(service::Right::kRead, service::KeyRange()));
+  for (const auto& [name, value] : request.query) {
+    if (name.empty() || std::count(route.parameters.begin(), route.parameters.end(), name) == 0)
+      return service::InvalidArgument("no such parameter: " + EscapeBytes(name));
+  }
+  if (route.work == HttpWork::kInspect) RETURN_IF_ERROR(call.subject().db);
+  return route.view(call);
+}
+
+}  // namespace
+
+server::HttpResponse Respond(const Subject& subject, const service::User& user,
+                             const server::HttpRequest& request) {
+  const InspectorRoute* route = FindRoute(request.path);
+  if (route == nullptr)
+    return server::HttpError(404, "no such route: see docs/reference/http-inspector.md");
+  Reply reply = RunRoute(*route, Call(subject, user, request), request);
+  if (reply.ok()) return *std::move(reply);
+  const Error& error = reply.error();
+  if (error.code() != Code::kInvalidArgument)
+    return server::HttpError(error.code() == Code::kBusy ? 503 : 500, error.ToString());
+  return server::HttpError(error.message().starts_with("NOPERM") ? 403 : 400, error.message());
+}
+
+HttpWork WorkOf(std::string_view path) {
+  const InspectorRoute* route = FindRoute(path);
+  return route != nullptr ? route->work : HttpWork::kMonitor;
+}
+
+std::vector<std::string_view> RouteNames() {
+  std::vector<std::string_view> names;
+  for (const InspectorRoute& route : kInspectorRoutes) names.push_back(route.name);
+  return names;
+}
+
+}  // namespace beachdb::inspector
