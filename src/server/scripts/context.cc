@@ -13,12 +13,12 @@ void* Context::Allocate(void* context, void* block, std::size_t old_size, std::s
   Context& self = *static_cast<Context*>(context);
   if (new_size == 0) {
     self.bytes_ -= old_size;
-    std::free(block);
+    self.blocks.Free(block, old_size);
     return nullptr;
   }
   void* moved = nullptr;
   if (new_size <= old_size || self.Admits(new_size - old_size))
-    moved = block == nullptr ? std::malloc(new_size) : std::realloc(block, new_size);
+    moved = self.blocks.Resize(block, old_size, new_size);
   if (moved == nullptr) {
     self.has_refused_ = true;
     self.StopForMemory();

@@ -17,6 +17,7 @@
 #include "base/random.h"
 #include "beachdb/result.h"
 #include "protocol/reply.h"
+#include "scripts/block_pool.h"
 #include "scripts/host.h"
 
 namespace beachdb::scripts {
@@ -57,6 +58,7 @@ class Context {
   // Returns whether an allocation has ever failed. The state is then not used for another run.
   bool has_refused() const { return has_refused_; }
 
+  BlockPool blocks;
   Host* host = nullptr;  // null between runs
   // The fields below are reset for each run.
   protocol::Dialect dialect = protocol::Dialect::kResp2;  // see redis.setresp

@@ -169,11 +169,12 @@ Result<Outcome> Interpreter::Run(const Script& script, const Invocation& invocat
 
 std::size_t Interpreter::bytes() const {
   constexpr std::size_t kCacheEntryBytes = 128;
-  return context_->bytes() + scripts_.size() * kCacheEntryBytes;
+  return context_->bytes() + context_->blocks.spare_bytes() + scripts_.size() * kCacheEntryBytes;
 }
 
 bool Interpreter::Trim(std::size_t bytes_max) {
   if (context_->has_refused()) return false;
+  if (bytes() > bytes_max) context_->blocks.ReleaseSpareBlocks();
   if (bytes() <= bytes_max) return true;
   const bool collected = RunProtected(lua_, [&] {
     lua_rawgeti(lua_, LUA_REGISTRYINDEX, globals_);
@@ -181,6 +182,7 @@ bool Interpreter::Trim(std::size_t bytes_max) {
     SetStrings(lua_, "ARGV", {});
     lua_gc(lua_, LUA_GCCOLLECT, 0);
   });
+  context_->blocks.ReleaseSpareBlocks();
   // The collector lets the memory double between its cycles.
   return collected && bytes() <= bytes_max / 2;
 }
