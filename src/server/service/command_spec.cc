@@ -1,8 +1,8 @@
 #include "service/command_spec.h"
 
 #include <algorithm>
+#include <bit>
 #include <cmath>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -26,14 +26,26 @@ std::size_t FindStreamOption(Arguments args, std::string_view keyword) {
 
 }  // namespace
 
-CommandTable::CommandTable(std::vector<CommandSpec> commands) : commands_(std::move(commands)) {
-  for (const CommandSpec& spec : commands_) by_name_[spec.name] = &spec;
+CommandTable::CommandTable(std::vector<CommandSpec> commands)
+    : commands_(std::move(commands)), by_name_(std::bit_ceil(4 * commands_.size())) {
+  for (const CommandSpec& spec : commands_) by_name_[SlotOf(spec.name)] = &spec;
+}
+
+std::size_t CommandTable::SlotOf(std::string_view name) const {
+  constexpr std::size_t kLongerThanAny = 32;
+  constexpr unsigned kLowercaseBit = 0x20;
+  std::size_t hash = 0;
+  for (const unsigned char c : name.substr(0, kLongerThanAny))
+    hash = 31 * hash + (c | kLowercaseBit);
+  const std::size_t mask = by_name_.size() - 1;
+  std::size_t slot = hash & mask;
+  while (by_name_[slot] != nullptr && !protocol::Is(name, by_name_[slot]->name))
+    slot = (slot + 1) & mask;
+  return slot;
 }
 
 const CommandSpec* CommandTable::Find(std::string_view name) const {
-  constexpr std::size_t kLongerThanAny = 32;
-  const auto found = by_name_.find(protocol::Lower(name.substr(0, kLongerThanAny)));
-  return found == by_name_.end() ? nullptr : found->second;
+  return by_name_[SlotOf(name)];
 }
 
 bool FitsArity(int arity, Arguments args) {

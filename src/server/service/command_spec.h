@@ -8,7 +8,6 @@
 #include <optional>
 #include <span>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 #include "beachdb/result.h"
@@ -208,8 +207,13 @@ class CommandTable {
   const CommandSpec* Find(std::string_view name) const;
 
  private:
+  // Returns the slot of the command with this name, or the empty slot in which it belongs.
+  std::size_t SlotOf(std::string_view name) const;
+
   const std::vector<CommandSpec> commands_;
-  std::unordered_map<std::string_view, const CommandSpec*> by_name_;
+  // A hash table with linear probing, whose size is a power of two. Unlike a standard map, it needs
+  // no lowercase copy of a name.
+  std::vector<const CommandSpec*> by_name_;
 };
 
 }  // namespace beachdb::service
