@@ -210,5 +210,20 @@ CLUSTER_TEST(ClusterPubSubTest, AMessageThatReplacesAnUncommittedEntryIsDelivere
   EXPECT_EQ(subscriber.Read(), News("new"));
 }
 
+CLUSTER_TEST(ClusterSortedSetTest, ThePopsOfALostTurnLeaveNoLookaheadBehind) {
+  Form(3);
+  std::string add = "ZADD z";
+  for (int i = 0; i < 200; ++i) add += " " + std::to_string(i) + " " + std::to_string(i);
+  EXPECT_EQ(Ask(0, add), "200");
+  RespClient client = Connect(0);
+  Isolate(0);
+  client.Send("ZPOPMIN z\nZPOPMIN z\nZPOPMIN z");
+  const int leader = LeaderOtherThan(0);
+  EXPECT_EQ(Ask(leader, "ZREM z 1 3"), "2");
+  Heal();
+  EXPECT_EQ(client.Read(3), R"(["0" "0"], ["2" "2"], ["4" "4"])");
+  EXPECT_EQ(Ask(0, "ZPOPMIN z\nZCARD z"), R"(["5" "5"], 194)");
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test

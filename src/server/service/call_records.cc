@@ -43,11 +43,6 @@ bool IsLimitedElement(const types::Record& record) {
 
 }  // namespace
 
-CallRecords::CallRecords(Call& call, Evaluator& evaluator)
-    : call_(call),
-      evaluator_(evaluator),
-      charge_(call.service.memory, call.pipeline.charge().owner()) {}
-
 Result<bool> CallRecords::Get(std::string_view key, std::string& value) {
   if (key.size() > kMaxKeySize) return false;
   ASSIGN_OR_RETURN(const Found found, evaluator_.ReadRecord(key));
@@ -129,13 +124,18 @@ Status CallRecords::Spend(std::uint64_t units) { return call_.Spend(units); }
 // The charge grows in steps, because each change of it writes to counters that all threads share.
 Status CallRecords::Hold(std::size_t bytes) {
   held_bytes_ += bytes;
-  if (held_bytes_ <= charge_.bytes() + Budget::kSmall) return OkStatus();
-  return charge_.Grow(held_bytes_ - charge_.bytes());
+  if (held_bytes_ <= (charge_ ? charge_->bytes() : 0) + Budget::kSmall) return OkStatus();
+  if (!charge_) charge_.emplace(call_.service.memory, call_.pipeline.charge().owner());
+  return charge_->Grow(held_bytes_ - charge_->bytes());
 }
 
 std::vector<std::string>* CallRecords::PopCandidates(std::uint64_t id) {
   if (std::exchange(evaluator_.pop_candidates_of_, id) != id) evaluator_.pop_candidates_.clear();
   return &evaluator_.pop_candidates_;
+}
+
+types::BodyCache* CallRecords::body_cache() {
+  return call_.in_turn() ? &call_.writes().body_cache() : nullptr;
 }
 
 Random& CallRecords::random() { return evaluator_.random(); }

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,7 +21,7 @@ class Evaluator;
 
 class CallRecords final : public types::Records {
  public:
-  CallRecords(Call& call, Evaluator& evaluator);
+  CallRecords(Call& call, Evaluator& evaluator) : call_(call), evaluator_(evaluator) {}
 
   Result<bool> Get(std::string_view key, std::string& value) override;
   // The range may also hold the keys of clients. The scan omits those that have expired.
@@ -34,6 +35,7 @@ class CallRecords final : public types::Records {
   Random& random() override;
   types::InlineLimits inline_limits() const override;
   std::vector<std::string>* PopCandidates(std::uint64_t id) override;
+  types::BodyCache* body_cache() override;
 
  private:
   // Scans a part of a body when there are no pending writes. Its records have no TTL and no mark.
@@ -43,7 +45,7 @@ class CallRecords final : public types::Records {
   Call& call_;
   Evaluator& evaluator_;
   std::size_t held_bytes_ = 0;
-  Charge charge_;
+  std::optional<Charge> charge_;  // Most commands hold too little to need one.
 };
 
 }  // namespace beachdb::service

@@ -14,7 +14,7 @@ MergedScan::MergedScan(Iterator stored, WriteSet* writes, std::string_view from,
       forward_(order == ScanOrder::kForward) {
   forward_ ? stored_.SeekToFirst() : stored_.SeekToLast();
   for (WriteSet* set = writes; set != nullptr; set = set->below) {
-    const WriteSet::OrderedKeys& keys = set->ChangedKeys();
+    const WriteSet::OrderedKeys& keys = set->PutKeys();
     Pending pending{&keys, keys.lower_bound(forward_ ? from : to)};
     if (!forward_) pending.at = pending.at == keys.begin() ? keys.end() : std::prev(pending.at);
     Load(pending);

@@ -1,5 +1,5 @@
 // Iterates over a range of the database as it will be once the pending write sets are applied. It
-// merges the keys of an engine iterator with the keys that the write sets have changed, and asks
+// merges the keys of an engine iterator with the keys that the write sets have put, and asks
 // the write sets for the state of each.
 //
 // The write sets may grow during the scan. The scan may miss a key that is added after its start.
@@ -29,7 +29,7 @@ class MergedScan {
   Status status() const { return stored_.status(); }
 
  private:
-  // The position in the changed keys of one write set.
+  // The position in the keys that one write set has put.
   struct Pending {
     const WriteSet::OrderedKeys* keys;
     WriteSet::OrderedKeys::const_iterator at;

@@ -175,6 +175,7 @@ std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline
 }
 
 void Proposal::BuildBatch() {
+  writes.body_cache().Clear();  // No further command uses it, so free its memory.
   const Status built = writes.WriteTo(batch);
   // Building the batch cannot fail, because the server's size limits are lower than those of a
   // WriteBatch.

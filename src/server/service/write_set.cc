@@ -1,5 +1,6 @@
 #include "service/write_set.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/try.h"
@@ -28,8 +29,10 @@ void WriteSet::Add(const Change& change) {
   changes_.push_back(change);
   bytes_ += sizeof change + change.key.size() + change.value.size();
   if (IsPointChange(change) && !change.is_cleanup) watches_.Touch(change.key, watch_log_);
-  if (change.what == Change::What::kDeleteRange)
-    watches_.Touch(change.key, change.value, watch_log_);
+  if (IsPointChange(change)) body_cache_.NoteWrite(change.key);
+  if (change.what != Change::What::kDeleteRange) return;
+  watches_.Touch(change.key, change.value, watch_log_);
+  body_cache_.NoteRangeDelete(change.key, change.value);
 }
 
 std::string_view WriteSet::Keep(std::string_view bytes) {
@@ -59,23 +62,24 @@ const Change* WriteSet::Find(std::string_view key) {
   return nullptr;
 }
 
-// A key is listed by its first change, and stays listed until that change is undone.
-bool WriteSet::IsFirstOfKey(std::size_t i) const {
-  return IsPointChange(changes_[i]) && latest_.ReplacedBy(i) == KeyIndex::kNone;
-}
-
-const WriteSet::OrderedKeys& WriteSet::ChangedKeys() {
+// A key is listed by its first put, and stays listed until that put is undone.
+const WriteSet::OrderedKeys& WriteSet::PutKeys() {
   Index();
   for (; ordered_changes_ < changes_.size(); ++ordered_changes_) {
-    if (IsFirstOfKey(ordered_changes_)) ordered_keys_.insert(changes_[ordered_changes_].key);
+    if (changes_[ordered_changes_].what != Change::What::kPut) continue;
+    const std::uint32_t replaced = latest_.ReplacedBy(ordered_changes_);
+    if (replaced != KeyIndex::kNone && changes_[replaced].what == Change::What::kPut) continue;
+    if (ordered_keys_.insert(changes_[ordered_changes_].key).second)
+      first_puts_.push_back(ordered_changes_);
   }
   return ordered_keys_;
 }
 
 void WriteSet::Rewind(Mark mark) {
-  while (ordered_changes_ > mark.changes) {
-    if (IsFirstOfKey(--ordered_changes_)) ordered_keys_.erase(changes_[ordered_changes_].key);
-  }
+  body_cache_.Clear();
+  for (; !first_puts_.empty() && first_puts_.back() >= mark.changes; first_puts_.pop_back())
+    ordered_keys_.erase(changes_[first_puts_.back()].key);
+  ordered_changes_ = std::min(ordered_changes_, mark.changes);
   while (latest_.size() > mark.changes) latest_.RemoveLast();
   changes_.resize(mark.changes);
   ranges_.RemoveFrom(mark.changes);

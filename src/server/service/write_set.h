@@ -24,6 +24,7 @@
 #include "service/key_index.h"
 #include "service/range_index.h"
 #include "service/watches.h"
+#include "types/body_cache.h"
 
 namespace beachdb::service {
 
@@ -42,8 +43,9 @@ struct Change {
   bool is_head = false;             // true if a put writes the head of a collection
   // If true, this deletes a key that has already expired, which does not concern WATCH.
   bool is_cleanup = false;
-  bool is_sharded = false;   // true if a message is published on a shard channel
-  std::uint64_t writer = 0;  // the connection of this node that made the change, or 0
+  bool is_sharded = false;  // true if a message is published on a shard channel
+  // The connection of this node that made the change, or Pipeline::Origin::writer, or 0.
+  std::uint64_t writer = 0;
 };
 
 class WriteSet {
@@ -86,9 +88,13 @@ class WriteSet {
   // caller must then read the database.
   const Change* Find(std::string_view key);
 
-  // Returns the keys of this write set's puts and deletes in order, for scans (see merged_scan.h).
+  // Returns the keys that this write set has put, in order, for scans (see merged_scan.h). A later
+  // change may have deleted such a key again.
   using OrderedKeys = std::pmr::set<std::string_view>;
-  const OrderedKeys& ChangedKeys();
+  const OrderedKeys& PutKeys();
+  // Returns the state of collections that commands have left for later ones. Add and Rewind drop
+  // the state that they invalidate.
+  types::BodyCache& body_cache() { return body_cache_; }
 
   Mark mark() const { return {changes_.size(), watch_log_.size(), hooks_.size()}; }
   // Undoes all changes and watch updates since `mark`, and runs the rollback hooks that were added
@@ -107,7 +113,6 @@ class WriteSet {
  private:
   static constexpr std::size_t kFreeBytes = 8u << 20;
   void Index();
-  bool IsFirstOfKey(std::size_t i) const;
 
   Watches& watches_;
   Watches::Log watch_log_;
@@ -124,6 +129,8 @@ class WriteSet {
   // This index is built by the first scan, and covers the first ordered_changes_ changes.
   OrderedKeys ordered_keys_{&small_objects_};
   std::size_t ordered_changes_ = 0;
+  std::vector<std::size_t> first_puts_;  // the changes that have added a key to ordered_keys_
+  types::BodyCache body_cache_;
 };
 
 }  // namespace beachdb::service

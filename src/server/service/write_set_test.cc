@@ -16,6 +16,7 @@
 #include "base/random.h"
 #include "protocol/batch_steps.h"
 #include "tests/support/campaign_seeds.h"
+#include "types/body_keys.h"
 
 namespace beachdb::service::write_set_test {
 namespace {
@@ -205,6 +206,49 @@ TEST_F(WriteSetTest, AWriteThatIsUndoneDoesNotCountAgainstAWatch) {
   writes.Add({What::kDeleteRange, "a", "b"});
   writes.Add({What::kPublish, "b"});
   EXPECT_EQ(watch->touches, 0u);
+}
+
+TEST_F(WriteSetTest, TheStateOfABodyIsDroppedByItsWritesAndByARewind) {
+  const std::string before = types::BodyKey(6), first = types::BodyKey(7), inside = first + "s1",
+                    after = types::BodyKey(8), owner = types::OwnerKey(7);
+  const struct {
+    Change change;
+    bool drops;
+  } cases[] = {{{What::kPut, inside}, true},
+               {{What::kDelete, inside}, true},
+               {{What::kDeleteRange, first, after}, true},
+               {{What::kDeleteRange, inside, after}, true},
+               {{What::kDeleteRange, "a", "\xff\xff\xff"}, true},
+               {{What::kDeleteRange, before, first}, false},
+               {{What::kPut, after}, false},
+               {{What::kPut, owner}, false},
+               {{What::kPublish, inside}, false}};
+  types::BodyCache& cache = writes.body_cache();
+  for (const auto& [change, drops] : cases) {
+    cache.Put(7, std::make_unique<types::BodyState>());
+    writes.Add(change);
+    EXPECT_EQ(cache.Take(7) == nullptr, drops) << Describe(&change);
+  }
+  cache.Put(7, std::make_unique<types::BodyState>());
+  writes.Rewind({});
+  EXPECT_EQ(cache.Take(7), nullptr);
+
+  for (std::uint64_t id = 0; id <= types::BodyCache::kBodiesMax; ++id)
+    cache.Put(id, std::make_unique<types::BodyState>());
+  EXPECT_EQ(cache.Take(0), nullptr) << "a full cache drops the oldest state";
+  EXPECT_NE(cache.Take(1), nullptr);
+}
+
+TEST_F(WriteSetTest, AKeyIsOrderedFromItsFirstPutUntilThatIsUndone) {
+  writes.Add({What::kDelete, "a"});
+  EXPECT_TRUE(writes.PutKeys().empty());
+  writes.Add({What::kPut, "a"});
+  const WriteSet::Mark mark = writes.mark();
+  for (const What what : {What::kDelete, What::kPut}) writes.Add({what, "a"});
+  writes.Add({What::kPut, "b"});
+  EXPECT_EQ(writes.PutKeys(), (WriteSet::OrderedKeys{"a", "b"}));
+  writes.Rewind(mark);
+  EXPECT_EQ(writes.PutKeys(), (WriteSet::OrderedKeys{"a"}));
 }
 
 TEST_F(WriteSetTest, OnlyMemoryBeyondTheFreeAllowanceIsCharged) {

@@ -20,6 +20,7 @@ Result<bool> MemoryRecords::Get(std::string_view key, std::string& value) {
 // Each step copies the record and seeks again, because the visitor may change the map.
 Status MemoryRecords::Scan(std::string_view from, std::string_view to, ScanOrder order,
                            const RecordVisitor& visit) {
+  ++scans;
   const bool forward = order == ScanOrder::kForward;
   std::string key(forward ? from : to);
   for (bool first = true, wants_more = true; wants_more; first = false) {
@@ -37,18 +38,21 @@ Status MemoryRecords::Scan(std::string_view from, std::string_view to, ScanOrder
 
 Status MemoryRecords::Put(const Record& record) {
   ++accesses;
+  cache.NoteWrite(record.key);
   all[std::string(record.key)] = {std::string(record.value), record.expires_at_ms, record.is_head};
   return OkStatus();
 }
 
 Status MemoryRecords::Delete(std::string_view key) {
   ++accesses;
+  cache.NoteWrite(key);
   all.erase(std::string(key));
   return OkStatus();
 }
 
 Status MemoryRecords::DeleteRange(std::string_view from, std::string_view to) {
   ++accesses;
+  cache.NoteRangeDelete(from, to);
   if (from < to) all.erase(all.lower_bound(from), all.lower_bound(to));
   return OkStatus();
 }

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "types/body_cache.h"
 #include "types/collection.h"
 #include "types/records.h"
 
@@ -35,11 +36,15 @@ class MemoryRecords final : public Records {
   Status Hold(std::size_t /*bytes*/) override { return OkStatus(); }
   Random& random() override { return random_; }
   InlineLimits inline_limits() const override { return limits; }
+  BodyCache* body_cache() override { return has_cache ? &cache : nullptr; }
 
   std::map<std::string, Stored, std::less<>> all;
   InlineLimits limits;
+  bool has_cache = false;
+  BodyCache cache;  // It does not follow direct changes of `all`.
   // The number of records that were read, visited or written. Tests use it to check costs.
   std::uint64_t accesses = 0;
+  std::uint64_t scans = 0;
 
  private:
   Random random_;

@@ -19,6 +19,8 @@
 
 namespace beachdb::types {
 
+class BodyCache;
+
 struct Record {
   std::string_view key;
   std::string_view value;
@@ -70,6 +72,8 @@ class Records {
   // Returns a list in which a pop can leave members of the body `id` for the next few commands, or
   // null if there is no such place. The list is only a hint, and may be emptied at any time.
   virtual std::vector<std::string>* PopCandidates(std::uint64_t /*id*/) { return nullptr; }
+  // Returns the cache that follows the writes of these records, or null if there is none.
+  virtual BodyCache* body_cache() { return nullptr; }
 };
 
 }  // namespace beachdb::types

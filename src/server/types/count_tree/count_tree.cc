@@ -12,27 +12,31 @@
 
 namespace beachdb::types {
 
+CountTree::CountTree(Collection& collection, Labels labels)
+    : collection_(&collection), labels_(labels) {
+  constexpr std::size_t kUsualLevels = 4;
+  path_.reserve(kUsualLevels);
+  path_.emplace_back().node = std::make_unique<CountNode>();
+}
+
 Result<CountTree> CountTree::Open(Collection& collection, std::string_view root, Labels labels) {
   constexpr std::uint64_t kMaxHeight = 64;
   CountTree tree(collection, labels);
-  if (root.empty()) {
-    tree.path_.resize(1);
-    return tree;
-  }
+  if (root.empty()) return tree;
   std::uint64_t height = 0;
   std::uint64_t total = 0;
   std::string_view counts;
   if (GetVarint64(root, height) && height <= kMaxHeight && GetVarint64(root, tree.last_node_id_) &&
       GetVarint64(root, total) && GetLengthPrefixed(root, counts)) {
     tree.path_.resize(height + 1);
-    if (tree.path_.front().node.Decode(std::string(root), counts, total, height)) return tree;
+    if (tree.path_.front().node->Decode(std::string(root), counts, total, height)) return tree;
   }
   return collection.Damaged("the root of its count tree is malformed");
 }
 
 void CountTree::EncodeRoot(std::string& out) const {
   if (empty()) return;
-  const CountNode& root = path_.front().node;
+  const CountNode& root = *path_.front().node;
   std::string counts;
   root.EncodeCounts(counts);
   PutVarint64(out, HeightAt(0));
@@ -65,11 +69,17 @@ Status CountTree::Load(std::uint64_t id, std::uint64_t total, std::size_t height
 Status CountTree::Descend(std::size_t depth) {
   const Step& parent = path_[depth];
   Step& child = path_[depth + 1];
-  const std::uint64_t id = parent.node.child_id(parent.index);
-  const std::uint64_t total = parent.node.count(parent.index);
-  if (child.id == id && child.node.total() == total) return OkStatus();
-  child.id = id;
-  return Load(id, total, HeightAt(depth + 1), child.node);
+  const std::uint64_t id = parent.node->child_id(parent.index);
+  const std::uint64_t total = parent.node->count(parent.index);
+  const std::size_t height = HeightAt(depth + 1);
+  if (child.id != id) {
+    std::unique_ptr<CountNode> left = std::exchange(child.node, left_nodes_.Take(id, height));
+    if (child.id != 0) left_nodes_.Put(child.id, height, std::move(left));
+    child.id = id;
+  }
+  if (child.node != nullptr && child.node->total() == total) return OkStatus();
+  child.node = std::make_unique<CountNode>();
+  return Load(id, total, height, *child.node);
 }
 
 Status CountTree::SeekRank(std::uint64_t rank) {
@@ -77,8 +87,8 @@ Status CountTree::SeekRank(std::uint64_t rank) {
   rank_ = 0;
   for (std::size_t depth = 0;; ++depth) {
     Step& step = path_[depth];
-    for (step.index = 0; rank - rank_ >= step.node.count(step.index); ++step.index)
-      rank_ += step.node.count(step.index);
+    for (step.index = 0; rank - rank_ >= step.node->count(step.index); ++step.index)
+      rank_ += step.node->count(step.index);
     if (HeightAt(depth) == 0) return OkStatus();
     RETURN_IF_ERROR(Descend(depth));
   }
@@ -89,8 +99,8 @@ Status CountTree::SeekLabel(std::string_view key) {
   rank_ = 0;
   for (std::size_t depth = 0;; ++depth) {
     Step& step = path_[depth];
-    step.index = step.node.FindLabel(key);
-    for (std::size_t i = 0; i < step.index; ++i) rank_ += step.node.count(i);
+    step.index = step.node->FindLabel(key);
+    for (std::size_t i = 0; i < step.index; ++i) rank_ += step.node->count(i);
     if (HeightAt(depth) == 0) return OkStatus();
     RETURN_IF_ERROR(Descend(depth));
   }
@@ -110,24 +120,24 @@ Result<bool> CountTree::Previous() {
 
 std::optional<std::string_view> CountTree::NextLabel() const {
   for (auto step = path_.rbegin(); step != path_.rend(); ++step)
-    if (step->index + 1 < step->node.size()) return step->node.label(step->index + 1);
+    if (step->index + 1 < step->node->size()) return step->node->label(step->index + 1);
   return std::nullopt;
 }
 
 Status CountTree::WriteCounts(std::uint64_t id, const CountNode& node) {
-  std::string counts;
-  node.EncodeCounts(counts);
-  return collection_->Put(NodeKey(id, NodeRecord::kCounts), counts);
+  counts_.clear();
+  node.EncodeCounts(counts_);
+  return collection_->Put(NodeKey(id, NodeRecord::kCounts), counts_);
 }
 
 Status CountTree::SetCountAt(std::size_t depth, std::uint64_t count) {
   for (;; --depth) {
     Step& step = path_[depth];
-    if (step.node.count(step.index) == count) return OkStatus();
-    const bool must_write = step.node.SetCount(step.index, count);
+    if (step.node->count(step.index) == count) return OkStatus();
+    const bool must_write = step.node->SetCount(step.index, count);
     if (depth == 0) return OkStatus();
-    if (must_write) RETURN_IF_ERROR(WriteCounts(step.id, step.node));
-    count = step.node.total();
+    if (must_write) RETURN_IF_ERROR(WriteCounts(step.id, *step.node));
+    count = step.node->total();
   }
 }
 
@@ -149,7 +159,7 @@ Status CountTree::Check() {
       if (path_[depth].id > last_node_id_ || !ids.insert(path_[depth].id).second)
         return collection_->Damaged("a node of its count tree has an invalid ID");
       const Step& parent = path_[depth - 1];
-      if (labels_ == Labels::kOrdered && rank > 0 && parent.node.label(parent.index) != label())
+      if (labels_ == Labels::kOrdered && rank > 0 && parent.node->label(parent.index) != label())
         return collection_->Damaged("a node of its count tree has a wrong label");
     }
   }

@@ -15,6 +15,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +24,7 @@
 #include "beachdb/result.h"
 #include "types/collection.h"
 #include "types/count_tree/count_node.h"
+#include "types/count_tree/node_cache.h"
 
 namespace beachdb::types {
 
@@ -37,13 +39,16 @@ class CountTree {
   static Result<CountTree> Open(Collection& collection, std::string_view root, Labels labels);
   // Appends the root to `out`. The root does not encode its size, so put it last in the payload.
   void EncodeRoot(std::string& out) const;
+  // Lets the tree serve another Collection object. REQUIRES: that object has the same body, and
+  // only this tree has changed the root and the nodes.
+  void Attach(Collection& collection) { collection_ = &collection; }
 
   bool empty() const { return total() == 0; }
   // Returns the sum of the counts of all leaves.
-  std::uint64_t total() const { return path_.front().node.total(); }
+  std::uint64_t total() const { return path_.front().node->total(); }
 
   // Moves to the leaf that holds the element `rank`, counted from 0. Reports damage if `rank` is
-  // not below total(). Nodes that are on the cursor's path already are not read again.
+  // not below total(). Nodes that the cursor has recently visited are not read again.
   Status SeekRank(std::uint64_t rank);
   Status SeekFirst() { return SeekRank(0); }
   Status SeekLast() { return SeekRank(total() - 1); }
@@ -58,8 +63,8 @@ class CountTree {
   Result<bool> Next();
   Result<bool> Previous();
 
-  std::string_view label() const { return path_.back().node.label(path_.back().index); }
-  std::uint64_t count() const { return path_.back().node.count(path_.back().index); }
+  std::string_view label() const { return path_.back().node->label(path_.back().index); }
+  std::uint64_t count() const { return path_.back().node->count(path_.back().index); }
   // Returns the number of elements in all earlier leaves.
   std::uint64_t rank() const { return rank_; }
   bool is_first() const { return rank_ == 0; }
@@ -90,10 +95,10 @@ class CountTree {
   struct Step {
     std::uint64_t id = 0;  // 0 for the root, and for a node that is not loaded
     std::size_t index = 0;
-    CountNode node;
+    std::unique_ptr<CountNode> node;  // null until a node is loaded
   };
 
-  CountTree(Collection& collection, Labels labels) : collection_(&collection), labels_(labels) {}
+  CountTree(Collection& collection, Labels labels);
 
   std::size_t HeightAt(std::size_t depth) const { return path_.size() - 1 - depth; }
   std::string NodeKey(std::uint64_t id, NodeRecord record) const;
@@ -119,6 +124,8 @@ class CountTree {
   std::uint64_t last_node_id_ = 0;
   std::uint64_t rank_ = 0;
   std::vector<Step> path_;  // It starts with the root, and has one step for each level.
+  NodeCache left_nodes_;
+  std::string counts_;  // a buffer for WriteCounts
 };
 
 }  // namespace beachdb::types

@@ -47,7 +47,7 @@ auto IteratorAt(Vector& vector, std::size_t index) {
 }  // namespace
 
 Status CountTree::SetLabel(std::string_view label) {
-  Children children = path_.back().node.Children();
+  Children children = path_.back().node->Children();
   children[path_.back().index].label = label;
   return ReplaceLeaves(std::move(children), rank_);
 }
@@ -64,13 +64,13 @@ Status CountTree::InsertAfter(std::string_view label, std::uint64_t count) {
 Status CountTree::Insert(std::size_t index, std::string_view label, std::uint64_t count,
                          std::uint64_t rank) {
   CHECK(count > 0);
-  Children children = path_.back().node.Children();
+  Children children = path_.back().node->Children();
   children.insert(IteratorAt(children, index), {std::string(label), count});
   return ReplaceLeaves(std::move(children), rank);
 }
 
 Status CountTree::Erase() {
-  Children children = path_.back().node.Children();
+  Children children = path_.back().node->Children();
   children.erase(IteratorAt(children, path_.back().index));
   return ReplaceLeaves(std::move(children), rank_);
 }
@@ -86,13 +86,13 @@ Status CountTree::ReplaceLeaves(Children children, std::uint64_t new_rank) {
 Status CountTree::Rebalance(Children children) {
   for (std::size_t depth = path_.size() - 1; depth > 0; --depth) {
     const Step& parent = path_[depth - 1];
-    Children siblings = parent.node.Children();
+    Children siblings = parent.node->Children();
     std::size_t index = parent.index;
-    if (!children.empty() && children.size() < path_[depth].node.size())
+    if (!children.empty() && children.size() < path_[depth].node->size())
       RETURN_IF_ERROR(MergeWithSibling(depth, children, siblings, index));
     ASSIGN_OR_RETURN(const Children nodes, WriteNodes(siblings[index].id, children));
     // A root with one child is always replaced, because the child may now fit into the head.
-    if (nodes.size() == 1 && siblings.size() == parent.node.size() && siblings.size() > 1 &&
+    if (nodes.size() == 1 && siblings.size() == parent.node->size() && siblings.size() > 1 &&
         nodes.front().label == siblings[index].label)
       return SetCountAt(depth - 1, nodes.front().count);
     siblings.insert(siblings.erase(IteratorAt(siblings, index)), nodes.begin(), nodes.end());
@@ -135,6 +135,7 @@ Result<CountTree::Children> CountTree::WriteNodes(std::uint64_t id, const Childr
     rest = rest.subspan(part.size());
     CountNode node;
     node.Assign(part, 0);
+    left_nodes_.Drop(id);
     RETURN_IF_ERROR(collection_->Put(NodeKey(id, NodeRecord::kLabels), node.encoded_labels()));
     RETURN_IF_ERROR(WriteCounts(id, node));
     entries.push_back({labels_ == Labels::kOrdered ? part.front().label : "", node.total(), id});
@@ -143,6 +144,7 @@ Result<CountTree::Children> CountTree::WriteNodes(std::uint64_t id, const Childr
 }
 
 Status CountTree::DeleteNode(std::uint64_t id) {
+  left_nodes_.Drop(id);
   RETURN_IF_ERROR(collection_->records().Delete(NodeKey(id, NodeRecord::kCounts)));
   return collection_->records().Delete(NodeKey(id, NodeRecord::kLabels));
 }
@@ -165,7 +167,7 @@ Status CountTree::ReplaceRoot(Children children) {
     ASSIGN_OR_RETURN(children, WriteNodes(++last_node_id_, children));
   }
   path_.resize(height + 1);
-  path_.front().node.Assign(children, 0);
+  path_.front().node->Assign(children, 0);
   return OkStatus();
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,7 +25,9 @@ class CountTreeModel {
 
   void Change(std::uint64_t insert_percent) {
     Random& random = records.random();
-    CountTree tree = CountTree::Open(collection_, root, labels_).value();
+    // A tree serves many changes, so that they also meet the nodes that it has cached.
+    if (!tree_ || random.OneIn(50)) tree_ = CountTree::Open(collection_, root, labels_).value();
+    CountTree& tree = *tree_;
     const std::uint64_t count = 1 + random.Uniform(200);
     if (leaves.empty()) {
       leaves.push_back({UINT64_MAX / 2, count});
@@ -99,6 +102,7 @@ class CountTreeModel {
   }
 
   Collection collection_{records, "tree", Type::kSortedSet};
+  std::optional<CountTree> tree_;
   CountTree::Labels labels_;
   std::string prefix_;
 };
@@ -128,6 +132,39 @@ TEST(CountTreeTest, GrowsAndShrinksLikeAVectorAndLeavesNoNodes) {
         ASSERT_NO_FATAL_FAILURE(GrowAndShrinkTree(*seed, labels, prefix_size));
     }
   }
+}
+
+TEST(CountTreeTest, TheCursorReturnsToANodeWithoutReadingIt) {
+  MemoryRecords records(1);
+  Collection collection(records, "tree", Type::kList);
+  ASSERT_TRUE(collection.AddBody().ok());
+  CountTree tree = CountTree::Open(collection, {}, CountTree::Labels::kUnordered).value();
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(tree.InsertAfter({}, 1).ok());
+  ASSERT_TRUE(tree.SeekFirst().ok() && tree.SetCount(5).ok());
+  records.accesses = 0;
+  ASSERT_TRUE(tree.SeekLast().ok() && tree.SeekFirst().ok());
+  EXPECT_EQ(tree.count(), 5u);
+  EXPECT_EQ(records.accesses, 0u);
+}
+
+TEST(CountTreeTest, AMergeReplacesTheCachedNeighbor) {
+  MemoryRecords records(1);
+  Collection collection(records, "tree", Type::kList);
+  ASSERT_TRUE(collection.AddBody().ok());
+  CountTree tree = CountTree::Open(collection, {}, CountTree::Labels::kUnordered).value();
+  std::vector<std::string> labels;
+  for (int i = 0; i < 140; ++i) {
+    ASSERT_TRUE(tree.InsertAfter(labels.emplace_back(std::to_string(i)), 1).ok());
+  }
+  for (int erased = 0; erased < 70; ++erased) {
+    ASSERT_TRUE(tree.SeekFirst().ok() && tree.SeekRank(40).ok() && tree.Erase().ok());
+    labels.erase(labels.begin() + 40);
+    for (std::size_t rank = 0; rank < labels.size(); rank += 9) {
+      ASSERT_TRUE(tree.SeekRank(rank).ok());
+      ASSERT_EQ(tree.label(), labels[rank]);
+    }
+  }
+  EXPECT_EQ(tree.Check().ToString(), "ok");
 }
 
 }  // namespace

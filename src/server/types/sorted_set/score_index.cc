@@ -25,21 +25,33 @@ Status ScoreIndex::Open() {
 }
 
 Status ScoreIndex::OpenTree() {
-  if (tree_) return OkStatus();
-  const std::string_view root = std::string_view(collection_.head.payload).substr(root_offset_);
-  ASSIGN_OR_RETURN(tree_, CountTree::Open(collection_, root, CountTree::Labels::kOrdered));
-  if (tree_->total() == collection_.head.count) return OkStatus();
+  if (state_ != nullptr) return OkStatus();
+  // A body never changes its type, so its state has this class.
+  if (BodyCache* const cache = collection_.records().body_cache())
+    state_.reset(static_cast<State*>(cache->Take(collection_.head.id).release()));
+  if (state_ != nullptr) {
+    tree().Attach(collection_);
+  } else {
+    const std::string_view root = std::string_view(collection_.head.payload).substr(root_offset_);
+    ASSIGN_OR_RETURN(CountTree opened,
+                     CountTree::Open(collection_, root, CountTree::Labels::kOrdered));
+    state_ = std::make_unique<State>(std::move(opened));
+  }
+  if (tree().total() == collection_.head.count) return OkStatus();
   return collection_.Damaged("the count in its head differs from its count tree");
 }
 
 void ScoreIndex::Flush() {
-  if (!tree_) return;
+  if (state_ == nullptr) return;
   std::string& payload = collection_.head.payload;
   payload.clear();
   PutLengthPrefixed(payload, lowest_);
   PutLengthPrefixed(payload, highest_);
   PutVarint64(payload, top_removals_);
-  tree_->EncodeRoot(payload);
+  root_offset_ = payload.size();
+  tree().EncodeRoot(payload);
+  if (BodyCache* const cache = collection_.records().body_cache())
+    cache->Put(collection_.head.id, std::move(state_));
 }
 
 std::string ScoreIndex::RecordKey(std::string_view key) const {
@@ -78,13 +90,13 @@ Result<std::uint64_t> ScoreIndex::CountBelow(std::string_view key) {
   if (key <= lowest_) return std::uint64_t{0};
   if (EdgeOf(key) > highest_) return collection_.head.count;
   RETURN_IF_ERROR(OpenTree());
-  RETURN_IF_ERROR(tree_->SeekLabel(key));
+  RETURN_IF_ERROR(tree().SeekLabel(key));
   std::uint64_t below = 0;
-  const std::uint64_t bucket_size = tree_->count();
+  const std::uint64_t bucket_size = tree().count();
   RETURN_IF_ERROR(
-      VisitKeys(tree_->label(), key, ScanOrder::kForward,
+      VisitKeys(tree().label(), key, ScanOrder::kForward,
                 [&](std::string_view /*key*/) -> Result<bool> { return ++below < bucket_size; }));
-  return tree_->rank() + below;
+  return tree().rank() + below;
 }
 
 Status ScoreIndex::VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVisitor& visit) {
@@ -101,14 +113,14 @@ Status ScoreIndex::VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVis
   // A scan from either end needs no tree, unless the key in the head is cut.
   if (order == ScanOrder::kForward && (!is_at_edge || edge.size() == kMaxEdgeSize)) {
     RETURN_IF_ERROR(OpenTree());
-    RETURN_IF_ERROR(tree_->SeekRank(ranks.begin));
-    from = tree_->label();
-    skips = ranks.begin - tree_->rank();
+    RETURN_IF_ERROR(tree().SeekRank(ranks.begin));
+    from = tree().label();
+    skips = ranks.begin - tree().rank();
   } else if (!is_at_edge) {
     RETURN_IF_ERROR(OpenTree());
-    RETURN_IF_ERROR(tree_->SeekRank(ranks.end - 1));
-    to = tree_->NextLabel().value_or(kEndOfSortKeys);
-    skips = tree_->rank() + tree_->count() - ranks.end;
+    RETURN_IF_ERROR(tree().SeekRank(ranks.end - 1));
+    to = tree().NextLabel().value_or(kEndOfSortKeys);
+    skips = tree().rank() + tree().count() - ranks.end;
   }
   std::uint64_t left = ranks.size();
   RETURN_IF_ERROR(VisitKeys(from, to, order, [&](std::string_view key) -> Result<bool> {
@@ -126,7 +138,7 @@ Status ScoreIndex::VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVis
 
 Status ScoreIndex::Check(const SortKeyVisitor& visit) {
   RETURN_IF_ERROR(OpenTree());
-  RETURN_IF_ERROR(tree_->Check());
+  RETURN_IF_ERROR(tree().Check());
   std::uint64_t rank = 0;
   RETURN_IF_ERROR(collection_.records().Scan(
       collection_.KeyOf(Part::kScores), collection_.EndOf(Part::kScores), ScanOrder::kForward,
@@ -134,16 +146,16 @@ Status ScoreIndex::Check(const SortKeyVisitor& visit) {
         const std::string_view key = record.key.substr(kPartPrefixSize);
         if (key.size() < kScoreSize || !record.value.empty())
           return collection_.Damaged("the record of a sort key is malformed");
-        RETURN_IF_ERROR(tree_->SeekRank(rank));
-        if (key < tree_->label() || key >= tree_->NextLabel().value_or(kEndOfSortKeys))
+        RETURN_IF_ERROR(tree().SeekRank(rank));
+        if (key < tree().label() || key >= tree().NextLabel().value_or(kEndOfSortKeys))
           return collection_.Damaged("a bucket of its count tree has a wrong count");
         if ((rank == 0 && EdgeOf(key) != lowest_) ||
-            (rank + 1 == tree_->total() && EdgeOf(key) != highest_))
+            (rank + 1 == tree().total() && EdgeOf(key) != highest_))
           return collection_.Damaged("its head has a wrong lowest or highest key");
         ++rank;
         return visit(key);
       }));
-  if (rank == tree_->total()) return OkStatus();
+  if (rank == tree().total()) return OkStatus();
   return collection_.Damaged("it has fewer sort keys than its head counts");
 }
 

@@ -18,12 +18,16 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "types/body_cache.h"
 #include "types/collection.h"
 #include "types/count_tree/count_tree.h"
+#include "types/sorted_set/pop_lookahead.h"
 #include "types/sorted_set/sort_key.h"
 
 namespace beachdb::types {
@@ -34,7 +38,8 @@ class ScoreIndex {
 
   // Decodes the lowest and highest key. Call it first. The tree is decoded when it is needed.
   Status Open();
-  // Stores the changes in the payload of the head. REQUIRES: the index is not empty.
+  // Stores the changes in the payload of the head, and leaves the decoded state in the BodyCache.
+  // REQUIRES: the index is not empty.
   void Flush();
 
   // Returns the code of the score that all members share, or nullopt if their scores differ.
@@ -62,7 +67,16 @@ class ScoreIndex {
   static constexpr std::size_t kMaxEdgeSize = 72;
   static std::string_view EdgeOf(std::string_view key) { return key.substr(0, kMaxEdgeSize); }
 
+  struct State final : BodyState {
+    explicit State(CountTree its_tree) : tree(std::move(its_tree)) {}
+    CountTree tree;
+    PopLookahead lookahead;
+  };
+
+  // Takes the state from the BodyCache, or decodes it. The next two functions require this call.
   Status OpenTree();
+  CountTree& tree() { return state_->tree; }
+  PopLookahead& lookahead() { return state_->lookahead; }
   std::string RecordKey(std::string_view key) const;
   // Returns a key that is greater than all keys of the index, and close to the highest.
   std::string UpperBound() const;
@@ -72,6 +86,10 @@ class ScoreIndex {
   Status SplitBucket();
   // Removes `count` keys from the bucket at the tree's cursor.
   Status ShrinkBucket(std::uint64_t count);
+  // Visits the keys that a pop removes, and leaves at least the next key in the lookahead unless
+  // `rest` is 0. The bucket in which the pop ends has `rest` more keys.
+  Status VisitPopped(RankRange ranks, ScanOrder order, std::uint64_t rest,
+                     const SortKeyVisitor& visit);
   Status SetLowest(std::string_view key);
   Status FindLowest();
   // Finds the highest key after `count` keys were removed at the top. Pass kForward if that has
@@ -85,7 +103,7 @@ class ScoreIndex {
   // The number of removals at the top since invariant 4 last added a bucket, up to a limit.
   std::uint64_t top_removals_ = 0;
   std::size_t root_offset_ = 0;  // in the payload
-  std::optional<CountTree> tree_;
+  std::unique_ptr<State> state_;
 };
 
 }  // namespace beachdb::types

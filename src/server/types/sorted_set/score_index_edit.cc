@@ -24,15 +24,16 @@ std::string_view SeparatorOf(std::string_view lower, std::string_view upper) {
 
 Status ScoreIndex::Insert(std::string_view key) {
   RETURN_IF_ERROR(OpenTree());
+  lookahead().NoteChange(key);
   RETURN_IF_ERROR(collection_.Put(RecordKey(key), {}));
   RETURN_IF_ERROR(AddToBucket(key));
   if (collection_.head.count++ == 0 || key < lowest_) lowest_ = EdgeOf(key);
   if (key > highest_) highest_ = EdgeOf(key);
-  return tree_->count() > kFullBucket ? SplitBucket() : OkStatus();
+  return tree().count() > kFullBucket ? SplitBucket() : OkStatus();
 }
 
 Status ScoreIndex::AddToBucket(std::string_view key) {
-  CountTree& tree = *tree_;
+  CountTree& tree = state_->tree;
   if (tree.empty()) return tree.InsertAfter({}, 1);
   RETURN_IF_ERROR(tree.SeekLabel(key));
   if (!tree.label().empty() && (key < lowest_ || key < tree.label())) {  // See invariant 3.
@@ -49,8 +50,8 @@ Status ScoreIndex::AddToBucket(std::string_view key) {
 }
 
 Status ScoreIndex::SplitBucket() {
-  const std::uint64_t size = tree_->count();
-  const std::uint64_t middle = tree_->rank() + size / 2;
+  const std::uint64_t size = tree().count();
+  const std::uint64_t middle = tree().rank() + size / 2;
   std::string lower;
   std::string label;
   RETURN_IF_ERROR(VisitRanks({middle - 1, middle + 1}, ScanOrder::kForward,
@@ -62,12 +63,12 @@ Status ScoreIndex::SplitBucket() {
                                }
                                return true;
                              }));
-  RETURN_IF_ERROR(tree_->SetCount(size / 2));
-  return tree_->InsertAfter(label, size - size / 2);
+  RETURN_IF_ERROR(tree().SetCount(size / 2));
+  return tree().InsertAfter(label, size - size / 2);
 }
 
 Status ScoreIndex::ShrinkBucket(std::uint64_t count) {
-  CountTree& tree = *tree_;
+  CountTree& tree = state_->tree;
   collection_.head.count -= count;
   const std::uint64_t left = tree.count() - count;
   if (left == 0) return tree.Erase();
@@ -83,14 +84,14 @@ Status ScoreIndex::ShrinkBucket(std::uint64_t count) {
 
 Status ScoreIndex::SetLowest(std::string_view key) {
   lowest_ = EdgeOf(key);
-  RETURN_IF_ERROR(tree_->SeekFirst());
-  return tree_->label().empty() ? tree_->SetLabel(lowest_) : OkStatus();
+  RETURN_IF_ERROR(tree().SeekFirst());
+  return tree().label().empty() ? tree().SetLabel(lowest_) : OkStatus();
 }
 
 Status ScoreIndex::FindLowest() {
-  RETURN_IF_ERROR(tree_->SeekFirst());
+  RETURN_IF_ERROR(tree().SeekFirst());
   std::string lowest;
-  RETURN_IF_ERROR(VisitKeys(tree_->label(), kEndOfSortKeys, ScanOrder::kForward,
+  RETURN_IF_ERROR(VisitKeys(tree().label(), kEndOfSortKeys, ScanOrder::kForward,
                             [&](std::string_view key) -> Result<bool> {
                               lowest = EdgeOf(key);
                               return false;
@@ -121,41 +122,61 @@ void ScoreIndex::SetHighest(std::string_view key, std::uint64_t removals) {
 
 Status ScoreIndex::Erase(std::string_view key) {
   RETURN_IF_ERROR(OpenTree());
+  lookahead().NoteChange(key);
   RETURN_IF_ERROR(collection_.records().Delete(RecordKey(key)));
-  RETURN_IF_ERROR(tree_->SeekLabel(key));
-  const bool may_be_lowest = tree_->is_first() && EdgeOf(key) == lowest_;
-  const bool may_be_highest = tree_->is_last() && EdgeOf(key) == highest_;
-  const ScanOrder search = tree_->count() == 1 ? ScanOrder::kForward : ScanOrder::kReverse;
+  RETURN_IF_ERROR(tree().SeekLabel(key));
+  const bool may_be_lowest = tree().is_first() && EdgeOf(key) == lowest_;
+  const bool may_be_highest = tree().is_last() && EdgeOf(key) == highest_;
+  const ScanOrder search = tree().count() == 1 ? ScanOrder::kForward : ScanOrder::kReverse;
   RETURN_IF_ERROR(ShrinkBucket(1));
   if (may_be_lowest) RETURN_IF_ERROR(FindLowest());
   return may_be_highest ? FindHighest(1, search) : OkStatus();
 }
 
+// The scan stays within one bucket, because many tombstones may follow it; see invariants 3 and 4.
+Status ScoreIndex::VisitPopped(RankRange ranks, ScanOrder order, std::uint64_t rest,
+                               const SortKeyVisitor& visit) {
+  std::uint64_t left = ranks.size();
+  lookahead().BeginPop(order, left);
+  if (lookahead().size() >= left + std::min<std::uint64_t>(rest, 1)) {
+    for (; left > 0; --left) RETURN_IF_ERROR(visit(lookahead().TakeFront()));
+    return OkStatus();
+  }
+  lookahead().Clear();
+  const std::uint64_t more = std::min(rest, lookahead().wanted());
+  order == ScanOrder::kForward ? ranks.end += more : ranks.begin -= more;
+  return VisitRanks(ranks, order, [&](std::string_view key) -> Result<bool> {
+    if (left == 0) return lookahead().Append(key);
+    --left;
+    return visit(key);
+  });
+}
+
 Status ScoreIndex::EraseRanks(RankRange ranks, ScanOrder order, const SortKeyVisitor& visit) {
   RETURN_IF_ERROR(OpenTree());
-  RETURN_IF_ERROR(tree_->SeekRank(ranks.begin));
+  RETURN_IF_ERROR(tree().SeekRank(ranks.begin));
   const bool erases_lowest = ranks.begin == 0;
   const bool erases_highest = ranks.end == collection_.head.count;
-  const bool starts_bucket = ranks.begin == tree_->rank();
-  // A pop reads one more key of its bucket, which is the new lowest or highest. That saves a scan.
-  RankRange scanned = ranks;
-  if (order == ScanOrder::kForward && erases_lowest && ranks.end < tree_->count()) ++scanned.end;
-  if (order == ScanOrder::kReverse && erases_highest && !starts_bucket) --scanned.begin;
-  std::uint64_t left = ranks.size();
-  std::string next;
-  RETURN_IF_ERROR(VisitRanks(scanned, order, [&](std::string_view key) -> Result<bool> {
-    if (left == 0) {
-      next = EdgeOf(key);
-      return false;
-    }
-    --left;
+  const bool starts_bucket = ranks.begin == tree().rank();
+  const SortKeyVisitor erase = [&](std::string_view key) -> Result<bool> {
     RETURN_IF_ERROR(visit(key));
     RETURN_IF_ERROR(collection_.records().Delete(RecordKey(key)));
     return true;
-  }));
-  for (left = ranks.size(); left > 0;) {
-    RETURN_IF_ERROR(tree_->SeekRank(ranks.begin));
-    const std::uint64_t count = std::min(left, tree_->rank() + tree_->count() - ranks.begin);
+  };
+  std::string_view next;  // the new lowest or highest key, if a pop has already read it
+  if (order == ScanOrder::kForward ? erases_lowest : erases_highest) {
+    const std::uint64_t rest = order == ScanOrder::kForward
+                                   ? tree().count() - std::min(tree().count(), ranks.end)
+                                   : ranks.begin - tree().rank();
+    RETURN_IF_ERROR(VisitPopped(ranks, order, rest, erase));
+    if (rest > 0) next = lookahead().front();
+  } else {
+    lookahead().Clear();
+    RETURN_IF_ERROR(VisitRanks(ranks, order, erase));
+  }
+  for (std::uint64_t left = ranks.size(); left > 0;) {
+    RETURN_IF_ERROR(tree().SeekRank(ranks.begin));
+    const std::uint64_t count = std::min(left, tree().rank() + tree().count() - ranks.begin);
     RETURN_IF_ERROR(ShrinkBucket(count));
     left -= count;
   }

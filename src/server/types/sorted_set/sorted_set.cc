@@ -108,6 +108,8 @@ Result<std::uint64_t> SortedSet::RankOfName(const NameBound& bound, std::uint64_
 
 Status SortedSet::VisitRanks(RankRange ranks, ScanOrder order, const ScoreVisitor& visit) {
   if (ranks.size() == 0) return OkStatus();
+  // A single member has no order. The head has the keys at both ends, and forward scans are faster.
+  if (ranks.size() == 1) order = ranks.end == size() ? ScanOrder::kReverse : ScanOrder::kForward;
   if (collection_.has_body()) {
     ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
     return index->VisitRanks(ranks, order, DecodingSortKeys(visit));
@@ -143,9 +145,9 @@ Result<std::uint64_t> SortedSet::Scan(std::uint64_t cursor, std::uint64_t count,
 
 Status SortedSet::AddToBody(std::string_view key) {
   ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
-  RETURN_IF_ERROR(
-      collection_.Put(MemberKey(collection_, MemberOfSortKey(key)), key.substr(0, kScoreSize)));
-  return index->Insert(key);
+  // The index changes first, because any earlier write would drop its state from the BodyCache.
+  RETURN_IF_ERROR(index->Insert(key));
+  return collection_.Put(MemberKey(collection_, MemberOfSortKey(key)), key.substr(0, kScoreSize));
 }
 
 Status SortedSet::MoveToBody() {
@@ -198,8 +200,8 @@ Result<bool> SortedSet::Remove(std::string_view member) {
     return true;
   }
   ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
+  RETURN_IF_ERROR(index->Erase(SortKey(CodeOfScore(*score), member)));  // first, as in AddToBody
   RETURN_IF_ERROR(collection_.records().Delete(MemberKey(collection_, member)));
-  RETURN_IF_ERROR(index->Erase(SortKey(CodeOfScore(*score), member)));
   return true;
 }
 

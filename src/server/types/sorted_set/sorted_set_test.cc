@@ -44,9 +44,12 @@ ScoreVisitor AppendingTo(std::vector<ScoredName>& out) {
 class SortedSetModel {
  public:
   SortedSetModel(std::uint64_t seed, InlineLimits limits, std::size_t prefix_size)
-      : records(seed, limits), prefix_(prefix_size, '\xff') {}
+      : records(seed, limits), prefix_(prefix_size, '\xff') {
+    records.has_cache = true;
+  }
 
   Status Step(SortedSet& set, std::uint64_t put_percent) {
+    if (Draw(20) == 0) records.cache.Clear();
     const std::uint64_t choice = Draw(100);
     if (choice < put_percent || sorted.empty()) return Put(set);
     if (choice % 4 == 0) return Read(set);
@@ -198,9 +201,93 @@ TEST(SortedSetTest, RanksAndPopsTouchFewRecordsAndAQueueLeavesNoNodes) {
   };
   accesses_of(pop(1));
   EXPECT_EQ(accesses_of(pop(1)), 7u) << "a node, two sort keys, two deletes and the head";
+  records.has_cache = true;
+  const auto add = [](SortedSet& set) { return set.Add("new", 1000.5); };
+  const auto remove = [](SortedSet& set) -> Status {
+    RETURN_IF_ERROR(set.Remove("new"));
+    return OkStatus();
+  };
+  accesses_of(add);
+  EXPECT_EQ(accesses_of(remove), 4u) << "the member, two deletes and the head, but no node";
+  EXPECT_EQ(accesses_of(add), 3u);
+  accesses_of(remove);
   accesses_of(pop(kMembers - 12));
   EXPECT_EQ(records.all.size(), 2u * 10 + 3) << "the members, head, owner and counter remain";
   EXPECT_EQ(CheckStoredSortedSet(records).ToString(), "ok");
+}
+
+TEST(SortedSetTest, ARunOfPopsSharesItsScansAndNodes) {
+  for (const ScanOrder order : {ScanOrder::kForward, ScanOrder::kReverse}) {
+    MemoryRecords records(1);
+    records.has_cache = true;
+    ASSERT_TRUE(FillSortedSet(records, 3200).ok());
+    records.cache.Clear();
+    records.accesses = records.scans = 0;
+    std::vector<ScoredName> seen;
+    for (int i = 0; i < 200; ++i) {
+      ASSERT_TRUE(ChangeSortedSet(records, [&](SortedSet& set) {
+                    const std::uint64_t rank = order == ScanOrder::kForward ? 0 : set.size() - 1;
+                    return set.RemoveRanks({rank, rank + 1}, order, AppendingTo(seen));
+                  }).ok());
+      ASSERT_EQ(seen.back().first, order == ScanOrder::kForward ? i : 3199 - i);
+    }
+    EXPECT_LE(records.scans, 12u);
+    EXPECT_LT(records.accesses, 200u * 11 / 2)
+        << "a pop reads a key, deletes two and writes the head";
+    EXPECT_EQ(CheckStoredSortedSet(records).ToString(), "ok");
+  }
+}
+
+// Most changes are at the end from which the pops take, so they concern the lookahead.
+TEST(SortedSetTest, PopsSeeTheChangesBetweenThem) {
+  for (CampaignSeeds seeds(2); const auto seed = seeds.Next();) {
+    SCOPED_TRACE("BEACHDB_SEED=" + std::to_string(*seed));
+    MemoryRecords records(*seed, {0, 0});
+    records.has_cache = true;
+    Random& random = records.random();
+    ASSERT_TRUE(FillSortedSet(records, 700).ok());
+    std::vector<ScoredName> sorted;
+    for (int i = 0; i < 700; ++i) sorted.emplace_back(i, std::to_string(i));
+    bool forward = true;
+    for (int step = 0; sorted.size() > 20; ++step) {
+      forward = forward != random.OneIn(40);
+      const std::uint64_t choice = random.Uniform(16), depth = choice < 3 ? random.Uniform(12) : 0;
+      const std::uint64_t rank = forward ? depth : sorted.size() - 1 - depth;
+      const auto at = sorted.begin() + static_cast<std::ptrdiff_t>(rank);
+      const ScoredName member = *at, added = {member.first, "new" + std::to_string(step)};
+      std::vector<ScoredName> seen;
+      ASSERT_TRUE(ChangeSortedSet(records,
+                                  [&](SortedSet& set) -> Status {
+                                    if (choice == 0) return set.Add(added.second, added.first);
+                                    if (choice > 1)
+                                      return set.RemoveRanks(
+                                          {rank, rank + 1},
+                                          forward ? ScanOrder::kForward : ScanOrder::kReverse,
+                                          AppendingTo(seen));
+                                    RETURN_IF_ERROR(set.Remove(member.second));
+                                    return OkStatus();
+                                  })
+                      .ok())
+          << step;
+      ASSERT_TRUE(choice <= 1 || seen == std::vector{member}) << step;
+      choice == 0 ? sorted.insert(std::lower_bound(sorted.begin(), sorted.end(), added), added)
+                  : sorted.erase(at);
+    }
+    EXPECT_EQ(CheckStoredSortedSet(records).ToString(), "ok");
+  }
+}
+
+TEST(SortedSetTest, TheMemberAtEitherEndNeedsNoScanInEitherOrder) {
+  MemoryRecords records(1, {0, 0});
+  ASSERT_TRUE(FillSortedSet(records, 5).ok());
+  Collection collection = records.Open("z", Type::kSortedSet).value();
+  SortedSet set(collection);
+  records.scans = 0;
+  std::vector<ScoredName> seen;
+  ASSERT_TRUE(set.VisitRanks({0, 1}, ScanOrder::kReverse, AppendingTo(seen)).ok());
+  ASSERT_TRUE(set.VisitRanks({4, 5}, ScanOrder::kForward, AppendingTo(seen)).ok());
+  EXPECT_EQ(seen, (std::vector<ScoredName>{{0, "0"}, {4, "4"}}));
+  EXPECT_EQ(records.scans, 0u);
 }
 
 TEST(SortedSetTest, MembersThatShareTheCutKeyInTheHeadHaveTheirOwnRanks) {
