@@ -32,5 +32,39 @@ CLUSTER_TEST(ClusterTrackingTest, AFollowerInvalidatesLocalAndForwardedReads) {
   EXPECT_EQ(client.Read(), R"(>["invalidate" nil])");
 }
 
+CLUSTER_TEST(ClusterTrackingTest, AFollowerQueuesInvalidationsBeforeItAnswersTheWriter) {
+  Form(3);
+  RespClient reader = Connect(1, 10 * kSecond), writer = Connect(1, 10 * kSecond);
+  reader.Ask("HELLO 3\nCLIENT TRACKING ON");
+  const std::string large(10'000, 'v');  // The log does not record a reply of this size.
+  const std::uint64_t began = NowMs();
+  for (const std::string& value : {std::string("small"), large, large}) {
+    reader.Ask("STRLEN a");
+    writer.AskWords({"GETSET", "a", value});
+    EXPECT_EQ(reader.Send("PING").Read(2), R"(>["invalidate" ["a"]], PONG)");
+  }
+  EXPECT_EQ(writer.Ask("DEL missing"), "0") << "no entry records this command";
+  EXPECT_LT(NowMs() - began, 100u) << "no reply waits for a heartbeat or a timeout";
+}
+
+CLUSTER_TEST(ClusterTrackingTest, NoLoopOnAFollowerHidesOnlyTheClientsOwnWrites) {
+  Form(3);
+  RespClient client = Connect(1, 10 * kSecond), neighbor = Connect(1, 10 * kSecond);
+  client.Ask("HELLO 3\nCLIENT TRACKING ON NOLOOP\nMGET a b");
+  neighbor.Ask("HELLO 3\nCLIENT TRACKING ON NOLOOP\nGET a");
+  EXPECT_EQ(client.Ask("SET a 1\nPING"), "OK, PONG");
+  EXPECT_EQ(neighbor.Read(), R"(>["invalidate" ["a"]])");
+  EXPECT_EQ(neighbor.Ask("SET a 2"), "OK");
+  EXPECT_EQ(client.Read(), R"(>["invalidate" ["a"]])");
+
+  // The push and the pop that it serves are in one entry, whose batch has only the last version.
+  EXPECT_EQ(client.Ask("LLEN list"), "0");
+  RespClient waiter = Connect(0, 10 * kSecond);
+  waiter.Send("BLPOP list 0");
+  WaitUntil("the pop waits", [&] { return ServiceOf(0).waiters.blocked_clients == 1; });
+  EXPECT_EQ(client.Ask("RPUSH list x y"), "2");
+  EXPECT_EQ(client.Read(), R"(>["invalidate" ["list"]])");
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test

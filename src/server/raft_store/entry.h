@@ -52,9 +52,12 @@ struct ForwardResult {
   std::optional<Selection> selected = {};  // the latest SELECT inside a transaction
   // The earliest expiry time of the keys that the commands have read, or 0 if none has a TTL.
   std::uint64_t first_expiry_ms = 0;
+  // For a client with NOLOOP, the keys that these commands have written and no other command of the
+  // entry has. Only a log entry has this list, which may be incomplete.
+  std::vector<std::string_view> own_keys = {};
 
   static void Fields(auto& self, auto& visit) {
-    visit(self.id, self.commands, self.replies, self.selected, self.first_expiry_ms);
+    visit(self.id, self.commands, self.replies, self.selected, self.first_expiry_ms, self.own_keys);
   }
 };
 

@@ -12,7 +12,7 @@ namespace {
 Payload FullEntry() {
   return EncodeEntry({.time_ms = 300,
                       .number = 2,
-                      .forwards = {{{3, 4}, 5, "+OK", ForwardResult::Selection{6, 7}, 8}},
+                      .forwards = {{{3, 4}, 5, "+OK", ForwardResult::Selection{6, 7}, 8, {"k"}}},
                       .messages = {{"c", "m", true}},
                       .compare = Entry::Range{"a", ""},
                       .batch = "B"});
@@ -22,7 +22,8 @@ Membership OneMember() { return {{{9, true, {"p:1", "c:2"}}}}; }
 
 // docs/reference/formats/raft-log.md explains these bytes.
 TEST(RaftEntryTest, TheEncodingIsStable) {
-  EXPECT_EQ(HexEncode(*FullEntry()), "01ac02020103040501032b4f4b01060708010163016d01010161000142");
+  EXPECT_EQ(HexEncode(*FullEntry()),
+            "01ac02020103040501032b4f4b0106070801016b010163016d01010161000142");
   EXPECT_EQ(HexEncode(*EncodeMembers(OneMember())), "0101090103703a3103633a3200");
 }
 

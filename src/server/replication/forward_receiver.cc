@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/try.h"
 #include "service/errors.h"
 #include "service/key_events.h"
+#include "service/tracking.h"
 #include "service/watches.h"
 
 namespace beachdb::cluster {
@@ -38,6 +40,34 @@ bool IsWellFormed(const Forward& forward) {
   }
   return !forward.commands.empty() && members_left == 0 &&
          forward.dialect <= protocol::Dialect::kUnframed;
+}
+
+ForwardResult RecordOf(const service::Pipeline& pipeline) {
+  // Small replies are logged, so that the client gets them even if the leader dies. The effect of a
+  // SELECT inside a transaction is known only after the commit, so it needs the leader's reply.
+  constexpr std::size_t kLoggedReplyBytesMax = 8u << 10;
+  const auto selects = [](const service::Command& command) {
+    return command.spec != nullptr && command.spec->is(Special::kSelect);
+  };
+  ForwardResult record{{pipeline.origin.process, pipeline.origin.sequence}, pipeline.next};
+  record.first_expiry_ms = pipeline.first_expiry_ms;
+  if (pipeline.replies.size() <= kLoggedReplyBytesMax &&
+      std::none_of(pipeline.commands().begin(), pipeline.commands().end(), selects))
+    record.replies = pipeline.replies;
+  return record;
+}
+
+// Maps each client key of the write set to its Change::writer, or to 0 if it has several writers.
+std::map<std::string_view, std::uint64_t> SoleWriters(const service::WriteSet& writes) {
+  using enum service::Change::What;
+  std::map<std::string_view, std::uint64_t> writers;
+  for (const service::Change& change : writes.changes()) {
+    if ((change.what != kPut && change.what != kDelete) || !service::IsTrackable(change.key))
+      continue;
+    std::uint64_t& writer = writers.emplace(change.key, change.writer).first->second;
+    if (writer != change.writer) writer = 0;
+  }
+  return writers;
 }
 
 }  // namespace
@@ -147,6 +177,7 @@ void ForwardReceiver::OnForward(NodeId from, const Forward& forward) {
   auto pipeline = std::make_shared<service::Pipeline>(from, context_.service.memory);
   if (origin.link == 0) origin.link = ++last_link_;
   pipeline->origin = {from, forward.id.process, forward.id.sequence, origin.link};
+  if (forward.no_loop) pipeline->origin.writer = ++last_writer_;
   pipeline->route = service::Route::kWrite;
   pipeline->dialect = forward.dialect;
   if (!Fill(*pipeline, origin, forward).ok()) return Reply(*pipeline);
@@ -189,19 +220,27 @@ void ForwardReceiver::OnEndWatches(NodeId from, const EndWatches& ended) {
   for (const std::uint64_t watch : ended.watches) origins_[from].watches.erase(watch);
 }
 
-ForwardResult ForwardReceiver::RecordOf(const service::Pipeline& pipeline) {
-  // Small replies are logged, so that the client gets them even if the leader dies. The effect of a
-  // SELECT inside a transaction is known only after the commit, so it needs the leader's reply.
-  constexpr std::size_t kLoggedReplyBytesMax = 8u << 10;
-  const auto selects = [](const service::Command& command) {
-    return command.spec != nullptr && command.spec->is(Special::kSelect);
-  };
-  ForwardResult record{{pipeline.origin.process, pipeline.origin.sequence}, pipeline.next};
-  record.first_expiry_ms = pipeline.first_expiry_ms;
-  if (pipeline.replies.size() <= kLoggedReplyBytesMax &&
-      std::none_of(pipeline.commands().begin(), pipeline.commands().end(), selects))
-    record.replies = pipeline.replies;
-  return record;
+std::vector<ForwardResult> ForwardReceiver::RecordsOf(const service::Proposal& proposal) {
+  std::vector<ForwardResult> records;
+  std::map<std::uint64_t, std::size_t> record_of_writer;
+  for (const service::Proposal::PipelineSlice& slice : proposal.slices) {
+    const service::Pipeline& pipeline = *slice.pipeline;
+    if (!pipeline.is_forwarded()) continue;
+    if (pipeline.origin.writer != 0) record_of_writer[pipeline.origin.writer] = records.size();
+    records.push_back(RecordOf(pipeline));
+  }
+  if (record_of_writer.empty()) return records;
+  // A key that is left out only causes an unnecessary invalidation.
+  constexpr std::size_t kOwnKeyBytesMax = 256u << 10;
+  std::size_t bytes = 0;
+  for (const auto& [key, writer] : SoleWriters(proposal.writes)) {
+    const auto found = record_of_writer.find(writer);
+    if (found == record_of_writer.end()) continue;
+    bytes += key.size();
+    if (bytes > kOwnKeyBytesMax) break;
+    records[found->second].own_keys.push_back(key);
+  }
+  return records;
 }
 
 void ForwardReceiver::Reply(const service::Pipeline& pipeline) {

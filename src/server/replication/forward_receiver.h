@@ -13,6 +13,7 @@
 #include "replication/forwarder.h"
 #include "replication/messages.h"
 #include "service/fair_queue.h"
+#include "service/proposal.h"
 
 namespace beachdb::cluster {
 
@@ -39,8 +40,8 @@ class ForwardReceiver {
   bool MayRun(const service::Pipeline& pipeline) const;
   void AnnounceWait(const service::Pipeline& pipeline);
 
-  // Returns what a log entry records about a forwarded pipeline that its turn has run.
-  static ForwardResult RecordOf(const service::Pipeline& pipeline);
+  // Returns what a log entry records about the forwarded pipelines that its turn has run.
+  static std::vector<ForwardResult> RecordsOf(const service::Proposal& proposal);
   void Reply(const service::Pipeline& pipeline);
 
   // Answers the fences that waited for the proposals up to `finished_proposal`.
@@ -70,6 +71,7 @@ class ForwardReceiver {
   service::FairQueue& runnable_;
   std::uint64_t term_ = 0;
   std::uint64_t last_link_ = 0;
+  std::uint64_t last_writer_ = std::uint64_t{1} << 63;  // see Pipeline::Origin
   std::map<NodeId, Origin> origins_;
   std::vector<WaitingFence> fences_;
 };

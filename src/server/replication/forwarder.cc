@@ -1,9 +1,11 @@
 #include "replication/forwarder.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "service/errors.h"
+#include "service/tracking.h"
 #include "service/watches.h"
 
 namespace beachdb::cluster {
@@ -49,6 +51,7 @@ void Forwarder::Send(service::PipelineRef pipeline, Leadership to) {
   }
   if (const service::Wait& wait = pipeline->wait; wait.command == pipeline->next)
     forward.wait = {wait.end, wait.has_begun, wait.wanted.memo};
+  forward.no_loop = pipeline->no_loop;
   pipeline->forward_sequence = last_sequence_;
   output_.to_loop.messages.push_back({to.leader, EncodeMessage(message)});
   sent_.emplace(last_sequence_, Sent{std::move(pipeline), to});
@@ -94,9 +97,43 @@ void Forwarder::AnswerLost(Sent& sent, std::size_t commands, const char* why) {
   Answer(sent);
 }
 
-void Forwarder::OnResult(const ForwardResult& result) {
+// The commands may have written nothing, and then no entry records them. The barrier covers that
+// case, and it makes the leader announce its commit index.
+void Forwarder::HoldReply(std::uint64_t sequence, Sent sent) {
+  context_.shared.sequencer_awaits_barrier = true;
+  sent.barrier = context_.service.log.RequestBarrier();
+  sent.give_up_at = context_.Now() + kSecond;
+  held_.emplace(sequence, std::move(sent));
+}
+
+void Forwarder::ReleaseReplies() {
+  for (auto entry = held_.begin(); entry != held_.end();) {
+    Sent& sent = entry->second;
+    const bool is_due =
+        context_.shared.barriers.HasPassed(sent.barrier) || context_.Now() >= sent.give_up_at;
+    if (is_due) Answer(sent);
+    entry = is_due ? held_.erase(entry) : std::next(entry);
+  }
+}
+
+Forwarder::Writers Forwarder::WritersOf(const Entry& entry) const {
+  Writers writers;
+  for (const ForwardResult& result : entry.forwards) {
+    if (result.id.process != context_.process) continue;
+    const auto& forwards = held_.contains(result.id.sequence) ? held_ : sent_;
+    const auto found = forwards.find(result.id.sequence);
+    if (found == forwards.end()) continue;
+    for (const std::string_view key : result.own_keys)
+      writers[key] = found->second.pipeline->connection;
+  }
+  return writers;
+}
+
+void Forwarder::OnResult(const ForwardResult& result, Source source) {
+  if (result.id.process != context_.process) return;
+  if (const auto held = held_.extract(result.id.sequence)) return Answer(held.mapped());
   const auto found = sent_.find(result.id.sequence);
-  if (result.id.process != context_.process || found == sent_.end()) return;
+  if (found == sent_.end()) return;
   Sent& sent = found->second;
   service::Pipeline& pipeline = *sent.pipeline;
   const std::size_t commands =
@@ -118,7 +155,12 @@ void Forwarder::OnResult(const ForwardResult& result) {
     sent.recorded_commands = commands;
     return;
   }
-  Answer(sent);
+  const bool is_applied = source == Source::kAppliedEntry || sent.recorded_commands > 0;
+  if (is_applied || !context_.service.tracking->IsInUse()) {
+    Answer(sent);
+  } else {
+    HoldReply(found->first, std::move(sent));
+  }
   sent_.erase(found);
 }
 
@@ -135,6 +177,7 @@ void Forwarder::OnLinkUp(NodeId node) {
 }
 
 void Forwarder::OnApplied(LogPosition applied) {
+  ReleaseReplies();
   // Resends the forwards that `is_decided` selects, unless an entry has recorded them. The reply to
   // a recorded one may still arrive, for example from a leader that has just handed over.
   const auto decide = [this](const auto& is_decided) {

@@ -16,6 +16,10 @@
 //
 // A fence is sent when a link is replaced within a term, because messages may have been lost.
 //
+// While clients of this node cache keys, a reply from the leader is held back until this node has
+// applied the writes. As on the leader, their invalidations are then queued before the reply is
+// sent.
+//
 // Only the sequencer's thread uses this class.
 #pragma once
 
@@ -24,6 +28,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "replication/messages.h"
@@ -47,6 +52,9 @@ void AnswerUnknown(service::Service& service, service::Pipeline& pipeline, std::
 
 class Forwarder {
  public:
+  enum class Source : std::uint8_t { kLeader, kAppliedEntry };
+  using Writers = std::map<std::string_view, std::uint64_t>;
+
   Forwarder(const NodeContext& context, StepOutput& output) : context_(context), output_(output) {}
 
   bool IsLinked(NodeId node) const { return linked_.contains(node); }
@@ -54,7 +62,11 @@ class Forwarder {
 
   void OnLinkUp(NodeId node);
   void OnLinkDown(NodeId node) { linked_.erase(node); }
-  void OnResult(const ForwardResult& result);  // from the leader or from an applied entry
+  void OnResult(const ForwardResult& result, Source source);
+  // Maps each key of the entry that only a NOLOOP client of this node has written to the client's
+  // connection. Call it before OnResult for that entry.
+  Writers WritersOf(const Entry& entry) const;
+  bool awaits_barrier() const { return !held_.empty(); }
   void OnWaitBegun(const WaitBegun& begun);
   // Asks the leader to end the pipeline's wait, if the pipeline has been forwarded.
   void OnInterrupted(const service::Pipeline& pipeline);
@@ -77,9 +89,12 @@ class Forwarder {
     std::uint64_t give_up_at = UINT64_MAX;
     // Counts the client as blocked for as long as it is not null.
     std::unique_ptr<service::Relaxed, Uncount> blocked = {};
+    std::uint64_t barrier = 0;  // A held reply is released when this read barrier has passed.
   };
 
   void Answer(Sent& sent) const;
+  void HoldReply(std::uint64_t sequence, Sent sent);
+  void ReleaseReplies();
   void Resend(Sent& sent) const;
   void AnswerLost(Sent& sent, std::size_t commands, const char* why);
 
@@ -88,6 +103,7 @@ class Forwarder {
   std::set<NodeId> linked_;
   std::uint64_t last_sequence_ = 0;
   std::map<std::uint64_t, Sent> sent_;  // by sequence number
+  std::map<std::uint64_t, Sent> held_;  // the forwards whose replies are held back
   std::vector<FenceReply> fences_;
   std::uint64_t applied_term_ = 0;
   std::uint64_t last_watch_ = 0;

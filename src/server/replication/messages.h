@@ -141,9 +141,11 @@ struct Forward {
     static void Fields(auto& self, auto& visit) { visit(self.end, self.has_begun, self.memo); }
   };
   std::optional<Wait> wait = {};
+  bool no_loop = false;  // If true, the log entry lists ForwardResult::own_keys.
 
   static void Fields(auto& self, auto& visit) {
-    visit(self.id, self.term, self.dialect, self.user, self.by_password, self.commands, self.wait);
+    visit(self.id, self.term, self.dialect, self.user, self.by_password, self.commands, self.wait,
+          self.no_loop);
   }
 };
 

@@ -44,16 +44,20 @@ void RefuseForSpace(service::Proposal& proposal) {
   }
 }
 
-// Reports the writes of an applied batch to the clients of this node that cache keys.
-void InvalidateCaches(service::Tracking& tracking, std::string_view batch) {
+// Reports the writes of an applied entry to the clients of this node that cache keys.
+void InvalidateCaches(service::Tracking& tracking, const Entry& entry, const Forwarder& forwarder) {
   using Step = protocol::BatchStep::What;
   using What = service::Change::What;
-  if (batch.empty() || !tracking.IsInUse()) return;
-  protocol::VisitWrites(batch, [&tracking](const protocol::BatchStep& step) {
+  if (entry.batch.empty() || !tracking.IsInUse()) return;
+  const Forwarder::Writers writers = forwarder.WritersOf(entry);
+  protocol::VisitWrites(entry.batch, [&](const protocol::BatchStep& step) {
     const What what = step.what == Step::kPut      ? What::kPut
                       : step.what == Step::kDelete ? What::kDelete
                                                    : What::kDeleteRange;
-    tracking.NoteWrite({what, step.key, step.value, step.expires_at_ms});
+    service::Change change{what, step.key, step.value, step.expires_at_ms};
+    if (const auto found = writers.find(step.key); found != writers.end())
+      change.writer = found->second;
+    tracking.NoteWrite(change);
   });
   tracking.EndBatch();
 }
@@ -97,7 +101,7 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
   RouteWaiting();
   // Replies go out before the next turn begins, because a turn can take milliseconds.
   const bool begun = answered.empty() && BeginTurn();
-  if (turns_.empty()) shared.sequencer_awaits_barrier = false;
+  if (turns_.empty() && !forwarder_.awaits_barrier()) shared.sequencer_awaits_barrier = false;
   PostToLoop();
   return applied || begun || !answered.empty() || !shared.sequencer_inbox.PrepareToSleep();
 }
@@ -173,7 +177,7 @@ void ReplicatedSequencer::OnPeerEvent(const PeerEvent& event) {
   } else if (const auto* forward = std::get_if<Forward>(&*message)) {
     receiver_.OnForward(event.node, *forward);
   } else if (const auto* result = std::get_if<ForwardResult>(&*message)) {
-    forwarder_.OnResult(*result);
+    forwarder_.OnResult(*result, Forwarder::Source::kLeader);
   } else if (const auto* fence = std::get_if<Fence>(&*message)) {
     receiver_.OnFence(event.node, *fence, last_number_);
   } else if (const auto* reply = std::get_if<FenceReply>(&*message)) {
@@ -197,8 +201,9 @@ void ReplicatedSequencer::OnApplied(const LogEntry& entry, const Entry& content)
   }
   if (content.batch.find(service::kEventStatePrefix) != std::string_view::npos)
     reloads_event_state_ = true;
-  InvalidateCaches(*service_.tracking, content.batch);
-  for (const ForwardResult& result : content.forwards) forwarder_.OnResult(result);
+  InvalidateCaches(*service_.tracking, content, forwarder_);
+  for (const ForwardResult& result : content.forwards)
+    forwarder_.OnResult(result, Forwarder::Source::kAppliedEntry);
   if (entry.index <= replay_end_.index && entry.term <= replay_end_.term) return;
   std::shared_ptr<service::Broadcast> broadcast;
   for (const auto& [channel, text, is_sharded] : content.messages)
@@ -289,10 +294,7 @@ bool ReplicatedSequencer::BeginTurn() {
 }
 
 void ReplicatedSequencer::Propose(Turn& turn, Entry entry) {
-  for (const service::Proposal::PipelineSlice& slice : turn.proposal.slices) {
-    if (slice.pipeline->is_forwarded())
-      entry.forwards.push_back(ForwardReceiver::RecordOf(*slice.pipeline));
-  }
+  entry.forwards = ForwardReceiver::RecordsOf(turn.proposal);
   if (!turn.proposal.batch.empty()) entry.batch = turn.proposal.batch.bytes();
   output_.to_loop.proposals.push_back({turn.term, EncodeEntry(entry)});
   proposed_time_ms_ = entry.time_ms;

@@ -406,7 +406,7 @@ Status Call::Write(Change change) {
     evaluator_.latest_record_ = handlers;
     RETURN_IF_ERROR(noted);
   }
-  if (!pipeline.is_forwarded()) change.writer = pipeline.connection;
+  change.writer = pipeline.is_forwarded() ? pipeline.origin.writer : pipeline.connection;
   writes().Add(change);
   return OkStatus();
 }

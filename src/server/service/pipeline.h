@@ -132,6 +132,7 @@ class Pipeline {
   std::shared_ptr<FailedLogins> failed_logins;  // set only for Route::kPassword
   std::shared_ptr<OpenScans> scans;
   std::shared_ptr<Tracker> tracker;  // set if the client caches the replies (see tracking.h)
+  bool no_loop = false;  // If true, the client wants no invalidations for its own writes.
   Route route = Route::kRead;
   bool silent = false;  // If true, the connection discards the replies (CLIENT REPLY).
   // If true, the client accepts this pipeline's reply out of order.
@@ -151,6 +152,8 @@ class Pipeline {
     std::uint64_t process = 0;
     std::uint64_t sequence = 0;
     std::uint64_t link = 0;  // the leader's number for the link on which the forward arrived
+    // With NOLOOP, this number marks the pipeline's changes. It differs from all connection IDs.
+    std::uint64_t writer = 0;
   } origin;
   // On a follower, the sequence number of the pipeline's latest forward. Only the sequencer uses
   // it.

@@ -191,6 +191,7 @@ bool Session::Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
   if (route == Route::kPassword) pipeline.failed_logins = failed_logins();
   pipeline.scans = route == Route::kScan ? scans_ : nullptr;
   pipeline.tracker = tracked ? tracking->tracker() : nullptr;
+  pipeline.no_loop = tracking != nullptr && tracking->options().no_loop;
   pipeline.silent = silent;
   pipeline.dialect = dialect;
   pipeline.route = route;

@@ -7,14 +7,10 @@
 #include "service/time_units.h"
 
 namespace beachdb::service {
-namespace {
 
-// Returns whether a stored key belongs to a client, and not to the server's own records.
 bool IsTrackable(std::string_view stored) {
   return !stored.starts_with(kReservedPrefix) || stored.starts_with(PrefixOf(1, "").substr(0, 3));
 }
-
-}  // namespace
 
 void Invalidation::Add(std::string_view key, std::uint64_t writer) {
   constexpr std::size_t kKeyBytes = 96;

@@ -34,6 +34,9 @@
 
 namespace beachdb::service {
 
+// Returns whether a stored key belongs to a client, and not to the server's own records.
+bool IsTrackable(std::string_view stored);
+
 // One invalidation message. All connections that receive it share one object.
 struct Invalidation {
   explicit Invalidation(Budget& budget) : charge(budget) {}
