@@ -47,6 +47,15 @@ CLUSTER_TEST(ClusterTrackingTest, AFollowerQueuesInvalidationsBeforeItAnswersThe
   EXPECT_LT(NowMs() - began, 100u) << "no reply waits for a heartbeat or a timeout";
 }
 
+CLUSTER_TEST(ClusterTrackingTest, AFollowerReportsNoWriteFromBeforeTrackingBegan) {
+  Form(3);
+  RespClient client = Connect(1, 10 * kSecond);
+  client.Ask("HELLO 3");
+  EXPECT_EQ(client.Ask("SET a 1\nCLIENT TRACKING ON BCAST"), "OK, OK");
+  EXPECT_EQ(client.Ask("SET b 1"), "OK");
+  EXPECT_EQ(client.Read(), R"(>["invalidate" ["b"]])");
+}
+
 CLUSTER_TEST(ClusterTrackingTest, NoLoopOnAFollowerHidesOnlyTheClientsOwnWrites) {
   Form(3);
   RespClient client = Connect(1, 10 * kSecond), neighbor = Connect(1, 10 * kSecond);

@@ -55,6 +55,11 @@ bool ConfirmsSubscriptions(const CommandSpec* spec) {
   return spec != nullptr && spec->name.ends_with("subscribe");
 }
 
+bool StartsTracking(const CommandSpec& spec, Arguments args) {
+  return spec.route == Route::kSession && spec.name == "client" && args.size() > 2 &&
+         protocol::Is(args[1], "tracking") && protocol::Is(args[2], "on");
+}
+
 }  // namespace
 
 Session::Session(Service& service, std::uint64_t id, std::string address)
@@ -315,6 +320,8 @@ void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pip
     pipeline.reads_bodies = pipeline.reads_bodies || spec.has(kReadsBodies);
     pipeline.reads_latest = pipeline.reads_latest || !stale_reads_;
   }
+  // A follower must first catch up, or it would send invalidations for earlier writes.
+  if (!stale_reads_ && StartsTracking(spec, request.args)) pipeline.reads_latest = true;
   if (spec.is(Special::kWatch)) command.watch = transaction_.CurrentWatch();
   if (!spec.is(Special::kExec)) return pipeline.Add(std::move(command), request.args);
   database_undecided_ = database_undecided_ || NextDatabase() != database_;
