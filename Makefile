@@ -114,16 +114,20 @@ tsan: ## the tests under the thread sanitizer
 	@scripts/build tsan
 	@$(FIXED_ADDRESSES) scripts/run-tests tsan -j $(JOBS)
 
-.PHONY: bench
-bench: ## every workload beside the peers, 15 minutes; report and charts in build/bench
+.PHONY: bench-program
+bench-program: ## build bin/bench with the newest RocksDB and LMDB, or those in ENGINES=folder
 	@scripts/install-packages bench
-	@scripts/build --configure release bench
+	@$(if $(ENGINES),,scripts/install-conda-packages engines rocksdb lmdb)
+	@root=$$(realpath -qe $(or $(ENGINES),build/conda/engines)) || [ -z "$(ENGINES)" ] || \
+	  { echo "make: $(ENGINES) does not exist: set ENGINES to a folder with include/ and lib/" >&2; exit 2; }; \
+	  scripts/build --configure -DBEACHDB_ROCKSDB_ROOT="$$root" -DBEACHDB_LMDB_ROOT="$$root" release bench
+
+.PHONY: bench
+bench: bench-program ## every workload beside the peers, 15 minutes; report and charts in build/bench
 	@scripts/bench $(if $(OUT),--out $(OUT))
 
 .PHONY: bench-full
-bench-full: ## all sizes, key shapes and sustained runs, hours, into build/bench-full: PASS=name OUT=folder
-	@scripts/install-packages bench
-	@scripts/build --configure release bench
+bench-full: bench-program ## all sizes, key shapes and sustained runs, hours, into build/bench-full: PASS=name OUT=folder
 	@scripts/bench --full $(if $(OUT),--out $(OUT)) $(PASS)
 
 .PHONY: bench-server
