@@ -115,7 +115,23 @@ class BeachDbStore final : public Store {
   std::unique_ptr<Session> NewSession() override {
     return std::make_unique<BeachDbSession>(db_, config_);
   }
-  bool Busy() override { return db_.GetStats().memtables_waiting != 0; }
+  bool Busy() override {
+    const Stats stats = db_.GetStats();
+    const auto is_due = [](const LevelStats& level) { return level.score >= 1; };
+    return stats.memtables_waiting != 0 || stats.pending_compaction_bytes != 0 ||
+           std::any_of(stats.levels.begin(), stats.levels.end(), is_due) ||
+           !db_.RunningJobs().empty();
+  }
+  Status Sync() override { return db_.SyncWal(); }
+  Status LoadSorted(std::uint64_t count, const SortedRecords& record) override {
+    Result<BulkLoad> load = db_.NewBulkLoad();
+    if (!load.ok()) return load.error();
+    for (std::uint64_t i = 0; i < count; ++i) {
+      const Record next = record(i);
+      if (Status s = load->Add(next.key, next.value); !s.ok()) return s;
+    }
+    return load->Commit();
+  }
   std::optional<double> WriteAmplification() override { return db_.GetStats().write_amplification; }
   Status Compact() override { return db_.CompactRange(); }
   Status Close() override { return db_.Close(); }
@@ -179,9 +195,9 @@ constexpr Knob kKnobs[] = {
 
 std::string Describe(const StoreConfig& config) {
   return fmt::format(
-      "memory budget {} MiB (cache and two write buffers), 1 flush and {} compaction threads, "
-      "checksums verified",
-      Budget(config) >> 20, config.background_jobs > 1 ? config.background_jobs - 1 : 1);
+      "memory budget {} MiB ({}), 1 flush and {} compaction threads, checksums verified",
+      Budget(config) >> 20, config.only_reads ? "the cache" : "cache and two write buffers",
+      config.background_jobs > 1 ? config.background_jobs - 1 : 1);
 }
 
 }  // namespace

@@ -95,6 +95,7 @@ std::vector<Line> CollectLines(const std::vector<Outcome>& outcomes) {
 
 double ValueOf(Figure figure, const Line::Round& round) {
   const Outcome& outcome = *round.outcome;
+  const std::optional<PhaseCost>& phase = round.row->cost;
   switch (figure) {
     case Figure::kRate:
       return round.row->PerSecond();
@@ -105,10 +106,13 @@ double ValueOf(Figure figure, const Line::Round& round) {
     case Figure::kMax:
       return round.row->latency.max;
     case Figure::kCpu:
+      if (phase) return Share(phase->cpu_micros, round.row->count);
       return Share(outcome.cpu_micros, outcome.Count());
     case Figure::kWriteAmp:
+      if (phase) return Share(static_cast<double>(phase->write_bytes), round.row->user_bytes);
       return Share(static_cast<double>(outcome.write_bytes), outcome.UserBytes());
     case Figure::kSpaceAmp:
+      if (phase) return Share(static_cast<double>(phase->disk_bytes), phase->live_bytes);
       return Share(static_cast<double>(outcome.disk_bytes), outcome.live_bytes);
     case Figure::kPeakRss:
       return static_cast<double>(outcome.peak_rss_bytes);

@@ -150,6 +150,14 @@ class LevelDbStore final : public Store {
     return std::make_unique<LevelDbSession>(*db_, config_);
   }
 
+  // Writes an empty batch with a sync, because LevelDB has no call that only syncs its WAL.
+  Status Sync() override {
+    leveldb::WriteOptions synced;
+    synced.sync = true;
+    leveldb::WriteBatch empty;
+    return Ours(db_->Write(synced, &empty));
+  }
+
   Status Compact() override {
     db_->CompactRange(nullptr, nullptr);
     return {};

@@ -217,6 +217,8 @@ class LmdbStore final : public Store {
     return std::make_unique<LmdbSession>(env_, dbi_);
   }
 
+  Status Sync() override { return Ours(mdb_env_sync(env_, /*force=*/1)); }
+
   // Replaces the file with a compacted copy, which has no free pages and is in key order.
   Status Compact() override {
     const std::string copy = directory_ + "/copy";

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "bench/bulk_load.h"
+#include "bench/groups.h"
 #include "bench/growth_report.h"
 #include "bench/mixes.h"
 #include "bench/results.h"
@@ -32,6 +33,8 @@ constexpr const char* kExamples = R"(Examples:
   bench --quick                                  the same in seconds: does it work at all?
   bench --engines beachdb,leveldb --workloads readrandom,seek+10,scan
   bench --keys 3000000 --cache 1gb --rounds 5 --out build/today
+  bench --group large                            values of 4 KiB to 1 MiB; see --list for others
+  bench --group burst --workloads 'one queue' --engines beachdb,lmdb --rounds 1
   bench --key-shape hashed --value-bytes 1000
   bench --engines beachdb,beachdb:block_size=16384,beachdb:filter_bits_per_key=0
                                                  what an option of BeachDB does
@@ -69,6 +72,7 @@ costs at each of them. With --out growth.md and growth.svg go there.)";
 struct Flags {
   std::vector<std::string> engines;
   std::vector<std::string> workloads;
+  std::string group;
   std::string key_shape = "decimal";
   std::string compression = "none";
   std::string json_file;
@@ -124,6 +128,9 @@ void DeclareWork(CLI::App& app, Flags& flags, Plan& plan) {
   app.add_option("--workloads", flags.workloads, "which, comma separated (--list names them)")
       ->delimiter(',');
   app.option_defaults()->take_last();  // lets a user override the options that a script passes
+  app.add_option(
+      "--group", flags.group,
+      "run a group of workloads that has its own default sizes and engines (see --list)");
   app.add_option("--rounds", plan.rounds, "how often all of it is repeated")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
@@ -157,6 +164,10 @@ void DeclareWork(CLI::App& app, Flags& flags, Plan& plan) {
                  "of the row recovery; 0: as many as all keys and values, at most 256 MiB")
       ->transform(CLI::AsSizeValue(false))
       ->capture_default_str();
+  app.add_option("--large-bytes", s.large_bytes,
+                 "size of all values in the group large (default: 1gb)")
+      ->transform(CLI::AsSizeValue(false))
+      ->check(CLI::Range(std::uint64_t{1} << 20, std::uint64_t{1} << 40));
   app.add_option("--seconds", s.seconds,
                  "length of the workloads that have no fixed work; synced ones: three times that")
       ->check(CLI::Range(0.01, 3600.0))
@@ -168,6 +179,9 @@ void DeclareOutput(CLI::App& app, Flags& flags, Plan& plan) {
   app.add_option("--dir", plan.directory,
                  "where the databases go; a folder in it, removed at the end")
       ->capture_default_str();
+  app.add_option(
+      "--keep", plan.keep_directory,
+      "keep the databases of the group huge in this folder, and reuse those that it holds");
   app.add_option("--out", flags.out, "write results.jsonl, report.md and charts into this folder");
   app.add_option("--json", flags.json_file, "write the JSON lines there alone");
   app.add_option("--report", flags.report,
@@ -221,10 +235,36 @@ void DeclareGrowth(CLI::App& app, Flags& flags) {
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
 }
 
-void Finish(const Flags& flags, Plan& plan) {
+// Applies the defaults of a group to the settings that the command line does not give.
+void ApplyDefaults(const CLI::App& app, const Settings& defaults, Settings& s) {
+  if (app.count("--keys") == 0) s.keys = defaults.keys;
+  if (app.count("--value-bytes") == 0) s.value_bytes = defaults.value_bytes;
+  if (app.count("--seconds") == 0) s.seconds = defaults.seconds;
+  if (app.count("--large-bytes") == 0) s.large_bytes = defaults.large_bytes;
+  if (app.count("--cache") == 0) s.store.cache_bytes = defaults.store.cache_bytes;
+  s.store.only_reads = defaults.store.only_reads;
+}
+
+void Finish(const CLI::App& app, const Flags& flags, Plan& plan) {
   Settings& s = plan.settings;
+  std::vector<Engine> known = AllConfigurations();
+  std::vector<Engine> default_engines = AllEngines();
+  std::vector<Workload> workloads = AllWorkloads(s.threads);
+  if (flags.group != "large" && s.large_bytes != 0) {
+    throw CLI::ValidationError("--large-bytes needs --group large");
+  }
+  if (!flags.group.empty()) {
+    const Group group = Select(AllGroups(), {flags.group}, Order::kOfNames, "group").front();
+    ApplyDefaults(app, group.defaults, s);
+    workloads = group.workloads;
+    default_engines = known;
+    std::erase_if(default_engines, [&](const Engine& e) {
+      return std::find(group.engines.begin(), group.engines.end(), e.name) == group.engines.end();
+    });
+  }
   if (flags.quick) {
     s.keys = 4000;
+    s.large_bytes = std::min<std::uint64_t>(s.large_bytes, 2u << 20);
     s.seconds = 0.02;
     s.quiet_ms = 20;
     plan.rounds = 1;
@@ -238,15 +278,15 @@ void Finish(const Flags& flags, Plan& plan) {
     plan.rounds = 1;
     if (engines.empty()) engines = {"beachdb", "rocksdb"};
   }
-  std::vector<Engine> known = AllEngines();
   for (const std::string& name : engines) {
     if (name.find(':') == std::string::npos) continue;
     Result<Engine> variant = BeachDbVariant(name);
     if (!variant.ok()) throw CLI::ValidationError(std::string(variant.error().message()));
     known.push_back(*std::move(variant));
   }
-  plan.engines = Select(known, engines, Order::kOfNames, "engine");
-  plan.workloads = Select(AllWorkloads(s.threads), flags.workloads, Order::kOfAll, "workload");
+  plan.engines =
+      engines.empty() ? default_engines : Select(known, engines, Order::kOfNames, "engine");
+  plan.workloads = Select(workloads, flags.workloads, Order::kOfAll, "workload");
 }
 
 int List(const Plan& plan) {
@@ -254,8 +294,12 @@ int List(const Plan& plan) {
   for (const Workload& w : AllWorkloads(plan.settings.threads)) {
     fmt::print("  {:<21} {}\n", w.name, w.what);
   }
+  for (const Group& group : AllGroups()) {
+    fmt::print("workloads of --group {}:\n", group.name);
+    for (const Workload& w : group.workloads) fmt::print("  {:<21} {}\n", w.name, w.what);
+  }
   fmt::print("engines of this build:\n");
-  for (const Engine& e : AllEngines()) fmt::print("  {:<21} {}\n", e.name, e.version);
+  for (const Engine& e : AllConfigurations()) fmt::print("  {:<21} {}\n", e.name, e.version);
   return 0;
 }
 
@@ -350,7 +394,7 @@ int Main(int argc, char** argv) {
   DeclareGrowth(app, flags);
   try {
     app.parse(argc, argv);
-    Finish(flags, plan);
+    Finish(app, flags, plan);
   } catch (const CLI::ParseError& e) {
     return app.exit(e) == 0 ? 0 : 2;
   }

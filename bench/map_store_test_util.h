@@ -23,6 +23,7 @@ enum class Lie {
   kKeepsDeleted,
   kKeepsRanges,
   kMixesUpValues,
+  kDamagesTheMiddle,
   kSkipsInScans,
   kDies
 };
@@ -38,7 +39,8 @@ class MapSession final : public Session {
     if (kLie == Lie::kDies) std::abort();
     if (kLie == Lie::kLosesAKey && key.ends_with("77")) return {};
     if (kLie == Lie::kKeepsOldValues && map_.contains(key)) return {};
-    map_.insert_or_assign(std::string(key), std::string(value));
+    std::string& stored = map_[std::string(key)] = value;
+    if (kLie == Lie::kDamagesTheMiddle) stored[stored.size() / 2] ^= 1;
     return {};
   }
   Status PutBatch(std::span<const Record> records) override {
@@ -100,6 +102,7 @@ class MapStore final : public Store {
   std::unique_ptr<Session> NewSession() override {
     return std::make_unique<MapSession<kLie>>(map_);
   }
+  Status Sync() override { return {}; }
   Status Close() override {
     std::ofstream out(path_, std::ios::binary);
     for (const auto& [key, value] : map_) out << key << value;

@@ -49,6 +49,9 @@ Usage ReadUsage();
 // Returns the current resident memory of this process, including mapped files.
 std::uint64_t ReadRssBytes();
 
+// Returns the part of the resident memory that belongs to mapped files.
+std::uint64_t ReadMappedRssBytes();
+
 // Returns the disk space allocated to all files under `directory`, in bytes.
 std::uint64_t DiskBytes(const std::string& directory);
 

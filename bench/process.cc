@@ -112,11 +112,11 @@ void CatchInterrupts() {
 
 bool Interrupted() { return interrupted != 0; }
 
-double Settle(Store& store, int quiet_ms, int longest_seconds) {
+double Settle(Store& store, int quiet_ms, int longest_seconds, int poll_ms) {
   using SteadyClock = std::chrono::steady_clock;
   constexpr double kStillSeconds = 0.002;  // CPU time that the polling itself may use
   const auto begin = SteadyClock::now();
-  const auto step = std::chrono::milliseconds(quiet_ms / 10 + 1);
+  const auto step = std::chrono::milliseconds(poll_ms > 0 ? poll_ms : quiet_ms / 10 + 1);
   auto moved_at = begin;
   Usage last = ReadUsage();
   while (SteadyClock::now() - begin < std::chrono::seconds(longest_seconds)) {

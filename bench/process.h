@@ -45,7 +45,8 @@ bool Interrupted();
 // Waits until background work has finished. That is the case when the engine reports no work, and
 // neither CPU time nor written bytes have increased for `quiet_ms`. Every engine gets this same
 // test. Gives up after `longest_seconds`. Returns the time until the last activity, in seconds.
-double Settle(Store& store, int quiet_ms, int longest_seconds = 60);
+// That time is accurate to `poll_ms`, which defaults to a tenth of `quiet_ms`.
+double Settle(Store& store, int quiet_ms, int longest_seconds = 60, int poll_ms = 0);
 
 // Writes back all dirty pages, and returns the total number of bytes ever written to the device
 // that holds `directory`. No other program should be writing to that device.

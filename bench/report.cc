@@ -198,16 +198,20 @@ class Reporter {
     return out;
   }
 
-  // Returns a table of one cost metric. Costs are measured per process, so there is one line per
-  // workload instead of one per row. Lines that are zero for every engine are omitted.
+  // Returns a table of one cost metric. Most costs are measured per process, so there is one line
+  // per workload. With Per::kPhase, each row that has its own costs gets a line. Lines that are
+  // zero for every engine are omitted.
   using CostOf = std::function<double(const Line::Round&)>;
-  std::string CostTable(const CostOf& cost) const {
+  enum class Per : std::uint8_t { kWorkload, kPhase };
+  std::string CostTable(const CostOf& cost, Per per = Per::kWorkload) const {
     std::vector<std::string> head = {"workload"};
     for (const EngineInfo& engine : run_.engines) head.push_back(engine.name);
     std::string rows;
     std::string previous;
     for (const Line& line : lines_) {
-      if (line.workload == previous) continue;
+      const bool is_phase = per == Per::kPhase && !line.by_engine.empty() &&
+                            line.by_engine.begin()->second.front().row->cost.has_value();
+      if (line.workload == previous && !is_phase) continue;
       previous = line.workload;
       std::string cells;
       bool any = false;
@@ -220,7 +224,7 @@ class Reporter {
         any = any || median > 0;
         cells += fmt::format(" {:.{}f} |", median, median < 10 ? 2 : 0);
       }
-      if (any) rows += fmt::format("| {} |{}\n", line.workload, cells);
+      if (any) rows += fmt::format("| {} |{}\n", is_phase ? line.Name() : line.workload, cells);
     }
     return Header(head) + rows;
   }
@@ -233,16 +237,18 @@ class Reporter {
     std::string out =
         "\n## Cost\n\nProcessor time per operation, microseconds: all threads, "
         "background work to its end included.\n\n";
-    out += CostTable(figure(Figure::kCpu));
+    out += CostTable(figure(Figure::kCpu), Per::kPhase);
     out +=
         "\nBytes that the device was sent per byte of keys and values written, logs and journal "
         "included.\n\n";
-    out += CostTable(figure(Figure::kWriteAmp));
+    out += CostTable(figure(Figure::kWriteAmp), Per::kPhase);
     out += "\nBytes on disk afterwards per byte of keys and values that live.\n\n";
-    out += CostTable(figure(Figure::kSpaceAmp));
+    out += CostTable(figure(Figure::kSpaceAmp), Per::kPhase);
     out += "\nSeconds after the last operation until background work had ended.\n\n";
     out += CostTable([](const Line::Round& round) { return round.outcome->settle_seconds; });
-    out += "\nPeak resident memory, MiB; what is mapped counts (LMDB: its whole file).\n\n";
+    out +=
+        "\nPeak resident memory, MiB; mapped files count (LMDB: its whole file), except in the "
+        "group huge.\n\n";
     out += CostTable([](const Line::Round& round) {
       return static_cast<double>(round.outcome->peak_rss_bytes) / kMiB;
     });

@@ -12,6 +12,7 @@
 
 #include "bench/charts.h"
 #include "bench/figures.h"
+#include "bench/groups.h"
 #include "bench/results.h"
 #include "bench/targets.h"
 #include "bench/workloads.h"
@@ -163,6 +164,9 @@ TEST(TargetsTest, EveryTargetOfTheRepositoryIsOfAWorkloadThatExists) {
   std::set<std::string> workloads;
   for (const int threads : {2, 4, 8, 16, 64}) {  // the thread counts that scripts/bench uses
     for (const Workload& workload : AllWorkloads(threads)) workloads.insert(workload.name);
+  }
+  for (const Group& group : AllGroups()) {
+    for (const Workload& workload : group.workloads) workloads.insert(workload.name);
   }
   for (const std::string name : {"targets.txt", "targets-1k.txt"}) {
     const auto targets = ReadTargets(std::string(BEACHDB_SOURCE_DIR) + "/bench/" + name);

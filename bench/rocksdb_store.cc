@@ -6,17 +6,22 @@
 
 #include <algorithm>
 #include <array>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/options.h>
+#include <rocksdb/sst_file_writer.h>
 #include <rocksdb/statistics.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 #include <rocksdb/write_batch.h>
+
+#include "base/try.h"
 
 namespace beachdb::bench {
 namespace {
@@ -115,7 +120,11 @@ class RocksDbSession final : public Session {
   std::array<rocksdb::Status, 32> statuses_;
 };
 
-rocksdb::Options MakeOptions(const StoreConfig& config) {
+enum class Layout : std::uint8_t { kPlain, kBlobFiles, kPartitioned };
+
+constexpr std::uint64_t kMinBlobBytes = 2048;
+
+rocksdb::Options MakeOptions(const StoreConfig& config, Layout layout) {
   rocksdb::Options options;
   options.create_if_missing = true;
   options.write_buffer_size = config.write_buffer_bytes;
@@ -139,6 +148,22 @@ rocksdb::Options MakeOptions(const StoreConfig& config) {
   table.format_version = 5;
   table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
   table.data_block_hash_table_util_ratio = 0.75;
+  if (layout == Layout::kBlobFiles) {
+    options.enable_blob_files = true;
+    options.min_blob_size = kMinBlobBytes;
+    options.blob_compression_type = options.compression;
+    options.enable_blob_garbage_collection = true;
+    options.blob_compaction_readahead_size = 2u << 20;
+    options.blob_cache = table.block_cache;
+  }
+  if (layout == Layout::kPartitioned) {
+    table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+    table.partition_filters = true;
+    table.cache_index_and_filter_blocks = true;
+    table.cache_index_and_filter_blocks_with_high_priority = true;
+    table.pin_top_level_index_and_filter = true;
+    table.pin_l0_filter_and_index_blocks_in_cache = true;
+  }
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return options;
 }
@@ -159,6 +184,27 @@ class RocksDbStore final : public Store {
       if (db_->GetIntProperty(property, &value) && value != 0) return true;
     }
     return false;
+  }
+
+  Status Sync() override { return Ours(db_->SyncWAL()); }
+
+  // Writes table files of the configured size, and moves them into the bottom level.
+  Status LoadSorted(std::uint64_t count, const SortedRecords& record) override {
+    const rocksdb::Options options = db_->GetOptions();
+    std::vector<std::string> files;
+    for (std::uint64_t i = 0; i < count;) {
+      files.push_back(fmt::format("{}/load-{}", db_->GetName(), files.size()));
+      rocksdb::SstFileWriter writer(rocksdb::EnvOptions(), options);
+      RETURN_IF_ERROR(Ours(writer.Open(files.back())));
+      while (i < count && writer.FileSize() < options.target_file_size_base) {
+        const Record next = record(i++);
+        RETURN_IF_ERROR(Ours(writer.Put(ToSlice(next.key), ToSlice(next.value))));
+      }
+      RETURN_IF_ERROR(Ours(writer.Finish()));
+    }
+    rocksdb::IngestExternalFileOptions ingest;
+    ingest.move_files = true;
+    return Ours(db_->IngestExternalFile(files, ingest));
   }
 
   Status Compact() override { return Ours(db_->CompactRange({}, nullptr, nullptr)); }
@@ -184,9 +230,10 @@ rocksdb::Status OpenDb(const rocksdb::Options& options, const std::string& direc
   }
 }
 
+template <Layout kLayout>
 Result<std::unique_ptr<Store>> Open(const std::string& directory, const StoreConfig& config) {
   std::unique_ptr<rocksdb::DB> db;
-  const rocksdb::Status status = OpenDb(MakeOptions(config), directory, &db);
+  const rocksdb::Status status = OpenDb(MakeOptions(config, kLayout), directory, &db);
   if (!status.ok()) return Ours(status).error();
   return std::unique_ptr<Store>(std::make_unique<RocksDbStore>(std::move(db), config));
 }
@@ -208,15 +255,44 @@ std::optional<Engine> RocksDbEngine() {
       .unsynced_writes =
           "survive the death of the process; the end of the log may go in a power cut",
       .describe = Describe,
-      .open = Open,
+      .open = Open<Layout::kPlain>,
       .can_read_directly = true,
   };
+}
+
+std::optional<Engine> RocksDbBlobEngine() {
+  std::optional<Engine> engine = RocksDbEngine();
+  engine->name = "rocksdb-blob";
+  engine->open = Open<Layout::kBlobFiles>;
+  engine->describe = [](const StoreConfig& config) {
+    return fmt::format(
+        "{}, values from {} bytes in blob files with garbage collection, one cache for blocks and "
+        "blobs",
+        Describe(config), kMinBlobBytes);
+  };
+  return engine;
+}
+
+std::optional<Engine> RocksDbPartitionedEngine() {
+  std::optional<Engine> engine = RocksDbEngine();
+  engine->name = "rocksdb-partitioned";
+  engine->open = Open<Layout::kPartitioned>;
+  engine->describe = [](const StoreConfig& config) {
+    return Describe(config) + ", partitioned indexes and filters in the cache, top level pinned";
+  };
+  return engine;
 }
 
 }  // namespace beachdb::bench
 
 #else
 
-std::optional<beachdb::bench::Engine> beachdb::bench::RocksDbEngine() { return std::nullopt; }
+namespace beachdb::bench {
+
+std::optional<Engine> RocksDbEngine() { return std::nullopt; }
+std::optional<Engine> RocksDbBlobEngine() { return std::nullopt; }
+std::optional<Engine> RocksDbPartitionedEngine() { return std::nullopt; }
+
+}  // namespace beachdb::bench
 
 #endif

@@ -96,6 +96,7 @@ Json SettingsToJson(const Settings& s) {
           {"seconds", s.seconds},
           {"threads", s.threads},
           {"log_bytes", s.log_bytes},
+          {"large_bytes", s.large_bytes},
           {"seed", s.seed},
           {"cache_bytes", s.store.cache_bytes},
           {"write_buffer_bytes", s.store.write_buffer_bytes},
@@ -112,6 +113,7 @@ Settings SettingsFromJson(const Json& json) {
   s.seconds = json.value("seconds", s.seconds);
   s.threads = json.value("threads", s.threads);
   s.log_bytes = json.value("log_bytes", s.log_bytes);
+  s.large_bytes = json.value("large_bytes", s.large_bytes);
   s.seed = json.value("seed", s.seed);
   s.store.cache_bytes = json.value("cache_bytes", s.store.cache_bytes);
   s.store.write_buffer_bytes = json.value("write_buffer_bytes", s.store.write_buffer_bytes);
@@ -197,11 +199,16 @@ std::string ToMarkdown(const RunInfo& run) {
   out += fmt::format("- machine: {}, {} processors, {} memory, {}; load average at the start {}\n",
                      m.processor, m.cores, m.memory, m.kernel, m.load_average);
   out += fmt::format("- file system: {}\n", m.file_system);
+  const std::string data =
+      s.large_bytes != 0
+          ? fmt::format("{} of incompressible values, keys of {} bytes ({})",
+                        FormatBytes(s.large_bytes), kKeyBytes, ShapeName(s.key_shape))
+          : fmt::format("{} keys of {} bytes ({}), values of {} bytes", s.keys, kKeyBytes,
+                        ShapeName(s.key_shape), s.value_bytes);
   out += fmt::format(
-      "- work: {} keys of {} bytes ({}), values of {} bytes, {} rounds, {} s a timed workload "
+      "- work: {}, {} rounds, {} s a timed workload "
       "({:g} s with syncs), seed {}\n",
-      s.keys, kKeyBytes, ShapeName(s.key_shape), s.value_bytes, run.rounds, s.seconds,
-      s.seconds * kSyncedLasts, s.seed);
+      data, run.rounds, s.seconds, s.seconds * kSyncedLasts, s.seed);
   out += fmt::format(
       "- all engines: cache {}, write buffer {}, {} background jobs, bloom filters "
       "of {} bits, {}\n",

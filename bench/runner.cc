@@ -45,7 +45,7 @@ Status WarmUp(const Bench& bench, const Workload& workload) {
 std::uint64_t LiveBytes(const Settings& settings, const Workload& workload,
                         const Outcome& outcome) {
   if (workload.needs == State::kEmpty && !workload.cold) return outcome.UserBytes();
-  if (workload.leaves == State::kEmpty) return 0;
+  if (workload.leaves == State::kEmpty && !workload.shares_load) return 0;
   return (workload.leaves == State::kThinned ? ThinnedCount(settings.keys) : settings.keys) *
          (kKeyBytes + settings.value_bytes);
 }
@@ -76,7 +76,8 @@ Status RunHere(const Plan& plan, const Engine& engine, const Workload& workload,
   const Usage before_open = ReadUsage();
   const std::uint64_t open_began = Ticks();
   ASSIGN_OR_RETURN(const auto store, engine.open(directory, config));
-  const Bench bench{*store, settings, keys, seed, workload.threads, Ticks() - open_began};
+  const Bench bench{*store,   settings, keys, seed, workload.threads, Ticks() - open_began,
+                    directory};
 
   if (workload.needs >= State::kNatural) RETURN_IF_ERROR(WarmUp(bench, workload));
   const Usage before = workload.prepare != nullptr ? before_open : ReadUsage();
@@ -87,6 +88,10 @@ Status RunHere(const Plan& plan, const Engine& engine, const Workload& workload,
   const Usage after = ReadUsage();
   outcome.cpu_micros = (after.cpu_seconds - before.cpu_seconds) * 1e6;
   outcome.peak_rss_bytes = after.peak_rss_bytes;
+  // These workloads check a memory budget, which does not cover the page cache.
+  if (workload.shares_load) {
+    outcome.peak_rss_bytes -= std::min(ReadMappedRssBytes(), outcome.peak_rss_bytes);
+  }
   outcome.engine_write_amplification = store->WriteAmplification();
   if (workload.verify != nullptr) {
     RETURN_IF_ERROR(workload.verify(bench, outcome.rows).WithContext("afterwards: "));
@@ -154,7 +159,20 @@ class Rounds {
     states_[engine.name] = State::kEmpty;
   }
 
+  // Returns the directory of a shared database. Its name includes the settings that determine the
+  // contents.
+  std::string SharedDirectory(const Engine& engine) const {
+    const Settings& s = plan_.settings;
+    return fmt::format("{}/{}-{}-{}-{}-{}",
+                       plan_.keep_directory.empty() ? root_ : plan_.keep_directory, engine.name,
+                       s.keys, s.key_shape == KeyShape::kHashed ? "hashed" : "decimal",
+                       s.value_bytes, s.store.packing == Packing::kLz4 ? "lz4" : "plain");
+  }
+
   Outcome RunWorkload(const Engine& engine, const Workload& workload, int round) {
+    if (workload.shares_load) {
+      return RunWorkloadInChild(plan_, engine, workload, round, SharedDirectory(engine));
+    }
     if (workload.needs == State::kEmpty && workload.leaves == State::kEmpty) {
       const std::string own = Directory(engine) + "-own";
       std::filesystem::remove_all(own);
@@ -243,6 +261,11 @@ std::string ToJson(const Outcome& outcome) {
                     {"p99_us", row.latency.p99},
                     {"p999_us", row.latency.p999},
                     {"max_us", row.latency.max}});
+    if (!row.cost) continue;
+    rows.back()["cost"] = {{"cpu_us", row.cost->cpu_micros},
+                           {"write_bytes", row.cost->write_bytes},
+                           {"disk_bytes", row.cost->disk_bytes},
+                           {"live_bytes", row.cost->live_bytes}};
   }
   Json json = {{"type", "outcome"},
                {"engine", outcome.engine},
@@ -288,6 +311,11 @@ Result<Outcome> OutcomeFromJson(const std::string& text) {
     row.seconds = r.value("seconds", 0.0);
     row.latency = {r.value("p50_us", 0.0), r.value("p99_us", 0.0), r.value("p999_us", 0.0),
                    r.value("max_us", 0.0)};
+    if (const auto cost = r.find("cost"); cost != r.end() && cost->is_object()) {
+      row.cost = {cost->value("cpu_us", 0.0), cost->value("write_bytes", std::uint64_t{0}),
+                  cost->value("disk_bytes", std::uint64_t{0}),
+                  cost->value("live_bytes", std::uint64_t{0})};
+    }
     outcome.rows.push_back(std::move(row));
   }
   return outcome;

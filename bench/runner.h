@@ -25,6 +25,9 @@ struct Plan {
   std::vector<Workload> workloads;  // in the order of AllWorkloads
   int rounds = 3;
   std::string directory;
+  // If this is not empty, the databases of workloads with `shares_load` are created in this folder
+  // and kept, so that later runs can reuse them.
+  std::string keep_directory;
 };
 
 // Holds the measurements of one workload on one engine in one round.

@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "bench/groups.h"
 #include "bench/map_store_test_util.h"
 
 namespace beachdb::bench::runner_test {
@@ -35,9 +36,14 @@ class RunnerTest : public ::testing::Test {
     plan.settings.keys = 1000;
     plan.settings.seconds = 0.005;
     plan.settings.quiet_ms = 1;
+    plan.settings.large_bytes = 1u << 20;
     plan.rounds = 1;
     plan.engines = std::move(engines);
-    for (const Workload& w : AllWorkloads(2)) {
+    std::vector<Workload> all = AllWorkloads(2);
+    for (const Group& group : AllGroups()) {
+      all.insert(all.end(), group.workloads.begin(), group.workloads.end());
+    }
+    for (const Workload& w : all) {
       if (std::find(workloads.begin(), workloads.end(), w.name) != workloads.end()) {
         plan.workloads.push_back(w);
       }
@@ -169,10 +175,38 @@ TEST_F(RunnerTest, EveryLieFailsARowWithoutARehearsal) {
       {MapEngine<Lie::kKeepsDeleted>("hoarder"), "seek+10 deleted", "a walk"},
       {MapEngine<Lie::kSkipsInScans>("skipper"), "queue", "a walk that began elsewhere"},
       {MapEngine<Lie::kKeepsOldValues>("keeper"), "mixed sizes", "a value of another key"},
+      {MapEngine<Lie::kKeepsOldValues>("keeper"), "64k", "a value of another key"},
+      {MapEngine<Lie::kDamagesTheMiddle>("vandal"), "64k", "or damaged"},
+      {MapEngine<Lie::kSkipsInScans>("skipper"), "first seeks", "a walk"},
+      {MapEngine<Lie::kSkipsInScans>("skipper"), "priority queue", "a walk that began elsewhere"},
   };
   for (const auto& c : kCases) {
     const std::string error = ErrorOf(c.engine, c.workload);
     EXPECT_NE(error.find(c.want), std::string::npos) << c.workload << ": " << error;
+  }
+}
+
+TEST_F(RunnerTest, AnHonestStorePassesTheGroups) {
+  Plan plan =
+      MakePlan({MapEngine<Lie::kNone>("honest")},
+               {"64k", "mixed", "paused seeks", "ycsb-e last", "priority queue", "1000 queues"});
+  for (Workload& w : plan.workloads) w.threads = 1;  // the map store is not thread-safe
+  const auto outcomes = RunPlan(plan);
+  ASSERT_TRUE(outcomes.ok()) << outcomes.error().ToString();
+  for (const Outcome& outcome : *outcomes) ASSERT_EQ(outcome.error, "") << outcome.workload;
+  const Row& fill = outcomes->front().rows.front();
+  ASSERT_TRUE(fill.cost.has_value());
+  EXPECT_EQ(fill.cost->live_bytes, 16 * (kKeyBytes + 65536));
+}
+
+TEST_F(RunnerTest, AKeptDatabaseIsLoadedOnlyOnce) {
+  // The second engine aborts on its first put, so it passes only if it reuses the database.
+  for (const Engine& engine : {MapEngine<Lie::kNone>("map"), MapEngine<Lie::kDies>("map")}) {
+    Plan plan = MakePlan({engine}, {"page cache"});
+    plan.keep_directory = directory_ + "/kept";
+    const auto outcomes = RunPlan(plan);
+    ASSERT_TRUE(outcomes.ok()) << outcomes.error().ToString();
+    EXPECT_EQ(outcomes->front().error, "");
   }
 }
 

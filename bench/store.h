@@ -87,6 +87,12 @@ class Store {
   virtual bool Busy() { return false; }
   // Returns the engine's own count of table bytes written per user byte, or nullopt if it has none.
   virtual std::optional<double> WriteAmplification() { return std::nullopt; }
+  // Makes all earlier writes durable.
+  virtual Status Sync() = 0;
+  // Loads the records 0 to count - 1, which are sorted by key, into an empty store. An engine
+  // without a bulk load puts them one by one. A record is valid until the next call of `record`.
+  using SortedRecords = std::function<Record(std::uint64_t index)>;
+  virtual Status LoadSorted(std::uint64_t count, const SortedRecords& record);
   // Runs a full manual compaction, or does nothing if the engine has none. No session may exist.
   virtual Status Compact() { return {}; }
   // Closes the store. No session may exist.
@@ -112,11 +118,15 @@ std::optional<Engine> BeachDbEngine();
 // available options.
 Result<Engine> BeachDbVariant(std::string_view name);
 std::optional<Engine> RocksDbEngine();
+std::optional<Engine> RocksDbBlobEngine();         // stores large values in blob files
+std::optional<Engine> RocksDbPartitionedEngine();  // caches indexes and filters in partitions
 std::optional<Engine> LevelDbEngine();
 std::optional<Engine> LmdbEngine();
 std::optional<Engine> WiredTigerEngine();
 
 // Returns all engines of this build, in report order.
 std::vector<Engine> AllEngines();
+// Returns AllEngines, followed by the other configurations of RocksDB, which run only if named.
+std::vector<Engine> AllConfigurations();
 
 }  // namespace beachdb::bench

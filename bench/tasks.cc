@@ -88,8 +88,28 @@ Result<std::vector<Row>> RunOne(const Bench& bench, Until until, Task task) {
   return RunTasks(bench, until, {std::move(task)});
 }
 
+Result<std::vector<Row>> WithPrelude(Result<std::vector<Row>> rows, const char* name,
+                                     std::vector<Row> prelude) {
+  prelude.front().name = name;
+  if (rows.ok()) rows->push_back(std::move(prelude.front()));
+  return rows;
+}
+
 Status Missing(std::string_view key) {
   return Error(Code::kCorruption, fmt::format("key {} is missing", key));
+}
+
+Status WalkExpecting(Lane& lane, std::uint64_t start, std::uint64_t limit, std::uint64_t first,
+                     std::uint64_t count) {
+  const Key key = lane.keys().At(start);
+  RecordChecker& checker = lane.checker();
+  checker.BeginWalk(RecordChecker::Order::kAscending);
+  RETURN_IF_ERROR(lane.session().Walk(key.view(), limit, Direction::kForward, checker));
+  if (checker.walked() != count) checker.Wrong("a walk of the wrong length", key.view());
+  if (count > 0 && !checker.BeganAt(lane.keys().At(first).view())) {
+    checker.Wrong("a walk that began elsewhere", key.view());
+  }
+  return {};
 }
 
 Status WalkOnce(Lane& lane, Direction direction, std::uint64_t want) {

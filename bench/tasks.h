@@ -35,6 +35,21 @@ enum class Until : std::uint8_t { kDone, kDeadline };
 Result<std::vector<Row>> RunTasks(const Bench& bench, Until until, const std::vector<Task>& tasks);
 Result<std::vector<Row>> RunOne(const Bench& bench, Until until, Task task);
 
+// Calls `operation`, a function Status(Lane&), `times` times on one thread.
+template <typename Operation>
+Result<std::vector<Row>> RunTimes(const Bench& bench, std::uint64_t times, const char* unit,
+                                  Operation operation) {
+  return RunOne(bench, Until::kDone, {"", unit, 1, 0, [&](Lane& lane, std::uint64_t deadline) {
+                                        return lane.Repeat(times, deadline,
+                                                           [&] { return operation(lane); });
+                                      }});
+}
+
+// Returns `rows` followed by the row of the preparatory phase `prelude`, which gets the name
+// `name`.
+Result<std::vector<Row>> WithPrelude(Result<std::vector<Row>> rows, const char* name,
+                                     std::vector<Row> prelude);
+
 // Returns the size of one key and its value, in bytes.
 std::uint64_t RecordBytes(const Bench& bench);
 
@@ -44,5 +59,10 @@ Status Missing(std::string_view key);
 
 // Scans the whole store, and returns an error unless it holds `want` records.
 Status WalkOnce(Lane& lane, Direction direction, std::uint64_t want);
+
+// Scans up to `limit` records from key index `start`. It must find `count` records, beginning with
+// key index `first`.
+Status WalkExpecting(Lane& lane, std::uint64_t start, std::uint64_t limit, std::uint64_t first,
+                     std::uint64_t count);
 
 }  // namespace beachdb::bench

@@ -227,6 +227,14 @@ class WiredTigerStore final : public Store {
     return std::make_unique<WiredTigerSession>(connection_);
   }
 
+  Status Sync() override {
+    WT_SESSION* session = nullptr;
+    RETURN_IF_ERROR(Ours(connection_->open_session(connection_, nullptr, nullptr, &session)));
+    const int code = session->log_flush(session, "sync=on");
+    RETURN_IF_ERROR(Ours(session->close(session, nullptr)));
+    return Ours(code);
+  }
+
   // Returns free space to the file system. A B+tree has no sorted runs to compact.
   Status Compact() override {
     WT_SESSION* session = nullptr;

@@ -2,6 +2,7 @@
 // They prepare a workload, run it, or verify the database afterwards.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <vector>
 
@@ -46,6 +47,7 @@ Rows YcsbC(const Bench& bench);
 Rows YcsbD(const Bench& bench);
 Rows YcsbE(const Bench& bench);
 Rows YcsbF(const Bench& bench);
+Rows YcsbInSequence(const Bench& bench);  // runs LoadAndOverwrite, and then A, B, C, F, D and E
 // The first checks that the keys added by YCSB D or E exist, and the second deletes them again.
 Status HoldsTheAdded(const Bench& bench, const std::vector<Row>& rows);
 Status DeleteTheAdded(const Bench& bench, const std::vector<Row>& rows);
@@ -62,6 +64,8 @@ Status LeaveABurst(const Site& site);
 Status LeaveABurstAtRest(const Site& site);
 Status LeaveARandomLoad(const Site& site);
 Status LeaveASortedLoad(const Site& site);
+// Runs short scans from random keys, in a store that holds only the last of every `step` keys.
+Rows SeekAmong(const Bench& bench, std::uint64_t seeks, std::uint64_t step);
 Rows FirstSeeks(const Bench& bench);
 Rows LaterSeeks(const Bench& bench);  // measures after two seconds of seeks, or less with --quick
 Rows SeeksAmongDeleted(const Bench& bench);
@@ -70,6 +74,29 @@ Rows MixedSizes(const Bench& bench);
 void SizeTheQueue(Settings& settings);
 Status LeaveAQueue(const Site& site);
 Rows TurnTheQueue(const Bench& bench);
+
+// workloads_large.cc
+void SizeLargeValues(Settings& settings, std::size_t value_bytes);
+Rows LargeValues(const Bench& bench);
+void SizeMixedValues(Settings& settings);
+Rows MixedValues(const Bench& bench);
+
+// workloads_burst.cc
+// Loads all keys, waits for background work, and then overwrites half as many random keys. Returns
+// the rows "its load" and "its writes".
+Rows LoadAndOverwrite(const Bench& bench);
+Rows SeeksAfterWrites(const Bench& bench);
+Rows SeeksAfterAPause(const Bench& bench);
+Rows LaterSeeksAfterWrites(const Bench& bench);
+void SizeTheQueues(Settings& settings);
+Rows OneQueue(const Bench& bench);
+Rows PriorityQueue(const Bench& bench);
+Rows ManyQueues(const Bench& bench);
+
+// workloads_huge.cc
+Status LoadOnce(const Site& site);
+Status LoadOnceAndFillPageCache(const Site& site);
+Rows OpenAndRead(const Bench& bench);
 
 // workloads_check.cc
 Status HoldsAllKeys(const Bench& bench, const std::vector<Row>& rows);
@@ -83,6 +110,7 @@ Status CheckStamps(const Bench& bench, const std::vector<std::uint64_t>& newest)
 // Overwrites use stamps from this value on, so that they differ from the stamps of the initial
 // fill.
 inline constexpr std::uint64_t kOverwriteStamp = std::uint64_t{1} << 32;
+inline constexpr std::uint64_t kShortWalk = 10;  // records that a seek reads
 inline constexpr double kZipfTheta = 0.99;
 
 }  // namespace beachdb::bench

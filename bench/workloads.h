@@ -7,8 +7,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "beachdb/result.h"
@@ -31,6 +33,8 @@ struct Settings {
   int quiet_ms = 300;  // background work counts as finished after this much inactivity
   // WAL size for the workload "recovery". 0 selects the size of all records, up to 256 MiB.
   std::uint64_t log_bytes = 0;
+  // Size of all values in each workload of the group "large". It is 0 in other runs.
+  std::uint64_t large_bytes = 0;
   StoreConfig store;
 };
 
@@ -53,6 +57,14 @@ struct Latency {
   double max = 0;
 };
 
+// Holds the costs of one phase of a workload. The fields have the same meaning as in Outcome.
+struct PhaseCost {
+  double cpu_micros = 0;
+  std::uint64_t write_bytes = 0;
+  std::uint64_t disk_bytes = 0;
+  std::uint64_t live_bytes = 0;
+};
+
 struct Row {
   std::string name;
   std::string unit;              // for example "puts", "gets" or "records"
@@ -60,6 +72,7 @@ struct Row {
   std::uint64_t user_bytes = 0;  // size of the keys and values that were written
   double seconds = 0;
   Latency latency;
+  std::optional<PhaseCost> cost = {};  // if absent, the costs of the whole workload apply
   double PerSecond() const { return seconds > 0 ? static_cast<double>(count) / seconds : 0; }
 };
 
@@ -68,9 +81,10 @@ struct Bench {
   Store& store;
   const Settings& settings;
   const KeySpace& keys;
-  std::uint64_t seed;            // depends on the round; equal for all engines
-  int threads;                   // number of threads for this workload
-  std::uint64_t open_ticks = 0;  // time taken to open the store
+  std::uint64_t seed;               // depends on the round; equal for all engines
+  int threads;                      // number of threads for this workload
+  std::uint64_t open_ticks = 0;     // time taken to open the store
+  std::string_view directory = {};  // the store's directory
 };
 
 // Holds the inputs of a workload's `prepare` step, which runs before the store is opened.
@@ -105,6 +119,7 @@ struct Workload {
   bool direct_reads = false;    // skipped for engines that cannot bypass the page cache
   bool busy_neighbour = false;  // another process keeps one CPU busy
   bool cold = false;            // does not wait for background work before or after the run
+  bool shares_load = false;     // only reads a database that is loaded once for all rounds
 
   // Returns true if `engine` can run this workload.
   bool IsFor(const Engine& engine) const {

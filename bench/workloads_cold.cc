@@ -17,7 +17,6 @@
 namespace beachdb::bench {
 namespace {
 
-constexpr std::uint64_t kShortWalk = 10;
 constexpr std::uint64_t kSurvivorStep = 10;  // one in this many keys is not deleted
 
 // Scales `amount`, which is given for three million keys, to the configured number of keys.
@@ -33,53 +32,6 @@ Status WriteAndClose(const Site& site, Rows (*write)(const Bench&)) {
     ASSIGN_OR_RETURN(const auto store, site.engine.open(site.directory, config));
     const Rows rows = write({*store, site.settings, site.keys, site.seed, 1});
     return rows.ok() ? store->Close() : rows.error();
-  });
-}
-
-// Returns `rows` followed by the row of the preparatory phase `prelude`, which gets the name
-// `name`.
-Rows WithPrelude(Rows rows, const char* name, std::vector<Row> prelude) {
-  prelude.front().name = name;
-  if (rows.ok()) rows->push_back(std::move(prelude.front()));
-  return rows;
-}
-
-// Calls `operation`, a function Status(Lane&), `times` times on one thread.
-template <typename Operation>
-Rows RunTimes(const Bench& bench, std::uint64_t times, const char* unit, Operation operation) {
-  return RunOne(bench, Until::kDone, {"", unit, 1, 0, [&](Lane& lane, std::uint64_t deadline) {
-                                        return lane.Repeat(times, deadline,
-                                                           [&] { return operation(lane); });
-                                      }});
-}
-
-// Scans up to `limit` records from key index `start`. It must find `count` records, beginning with
-// key index `first`.
-Status WalkExpecting(Lane& lane, std::uint64_t start, std::uint64_t limit, std::uint64_t first,
-                     std::uint64_t count) {
-  const Key key = lane.keys().At(start);
-  RecordChecker& checker = lane.checker();
-  checker.BeginWalk(RecordChecker::Order::kAscending);
-  RETURN_IF_ERROR(lane.session().Walk(key.view(), limit, Direction::kForward, checker));
-  if (checker.walked() != count) checker.Wrong("a walk of the wrong length", key.view());
-  if (count > 0 && !checker.BeganAt(lane.keys().At(first).view())) {
-    checker.Wrong("a walk that began elsewhere", key.view());
-  }
-  return {};
-}
-
-// Runs short scans from random keys, in a store that holds only the last of every `step` keys.
-Rows SeekAmong(const Bench& bench, std::uint64_t seeks, std::uint64_t step) {
-  return RunTimes(bench, seeks, "seeks", [step](Lane& lane) -> Status {
-    const std::uint64_t start = lane.RandomIndex();
-    const std::uint64_t first = start / step * step + step - 1;
-    const std::uint64_t count = std::min(kShortWalk, lane.keys().count() / step - start / step);
-    RETURN_IF_ERROR(WalkExpecting(lane, start, kShortWalk, first, count));
-    const Key last = lane.keys().At(first + (count - 1) * step);
-    if (!lane.checker().EndedAt(last.view())) {
-      lane.checker().Wrong("a walk that ended elsewhere", last.view());
-    }
-    return {};
   });
 }
 
@@ -173,6 +125,20 @@ Status LeaveABurstAtRest(const Site& site) {
 }
 Status LeaveARandomLoad(const Site& site) { return WriteAndClose(site, FillBatch); }
 Status LeaveASortedLoad(const Site& site) { return WriteAndClose(site, FillSeqBatch); }
+
+Rows SeekAmong(const Bench& bench, std::uint64_t seeks, std::uint64_t step) {
+  return RunTimes(bench, seeks, "seeks", [step](Lane& lane) -> Status {
+    const std::uint64_t start = lane.RandomIndex();
+    const std::uint64_t first = start / step * step + step - 1;
+    const std::uint64_t count = std::min(kShortWalk, lane.keys().count() / step - start / step);
+    RETURN_IF_ERROR(WalkExpecting(lane, start, kShortWalk, first, count));
+    const Key last = lane.keys().At(first + (count - 1) * step);
+    if (!lane.checker().EndedAt(last.view())) {
+      lane.checker().Wrong("a walk that ended elsewhere", last.view());
+    }
+    return {};
+  });
+}
 
 Rows FirstSeeks(const Bench& bench) { return SeekAmong(bench, bench.keys.count() / 25, 1); }
 

@@ -10,6 +10,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "base/try.h"
@@ -70,7 +71,7 @@ struct Shared {
         ranks(ZipfRanks(bench.keys.count(), kZipfTheta, kYcsbDraws, bench.seed)),
         added(static_cast<std::size_t>(bench.threads)) {}
 
-  const YcsbMix mix;
+  YcsbMix mix;                             // changes only while no thread is running
   const std::vector<std::uint32_t> order;  // the key index of each record in load order
   const std::vector<std::uint32_t> ranks;
   AddedRecords added;
@@ -168,8 +169,7 @@ class YcsbClient {
 // mix.
 constexpr std::uint64_t kLeast = 256;
 
-Rows RunMix(const Bench& bench, const YcsbMix& mix) {
-  Shared shared(bench, mix);
+Rows RunClients(const Bench& bench, Shared& shared) {
   std::vector<Task> tasks;
   tasks.reserve(static_cast<std::size_t>(bench.threads));
   for (std::size_t t = 0; t < static_cast<std::size_t>(bench.threads); ++t) {
@@ -182,18 +182,47 @@ Rows RunMix(const Bench& bench, const YcsbMix& mix) {
   return RunTasks(bench, Until::kDeadline, tasks);
 }
 
+Rows RunMix(const Bench& bench, const YcsbMix& mix) {
+  Shared shared(bench, mix);
+  return RunClients(bench, shared);
+}
+
+constexpr YcsbMix kMixA = {.updates = 50};
+constexpr YcsbMix kMixB = {.updates = 5};
+constexpr YcsbMix kMixC = {};
+constexpr YcsbMix kMixD = {.adds = 5};
+constexpr YcsbMix kMixE = {.adds = 5, .walks = 95};
+constexpr YcsbMix kMixF = {.read_updates = 50};
+
 std::uint64_t AddedBy(const Bench& bench, const std::vector<Row>& rows) {
   return rows.front().user_bytes / RecordBytes(bench);
 }
 
 }  // namespace
 
-Rows YcsbA(const Bench& bench) { return RunMix(bench, {.updates = 50}); }
-Rows YcsbB(const Bench& bench) { return RunMix(bench, {.updates = 5}); }
-Rows YcsbC(const Bench& bench) { return RunMix(bench, {}); }
-Rows YcsbD(const Bench& bench) { return RunMix(bench, {.adds = 5}); }
-Rows YcsbE(const Bench& bench) { return RunMix(bench, {.adds = 5, .walks = 95}); }
-Rows YcsbF(const Bench& bench) { return RunMix(bench, {.read_updates = 50}); }
+Rows YcsbA(const Bench& bench) { return RunMix(bench, kMixA); }
+Rows YcsbB(const Bench& bench) { return RunMix(bench, kMixB); }
+Rows YcsbC(const Bench& bench) { return RunMix(bench, kMixC); }
+Rows YcsbD(const Bench& bench) { return RunMix(bench, kMixD); }
+Rows YcsbE(const Bench& bench) { return RunMix(bench, kMixE); }
+Rows YcsbF(const Bench& bench) { return RunMix(bench, kMixF); }
+
+Rows YcsbInSequence(const Bench& bench) {
+  // Draw the ranks first, so that the engine gets no pause after the writes.
+  Shared shared(bench, kMixA);
+  ASSIGN_OR_RETURN(std::vector<Row> rows, LoadAndOverwrite(bench));
+  const std::pair<const char*, YcsbMix> kSequence[] = {{"its A", kMixA}, {"its B", kMixB},
+                                                       {"its C", kMixC}, {"its F", kMixF},
+                                                       {"its D", kMixD}, {"", kMixE}};
+  for (const auto& [name, mix] : kSequence) {
+    shared.mix = mix;
+    ASSIGN_OR_RETURN(const std::vector<Row> measured, RunClients(bench, shared));
+    rows.push_back(measured.front());
+    rows.back().name = name;
+  }
+  RETURN_IF_ERROR(WalkAll(bench, bench.keys.count() + shared.added.Count()));
+  return rows;
+}
 
 Status HoldsTheAdded(const Bench& bench, const std::vector<Row>& rows) {
   const std::uint64_t added = AddedBy(bench, rows);
