@@ -1,6 +1,7 @@
 // Fuzzes the table reader. If the first byte is even, the rest of the input is a data block, which
 // is validated and then searched. If it is odd, the rest is a whole table file. Its checksums are
-// corrected first, because otherwise no input would get past them.
+// corrected first, because otherwise no input would get past them. The table is read in both of
+// its forms, resident and partitioned.
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
@@ -138,12 +139,20 @@ void FuzzFile(std::string file) {
     options.hex = TablePart{static_cast<TablePart::Kind>(choice % kKinds), choice / kKinds};
     (void)DumpTable(dumped, options, [](const DumpLine& line) { (void)line.ToText(64); });
   }
-  BlockCache cache(1u << 20);
-  auto table = Table::Open(std::make_unique<InputFile>(file), identity, 0, cache, nullptr);
-  if (!table.ok()) return;
-  (void)(*table)->Verify();
-  for (const ScanKind kind : {ScanKind::kNoFill, ScanKind::kCompact, ScanKind::kRead}) {
-    Walk(**table, kind);
+  const ScopedTinyParts tiny;
+  for (const IndexForm form : {IndexForm::kResident, IndexForm::kPartitioned}) {
+    BlockCache cache(1u << 20);
+    auto table =
+        Table::Open(std::make_unique<InputFile>(file), identity, 0, cache, nullptr, 0, form);
+    if (!table.ok()) continue;
+    (void)(*table)->Verify();
+    for (const ScanKind kind : {ScanKind::kNoFill, ScanKind::kCompact, ScanKind::kRead}) {
+      Walk(**table, kind);
+    }
+    if (TableParts* parts = (*table)->blocks().parts()) {
+      for (const std::uint64_t hash : {std::uint64_t{0}, UINT64_MAX})
+        (void)parts->AskFilter(hash, {});
+    }
   }
 }
 

@@ -13,6 +13,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "sstable/part_rules.h"
 #include "tests/damage/anatomy.h"
 #include "tests/damage/campaign.h"
 #include "tests/damage/tally.h"
@@ -27,6 +28,7 @@ class Flips {
 
   void Run() {
     for (const auto& [file, plan] : anatomy_.files()) {
+      if (partitioned_ && plan.role != Role::kTable) continue;
       for (std::uint64_t at = 0; at < sample_.SizeOf(file); at += Step(plan, at)) {
         const unsigned first = static_cast<unsigned>(at * 5 % 8);
         for (unsigned i = 0; i < (FullCampaign() ? 8u : 1u); ++i) Flip(file, at, (first + i) % 8);
@@ -53,7 +55,8 @@ class Flips {
     if (plan.role == Role::kLeftover && !FullCampaign()) return 101;
     // Only sample a WAL file that has no records or is unreferenced.
     if (plan.role != Role::kTable && plan.pieces.empty() && at >= kLogStageStart) return 1021;
-    return plan.role == Role::kTable && !FullCampaign() ? 5 : 1;
+    if (plan.role != Role::kTable || FullCampaign()) return 1;
+    return partitioned_ ? 17 : 5;
   }
 
   void Flip(const std::string& file, std::uint64_t at, unsigned bit) {
@@ -62,7 +65,8 @@ class Flips {
                 .files = {file},
                 .image = WithFlip(sample_.image, file, at, bit),
                 .older = anatomy_.OlderFor({{file, at, at + 1}}),
-                .compact = cases_++ % 5 == 0},
+                .compact = cases_++ % 5 == 0,
+                .partitioned = partitioned_},
                anatomy_.WhyHarmless(file, at));
   }
 
@@ -71,6 +75,7 @@ class Flips {
   const Sample& sample_;
   const Anatomy anatomy_;
   Tally& tally_;
+  const bool partitioned_ = PartRules::Current().always;  // if true, only tables are flipped
   std::uint64_t cases_ = 0;
 };
 
@@ -84,6 +89,24 @@ TEST(DamageTest, EveryFlippedBitIsNoticedOrWithoutMeaning) {
     files += sample.image.size();
   }
   tally.Print("damage_flips", fmt::format("files={} seed={}", files, seed));
+}
+
+// Opening a partitioned table does not read its index and filter, so their corruption is found
+// later, and by different code. By default, this test flips every 17th byte of
+// the tables of one sample.
+TEST(DamageTest, EveryFlippedBitOfAPartitionedTableIsNoticed) {
+  const ScopedTinyParts tiny;
+  const std::uint64_t seed = AnnounceSeed();
+  Tally tally;
+  int samples = 0;
+  for (const Sample& sample : MakeSamples(seed)) {
+    if (!FullCampaign() && sample.name != "closed, not compressed") continue;
+    SCOPED_TRACE(sample.name);
+    Flips(sample, tally).Run();
+    ++samples;
+  }
+  EXPECT_GT(samples, 0);
+  tally.Print("damage_flips_partitioned", fmt::format("samples={} seed={}", samples, seed));
 }
 
 // Each block holds one key here. A corrupt block may therefore make at most two of the 400 keys

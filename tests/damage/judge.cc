@@ -182,7 +182,12 @@ Verdict ReadAndJudge(Db& db, const Sample& sample, const Damage& damage) {
     if (again.outcome == Outcome::kWrong) {
       return {Outcome::kWrong, "after a compaction: " + again.why};
     }
-    if (again.outcome == Outcome::kHarmless) {
+    const auto mentions = [&](const char* text) {
+      return verdict.why.find(text) != std::string::npos;
+    };
+    const bool repairable =
+        damage.partitioned && (mentions(": filter ") || mentions(": index block "));
+    if (again.outcome == Outcome::kHarmless && !repairable) {
       return {Outcome::kWrong, "a compaction has hidden the damage: " + verdict.why};
     }
   }

@@ -22,6 +22,9 @@ struct Damage {
   std::size_t failing_gets_max = SIZE_MAX;
   // If true, the database is also compacted and read again. A compaction must not hide corruption.
   bool compact = false;
+  // If true, tables are partitioned. A compaction then reads neither the filter nor the header and
+  // trailer of the index, so it may repair their corruption by replacing the table.
+  bool partitioned = false;
 };
 
 enum class Outcome : std::uint8_t {

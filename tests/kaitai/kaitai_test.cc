@@ -15,6 +15,7 @@
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
 
+#include "sstable/part_rules.h"
 #include "tests/support/sample_files.h"
 #include "tests/tools/program.h"
 
@@ -126,6 +127,20 @@ TEST_F(KaitaiTest, ATableIsReadAsTheDumpReadsIt) {
              {"-properties", "-filter", "-index", "-blocks", "-entries", "--limit", "99999"}, file),
         Read("sstable", file), lines_min);
   }
+}
+
+TEST_F(KaitaiTest, APartDirectoryIsReadAsTheDumpReadsIt) {
+  const ScopedTinyParts tiny;
+  const fs::path files = folder_.Path("partitioned");
+  fs::create_directory(files);
+  WriteSampleFiles(files.string());
+  const std::string file = (files / kSampleTable).string();
+  const std::vector<std::string> read = Read("sstable", file);
+  EXPECT_THAT(read, testing::Contains(testing::HasSubstr("index_parts")));
+  ExpectSame(
+      Dump("sst_dump",
+           {"-properties", "-filter", "-index", "-blocks", "-entries", "--limit", "99999"}, file),
+      read, 80);
 }
 
 TEST_F(KaitaiTest, AManifestIsReadAsTheDumpReadsIt) {

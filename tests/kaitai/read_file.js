@@ -206,6 +206,10 @@ function* propertyLines(properties) {
       yield {line: 'property', [name]: kOrigins[value.value]};
     } else if (tag === 21) {
       for (const input of value.items) yield {line: 'property', [name]: input.value};
+    } else if (tag === 64) {
+      yield {line: 'property', part_size: value.partSize};
+      yield {line: 'property', index_parts: value.topIndex.entries.length};
+      yield {line: 'property', filter_parts: value.filterChecksums.length};
     } else {
       yield {line: 'property', [name]: value.value};
     }

@@ -15,6 +15,7 @@
 
 #include "base/random.h"
 #include "beachdb/db.h"
+#include "sstable/part_rules.h"
 #include "tests/support/test_world.h"
 
 namespace beachdb::model_test {
@@ -23,7 +24,7 @@ namespace {
 class History {
  public:
   History(std::uint64_t seed, std::string directory)
-      : random_(seed), directory_(std::move(directory)) {
+      : random_(seed), directory_(std::move(directory)), opens_(seed) {
     std::filesystem::remove_all(directory_);
     Reopen();
   }
@@ -299,6 +300,13 @@ class History {
       ASSERT_TRUE(closed.ok()) << closed.ToString();
       db_.reset();
     }
+    // Alternate between resident and partitioned tables, so that each form also reads the files
+    // that were written for the other.
+    if (opens_++ % 2 == 0) {
+      tiny_parts_.reset();
+    } else {
+      tiny_parts_.emplace();
+    }
     constexpr Compression kCompressions[] = {Compression::kNone, Compression::kLz4,
                                              Compression::kZstd};
     Options options;
@@ -350,6 +358,8 @@ class History {
 
   Random random_;
   const std::string directory_;
+  std::uint64_t opens_;  // counts from the seed, so that histories start with either form
+  std::optional<ScopedTinyParts> tiny_parts_;
   std::optional<Db> db_;
   Model model_;
   std::vector<std::unique_ptr<Held>> snapshots_;

@@ -235,7 +235,37 @@ types:
             11: bytes   # smallest user key
             12: bytes   # largest user key
             21: varints # job inputs
+            64: part_directory
             _: varint
+  part_directory:
+    doc-ref: part_directory.md
+    seq:
+      - id: part_size
+        type: u4
+      - id: num_index_parts
+        type: u4
+      - id: probes
+        type: u4
+      - id: num_lines
+        type: u4
+      - id: index_parts
+        type: index_part
+        repeat: expr
+        repeat-expr: num_index_parts
+      - id: filter_checksums
+        type: u4
+        repeat: expr
+        repeat-expr: (num_lines * 64 + part_size - 1) / part_size
+      - id: top_index
+        type: index
+  index_part:
+    seq:
+      - id: num_entries
+        type: u4
+      - id: size
+        type: u4
+      - id: checksum
+        type: u4
   bytes:
     seq:
       - id: bytes

@@ -146,8 +146,8 @@ Result<std::vector<SpaceSurvey::Sample>> SpaceSurvey::TakeSamples(const FileRef&
   const BlockLoader& blocks = table->blocks();
   std::vector<Sample> samples;
   if (blocks.size() == 0) return samples;
-  const std::uint64_t begin = blocks.handle(0).offset;
-  const std::uint64_t bytes = blocks.handle(blocks.size() - 1).end() - begin;
+  const std::uint64_t begin = kFileHeaderSize;
+  const std::uint64_t bytes = blocks.data_end() - begin;
   const double share = static_cast<double>(file->size) / static_cast<double>(table_bytes);
   const std::uint64_t count = std::min(
       bytes,
@@ -155,17 +155,19 @@ Result<std::vector<SpaceSurvey::Sample>> SpaceSurvey::TakeSamples(const FileRef&
   // Divide the table into `count` equal intervals, and sample a random offset in each. Fixed
   // offsets would bias the estimate if the data had a periodic pattern.
   Random random(file->number);
+  IndexCursor cursor(blocks);
   BlockRef block;
-  std::uint32_t number = 0;
+  BlockPlace place;
   std::string key;
   for (std::uint64_t i = 0; i < count; ++i) {
     const std::uint64_t stride = bytes * (i + 1) / count - bytes * i / count;
     const std::uint64_t offset = begin + bytes * i / count + random.Uniform(stride);
-    for (; blocks.handle(number).end() <= offset; ++number) block = BlockRef();
-    if (!block) {
-      ASSIGN_OR_RETURN(block, ReadBlockUncounted(blocks, number));
+    if (place.handle.end() <= offset) {
+      block = BlockRef();
+      ASSIGN_OR_RETURN(place, cursor.AtOffset(offset, kUncachedPartRead));
+      ASSIGN_OR_RETURN(block, ReadBlockUncounted(blocks, place));
     }
-    const BlockHandle handle = blocks.handle(number);
+    const BlockHandle& handle = place.handle;
     const DataBlock data(block.block()->data());
     const std::uint32_t index =
         EntryAtPosition(data, static_cast<double>(offset - handle.offset) / handle.size);

@@ -18,13 +18,13 @@ constexpr std::uint32_t kCursorBlockMax = 256u << 10;
 
 }  // namespace
 
-Result<BlockRef> ReadBlockUncounted(const BlockLoader& blocks, std::uint32_t number) {
-  RETURN_IF_ERROR(blocks.CheckSize(number));
-  const BlockHandle handle = blocks.handle(number);
-  BlockRef stored = blocks.AllocateStored(number);
+Result<BlockRef> ReadBlockUncounted(const BlockLoader& blocks, const BlockPlace& place) {
+  RETURN_IF_ERROR(blocks.CheckSize(place));
+  const BlockHandle handle = place.handle;
+  BlockRef stored = blocks.AllocateStored(place);
   const std::span<char> memory(stored.block()->mutable_data(), handle.size);
   const auto got = ReadUnaligned(blocks.file(), handle.offset, memory);
-  return blocks.Adopt(number, std::move(stored), got);
+  return blocks.Adopt(place, std::move(stored), got);
 }
 
 ValueShape ValueShape::Of(std::uint64_t trailer, std::string_view value) {
@@ -110,6 +110,7 @@ VersionFinder::Found VersionFinder::InTable(Cursor& cursor, TableSlot& slot, std
   if (cursor.file != slot.file().number) {
     cursor.block = BlockRef();
     ASSIGN_OR_RETURN(cursor.table, slot.Open());
+    cursor.index.emplace(cursor.table->blocks());
     cursor.file = slot.file().number;
   }
   Table& table = *cursor.table;
@@ -119,16 +120,16 @@ VersionFinder::Found VersionFinder::InTable(Cursor& cursor, TableSlot& slot, std
   // search target. This cannot underflow, because the caller has checked that `up_to` is at least
   // the table's smallest seqno.
   const std::uint64_t trailer = SeekTrailer(up_to) - table.base_trailer();
-  const std::uint32_t number = table.blocks().Find(key, trailer);
-  if (!cursor.block || cursor.number != number) {
-    ASSIGN_OR_RETURN(cursor.block, ReadBlockUncounted(table.blocks(), number));
-    cursor.number = number;
+  ASSIGN_OR_RETURN(const BlockPlace place, cursor.index->Find(key, trailer, kUncachedPartRead));
+  if (!cursor.block || cursor.number != place.number) {
+    ASSIGN_OR_RETURN(cursor.block, ReadBlockUncounted(table.blocks(), place));
+    cursor.number = place.number;
   }
   const DataBlock data(cursor.block.block()->data());
   if (DataBlock::Entry entry{}; data.Find(data.Aim(key), key, trailer, &entry)) {
     found = ValueShape::Of(entry.trailer + table.base_trailer(), entry.value);
   }
-  if (table.blocks().handle(number).size > kCursorBlockMax) cursor.block = BlockRef();
+  if (place.handle.size > kCursorBlockMax) cursor.block = BlockRef();
   return found;
 }
 

@@ -21,12 +21,13 @@
 
 #include "beachdb/result.h"
 #include "read/deleted_ranges.h"
+#include "sstable/index_cursor.h"
 #include "tree/read_state.h"
 
 namespace beachdb {
 
 // Reads a data block without caching it, and without counting it as a user's read.
-Result<BlockRef> ReadBlockUncounted(const BlockLoader& blocks, std::uint32_t number);
+Result<BlockRef> ReadBlockUncounted(const BlockLoader& blocks, const BlockPlace& place);
 
 // Describes one version of a key by its seqno, value size and expiry time. For a tombstone,
 // value_bytes is 0.
@@ -70,6 +71,7 @@ class VersionFinder {
   struct Cursor {
     std::uint64_t file = 0;
     std::shared_ptr<Table> table;
+    std::optional<IndexCursor> index;
     std::uint32_t number = 0;
     BlockRef block;
   };

@@ -10,44 +10,110 @@ namespace beachdb {
 namespace {
 
 // Blocks that scans have loaded and that have not been used again are kept in the list probation_.
-// While that list holds more than 1/kProbationShare of the cached bytes, eviction takes its blocks
+// While that list holds more than 1/kProbationShare of the cached data, eviction takes its blocks
 // first.
 constexpr std::size_t kProbationShare = 8;
 // Evict processes at most this many of a table's blocks each time it takes the cache's mutex, so
 // that it never holds the mutex for more than a few microseconds.
 constexpr std::size_t kEvictedTogether = 32;
 
+// Eviction leaves 1/kDataShare of the cached bytes to data blocks. The parts of indexes and filters
+// may use the rest.
+constexpr std::size_t kDataShare = 8;
+// Below that limit, one step of eviction in kPartAging examines a part, so that parts that are no
+// longer used eventually leave the cache.
+constexpr std::uint64_t kPartAging = 16;
+// The hash table has one bucket for this many bytes of the budget, which is two entries for each
+// block of 4 KiB. It then takes less than 1% of the budget.
+constexpr std::size_t kBudgetPerBucket = 8u << 10;
+constexpr std::size_t kBucketsMax = 4u << 20;
+
 }  // namespace
 
 BlockCache::~BlockCache() {
   MutexLock lock(mu_);
-  CHECK(main_.count() == 0);
-  CHECK(probation_.count() == 0);
+  if (hashed_ != nullptr) {
+    Victims victims;
+    for (HashedSlots::Bucket& bucket : hashed_->buckets()) {
+      for (const HashedSlots::Entry& entry : bucket.entries) {
+        if (CachedBlock* block = Peek(entry.slot)) Unlink(block, victims);
+      }
+    }
+    FreeAll(victims.first);
+  }
+  CHECK(CountBlocks() == 0);
 }
 
 BlockRef BlockCache::Insert(Slot& slot, BlockRef block, CachePriority priority) {
-  const std::size_t size = block.block()->Footprint();
   Victims victims;
   {
     MutexLock lock(mu_);
     // If another thread has already cached this block, return that thread's copy. Taking a
     // reference to the copy is safe, because no thread can evict it while we hold the mutex.
     if (CachedBlock* winner = slot.load(std::memory_order_relaxed)) return BlockRef(winner);
-    if (size > RoomForBlocks() / 2) return block;
-    EvictUntilFits(size, victims);
-
-    CachedBlock* cached = block.block();
-    cached->slot_ = &slot;
-    cached->on_probation_ = priority == CachePriority::kScan;
-    RingOf(*cached).Add(cached);
-    // Increment the reference count on behalf of the cache only after Add has succeeded. Add may
-    // throw std::bad_alloc, and a reference that was taken before the exception would leak.
-    cached->Ref();
-    block_bytes_.fetch_add(size);
-    slot.store(cached, std::memory_order_release);
+    if (IsTooLarge(block)) return block;
+    Link(slot, block.block(), priority, victims);
   }
   RetireAll(victims);
   return block;
+}
+
+std::uint64_t BlockCache::ReserveKeys(std::uint32_t count) {
+  MutexLock lock(keys_mu_);
+  if (hashed_ == nullptr) {
+    hashed_ = std::make_unique<HashedSlots>(
+        std::clamp<std::size_t>(budget_ / kBudgetPerBucket, 1, kBucketsMax));
+    Charge(static_cast<std::int64_t>(hashed_->memory_usage()));
+  }
+  return std::exchange(next_key_, next_key_ + count);
+}
+
+BlockRef BlockCache::InsertHashed(std::uint64_t key, BlockRef block, CachePriority priority) {
+  Victims victims;
+  {
+    MutexLock lock(mu_);
+    if (CachedBlock* winner = hashed_->Find(key)) return BlockRef(winner);
+    if (IsTooLarge(block)) return block;
+    HashedSlots::Entry& entry = FreeEntryFor(key, victims);
+    entry.key.store(key, std::memory_order_release);
+    Link(entry.slot, block.block(), priority, victims);
+  }
+  RetireAll(victims);
+  return block;
+}
+
+// Returns an empty entry in the bucket of `key`. If the bucket is full, evicts one of its blocks,
+// preferably one that has not been used recently.
+HashedSlots::Entry& BlockCache::FreeEntryFor(std::uint64_t key, Victims& victims) {
+  auto& entries = hashed_->BucketOf(key).entries;
+  for (HashedSlots::Entry& entry : entries) {
+    if (Peek(entry.slot) == nullptr) return entry;
+  }
+  std::size_t i = key % entries.size();
+  for (std::size_t tries = 0; tries < entries.size() && Peek(entries[i].slot)->TakeUsed();
+       ++tries) {
+    i = (i + 1) % entries.size();
+  }
+  Unlink(Peek(entries[i].slot), victims);
+  return entries[i];
+}
+
+bool BlockCache::IsTooLarge(const BlockRef& block) const {
+  return block.block()->Footprint() > RoomForBlocks() / 2;
+}
+
+// Makes space for `block`, adds it to the cache, and publishes it in the empty slot `slot`.
+void BlockCache::Link(Slot& slot, CachedBlock* block, CachePriority priority, Victims& victims) {
+  const std::size_t size = block->Footprint();
+  EvictUntilFits(size, victims);
+  block->slot_ = &slot;
+  block->priority_ = priority;
+  RingOf(*block).Add(block);
+  // Increment the reference count on behalf of the cache only after Add has succeeded. Add may
+  // throw std::bad_alloc, and a reference that was taken before the exception would leak.
+  block->Ref();
+  block_bytes_.fetch_add(size);
+  slot.store(block, std::memory_order_release);
 }
 
 void BlockCache::Evict(std::span<Slot> slots) {
@@ -90,8 +156,24 @@ std::size_t BlockCache::RoomForBlocks() const {
   return charged < budget_ ? budget_ - charged : 0;
 }
 
+std::size_t BlockCache::CountBlocks() const {
+  return main_.count() + probation_.count() + parts_.count();
+}
+
+// Returns the list in which the next step of eviction looks for a block.
+// REQUIRES: the cache holds at least one block.
+ClockRing& BlockCache::NextRing() {
+  const std::size_t data_bytes = main_.bytes() + probation_.bytes();
+  if (parts_.count() > 0 &&
+      (data_bytes <= block_bytes() / kDataShare || ++steps_ % kPartAging == 0)) {
+    return parts_;
+  }
+  return main_.count() == 0 || probation_.bytes() > data_bytes / kProbationShare ? probation_
+                                                                                 : main_;
+}
+
 void BlockCache::EvictUntilFits(std::size_t more, Victims& victims) {
-  while (main_.count() + probation_.count() > 0 && block_bytes_.load() + more > RoomForBlocks()) {
+  while (CountBlocks() > 0 && block_bytes_.load() + more > RoomForBlocks()) {
     Unlink(PickVictim(), victims);
   }
 }
@@ -102,25 +184,23 @@ void BlockCache::EvictUntilFits(std::size_t more, Victims& victims) {
 // arbitrary block.
 // REQUIRES: the cache holds at least one block.
 CachedBlock* BlockCache::PickVictim() {
-  for (std::size_t mercy = 2 * (main_.count() + probation_.count()); mercy > 0; --mercy) {
-    const bool probation_goes =
-        main_.count() == 0 || probation_.bytes() > block_bytes() / kProbationShare;
-    CachedBlock* block = (probation_goes ? probation_ : main_).Advance();
+  for (std::size_t mercy = 2 * CountBlocks(); mercy > 0; --mercy) {
+    CachedBlock* block = NextRing().Advance();
     if (!block->TakeUsed()) return block;
     // If a block that a scan loaded has been used again, move it from probation_ to main_, where it
     // stays cached for longer.
-    if (probation_goes) {
+    if (block->priority_ == CachePriority::kScan) {
       probation_.Remove(block);
-      block->on_probation_ = false;
+      block->priority_ = CachePriority::kNormal;
       main_.Add(block);
     }
   }
-  CachedBlock* block = probation_.Advance();
-  return block != nullptr ? block : main_.Advance();
+  return (probation_.count() > 0 ? probation_ : NextRing()).Advance();
 }
 
 ClockRing& BlockCache::RingOf(const CachedBlock& block) {
-  return block.on_probation_ ? probation_ : main_;
+  if (block.priority_ == CachePriority::kNormal) return main_;
+  return block.priority_ == CachePriority::kScan ? probation_ : parts_;
 }
 
 void BlockCache::Unlink(CachedBlock* block, Victims& victims) {

@@ -1,13 +1,16 @@
 // Caches the blocks of table files within the database's memory budget.
 //
-// Each open table owns an array of slots, with one atomic pointer per block. A cache hit is
-// therefore one atomic load, with no hash lookup, list update or lock.
+// An open table normally owns an array of slots, with one atomic pointer per block. A cache hit is
+// therefore one atomic load, with no hash lookup, list update or lock. A table whose index is
+// partitioned has slots only for the parts of its index and filter. Its data blocks are found
+// through a hash table (hashed_slots.h), which also needs no lock.
 //
 // Eviction uses the CLOCK algorithm (Corbato 1968). A hit sets the block's "used" bit, and eviction
 // looks for blocks whose bit is clear. A block that a scan loads first enters a small "probation"
 // list, whose blocks are evicted before the others. If the block is used again, it moves to the
 // main list (the idea of S3-FIFO, Yang et al. 2023). A block larger than half of the memory
-// available for blocks is never cached.
+// available for blocks is never cached. The parts of indexes and filters are in a third list, and
+// may take up to seven eighths of the cache, because each part serves many data blocks.
 //
 // Evicted blocks are freed by epoch-based reclamation (base/epoch.h). A reader that holds an
 // EpochGuard can thus use a block without incrementing its reference count. To keep the block after
@@ -26,26 +29,23 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
 
 #include "base/counter.h"
 #include "base/mutex.h"
 #include "cache/cached_block.h"
 #include "cache/clock_ring.h"
+#include "cache/hashed_slots.h"
 
 namespace beachdb {
-
-enum class CachePriority : std::uint8_t {
-  kNormal,  // the block is evicted if it goes unused for a whole pass of the CLOCK algorithm
-  kScan,  // the block is evicted first, so that large scans do not displace frequently used blocks
-};
 
 class BlockCache {
  public:
   using Slot = std::atomic<CachedBlock*>;
 
   explicit BlockCache(std::size_t budget) : budget_(budget) {}
-  ~BlockCache();  // REQUIRES: Evict has removed all blocks from the cache
+  ~BlockCache();  // REQUIRES: Evict has been called for the slots of every table
   BlockCache(const BlockCache&) = delete;
   BlockCache& operator=(const BlockCache&) = delete;
 
@@ -76,6 +76,12 @@ class BlockCache {
   // Works like Lookup, but does not mark the block as used or update the statistics. It is meant
   // for bulk reads and prefetch hints.
   static CachedBlock* Peek(const Slot& slot) { return slot.load(std::memory_order_acquire); }
+  // Works like Lookup, but does not update the statistics, which describe only data blocks.
+  static CachedBlock* Touch(const Slot& slot) {
+    CachedBlock* block = Peek(slot);
+    if (block != nullptr) block->MarkUsed();
+    return block;
+  }
   // Returns whether `size` more bytes of blocks fit without an eviction.
   bool HasRoomFor(std::size_t size) const {
     return block_bytes_.load(std::memory_order_relaxed) + size <= RoomForBlocks();
@@ -103,6 +109,14 @@ class BlockCache {
   // released its EpochGuard.
   void Evict(std::span<Slot> slots) EXCLUDES(mu_);
 
+  // Reserves `count` consecutive keys for the blocks of a table that has no slots, and returns the
+  // first key. Keys are never reused, so the blocks of a closed table are simply left to age out.
+  // The first call allocates the hash table, and charges it to the budget.
+  std::uint64_t ReserveKeys(std::uint32_t count) EXCLUDES(mu_, keys_mu_);
+  // These functions work like Peek and Insert, for a key from ReserveKeys.
+  CachedBlock* PeekHashed(std::uint64_t key) const { return hashed_->Find(key); }
+  BlockRef InsertHashed(std::uint64_t key, BlockRef block, CachePriority priority) EXCLUDES(mu_);
+
   // Counts `bytes` of memory that is used outside the cache, such as for memtables and indexes,
   // against the shared budget. A negative number releases an earlier charge. Evicts cached blocks
   // until the total memory use fits the budget again.
@@ -126,6 +140,11 @@ class BlockCache {
   };
 
   std::size_t RoomForBlocks() const;
+  bool IsTooLarge(const BlockRef& block) const;
+  void Link(Slot& slot, CachedBlock* block, CachePriority priority, Victims& victims) REQUIRES(mu_);
+  HashedSlots::Entry& FreeEntryFor(std::uint64_t key, Victims& victims) REQUIRES(mu_);
+  std::size_t CountBlocks() const REQUIRES(mu_);
+  ClockRing& NextRing() REQUIRES(mu_);
   void EvictUntilFits(std::size_t more, Victims& victims) REQUIRES(mu_);
   CachedBlock* PickVictim() REQUIRES(mu_);
   ClockRing& RingOf(const CachedBlock& block) REQUIRES(mu_);
@@ -142,6 +161,14 @@ class BlockCache {
   // The blocks that scans have loaded and that have not been used since. Eviction takes these
   // blocks before those in main_.
   ClockRing probation_ GUARDED_BY(mu_);
+  ClockRing parts_ GUARDED_BY(mu_);          // the parts of indexes and filters
+  std::uint64_t steps_ GUARDED_BY(mu_) = 0;  // counts the steps of eviction, to age the parts
+
+  Mutex keys_mu_;  // taken before mu_
+  std::uint64_t next_key_ GUARDED_BY(keys_mu_) = 0;
+  // The first call of ReserveKeys sets this pointer. Any holder of a key may read it without a
+  // lock.
+  std::unique_ptr<HashedSlots> hashed_;
 
   mutable Counter hits_;
   mutable Counter misses_;

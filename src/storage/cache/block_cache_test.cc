@@ -236,5 +236,62 @@ TEST(BlockCacheTest, ThreadsSeeWholeBlocksOfTheirSlotWhateverIsEvicted) {
   EXPECT_EQ(cache.block_bytes(), 0u);
 }
 
+TEST(BlockCacheTest, PartsOutliveDataBlocksButLeaveThemSpaceAndAgeOut) {
+  BlockCache cache(64 * CachedBlock::FootprintOf(1000));
+  Slots parts(cache, 200);
+  Slots data(cache, 6000);
+  // Uses the first `count` parts, and returns how many of them were not cached.
+  const auto use_parts = [&](std::size_t count) {
+    std::size_t misses = 0;
+    for (std::size_t i = 0; i < count; ++i) {
+      if (BlockCache::Touch(parts[i]) != nullptr) continue;
+      ++misses;
+      cache.Insert(parts[i], Filled(1000, 'p'), CachePriority::kPart);
+    }
+    return misses;
+  };
+  std::size_t next = 0;
+  const auto read_data = [&](std::size_t count) {
+    while (count-- > 0) cache.Insert(data[next++], Filled(1000, 'd'), CachePriority::kNormal);
+  };
+  use_parts(50);
+  for (int round = 0; round < 10; ++round) {
+    ASSERT_EQ(use_parts(50), 0u) << "each part is used once per 200 data blocks";
+    read_data(200);
+  }
+  use_parts(200);
+  EXPECT_GE(data.Cached(), 7u);
+  read_data(3000);
+  EXPECT_EQ(parts.Cached(), 0u);
+}
+
+// The blocks are so small that full buckets, and not the budget, cause the evictions.
+TEST(BlockCacheTest, AHashedKeyNeverFindsTheBlockOfAnotherKey) {
+  BlockCache cache(16u << 10);
+  const std::uint64_t first = cache.ReserveKeys(100);
+  EXPECT_EQ(cache.ReserveKeys(1), first + 100);
+  std::atomic<int> hits = 0;
+  std::atomic<int> wrong = 0;
+  std::vector<std::thread> threads;
+  for (std::uint64_t t = 0; t < 4; ++t) {
+    threads.emplace_back([&, t] {
+      Random random(t);
+      for (int step = 0; step < 5000; ++step) {
+        const std::uint64_t i = random.Uniform(24);
+        const auto fill = static_cast<char>(i);
+        const EpochGuard guard;
+        BlockRef block(cache.PeekHashed(first + i));
+        hits += block ? 1 : 0;
+        if (!block) block = cache.InsertHashed(first + i, Filled(8, fill), CachePriority::kNormal);
+        wrong += block.bytes() == std::string(8, fill) ? 0 : 1;
+      }
+    });
+  }
+  for (std::thread& thread : threads) thread.join();
+  EXPECT_EQ(wrong, 0);
+  EXPECT_GT(hits, 1000);
+  EXPECT_EQ(cache.block_bytes(), 8 * CachedBlock::FootprintOf(8)) << "two full buckets";
+}
+
 }  // namespace
 }  // namespace beachdb::block_cache_test

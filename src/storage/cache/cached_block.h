@@ -18,6 +18,12 @@
 
 namespace beachdb {
 
+enum class CachePriority : std::uint8_t {
+  kNormal,  // the block is evicted if it goes unused for a whole pass of the CLOCK algorithm
+  kScan,  // the block is evicted first, so that large scans do not displace frequently used blocks
+  kPart,  // the block is a part of an index or filter, and is kept longer than data blocks
+};
+
 class CachedBlock {
  public:
   CachedBlock(const CachedBlock&) = delete;
@@ -66,9 +72,8 @@ class CachedBlock {
   std::uint32_t frame_ = 0;  // the block's index in its ClockRing; guarded by the cache's mutex
   const std::uint32_t size_;
   std::atomic<bool> used_{false};
-  // True if a scan loaded the block and it is still in BlockCache::probation_, whose blocks are
-  // evicted first. The cache's mutex guards this field.
-  bool on_probation_ = false;
+  // Identifies the ClockRing that holds the block. The cache's mutex guards this field.
+  CachePriority priority_ = CachePriority::kNormal;
   // True if the block's memory is part of a huge page. BlockMemory::Delete needs to know this.
   const bool in_chunk_;
   // The cache's mutex guards this union.

@@ -166,7 +166,7 @@ Status Engine::StartReadOnly() {
   tables_ = std::make_unique<TableCache>(
       files, context_.directory, context_.database, context_.blocks,
       context_.options.memory_budget / 2, [](const FileMetadata&) {}, IoMode::kBuffered,
-      context_.logger, *executor_);
+      context_.logger, *executor_, context_.options);
   tree_ = std::make_unique<LsmTree>(std::move(manifest), *tables_);
   context_.blocks.Charge(copied);
   Result<Recovered> recovered = ReplayLogsIntoMemory(context_, *executor_, *tree_, logs.held);

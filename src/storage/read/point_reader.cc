@@ -172,10 +172,7 @@ Result<bool> PointReader::SearchTable(TableSlot& slot, const Candidates& candida
     };
     ASSIGN_OR_RETURN(found, Unguarded(read));
   }
-  if (!found) {
-    context_.counters.filter_false_positives.Add(1);
-    return IsRangeDeleted(Finding::kAbsent, covering, hit, notes);
-  }
+  if (!found) return IsRangeDeleted(CountAbsent(hit->table), covering, hit, notes);
   if (covering != 0 && TrailerSeqno(hit->table.trailer) <= covering) [[unlikely]] {
     return IsRangeDeleted(Finding::kAbsent, covering, hit, notes);
   }
@@ -221,6 +218,14 @@ Status PointReader::SearchTables(const Candidates& candidates, std::size_t first
     if (decided) return OkStatus();
   }
   return OkStatus();
+}
+
+Finding PointReader::CountAbsent(TableHit& hit) {
+  const FilterAnswer filter = std::exchange(hit.filter, FilterAnswer::kMaybe);
+  if (filter == FilterAnswer::kMaybe) context_.counters.filter_false_positives.Add(1);
+  if (filter != FilterAnswer::kAbsent) return Finding::kAbsent;
+  context_.counters.filter_negatives.Add(1);
+  return Finding::kFilter;
 }
 
 void PointReader::Count(std::uint64_t gets, std::uint64_t found) {
@@ -271,8 +276,7 @@ bool PointReader::AimAtTable(Lookup& lookup) {
       return false;
     }
     if (table->MayContain(candidates.hash)) {
-      lookup.probe.Aim(*table, candidates.key, snapshot_);
-      return true;
+      return lookup.probe.Aim(*table, candidates.key, candidates.hash, snapshot_);
     }
     context_.counters.filter_negatives.Add(1);
   }
@@ -314,7 +318,7 @@ void PointReader::FinishProbe(Lookup& lookup) {
   PointHit& hit = lookup.hit;
   lookup.decided = lookup.probe.Finish(&hit.table);
   if (lookup.decided) return Decide(hit.table.trailer, hit.table.value, &hit);
-  context_.counters.filter_false_positives.Add(1);
+  CountAbsent(hit.table);
   ++lookup.next;
 }
 

@@ -177,6 +177,9 @@ class PointReader {
   }
   void DecideByClock(std::string_view stored, PointHit* hit);
   static void DecideByRange(Seqno seqno, PointHit* hit);
+  // Updates the filter statistics after a table did not have the key although MayContain was true.
+  // Returns the outcome for Db::Explain.
+  Finding CountAbsent(TableHit& hit);
   void Count(std::uint64_t gets, std::uint64_t found);
 
   EngineContext& context_;

@@ -7,13 +7,13 @@
 
 namespace beachdb {
 
-std::size_t BlockBatch::Add(BlockLoader& table, std::uint32_t i) {
+std::size_t BlockBatch::Add(BlockLoader& table, const BlockPlace& block) {
   for (std::size_t place = 0; place < count_; ++place) {
-    if (items_[place].table == &table && items_[place].number == i) return place;
+    if (items_[place].table == &table && items_[place].where.number == block.number) return place;
   }
   CHECK(count_ < kBlocksMax);
   items_[count_].table = &table;
-  items_[count_].number = i;
+  items_[count_].where = block;
   return count_++;
 }
 
@@ -29,7 +29,7 @@ Result<BlockRef> BlockBatch::Take(std::size_t place) {
 }
 
 CoveringRange BlockBatch::RangeOf(const Item& item) {
-  const BlockHandle handle = item.table->handle(item.number);
+  const BlockHandle handle = item.where.handle;
   return {item.table->file(), handle.offset, handle.size};
 }
 
@@ -37,13 +37,13 @@ void BlockBatch::Read() {
   std::optional<ReadBuffer> buffer;  // allocated only if a file requires aligned reads (direct I/O)
   Round round;
   for (Item& item : Items()) {
-    Status possible = item.table->CheckSize(item.number);
-    if (possible.ok()) possible = LoadLimit::Take(limit_, item.table->handle(item.number).size);
+    Status possible = item.table->CheckSize(item.where);
+    if (possible.ok()) possible = LoadLimit::Take(limit_, item.where.handle.size);
     if (!possible.ok()) {
       item.block = possible.error();
       continue;
     }
-    if (BlockRef block = item.table->ReadCached(item.number, limit_)) {
+    if (BlockRef block = item.table->ReadCached(item.where, limit_)) {
       item.block = std::move(block);
       continue;
     }
@@ -54,7 +54,7 @@ void BlockBatch::Read() {
       continue;
     }
     if (range.size > kReadBufferSize) {
-      item.block = item.table->Read(item.number, limit_);
+      item.block = item.table->Read(item.where, limit_);
       continue;
     }
     if (!buffer.has_value()) buffer.emplace();
@@ -69,7 +69,7 @@ void BlockBatch::Read() {
 void BlockBatch::Start(Item& item, const CoveringRange& range, char* memory, Round& round) {
   item.memory = memory;
   if (memory == nullptr) {
-    item.block = item.table->AllocateStored(item.number);
+    item.block = item.table->AllocateStored(item.where);
     memory = item.block.value().block()->mutable_data();
   }
   round.items[round.count] = &item;
@@ -83,9 +83,9 @@ void BlockBatch::Finish(Round& round) {
     Item& item = *round.items[i];
     const Result<std::size_t>& got = round.requests[i].got;
     if (item.memory == nullptr) {
-      item.block = item.table->Adopt(item.number, std::move(item.block).value(), got, limit_);
+      item.block = item.table->Adopt(item.where, std::move(item.block).value(), got, limit_);
     } else {
-      item.block = item.table->Copy(item.number, RangeOf(item), item.memory, got, limit_);
+      item.block = item.table->Copy(item.where, RangeOf(item), item.memory, got, limit_);
     }
   }
   round.count = 0;
@@ -96,7 +96,7 @@ void BlockBatch::Publish() {
   for (Item& item : Items()) {
     if (!item.block.ok()) continue;
     item.block =
-        item.table->Offer(item.number, std::move(item.block).value(), CachePriority::kNormal);
+        item.table->Offer(item.where, std::move(item.block).value(), CachePriority::kNormal);
   }
 }
 

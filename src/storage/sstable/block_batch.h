@@ -2,7 +2,7 @@
 // serves many requests in parallel, sixteen reads take little longer than one.
 //
 //   BlockBatch batch(fs, true);
-//   const std::size_t place = batch.Add(table.blocks(), i);
+//   const std::size_t place = batch.Add(table.blocks(), block);
 //   ...
 //   batch.Read();
 //   ASSIGN_OR_RETURN(const BlockRef block, batch.Take(place));
@@ -38,9 +38,9 @@ class BlockBatch {
   BlockBatch(FileSystem& fs, bool fill_cache, LoadLimit* limit = nullptr)
       : fs_(fs), fill_cache_(fill_cache), limit_(limit) {}
 
-  // Adds block i of `table` and returns its position in the batch. Adding a block a second time
+  // Adds a block of `table` and returns its position in the batch. Adding a block a second time
   // returns the same position.
-  std::size_t Add(BlockLoader& table, std::uint32_t i);
+  std::size_t Add(BlockLoader& table, const BlockPlace& block);
   // Reads all blocks that were added.
   void Read();
   // Returns the block for which Add returned the position `place`, or the error from reading that
@@ -51,7 +51,7 @@ class BlockBatch {
  private:
   struct Item {
     BlockLoader* table = nullptr;
-    std::uint32_t number = 0;
+    BlockPlace where;
     // The buffer that receives the read when the file uses direct I/O, which must read a larger,
     // aligned range around the block. This field is nullptr if the read goes straight into `block`.
     char* memory = nullptr;

@@ -9,6 +9,7 @@
 #include "base/epoch.h"
 #include "sim/fault_file_system.h"
 #include "sstable/data_block.h"
+#include "sstable/index_cursor.h"
 #include "sstable/table_test_util.h"
 #include "tests/support/memory_file_system.h"
 
@@ -46,6 +47,11 @@ class BlockBatchTest : public testing::TestWithParam<IoMode> {
     ReadsSince();
   }
   static std::string PathOf(const std::string& name) { return "/" + name + ".sst"; }
+
+  std::size_t Add(BlockBatch& batch, std::size_t table, std::uint32_t number) {
+    BlockLoader& blocks = tables_[table]->blocks();
+    return batch.Add(blocks, IndexCursor(blocks).AtNumber(number, {}).value());
+  }
 
   // Returns the number of file reads since the previous call.
   std::uint64_t ReadsSince() {
@@ -89,7 +95,7 @@ TEST_P(BlockBatchTest, BlocksOfSeveralTablesComeAsTheyAreAndAreCached) {
     std::vector<std::size_t> places;
     for (std::uint32_t i = 0; i < 8; ++i) {
       for (const std::size_t table : {0u, 1u}) {
-        places.push_back(batch.Add(tables_[table]->blocks(), i * (BlocksOf(table) - 1) / 7));
+        places.push_back(Add(batch, table, i * (BlocksOf(table) - 1) / 7));
       }
     }
     batch.Read();
@@ -116,9 +122,9 @@ TEST_P(BlockBatchTest, ABlockThatIsAskedForTwiceIsReadOnceAndIsAHitForTheSecond)
     const std::uint64_t misses = cache_->misses();
     const std::uint64_t hits = cache_->hits();
     BlockBatch batch(fs_, fill_cache);
-    const std::size_t first = batch.Add(tables_[0]->blocks(), 3);
-    EXPECT_NE(batch.Add(tables_[1]->blocks(), 3), first);
-    EXPECT_EQ(batch.Add(tables_[0]->blocks(), 3), first);
+    const std::size_t first = Add(batch, 0, 3);
+    EXPECT_NE(Add(batch, 1, 3), first);
+    EXPECT_EQ(Add(batch, 0, 3), first);
     batch.Read();
     EXPECT_EQ(ReadsSince(), 2u);
     const auto one = batch.Take(first);
@@ -142,7 +148,7 @@ TEST_P(BlockBatchTest, DamageAndFailuresAreThatOfTheirBlocksAndAreNotCached) {
   for (std::uint32_t from = 0; from < BlocksOf(0); from += 16) {
     const std::uint32_t to = std::min(from + 16, BlocksOf(0));
     BlockBatch batch(fs_, true);
-    for (std::uint32_t i = from; i < to; ++i) batch.Add(tables_[0]->blocks(), i);
+    for (std::uint32_t i = from; i < to; ++i) Add(batch, 0, i);
     batch.Read();
     for (std::uint32_t i = from; i < to; ++i) {
       const auto block = batch.Take(i - from);
@@ -158,7 +164,7 @@ TEST_P(BlockBatchTest, DamageAndFailuresAreThatOfTheirBlocksAndAreNotCached) {
 
   disk_.Bytes(PathOf("a")) = bytes;
   BlockBatch batch(fs_, true);
-  for (std::uint32_t i = 0; i < 4; ++i) batch.Add(tables_[1]->blocks(), i);
+  for (std::uint32_t i = 0; i < 4; ++i) Add(batch, 1, i);
   fs_.Inject({.ops = {FileOp::kRead}, .name = "b.sst", .skip = 2, .times = 1});
   batch.Read();
   for (std::uint32_t i = 0; i < 4; ++i) {
@@ -170,7 +176,7 @@ TEST_P(BlockBatchTest, DamageAndFailuresAreThatOfTheirBlocksAndAreNotCached) {
   }
   ReadsSince();
   BlockBatch again(fs_, true);
-  again.Add(tables_[1]->blocks(), 2);
+  Add(again, 1, 2);
   again.Read();
   EXPECT_EQ(ReadsSince(), 1u);
   EXPECT_TRUE(again.Take(0).ok());
@@ -182,8 +188,8 @@ TEST_P(BlockBatchTest, AFileThatEndsBeforeTheBlockIsCorruption) {
   disk_.Bytes(PathOf("a")).resize(20'000);
   const EpochGuard guard;
   BlockBatch batch(fs_, true);
-  batch.Add(tables_[0]->blocks(), 0);
-  batch.Add(tables_[0]->blocks(), last);
+  Add(batch, 0, 0);
+  Add(batch, 0, last);
   batch.Read();
   EXPECT_TRUE(batch.Take(0).ok());
   const auto cut = batch.Take(1);
@@ -201,7 +207,7 @@ TEST_P(BlockBatchTest, LargeBlocksAreReadInAsManyRoundsAsTheyNeed) {
     Build({}, value_size, 20);
     const EpochGuard guard;
     BlockBatch batch(fs_, true);
-    for (std::uint32_t i = 0; i < 16; ++i) batch.Add(tables_[i % 2]->blocks(), i);
+    for (std::uint32_t i = 0; i < 16; ++i) Add(batch, i % 2, i);
     batch.Read();
     for (std::uint32_t i = 0; i < 16; ++i) {
       const auto block = batch.Take(i);

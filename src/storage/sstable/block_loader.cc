@@ -24,7 +24,45 @@ BlockLoader::~BlockLoader() {
 
 void BlockLoader::SetIndex(TableIndex index) {
   index_ = std::move(index);
-  slots_ = std::make_unique<BlockCache::Slot[]>(size());
+  size_ = index_.blocks();
+  data_end_ = index_.block(size_ - 1).end();
+  slots_ = std::make_unique<BlockCache::Slot[]>(size_);
+}
+
+void BlockLoader::SetDirectory(PartDirectory directory) {
+  size_ = directory.blocks();
+  data_end_ = directory.run(directory.index_parts() - 1).bytes.end();
+  first_key_ = cache_.ReserveKeys(size_);
+  parts_ = std::make_unique<TableParts>(std::move(directory), *file_, seed_, cache_, counters_);
+}
+
+std::size_t BlockLoader::memory_usage() const {
+  if (parts_ != nullptr) return parts_->memory_usage();
+  return index_.memory_usage() + size_ * sizeof(BlockCache::Slot);
+}
+
+std::uint32_t BlockLoader::FindInCachedPart(std::string_view key, std::uint64_t trailer) const {
+  const auto place = parts_->FindCached(key, trailer);
+  return place.has_value() ? place->number : kNoBlock;
+}
+
+CachedBlock* BlockLoader::PeekHashed(std::uint32_t i) const {
+  return cache_.PeekHashed(first_key_ + i);
+}
+
+CachedBlock* BlockLoader::LookupHashed(std::uint32_t i) const {
+  CachedBlock* block = PeekHashed(i);
+  if (block != nullptr) {
+    cache_.CountHit(*block);
+  } else {
+    cache_.CountMiss();
+  }
+  return block;
+}
+
+BlockRef BlockLoader::Insert(std::uint32_t i, BlockRef block, CachePriority priority) {
+  if (slots_ != nullptr) return cache_.Insert(slots_[i], std::move(block), priority);
+  return cache_.InsertHashed(first_key_ + i, std::move(block), priority);
 }
 
 void BlockLoader::OnManyReads(std::function<void()> tell) {
@@ -36,8 +74,7 @@ void BlockLoader::OnManyReads(std::function<void()> tell) {
   constexpr std::uint64_t kReadsMin = 16;
   if (size() == 0) return;
   on_many_reads_ = std::move(tell);
-  reads_until_many_ =
-      static_cast<std::int64_t>(std::max(handle(size() - 1).end() / kBytesForARead, kReadsMin));
+  reads_until_many_ = static_cast<std::int64_t>(std::max(data_end_ / kBytesForARead, kReadsMin));
 }
 
 void BlockLoader::CountSingleRead() const {
@@ -49,9 +86,9 @@ void BlockLoader::CountSingleRead() const {
 // The block cache may reject a block (BlockCache::Admits) only if the file is read through the
 // kernel's page cache, from which the block is cheap to read again. A block that was read with
 // direct I/O is always inserted, because reading it again would cost another device read.
-BlockRef BlockLoader::Offer(std::uint32_t i, BlockRef block, CachePriority priority) {
-  if (file_->alignment() == 1 && !cache_.Admits(handle(i).size)) return block;
-  return cache_.Insert(slots_[i], std::move(block), priority);
+BlockRef BlockLoader::Offer(const BlockPlace& place, BlockRef block, CachePriority priority) {
+  if (file_->alignment() == 1 && !cache_.Admits(place.handle.size)) return block;
+  return Insert(place.number, std::move(block), priority);
 }
 
 // The table's blocks are divided into fixed groups of eight, and LackingAround returns only blocks
@@ -65,7 +102,7 @@ std::pair<std::uint32_t, std::uint32_t> BlockLoader::LackingAround(std::uint32_t
   std::uint32_t last = i;
   while (first % kGroup != 0 && Peek(first - 1) == nullptr) --first;
   while ((last + 1) % kGroup != 0 && last + 1 < size() && Peek(last + 1) == nullptr) ++last;
-  if (handle(last).end() - handle(first).offset > kBytesMax) return {i, i};
+  if (index_.block(last).end() - index_.block(first).offset > kBytesMax) return {i, i};
   return {first, last};
 }
 
@@ -75,135 +112,136 @@ std::pair<std::uint32_t, std::uint32_t> BlockLoader::LackingAround(std::uint32_t
 void BlockLoader::LoadAround(std::uint32_t i, LoadLimit* limit) {
   const auto [first, last] = LackingAround(i);
   if (first == last) return;
-  const std::uint64_t offset = handle(first).offset;
-  const CoveringRange all(*file_, offset, handle(last).end() - offset);
+  const std::uint64_t offset = index_.block(first).offset;
+  const CoveringRange all(*file_, offset, index_.block(last).end() - offset);
   CountSingleRead();
   const ReadBuffer buffer;
   const auto got = file_->ReadAt(all.begin, {buffer.data(), all.size});
   if (!got.ok()) return;
   for (std::uint32_t j = first; j <= last; ++j) {
-    const CoveringRange range(*file_, handle(j).offset, handle(j).size);
+    const CoveringRange range(*file_, index_.block(j).offset, index_.block(j).size);
     const std::size_t before = range.begin - all.begin;
-    auto block = Copy(j, range, buffer.data() + before, *got - std::min(*got, before), limit);
+    auto block =
+        Copy(ResidentPlace(j), range, buffer.data() + before, *got - std::min(*got, before), limit);
     // Ignore a corrupt block here. If a reader needs that block, the reader will load it again and
     // get the error.
     if (block.ok()) Warm(j, *std::move(block));
   }
 }
 
-Result<BlockRef> BlockLoader::Load(std::uint32_t i, LoadLimit* limit) {
-  LoadAround(i, limit);
+Result<BlockRef> BlockLoader::Load(const BlockPlace& place, LoadLimit* limit) {
+  if (parts_ == nullptr) LoadAround(place.number, limit);
   {
     const EpochGuard guard;
-    if (CachedBlock* block = Peek(i)) return BlockRef(block);
+    if (CachedBlock* block = Peek(place.number)) return BlockRef(block);
   }
-  ASSIGN_OR_RETURN(BlockRef block, Read(i, limit));
-  return Offer(i, std::move(block), CachePriority::kNormal);
+  ASSIGN_OR_RETURN(BlockRef block, Read(place, limit));
+  return Offer(place, std::move(block), CachePriority::kNormal);
 }
 
-Result<BlockRef> BlockLoader::Read(std::uint32_t i, LoadLimit* limit) const {
-  RETURN_IF_ERROR(CheckSize(i));
-  const CoveringRange range(*file_, handle(i).offset, handle(i).size);
+Result<BlockRef> BlockLoader::Read(const BlockPlace& place, LoadLimit* limit) const {
+  RETURN_IF_ERROR(CheckSize(place));
+  const CoveringRange range(*file_, place.handle.offset, place.handle.size);
   if (file_->alignment() != 1 && range.size <= kReadBufferSize) {
     const ReadBuffer buffer;
-    return Copy(i, range, buffer.data(), file_->ReadAt(range.begin, {buffer.data(), range.size}),
-                limit);
+    return Copy(place, range, buffer.data(),
+                file_->ReadAt(range.begin, {buffer.data(), range.size}), limit);
   }
-  if (BlockRef block = ReadCached(i, limit)) return block;
+  if (BlockRef block = ReadCached(place, limit)) return block;
   CountSingleRead();
-  BlockRef stored = AllocateStored(i);
-  const std::span<char> memory(stored.block()->mutable_data(), handle(i).size);
-  const auto got = ReadUnaligned(*file_, handle(i).offset, memory);
-  return Adopt(i, std::move(stored), got, limit);
+  BlockRef stored = AllocateStored(place);
+  const std::span<char> memory(stored.block()->mutable_data(), place.handle.size);
+  const auto got = ReadUnaligned(*file_, place.handle.offset, memory);
+  return Adopt(place, std::move(stored), got, limit);
 }
 
-BlockRef BlockLoader::ReadCached(std::uint32_t i, LoadLimit* limit) const {
+BlockRef BlockLoader::ReadCached(const BlockPlace& place, LoadLimit* limit) const {
   if (file_->alignment() != 1) return {};
-  return ReadBy(&File::ReadCached, i, limit);
+  return ReadBy(&File::ReadCached, place, limit);
 }
 
-BlockRef BlockLoader::ReadWithoutWaiting(std::uint32_t i, LoadLimit* limit) const {
-  if (file_->alignment() != 1 || !CheckSize(i).ok()) return {};
-  return ReadBy(&File::ReadWithoutWaiting, i, limit);
+BlockRef BlockLoader::ReadWithoutWaiting(const BlockPlace& place, LoadLimit* limit) const {
+  if (file_->alignment() != 1 || !CheckSize(place).ok()) return {};
+  return ReadBy(&File::ReadWithoutWaiting, place, limit);
 }
 
-BlockRef BlockLoader::ReadBy(bool (File::*read)(std::uint64_t, std::span<char>), std::uint32_t i,
-                             LoadLimit* limit) const {
-  BlockRef stored = AllocateStored(i);
-  const std::span<char> memory(stored.block()->mutable_data(), handle(i).size);
-  if (!(*file_.*read)(handle(i).offset, memory)) return {};
-  auto block = Adopt(i, std::move(stored), memory.size(), limit);
+BlockRef BlockLoader::ReadBy(bool (File::*read)(std::uint64_t, std::span<char>),
+                             const BlockPlace& place, LoadLimit* limit) const {
+  BlockRef stored = AllocateStored(place);
+  const std::span<char> memory(stored.block()->mutable_data(), place.handle.size);
+  if (!(*file_.*read)(place.handle.offset, memory)) return {};
+  auto block = Adopt(place, std::move(stored), memory.size(), limit);
   return block.ok() ? *std::move(block) : BlockRef();
 }
 
-Status BlockLoader::CheckSize(std::uint32_t i) const {
-  const std::uint32_t bytes = handle(i).size;
+Status BlockLoader::CheckSize(const BlockPlace& place) const {
+  const std::uint32_t bytes = place.handle.size;
   if (bytes <= kMaxBlockSize + kBlockTrailerSize) return OkStatus();
-  return BlockError(i, Error(Code::kCorruption, fmt::format("{} bytes are above the limit of {}",
-                                                            bytes, kMaxBlockSize)));
+  return BlockError(place,
+                    Error(Code::kCorruption,
+                          fmt::format("{} bytes are above the limit of {}", bytes, kMaxBlockSize)));
 }
 
-BlockRef BlockLoader::AllocateStored(std::uint32_t i) const {
-  return BlockCache::Allocate(handle(i).size + kBlockSlack - kBlockTrailerSize);
+BlockRef BlockLoader::AllocateStored(const BlockPlace& place) const {
+  return BlockCache::Allocate(place.handle.size + kBlockSlack - kBlockTrailerSize);
 }
 
-Result<BlockRef> BlockLoader::Adopt(std::uint32_t i, BlockRef stored,
+Result<BlockRef> BlockLoader::Adopt(const BlockPlace& place, BlockRef stored,
                                     const Result<std::size_t>& got, LoadLimit* limit) const {
-  const Status read = CheckComplete(handle(i).offset, handle(i).size, got);
-  if (!read.ok()) return BlockError(i, read.error());
-  CountRead(handle(i).size);
-  const std::string_view bytes(stored.block()->data(), handle(i).size);
-  ASSIGN_OR_RETURN(const StoredBlock opened, Open(i, bytes));
-  if (opened.compression != Compression::kNone) return Make(i, bytes, limit);
-  RETURN_IF_ERROR(Validate(i, opened.contents));
+  const Status read = CheckComplete(place.handle.offset, place.handle.size, got);
+  if (!read.ok()) return BlockError(place, read.error());
+  CountRead(place.handle.size);
+  const std::string_view bytes(stored.block()->data(), place.handle.size);
+  ASSIGN_OR_RETURN(const StoredBlock opened, Open(place, bytes));
+  if (opened.compression != Compression::kNone) return Make(place, bytes, limit);
+  RETURN_IF_ERROR(Validate(place, opened.contents));
   return stored;
 }
 
-Result<BlockRef> BlockLoader::Copy(std::uint32_t i, const CoveringRange& range, const char* memory,
-                                   const Result<std::size_t>& got, LoadLimit* limit) const {
-  const Status read = CheckComplete(handle(i).offset, handle(i).size,
+Result<BlockRef> BlockLoader::Copy(const BlockPlace& place, const CoveringRange& range,
+                                   const char* memory, const Result<std::size_t>& got,
+                                   LoadLimit* limit) const {
+  const Status read = CheckComplete(place.handle.offset, place.handle.size,
                                     got.ok() ? Result<std::size_t>(range.WantedOf(*got)) : got);
-  if (!read.ok()) return BlockError(i, read.error());
-  CountRead(handle(i).size);
-  return Make(i, {memory + range.skip, handle(i).size}, limit);
+  if (!read.ok()) return BlockError(place, read.error());
+  CountRead(place.handle.size);
+  return Make(place, {memory + range.skip, place.handle.size}, limit);
 }
 
-Result<BlockRef> BlockLoader::Make(std::uint32_t i, std::string_view stored,
+Result<BlockRef> BlockLoader::Make(const BlockPlace& place, std::string_view stored,
                                    LoadLimit* limit) const {
-  ASSIGN_OR_RETURN(const StoredBlock opened, Open(i, stored));
+  ASSIGN_OR_RETURN(const StoredBlock opened, Open(place, stored));
   RETURN_IF_ERROR(LoadLimit::Take(limit, opened.raw_size));
   BlockRef block = BlockCache::Allocate(opened.raw_size + kBlockSlack);
   char* const raw = block.block()->mutable_data();
-  RETURN_IF_ERROR(Expand(i, opened, raw));
-  RETURN_IF_ERROR(Validate(i, {raw, opened.raw_size}));
+  RETURN_IF_ERROR(Expand(place, opened, raw));
+  RETURN_IF_ERROR(Validate(place, {raw, opened.raw_size}));
   return block;
 }
 
-Result<StoredBlock> BlockLoader::Open(std::uint32_t i, std::string_view stored) const {
-  auto opened = OpenBlock(stored, BlockType::kData, seed_, handle(i).offset);
-  if (!opened.ok()) return BlockError(i, opened.error());
+Result<StoredBlock> BlockLoader::Open(const BlockPlace& place, std::string_view stored) const {
+  auto opened = OpenBlock(stored, BlockType::kData, seed_, place.handle.offset);
+  if (!opened.ok()) return BlockError(place, opened.error());
   return opened;
 }
 
-Status BlockLoader::Expand(std::uint32_t i, const StoredBlock& stored, char* raw) const {
+Status BlockLoader::Expand(const BlockPlace& place, const StoredBlock& stored, char* raw) const {
   Status expanded = UncompressBlock(stored, raw);
-  return expanded.ok() ? expanded : BlockError(i, expanded.error());
+  return expanded.ok() ? expanded : BlockError(place, expanded.error());
 }
 
-Status BlockLoader::Validate(std::uint32_t i, std::string_view contents) const {
+Status BlockLoader::Validate(const BlockPlace& place, std::string_view contents) const {
   Status valid = DataBlock::Validate(contents);
-  return valid.ok() ? valid : BlockError(i, valid.error());
+  return valid.ok() ? valid : BlockError(place, valid.error());
 }
 
 void BlockLoader::CountRead(std::uint64_t bytes) const {
-  if (counters_ == nullptr) return;
-  counters_->blocks_read.fetch_add(1, std::memory_order_relaxed);
-  counters_->bytes_read.fetch_add(bytes, std::memory_order_relaxed);
+  TableCounters::CountRead(counters_, bytes);
 }
 
-Error BlockLoader::BlockError(std::uint32_t i, const Error& error) const {
+Error BlockLoader::BlockError(const BlockPlace& place, const Error& error) const {
   return error.WithContext(
-      fmt::format("{}: data block {} at offset {}: ", path(), i, handle(i).offset));
+      fmt::format("{}: data block {} at offset {}: ", path(), place.number, place.handle.offset));
 }
 
 }  // namespace beachdb

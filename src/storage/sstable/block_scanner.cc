@@ -51,6 +51,23 @@ const char* BlockScanner::Peek(std::uint32_t i) const {
   return block != nullptr ? block->data() : nullptr;
 }
 
+// Only seeks and short scans cache the index parts that they read. A long scan or a compaction
+// needs each part once, and would evict the parts that point lookups use.
+PartRead BlockScanner::PartReadAfter(int run) const {
+  return {.fill_cache = kind_ != ScanKind::kCompact && run <= kRunBeforePieces,
+          .memory_only = IsMemoryOnly(kind_)};
+}
+
+const Error& BlockScanner::PartError(const Error& error) const {
+  return IsMemoryOnly(kind_) ? ScanNotInMemory() : error;
+}
+
+Result<std::uint32_t> BlockScanner::Find(std::string_view key, std::uint64_t trailer) {
+  const Result<BlockPlace> found = index_.Find(key, trailer, PartReadAfter(0));
+  if (!found.ok()) return PartError(found.error());
+  return found->number;
+}
+
 Result<DataBlock> BlockScanner::Fetch(std::uint32_t i, ScanStep step) {
   behind_ = step == ScanStep::kBackward ? std::move(block_) : BlockRef();
   run_ = step == ScanStep::kSeek ? 0 : run_ + 1;
@@ -61,9 +78,12 @@ Result<DataBlock> BlockScanner::Fetch(std::uint32_t i, ScanStep step) {
   }
   ++cost_.blocks_read;
   block_ = BlockRef();
-  if (IsMemoryOnly(kind_)) return FetchFromPageCache(i);
-  if (kind_ == ScanKind::kCompact || run_ > kRunBeforePieces) return FetchFromPiece(i, step);
-  return FetchAlone(i);
+  const Result<BlockPlace> found = index_.AtNumber(i, PartReadAfter(run_));
+  if (!found.ok()) return PartError(found.error());
+  const BlockPlace& place = *found;
+  if (IsMemoryOnly(kind_)) return FetchFromPageCache(place);
+  if (kind_ == ScanKind::kCompact || run_ > kRunBeforePieces) return FetchFromPiece(place, step);
+  return FetchAlone(place);
 }
 
 bool BlockScanner::FindCached(std::uint32_t i) {
@@ -74,54 +94,55 @@ bool BlockScanner::FindCached(std::uint32_t i) {
   return true;
 }
 
-DataBlock BlockScanner::Hold(std::uint32_t i, BlockRef block) {
+DataBlock BlockScanner::Hold(const BlockPlace& place, BlockRef block) {
   if (kind_ == ScanKind::kRead || kind_ == ScanKind::kReadInMemory) {
-    block = blocks_->Offer(i, std::move(block), CachePriority::kScan);
+    block = blocks_->Offer(place, std::move(block), CachePriority::kScan);
   }
   block_ = std::move(block);
   return DataBlock(block_.block()->data());
 }
 
-Result<DataBlock> BlockScanner::FetchFromPageCache(std::uint32_t i) {
-  BlockRef block = blocks_->ReadWithoutWaiting(i);
+Result<DataBlock> BlockScanner::FetchFromPageCache(const BlockPlace& place) {
+  BlockRef block = blocks_->ReadWithoutWaiting(place);
   if (!block) return ScanNotInMemory();
   ++cost_.reads;
-  cost_.bytes_read += blocks_->handle(i).size;
-  return Hold(i, std::move(block));
+  cost_.bytes_read += place.handle.size;
+  return Hold(place, std::move(block));
 }
 
-Result<DataBlock> BlockScanner::FetchAlone(std::uint32_t i) {
-  ASSIGN_OR_RETURN(BlockRef block, blocks_->Read(i));
+Result<DataBlock> BlockScanner::FetchAlone(const BlockPlace& place) {
+  ASSIGN_OR_RETURN(BlockRef block, blocks_->Read(place));
   ++cost_.reads;
-  cost_.bytes_read += blocks_->handle(i).size;
-  return Hold(i, std::move(block));
+  cost_.bytes_read += place.handle.size;
+  return Hold(place, std::move(block));
 }
 
-Result<DataBlock> BlockScanner::FetchFromPiece(std::uint32_t i, ScanStep step) {
-  const BlockHandle handle = blocks_->handle(i);
+Result<DataBlock> BlockScanner::FetchFromPiece(const BlockPlace& place, ScanStep step) {
+  const BlockHandle handle = place.handle;
   if (handle.offset < piece_begin_ || handle.end() > piece_end_) {
-    RETURN_IF_ERROR(blocks_->CheckSize(i));
-    const Status read = ReadPiece(i, step);
-    if (!read.ok()) return blocks_->BlockError(i, read.error());
+    RETURN_IF_ERROR(blocks_->CheckSize(place));
+    const Status read = ReadPiece(place, step);
+    if (!read.ok()) return blocks_->BlockError(place, read.error());
   }
   const std::string_view stored(piece_.data() + (handle.offset - piece_begin_), handle.size);
-  if (kind_ != ScanKind::kRead) return OpenInPlace(i, stored);
-  ASSIGN_OR_RETURN(BlockRef block, blocks_->Make(i, stored));
-  return Hold(i, std::move(block));
+  if (kind_ != ScanKind::kRead) return OpenInPlace(place, stored);
+  ASSIGN_OR_RETURN(BlockRef block, blocks_->Make(place, stored));
+  return Hold(place, std::move(block));
 }
 
-// Returns the number of the last block to include in a read-ahead request that begins at block i.
+// Returns the number of the last block to include in a read-ahead request that begins at `place`.
 // The request extends in the direction of the scan, ends with an uncached block, and stays within
 // `wanted` bytes. It also never includes more than kLargestGap bytes of consecutive cached blocks.
-std::uint32_t BlockScanner::EndOfPiece(std::uint32_t i, ScanStep step, std::size_t wanted) const {
-  const BlockHandle first = blocks_->handle(i);
+std::uint32_t BlockScanner::EndOfPiece(const BlockPlace& place, ScanStep step,
+                                       std::size_t wanted) const {
+  const BlockHandle first = place.handle;
   const bool back = step == ScanStep::kBackward;
-  const std::uint32_t last = back ? 0 : blocks() - 1;
-  std::uint32_t end = i;
+  const std::uint32_t last = back ? index_.first() : index_.last();
+  std::uint32_t end = place.number;
   std::size_t gap = 0;
-  for (std::uint32_t next = i; next != last && gap <= kLargestGap;) {
+  for (std::uint32_t next = end; next != last && gap <= kLargestGap;) {
     next = back ? next - 1 : next + 1;
-    const BlockHandle handle = blocks_->handle(next);
+    const BlockHandle handle = index_.place(next).handle;
     if ((back ? first.end() - handle.offset : handle.end() - first.offset) > wanted) break;
     const bool cached = blocks_->Peek(next) != nullptr;
     gap = cached ? gap + handle.size : 0;
@@ -130,14 +151,14 @@ std::uint32_t BlockScanner::EndOfPiece(std::uint32_t i, ScanStep step, std::size
   return end;
 }
 
-// Reads block i into the read-ahead buffer piece_. The same read also fetches the blocks that the
+// Reads the block into the read-ahead buffer piece_. The same read also fetches the blocks that the
 // scan will need next, up to the current read-ahead size.
-Status BlockScanner::ReadPiece(std::uint32_t i, ScanStep step) {
-  const BlockHandle handle = blocks_->handle(i);
+Status BlockScanner::ReadPiece(const BlockPlace& place, ScanStep step) {
+  const BlockHandle handle = place.handle;
   File& file = blocks_->file();
   const std::size_t wanted = kind_ == ScanKind::kCompact ? kCompactPiece : piece_size_;
   piece_size_ = std::min(2 * piece_size_, kLargestPiece);
-  const BlockHandle last = blocks_->handle(EndOfPiece(i, step, wanted));
+  const BlockHandle last = index_.place(EndOfPiece(place, step, wanted)).handle;
   const std::uint64_t begin = std::min(handle.offset, last.offset);
   const std::uint64_t end = std::max(handle.end(), last.end());
   const std::uint64_t from = begin / file.alignment() * file.alignment();
@@ -155,23 +176,22 @@ Status BlockScanner::ReadPiece(std::uint32_t i, ScanStep step) {
   cost_.bytes_read += got;
   piece_begin_ = from;
   piece_end_ = end;
-  if (step != ScanStep::kBackward && end < blocks_->handle(blocks() - 1).end())
-    file.Prefetch(end, piece_size_);
+  if (step != ScanStep::kBackward && end < blocks_->data_end()) file.Prefetch(end, piece_size_);
   return OkStatus();
 }
 
-Result<DataBlock> BlockScanner::OpenInPlace(std::uint32_t i, std::string_view stored) {
-  ASSIGN_OR_RETURN(const StoredBlock opened, blocks_->Open(i, stored));
+Result<DataBlock> BlockScanner::OpenInPlace(const BlockPlace& place, std::string_view stored) {
+  ASSIGN_OR_RETURN(const StoredBlock opened, blocks_->Open(place, stored));
   // Use an uncompressed block directly in the read-ahead buffer. DataBlock may read up to
   // kBlockSlack bytes past the end of a block. That is safe here, because ReadPiece allocates that
   // many spare bytes at the end of the buffer.
   const char* raw = opened.contents.data();
   if (opened.compression != Compression::kNone) {
     Resize(blocks_->cache(), raw_, opened.raw_size + kBlockSlack);
-    RETURN_IF_ERROR(blocks_->Expand(i, opened, raw_.data()));
+    RETURN_IF_ERROR(blocks_->Expand(place, opened, raw_.data()));
     raw = raw_.data();
   }
-  RETURN_IF_ERROR(blocks_->Validate(i, {raw, opened.raw_size}));
+  RETURN_IF_ERROR(blocks_->Validate(place, {raw, opened.raw_size}));
   return DataBlock(raw);
 }
 

@@ -6,7 +6,8 @@
 // either direction therefore needs few reads. Compactions always read 512 KiB pieces.
 //
 // A piece begins and ends with an uncached block, but includes any cached blocks in between.
-// Otherwise a scan of a mostly cached table would need one read for each missing block.
+// Otherwise a scan of a mostly cached table would need one read for each missing block. If the
+// table's index is partitioned, a piece does not extend beyond the blocks of one index part.
 //
 // Thread safety: not thread-safe.
 // Lifetime: the block that Fetch returns is valid until the next Fetch, or longer if KeepsBehind is
@@ -24,6 +25,7 @@
 #include "cache/block_cache.h"
 #include "sstable/block_loader.h"
 #include "sstable/data_block.h"
+#include "sstable/index_cursor.h"
 
 namespace beachdb {
 
@@ -66,16 +68,20 @@ struct ScanCost {
 
 class BlockScanner {
  public:
-  BlockScanner(BlockLoader& blocks, ScanKind kind) : blocks_(&blocks), kind_(kind) {}
+  BlockScanner(BlockLoader& blocks, ScanKind kind)
+      : blocks_(&blocks), index_(blocks), kind_(kind) {}
   ~BlockScanner();
   // Moving a scanner transfers its buffers, so the new object is responsible for releasing their
   // memory from the block cache's budget.
   BlockScanner(BlockScanner&&) noexcept = default;
 
   std::uint32_t blocks() const { return blocks_->size(); }
-  std::uint32_t Find(std::string_view key, std::uint64_t trailer) const {
-    return blocks_->Find(key, trailer);
+  // FindInMemory and Find return the number of the block that can hold (key, trailer). If that
+  // requires an index part that is not cached, FindInMemory returns kNoBlock, and Find reads it.
+  std::uint32_t FindInMemory(std::string_view key, std::uint64_t trailer) const {
+    return blocks_->FindInMemory(key, trailer);
   }
+  Result<std::uint32_t> Find(std::string_view key, std::uint64_t trailer);
 
   // Returns the address of block i if it is cached, or else nullptr. Use the address only for
   // prefetching, because the block may be evicted at any time.
@@ -92,19 +98,24 @@ class BlockScanner {
   Result<DataBlock> Fetch(std::uint32_t i, ScanStep step);
 
  private:
+  // Returns how to read an index part, after `run` blocks have been fetched since the last seek.
+  PartRead PartReadAfter(int run) const;
+  // Returns the error to report for a failure to load an index part.
+  const Error& PartError(const Error& error) const;
   bool FindCached(std::uint32_t i);
-  Result<DataBlock> FetchFromPageCache(std::uint32_t i);
-  Result<DataBlock> FetchAlone(std::uint32_t i);
-  Result<DataBlock> FetchFromPiece(std::uint32_t i, ScanStep step);
-  std::uint32_t EndOfPiece(std::uint32_t i, ScanStep step, std::size_t wanted) const;
-  Status ReadPiece(std::uint32_t i, ScanStep step);
-  Result<DataBlock> OpenInPlace(std::uint32_t i, std::string_view stored);
-  DataBlock Hold(std::uint32_t i, BlockRef block);
+  Result<DataBlock> FetchFromPageCache(const BlockPlace& place);
+  Result<DataBlock> FetchAlone(const BlockPlace& place);
+  Result<DataBlock> FetchFromPiece(const BlockPlace& place, ScanStep step);
+  std::uint32_t EndOfPiece(const BlockPlace& place, ScanStep step, std::size_t wanted) const;
+  Status ReadPiece(const BlockPlace& place, ScanStep step);
+  Result<DataBlock> OpenInPlace(const BlockPlace& place, std::string_view stored);
+  DataBlock Hold(const BlockPlace& place, BlockRef block);
   // Makes `buffer` hold at least `size` bytes, and charges the change in its size to the memory
   // budget of `cache`.
   static void Resize(BlockCache& cache, AlignedBuffer& buffer, std::size_t size);
 
   BlockLoader* blocks_;
+  IndexCursor index_;
   ScanKind kind_;
   int run_ = 0;  // blocks fetched since the last seek
   ScanCost cost_;

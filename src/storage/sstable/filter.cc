@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/try.h"
 #include "sstable/table_format.h"
 
 namespace beachdb {
@@ -56,7 +57,7 @@ std::string FilterBuilder::Finish() const {
   return out;
 }
 
-Result<Filter> Filter::Decode(std::string_view contents) {
+Result<FilterShape> FilterShape::Decode(std::string_view contents) {
   if (contents.size() < kFilterHeaderSize) {
     return Error(Code::kCorruption, fmt::format("filter block: {} bytes, want at least {}",
                                                 contents.size(), kFilterHeaderSize));
@@ -69,16 +70,21 @@ Result<Filter> Filter::Decode(std::string_view contents) {
                  fmt::format("filter block: kind {} is unknown: open with a newer version", kind));
   }
   const std::uint64_t want = kFilterHeaderSize + std::uint64_t{lines} * kFilterLineSize;
-  if (probes == 0 || probes > kMaxFilterProbes || lines == 0 || contents.size() != want ||
-      LoadFixed32(contents.data() + 12) != 0) {
+  const FilterShape shape{probes, lines};
+  if (!shape.Describes(contents.size()) || LoadFixed32(contents.data() + 12) != 0) {
     return Error(Code::kCorruption,
                  fmt::format("filter block: {} probes, {} lines in {} bytes, want {}", probes,
                              lines, contents.size(), want));
   }
+  return shape;
+}
+
+Result<Filter> Filter::Decode(std::string_view contents) {
+  ASSIGN_OR_RETURN(const FilterShape shape, FilterShape::Decode(contents));
   Filter filter;
-  filter.lines_ = lines;
-  filter.probes_ = static_cast<int>(probes);
-  filter.bits_ = std::make_unique_for_overwrite<Bits[]>(lines);
+  filter.lines_ = shape.lines;
+  filter.probes_ = static_cast<int>(shape.probes);
+  filter.bits_ = std::make_unique_for_overwrite<Bits[]>(shape.lines);
   std::memcpy(filter.bits_.get(), contents.data() + kFilterHeaderSize, filter.memory_usage());
   return filter;
 }

@@ -59,6 +59,25 @@ inline bool VisitFilterBits(std::uint64_t hash, int probes, Visit visit) {
   return true;
 }
 
+// The parameters in the header of a filter block.
+struct FilterShape {
+  // Validates the filter block `contents` and returns its parameters.
+  static Result<FilterShape> Decode(std::string_view contents);
+
+  // Returns whether the parameters are valid for a filter block of `size` bytes.
+  bool Describes(std::uint64_t size) const {
+    return probes != 0 && probes <= kMaxFilterProbes && lines != 0 &&
+           size == kFilterHeaderSize + std::uint64_t{lines} * kFilterLineSize;
+  }
+  // Returns the number of the line that holds the bits of the key with this hash.
+  std::uint32_t LineOf(std::uint64_t hash) const {
+    return static_cast<std::uint32_t>((Uint128{hash} * lines) >> 64);
+  }
+
+  std::uint32_t probes = 0;
+  std::uint32_t lines = 0;
+};
+
 class FilterBuilder {
  public:
   explicit FilterBuilder(int bits_per_key) : bits_per_key_(bits_per_key) {}

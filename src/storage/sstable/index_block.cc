@@ -15,8 +15,6 @@
 namespace beachdb {
 namespace {
 
-constexpr std::size_t kMinEntrySize = 5;
-
 Error Bad(std::uint32_t position, const std::string& message) {
   return Error(Code::kCorruption, fmt::format("index block: entry {} {}", position, message));
 }
@@ -27,16 +25,28 @@ IndexBlockBuilder::IndexBlockBuilder() : block_(kIndexHeaderSize, '\0') {}
 
 void IndexBlockBuilder::AddSeparator(std::string_view last_key, std::uint64_t last_trailer,
                                      std::string_view first_key) {
-  separator_.clear();
   const bool continues = !first_key.empty() && last_key == first_key;
   // Compute the length of the index key that separates the two blocks. Normally, that key is the
   // shortest prefix of first_key that is greater than last_key, which is their common prefix plus
   // one byte. If first_key equals last_key, the whole key is used.
   const std::size_t size =
       continues || first_key.empty() ? first_key.size() : SharedPrefix(last_key, first_key) + 1;
-  PutVarint32(separator_, static_cast<std::uint32_t>(size << 1 | (continues ? 1 : 0)));
-  separator_.append(first_key.substr(0, size));
-  if (continues) PutFixed64(separator_, last_trailer - 1);
+  SetSeparator({.separator = first_key.substr(0, size),
+                .continues = continues,
+                .trailer = last_trailer - 1});
+}
+
+void IndexBlockBuilder::SetSeparator(const IndexEntry& entry) {
+  separator_.clear();
+  PutVarint32(separator_,
+              static_cast<std::uint32_t>(entry.separator.size() << 1 | (entry.continues ? 1 : 0)));
+  separator_.append(entry.separator);
+  if (entry.continues) PutFixed64(separator_, entry.trailer);
+}
+
+void IndexBlockBuilder::Add(const IndexEntry& entry) {
+  SetSeparator(entry);
+  AddSize(entry.stored_size);
 }
 
 void IndexBlockBuilder::AddSize(std::uint32_t stored_size) {
@@ -57,7 +67,7 @@ Result<std::uint32_t> IndexBlockReader::ReadCount() {
   if (!GetFixed32(in, count) || !GetFixed32(in, zero)) {
     return Error(Code::kCorruption, fmt::format("index block: {} bytes are too few", rest_.size()));
   }
-  if (count == 0 || zero != 0 || count > in.size() / kMinEntrySize) {
+  if (count == 0 || zero != 0 || count > in.size() / kMinIndexEntrySize) {
     return Error(Code::kCorruption, fmt::format("index block: {} entries (then {}) in {} bytes",
                                                 count, zero, rest_.size()));
   }

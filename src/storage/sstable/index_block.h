@@ -33,6 +33,7 @@
 namespace beachdb {
 
 inline constexpr std::size_t kIndexHeaderSize = 8;
+inline constexpr std::size_t kMinIndexEntrySize = 5;
 
 struct IndexEntry {
   std::uint32_t stored_size = 0;  // size of the data block in the file
@@ -55,6 +56,8 @@ class IndexBlockBuilder {
   // Completes the index entry that AddSeparator started, by adding the data block's size in the
   // file.
   void AddSize(std::uint32_t stored_size);
+  // Adds a complete entry.
+  void Add(const IndexEntry& entry);
 
   std::uint32_t blocks() const { return blocks_; }
   // Returns the size of the index block so far, in bytes.
@@ -62,6 +65,8 @@ class IndexBlockBuilder {
   std::string Finish();
 
  private:
+  void SetSeparator(const IndexEntry& entry);
+
   std::string block_;
   // the encoded key of the index entry that AddSeparator started and AddSize will complete
   std::string separator_;
@@ -73,12 +78,16 @@ class IndexBlockBuilder {
 class IndexBlockReader {
  public:
   explicit IndexBlockReader(std::string_view contents) : rest_(contents) {}
+  // Creates a reader for consecutive entries without a header, starting with entry number `first`.
+  IndexBlockReader(std::string_view entries, std::uint32_t first)
+      : rest_(entries), position_(first) {}
   // Reads the header and returns the number of entries. Returns kCorruption if that many entries
   // cannot fit in the block.
   Result<std::uint32_t> ReadCount();
   Result<IndexEntry> Next();
   // Returns kCorruption if bytes are left over after the last entry.
   Status Finish() const;
+  std::size_t bytes_left() const { return rest_.size(); }
 
  private:
   std::string_view rest_;

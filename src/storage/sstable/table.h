@@ -1,8 +1,9 @@
 // An open table file (SSTable), which serves point lookups and iterators.
 //
-// While the table is open, its index, filter and properties stay in memory and are charged to the
-// cache's budget. Data blocks come from a BlockLoader, and block_loader.h describes the errors that
-// reads can return.
+// While a resident table is open, its index, filter and properties stay in memory and are charged
+// to the cache's budget. A partitioned table keeps a part directory instead of the index and the
+// filter, and loads their parts on demand (table_parts.h). Data blocks come from a BlockLoader, and
+// block_loader.h describes the errors that reads can return.
 //
 // Thread safety: thread-safe.
 // Lifetime: the cache and the counters must outlive the table. The table must outlive its iterators
@@ -25,7 +26,10 @@
 #include "sstable/block_trace.h"
 #include "sstable/data_block.h"
 #include "sstable/filter.h"
+#include "sstable/load_limit.h"
+#include "sstable/part_rules.h"
 #include "sstable/table_format.h"
+#include "sstable/table_parts.h"
 #include "sstable/table_properties.h"
 
 namespace beachdb {
@@ -40,7 +44,15 @@ struct TableHit {
   // construct a BlockRef from this block first.
   CachedBlock* block = nullptr;
   BlockRef pin;
+  // If a lookup in a partitioned table does not find the key, it stores the answer of the table's
+  // filter here. No other lookup changes this field.
+  FilterAnswer filter = FilterAnswer::kMaybe;
 };
+
+// A resident index takes about this many bytes of memory per data block, if separators are short.
+inline constexpr std::size_t kResidentBytesPerBlock = 30;
+
+class MetaBlocks;
 
 class Table : public std::enable_shared_from_this<Table> {
  public:
@@ -51,11 +63,16 @@ class Table : public std::enable_shared_from_this<Table> {
   // `base_seqno` to the seqno of every entry in the file. `base_seqno` is nonzero only for ingested
   // tables, which were written before their sequence number was assigned (see
   // FileMetadata::origin).
+  //
+  // With IndexForm::kPartitioned, Open reads the part directory instead of the index and filter. If
+  // the file has no directory, Open reads the index and filter once to build one. A table that is
+  // not divisible() is resident regardless of `form`.
   static Result<std::unique_ptr<Table>> Open(std::unique_ptr<File> file,
                                              const FileIdentity& identity, std::uint64_t file_size,
                                              BlockCache& cache, TableCounters* counters,
-                                             Seqno base_seqno = 0);
-  ~Table();  // evicts this table's blocks from the cache
+                                             Seqno base_seqno = 0,
+                                             IndexForm form = IndexForm::kResident);
+  ~Table();
   Table(const Table&) = delete;
   Table& operator=(const Table&) = delete;
 
@@ -64,19 +81,27 @@ class Table : public std::enable_shared_from_this<Table> {
   // the CPU cache misses overlap.
   void PrefetchFilter(std::uint64_t key_hash) const { filter_.Prefetch(key_hash); }
   // Checks the table's Bloom filter, and returns false if the key with this hash is certainly
-  // absent. Always returns true if the table has no Bloom filter.
-  bool MayContain(std::uint64_t key_hash) const { return filter_.MayContain(key_hash); }
+  // absent. Returns true if the table has no Bloom filter, or if the key's part of a partitioned
+  // filter is not cached. This function never reads the file.
+  bool MayContain(std::uint64_t key_hash) const {
+    if (filter_.lines() != 0) [[likely]]
+      return filter_.MayContain(key_hash);
+    const TableParts* parts = blocks_.parts();
+    return parts == nullptr || parts->AskCachedFilter(key_hash) != FilterAnswer::kAbsent;
+  }
 
   // Looks up the newest version of `key` with seqno <= snapshot, which may be a tombstone. Returns
-  // true and fills `hit` if there is such a version. Get does not check the Bloom filter. To trace
-  // the lookup, pass a BlockNotes object as `notes` (block_trace.h).
+  // true and fills `hit` if there is such a version. The caller should call MayContain first. To
+  // trace the lookup, pass a BlockNotes object as `notes` (block_trace.h). `fill_cache` applies
+  // only to data blocks: the parts of the index and filter are always cached.
   // REQUIRES: the caller holds a reference to the table.
   template <typename Notes = NoBlockNotes>
   Result<bool> Get(std::string_view key, Seqno snapshot, bool fill_cache, TableHit* hit,
                    Notes notes = {});
   // GetCached looks up `key` as Get does, but uses only the block cache and never reads the file.
-  // If the block is not cached, it returns kNotCached and stores the block's number in *number. The
-  // caller then passes that number to GetFromFile.
+  // If the block is not cached, it returns kNotCached and stores the block's number in *number, or
+  // kNoBlock if the index part that lists the block is not cached either. The caller then passes
+  // that number to GetFromFile, on this or any other Table object for the same file.
   // REQUIRES: the caller holds an EpochGuard.
   enum class Answer : std::uint8_t { kFound, kAbsent, kNotCached };
   template <typename Notes = NoBlockNotes>
@@ -95,14 +120,10 @@ class Table : public std::enable_shared_from_this<Table> {
   Answer GetFromPageCache(std::uint32_t number, std::string_view key, Seqno snapshot,
                           bool fill_cache, TableHit* hit, LoadLimit* limit = nullptr);
 
-  // Estimates how many bytes of the file hold the keys in [begin, end), using only the index.
-  std::uint64_t BytesBetween(std::string_view begin, std::string_view end) const {
-    const auto offset = [this](std::string_view key) {
-      if (key > properties_.largest_key) return data_end_;
-      return blocks_.handle(blocks_.index().Find(key, ~std::uint64_t{0})).offset;
-    };
-    return offset(end) - offset(begin);
-  }
+  // Estimates how many bytes of the file hold the keys in [begin, end), without reading the file.
+  // Each bound is rounded down to the start of a data block. In a partitioned table, it is rounded
+  // down to the first block of an index part, which lists about 1 MiB of data at most.
+  std::uint64_t BytesBetween(std::string_view begin, std::string_view end) const;
 
   bool has_ranges() const { return has_ranges_; }
   // Returns the range tombstones, which are valid as long as the table is open.
@@ -113,7 +134,16 @@ class Table : public std::enable_shared_from_this<Table> {
   const TableProperties& properties() const { return properties_; }
   // Returns the number of bytes that this table counts against the block cache's memory budget.
   // They hold the table's index, Bloom filter, properties and array of pointers to cached blocks.
+  // The cached parts of a partitioned table count as cached blocks instead.
   std::size_t memory_usage() const { return memory_usage_; }
+  // Returns the memory_usage() that the table has when it is resident. For a partitioned table, the
+  // result is an estimate.
+  std::size_t ResidentMemory() const;
+  IndexForm form() const {
+    return blocks_.parts() != nullptr ? IndexForm::kPartitioned : IndexForm::kResident;
+  }
+  // Returns whether the index and filter are large enough to be worth partitioning.
+  bool divisible() const { return divisible_; }
   const std::string& path() const { return blocks_.path(); }
   std::uint64_t file_size() const { return file_size_; }
   BlockLoader& blocks() { return blocks_; }
@@ -144,10 +174,32 @@ class Table : public std::enable_shared_from_this<Table> {
 
   Table(std::unique_ptr<File> file, const FileIdentity& identity, BlockCache& cache,
         TableCounters* counters, Seqno base_seqno);
-  Status Load(const FileIdentity& identity, std::uint64_t file_size);
-  Status LoadMeta(const Footer& footer);
+  Status Load(const FileIdentity& identity, std::uint64_t file_size, IndexForm form);
+  Status LoadResident(const Footer& footer);
+  Status LoadPartitioned(const Footer& footer);
+  Status LoadRanges(const MetaBlocks& meta, const Footer& footer);
   Status CheckProperties(const Footer& footer) const;
 
+  // The private functions take a trailer that StoredTrailer has converted.
+  template <typename Notes>
+  Answer GetCachedInParts(std::string_view key, std::uint64_t trailer, TableHit* hit,
+                          std::uint32_t* number, Notes notes);
+  // The arguments of a lookup that may read the file.
+  struct FileLookup {
+    std::string_view key;
+    std::uint64_t trailer = 0;
+    bool fill_cache = true;
+    bool memory_only = false;
+    LoadLimit* limit = nullptr;
+  };
+  template <typename Notes>
+  Result<bool> GetUncached(std::uint32_t number, const FileLookup& lookup, TableHit* hit,
+                           Notes notes);
+  template <typename Notes>
+  Result<bool> GetInParts(const FileLookup& lookup, TableHit* hit, Notes notes);
+  template <typename Notes>
+  Result<bool> ReadAndSearch(const BlockPlace& place, const FileLookup& lookup, TableHit* hit,
+                             Notes notes);
   bool Search(CachedBlock* block, std::string_view key, std::uint64_t trailer, TableHit* hit) const;
   bool FindIn(const DataBlock& data, std::uint32_t aim, std::string_view key, std::uint64_t trailer,
               CachedBlock* block, TableHit* hit) const;
@@ -163,13 +215,13 @@ class Table : public std::enable_shared_from_this<Table> {
   // True if the table has range tombstones. Every lookup checks this field, so it is declared here
   // to share a CPU cache line with the other fields that lookups read.
   bool has_ranges_ = false;
+  bool divisible_ = false;
   BlockLoader blocks_;
   Filter filter_;
   std::string range_bytes_;  // the encoded range tombstones, which ranges_ points into
   RangeTombstones ranges_;
   TableProperties properties_;
   std::uint64_t file_size_ = 0;
-  std::uint64_t data_end_ = 0;
   std::size_t memory_usage_ = 0;
 };
 

@@ -11,6 +11,8 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "kv/expiry.h"
+#include "sstable/part_directory.h"
+#include "sstable/part_rules.h"
 
 namespace beachdb {
 namespace {
@@ -271,18 +273,28 @@ void TableBuilder::CountRanges(std::span<const RangeTombstone> ranges, std::stri
 // Writes everything that follows the data blocks: the metadata blocks and the footer.
 Status TableBuilder::WriteTail(std::span<const RangeTombstone> ranges) {
   Footer footer;
+  std::string filter;
   if (options_.filter_bits_per_key > 0) {
-    ASSIGN_OR_RETURN(footer.filter, WriteMetaBlock(filter_.Finish(), BlockType::kFilter));
+    filter = filter_.Finish();
+    ASSIGN_OR_RETURN(footer.filter, WriteMetaBlock(filter, BlockType::kFilter));
   }
-  ASSIGN_OR_RETURN(footer.index, WriteMetaBlock(index_.Finish(), BlockType::kIndex));
+  const std::string index = index_.Finish();
+  ASSIGN_OR_RETURN(footer.index, WriteMetaBlock(index, BlockType::kIndex));
   if (!ranges.empty()) {
     ASSIGN_OR_RETURN(footer.ranges,
                      WriteMetaBlock(EncodeRangeTombstones(ranges), BlockType::kRangeTombstones));
   }
   properties_.filter_bytes = footer.filter.size;
   properties_.index_bytes = footer.index.size;
-  ASSIGN_OR_RETURN(footer.properties,
-                   WriteMetaBlock(EncodeTableProperties(properties_), BlockType::kProperties));
+  std::string properties = EncodeTableProperties(properties_);
+  const PartRules rules = PartRules::Current();
+  if (const std::uint64_t bytes = properties_.filter_bytes + properties_.index_bytes;
+      bytes > rules.resident_max) {
+    ASSIGN_OR_RETURN(const std::string directory,
+                     BuildPartDirectory({index, filter}, footer, seed_, rules.part_size));
+    if (directory.size() * rules.reduction_min <= bytes) AppendPartDirectory(properties, directory);
+  }
+  ASSIGN_OR_RETURN(footer.properties, WriteMetaBlock(properties, BlockType::kProperties));
   footer.file_size = writer_.offset() + kFooterSize;
   return writer_.Append(EncodeFooter(footer, seed_));
 }

@@ -66,7 +66,7 @@ class TableBuilder {
              bool warm = false);
 
   // Estimates the size of the file if it were finished now. The estimate is off by at most one
-  // block.
+  // block, plus the size of the part directory.
   std::uint64_t EstimatedSize() const { return estimated_size_ + block_.EstimatedSize(); }
   std::uint64_t entries() const { return properties_.entries; }
 

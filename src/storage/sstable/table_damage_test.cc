@@ -8,6 +8,7 @@
 
 #include "base/coding.h"
 #include "base/epoch.h"
+#include "base/hash.h"
 #include "base/random.h"
 #include "sstable/data_block.h"
 #include "sstable/data_block_builder.h"
@@ -47,13 +48,21 @@ TableOptions SmallBlocks(Compression compression = Compression::kNone) {
 // Reads everything that is still readable and compares it with `entries`. Returns whether any
 // corruption was reported.
 bool DamageIsReported(const std::shared_ptr<std::string>& bytes,
-                      const std::vector<TestEntry>& entries) {
+                      const std::vector<TestEntry>& entries,
+                      IndexForm form = IndexForm::kResident) {
   BlockCache cache(1u << 20);
-  const auto table = OpenTable(bytes, cache);
+  const auto table =
+      form == IndexForm::kResident ? OpenTable(bytes, cache) : test::OpenPartitioned(bytes, cache);
   if (!table.ok()) return true;
+  EXPECT_EQ((*table)->form(), form);
   bool reported = !(*table)->Verify().problems.empty();
+  TableParts* const parts = (*table)->blocks().parts();
   for (const TestEntry& e : entries) {
     const EpochGuard guard;
+    if (parts != nullptr) {
+      const auto answer = parts->AskFilter(Hash64(e.key), {});
+      EXPECT_TRUE(answer.ok() ? *answer == FilterAnswer::kMaybe : reported) << e.key;
+    }
     TableHit hit;
     const auto found = (*table)->Get(e.key, kMaxSeqno, true, &hit);
     if (!found.ok()) {
@@ -96,6 +105,22 @@ TEST(TableDamageTest, EveryFlippedBitIsReportedAndNeverReadAsData) {
       }
       byte = original;
     }
+  }
+}
+
+// The data blocks are the same in both forms, so this test flips only the bytes that follow them.
+TEST(TableDamageTest, EveryFlippedByteOfAPartitionedTableIsReportedAndNeverReadAsData) {
+  const ScopedTinyParts tiny;
+  const auto entries = SmallEntries();
+  const auto built = BuildTable(entries, {.block_size = 100, .filter_bits_per_key = 20});
+  ASSERT_TRUE(built.ok());
+  ASSERT_FALSE(DamageIsReported(built->bytes, entries, IndexForm::kPartitioned));
+  std::string& bytes = *built->bytes;
+  for (auto at = kFileHeaderSize + built->summary.properties.data_bytes; at < bytes.size(); ++at) {
+    const auto flip = static_cast<char>(1 << (at % 8));
+    bytes[at] ^= flip;
+    ASSERT_TRUE(DamageIsReported(built->bytes, entries, IndexForm::kPartitioned)) << at;
+    bytes[at] ^= flip;
   }
 }
 

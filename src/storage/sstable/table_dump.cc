@@ -20,6 +20,7 @@
 #include "sstable/data_block.h"
 #include "sstable/filter.h"
 #include "sstable/index_block.h"
+#include "sstable/part_directory.h"
 #include "sstable/table.h"
 #include "sstable/table_format.h"
 #include "sstable/table_labels.h"
@@ -106,7 +107,7 @@ class TableDumper {
       return SearchBlocks();
     }
     DumpFooter(*footer);
-    DumpProperties(footer->properties);
+    DumpProperties(*footer);
     if (footer->filter.size != 0) DumpFilter(footer->filter);
     DumpIndexed(*footer);
     if (footer->ranges.size != 0) DumpRanges(footer->ranges);
@@ -254,17 +255,27 @@ class TableDumper {
     }
   }
 
-  void DumpProperties(const BlockHandle& handle) {
-    TellProperties(handle);
-    DumpHex(handle, {Part::kProperties});
+  void DumpProperties(const Footer& footer) {
+    TellProperties(footer);
+    DumpHex(footer.properties, {Part::kProperties});
   }
-  void TellProperties(const BlockHandle& handle) {
+  void TellProperties(const Footer& footer) {
+    const BlockHandle& handle = footer.properties;
     const auto contents = ReadMeta(handle, Part::kProperties);
     if (!contents.ok()) return Problem("properties block", handle.offset, contents.error());
     const auto decoded = DecodeTableProperties(*contents);
     if (!decoded.ok()) return Problem("properties block", handle.offset, decoded.error());
+    if (options_.properties) TellPropertyValues(*decoded);
+    const auto stored = FindPartDirectory(*contents);
+    if (!stored.has_value()) return;
+    const auto directory = PartDirectory::Decode(*stored, footer);
+    if (!directory.ok()) return Problem("properties block", handle.offset, directory.error());
     if (!options_.properties) return;
-    const TableProperties& p = *decoded;
+    out_.Tell(DumpLine("property").Number("part_size", directory->part_size()));
+    out_.Tell(DumpLine("property").Number("index_parts", directory->index_parts()));
+    out_.Tell(DumpLine("property").Number("filter_parts", directory->filter_parts()));
+  }
+  void TellPropertyValues(const TableProperties& p) {
     const auto tell = [&](std::string_view name, std::uint64_t number) {
       out_.Tell(DumpLine("property").Number(name, number));
     };

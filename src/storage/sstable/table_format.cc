@@ -28,7 +28,7 @@ bool AllZero(std::string_view bytes) {
 // Checks that the Bloom filter, index, range tombstone and properties blocks follow each other in
 // that order without gaps, and that the last one ends where the footer begins.
 Status CheckPlaces(const Footer& footer, std::uint64_t footer_offset) {
-  const std::uint64_t meta = footer.filter.size != 0 ? footer.filter.offset : footer.index.offset;
+  const std::uint64_t meta = footer.data_end();
   if (meta <= kFileHeaderSize || meta > footer_offset) {
     return Error(Code::kCorruption,
                  fmt::format("data blocks would end at {}, outside the file", meta));

@@ -74,6 +74,14 @@ struct BlockHandle {
   friend bool operator==(const BlockHandle&, const BlockHandle&) = default;
 };
 
+// The number of a data block within its table, and the block's position in the file.
+struct BlockPlace {
+  std::uint32_t number = 0;
+  BlockHandle handle;
+};
+// Stands for the number of a data block that is not known.
+inline constexpr std::uint32_t kNoBlock = UINT32_MAX;
+
 // A stored block whose checksum has been verified.
 struct StoredBlock {
   std::string_view contents;
@@ -100,6 +108,8 @@ struct Footer {
   BlockHandle ranges;  // size is 0 if there are no range tombstones
   std::uint64_t file_size = 0;
 
+  // Returns the offset at which the data blocks end.
+  std::uint64_t data_end() const { return filter.size != 0 ? filter.offset : index.offset; }
   friend bool operator==(const Footer&, const Footer&) = default;
 };
 

@@ -22,7 +22,7 @@ void TableIterator::SeekToLast() {
 }
 
 void TableIterator::Locate(std::string_view key, std::uint64_t trailer) {
-  located_ = scanner_.Find(key, Stored(trailer));
+  located_ = scanner_.FindInMemory(key, Stored(trailer));
 }
 
 void TableIterator::Approach() {
@@ -45,7 +45,7 @@ void TableIterator::AimForPrev(std::string_view key) {
 void TableIterator::Seek(std::string_view key, std::uint64_t trailer) {
   status_ = OkStatus();
   trailer = Stored(trailer);
-  if (!EnterBlock(BlockOf(key, trailer), ScanStep::kSeek)) return;
+  if (!EnterBlockOf(key, trailer)) return;
   if (block_.sparse()) LookAhead(ScanStep::kForward);
   position_ = block_.LowerBound(std::exchange(aim_, size_), key, trailer);
   if (position_ < size_) {
@@ -58,7 +58,7 @@ void TableIterator::Seek(std::string_view key, std::uint64_t trailer) {
 void TableIterator::SeekForPrev(std::string_view key, std::uint64_t trailer) {
   status_ = OkStatus();
   trailer = Stored(trailer);
-  if (!EnterBlock(BlockOf(key, trailer), ScanStep::kSeek)) return;
+  if (!EnterBlockOf(key, trailer)) return;
   if (block_.sparse()) {
     LookAhead(ScanStep::kBackward);
   } else {
@@ -74,6 +74,14 @@ void TableIterator::SeekForPrev(std::string_view key, std::uint64_t trailer) {
   } else {
     Prev();  // position_ is after the target, so the previous entry is the result
   }
+}
+
+bool TableIterator::ReadIndexAndEnter(std::string_view key, std::uint64_t trailer) {
+  const Result<std::uint32_t> number = scanner_.Find(key, trailer);
+  if (number.ok()) return EnterBlock(*number, ScanStep::kSeek);
+  Invalidate();
+  status_ = number.error();
+  return false;
 }
 
 bool TableIterator::EnterBlock(std::uint32_t i, ScanStep step) {

@@ -47,7 +47,8 @@ class TableIterator {
   // Locate, Approach and Aim are optional steps that prepare a seek. A caller with several
   // iterators runs each step on all of them, so that their CPU cache misses overlap.
   //
-  // Locate finds the block for the target of the next Seek or SeekForPrev.
+  // Locate finds the block for the target of the next Seek or SeekForPrev, if it can do so
+  // without I/O.
   void Locate(std::string_view key, std::uint64_t trailer);
   // Prefetches the start of the block that Locate found into the CPU cache, because a search in the
   // block reads that part first.
@@ -95,14 +96,19 @@ class TableIterator {
   }
 
  private:
-  static constexpr std::uint32_t kNoBlock = UINT32_MAX;
   static constexpr std::uint32_t kShortRemainder = 128;
   // how many bytes ahead of the current entry to prefetch within the same block
   static constexpr std::uintptr_t kWithinBlock = 512;
 
-  std::uint32_t BlockOf(std::string_view key, std::uint64_t trailer) {
-    return located_ != kNoBlock ? std::exchange(located_, kNoBlock) : scanner_.Find(key, trailer);
+  // Works like EnterBlock, for the block that can hold (key, trailer).
+  bool EnterBlockOf(std::string_view key, std::uint64_t trailer) {
+    const std::uint32_t i = located_ != kNoBlock ? std::exchange(located_, kNoBlock)
+                                                 : scanner_.FindInMemory(key, trailer);
+    if (i == kNoBlock) [[unlikely]]
+      return ReadIndexAndEnter(key, trailer);
+    return EnterBlock(i, ScanStep::kSeek);
   }
+  bool ReadIndexAndEnter(std::string_view key, std::uint64_t trailer);
   // Makes the block that Locate found the current block, and returns whether that succeeded. The
   // caller can ignore a failure, because the seek that follows reads the block again and reports
   // the error.

@@ -60,11 +60,12 @@ void LabelDataBlock(ByteLabels& bytes) {
   for (std::uint32_t i = 0; i < block.size(); ++i) LabelEntry(bytes, i, block.At(i));
 }
 
-void LabelIndexBlock(ByteLabels& bytes) {
-  const auto count = bytes.TakeFixed32("block count");
+// Prints the header and the entries of an index. `unit` names what one entry describes.
+void LabelIndexEntries(ByteLabels& bytes, std::string_view unit) {
+  const auto count = bytes.TakeFixed32(fmt::format("{} count", unit));
   bytes.TakeZeros(4);
   for (std::uint32_t i = 0; count.has_value() && i < *count && !bytes.rest().empty(); ++i) {
-    const std::string name = fmt::format("block {}", i);
+    const std::string name = fmt::format("{} {}", unit, i);
     bytes.TakeFixed32(name + ": stored size");
     const auto packed = bytes.TakeVarint(name + ": separator size << 1 | continues:");
     if (!packed.has_value() || *packed >> 1 > bytes.rest().size()) break;
@@ -75,7 +76,32 @@ void LabelIndexBlock(ByteLabels& bytes) {
                                 trailer & 0xff));
     }
   }
+}
+
+void LabelIndexBlock(ByteLabels& bytes) {
+  LabelIndexEntries(bytes, "block");
   bytes.TakeRest("not readable");
+}
+
+void LabelPartDirectory(ByteLabels& bytes) {
+  const std::uint64_t part_size = bytes.TakeFixed32("part size").value_or(0);
+  const std::uint64_t parts = bytes.TakeFixed32("index part count").value_or(0);
+  bytes.TakeFixed32("probes");
+  const std::uint64_t lines = bytes.TakeFixed32("line count").value_or(0);
+  const auto take_checksum = [&](std::string_view name) {
+    bytes.Take(4, fmt::format("{}: checksum {:08x}", name, LoadFixed32(bytes.rest().data())));
+  };
+  for (std::uint64_t i = 0; i < parts && bytes.rest().size() >= 12; ++i) {
+    const std::string name = fmt::format("index part {}", i);
+    bytes.TakeFixed32(name + ": entry count");
+    bytes.TakeFixed32(name + ": size");
+    take_checksum(name);
+  }
+  for (std::uint64_t i = 0; i * part_size < lines * kFilterLineSize && bytes.rest().size() >= 4;
+       ++i) {
+    take_checksum(fmt::format("filter part {}", i));
+  }
+  LabelIndexEntries(bytes, "top index entry");
 }
 
 void LabelFilterBlock(ByteLabels& bytes) {
@@ -95,6 +121,8 @@ void LabelPropertyValue(ByteLabels& bytes, std::string_view name, std::size_t si
   } else if (name == "job inputs") {
     const std::size_t left = bytes.rest().size() - size;
     while (bytes.rest().size() > left && bytes.TakeVarint("job input").has_value()) continue;
+  } else if (name == "part directory") {
+    LabelPartDirectory(bytes);
   } else if (name == "unknown") {
     bytes.Take(size, name);
   } else {

@@ -27,18 +27,26 @@ namespace beachdb {
 
 class TableProbe {
  public:
-  void Aim(Table& table, std::string_view key, Seqno snapshot) {
+  // Returns false if the lookup should first read a part of the table's index or filter. The caller
+  // must then use Table::Get, or GetCached and GetFromFile, instead of the remaining steps.
+  // `key_hash` is the Hash64 of `key`.
+  [[nodiscard]] bool Aim(Table& table, std::string_view key, std::uint64_t key_hash,
+                         Seqno snapshot) {
     table_ = &table;
     key_ = key;
     trailer_ = table.StoredTrailer(SeekTrailer(snapshot));
-    number_ = table.blocks_.index().Find(key, trailer_);
     pin_ = BlockRef();
-    table.blocks_.PrefetchSlot(number_);
+    unfiltered_ = false;
+    if (table.blocks_.parts() != nullptr) [[unlikely]]
+      return AimInParts(key_hash);
+    where_.number = table.blocks_.index_.Find(key, trailer_);
+    __builtin_prefetch(&table.blocks_.slots_[where_.number]);
+    return true;
   }
   // Returns whether the block that Aim selected is in the block cache. If it is, the function also
   // prefetches the start of the block into the CPU cache.
   bool AskForBlock() {
-    block_ = table_->blocks_.Peek(number_);
+    block_ = table_->blocks_.Peek(where_.number);
     if (block_ == nullptr) return false;
     DataBlock::Prefetch(block_->data());
     return true;
@@ -58,7 +66,11 @@ class TableProbe {
   // Miss and Take handle a block that is not cached. Miss adds the block to the reads in `batch`.
   // After the caller has called batch.Read(), Take gets the block from the batch, or returns the
   // read error.
-  void Miss(BlockBatch& batch) { place_ = batch.Add(table_->blocks_, number_); }
+  void Miss(BlockBatch& batch) {
+    BlockLoader& blocks = table_->blocks_;
+    if (blocks.parts() == nullptr) where_ = blocks.ResidentPlace(where_.number);
+    place_ = batch.Add(blocks, where_);
+  }
   Status Take(BlockBatch& batch) {
     ASSIGN_OR_RETURN(pin_, batch.Take(place_));
     block_ = pin_.block();
@@ -74,16 +86,22 @@ class TableProbe {
   }
   // Returns true and fills `hit` if the key was found, like Table::Get.
   bool Finish(TableHit* hit) {
-    if (!table_->FindIn(data_, entry_, key_, trailer_, block_, hit)) return false;
-    hit->pin = std::move(pin_);
-    return true;
+    const bool found = table_->FindIn(data_, entry_, key_, trailer_, block_, hit);
+    if (unfiltered_) [[unlikely]]
+      NoteUnfiltered(found, hit);
+    if (found) hit->pin = std::move(pin_);
+    return found;
   }
 
  private:
+  bool AimInParts(std::uint64_t key_hash);
+  void NoteUnfiltered(bool found, TableHit* hit);
+
   Table* table_ = nullptr;
   std::string_view key_;
   std::uint64_t trailer_ = 0;
-  std::uint32_t number_ = 0;
+  BlockPlace where_;         // for a resident index, the handle is set only by Miss
+  bool unfiltered_ = false;  // true if the key's part of the filter was not cached
   CachedBlock* block_ = nullptr;
   BlockRef pin_;           // keeps block_ in memory; set by Take or Pin
   std::size_t place_ = 0;  // position of the uncached block in the BlockBatch passed to Miss

@@ -168,6 +168,7 @@ std::string_view TableOriginName(TableOrigin origin) {
 }
 
 std::string_view TablePropertyName(std::uint32_t tag) {
+  if (tag == kPartDirectoryTag) return "part directory";
   constexpr std::string_view kNames[] = {
       "unknown",          "entries",        "tombstones",       "range tombstones",
       "distinct keys",    "raw key bytes",  "raw value bytes",  "data blocks",
@@ -234,6 +235,21 @@ Result<TableProperties> DecodeTableProperties(std::string_view contents) {
     if (tag <= kLastTag) RETURN_IF_ERROR(SetProperty(properties, static_cast<Tag>(tag), value));
   }
   return properties;
+}
+
+void AppendPartDirectory(std::string& contents, std::string_view directory) {
+  static_assert(kPartDirectoryTag > kLastTag);
+  PutVarint32(contents, kPartDirectoryTag);
+  PutLengthPrefixed(contents, directory);
+}
+
+std::optional<std::string_view> FindPartDirectory(std::string_view contents) {
+  std::uint32_t tag = 0;
+  std::string_view value;
+  while (GetVarint32(contents, tag) && GetLengthPrefixed(contents, value)) {
+    if (tag == kPartDirectoryTag) return value;
+  }
+  return std::nullopt;
 }
 
 }  // namespace beachdb

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -67,6 +68,15 @@ std::string EncodeTableProperties(const TableProperties& properties);
 // Decodes a properties block. Returns kCorruption, naming the tag, if the block is malformed, or
 // kNotSupported for an unknown origin or compression type.
 Result<TableProperties> DecodeTableProperties(std::string_view contents);
+
+// The part directory (part_directory.h) is stored as a property, but is not a field of
+// TableProperties, because an open table does not keep it in encoded form.
+inline constexpr std::uint32_t kPartDirectoryTag = 64;
+// Appends `directory` to `contents`, the result of EncodeTableProperties.
+void AppendPartDirectory(std::string& contents, std::string_view directory);
+// Returns the part directory in a properties block, or nullopt if the block has none.
+// REQUIRES: DecodeTableProperties accepts `contents`.
+std::optional<std::string_view> FindPartDirectory(std::string_view contents);
 
 // The facts about a finished table that the manifest records.
 struct TableSummary {

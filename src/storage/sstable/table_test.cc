@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -64,12 +65,16 @@ std::size_t ModelSeek(const std::vector<TestEntry>& entries, const std::string& 
       std::lower_bound(entries.begin(), entries.end(), target, test::Before) - entries.begin());
 }
 
+// kPartitionedOld is a partitioned table whose file has no part directory.
+enum class Form { kResident, kPartitioned, kPartitionedOld };
+
 struct Shape {
   std::size_t block_size;
   Compression compression;
   std::size_t alignment;
   std::size_t longest_key;
   std::size_t longest_value;
+  Form form = Form::kResident;
 };
 
 class TableModelTest : public testing::TestWithParam<Shape> {
@@ -81,14 +86,26 @@ class TableModelTest : public testing::TestWithParam<Shape> {
     TableOptions options;
     options.block_size = GetParam().block_size;
     options.compression = GetParam().compression;
+    if (GetParam().form == Form::kPartitioned) tiny_.emplace();
     auto built = BuildTable(entries_, options, test::TestIdentity(), GetParam().alignment);
     ASSERT_TRUE(built.ok()) << built.error().ToString();
     built_ = *std::move(built);
-    auto table = OpenTable(built_.bytes, cache_, test::TestIdentity(), GetParam().alignment);
+    if (GetParam().form == Form::kPartitionedOld) tiny_.emplace();
+    auto table = Open(cache_);
     ASSERT_TRUE(table.ok()) << table.error().ToString();
     table_ = *std::move(table);
+    ASSERT_EQ(table_->form() == IndexForm::kPartitioned, tiny_.has_value());
+    // Leave a partitioned table so little memory that its parts are evicted all the time.
+    const std::size_t spare = cache_.budget() - cache_.charged_bytes() - 1500;
+    if (tiny_.has_value()) cache_.Charge(static_cast<std::int64_t>(spare));
   }
 
+  Result<std::unique_ptr<Table>> Open(BlockCache& cache) const {
+    if (tiny_.has_value()) return test::OpenPartitioned(built_.bytes, cache, GetParam().alignment);
+    return OpenTable(built_.bytes, cache, test::TestIdentity(), GetParam().alignment);
+  }
+
+  std::optional<ScopedTinyParts> tiny_;
   std::uint64_t seed_ = 0;
   std::vector<TestEntry> entries_;
   test::BuiltTable built_;
@@ -121,7 +138,7 @@ TEST_P(TableModelTest, AStepBackKeepsTheValueThatItLeavesWhereItSaysSo) {
   SCOPED_TRACE(testing::Message() << "BEACHDB_SEED=" << seed_);
   for (const std::size_t budget : {std::size_t{1} << 10, std::size_t{1} << 20}) {
     BlockCache cache{budget};
-    auto table = OpenTable(built_.bytes, cache, test::TestIdentity(), GetParam().alignment);
+    auto table = Open(cache);
     ASSERT_TRUE(table.ok()) << table.error().ToString();
     for (const ScanKind kind : {ScanKind::kRead, ScanKind::kNoFill, ScanKind::kCompact}) {
       SCOPED_TRACE(static_cast<int>(kind));
@@ -224,7 +241,10 @@ INSTANTIATE_TEST_SUITE_P(
                     Shape{4096, Compression::kLz4, 4096, 12, 300},
                     Shape{4096, Compression::kNone, 4096, 200, 300},
                     Shape{200000, Compression::kNone, 1, 12, 200},  // needs 4-byte offsets
-                    Shape{1000, Compression::kZstd, 1, 3000, 5000}));
+                    Shape{1000, Compression::kZstd, 1, 3000, 5000},
+                    Shape{1, Compression::kNone, 1, 12, 10, Form::kPartitioned},
+                    Shape{300, Compression::kLz4, 4096, 100, 30, Form::kPartitioned},
+                    Shape{128, Compression::kNone, 1, 6, 30, Form::kPartitionedOld}));
 
 }  // namespace
 }  // namespace beachdb::table_test

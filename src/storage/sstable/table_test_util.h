@@ -28,6 +28,7 @@ class MemoryFile : public File {
     if (offset >= bytes_->size()) return std::size_t{0};
     const std::size_t size = std::min(out.size(), bytes_->size() - offset);
     std::memcpy(out.data(), bytes_->data() + offset, size);
+    bytes_read += size;
     return size;
   }
   Status WriteAt(std::uint64_t offset, std::string_view data) override {
@@ -55,6 +56,7 @@ class MemoryFile : public File {
   std::size_t alignment() const override { return alignment_; }
 
   std::atomic<std::uint64_t> reads = 0;
+  std::atomic<std::uint64_t> bytes_read = 0;
   std::shared_ptr<std::string> page_cache;  // nullptr if the file is not in the page cache
 
  private:
@@ -127,6 +129,13 @@ inline Result<std::unique_ptr<Table>> OpenTable(const std::shared_ptr<std::strin
                                                 const FileIdentity& identity = TestIdentity(),
                                                 std::size_t alignment = 1) {
   return Table::Open(std::make_unique<MemoryFile>(bytes, alignment), identity, 0, cache, nullptr);
+}
+
+inline Result<std::unique_ptr<Table>> OpenPartitioned(const std::shared_ptr<std::string>& bytes,
+                                                      BlockCache& cache,
+                                                      std::size_t alignment = 1) {
+  return Table::Open(std::make_unique<MemoryFile>(bytes, alignment), TestIdentity(), 0, cache,
+                     nullptr, 0, IndexForm::kPartitioned);
 }
 
 }  // namespace beachdb::test

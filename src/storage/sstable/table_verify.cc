@@ -1,6 +1,7 @@
 // Implements Table::Verify. It reads the whole file in order, bypasses the block cache, and checks
 // everything.
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,20 +14,23 @@
 #include "base/try.h"
 #include "kv/expiry.h"
 #include "sstable/block_compression.h"
+#include "sstable/index_cursor.h"
+#include "sstable/meta_blocks.h"
+#include "sstable/part_directory.h"
 #include "sstable/table.h"
 
 namespace beachdb {
 
 class TableVerifier {
  public:
-  explicit TableVerifier(Table& table) : table_(table) {}
+  explicit TableVerifier(Table& table) : table_(table), index_(table.blocks_) {}
 
   Table::VerifyResult Run() {
     CheckHeader();
-    for (std::uint32_t i = 0; i < table_.blocks_.size(); ++i) {
-      const Status status = CheckBlock(i);
-      if (!status.ok()) Report(table_.blocks_.BlockError(i, status.error()));
+    if (table_.form() == IndexForm::kPartitioned) {
+      if (const Status read = ReadFilter(); !read.ok()) ReportOnce(read.error());
     }
+    for (std::uint32_t i = 0; i < table_.blocks_.size();) i = CheckBlockOrSkipPart(i);
     if (const Status meta = CheckMeta(); !meta.ok()) ReportHere(meta.error().message());
     // Compare the counts from this scan with the table's stored properties only if every block was
     // readable. An unreadable block would make the counts differ, and that block has already been
@@ -39,6 +43,45 @@ class TableVerifier {
   void Report(const Error& error) { result_.problems.push_back(error.message()); }
   void ReportHere(const std::string& message) {
     result_.problems.push_back(table_.path() + ": " + message);
+  }
+
+  // Reports an error in a metadata block, unless an earlier read of the block has reported it.
+  void ReportOnce(const Error& error) {
+    const std::string problem = table_.path() + ": " + error.message();
+    std::vector<std::string>& problems = result_.problems;
+    if (std::find(problems.begin(), problems.end(), problem) == problems.end()) {
+      problems.push_back(problem);
+    }
+  }
+
+  // Reads the whole filter of a partitioned table, because the keys of every data block are spread
+  // over all parts of the filter.
+  Status ReadFilter() {
+    const BlockLoader& blocks = table_.blocks_;
+    const BlockHandle handle{blocks.data_end(),
+                             static_cast<std::uint32_t>(table_.properties_.filter_bytes)};
+    if (handle.size == 0) return OkStatus();
+    ASSIGN_OR_RETURN(const MetaBlocks meta,
+                     MetaBlocks::Read(blocks.file(), blocks.seed(), handle.offset, handle.end()));
+    ASSIGN_OR_RETURN(const auto contents, meta.Open(handle, BlockType::kFilter));
+    ASSIGN_OR_RETURN(whole_filter_, Filter::Decode(contents));
+    return OkStatus();
+  }
+
+  // Checks block i, and returns the number of the next block to check. If the index part that lists
+  // block i is unreadable, all blocks of that part are skipped.
+  std::uint32_t CheckBlockOrSkipPart(std::uint32_t i) {
+    const Result<BlockPlace> place = index_.AtNumber(i, kUncachedPartRead);
+    if (!place.ok()) {
+      Report(place.error());
+      complete_ = false;
+      const PartDirectory& directory = table_.blocks_.parts()->directory();
+      const PartDirectory::BlockRun run = directory.run(directory.PartOfBlock(i));
+      return run.first + run.count;
+    }
+    const Status status = CheckBlock(i, place->handle);
+    if (!status.ok()) Report(table_.blocks_.BlockError(*place, status.error()));
+    return i + 1;
   }
 
   Status Read(std::uint64_t offset, std::size_t size) {
@@ -59,8 +102,7 @@ class TableVerifier {
     }
   }
 
-  Status CheckBlock(std::uint32_t i) {
-    const BlockHandle handle = table_.blocks_.handle(i);
+  Status CheckBlock(std::uint32_t i, const BlockHandle& handle) {
     ++result_.blocks;
     const bool was_complete = std::exchange(complete_, false);
     if (handle.size > kMaxBlockSize + kBlockTrailerSize) {
@@ -89,11 +131,13 @@ class TableVerifier {
                                                   EscapeBytes(key), TrailerSeqno(entry.trailer),
                                                   EscapeBytes(key_), TrailerSeqno(trailer_)));
     }
-    if (const std::uint32_t found = table_.blocks_.index().Find(key, entry.trailer); found != i) {
-      return Error(Code::kCorruption,
-                   fmt::format("the index looks for {} in block {}", EscapeBytes(key), found));
+    ASSIGN_OR_RETURN(const BlockPlace found, index_.Find(key, entry.trailer, kUncachedPartRead));
+    if (found.number != i) {
+      return Error(Code::kCorruption, fmt::format("the index looks for {} in block {}",
+                                                  EscapeBytes(key), found.number));
     }
-    if (!table_.filter_.MayContain(Hash64(key))) {
+    const Filter& filter = table_.form() == IndexForm::kResident ? table_.filter_ : whole_filter_;
+    if (!filter.MayContain(Hash64(key))) {
       return Error(Code::kCorruption,
                    fmt::format("the filter wrongly excludes {}", EscapeBytes(key)));
     }
@@ -120,27 +164,44 @@ class TableVerifier {
     sums_.largest_seqno = std::max(sums_.largest_seqno, seqno);
   }
 
-  // Checks that the footer and the metadata blocks, which Open read earlier, are still intact on
-  // disk.
+  // Checks that the footer and the metadata blocks are intact on disk.
   Status CheckMeta() {
-    RETURN_IF_ERROR(Read(table_.data_end_, table_.file_size_ - table_.data_end_));
-    const std::string_view meta(buffer_);
-    ASSIGN_OR_RETURN(const Footer footer, DecodeFooter(meta.substr(meta.size() - kFooterSize),
-                                                       table_.blocks_.seed(), table_.file_size_));
+    const BlockLoader& loader = table_.blocks_;
+    ASSIGN_OR_RETURN(const MetaBlocks meta, MetaBlocks::Read(loader.file(), loader.seed(),
+                                                             loader.data_end(), table_.file_size_));
+    const std::string_view bytes = meta.bytes();
+    result_.bytes += bytes.size();
+    result_.file_checksum = crc32c::Extend(result_.file_checksum, bytes);
+    ASSIGN_OR_RETURN(const Footer footer, DecodeFooter(bytes.substr(bytes.size() - kFooterSize),
+                                                       loader.seed(), table_.file_size_));
     const std::pair<BlockHandle, BlockType> blocks[] = {
         {footer.filter, BlockType::kFilter},
         {footer.index, BlockType::kIndex},
         {footer.ranges, BlockType::kRangeTombstones},
         {footer.properties, BlockType::kProperties}};
+    bool intact = true;
     for (const auto& [handle, type] : blocks) {
       if (handle.size == 0) continue;
-      const auto stored = meta.substr(handle.offset - table_.data_end_, handle.size);
-      const auto opened = OpenBlock(stored, type, table_.blocks_.seed(), handle.offset);
-      if (opened.ok()) continue;
-      ReportHere(fmt::format("{} block at offset {}: {}", BlockTypeName(type), handle.offset,
-                             opened.error().message()));
+      if (const auto opened = meta.Open(handle, type); !opened.ok()) {
+        ReportOnce(opened.error());
+        intact = false;
+      }
     }
-    return OkStatus();
+    return intact ? CheckDirectory(meta, footer) : OkStatus();
+  }
+
+  // Checks that the stored part directory, if there is one, is exactly the directory of the stored
+  // index and filter.
+  Status CheckDirectory(const MetaBlocks& meta, const Footer& footer) const {
+    ASSIGN_OR_RETURN(const auto properties, meta.Open(footer.properties, BlockType::kProperties));
+    const std::optional<std::string_view> stored = FindPartDirectory(properties);
+    if (!stored.has_value()) return OkStatus();
+    ASSIGN_OR_RETURN(const PartDirectory directory, PartDirectory::Decode(*stored, footer));
+    ASSIGN_OR_RETURN(const IndexAndFilter both, meta.OpenIndexAndFilter(footer));
+    ASSIGN_OR_RETURN(const std::string want, BuildPartDirectory(both, footer, table_.blocks_.seed(),
+                                                                directory.part_size()));
+    if (*stored == want) return OkStatus();
+    return Error(Code::kCorruption, "part directory: it does not match the index and the filter");
   }
 
   // Extends the smallest and largest keys and seqnos that the verifier has computed (sums_), so
@@ -204,6 +265,8 @@ class TableVerifier {
   }
 
   Table& table_;
+  IndexCursor index_;
+  Filter whole_filter_;  // used only for a partitioned table
   Table::VerifyResult result_;
   bool complete_ = true;  // false once a block could not be checked completely
   TableProperties sums_;

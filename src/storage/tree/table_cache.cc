@@ -1,9 +1,11 @@
 #include "tree/table_cache.h"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
 #include "base/epoch.h"
+#include "base/rare_branch.h"
 #include "base/try.h"
 #include "format/file_names.h"
 #include "sstable/block_scanner.h"
@@ -11,12 +13,30 @@
 
 namespace beachdb {
 
+TableSlot::TableSlot(TableCache& cache, FileRef file) : cache_(cache), file_(std::move(file)) {
+  SetResidentNeed(cache_.GuessResidentMemory(*file_));
+}
+
 TableSlot::~TableSlot() {
   // No other thread can reach this TableSlot any more, so mu_ is not needed. Taking mu_ would also
   // violate the lock order, because this destructor may run while OpenTables holds its own lock.
-  if (table_ != nullptr) CloseLater(UnpinLocked());
+  if (table_ != nullptr)
+    CloseLater(std::make_unique<Closing>(Closing{&cache_.executor_, UnpinLocked()}));
+  SetResidentNeed(0);
   cache_.Forget(*this);
   if (obsolete_.load(std::memory_order_acquire)) cache_.remove_(*file_);
+}
+
+void TableSlot::MarkObsolete() {
+  obsolete_.store(true, std::memory_order_release);
+  SetResidentNeed(0);
+}
+
+void TableSlot::SetResidentNeed(std::size_t bytes) {
+  const std::size_t before = resident_need_.exchange(bytes, std::memory_order_relaxed);
+  cache_.resident_need_.fetch_add(
+      static_cast<std::int64_t>(bytes) - static_cast<std::int64_t>(before),
+      std::memory_order_relaxed);
 }
 
 Result<std::shared_ptr<Table>> TableSlot::Open() {
@@ -26,12 +46,14 @@ Result<std::shared_ptr<Table>> TableSlot::Open() {
         Pinned() != nullptr ? shared_.load(std::memory_order_acquire) : nullptr;
     if (shared != nullptr) return shared->Take();
   }
+  cache_.ChooseForm();
   std::shared_ptr<Table> opened;
   {
     MutexLock lock(mu_);
     used_.store(true, std::memory_order_relaxed);
     if (table_ != nullptr) return table_->Take();
     ASSIGN_OR_RETURN(opened, cache_.OpenTable(*file_));
+    if (!obsolete_.load(std::memory_order_acquire)) SetResidentNeed(opened->ResidentMemory());
     if (cache_.IsWorthFetching(*file_)) {
       opened->blocks().OnManyReads([slot = weak_from_this()] {
         if (const TableRef alive = slot.lock()) alive->Fetch();
@@ -82,17 +104,28 @@ bool TableSlot::CloseIfIdle() {
   return true;
 }
 
+void TableSlot::CloseUnless(IndexForm form) {
+  // Allocate before modifying this TableSlot, so that nothing has changed if the allocation throws.
+  auto closing = std::make_unique<Closing>(Closing{&cache_.executor_, nullptr});
+  // Skip a table that is being opened instead of waiting for its reads. Either form is correct.
+  if (!mu_.TryLock()) return;
+  const Table* table = pinned_.load(std::memory_order_relaxed);
+  if (table != nullptr && table->divisible() && table->form() != form) {
+    closing->table = UnpinLocked();
+  }
+  mu_.Unlock();
+  if (closing->table == nullptr) return;
+  RARE_BRANCH("table_changes_form");
+  CloseLater(std::move(closing));
+}
+
 // Closes the table on a background thread, so that the reader that happens to release the last
 // reference is not delayed. Closing a table takes milliseconds, because its blocks must be evicted
 // from the cache. After a compaction, many tables are closed at once.
-void TableSlot::CloseLater(std::shared_ptr<SharedTable> unpinned) {
-  struct Closing {
-    Executor& executor;
-    std::shared_ptr<SharedTable> table;
-  };
-  Retire(new Closing{cache_.executor_, std::move(unpinned)}, [](void* object) {
-    const std::unique_ptr<Closing> closing(static_cast<Closing*>(object));
-    closing->executor.Schedule(Lane::kRemove, [table = std::move(closing->table)] {});
+void TableSlot::CloseLater(std::unique_ptr<Closing> closing) {
+  Retire(closing.release(), [](void* object) {
+    const std::unique_ptr<Closing> retired(static_cast<Closing*>(object));
+    retired->executor->Schedule(Lane::kRemove, [table = std::move(retired->table)] {});
   });
 }
 
@@ -107,7 +140,7 @@ std::shared_ptr<TableSlot::SharedTable> TableSlot::UnpinLocked() {
 TableCache::TableCache(FileSystem& fs, std::string directory, const DatabaseId& database,
                        BlockCache& blocks, std::size_t memory_max,
                        std::function<void(const FileMetadata&)> remove, IoMode io,
-                       const Logger& log, Executor& executor)
+                       const Logger& log, Executor& executor, const Options& options)
     : fs_(fs),
       directory_(std::move(directory)),
       database_(database),
@@ -116,7 +149,9 @@ TableCache::TableCache(FileSystem& fs, std::string directory, const DatabaseId& 
       remove_(std::move(remove)),
       io_(io),
       log_(log),
-      executor_(executor) {
+      executor_(executor),
+      block_size_(options.block_size),
+      filter_bits_per_key_(static_cast<std::size_t>(options.filter_bits_per_key)) {
   OpenTables::OfProcess().Add(*this);
 }
 
@@ -144,13 +179,48 @@ Result<std::shared_ptr<Table>> TableCache::OpenTable(const FileMetadata& file) {
   const IoMode io = is_limited && place == nullptr ? IoMode::kMapped : io_;
   ASSIGN_OR_RETURN(std::unique_ptr<File> opened, fs_.Open(path, OpenMode::kRead, io));
   if (io == io_) NoteFallback(*opened);
-  ASSIGN_OR_RETURN(std::unique_ptr<Table> table,
-                   Table::Open(std::move(opened), file.IdentityIn(database_), file.size, blocks_,
-                               &counters_, file.base_seqno()));
+  ASSIGN_OR_RETURN(
+      std::unique_ptr<Table> table,
+      Table::Open(std::move(opened), file.IdentityIn(database_), file.size, blocks_, &counters_,
+                  file.base_seqno(), form_.load(std::memory_order_relaxed)));
   return std::shared_ptr<Table>(table.release(), [place = std::move(place)](Table* closed) mutable {
     delete closed;
     place.reset();
   });
+}
+
+std::size_t TableCache::GuessResidentMemory(const FileMetadata& file) const {
+  const std::size_t blocks = std::min<std::size_t>(file.entries, file.size / block_size_);
+  return sizeof(Table) + blocks * kResidentBytesPerBlock +
+         file.distinct_keys * filter_bits_per_key_ / 8;
+}
+
+// A partitioned database becomes resident again only at seven eighths of the limit, so that a
+// database near the limit does not change its form after every compaction.
+void TableCache::ChooseForm() {
+  IndexForm before = form_.load(std::memory_order_relaxed);
+  const std::size_t limit = memory_max_ - (before == IndexForm::kPartitioned ? memory_max_ / 8 : 0);
+  const std::int64_t need = resident_need_.load(std::memory_order_relaxed);
+  const bool fits = std::cmp_less_equal(need, limit) && !PartRules::Current().always;
+  const IndexForm form = fits ? IndexForm::kResident : IndexForm::kPartitioned;
+  if (form == before || !form_.compare_exchange_strong(before, form)) return;
+  for (const TableRef& slot : AllSlots()) slot->CloseUnless(form);
+}
+
+std::vector<TableRef> TableCache::AllSlots() {
+  std::vector<TableRef> slots;
+  MutexLock lock(mu_);
+  // Reserve first, so that no failed allocation can release a slot's last reference under mu_.
+  slots.reserve(slots_.size());
+  const auto hand = slots_.upper_bound(clock_hand_);
+  const auto collect = [&](auto from, auto to) {
+    for (auto it = from; it != to; ++it) {
+      if (TableRef slot = it->second.lock()) slots.push_back(std::move(slot));
+    }
+  };
+  collect(hand, slots_.end());
+  collect(slots_.begin(), hand);
+  return slots;
 }
 
 void TableCache::NoteFallback(const File& file) {
@@ -178,18 +248,7 @@ std::size_t TableCache::CloseIdle(std::size_t count) {
 template <typename More>
 std::size_t TableCache::CloseIdleWhile(More more) {
   std::size_t closed = 0;
-  std::vector<TableRef> slots;
-  {
-    MutexLock lock(mu_);
-    const auto hand = slots_.upper_bound(clock_hand_);
-    const auto collect = [&](auto from, auto to) {
-      for (auto it = from; it != to; ++it) {
-        if (TableRef slot = it->second.lock()) slots.push_back(std::move(slot));
-      }
-    };
-    collect(hand, slots_.end());
-    collect(slots_.begin(), hand);
-  }
+  const std::vector<TableRef> slots = AllSlots();
   for (int round = 0; round < 2; ++round) {
     for (const TableRef& slot : slots) {
       if (!more(closed)) return closed;

@@ -2,6 +2,10 @@
 // open while the open tables fit in their share of the memory budget and of the file descriptors
 // (tree/open_tables.h).
 //
+// While the indexes and filters of all live tables fit in that share of memory, tables are opened
+// as resident. Otherwise they are opened as partitioned (sstable/part_rules.h). When that choice
+// changes, the open tables are closed, so that their next reader opens them in the new form.
+//
 // A TableSlot represents one table file for as long as a ReadState, an iterator or a compaction
 // refers to it. After the table is removed from the tree (MarkObsolete), releasing the last
 // reference deletes the file.
@@ -21,11 +25,13 @@
 #include "base/logger.h"
 #include "base/mutex.h"
 #include "base/spread_pointer.h"
+#include "beachdb/options.h"
 #include "beachdb/result.h"
 #include "cache/block_cache.h"
 #include "io/executor.h"
 #include "io/file_system.h"
 #include "manifest/file_metadata.h"
+#include "sstable/part_rules.h"
 #include "sstable/table.h"
 #include "tree/table_fetcher.h"
 
@@ -35,7 +41,7 @@ class TableCache;
 
 class TableSlot : public std::enable_shared_from_this<TableSlot> {
  public:
-  TableSlot(TableCache& cache, FileRef file) : cache_(cache), file_(std::move(file)) {}
+  TableSlot(TableCache& cache, FileRef file);
   ~TableSlot();
   TableSlot(const TableSlot&) = delete;
   TableSlot& operator=(const TableSlot&) = delete;
@@ -80,7 +86,7 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
 
   // Marks the table as removed from the tree. Its file is deleted when the last reference is
   // released.
-  void MarkObsolete() { obsolete_.store(true, std::memory_order_release); }
+  void MarkObsolete();
 
  private:
   friend class TableCache;
@@ -89,7 +95,15 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
   // Readers that are still using the table can finish, and this function does not wait for them.
   // Returns false if the table was used, is not open, or is being opened by another thread.
   bool CloseIfIdle();
-  void CloseLater(std::shared_ptr<SharedTable> unpinned);
+  // Closes the table if it is open, and opening it again with `form` would change its form.
+  void CloseUnless(IndexForm form);
+  struct Closing {
+    Executor* executor = nullptr;
+    std::shared_ptr<SharedTable> table;
+  };
+  static void CloseLater(std::unique_ptr<Closing> closing);
+  // Replaces this table's contribution to TableCache::resident_need_.
+  void SetResidentNeed(std::size_t bytes);
   // Detaches the open table from this TableSlot and returns the table. The caller must not destroy
   // the table immediately, because readers that hold an EpochGuard may still be using it.
   std::shared_ptr<SharedTable> UnpinLocked() REQUIRES(mu_);
@@ -99,6 +113,7 @@ class TableSlot : public std::enable_shared_from_this<TableSlot> {
   std::atomic<bool> obsolete_{false};
   std::atomic<bool> used_{false};
   std::atomic<bool> fetched_{false};
+  std::atomic<std::size_t> resident_need_{0};
   RangeDeleteStats range_delete_stats_;
   // Copies of the pointers in table_, which readers under an EpochGuard load without a lock.
   // pinned_ points to the table, and shared_ to the object that hands out counted references to it.
@@ -116,15 +131,16 @@ class TableCache {
   // Creates the cache. The arguments have these roles:
   //   - `fs` limits the number of open files (FileSystem::OpenFilesMax). Beyond that limit, idle
   //     tables of any database are closed.
-  //   - `memory_max` limits the bytes of the indexes and filters of open tables. Beyond that limit,
-  //     idle tables are closed.
+  //   - `memory_max` limits the bytes of the indexes and filters of open tables. If even the
+  //     partitioned tables exceed that limit, idle tables are closed.
   //   - `remove` deletes the file of an obsolete table. Any thread may call it. It must not block.
   //   - `log` receives one warning if the file system does not support the I/O mode `io`.
   //   - `executor` closes tables on Lane::kRemove. It must outlive all slots, and must have run all
   //     of its tasks before the cache is destroyed.
+  //   - `options` gives the block size and the filter size that unopened tables probably have.
   TableCache(FileSystem& fs, std::string directory, const DatabaseId& database, BlockCache& blocks,
              std::size_t memory_max, std::function<void(const FileMetadata&)> remove, IoMode io,
-             const Logger& log, Executor& executor);
+             const Logger& log, Executor& executor, const Options& options = {});
   ~TableCache();
 
   // Returns the cache entry (TableSlot) for `file`, and creates the entry if necessary. All callers
@@ -147,6 +163,13 @@ class TableCache {
  private:
   friend class TableSlot;
   Result<std::shared_ptr<Table>> OpenTable(const FileMetadata& file);
+  // Estimates Table::ResidentMemory for a table that has not been opened.
+  std::size_t GuessResidentMemory(const FileMetadata& file) const;
+  // Updates form_, and closes the open tables if it changes. The caller must not hold the mutex of
+  // a TableSlot.
+  void ChooseForm();
+  // Returns all slots in circular order, starting after the table that was closed last.
+  std::vector<TableRef> AllSlots();
   void NoteFallback(const File& file);
   void Forget(const TableSlot& slot);
   // Closes idle tables while `more(closed)` returns true, where `closed` is the number closed so
@@ -163,11 +186,17 @@ class TableCache {
   const IoMode io_;
   const Logger& log_;
   Executor& executor_;
+  const std::size_t block_size_;
+  const std::size_t filter_bits_per_key_;
   TableFetcher fetcher_{executor_};
   std::atomic<bool> fell_back_{false};
   TableCounters counters_;
   std::atomic<std::size_t> memory_{0};
   std::atomic<std::size_t> open_{0};
+  // The memory that all live tables would need if they were open and resident. It is signed because
+  // concurrent updates may be applied out of order.
+  std::atomic<std::int64_t> resident_need_{0};
+  std::atomic<IndexForm> form_{IndexForm::kResident};  // the form in which tables are opened
 
   Mutex mu_;
   std::map<std::uint64_t, std::weak_ptr<TableSlot>> slots_ GUARDED_BY(mu_);
