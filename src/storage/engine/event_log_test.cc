@@ -73,7 +73,8 @@ TEST_F(EventLogTest, TheFormatIsThatOfItsPage) {
               .outputs = {9},
               .bytes_written = 4096,
               .entries = 100,
-              .shadowed = 1};
+              .shadowed = 1,
+              .detail = "memtable full"};
   EXPECT_EQ(event.ToJson(), page.substr(begin, page.find('\n', begin) - begin));
   // The page must mention every kind of event.
   for (int kind = 0; kind <= static_cast<int>(EventKind::kClose); ++kind) {
