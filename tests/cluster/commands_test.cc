@@ -178,6 +178,23 @@ CLUSTER_TEST(ClusterPubSubTest, AMessageReachesTheSubscribersOfAllNodesOnce) {
   for (RespClient& subscriber : subscribers) EXPECT_FALSE(subscriber.HasReply());
 }
 
+CLUSTER_TEST(ClusterInspectorTest, ANodeAnswersWithoutALeaderAndRemembersTheElections) {
+  Form(3);
+  EXPECT_EQ(Ask(0, "SET a conch"), "OK");
+  const auto get = [&](const std::string& route) {
+    return server::Respond(ServiceOf(0), {.method = "GET", .path = "/inspector/api/" + route}).body;
+  };
+  Isolate(0);
+  const int leader = LeaderOtherThan(0);
+  Pass(5000);
+  EXPECT_THAT(get("cluster"), HasSubstr(R"("leader":null}],"status":)"));
+  EXPECT_THAT(get("overview"), HasSubstr(R"({"level":"error","summary":"There is no quorum)"));
+  EXPECT_THAT(get("keys"), HasSubstr("conch"));
+  Heal();
+  WaitUntil("node 0 knows the leader", [&] { return StatusOf(0).leader != 0; });
+  EXPECT_THAT(get("cluster"), HasSubstr(R"("leader":")" + IdOf(leader) + R"("}],"status":)"));
+}
+
 CLUSTER_TEST(ClusterPubSubTest, AReplayedMessageIsNotDeliveredAgain) {
   Form(3);
   RespClient before = SubscribeToNews(*this, 2);

@@ -48,6 +48,10 @@ check_same "no file has changed" cat before == files
 beach --db shells put whelk banded
 check "a writer that has come and gone" "" eventually "value?key=whelk" '.value == "banded"'
 
+head -c 17M /dev/zero | beach --db shells put huge --from-file -
+check "a huge value" "" eventually "value?key=huge" '.next == "65536"'
+check "its block is not read" '*"too large"*' api "blocks?number=$(api tree '.tables | max[0]')" '.blocks[].state'
+
 start_beachd log --dir served
 inspect served
 check "the writer" '"pid * (beachd) *' api overview .writer
