@@ -408,6 +408,10 @@ class Db {
   // Returns the current statistics (see stats.h). They are all zero if the database is closed.
   Stats GetStats() const;
 
+  // Returns the statistics of the value tables, which Stats::levels and Stats::tables do not
+  // include. They are all zero if the database is closed or has no large values.
+  ValueStats GetValueStats() const;
+
   // Returns the memtables, newest first. The list is empty if the database is closed.
   std::vector<MemTableStats> MemTables() const;
 

@@ -34,6 +34,9 @@ enum class EventKind : std::uint8_t {
   kRepair,    // Background work succeeded again after a failure.
   kReadOnly,  // The database is read-only until it is reopened. `detail` holds the cause.
   kClose,
+  // Value tables were rewritten without their dead values, or removed. `inputs` holds their file
+  // numbers, and `shadowed` counts the dead values.
+  kCollection,
 };
 
 // Returns the name of `kind`, such as "create", "open", "recovery" or "flush".
@@ -59,8 +62,8 @@ struct Event {
   // The number of entries that the job dropped because newer writes hide them from every reader.
   std::uint64_t shadowed = 0;
   std::uint64_t tombstones_dropped = 0;  // tombstones dropped because they no longer hide anything
-  // For a flush, a compaction or a move, this is the reason why it ran, such as "level size".
-  // ToJson then names the field "reason".
+  // For a flush, a compaction, a move or a collection, this is the reason why it ran, such as
+  // "level size". ToJson then names the field "reason".
   std::string detail;
 
   // Returns the event as a JSON object on a single line.

@@ -15,6 +15,10 @@
 
 namespace beachdb {
 
+// Large values are stored in value tables, which belong to no level. An explanation lists the read
+// of such a value last, and gives it this number as its level.
+inline constexpr int kExplainedValueTables = 7;
+
 // The outcome of looking for a key in one memtable or table.
 enum class Finding : std::uint8_t {
   // The memtable or table was not searched, because newer data had already decided the result of

@@ -41,6 +41,11 @@ class Iterator {
   void Next();                                // REQUIRES: Valid()
   void Prev();                                // REQUIRES: Valid()
 
+  // Tells the iterator that the caller needs only keys, expiry times and marked values. From the
+  // next move on, value() may be empty for any other value. The iterator then does not read large
+  // values, which are stored apart from their keys.
+  void SkipValues();
+
   // Returns true if the iterator is positioned on a key.
   bool Valid() const;
 

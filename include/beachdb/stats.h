@@ -57,7 +57,7 @@ struct MemTableStats {
 
 // Describes a flush or compaction that is running, as returned by Db::RunningJobs.
 struct JobStats {
-  EventKind kind = EventKind::kFlush;  // kFlush or kCompaction
+  EventKind kind = EventKind::kFlush;  // kFlush, kCompaction or kCollection
   std::uint64_t job = 0;               // the number that the job's event will have in Event::job
   std::string reason = {};             // one of the reasons in docs/reference/formats/events.md
   int input_level = -1;                // -1 for a flush
@@ -66,6 +66,40 @@ struct JobStats {
   std::uint64_t input_bytes = 0;
   double progress = 0;       // the fraction of the input entries that the job has read, from 0 to 1
   std::uint64_t micros = 0;  // the time since the job started, in microseconds
+};
+
+// Describes one value table. Value tables hold large values, and belong to no level.
+struct ValueTableStats {
+  std::uint64_t number = 0;
+  std::uint64_t bytes = 0;  // the size of the file
+  // The values that a table of a level refers to, and their size before compression.
+  std::uint64_t live_values = 0;
+  std::uint64_t live_bytes = 0;
+  // The values that no table refers to any more. A collection frees their space.
+  std::uint64_t dead_values = 0;
+  std::uint64_t dead_bytes = 0;
+  std::string smallest_key = {};
+  std::string largest_key = {};
+};
+
+// Statistics about the value tables, returned by Db::GetValueStats.
+struct ValueStats {
+  std::vector<ValueTableStats> tables;  // oldest first
+  // These three fields are the sums over `tables`.
+  std::uint64_t bytes = 0;
+  std::uint64_t live_bytes = 0;
+  std::uint64_t dead_bytes = 0;
+  // The remaining fields count the work done since Open.
+  std::uint64_t bytes_separated = 0;  // bytes of value tables written by flushes and compactions
+  std::uint64_t collections = 0;
+  std::uint64_t bytes_read = 0;    // bytes read by collections
+  std::uint64_t bytes_copied = 0;  // bytes written by collections
+
+  // Returns a human-readable summary of one line.
+  std::string ToString() const;
+
+  // Returns all statistics as one JSON object with the field names above.
+  std::string ToJson() const;
 };
 
 struct Stats {
@@ -119,7 +153,8 @@ struct Stats {
   // Amplification factors, measured since Open.
   double write_amplification = 0;  // bytes written to tables, divided by user_bytes_written
   double read_amplification = 0;   // blocks accessed per get, whether cached or not
-  double space_amplification = 0;  // total size of all tables, divided by the deepest level's size
+  // The total size of all tables, divided by the size of the deepest level and the live values.
+  double space_amplification = 0;
 
   // Returns a human-readable summary, with one row per level followed by the main counters.
   std::string ToString() const;

@@ -165,6 +165,22 @@ beachdb_error_t* beachdb_stats_to_json(const beachdb_t* db, char** json) {
   });
 }
 
+beachdb_error_t* beachdb_value_stats_to_string(const beachdb_t* db, char** text) {
+  *text = nullptr;
+  return Guarded([&] {
+    *text = CopyText(db->db.GetValueStats().ToString());
+    return OkStatus();
+  });
+}
+
+beachdb_error_t* beachdb_value_stats_to_json(const beachdb_t* db, char** json) {
+  *json = nullptr;
+  return Guarded([&] {
+    *json = CopyText(db->db.GetValueStats().ToJson());
+    return OkStatus();
+  });
+}
+
 beachdb_error_t* beachdb_verify(const beachdb_t* db, beachdb_verify_report_t** report) {
   *report = nullptr;
   return Guarded([&]() -> Status {

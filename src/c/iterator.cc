@@ -104,6 +104,8 @@ uint64_t beachdb_iterator_expires_at(const beachdb_iterator_t* iterator) {
   return beachdb_iterator_valid(iterator) ? iterator->iterator.expires_at() : 0;
 }
 
+void beachdb_iterator_skip_values(beachdb_iterator_t* iterator) { iterator->iterator.SkipValues(); }
+
 bool beachdb_iterator_marked(const beachdb_iterator_t* iterator) {
   return beachdb_iterator_valid(iterator) && iterator->iterator.marked();
 }

@@ -29,6 +29,7 @@ const std::map<std::string, std::vector<std::string>>& Prefixes() {
       {"PinnedValue", {"beachdb_pinned_"}},
       {"Snapshot", {"beachdb_snapshot_"}},
       {"Stats", {"beachdb_stats_"}},
+      {"ValueStats", {"beachdb_value_stats_"}},
       {"VerifyReport", {"beachdb_verify_report_"}},
       {"WriteBatch", {"beachdb_batch_"}},
       {"BackupOptions", {"beachdb_backup_options_set_"}},
@@ -62,9 +63,11 @@ bool IsToldOtherwise(const Member& member) {
       "Error::WithContext",  // only needed to propagate errors in C++
       "OkStatus",            // is NULL in C
       "Db::GetStats",        // C has beachdb_stats_to_string and _to_json
-      "FindingName",         // appears in the JSON of an explanation
-      "EventKindName",       // appears in the JSON of an event
-      "VersionKindName",     // appears in the JSON of a key version
+      "Db::GetValueStats",
+      "kExplainedValueTables",
+      "FindingName",      // appears in the JSON of an explanation
+      "EventKindName",    // appears in the JSON of an event
+      "VersionKindName",  // appears in the JSON of a key version
       // These are templates over C++ types. Other languages build keys themselves, as described in
       // docs/reference/formats/key.md.
       "KeyNumber",
@@ -74,9 +77,10 @@ bool IsToldOtherwise(const Member& member) {
   // C returns a handle and an error handle instead of a Result. It receives statistics,
   // explanations and events as JSON. A separate test checks that the JSON names every statistic.
   static const std::set<std::string_view> kScopes = {
-      "Result", "VerifyOptions", "VerifyDepth", "LevelStats", "TableStats", "Event", "EventKind",
-      "Finding", "VersionKind", "KeyVersion", "GetExplanation", "ScanExplanation", "ExplainedTable",
-      "ExplainedRun", "ExplainedMemTable", "ExplainedLevel", "ExplainedBlock",
+      "Result", "VerifyOptions", "VerifyDepth", "LevelStats", "TableStats", "ValueTableStats",
+      "Event", "EventKind", "Finding", "VersionKind", "KeyVersion", "GetExplanation",
+      "ScanExplanation", "ExplainedTable", "ExplainedRun", "ExplainedMemTable", "ExplainedLevel",
+      "ExplainedBlock",
       "BatchBuilder",            // only chains calls, which C makes one by one
       "KeyWriter", "KeyReader",  // not needed, like EncodeKey
       // C uses plain arguments and beachdb_lookups_t instead of these structs.

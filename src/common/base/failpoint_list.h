@@ -115,6 +115,12 @@ inline constexpr FailpointInfo kFailpoints[] = {
      "a compaction's edit cannot be added to the manifest"},
     {"compaction_after_publish", FailpointKind::kCrash, "storage/background/background_compactions.cc",
      "the manifest lists a compaction's output, but its inputs are not yet removed"},
+    {"collection_after_file_sync", FailpointKind::kCrash, "storage/background/background_values.cc",
+     "a collection's output is durable, but the manifest does not list it yet"},
+    {"collection_publish_error", FailpointKind::kError, "storage/background/background_values.cc",
+     "a collection's edit cannot be added to the manifest"},
+    {"collection_after_publish", FailpointKind::kCrash, "storage/background/background_values.cc",
+     "the manifest lists a collection's output, but its inputs are not yet removed"},
 
     // Failpoints in updates of the MANIFEST and CURRENT files.
     {"manifest_create", FailpointKind::kStep, "storage/manifest/manifest.cc",

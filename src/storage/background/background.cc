@@ -153,6 +153,7 @@ Status Background::FlushOldestUsingReserve(const MemTableRun& run) {
 
 Status Background::FlushOldest(const MemTableRun& run) {
   const std::uint64_t started = context_.clock.MonotonicNanos();
+  const NewOrigins::Claim claim(origins_);
   JobResult written;
   std::uint64_t job = 0;
   std::optional<RunningJobs::Entry> listed;
@@ -176,6 +177,12 @@ Status Background::FlushOldest(const MemTableRun& run) {
         ReadsSinceFlush() >= bytes / context_.options.block_size ? &context_.blocks : nullptr);
     lookups_before_flush_ = std::exchange(lookups_at_flush_, BlockLookups());
     if (IsReadSoon(0, bytes)) output.io = IoMode::kBuffered;
+    if (HasReaders()) output.separation.io = IoMode::kBuffered;
+    // Look for large values in advance only if the entries are large on average, and therefore few.
+    if (4 * bytes >= run.table->entries() * output.separation.value_bytes_min &&
+        HasManyLargeValues(output.separation, entries)) {
+      output.separation.inline_bytes = 0;
+    }
     output.progress = &flush_;
     flush_.Begin(run.table->entries());
     job = next_job_.fetch_add(1);
@@ -189,7 +196,8 @@ Status Background::FlushOldest(const MemTableRun& run) {
   level.bytes_written += written.bytes_written;
   level.bytes_in += written.bytes_written;
   level.entries_dropped += written.entries_dropped;
-  const std::vector<std::uint64_t> made = NumbersOf(written.outputs);
+  context_.counters.values.bytes_separated += ValueTotals::Of(written.value_tables).file_bytes;
+  const std::vector<std::uint64_t> made = NumbersOf(written);
   const std::vector<TableRef> warmed = WarmUp(written);
   Event event = EventOf(EventKind::kFlush, written, made);
   event.job = job;
@@ -198,7 +206,8 @@ Status Background::FlushOldest(const MemTableRun& run) {
   event.detail = run.reason;
   CrashPoint("flush_after_file_sync");                 // FAILPOINT: flush_after_file_sync
   Status installed = ErrorPoint("sst_publish_error");  // FAILPOINT: sst_publish_error
-  if (installed.ok()) installed = tree_.InstallFlush(std::move(written.outputs));
+  if (installed.ok())
+    installed = tree_.InstallFlush(std::move(written.outputs), std::move(written.value_tables));
   if (!installed.ok()) return NotInstalled(installed.error(), made);
   CrashPoint("flush_after_publish");  // FAILPOINT: flush_after_publish
   context_.counters.flushes.fetch_add(1);

@@ -17,6 +17,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <list>
 #include <memory>
 #include <new>
@@ -27,6 +28,7 @@
 #include <vector>
 
 #include "background/health_tracker.h"
+#include "background/new_origins.h"
 #include "background/range_deleted_tables.h"
 #include "background/reserve_manager.h"
 #include "background/running_jobs.h"
@@ -35,7 +37,9 @@
 #include "base/mutex.h"
 #include "base/shared_atomic.h"
 #include "beachdb/result.h"
+#include "compaction/collection_picker.h"
 #include "compaction/compaction_picker.h"
+#include "compaction/file_run.h"
 #include "compaction/job_progress.h"
 #include "compaction/table_writer.h"
 #include "tree/engine_context.h"
@@ -150,6 +154,9 @@ class Background {
   }
   Status RunPlan(const CompactionPlan& plan);
   Status RunMerge(const CompactionPlan& plan);
+  TableOpener Opener() const {
+    return [this](const FileRef& file) { return tables_.SlotOf(file)->Open(); };
+  }
   Status MoveFiles(const CompactionPlan& plan);
   Status DropFiles(const CompactionPlan& plan);
   Status ExamineFile(const CompactionPlan& plan);
@@ -183,12 +190,22 @@ class Background {
     std::string largest;
   };
   static Extent ExtentOf(const CompactionPlan& plan);
-  // Returns the next step of a manual compaction with its inputs marked busy, or nullopt if the
-  // level has no more work. Waits while other compactions are using those inputs.
-  Result<std::optional<CompactionPlan>> AwaitStep(const RangeToCompact& range);
-  Result<std::optional<CompactionPlan>> AwaitStepLocked(const RangeToCompact& range,
-                                                        Extent& awaited) REQUIRES(mu_);
+  // A function that picks the next step of a manual compaction. It is called with mu_ held.
+  using StepPicker = std::function<RangeStep()>;
+  // Waits until no other compaction uses the inputs of the next step of a manual compaction, and
+  // runs that step. Returns its plan, or nullopt if no work is left.
+  Result<std::optional<CompactionPlan>> RunStep(const StepPicker& pick);
+  Result<std::optional<CompactionPlan>> AwaitStep(const StepPicker& pick);
+  Result<std::optional<CompactionPlan>> AwaitStepLocked(const StepPicker& pick, Extent& awaited)
+      REQUIRES(mu_);
   bool IsAwaitedLocked(const CompactionPlan& plan) const REQUIRES(mu_);
+
+  // The following functions remove dead values from the value tables. They are defined in
+  // background_values.cc.
+  std::optional<CompactionPlan> PickCollectionLocked(std::set<std::uint64_t> busy, bool lacks_space)
+      REQUIRES(mu_);
+  Status Collect(const CompactionPlan& plan);
+  Status CollectRange(const std::string_view* from, const std::string_view* to);
 
   // Marks each table in `outputs` as already free of the keys that the range deletes in
   // `plan.deleted` cover. The marks are stored in the tables' cache entries (TableSlot). Returns
@@ -237,6 +254,8 @@ class Background {
   // the size and the destination of that output. If the result is true, the job writes through the
   // page cache instead of using direct I/O, so that later reads find the data in memory.
   bool IsReadSoon(int level, std::uint64_t bytes) const;
+  // Works like IsReadSoon for value tables and other data that no compaction is about to read.
+  bool HasReaders() const;
   void ScheduleFetchLocked() REQUIRES(mu_);
   void FetchTask(const std::vector<FileRef>& files);
 
@@ -250,6 +269,7 @@ class Background {
   SharedAtomic<bool> stop_{false};
   std::atomic<std::uint64_t> next_job_{1};
   RunningJobs jobs_;
+  NewOrigins origins_{tree_};
   // The values of the database's get counter and block cache lookup counter at the start of the
   // latest flush. Only the flush thread uses these two fields.
   std::uint64_t gets_at_flush_ = 0;
@@ -284,6 +304,9 @@ class Background {
   // The file numbers of tables whose compaction could not be recorded in the manifest. They are not
   // picked again until the set of tables changes.
   std::set<std::uint64_t> refused_ GUARDED_BY(mu_);
+  // The file numbers of value tables whose collection has failed. They are not picked again until
+  // SpaceTask runs, so that one corrupt table cannot keep all other jobs from running.
+  std::set<std::uint64_t> uncollected_ GUARDED_BY(mu_);
   // The number of InstallTables calls in progress. No compaction starts while it is above 0.
   int installing_ GUARDED_BY(mu_) = 0;
   // The number of running compactions, including manual compactions and SweepTask.

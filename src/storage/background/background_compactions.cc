@@ -1,4 +1,4 @@
-// Schedules and runs compactions, including the manual ones of Db::CompactRange.
+// Schedules and runs compactions.
 #include <algorithm>
 #include <iterator>
 #include <string>
@@ -14,39 +14,6 @@
 #include "compaction/compaction_job.h"
 
 namespace beachdb {
-namespace {
-
-// Copies the reason, the levels and the input file numbers of `plan` into `event`.
-void Describe(const CompactionPlan& plan, Event& event) {
-  event.detail = plan.reason;
-  event.input_level = plan.input_level;
-  event.output_level = plan.output_level;
-  for (const auto* files : {&plan.inputs, &plan.overlapping}) {
-    for (const FileRef& file : *files) event.inputs.push_back(file->number);
-  }
-}
-
-JobStats JobOf(const CompactionPlan& plan, std::uint64_t job) {
-  Event event;
-  Describe(plan, event);
-  return {.kind = EventKind::kCompaction,
-          .job = job,
-          .reason = plan.reason,
-          .input_level = plan.input_level,
-          .output_level = plan.output_level,
-          .inputs = std::move(event.inputs),
-          .input_bytes = SizeOf(plan.inputs) + SizeOf(plan.overlapping)};
-}
-
-std::uint64_t InputEntries(const CompactionPlan& plan) {
-  std::uint64_t entries = 0;
-  for (const auto* files : {&plan.inputs, &plan.overlapping}) {
-    for (const FileRef& file : *files) entries += file->entries;
-  }
-  return entries;
-}
-
-}  // namespace
 
 // ---- scheduling ---------------------------------------------------------------------------------
 
@@ -61,7 +28,7 @@ void Background::ScheduleCompactionsLocked() {
       continue;
     }
     std::optional<CompactionPlan> plan = PickLocked();
-    if (!plan && compactions_running_ == 0 && refused_.empty()) {
+    if (!plan && compactions_running_ == 0 && refused_.empty() && uncollected_.empty()) {
       // Clear the error of any earlier failed compaction. Nothing is left to compact, so that
       // compaction's work has since been done by another job or is no longer needed.
       health_.RecordOutcomeLocked(mu_, Job::kCompaction, OkStatus());
@@ -84,8 +51,17 @@ std::optional<CompactionPlan> Background::PickLocked() {
   // Otherwise the picker could keep choosing a compaction that fails for lack of space.
   const bool lacks_space =
       !health_.OutcomeLocked(mu_, Job::kCompaction).ok() || !context_.reserve.held();
-  if (!plan || (lacks_space && plan->work == PlanWork::kMerge)) {
+  std::optional<CompactionPlan> collection = PickCollectionLocked(busy, lacks_space);
+  if (collection && collection->score == kNoLiveValuesScore) return collection;
+  const bool may_wait = !plan || (lacks_space && plan->work == PlanWork::kMerge);
+  // Dead values are uncovered before they are collected, so that fewer of them are copied.
+  if (may_wait) {
     if (std::optional<CompactionPlan> sparse = PickSparseLocked(*version, busy)) return sparse;
+  }
+  if (collection && (may_wait || (plan->work == PlanWork::kMerge &&
+                                  collection->score > std::max(plan->score, 1.0)))) {
+    std::optional<CompactionPlan> range_deleted = PickRangeDeletedLocked(*version, busy);
+    return range_deleted ? range_deleted : collection;
   }
   if (plan && plan->input_level == 0) return plan;
   if (std::optional<CompactionPlan> range_deleted = PickRangeDeletedLocked(*version, busy))
@@ -170,13 +146,16 @@ Status Background::RunPlan(const CompactionPlan& plan) {
     case PlanWork::kExamine:
       RETURN_IF_ERROR(ExamineFile(plan));
       break;
+    case PlanWork::kCollect:
+      RETURN_IF_ERROR(reserve_.RetryUsingReserve([&] { return Collect(plan); }));
+      break;
   }
   if (plan.output_level == 0) {
     const std::size_t gone = plan.inputs.size() - (plan.work == PlanWork::kDrop ? 0 : 1);
     if (gone > 0) context_.read_debt.Forgive(gone, tree_.version()->levels[0].size());
   } else {
     if (plan.work == PlanWork::kMerge) {
-      Smooth(compact_rate_, SizeOf(plan.inputs), context_.clock.MonotonicNanos() - started);
+      Smooth(compact_rate_, WeightOf(plan.inputs), context_.clock.MonotonicNanos() - started);
     }
     if (plan.input_level == 0) context_.read_debt.Forgive();
   }
@@ -204,8 +183,8 @@ Status Background::MoveFiles(const CompactionPlan& plan) {
   return OkStatus();
 }
 
-// Removes the plan's input tables from the tree without reading them. The event log records the
-// removal as a compaction with no output tables.
+// Removes the plan's input tables from the tree. A table is read only to count its references. The
+// event log records the removal as a compaction with no output tables.
 Status Background::DropFiles(const CompactionPlan& plan) {
   const std::uint64_t started = context_.clock.MonotonicNanos();
   Event event{.kind = EventKind::kCompaction, .job = next_job_.fetch_add(1)};
@@ -217,6 +196,7 @@ Status Background::DropFiles(const CompactionPlan& plan) {
     event.tombstones_dropped += file->tombstones;
   }
   event.shadowed = event.entries - event.tombstones_dropped;
+  RETURN_IF_ERROR(CountReferences(plan.inputs, Opener(), edit.dropped_references));
   if (Status installed = tree_.InstallEdit(std::move(edit)); !installed.ok()) {
     return PlanNotInstalled(plan, installed.error(), {});
   }
@@ -252,6 +232,8 @@ Status Background::RunMerge(const CompactionPlan& plan) {
                            .compression = CompressionAt(plan.output_level, *version, options)};
   OutputContext output = OutputOf(context_, tree_, stop_, &context_.blocks);
   if (IsReadSoon(plan.output_level, SizeOf(plan.inputs))) output.io = IoMode::kBuffered;
+  if (HasReaders()) output.separation.io = IoMode::kBuffered;
+  const NewOrigins::Claim claim(origins_);
   JobProgress progress;
   progress.Begin(InputEntries(plan));
   output.progress = plan.EmptiesLevel0() ? &level0_merge_ : &progress;
@@ -271,17 +253,16 @@ Status Background::RunMerge(const CompactionPlan& plan) {
   }
   ASSIGN_OR_RETURN(
       CompactionResult merged,
-      RunCompaction(
-          output, table, plan, *version,
-          [this](const FileRef& file) { return tables_.SlotOf(file)->Open(); },
-          context_.snapshots.Readable(), limits_, job, context_.expiry.Horizon(), is_obsolete));
+      RunCompaction(output, table, plan, *version, Opener(), context_.snapshots.Readable(), limits_,
+                    job, context_.expiry.Horizon(), is_obsolete));
   auto& level = context_.counters.levels[static_cast<std::size_t>(plan.output_level)];
   level.compactions.fetch_add(1);
   if (plan.output_level != plan.input_level) level.bytes_in.fetch_add(SizeOf(plan.inputs));
   level.bytes_read.fetch_add(merged.job.bytes_read);
   level.bytes_written.fetch_add(merged.job.bytes_written);
   level.entries_dropped.fetch_add(merged.job.entries_dropped);
-  const std::vector<std::uint64_t> made = NumbersOf(merged.job.outputs);
+  context_.counters.values.bytes_separated += ValueTotals::Of(merged.job.value_tables).file_bytes;
+  const std::vector<std::uint64_t> made = NumbersOf(merged.job);
   const std::vector<TableRef> warmed = WarmUp(merged.job);
   const std::vector<TableRef> range_deleted = MarkRangesPurged(plan, merged.job.outputs);
   Event event = EventOf(EventKind::kCompaction, merged.job, made);
@@ -323,80 +304,6 @@ Status Background::PlanNotInstalled(const CompactionPlan& plan, const Error& err
     for (const FileRef& file : plan.inputs) refused_.insert(file->number);
   }
   return NotInstalled(error, made);
-}
-
-// ---- manual compaction --------------------------------------------------------------------------
-
-Status Background::CompactRange(const std::string_view* from, const std::string_view* to) {
-  // CompactRange must finish even if writes keep arriving. It therefore ignores level 0 tables that
-  // are newer than the seqno `newest`, and goes through each deeper level only once, in key order.
-  const Seqno newest = context_.snapshots.visible();
-  const std::uint64_t now = context_.expiry.Horizon();
-  for (int level = 0; level < kLevels; ++level) {
-    std::string reached;
-    std::string_view next;
-    const std::string_view* begin = from;
-    for (;;) {
-      ASSIGN_OR_RETURN(const auto plan, AwaitStep({level, begin, to, newest, now}));
-      if (!plan) break;
-      const Status outcome = health_.Survive([&] { return RunPlan(*plan); });
-      {
-        MutexLock lock(mu_);
-        ClearBusyLocked(*plan);
-        --compactions_running_;
-        // Give automatic compactions that were waiting for these tables a chance to start before
-        // the manual compaction continues.
-        SurviveLocked([&]() REQUIRES(mu_) { ScheduleCompactionsLocked(); });
-        progress_.NotifyAll();
-      }
-      RETURN_IF_ERROR(outcome);
-      if (level == 0 || plan->work == PlanWork::kExamine) continue;
-      reached = KeySuccessor(plan->inputs.back()->largest);
-      if (reached.empty()) break;
-      next = reached;
-      begin = &next;
-    }
-  }
-  Kick();
-  return OkStatus();
-}
-
-Result<std::optional<CompactionPlan>> Background::AwaitStep(const RangeToCompact& range) {
-  MutexLock lock(mu_);
-  const auto awaited = awaited_.insert(awaited_.end(), Extent{});
-  auto step = AwaitStepLocked(range, *awaited);
-  awaited_.erase(awaited);
-  return step;
-}
-
-Result<std::optional<CompactionPlan>> Background::AwaitStepLocked(const RangeToCompact& range,
-                                                                  Extent& awaited) {
-  for (;;) {
-    RETURN_IF_ERROR(health_.CheckWritableLocked(mu_));
-    if (stop_.load()) return Error(Code::kShutDown, "the database is closing");
-    RangeStep step =
-        picker_.PickRange(*tree_.version(), range, busy_, context_.snapshots.OldestReadable());
-    if (!step.plan) return std::optional<CompactionPlan>();
-    if (!step.busy && installing_ == 0) {
-      MarkBusyLocked(*step.plan);
-      ++compactions_running_;
-      return std::move(step.plan);
-    }
-    awaited = ExtentOf(*step.plan);
-    executor_.Wait(mu_, progress_);
-  }
-}
-
-// Returns true if `plan` overlaps the levels and keys that a manual compaction is waiting for.
-bool Background::IsAwaitedLocked(const CompactionPlan& plan) const {
-  if (awaited_.empty()) [[likely]]
-    return false;
-  const Extent extent = ExtentOf(plan);
-  return std::any_of(awaited_.begin(), awaited_.end(), [&](const Extent& awaited) {
-    return awaited.first_input != 0 && awaited.input_level <= extent.output_level &&
-           extent.input_level <= awaited.output_level && awaited.smallest <= extent.largest &&
-           extent.smallest <= awaited.largest;
-  });
 }
 
 }  // namespace beachdb

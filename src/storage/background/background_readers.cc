@@ -20,13 +20,17 @@ std::uint64_t TopBytes(const CompactionLimits& limits) { return 4 * limits.base_
 // the cache.
 std::vector<TableRef> Background::WarmUp(JobResult& job) {
   std::vector<TableRef> opened;
-  for (std::size_t i = 0; i < job.outputs.size(); ++i) {
-    if (job.warm[i].empty()) continue;
-    TableRef slot = tables_.SlotOf(std::make_shared<const FileMetadata>(job.outputs[i]));
+  const auto publish = [&](WarmBlocks& blocks, const FileMetadata& file) {
+    if (blocks.empty()) return;
+    TableRef slot = tables_.SlotOf(std::make_shared<const FileMetadata>(file));
     const auto table = slot->Open();
     // Ignore an error here. The first read of the table will report it.
-    if (table.ok()) job.warm[i].Publish(**table);
+    if (table.ok()) blocks.Publish(**table);
     opened.push_back(std::move(slot));
+  };
+  for (std::size_t i = 0; i < job.outputs.size(); ++i) publish(job.warm[i], job.outputs[i]);
+  for (std::size_t i = 0; i < job.value_tables.size(); ++i) {
+    publish(job.warm_values[i], *job.value_tables[i].file);
   }
   return opened;
 }
@@ -42,14 +46,19 @@ std::uint64_t Background::BlockLookups() const {
   return context_.blocks.hits() + context_.blocks.misses();
 }
 
-bool Background::IsReadSoon(int level, std::uint64_t bytes) const {
+bool Background::HasReaders() const {
   // New tables are written through the page cache if readers have recently looked up at least this
   // many blocks. Writing through the page cache is slower than direct I/O, but saves later disk
   // reads. Reading this many blocks from disk takes about as long as the page cache adds to two
   // flushes.
   constexpr std::uint64_t kLookupsMin = 256;
+  return tables_.PageCacheHelps() &&
+         (context_.idle.is_idle() || BlockLookups() >= lookups_before_flush_ + kLookupsMin);
+}
+
+bool Background::IsReadSoon(int level, std::uint64_t bytes) const {
   if (!tables_.PageCacheHelps()) return false;
-  if (context_.idle.is_idle() || BlockLookups() >= lookups_before_flush_ + kLookupsMin) return true;
+  if (HasReaders()) return true;
   // Even without readers, tables in the upper levels are read soon. Either the next compaction
   // reads them, or they are prefetched when writes next pause.
   const VersionRef version = tree_.version();
@@ -70,21 +79,22 @@ bool Background::HasIdleCompaction() {
   return context_.reserve.held() && picker_.PickIdle(*tree_.version(), {}).has_value();
 }
 
-// Schedules a task that loads the tables of the upper levels into the page cache. This function is
-// called only while no compaction is running, because compactions replace tables and need the disk
-// bandwidth.
+// Schedules a task that loads the tables of the upper levels, and then the newest value tables,
+// into the page cache. This function is called only while no compaction is running, because
+// compactions replace tables and need the disk bandwidth.
 void Background::ScheduleFetchLocked() {
   const VersionRef version = tree_.version();
   if (fetching_ || version == fetched_.lock()) return;
   fetched_ = version;
   std::vector<FileRef> files;
   std::uint64_t bytes = 0;
-  for (const auto& level : version->levels) {
-    for (const FileRef& file : level) {
-      bytes += file->size;
-      if (bytes <= TopBytes(limits_) && tables_.IsWorthFetching(*file)) files.push_back(file);
-    }
-  }
+  const auto add = [&](const FileRef& file) {
+    bytes += file->size;
+    if (bytes <= TopBytes(limits_) && tables_.IsWorthFetching(*file)) files.push_back(file);
+  };
+  for (const auto& level : version->levels) std::for_each(level.begin(), level.end(), add);
+  for (auto newest = version->values.rbegin(); newest != version->values.rend(); ++newest)
+    add(newest->file);
   if (files.empty()) return;
   executor_.Schedule(Lane::kFetch, [this, files = std::move(files)] { FetchTask(files); });
   fetching_ = true;

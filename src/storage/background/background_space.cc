@@ -74,6 +74,10 @@ void Background::WatchSpace() {
   const std::uint64_t horizon = expiry.Horizon();
   const std::uint64_t now = expiry.InUseNow();
   const std::uint64_t tables_due = NoteExpiries(*tree_.version(), horizon);
+  {
+    MutexLock lock(mu_);
+    uncollected_.clear();
+  }
   Kick();
   if (IsSurveyDue(now)) RunSurvey(horizon, now);
 
@@ -180,10 +184,14 @@ std::optional<CompactionPlan> Background::PickSparseLocked(const Version& versio
 
 void Background::NoteFailedLocked(const CompactionPlan& plan, const Error& error) {
   idle_compactions_ = false;
-  if (!plan.drop_obsolete) return;
+  if (plan.work == PlanWork::kCollect) {
+    for (const FileRef& file : plan.inputs) uncollected_.insert(file->number);
+  } else if (!plan.drop_obsolete) {
+    return;
+  }
   // The disk has no space for the output of this table's rewrite, so cancel all queued rewrites
   // too. The queued tables have a larger share of live data, so their output would not fit either.
-  if (error.code() == Code::kNoSpace) sparse_.clear();
+  if (plan.drop_obsolete && error.code() == Code::kNoSpace) sparse_.clear();
   rewrite_failed_.store(true);
   context_.idle.RemindIn(std::max(context_.idle.IdleNanos() / kPollShare, kSecondNanos));
 }

@@ -1,17 +1,28 @@
 #include "background/job_output.h"
 
+#include <utility>
+
+#include "tree/sizes.h"
+
 namespace beachdb {
 
 OutputContext OutputOf(EngineContext& context, LsmTree& tree, const std::atomic<bool>& stop,
                        BlockCache* cache) {
+  const Options& options = context.options;
+  const IoMode io = options.direct_writes ? IoMode::kDirect : IoMode::kBuffered;
   return {.fs = context.fs,
           .clock = context.clock,
           .directory = context.directory,
           .database = context.database,
-          .io = context.options.direct_writes ? IoMode::kDirect : IoMode::kBuffered,
+          .io = io,
           .new_file_number = [&tree] { return tree.NewFileNumber(); },
           .cache = cache,
-          .stop = stop};
+          .stop = stop,
+          .separation = {.value_bytes_min = LargeValueBytes(options),
+                         .inline_bytes = InlineLargeBytes(options),
+                         .table_size = options.table_size,
+                         .compression = options.compression,
+                         .io = io}};
 }
 
 Compression CompressionAt(int level, const Version& version, const Options& options) {
@@ -19,10 +30,11 @@ Compression CompressionAt(int level, const Version& version, const Options& opti
   return level >= version.DeepestLevel() ? options.bottom_compression : options.compression;
 }
 
-std::vector<std::uint64_t> NumbersOf(const std::vector<FileMetadata>& files) {
+std::vector<std::uint64_t> NumbersOf(const JobResult& job) {
   std::vector<std::uint64_t> numbers;
-  numbers.reserve(files.size());
-  for (const FileMetadata& file : files) numbers.push_back(file.number);
+  numbers.reserve(job.outputs.size() + job.value_tables.size());
+  for (const FileMetadata& file : job.outputs) numbers.push_back(file.number);
+  for (const ValueTable& table : job.value_tables) numbers.push_back(table.file->number);
   return numbers;
 }
 
@@ -30,10 +42,39 @@ Event EventOf(EventKind kind, const JobResult& job, const std::vector<std::uint6
   return {.kind = kind,
           .outputs = made,
           .bytes_read = job.bytes_read,
-          .bytes_written = job.bytes_written,
+          .bytes_written = job.bytes_written + ValueTotals::Of(job.value_tables).file_bytes,
           .entries = job.entries_in,
           .shadowed = job.entries_dropped - job.tombstones_dropped,
           .tombstones_dropped = job.tombstones_dropped};
+}
+
+void Describe(const CompactionPlan& plan, Event& event) {
+  event.detail = plan.reason;
+  event.input_level = plan.input_level;
+  event.output_level = plan.output_level;
+  for (const auto* files : {&plan.inputs, &plan.overlapping}) {
+    for (const FileRef& file : *files) event.inputs.push_back(file->number);
+  }
+}
+
+JobStats JobOf(const CompactionPlan& plan, std::uint64_t job) {
+  Event event;
+  Describe(plan, event);
+  return {.kind = plan.work == PlanWork::kCollect ? EventKind::kCollection : EventKind::kCompaction,
+          .job = job,
+          .reason = plan.reason,
+          .input_level = plan.input_level,
+          .output_level = plan.output_level,
+          .inputs = std::move(event.inputs),
+          .input_bytes = SizeOf(plan.inputs) + SizeOf(plan.overlapping)};
+}
+
+std::uint64_t InputEntries(const CompactionPlan& plan) {
+  std::uint64_t entries = 0;
+  for (const auto* files : {&plan.inputs, &plan.overlapping}) {
+    for (const FileRef& file : *files) entries += file->entries;
+  }
+  return entries;
 }
 
 }  // namespace beachdb

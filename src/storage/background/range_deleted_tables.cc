@@ -19,7 +19,15 @@ namespace {
 // to clean up the table.
 constexpr int kStretchesMax = 1024;
 
-bool IsHalf(std::uint64_t bytes, const FileMetadata& file) { return bytes >= file.size / 2; }
+bool IsHalf(std::uint64_t bytes, const FileMetadata& file) { return bytes >= file.weight() / 2; }
+
+// Estimates the weight of the keys in [begin, end). It assumes that references are spread evenly.
+std::uint64_t WeightBetween(const Table& table, const FileMetadata& file, std::string_view begin,
+                            std::string_view end) {
+  const std::uint64_t bytes = table.BytesBetween(begin, end);
+  const double share = static_cast<double>(bytes) / static_cast<double>(file.size);
+  return bytes + static_cast<std::uint64_t>(share * static_cast<double>(file.references.bytes));
+}
 
 // Describes the part of one table that range deletes hide.
 struct Part {
@@ -118,12 +126,12 @@ class Finder {
       key = std::move(end);
     }
     if (part.all) {
-      part.bytes = file.size;
+      part.bytes = file.weight();
     } else if (!part.ranges.empty()) {
       const auto table = slot.Open();
       if (!table.ok()) return {};
       for (const DeletedRange& range : part.ranges) {
-        part.bytes += (*table)->BytesBetween(range.begin, range.end);
+        part.bytes += WeightBetween(**table, file, range.begin, range.end);
       }
     }
     return part;
@@ -153,14 +161,14 @@ std::uint64_t CountDeleted(const ReadState& state, std::string_view begin, std::
   const auto count = [&](TableSlot& slot) {
     const FileMetadata& file = slot.file();
     if (file.largest < begin || end <= file.smallest) return;
-    std::uint64_t bytes = file.size;
+    std::uint64_t bytes = file.weight();
     if (file.smallest < begin || end <= file.largest) {
       const Table* table = slot.Pinned();
-      bytes = table != nullptr ? table->BytesBetween(begin, end) : bytes / 2;
+      bytes = table != nullptr ? WeightBetween(*table, file, begin, end) : bytes / 2;
     }
     std::atomic<std::uint64_t>& deleted = slot.range_delete_stats().deleted_bytes;
     const std::uint64_t before = deleted.load(std::memory_order_relaxed);
-    const std::uint64_t after = std::min(before + bytes, std::max(before, file.size));
+    const std::uint64_t after = std::min(before + bytes, std::max(before, file.weight()));
     deleted.store(after, std::memory_order_relaxed);
     counted += after - before;
   };

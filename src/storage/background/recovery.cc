@@ -188,9 +188,7 @@ Status CheckUnknownTable(EngineContext& context, const FileOwner& owner, const M
 
 Status CheckUnknownTables(EngineContext& context, const Manifest& manifest) {
   std::set<std::uint64_t> live;
-  for (const auto& level : manifest.state().version->levels) {
-    for (const FileRef& file : level) live.insert(file->number);
-  }
+  for (const FileRef& file : manifest.state().version->AllFiles()) live.insert(file->number);
   const FileOwner owner(context);
   ASSIGN_OR_RETURN(const std::vector<ParsedName> ours, ListOurs(context.fs, context.directory));
   for (const ParsedName& file : ours) {
@@ -203,21 +201,19 @@ Status CheckUnknownTables(EngineContext& context, const Manifest& manifest) {
 }  // namespace
 
 Status CheckTables(EngineContext& context, const Manifest& manifest) {
-  for (const auto& level : manifest.state().version->levels) {
-    for (const FileRef& file : level) {
-      const std::string path = PathOf(context, TableName(file->number));
-      ASSIGN_OR_RETURN(const bool exists, context.fs.Exists(path));
-      if (!exists) {
-        return Error(Code::kCorruption, path + ": missing, but " +
-                                            ManifestName(manifest.file_number()) +
-                                            " names it: restore both from one backup");
-      }
-      ASSIGN_OR_RETURN(const std::uint64_t size, context.fs.FileSize(path));
-      if (size != file->size) {
-        return Error(Code::kCorruption, path + ": size is " + std::to_string(size) +
-                                            ", the manifest says " + std::to_string(file->size) +
-                                            ": restore the file from a backup");
-      }
+  for (const FileRef& file : manifest.state().version->AllFiles()) {
+    const std::string path = PathOf(context, TableName(file->number));
+    ASSIGN_OR_RETURN(const bool exists, context.fs.Exists(path));
+    if (!exists) {
+      return Error(Code::kCorruption, path + ": missing, but " +
+                                          ManifestName(manifest.file_number()) +
+                                          " names it: restore both from one backup");
+    }
+    ASSIGN_OR_RETURN(const std::uint64_t size, context.fs.FileSize(path));
+    if (size != file->size) {
+      return Error(Code::kCorruption, path + ": size is " + std::to_string(size) +
+                                          ", the manifest says " + std::to_string(file->size) +
+                                          ": restore the file from a backup");
     }
   }
   return CheckUnknownTables(context, manifest);
@@ -252,9 +248,9 @@ Result<RecoveryReport> ReplayIntoTables(EngineContext& context, Executor& execut
   edit.durable_index = std::max(state.durable_index, report.applied_index);
   event.outputs.clear();
   event.bytes_written = 0;
-  for (const auto& [level, file] : edit.added) {
-    event.outputs.push_back(file.number);
-    event.bytes_written += file.size;
+  for (const FileMetadata* file : AddedFiles(edit)) {
+    event.outputs.push_back(file->number);
+    event.bytes_written += file->size;
   }
   CrashPoint("recovery_after_replay");                    // FAILPOINT: recovery_after_replay
   RETURN_IF_ERROR(ErrorPoint("recovery_publish_error"));  // FAILPOINT: recovery_publish_error
@@ -380,9 +376,7 @@ Status RemoveOrphans(EngineContext& context, LsmTree& tree) {
   }
   const ManifestState state = tree.manifest_state();
   std::set<std::uint64_t> live;
-  for (const auto& level : state.version->levels) {
-    for (const FileRef& file : level) live.insert(file->number);
-  }
+  for (const FileRef& file : state.version->AllFiles()) live.insert(file->number);
   const std::uint64_t manifest = tree.HoldManifest([](std::uint64_t number) { return number; });
   const auto names = context.fs.List(context.directory);
   if (!names.ok()) {

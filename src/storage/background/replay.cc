@@ -38,8 +38,8 @@ Replay::~Replay() {
   const Status written = AwaitTasks(0);
   if (!written.ok()) context_.logger.Info("replay: " + written.ToString());
   const VersionEdit unwanted = TakeEdit();
-  for (const auto& [level, file] : unwanted.added) {
-    const std::string path = JoinPath(context_.directory, TableName(file.number));
+  for (const FileMetadata* file : AddedFiles(unwanted)) {
+    const std::string path = JoinPath(context_.directory, TableName(file->number));
     // FAILPOINT: recovery_discard
     const Status removed = Step("recovery_discard", [&] { return context_.fs.RemoveFile(path); });
     if (!removed.ok()) context_.logger.Warning("removing " + path + ": " + removed.ToString());
@@ -150,6 +150,7 @@ Status Replay::WriteTable(const Segment& segment) {
   if (!written.ok()) return written.error();
   MutexLock lock(mu_);
   for (FileMetadata& file : written->outputs) edit_.added.push_back({0, std::move(file)});
+  for (ValueTable& table : written->value_tables) edit_.added_values.push_back(std::move(table));
   return OkStatus();
 }
 

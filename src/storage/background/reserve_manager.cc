@@ -13,9 +13,7 @@ namespace {
 // the size of one table. The result is at most a sixteenth of the database size. If that sixteenth
 // is too small to be useful, the result is 0.
 std::uint64_t MinimumReserve(const Version& version, const Options& options) {
-  std::uint64_t bytes = 0;
-  for (const auto& level : version.levels) bytes += SizeOf(level);
-  const std::uint64_t share = bytes / 16;
+  const std::uint64_t share = SizeOf(version.AllFiles()) / 16;
   return share < LogFiles::kBytesMin ? 0 : std::min<std::uint64_t>(share, options.table_size);
 }
 

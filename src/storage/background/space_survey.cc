@@ -6,6 +6,7 @@
 #include "base/epoch.h"
 #include "base/random.h"
 #include "base/try.h"
+#include "sstable/table_iterator.h"
 
 namespace beachdb {
 namespace {
@@ -31,6 +32,13 @@ std::uint64_t StoredSize(const DataBlock::Entry& entry) {
   // the block's search array, the entry's offset, the key size, and the seqno and kind.
   constexpr std::uint64_t kOverhead = 15;
   return kOverhead + entry.tail_size() + entry.value.size();
+}
+
+// Returns how many samples to take from `bytes` of data, in a database of `table_bytes`.
+std::uint64_t SampleCount(std::uint64_t bytes, std::uint64_t table_bytes) {
+  const double share = static_cast<double>(bytes) / static_cast<double>(table_bytes);
+  return std::min(bytes, static_cast<std::uint64_t>(
+                             std::clamp(kSamplesInAll * share, kSamplesMin, kSamplesMax)));
 }
 
 // Returns the index of the entry that is stored at `position` in the block. `position` is a
@@ -74,7 +82,9 @@ bool MayHoldDead(const ReadState& state, int level, const FileMetadata& file) {
 
 void SpaceSurvey::Sample::HideBy(const ValueShape& newer) {
   hidden = true;
-  replaced_until = 2 * newer.value_bytes >= entry.value_bytes ? newer.expires_at : 0;
+  // Dropping a reference is cheap, so it need not wait even if its value was merely replaced.
+  const bool replaced = !entry.is_reference && 2 * newer.value_bytes >= entry.value_bytes;
+  replaced_until = replaced ? newer.expires_at : 0;
 }
 
 void SpaceSurvey::DeadBytes::Add(const Sample& sample, std::uint64_t now) {
@@ -94,7 +104,7 @@ SurveyResult SpaceSurvey::Run(Activity activity, std::uint64_t horizon, std::uin
                               const std::function<bool()>& stopped) {
   const VersionRef version = tree_.version();
   Round round{.activity = activity, .horizon = horizon, .now = now, .expiring = {}};
-  for (const auto& files : version->levels) round.table_bytes += SizeOf(files);
+  for (const auto& files : version->levels) round.table_bytes += WeightOf(files);
   SurveyResult result;
   auto earlier = std::exchange(cached_, {});
   if (round.table_bytes < LeastWorthwhile()) return result;
@@ -118,7 +128,7 @@ SurveyResult SpaceSurvey::Run(Activity activity, std::uint64_t horizon, std::uin
   const auto freed = [](const std::vector<SparseTable>& sparse) {
     double bytes = 0;
     for (const SparseTable& table : sparse) {
-      bytes += table.dead_share * static_cast<double>(table.file->size);
+      bytes += table.dead_share * static_cast<double>(table.file->weight());
     }
     return bytes;
   };
@@ -148,10 +158,7 @@ Result<std::vector<SpaceSurvey::Sample>> SpaceSurvey::TakeSamples(const FileRef&
   if (blocks.size() == 0) return samples;
   const std::uint64_t begin = kFileHeaderSize;
   const std::uint64_t bytes = blocks.data_end() - begin;
-  const double share = static_cast<double>(file->size) / static_cast<double>(table_bytes);
-  const std::uint64_t count = std::min(
-      bytes,
-      static_cast<std::uint64_t>(std::clamp(kSamplesInAll * share, kSamplesMin, kSamplesMax)));
+  const std::uint64_t count = SampleCount(bytes, table_bytes);
   // Divide the table into `count` equal intervals, and sample a random offset in each. Fixed
   // offsets would bias the estimate if the data had a periodic pattern.
   Random random(file->number);
@@ -182,7 +189,35 @@ Result<std::vector<SpaceSurvey::Sample>> SpaceSurvey::TakeSamples(const FileRef&
     }
     samples.back().weight += stride;
   }
+  if (file->references.values > 0)
+    RETURN_IF_ERROR(SampleReferences(*table, *file, table_bytes, samples));
   return samples;
+}
+
+// A reference takes a few bytes of its table, but may stand for a huge value. The references are
+// therefore sampled separately, by the size of their values. That needs a scan of the table.
+Status SpaceSurvey::SampleReferences(Table& table, const FileMetadata& file,
+                                     std::uint64_t table_bytes, std::vector<Sample>& samples) {
+  const std::uint64_t bytes = std::max<std::uint64_t>(file.references.bytes, 1);
+  const std::uint64_t stride = bytes / SampleCount(bytes, table_bytes);
+  Random random(file.number);
+  std::uint64_t interval = 0;  // the start of the interval that holds `next`
+  std::uint64_t next = random.Uniform(stride);
+  std::uint64_t passed = 0;
+  TableIterator entry(table, ScanKind::kCompact);
+  for (entry.SeekToFirst(); entry.Valid(); entry.Next()) {
+    if (!IsReference(TrailerKind(entry.trailer()))) continue;
+    const ValueShape shape = ValueShape::Of(entry.trailer(), entry.value());
+    passed += shape.value_bytes;
+    if (next >= passed) continue;
+    samples.push_back(
+        {.key = std::string(entry.user_key()), .entry = shape, .checked = shape.seqno});
+    for (; next < passed; next = interval + random.Uniform(stride)) {
+      samples.back().weight += stride;
+      interval += stride;
+    }
+  }
+  return entry.status();
 }
 
 Status SpaceSurvey::Examine(Round& round, std::vector<Sample>& samples, Tally& tally) {
@@ -246,7 +281,7 @@ std::vector<SparseTable> SpaceSurvey::Select(const Round& round, const std::vect
   std::vector<SparseTable> sparse;
   for (const Tally& tally : tallies) {
     const DeadBytes& dead = tally.*which;
-    const std::uint64_t size = tally.file->size;
+    const std::uint64_t size = tally.file->weight();
     Activity needs = Activity::kResting;
     if (large_count && dead.large * kDeadShare >= size) {
       needs = dead.large * 2 >= size ? Activity::kWriting : Activity::kPaused;

@@ -7,6 +7,9 @@
 // stored metadata and therefore works on tables of every release. Samples are cached, and a later
 // survey checks them only against newer data.
 //
+// The bytes of a table include the separated values that it refers to. Rewriting the table marks
+// those values as dead, and a collection then frees their space.
+//
 // No table is selected until a sixteenth of all table bytes is dead, so a small delete never causes
 // a rewrite. Which kinds of dead bytes count depends on how recently the database was written to
 // (see Activity).
@@ -113,6 +116,8 @@ class SpaceSurvey {
   };
 
   Result<std::vector<Sample>> TakeSamples(const FileRef& file, std::uint64_t table_bytes);
+  static Status SampleReferences(Table& table, const FileMetadata& file, std::uint64_t table_bytes,
+                                 std::vector<Sample>& samples);
   Status Examine(Round& round, std::vector<Sample>& samples, Tally& tally);
   std::vector<SparseTable> Select(const Round& round, const std::vector<Tally>& tallies,
                                   DeadBytes Tally::*which) const;

@@ -28,10 +28,11 @@ Result<BlockRef> ReadBlockUncounted(const BlockLoader& blocks, const BlockPlace&
 }
 
 ValueShape ValueShape::Of(std::uint64_t trailer, std::string_view value) {
-  return {
-      .seqno = TrailerSeqno(trailer),
-      .value_bytes = value.size(),
-      .expires_at = HasTtl(TrailerKind(trailer), value) ? EndSecond(trailer, value) : kNoExpiry};
+  const Kind kind = TrailerKind(trailer);
+  return {.seqno = TrailerSeqno(trailer),
+          .value_bytes = IsReference(kind) ? ReferenceIn(kind, value).size : value.size(),
+          .expires_at = HasTtl(kind, value) ? EndSecond(trailer, value) : kNoExpiry,
+          .is_reference = IsReference(kind)};
 }
 
 VersionFinder::VersionFinder(ReadStateRef state, std::vector<Seqno> readable, int level,
@@ -72,6 +73,11 @@ Result<bool> VersionFinder::HasOlder(std::string_view key, Seqno seqno) {
   return older.has_value();
 }
 
+Result<bool> VersionFinder::HasReference(std::string_view key, Seqno seqno) {
+  ASSIGN_OR_RETURN(const auto found, InLevels(0, kLevels - 1, key, seqno - 1, seqno));
+  return found.has_value() && found->is_reference;
+}
+
 Result<bool> VersionFinder::IsObsolete(std::string_view key, std::uint64_t trailer) {
   const Seqno seqno = TrailerSeqno(trailer);
   ASSIGN_OR_RETURN(const auto newer, NewerInTables(key, seqno, OldestReader(seqno)));
@@ -96,7 +102,7 @@ VersionFinder::Found VersionFinder::InLevels(int first, int last, std::string_vi
     for (TableSlot* slot : holders) {
       const FileMetadata& file = slot->file();
       if (file.largest_seqno <= after || file.smallest_seqno > up_to) continue;
-      if (file.number == file_->number && file.old_versions() == 0) continue;
+      if (file_ != nullptr && file.number == file_->number && file.old_versions() == 0) continue;
       Cursor& cursor = cursors_[{level, level == 0 ? file.number : 0}];
       ASSIGN_OR_RETURN(const auto found, InTable(cursor, *slot, key, up_to));
       if (found.has_value()) return found->seqno > after ? found : std::nullopt;

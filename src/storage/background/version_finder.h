@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "beachdb/result.h"
+#include "kv/reference.h"
 #include "read/deleted_ranges.h"
 #include "sstable/index_cursor.h"
 #include "tree/read_state.h"
@@ -39,6 +40,7 @@ struct ValueShape {
   Seqno seqno = 0;
   std::uint64_t value_bytes = 0;
   std::uint64_t expires_at = kNoExpiry;  // in seconds
+  bool is_reference = false;
 };
 
 class VersionFinder {
@@ -47,6 +49,11 @@ class VersionFinder {
   // `state`. `readable` lists the seqnos of the live snapshots, followed by the latest visible
   // seqno (SnapshotList::Readable). The caller must obtain `readable` after obtaining `state`.
   VersionFinder(ReadStateRef state, std::vector<Seqno> readable, int level, FileRef file);
+  // Creates a finder on which only HasReference may be called.
+  explicit VersionFinder(ReadStateRef state) : VersionFinder(std::move(state), {}, 0, nullptr) {}
+
+  // Returns true if a table holds a reference with exactly this key and seqno.
+  Result<bool> HasReference(std::string_view key, Seqno seqno);
 
   // Returns the seqno of the oldest snapshot that can see the write with `seqno`. If no snapshot
   // can see the write, returns the latest visible seqno instead. Returns 0 if the write is not

@@ -67,10 +67,8 @@ void Creation::Describe() {
                           .size = manifest_.size(),
                           .checksum = crc32c::Value(manifest_)},
              .tables = {}};
-  for (const auto& level : state.version->levels) {
-    for (const FileRef& file : level) {
-      record_.tables.push_back({file->number, file->size, file->checksum});
-    }
+  for (const FileRef& file : state.version->AllFiles()) {
+    record_.tables.push_back({file->number, file->size, file->checksum});
   }
   std::sort(record_.tables.begin(), record_.tables.end(),
             [](const StoredFile& a, const StoredFile& b) { return a.number < b.number; });

@@ -105,10 +105,8 @@ Result<LoadedManifest> Restore::ReadManifest(CopyMeter& meter) const {
   ASSIGN_OR_RETURN(LoadedManifest loaded,
                    LoadManifestFile(repository_.fs(), path, {record_.database, stored.number}));
   std::vector<StoredFile> tables;
-  for (const auto& level : loaded.state.version->levels) {
-    for (const FileRef& table : level) {
-      tables.push_back({table->number, table->size, table->checksum});
-    }
+  for (const FileRef& table : loaded.state.version->AllFiles()) {
+    tables.push_back({table->number, table->size, table->checksum});
   }
   std::sort(tables.begin(), tables.end(),
             [](const StoredFile& a, const StoredFile& b) { return a.number < b.number; });

@@ -38,6 +38,7 @@
 #include "kv/expiry.h"
 #include "kv/internal_key.h"
 #include "kv/iterator.h"
+#include "kv/reference.h"
 
 namespace beachdb {
 
@@ -96,6 +97,8 @@ class CompactionIterator {
   }
   Status status() const { return status_.ok() ? source_.status() : status_; }
   const CompactionCounts& counts() const { return counts_; }
+  // Returns all references that the source has held so far, whether they were kept or not.
+  const ReferenceCounts& references_in() const { return references_in_; }
 
  private:
   // Says which entry the iterator currently yields.
@@ -125,6 +128,8 @@ class CompactionIterator {
       const std::uint64_t trailer = source_.trailer();
       const std::size_t stripe = stripes_.Of(TrailerSeqno(trailer));
       ++counts_.entries_in;
+      if (IsReference(TrailerKind(trailer))) [[unlikely]]
+        CountReference(TrailerKind(trailer), source_.value(), references_in_);
       if (const int order = key.compare(key_); order > 0) [[likely]] {
         DropTombstone();
         key_.assign(key);
@@ -147,7 +152,7 @@ class CompactionIterator {
         ++counts_.expired;
         kind = Kind::kDelete;
       }
-      switch (kind) {
+      switch (IsReference(kind) ? Kind::kPut : kind) {
         case Kind::kPut:
         case Kind::kPutExpiring:
         case Kind::kPutExpiringMs:
@@ -197,6 +202,7 @@ class CompactionIterator {
   // either yielding this tombstone, or has not yet decided whether to keep it.
   std::uint64_t tombstone_ = 0;
   CompactionCounts counts_;
+  ReferenceCounts references_in_;
   Status status_;
 };
 

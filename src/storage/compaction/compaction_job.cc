@@ -12,6 +12,7 @@
 #include "compaction/compaction_iterator.h"
 #include "compaction/keys_below.h"
 #include "compaction/range_stripes.h"
+#include "compaction/separating_writer.h"
 #include "kv/merging_iterator.h"
 
 namespace beachdb {
@@ -30,13 +31,12 @@ Status CollectRanges(const std::vector<FileRef>& files, const TableOpener& open,
   return OkStatus();
 }
 
-// Returns the files that the compaction must read. A file is left out if the range tombstones in
-// `ranges` delete all of its entries.
-std::vector<FileRef> NotHidden(const std::vector<FileRef>& files, const RangeStripes& ranges) {
+// Returns the files that the compaction must merge. A file is appended to `hidden` instead if the
+// range tombstones in `ranges` delete all of its entries.
+std::vector<FileRef> NotHidden(const std::vector<FileRef>& files, const RangeStripes& ranges,
+                               std::vector<FileRef>& hidden) {
   std::vector<FileRef> kept;
-  for (const FileRef& file : files) {
-    if (!ranges.Hides(*file)) kept.push_back(file);
-  }
+  for (const FileRef& file : files) (ranges.Hides(*file) ? hidden : kept).push_back(file);
   if (kept.size() < files.size()) RARE_BRANCH("compaction_drops_file_unread");
   return kept;
 }
@@ -72,6 +72,21 @@ MergingIterator<FileRunIterator> Inputs(int input_level, const std::vector<FileR
 
 }  // namespace
 
+Status CountReferences(const std::vector<FileRef>& files, const TableOpener& open,
+                       ReferenceCounts& counts) {
+  for (const FileRef& file : files) {
+    if (file->references.values == 0) continue;
+    ASSIGN_OR_RETURN(const std::shared_ptr<Table> table, open(file));
+    TableIterator entry(*table, ScanKind::kCompact);
+    for (entry.SeekToFirst(); entry.Valid(); entry.Next()) {
+      const Kind kind = TrailerKind(entry.trailer());
+      if (IsReference(kind)) CountReference(kind, entry.value(), counts);
+    }
+    RETURN_IF_ERROR(entry.status());
+  }
+  return OkStatus();
+}
+
 Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions& options,
                                        const CompactionPlan& plan, const Version& version,
                                        const TableOpener& open, std::vector<Seqno> snapshots,
@@ -96,8 +111,9 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
     with_deleted.emplace(SnapshotStripes(snapshots), tombstones);
   }
   RangeStripes& ranges = with_deleted.has_value() ? *with_deleted : own;
-  const std::vector<FileRef> inputs = NotHidden(plan.inputs, ranges);
-  const std::vector<FileRef> overlapping = NotHidden(plan.overlapping, ranges);
+  std::vector<FileRef> hidden;
+  const std::vector<FileRef> inputs = NotHidden(plan.inputs, ranges, hidden);
+  const std::vector<FileRef> overlapping = NotHidden(plan.overlapping, ranges, hidden);
 
   const auto consume = [&](int level, const std::vector<FileRef>& files) {
     for (const FileRef& file : files) {
@@ -126,7 +142,7 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
   // 0, each sorted run must be a single table.
   TableCuts cuts;
   if (plan.output_level > 0) cuts = {limits.table_size, plan.grandparents};
-  TableWriter writer(output, options, std::move(job), std::move(cuts));
+  SeparatingWriter writer(output, options, job, std::move(cuts));
   const std::string largest = LargestKey(plan);
   writer.SetRanges(own.Remaining(&below), largest);
   CompactionIterator<MergingIterator<FileRunIterator>> survivors(merged, std::move(snapshots),
@@ -153,8 +169,13 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
                      std::to_string(entries_expected) + "; nothing was changed, verify the tables");
   }
   result.job.entries_in += result.job.entries_dropped;  // include the files that were not read
-  ASSIGN_OR_RETURN(result.job.outputs, writer.Finish());
-  result.job.warm = writer.TakeWarmBlocks();
+  // The values of all references that the inputs had and the outputs lack are dead now.
+  ReferenceCounts& dropped = result.edit.dropped_references;
+  dropped = survivors.references_in();
+  SubtractReferences(writer.references_kept(), dropped);
+  RETURN_IF_ERROR(CountReferences(hidden, open, dropped));
+  RETURN_IF_ERROR(writer.Finish(result.job));
+  result.edit.added_values = result.job.value_tables;
 
   result.job.entries_dropped += survivors.counts().dropped();
   result.job.tombstones_dropped = survivors.counts().tombstones_done;
@@ -162,7 +183,6 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
     // Check that the output does not extend past the largest input key. Otherwise the output could
     // overlap a file that is not part of this compaction.
     INVARIANT(file.largest <= largest);
-    result.job.bytes_written += file.size;
     result.edit.added.push_back({plan.output_level, file});
   }
   return result;

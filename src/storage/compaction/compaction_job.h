@@ -23,10 +23,15 @@ struct CompactionResult {
 // For example, a table outside the compaction may hold a newer version of the entry's key.
 using ObsoleteTest = std::function<Result<bool>(std::string_view key, std::uint64_t trailer)>;
 
+// Adds the references in `files` to `counts`. A job calls this for the tables that it drops as a
+// whole. Tables without references are not read.
+Status CountReferences(const std::vector<FileRef>& files, const TableOpener& open,
+                       ReferenceCounts& counts);
+
 // Reads the plan's files through `open`, drops the entries that no reader can see
 // (compaction_iterator.h), and writes the rest to tables of about `limits.table_size` bytes.
 // Returns the resulting version edit. Nothing takes effect until the caller applies that edit. A
-// file that the plan's range tombstones cover completely is dropped without being read.
+// file that the plan's range tombstones cover completely is dropped without being merged.
 //
 // `version` may be the version that the plan was made from, or any later one. `snapshots` lists the
 // live snapshots in ascending order, and must be taken after the plan was made. `options` are the

@@ -285,7 +285,7 @@ std::optional<CompactionPlan> CompactionPicker::Choice::WhenIdle() {
   // level 0 with less data takes only milliseconds to compact, so that work can wait until reads
   // actually slow down.
   const auto are_many = [this](const std::vector<FileRef>& runs) {
-    return runs.size() >= kIdleRunsMin && SizeOf(runs) >= limits_.table_size;
+    return runs.size() >= kIdleRunsMin && WeightOf(runs) >= limits_.table_size;
   };
   if (!are_many(version_.levels[0])) return std::nullopt;
   Plan down = OutOfLevel0("idle");
@@ -336,8 +336,8 @@ std::optional<CompactionPlan> CompactionPicker::Choice::WithinLevel0(std::vector
 
 std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel(int level) {
   const std::vector<FileRef>& files = version_.levels[level];
-  std::uint64_t idle = 0;  // total size of the level's files that are not being compacted
-  for (const FileRef& file : files) idle += !busy_.contains(file->number) ? file->size : 0;
+  std::uint64_t idle = 0;  // total weight of the level's files that are not being compacted
+  for (const FileRef& file : files) idle += !busy_.contains(file->number) ? file->weight() : 0;
   const std::uint64_t target = shape_.target_bytes[level];
   if (idle == 0 || idle < target) return std::nullopt;
   const int output_level = NextLevelInUse(level);
@@ -369,11 +369,13 @@ std::optional<CompactionPlan> CompactionPicker::Choice::OutOfLevel(int level) {
   // twice. Stop before the plan gets too large, or before this level would shrink below its target
   // size.
   std::uint64_t bytes = files[best]->size;
+  std::uint64_t weight = files[best]->weight();
   std::size_t end = best + 1;
   while (end < files.size() && overlaps.Free(end) && overlaps.SharesBelow(end)) {
     const std::uint64_t wider = bytes + files[end]->size;
     const std::uint64_t below = overlaps.BytesBelow(best, end + 1);
-    if (wider > idle - target || wider + below > kPlanTables * limits_.table_size) break;
+    weight += files[end]->weight();
+    if (weight > idle - target || wider + below > kPlanTables * limits_.table_size) break;
     bytes = wider;
     ++end;
   }

@@ -48,6 +48,7 @@ enum class PlanWork : std::uint8_t {
   // and expired values, when no older data overlaps them.
   kDrop,
   kExamine,  // reads one input to record its expiry times, which are not yet known
+  kCollect,  // rewrites or removes value tables (collection_picker.h); both levels are kNoLevel
 };
 
 struct CompactionPlan {
@@ -73,6 +74,8 @@ struct CompactionPlan {
   // If true, the compaction rewrites its single input file in the same level, and drops the entries
   // that other tables have made obsolete (background/version_finder.h).
   bool drop_obsolete = false;
+  // The compression of a collection's output, if it is not Options::compression.
+  std::optional<Compression> value_compression;
   double score = 0;
   bool EmptiesLevel0() const { return input_level == 0 && output_level > 0; }
   // Why the plan was chosen. docs/reference/formats/events.md lists the reasons.

@@ -1,4 +1,4 @@
-// Flushes a memtable to one table in level 0.
+// Flushes a memtable to one table in level 0, and its large values to value tables.
 //
 // The entries come from an EntryStream, because this layer does not depend on memtables. The flush
 // drops versions that no snapshot can see, and keeps tombstones. compaction_iterator.h says when
@@ -16,7 +16,7 @@
 
 #include "base/try.h"
 #include "compaction/compaction_iterator.h"
-#include "compaction/table_writer.h"
+#include "compaction/separating_writer.h"
 
 namespace beachdb {
 
@@ -28,11 +28,11 @@ template <EntryStream Entries>
 Result<JobResult> RunFlush(OutputContext& output, const TableOptions& options, Entries& entries,
                            const std::vector<RangeTombstone>& ranges, std::vector<Seqno> snapshots,
                            std::uint64_t job_id, std::vector<std::uint64_t> log_numbers) {
-  TableJob job{.origin = TableOrigin::kFlush,
-               .id = job_id,
-               .output_level = 0,
-               .inputs = std::move(log_numbers)};
-  TableWriter writer(output, options, std::move(job), TableCuts{});
+  const TableJob job{.origin = TableOrigin::kFlush,
+                     .id = job_id,
+                     .output_level = 0,
+                     .inputs = std::move(log_numbers)};
+  SeparatingWriter writer(output, options, job, TableCuts{});
   RangeStripes stripes(SnapshotStripes(snapshots), ranges);
   writer.SetRanges(stripes.Remaining(nullptr));
   CompactionIterator<Entries> survivors(entries, std::move(snapshots), nullptr, &stripes);
@@ -42,9 +42,7 @@ Result<JobResult> RunFlush(OutputContext& output, const TableOptions& options, E
   }
   RETURN_IF_ERROR(survivors.status());
   JobResult result;
-  ASSIGN_OR_RETURN(result.outputs, writer.Finish());
-  result.warm = writer.TakeWarmBlocks();
-  for (const FileMetadata& file : result.outputs) result.bytes_written += file.size;
+  RETURN_IF_ERROR(writer.Finish(result));
   result.entries_in = survivors.counts().entries_in;
   result.entries_dropped = survivors.counts().dropped();
   result.tombstones_dropped = survivors.counts().tombstones_done;

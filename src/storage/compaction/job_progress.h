@@ -14,15 +14,17 @@ class JobProgress {
  public:
   void Begin(std::uint64_t entries) {
     taken_.store(0, std::memory_order_relaxed);
+    step_.store(std::min<std::uint64_t>(entries / 64, 1024), std::memory_order_relaxed);
     entries_.store(entries, std::memory_order_relaxed);
   }
   void End() { Begin(0); }
 
   // Reports that the job has read a total of `entries` entries so far. The shared counter is
   // updated only once per 1024 entries, to limit CPU cache contention with the threads that read
-  // the counter.
+  // the counter. A job with few entries, which are then large, reports more often.
   void Take(std::uint64_t entries) {
-    if (entries - taken_.load(std::memory_order_relaxed) < 1024) return;
+    if (entries - taken_.load(std::memory_order_relaxed) < step_.load(std::memory_order_relaxed))
+      return;
     taken_.store(entries, std::memory_order_relaxed);
   }
 
@@ -36,6 +38,7 @@ class JobProgress {
 
  private:
   std::atomic<std::uint64_t> entries_{0};
+  std::atomic<std::uint64_t> step_{0};
   std::atomic<std::uint64_t> taken_{0};
 };
 

@@ -1,6 +1,9 @@
 #include "compaction/level_shape.h"
 
 #include <algorithm>
+#include <numeric>
+
+#include "compaction/collection_picker.h"
 
 namespace beachdb {
 namespace {
@@ -59,20 +62,26 @@ void SetScores(const Version& version, const LevelBytes& bytes, const Compaction
 // Returns an estimate of the bytes that compactions must write to bring every level within its
 // target size. The estimate assumes that each level's excess bytes are compacted into the next
 // level, which also rewrites a proportional share of that next level.
-std::uint64_t Debt(const LevelBytes& bytes, const CompactionLimits& limits,
-                   const LevelShape& shape) {
+// A compaction copies references without their values, so only the size of the tables is counted.
+std::uint64_t Debt(const Version& version, const LevelBytes& weights,
+                   const CompactionLimits& limits, const LevelShape& shape) {
   double debt = 0;
   double incoming = 0;
   if (shape.score[0] >= 1) {
-    incoming = static_cast<double>(bytes[0]);
-    debt = incoming + static_cast<double>(bytes[shape.base_level]);
+    incoming = static_cast<double>(weights[0]);
+    debt = incoming + static_cast<double>(weights[shape.base_level]);
   }
   for (int level = shape.base_level; level < kBottomLevel; ++level) {
-    const double held = static_cast<double>(bytes[level]) + incoming;
+    const double held = static_cast<double>(weights[level]) + incoming;
     incoming = std::max(0.0, held - static_cast<double>(shape.target_bytes[level]));
     if (incoming == 0) continue;
-    const double ratio = static_cast<double>(bytes[level + 1]) / held;
+    const double ratio = static_cast<double>(weights[level + 1]) / held;
     debt += incoming * (1 + std::min(ratio, static_cast<double>(limits.growth)));
+  }
+  if (debt > 0 && !version.values.empty()) {
+    const std::uint64_t weight = std::accumulate(weights.begin(), weights.end(), std::uint64_t{0});
+    const std::uint64_t size = weight - ValueTotals::Of(version.values).live.bytes;
+    debt *= static_cast<double>(size) / static_cast<double>(weight);
   }
   return static_cast<std::uint64_t>(debt);
 }
@@ -90,7 +99,7 @@ bool IsMostlyTombstones(const FileMetadata& file) {
 
 bool IsMostlyDead(const FileMetadata& file) {
   const std::uint64_t kept = file.old_versions() + file.range_deleted;
-  if (kept > file.entries / 2 && file.size >= kDeadBytesMin) return true;
+  if (kept > file.entries / 2 && file.weight() >= kDeadBytesMin) return true;
   const std::uint64_t dead = Tombstones(file) + kept;
   return dead >= kDeadMin && dead > file.entries / 2;
 }
@@ -121,11 +130,11 @@ bool IsMergeMostlyDead(const std::vector<FileRef>& runs, const std::vector<FileR
 
 LevelShape ShapeOf(const Version& version, const CompactionLimits& limits) {
   LevelBytes bytes;
-  for (int level = 0; level < kLevels; ++level) bytes[level] = version.LevelBytes(level);
+  for (int level = 0; level < kLevels; ++level) bytes[level] = WeightOf(version.levels[level]);
   LevelShape shape;
   SetTargets(bytes, limits, shape);
   SetScores(version, bytes, limits, shape);
-  shape.debt_bytes = Debt(bytes, limits, shape);
+  shape.debt_bytes = Debt(version, bytes, limits, shape) + CollectionDebt(version);
   return shape;
 }
 

@@ -10,6 +10,10 @@
 //   - A level is added only when the level below it exceeds three times base_size. Until then,
 //     compacting level 0 directly into the existing level writes fewer bytes.
 //
+// The size of a level is its weight, which includes the separated values that it refers to.
+// Otherwise a tree of references would be too small ever to be compacted, and only a compaction
+// finds out which values are dead.
+//
 // All functions here are pure and cannot fail.
 #pragma once
 

@@ -31,6 +31,7 @@ FileMetadata MetadataOf(std::uint64_t number, TableSummary summary) {
       .smallest_seqno = properties.smallest_seqno,
       .largest_seqno = properties.largest_seqno,
       .endings = properties.endings,
+      .references = summary.references,
   };
 }
 
@@ -51,7 +52,8 @@ TableWriter::~TableWriter() {
 
 Status TableWriter::Add(std::string_view user_key, std::uint64_t trailer, std::string_view value,
                         bool warm) {
-  if (adds_++ % kAddsBetweenStopChecks == 0 && output_.stop.load(std::memory_order_relaxed)) {
+  if ((adds_++ % kAddsBetweenStopChecks == 0 || job_.is_value_table) &&
+      output_.stop.load(std::memory_order_relaxed)) {
     return Error(Code::kShutDown, "the database is closing");
   }
   const bool passes_grandparent = PassesGrandparent(user_key);
@@ -95,10 +97,10 @@ bool TableWriter::PassesGrandparent(std::string_view user_key) {
 Status TableWriter::OpenTable() {
   const std::uint64_t number = output_.new_file_number();
   const std::string path = PathOf(number);
+  const IoMode io = job_.is_value_table ? output_.separation.io : output_.io;
   // FAILPOINT: sst_create
-  ASSIGN_OR_RETURN(auto file, Step("sst_create", [&] {
-                     return output_.fs.Open(path, OpenMode::kCreate, output_.io);
-                   }));
+  ASSIGN_OR_RETURN(
+      auto file, Step("sst_create", [&] { return output_.fs.Open(path, OpenMode::kCreate, io); }));
   numbers_.push_back(number);
   builder_.emplace(std::move(file), FileIdentity{output_.database, number}, options_, job_,
                    output_.clock.WallMicros(), output_.cache);
@@ -135,16 +137,21 @@ Status TableWriter::FinishTable(Place place) {
   return OkStatus();
 }
 
-Result<std::vector<FileMetadata>> TableWriter::Finish() {
+Result<std::vector<FileMetadata>> TableWriter::Close() {
   if (!builder_.has_value() && !RangesUpTo({}).empty()) RETURN_IF_ERROR(OpenTable());
   if (builder_.has_value()) RETURN_IF_ERROR(FinishTable(Place::kLast));
+  return std::move(finished_);
+}
+
+Result<std::vector<FileMetadata>> TableWriter::Finish() {
+  ASSIGN_OR_RETURN(std::vector<FileMetadata> tables, Close());
   // FAILPOINT: sst_directory_sync
   if (!numbers_.empty()) {
     RETURN_IF_ERROR(SyncStep("sst_directory_sync",
                              [&] { return output_.fs.SyncDirectory(output_.directory); }));
   }
-  kept_ = true;
-  return std::move(finished_);
+  Keep();
+  return tables;
 }
 
 std::string TableWriter::PathOf(std::uint64_t number) const {

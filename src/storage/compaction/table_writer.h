@@ -18,9 +18,21 @@
 #include "io/file_system.h"
 #include "kv/range_cover.h"
 #include "manifest/file_metadata.h"
+#include "manifest/value_table.h"
 #include "sstable/table_builder.h"
 
 namespace beachdb {
+
+// Says which values a job moves into value tables (separating_writer.h). By default it moves none.
+struct Separation {
+  std::size_t value_bytes_min = SIZE_MAX;  // values of at least this size count as large
+  // The job leaves its first large values in the tree, up to this many bytes. A job with few large
+  // values therefore creates no value table.
+  std::uint64_t inline_bytes = 0;
+  std::uint64_t table_size = UINT64_MAX;
+  Compression compression = Compression::kNone;
+  IoMode io = IoMode::kDirect;
+};
 
 // Says where and how output tables are written. All jobs of a database share one OutputContext.
 struct OutputContext {
@@ -38,6 +50,7 @@ struct OutputContext {
   // The shutdown flag. Soon after it becomes true, running jobs remove their output files and
   // return kShutDown.
   const std::atomic<bool>& stop;
+  Separation separation = {};
 };
 
 struct JobResult {
@@ -47,7 +60,9 @@ struct JobResult {
   std::uint64_t bytes_written = 0;
   std::uint64_t entries_in = 0;
   std::uint64_t entries_dropped = 0;
-  std::uint64_t tombstones_dropped = 0;  // included in entries_dropped
+  std::uint64_t tombstones_dropped = 0;       // included in entries_dropped
+  std::vector<ValueTable> value_tables = {};  // the new value tables; not part of bytes_written
+  std::vector<WarmBlocks> warm_values = {};   // like `warm`, for each new value table
 };
 
 // Converts a TableSummary into the metadata that the manifest records for table `number`. The
@@ -109,6 +124,12 @@ class TableWriter {
   // Finishes the last table, syncs the directory, and returns the metadata of all tables. The list
   // is empty if the writer received neither entries nor range tombstones.
   Result<std::vector<FileMetadata>> Finish();
+  // These two functions do the work of Finish for a caller that syncs the directory itself. Close
+  // finishes the last table, and Keep stops the destructor from removing the files.
+  Result<std::vector<FileMetadata>> Close();
+  void Keep() { kept_ = true; }
+  // Returns the number of the table that received the last entry. REQUIRES: an Add has succeeded.
+  std::uint64_t number() const { return numbers_.back(); }
   // Returns, for each table, the blocks that were kept to be put into the block cache. Call it
   // after Finish.
   std::vector<WarmBlocks> TakeWarmBlocks() { return std::move(warm_); }

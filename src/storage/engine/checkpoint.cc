@@ -86,8 +86,8 @@ Status MakeCheckpoint(EngineContext& context, LsmTree& tree, FileSystem& outside
   Checkpoint checkpoint(context, outside, directory);
   RETURN_IF_ERROR(checkpoint.Begin());
   RETURN_IF_ERROR(checkpoint.Link(std::string(kIdentityName)));
-  for (const auto& level : pinned.state().version->levels) {
-    for (const FileRef& file : level) RETURN_IF_ERROR(checkpoint.Link(TableName(file->number)));
+  for (const FileRef& file : pinned.state().version->AllFiles()) {
+    RETURN_IF_ERROR(checkpoint.Link(TableName(file->number)));
   }
   return checkpoint.Finish(pinned.state(), pinned.file_number());
 }

@@ -256,6 +256,9 @@ Status Db::Ingest(std::span<const std::string> paths, IngestMode mode) {
 std::uint64_t Db::AppliedIndex() const { return IsOpen(engine_) ? engine_->applied_index() : 0; }
 std::uint64_t Db::DurableIndex() const { return IsOpen(engine_) ? engine_->durable_index() : 0; }
 Stats Db::GetStats() const { return IsOpen(engine_) ? engine_->GetStats() : Stats{}; }
+ValueStats Db::GetValueStats() const {
+  return IsOpen(engine_) ? engine_->GetValueStats() : ValueStats{};
+}
 
 std::vector<MemTableStats> Db::MemTables() const {
   return IsOpen(engine_) ? engine_->MemTables() : std::vector<MemTableStats>();
@@ -335,6 +338,9 @@ void Iterator::Next() {
 }
 void Iterator::Prev() {
   if (MayMove(impl_)) impl_->Prev();
+}
+void Iterator::SkipValues() {
+  if (impl_ != nullptr) impl_->SkipValues();
 }
 bool Iterator::Valid() const { return impl_ != nullptr && impl_->Valid(); }
 std::string_view Iterator::key() const { return impl_->key(); }

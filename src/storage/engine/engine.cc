@@ -442,7 +442,9 @@ Result<Seqno> Engine::VersionOf(std::string_view key, Seqno snapshot) {
   RETURN_IF_ERROR(CheckKey(key));
   EpochGuard epoch;
   PointHit hit;
-  RETURN_IF_ERROR(PointReader(context_, epoch, *tree_->Current(), snapshot, true).Get(key, &hit));
+  PointReader reader(context_, epoch, *tree_->Current(), snapshot, true);
+  reader.SkipValues();
+  RETURN_IF_ERROR(reader.Get(key, &hit));
   return hit.found ? TrailerSeqno(hit.table.trailer) : Seqno{0};
 }
 

@@ -104,6 +104,7 @@ class Engine {
   }
   std::uint64_t durable_index() const { return tree_->durable_index(); }
   Stats GetStats() const;
+  ValueStats GetValueStats() const;
   std::vector<MemTableStats> MemTables() const;
   std::vector<JobStats> ListJobs() const;
   EventLog& events() { return context_.events; }

@@ -53,6 +53,12 @@ GetExplanation Places(const ReadState& state, std::string_view key, Seqno snapsh
 }
 
 KeyVersion VersionOf(std::uint64_t trailer, std::string_view stored) {
+  if (const Kind kind = TrailerKind(trailer); IsReference(kind)) {
+    return {.seqno = TrailerSeqno(trailer),
+            .kind = IsExpiring(kind) ? VersionKind::kPutExpiring : VersionKind::kPut,
+            .value_bytes = ReferenceIn(kind, stored).size,
+            .expires_at = IsExpiring(kind) ? EndSecond(trailer, stored) : 0};
+  }
   KeyVersion version{.seqno = TrailerSeqno(trailer),
                      .kind = VersionKind::kDelete,
                      .value_bytes = stored.size(),

@@ -24,6 +24,10 @@ std::string Counted(std::uint64_t count, std::string_view one, std::string_view 
   return fmt::format("{} {}", count, count == 1 ? one : many);
 }
 
+std::string LevelName(int level) {
+  return level == kExplainedValueTables ? "value tables" : fmt::format("level {}", level);
+}
+
 // A node of the text tree: one line of text and its children.
 struct Branch {
   std::string text;
@@ -87,7 +91,8 @@ Branch BranchOf(const ExplainedMemTable& memtable) {
 
 Branch BranchOf(const ExplainedLevel& level) {
   Branch branch;
-  branch.text = fmt::format("level {}, {}", level.level, Counted(level.files, "file", "files"));
+  branch.text =
+      fmt::format("{}, {}", LevelName(level.level), Counted(level.files, "file", "files"));
   if (level.tables.empty()) branch.text += ": no table covers the key";
   for (const ExplainedTable& table : level.tables) branch.below.push_back(BranchOf(table));
   return branch;
@@ -96,8 +101,8 @@ Branch BranchOf(const ExplainedLevel& level) {
 Branch BranchOf(const ExplainedRun& run) {
   if (run.level < 0) return {run.active ? "active memtable" : "full memtable", {}};
   return {
-      fmt::format("level {}, {} of {} entered: {} from the cache, {} from the file{}", run.level,
-                  run.files_opened, Counted(run.files, "file", "files"),
+      fmt::format("{}, {} of {} entered: {} from the cache, {} from the file{}",
+                  LevelName(run.level), run.files_opened, Counted(run.files, "file", "files"),
                   Counted(run.blocks_cached, "block", "blocks"), run.blocks_read,
                   run.reads == 0 ? ""
                                  : fmt::format(" in {} of {}", Counted(run.reads, "read", "reads"),

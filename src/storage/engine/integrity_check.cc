@@ -11,6 +11,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "engine/tree_check.h"
+#include "engine/value_check.h"
 #include "format/current.h"
 #include "format/file_names.h"
 #include "format/identity.h"
@@ -36,7 +37,8 @@ void Expect(VerifyReport& report, const std::string& path, std::string_view what
 
 std::string Hex8(std::uint32_t number) { return fmt::format("{:08x}", number); }
 
-void CheckTable(TableSlot& slot, VerifyReport& report) {
+// `values` is the manifest's record of the table if it is a value table, and otherwise nullptr.
+void CheckTable(TableSlot& slot, const ValueTable* values, VerifyReport& report) {
   ++report.files;
   const auto opened = slot.Open();
   if (!opened.ok()) {
@@ -72,6 +74,16 @@ void CheckTable(TableSlot& slot, VerifyReport& report) {
          std::to_string(recorded.largest_seqno));
   Expect(report, path, "the number of range tombstones",
          std::to_string(properties.range_tombstones), std::to_string(recorded.range_tombstones));
+  const auto role = [](bool holds_values) {
+    return std::string(holds_values ? "a value table" : "a table of a level");
+  };
+  Expect(report, path, "the file", role(properties.job.is_value_table), role(values != nullptr));
+  Expect(report, path, "the sum of its references", found.references.ToString(),
+         recorded.references.ToString());
+  if (values != nullptr) {
+    Expect(report, path, "the size of its values", std::to_string(properties.raw_value_bytes),
+           std::to_string(values->total.bytes));
+  }
   Expect(report, path, "the checksum of the whole file", Hex8(found.file_checksum),
          Hex8(recorded.checksum));
 }
@@ -147,11 +159,8 @@ Status CheckLogs(EngineContext& context, LsmTree& tree, VerifyReport& report) {
 VerifyReport CheckTableContents(LsmTree& tree, const VerifyOptions& options) {
   VerifyReport report;
   const ReadStateRef state = tree.TakeCurrent();
-  std::uint64_t whole = 0;
+  std::uint64_t whole = SizeOf(state->version->AllFiles());
   std::uint64_t done = 0;
-  for (const LevelView& level : state->levels) {
-    for (const TableRef& slot : level.tables()) whole += slot->file().size;
-  }
   if (options.depth == VerifyDepth::kTree) whole *= 2;
   const auto passed = [&](const FileMetadata& file) {
     done += file.size;
@@ -159,11 +168,19 @@ VerifyReport CheckTableContents(LsmTree& tree, const VerifyOptions& options) {
   };
   for (const LevelView& level : state->levels) {
     for (const TableRef& slot : level.tables()) {
-      CheckTable(*slot, report);
+      CheckTable(*slot, nullptr, report);
       passed(slot->file());
     }
   }
-  if (options.depth == VerifyDepth::kTree) CheckTree(*state, passed, report);
+  for (std::size_t i = 0; i < state->values.size(); ++i) {
+    CheckTable(*state->values[i], &state->version->values[i], report);
+    passed(state->values[i]->file());
+  }
+  if (options.depth == VerifyDepth::kTree) {
+    CheckTree(*state, passed, report);
+    CheckReferences(*state, report);
+    for (const TableRef& slot : state->values) passed(slot->file());
+  }
   return report;
 }
 

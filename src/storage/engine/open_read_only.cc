@@ -83,9 +83,7 @@ Result<HeldLogs> HoldLogs(EngineContext& context, ReadOnlyFileSystem& files, std
 
 std::set<std::uint64_t> TablesOf(const ManifestState& state) {
   std::set<std::uint64_t> numbers;
-  for (const auto& level : state.version->levels) {
-    for (const FileRef& file : level) numbers.insert(file->number);
-  }
+  for (const FileRef& file : state.version->AllFiles()) numbers.insert(file->number);
   return numbers;
 }
 
@@ -104,10 +102,8 @@ Status CheckNothingLost(EngineContext& context, const Manifest& manifest) {
 
 Status HoldTables(EngineContext& context, ReadOnlyFileSystem& files, const Version& version) {
   const IoMode io = context.options.direct_reads ? IoMode::kDirect : IoMode::kBuffered;
-  for (const auto& level : version.levels) {
-    for (const FileRef& file : level) {
-      RETURN_IF_ERROR(files.HoldTable(JoinPath(context.directory, TableName(file->number)), io));
-    }
+  for (const FileRef& file : version.AllFiles()) {
+    RETURN_IF_ERROR(files.HoldTable(JoinPath(context.directory, TableName(file->number)), io));
   }
   return OkStatus();
 }

@@ -64,8 +64,9 @@ Stats Engine::GetStats() const {
   const Version& version = *durable.version;
   const LevelShape shape = ShapeOf(version, CompactionLimitsOf(context_.options));
   Stats stats;
-  std::uint64_t table_bytes = 0;
-  std::uint64_t table_bytes_written = 0;
+  const ValueTotals values = ValueTotals::Of(version.values);
+  std::uint64_t table_bytes = values.file_bytes;
+  std::uint64_t table_bytes_written = work.values.bytes_separated + work.values.bytes_copied;
   AddTree(version, shape, stats);
   for (LevelStats& level : stats.levels) {
     AddWork(work.levels[static_cast<std::size_t>(level.level)], level);
@@ -115,8 +116,30 @@ Stats Engine::GetStats() const {
 
   stats.write_amplification = Ratio(table_bytes_written, stats.user_bytes_written);
   stats.read_amplification = Ratio(work.blocks_touched.Sum(), stats.gets);
-  stats.space_amplification = Ratio(table_bytes, version.LevelBytes(version.DeepestLevel()));
+  const double live_share = Ratio(values.live.bytes, values.live.bytes + values.dead.bytes);
+  const auto live_value_bytes =
+      static_cast<std::uint64_t>(live_share * static_cast<double>(values.file_bytes));
+  stats.space_amplification =
+      Ratio(table_bytes, version.LevelBytes(version.DeepestLevel()) + live_value_bytes);
   return stats;
+}
+
+ValueStats Engine::GetValueStats() const {
+  const EngineCounters::Values& work = context_.counters.values;
+  ValueStats stats = ValueStatsOf(*tree_->version());
+  stats.bytes_separated = work.bytes_separated.load();
+  stats.collections = work.collections.load();
+  stats.bytes_read = work.bytes_read.load();
+  stats.bytes_copied = work.bytes_copied.load();
+  return stats;
+}
+
+std::string ValueStats::ToString() const {
+  return fmt::format(
+      "value tables: {} of {}; values {} live, {} dead; {} separated, {} copied by {} "
+      "collections\n",
+      tables.size(), FormatBytes(bytes), FormatBytes(live_bytes), FormatBytes(dead_bytes),
+      FormatBytes(bytes_separated), FormatBytes(bytes_copied), collections);
 }
 
 std::string Stats::ToString() const {

@@ -40,6 +40,19 @@ std::string ToJson(const TableStats& table) {
       .Text();
 }
 
+std::string ToJson(const ValueTableStats& table) {
+  return JsonObject()
+      .Add("number", table.number)
+      .Add("bytes", table.bytes)
+      .Add("live_values", table.live_values)
+      .Add("live_bytes", table.live_bytes)
+      .Add("dead_values", table.dead_values)
+      .Add("dead_bytes", table.dead_bytes)
+      .Add("smallest_key", table.smallest_key)
+      .Add("largest_key", table.largest_key)
+      .Text();
+}
+
 template <typename Items>
 std::string ToJsonArray(const Items& items) {
   std::string text = "[";
@@ -51,6 +64,19 @@ std::string ToJsonArray(const Items& items) {
 }
 
 }  // namespace
+
+std::string ValueStats::ToJson() const {
+  return JsonObject()
+      .Raw("tables", ToJsonArray(tables))
+      .Add("bytes", bytes)
+      .Add("live_bytes", live_bytes)
+      .Add("dead_bytes", dead_bytes)
+      .Add("bytes_separated", bytes_separated)
+      .Add("collections", collections)
+      .Add("bytes_read", bytes_read)
+      .Add("bytes_copied", bytes_copied)
+      .Text();
+}
 
 std::string Stats::ToJson() const {
   return JsonObject()

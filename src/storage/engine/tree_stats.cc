@@ -29,4 +29,23 @@ void AddTree(const Version& version, const LevelShape& shape, Stats& stats) {
   }
 }
 
+ValueStats ValueStatsOf(const Version& version) {
+  ValueStats stats;
+  for (const ValueTable& table : version.values) {
+    stats.tables.push_back({.number = table.file->number,
+                            .bytes = table.file->size,
+                            .live_values = table.live().values,
+                            .live_bytes = table.live().bytes,
+                            .dead_values = table.dead.values,
+                            .dead_bytes = table.dead.bytes,
+                            .smallest_key = table.file->smallest,
+                            .largest_key = table.file->largest});
+  }
+  const ValueTotals totals = ValueTotals::Of(version.values);
+  stats.bytes = totals.file_bytes;
+  stats.live_bytes = totals.live.bytes;
+  stats.dead_bytes = totals.dead.bytes;
+  return stats;
+}
+
 }  // namespace beachdb

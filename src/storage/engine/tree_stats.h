@@ -12,5 +12,7 @@ namespace beachdb {
 
 // Fills in stats.tables and stats.levels, except for the counters of compaction work.
 void AddTree(const Version& version, const LevelShape& shape, Stats& stats);
+// Describes the value tables of `version`. The counters of work are zero.
+ValueStats ValueStatsOf(const Version& version);
 
 }  // namespace beachdb

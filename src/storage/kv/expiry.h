@@ -2,7 +2,7 @@
 //
 //   offset  size  field
 //        0     8  expiry time         on the database's clock, little-endian; in seconds for
-//                                     kPutExpiring and in milliseconds for the other kinds
+//                                     kPutExpiring and its reference, else in milliseconds
 //        8     n  value
 //
 // From its expiry time on, the entry acts as a tombstone for every reader, including snapshots.
@@ -42,9 +42,12 @@ struct Moment {
   }
 };
 
-// Returns the expiry time at the start of the encoded value `stored`. The time is in seconds for
-// kPutExpiring and in milliseconds for the other kinds. All functions in this file require `stored`
-// to have at least kExpirySize bytes.
+// Returns true if this kind stores its expiry time in seconds, and false if it uses milliseconds.
+inline constexpr bool ExpiresInSeconds(Kind kind) {
+  return kind == Kind::kPutExpiring || kind == kReferenceExpiring;
+}
+// Returns the expiry time at the start of the encoded value `stored`. All functions in this file
+// require `stored` to have at least kExpirySize bytes.
 inline std::uint64_t ExpiresAt(std::string_view stored) { return LoadFixed64(stored.data()); }
 // Returns true if an entry has a TTL. `kind` may be any kind, and `stored` is the entry's value.
 inline bool HasTtl(Kind kind, std::string_view stored) {
@@ -52,7 +55,7 @@ inline bool HasTtl(Kind kind, std::string_view stored) {
 }
 // Returns the expiry time of a stored value as a Moment. REQUIRES: IsExpiring(kind).
 inline Moment EndOf(Kind kind, std::string_view stored) {
-  return kind == Kind::kPutExpiring ? Moment{ExpiresAt(stored)} : Moment::OfMs(ExpiresAt(stored));
+  return ExpiresInSeconds(kind) ? Moment{ExpiresAt(stored)} : Moment::OfMs(ExpiresAt(stored));
 }
 // Returns the expiry time of the encoded value `stored`, rounded up to a whole second. Table
 // metadata and compactions work with whole seconds.
@@ -61,7 +64,7 @@ inline std::uint64_t EndSecond(std::uint64_t trailer, std::string_view stored) {
 }
 // Returns the field name under which the dump tools print the expiry time.
 inline const char* ExpiryName(Kind kind) {
-  return kind == Kind::kPutExpiring ? "expires_at" : "expires_at_ms";
+  return ExpiresInSeconds(kind) ? "expires_at" : "expires_at_ms";
 }
 inline std::string_view ValueBehindExpiry(std::string_view stored) {
   return stored.substr(kExpirySize);

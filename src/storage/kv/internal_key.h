@@ -30,20 +30,40 @@ enum class Kind : std::uint8_t {
   kPutExpiringMs = 6,  // a put whose value starts with its expiry time in milliseconds
   kPutMarked = 7,      // like kPutExpiringMs, but readers see a mark, and the time 0 means no TTL
 };
-inline constexpr Kind kLastKind = Kind::kPutMarked;
+inline constexpr Kind kLastKind = Kind::kPutMarked;  // the last kind that a batch may hold
+
+// The following kinds occur only in tables. A reference stands for a put whose value was moved to
+// a value table (kv/reference.h).
+inline constexpr Kind kReferenceExpiring = Kind{8};    // stands for a kPutExpiring
+inline constexpr Kind kReferenceExpiringMs = Kind{9};  // stands for a kPutExpiringMs
+inline constexpr Kind kReference = Kind{10};           // stands for a kPut
+inline constexpr Kind kSeparatedValue = Kind{11};      // the kind of all entries of a value table
+
+inline constexpr bool IsReference(Kind kind) {
+  return kind >= kReferenceExpiring && kind <= kReference;
+}
 // Returns true if the value of an entry of this kind starts with an expiry time. A marked put has
 // that field even if it has no TTL (see HasTtl in expiry.h).
 inline constexpr bool IsExpiring(Kind kind) {
-  return kind >= Kind::kPutExpiring && kind <= kLastKind;
+  return kind >= Kind::kPutExpiring && kind <= kReferenceExpiringMs;
 }
 // Returns the name that the dump tools print for `kind`, such as "put" or "delete_range". Returns
 // "unknown" for an invalid kind.
 inline constexpr std::string_view KindName(Kind kind) {
-  constexpr std::string_view kNames[] = {"unknown",         "delete",    "put",
-                                         "delete_range",    "guard",     "put_expiring",
-                                         "put_expiring_ms", "put_marked"};
+  constexpr std::string_view kNames[] = {"unknown",
+                                         "delete",
+                                         "put",
+                                         "delete_range",
+                                         "guard",
+                                         "put_expiring",
+                                         "put_expiring_ms",
+                                         "put_marked",
+                                         "reference_expiring",
+                                         "reference_expiring_ms",
+                                         "reference",
+                                         "separated_value"};
   const auto i = static_cast<std::uint8_t>(kind);
-  return kNames[i <= static_cast<std::uint8_t>(kLastKind) ? i : 0];
+  return kNames[i <= static_cast<std::uint8_t>(kSeparatedValue) ? i : 0];
 }
 // A placeholder Kind that is used only in seek targets. Its numeric value is larger than that of
 // every real kind. Versions of a key are sorted by (seqno, kind) in descending order, so such a

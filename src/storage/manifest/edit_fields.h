@@ -4,10 +4,11 @@
 //
 // Even tags mark required fields, so a reader must reject a file that has an even tag it does not
 // know. Odd tags mark optional fields, which a reader may skip. When you add a field, the next free
-// even tag is 22 and the next free odd tag is 25.
+// even tag is 30 and the next free odd tag is 25.
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "beachdb/result.h"
 #include "manifest/field_reader.h"
@@ -29,8 +30,18 @@ inline constexpr std::uint32_t kDurableIndex = 14;
 inline constexpr std::uint32_t kRemoved = 16;
 inline constexpr std::uint32_t kAdded = 18;
 inline constexpr std::uint32_t kAddedWithMore = 20;
+inline constexpr std::uint32_t kReferences = 22;
 inline constexpr std::uint32_t kDeadNote = 23;
+inline constexpr std::uint32_t kRemovedValues = 24;
+inline constexpr std::uint32_t kAddedValues = 26;
+inline constexpr std::uint32_t kDroppedReferences = 28;
 }  // namespace edit_tag
+
+// These functions encode and decode the facts that the manifest records for every kind of table.
+void PutFileFacts(std::string& out, const FileMetadata& file);
+Status TakeFileFacts(FieldReader& in, FileMetadata& file);
+// Checks that the facts about one table do not contradict each other.
+Status CheckMetadata(const FieldReader& in, const FileMetadata& file);
 
 // Decodes the field at which the reader `in` is positioned, and stores the result in `edit`.
 Status TakeEditField(FieldReader& in, VersionEdit& edit);

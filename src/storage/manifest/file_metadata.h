@@ -10,6 +10,7 @@
 #include "format/file_header.h"
 #include "kv/expiry.h"
 #include "kv/internal_key.h"
+#include "kv/reference.h"
 
 namespace beachdb {
 
@@ -47,7 +48,10 @@ struct FileMetadata {
   // A summary of when the table's entries expire. This field is nullopt if the expiry times are
   // unknown, as they are for tables that older BeachDB releases wrote.
   std::optional<Endings> endings;
+  ValueCount references = {};  // the separated values that the table refers to
 
+  // Returns the table's size plus the size of the separated values that it refers to.
+  std::uint64_t weight() const { return size + references.bytes; }
   // Returns a lower bound on the number of entries that have expired by `now`.
   std::uint64_t EndedBy(std::uint64_t now) const {
     return endings.has_value() ? endings->EndedBy(now) : 0;

@@ -210,6 +210,12 @@ std::uint64_t Manifest::NewFileNumber() {
 
 Status Manifest::Apply(VersionEdit edit) {
   if (!broken_.ok()) return broken_;
+  if (!edit.added_values.empty()) {
+    // If the new MANIFEST cannot be written now, the next edit with a value table tries again.
+    // Older builds refuse the database meanwhile too, because they do not know the edit's fields.
+    const Status announced = AddFeature(kFeatureValueTables);
+    if (!broken_.ok()) return announced;
+  }
   if (file_ == nullptr || end_ > rotate_at_) RETURN_IF_ERROR(MakeAppendable());
 
   // Make sure that recovery will accept this edit before writing it. To do so, encode the edit,
@@ -227,6 +233,7 @@ Status Manifest::Apply(VersionEdit edit) {
   INVARIANT(*decoded == edit);
   StateBuilder builder(state_, 0);
   RETURN_IF_ERROR(builder.Apply(edit).WithContext("edit: "));
+  RETURN_IF_ERROR(CheckValueCounts(builder.version()).WithContext("edit: "));
   INVARIANT(CheckVersion(builder.version()).ok());
 
   RETURN_IF_ERROR(Append(payload));

@@ -253,6 +253,10 @@ DumpLine TableLine(std::string_view label, int level, const FileMetadata& file) 
         .Text("origin", FormatDatabaseId(file.origin->identity.database))
         .Number("origin_number", file.origin->identity.number);
   }
+  if (file.references.values > 0) {
+    line.Number("references", file.references.values)
+        .Number("referenced_bytes", file.references.bytes);
+  }
   if (file.range_deleted > 0) line.Number("range_deleted", file.range_deleted);
   if (file.endings.has_value()) line.Number("expiring_entries", file.endings->count);
   if (file.EndedBy(~std::uint64_t{0}) > 0) {
@@ -260,6 +264,22 @@ DumpLine TableLine(std::string_view label, int level, const FileMetadata& file) 
         .Number("middle_end", file.endings->middle)
         .Number("last_end", file.endings->last);
   }
+  return line;
+}
+
+DumpLine ValueTableLine(std::string_view label, const ValueTable& table) {
+  DumpLine line = DumpLine::PartOf(label);
+  line.Number("table", table.file->number)
+      .Number("bytes", table.file->size)
+      .Number("first_origin", table.first_origin)
+      .Number("last_origin", table.last_origin)
+      .Number("values", table.total.values)
+      .Number("value_bytes", table.total.bytes)
+      .Number("dead_values", table.dead.values)
+      .Number("dead_value_bytes", table.dead.bytes)
+      .Bytes("smallest", table.file->smallest)
+      .Bytes("largest", table.file->largest)
+      .Checksum("table_checksum", table.file->checksum);
   return line;
 }
 
@@ -271,6 +291,16 @@ void Dumper::DumpEdit(const VersionEdit& edit) const {
              .Number("table", number));
   }
   for (const auto& [level, file] : edit.added) Show(TableLine("add", level, file));
+  for (const std::uint64_t number : edit.removed_values) {
+    Show(DumpLine::PartOf("remove_values").Number("table", number));
+  }
+  for (const ValueTable& table : edit.added_values) Show(ValueTableLine("add_values", table));
+  for (const auto& [origin, count] : edit.dropped_references) {
+    Show(DumpLine::PartOf("drop_references")
+             .Number("origin", origin)
+             .Number("values", count.values)
+             .Number("value_bytes", count.bytes));
+  }
 }
 
 void Dumper::AddUp(const VersionEdit& edit, std::uint64_t offset) {
@@ -312,6 +342,8 @@ void Dumper::DumpVersion(StateBuilder builder) const {
                   .Number("bytes", state.version->LevelBytes(level)));
     for (const FileRef& file : files) out_.Tell(TableLine("live", level, *file));
   }
+  for (const ValueTable& table : state.version->values)
+    out_.Tell(ValueTableLine("live_values", table));
 }
 
 }  // namespace

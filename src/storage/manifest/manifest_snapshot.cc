@@ -46,18 +46,25 @@ std::vector<std::string> EncodeSnapshot(const ManifestState& state, std::uint64_
   part.last_seqno = state.last_seqno;
   part.durable_index = state.durable_index;
   std::size_t part_bytes = 0;
+  const auto note_added = [&](const FileMetadata& file) {
+    part_bytes += sizeof(FileMetadata) + file.smallest.size() + file.largest.size();
+    if (part_bytes < record_bytes) return;
+    SortAdded(part);
+    parts.push_back(EncodeVersionEdit(std::exchange(part, {})));
+    part_bytes = 0;
+  };
   for (int level = 0; level < kLevels; ++level) {
     for (const FileRef& file : state.version->levels[level]) {
       part.added.push_back({level, *file});
-      part_bytes += sizeof(FileMetadata) + file->smallest.size() + file->largest.size();
-      if (part_bytes < record_bytes) continue;
-      SortAdded(part);
-      parts.push_back(EncodeVersionEdit(std::exchange(part, {})));
-      part_bytes = 0;
+      note_added(*file);
     }
   }
+  for (const ValueTable& table : state.version->values) {
+    part.added_values.push_back(table);
+    note_added(*table.file);
+  }
   SortAdded(part);
-  if (parts.empty() || !part.added.empty()) parts.push_back(EncodeVersionEdit(part));
+  if (parts.empty() || part_bytes > 0) parts.push_back(EncodeVersionEdit(part));
 
   std::string head;
   PutField(head, edit_tag::kComparator, kComparatorName);
@@ -82,7 +89,7 @@ Result<ManifestSnapshot> DecodeSnapshot(std::string_view bytes) {
         "a snapshot must have comparator, level count, record count, log number, next file "
         "number, last seqno and durable index; one is missing or zero");
   }
-  if (!edit.removed.empty()) {
+  if (!edit.removed.empty() || !edit.removed_values.empty() || !edit.dropped_references.empty()) {
     return Error(Code::kCorruption, "a snapshot removes tables; it can only add");
   }
   return out;

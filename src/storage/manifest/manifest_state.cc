@@ -30,21 +30,24 @@ StateBuilder::StateBuilder(const ManifestState& base, std::uint64_t next_file_nu
 
 Status StateBuilder::Apply(const VersionEdit& edit) {
   RETURN_IF_ERROR(ApplyNumbers(edit));
-  for (const auto& [level, file] : edit.added) {
-    if (file.number >= next_file_number_) {
-      return Error(Code::kCorruption,
-                   "table " + std::to_string(file.number) +
-                       " is added, but its number must be below the next file number " +
-                       std::to_string(next_file_number_));
-    }
-    if (file.largest_seqno > numbers_.last_seqno) {
-      return Error(Code::kCorruption, "table " + std::to_string(file.number) + " reaches seqno " +
-                                          std::to_string(file.largest_seqno) +
-                                          ", but last seqno is " +
-                                          std::to_string(numbers_.last_seqno));
-    }
-  }
+  for (const FileMetadata* file : AddedFiles(edit)) RETURN_IF_ERROR(CheckAgainstNumbers(*file));
   return version_.Apply(edit);
+}
+
+Status StateBuilder::CheckAgainstNumbers(const FileMetadata& file) const {
+  if (file.number >= next_file_number_) {
+    return Error(Code::kCorruption,
+                 "table " + std::to_string(file.number) +
+                     " is added, but its number must be below the next file number " +
+                     std::to_string(next_file_number_));
+  }
+  if (file.largest_seqno > numbers_.last_seqno) {
+    return Error(Code::kCorruption, "table " + std::to_string(file.number) + " reaches seqno " +
+                                        std::to_string(file.largest_seqno) +
+                                        ", but last seqno is " +
+                                        std::to_string(numbers_.last_seqno));
+  }
+  return OkStatus();
 }
 
 Status StateBuilder::ApplyNumbers(const VersionEdit& edit) {

@@ -45,6 +45,7 @@ class StateBuilder {
 
  private:
   Status ApplyNumbers(const VersionEdit& edit);
+  Status CheckAgainstNumbers(const FileMetadata& file) const;
 
   VersionBuilder version_;
   ManifestState numbers_;  // holds the counters; its `version` is unused

@@ -1,6 +1,8 @@
 #include "manifest/version.h"
 
 #include <algorithm>
+#include <iterator>
+#include <set>
 #include <string>
 
 #include "base/strings.h"
@@ -12,6 +14,35 @@ std::uint64_t SizeOf(const std::vector<FileRef>& files) {
   std::uint64_t bytes = 0;
   for (const FileRef& file : files) bytes += file->size;
   return bytes;
+}
+
+std::uint64_t WeightOf(const std::vector<FileRef>& files) {
+  std::uint64_t bytes = 0;
+  for (const FileRef& file : files) bytes += file->weight();
+  return bytes;
+}
+
+std::vector<FileRef> Version::AllFiles() const {
+  std::vector<FileRef> files;
+  for (const auto& level : levels) files.insert(files.end(), level.begin(), level.end());
+  for (const ValueTable& table : values) files.push_back(table.file);
+  return files;
+}
+
+std::size_t Version::FindOrigin(std::uint64_t origin) const {
+  const auto place = std::partition_point(
+      values.begin(), values.end(), [&](const ValueTable& t) { return t.last_origin < origin; });
+  if (place == values.end() || place->first_origin > origin) return values.size();
+  return static_cast<std::size_t>(place - values.begin());
+}
+
+std::vector<ValueTable> Version::ValueTablesOf(const std::vector<FileRef>& files) const {
+  std::set<std::uint64_t> numbers;
+  for (const FileRef& file : files) numbers.insert(file->number);
+  std::vector<ValueTable> found;
+  std::copy_if(values.begin(), values.end(), std::back_inserter(found),
+               [&](const ValueTable& table) { return numbers.contains(table.file->number); });
+  return found;
 }
 
 std::uint64_t Version::LevelBytes(int level) const { return SizeOf(levels[level]); }
@@ -66,6 +97,18 @@ Status CheckNeighbours(int level, const FileMetadata& first, const FileMetadata&
   return Error(Code::kCorruption, std::move(what));
 }
 
+Status CheckValueCounts(const Version& version) {
+  ValueCount referred;
+  for (const auto& level : version.levels) {
+    for (const FileRef& file : level) referred += file->references;
+  }
+  const ValueCount live = ValueTotals::Of(version.values).live;
+  if (referred == live) return OkStatus();
+  return Error(Code::kCorruption, "the levels refer to " + referred.ToString() +
+                                      ", but the value tables count " + live.ToString() +
+                                      " as live");
+}
+
 Status CheckVersion(const Version& version) {
   for (int level = 0; level < kLevels; ++level) {
     const std::vector<FileRef>& files = version.levels[level];
@@ -73,7 +116,7 @@ Status CheckVersion(const Version& version) {
       RETURN_IF_ERROR(CheckNeighbours(level, *files[i - 1], *files[i]));
     }
   }
-  return OkStatus();
+  return CheckValueCounts(version);
 }
 
 }  // namespace beachdb

@@ -1,15 +1,18 @@
 // A Version lists the live tables of each level at one moment. It is immutable, and every change
 // creates a new one.
 //
-// A version has three invariants. CheckVersion checks the first two, on every recovery and in test
-// builds.
+// A version has five invariants. CheckVersion checks all but the third, on every recovery and in
+// test builds.
 //   1. Level 0 holds flushed tables, newest first. Their seqno ranges are disjoint and descending.
 //   2. In each deeper level, the files are sorted by key and their user key ranges are disjoint.
 //      All versions of a key in that level are therefore in one file.
 //   3. For any user key, every version in a shallower level is newer than those in deeper levels.
+//   4. The value tables are sorted by their intervals of origins, which are disjoint.
+//   5. The value tables hold exactly as many live values and bytes as the levels refer to.
 #pragma once
 
 #include <array>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string_view>
@@ -17,14 +20,26 @@
 
 #include "beachdb/result.h"
 #include "manifest/file_metadata.h"
+#include "manifest/value_table.h"
 
 namespace beachdb {
 
 inline constexpr int kLevels = 7;
+inline constexpr int kNoLevel = -1;  // stands for the level of a value table
 
 struct Version {
   std::array<std::vector<FileRef>, kLevels> levels;
+  std::vector<ValueTable> values = {};
 
+  // Returns the tables of all levels, followed by the value tables.
+  std::vector<FileRef> AllFiles() const;
+  // Returns the position in `values` of the table that serves `origin`, or values.size() if there
+  // is none.
+  std::size_t FindOrigin(std::uint64_t origin) const;
+  // Returns the highest origin that a value table serves, or 0 if there is no value table.
+  std::uint64_t LastOrigin() const { return values.empty() ? 0 : values.back().last_origin; }
+  // Returns the value tables whose files are among `files`, in the order of their origins.
+  std::vector<ValueTable> ValueTablesOf(const std::vector<FileRef>& files) const;
   std::uint64_t LevelBytes(int level) const;
   // Returns whether `file` is in `level`.
   bool Holds(int level, const FileMetadata& file) const;
@@ -38,6 +53,8 @@ struct Version {
 
 // Returns the total size of `files` in bytes.
 std::uint64_t SizeOf(const std::vector<FileRef>& files);
+// Returns the total size of `files` and of the separated values that they refer to.
+std::uint64_t WeightOf(const std::vector<FileRef>& files);
 
 using VersionRef = std::shared_ptr<const Version>;
 
@@ -48,7 +65,10 @@ bool ComesBefore(int level, const FileMetadata& a, const FileMetadata& b);
 // compared by seqno range, and deeper files by key range. Returns kCorruption, naming both files,
 // if the check fails.
 Status CheckNeighbours(int level, const FileMetadata& first, const FileMetadata& second);
-// Runs CheckNeighbours on every pair of adjacent files in every level, and returns the first error.
+// Returns kCorruption unless the value tables hold as many live values as the levels refer to.
+Status CheckValueCounts(const Version& version);
+// Runs CheckNeighbours on every pair of adjacent files in every level, and then CheckValueCounts.
+// Returns the first error.
 Status CheckVersion(const Version& version);
 
 }  // namespace beachdb

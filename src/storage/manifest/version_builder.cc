@@ -16,11 +16,19 @@ VersionBuilder::VersionBuilder(const Version& base) : version_(base) {
       live_.emplace(file->number, Live{level, file.get()});
     }
   }
+  for (const ValueTable& table : version_.values) {
+    first_origins_.emplace(table.file->number, table.first_origin);
+  }
 }
 
 Status VersionBuilder::Apply(const VersionEdit& edit) {
   for (const auto& removed : edit.removed) RETURN_IF_ERROR(Remove(removed));
   for (const auto& added : edit.added) RETURN_IF_ERROR(Add(added));
+  for (const std::uint64_t number : edit.removed_values) RETURN_IF_ERROR(RemoveValues(number));
+  for (const ValueTable& table : edit.added_values) RETURN_IF_ERROR(AddValues(table));
+  for (const auto& [origin, count] : edit.dropped_references) {
+    RETURN_IF_ERROR(DropReferences(origin, count));
+  }
   return OkStatus();
 }
 
@@ -49,6 +57,10 @@ Status VersionBuilder::Add(const VersionEdit::Added& added) {
                                         ", but it is in level " +
                                         std::to_string(live->second.level));
   }
+  if (first_origins_.contains(added.file.number)) {
+    return Error(Code::kCorruption, "table " + std::to_string(added.file.number) +
+                                        " is added to a level, but it is a value table");
+  }
   auto file = std::make_shared<const FileMetadata>(added.file);
   std::vector<FileRef>& files = version_.levels[added.level];
   const auto place = PlaceOf(added.level, *file);
@@ -58,6 +70,50 @@ Status VersionBuilder::Add(const VersionEdit::Added& added) {
   if (place != files.end()) RETURN_IF_ERROR(CheckNeighbours(added.level, *file, **place));
   live_.emplace(file->number, Live{added.level, file.get()});
   files.insert(place, std::move(file));
+  return OkStatus();
+}
+
+Status VersionBuilder::RemoveValues(std::uint64_t number) {
+  const auto live = first_origins_.find(number);
+  if (live == first_origins_.end()) {
+    return Error(Code::kCorruption,
+                 "value table " + std::to_string(number) + " is removed, but it is not live");
+  }
+  const auto place = static_cast<std::ptrdiff_t>(version_.FindOrigin(live->second));
+  version_.values.erase(version_.values.begin() + place);
+  first_origins_.erase(live);
+  return OkStatus();
+}
+
+Status VersionBuilder::AddValues(const ValueTable& table) {
+  const std::string name = "value table " + std::to_string(table.file->number);
+  if (live_.contains(table.file->number) || first_origins_.contains(table.file->number)) {
+    return Error(Code::kCorruption, name + " is added, but a live table has that number");
+  }
+  std::vector<ValueTable>& values = version_.values;
+  const auto place = std::partition_point(values.begin(), values.end(), [&](const ValueTable& t) {
+    return t.last_origin < table.first_origin;
+  });
+  if (place != values.end() && place->first_origin <= table.last_origin) {
+    return Error(Code::kCorruption, name + " is added, but value table " +
+                                        std::to_string(place->file->number) +
+                                        " serves some of its origins");
+  }
+  first_origins_.emplace(table.file->number, table.first_origin);
+  values.insert(place, table);
+  return OkStatus();
+}
+
+Status VersionBuilder::DropReferences(std::uint64_t origin, const ValueCount& count) {
+  const std::size_t i = version_.FindOrigin(origin);
+  const ValueCount live = i < version_.values.size() ? version_.values[i].live() : ValueCount();
+  if (!live.Covers(count) || (live.values == count.values && live.bytes != count.bytes) ||
+      live.values == 0) {
+    return Error(Code::kCorruption, "references to " + count.ToString() + " of origin " +
+                                        std::to_string(origin) + " are dropped, but " +
+                                        live.ToString() + " are live");
+  }
+  version_.values[i].dead += count;
   return OkStatus();
 }
 

@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "beachdb/options.h"
 #include "manifest/edit_fields.h"
+#include "manifest/value_fields.h"
 #include "manifest/version.h"
 
 namespace beachdb {
@@ -28,16 +29,7 @@ void PutAdded(std::string& out, const VersionEdit::Added& added) {
   const FileMetadata& file = added.file;
   std::string contents;
   PutVarint32(contents, static_cast<std::uint32_t>(added.level));
-  PutVarint64(contents, file.number);
-  PutVarint64(contents, file.size);
-  PutFixed32(contents, file.checksum);
-  PutVarint64(contents, file.entries);
-  PutVarint64(contents, file.tombstones);
-  PutVarint64(contents, file.distinct_keys);
-  PutVarint64(contents, file.smallest_seqno);
-  PutVarint64(contents, file.largest_seqno);
-  PutLengthPrefixed(contents, file.smallest);
-  PutLengthPrefixed(contents, file.largest);
+  PutFileFacts(contents, file);
   if (!HasMore(file)) {
     PutField(out, edit_tag::kAdded, contents);
     return;
@@ -93,27 +85,6 @@ Status TakeKey(FieldReader& in, std::string_view what, std::string& key) {
                    " bytes, keys have 1 to " + std::to_string(kMaxKeySize));
 }
 
-Status CheckMetadata(const FieldReader& in, const FileMetadata& file) {
-  if (file.number == 0) return in.Damage("file number 0");
-  if (file.tombstones > file.entries) {
-    return in.Damage(std::to_string(file.tombstones) + " tombstones among " +
-                     std::to_string(file.entries) + " entries");
-  }
-  if (file.distinct_keys > file.entries) {
-    return in.Damage(std::to_string(file.distinct_keys) + " distinct keys among " +
-                     std::to_string(file.entries) + " entries");
-  }
-  if (file.smallest_seqno > file.largest_seqno || file.largest_seqno > kMaxSeqno) {
-    return in.Damage("impossible seqno range " + std::to_string(file.smallest_seqno) + " to " +
-                     std::to_string(file.largest_seqno));
-  }
-  if (file.smallest > file.largest) {
-    return in.Damage("smallest key \"" + EscapeBytes(file.smallest) +
-                     "\" is above the largest, \"" + EscapeBytes(file.largest) + "\"");
-  }
-  return OkStatus();
-}
-
 Status TakeRemoved(FieldReader& in, std::vector<VersionEdit::Removed>& out) {
   VersionEdit::Removed removed;
   RETURN_IF_ERROR(TakeLevel(in, removed.level));
@@ -148,16 +119,7 @@ Status TakeAdded(FieldReader& in, std::vector<VersionEdit::Added>& out) {
   VersionEdit::Added added;
   FileMetadata& file = added.file;
   RETURN_IF_ERROR(TakeLevel(in, added.level));
-  RETURN_IF_ERROR(in.TakeVarint("file number", file.number));
-  RETURN_IF_ERROR(in.TakeVarint("size", file.size));
-  RETURN_IF_ERROR(in.TakeFixed32("checksum", file.checksum));
-  RETURN_IF_ERROR(in.TakeVarint("entries", file.entries));
-  RETURN_IF_ERROR(in.TakeVarint("tombstones", file.tombstones));
-  RETURN_IF_ERROR(in.TakeVarint("distinct keys", file.distinct_keys));
-  RETURN_IF_ERROR(in.TakeVarint("smallest seqno", file.smallest_seqno));
-  RETURN_IF_ERROR(in.TakeVarint("largest seqno", file.largest_seqno));
-  RETURN_IF_ERROR(TakeKey(in, "smallest key", file.smallest));
-  RETURN_IF_ERROR(TakeKey(in, "largest key", file.largest));
+  RETURN_IF_ERROR(TakeFileFacts(in, file));
   if (in.tag() == edit_tag::kAddedWithMore) RETURN_IF_ERROR(TakeMore(in, file));
   RETURN_IF_ERROR(in.Finish());
   RETURN_IF_ERROR(CheckMetadata(in, file));
@@ -211,6 +173,61 @@ Status TakeOnce(FieldReader& in, std::string_view what, std::optional<std::uint6
 
 }  // namespace
 
+void PutFileFacts(std::string& out, const FileMetadata& file) {
+  PutVarint64(out, file.number);
+  PutVarint64(out, file.size);
+  PutFixed32(out, file.checksum);
+  PutVarint64(out, file.entries);
+  PutVarint64(out, file.tombstones);
+  PutVarint64(out, file.distinct_keys);
+  PutVarint64(out, file.smallest_seqno);
+  PutVarint64(out, file.largest_seqno);
+  PutLengthPrefixed(out, file.smallest);
+  PutLengthPrefixed(out, file.largest);
+}
+
+Status TakeFileFacts(FieldReader& in, FileMetadata& file) {
+  RETURN_IF_ERROR(in.TakeVarint("file number", file.number));
+  RETURN_IF_ERROR(in.TakeVarint("size", file.size));
+  RETURN_IF_ERROR(in.TakeFixed32("checksum", file.checksum));
+  RETURN_IF_ERROR(in.TakeVarint("entries", file.entries));
+  RETURN_IF_ERROR(in.TakeVarint("tombstones", file.tombstones));
+  RETURN_IF_ERROR(in.TakeVarint("distinct keys", file.distinct_keys));
+  RETURN_IF_ERROR(in.TakeVarint("smallest seqno", file.smallest_seqno));
+  RETURN_IF_ERROR(in.TakeVarint("largest seqno", file.largest_seqno));
+  RETURN_IF_ERROR(TakeKey(in, "smallest key", file.smallest));
+  return TakeKey(in, "largest key", file.largest);
+}
+
+Status CheckMetadata(const FieldReader& in, const FileMetadata& file) {
+  if (file.number == 0) return in.Damage("file number 0");
+  if (file.tombstones > file.entries) {
+    return in.Damage(std::to_string(file.tombstones) + " tombstones among " +
+                     std::to_string(file.entries) + " entries");
+  }
+  if (file.distinct_keys > file.entries) {
+    return in.Damage(std::to_string(file.distinct_keys) + " distinct keys among " +
+                     std::to_string(file.entries) + " entries");
+  }
+  if (file.smallest_seqno > file.largest_seqno || file.largest_seqno > kMaxSeqno) {
+    return in.Damage("impossible seqno range " + std::to_string(file.smallest_seqno) + " to " +
+                     std::to_string(file.largest_seqno));
+  }
+  if (file.smallest > file.largest) {
+    return in.Damage("smallest key \"" + EscapeBytes(file.smallest) +
+                     "\" is above the largest, \"" + EscapeBytes(file.largest) + "\"");
+  }
+  return OkStatus();
+}
+
+std::vector<const FileMetadata*> AddedFiles(const VersionEdit& edit) {
+  std::vector<const FileMetadata*> files;
+  files.reserve(edit.added.size() + edit.added_values.size());
+  for (const auto& added : edit.added) files.push_back(&added.file);
+  for (const ValueTable& table : edit.added_values) files.push_back(table.file.get());
+  return files;
+}
+
 void SortAdded(VersionEdit& edit) {
   std::stable_partition(edit.added.begin(), edit.added.end(),
                         [](const VersionEdit::Added& added) { return !HasMore(added.file); });
@@ -224,7 +241,9 @@ std::string EncodeVersionEdit(const VersionEdit& edit) {
   if (edit.durable_index) PutVarintField(out, edit_tag::kDurableIndex, *edit.durable_index);
   for (const auto& removed : edit.removed) PutRemoved(out, removed);
   for (const auto& added : edit.added) PutAdded(out, added);
+  PutReferenceFields(out, edit);
   for (std::size_t i = 0; i < edit.added.size(); ++i) PutDeadNote(out, i, edit.added[i].file);
+  PutValueTableFields(out, edit);
   return out;
 }
 
@@ -250,7 +269,7 @@ Status TakeEditField(FieldReader& in, VersionEdit& edit) {
     case edit_tag::kDeadNote:
       return TakeDeadNote(in, edit.added);
     default:
-      return in.Unknown();
+      return TakeValueField(in, edit);
   }
 }
 

@@ -14,6 +14,7 @@
 
 #include "beachdb/result.h"
 #include "manifest/file_metadata.h"
+#include "manifest/value_table.h"
 
 namespace beachdb {
 
@@ -45,10 +46,16 @@ struct VersionEdit {
   std::optional<std::uint64_t> durable_index;
   std::vector<Added> added;
   std::vector<Removed> removed;  // removals are applied before additions
+  // The changes to the value tables, which are applied in this order.
+  std::vector<std::uint64_t> removed_values = {};  // file numbers
+  std::vector<ValueTable> added_values = {};
+  ReferenceCounts dropped_references = {};  // the values of these references are now dead
 
   friend bool operator==(const VersionEdit&, const VersionEdit&) = default;
 };
 
+// Returns all tables that `edit` adds, including value tables.
+std::vector<const FileMetadata*> AddedFiles(const VersionEdit& edit);
 // Sorts edit.added into the order that the encoding requires. Ingested tables and tables with range
 // tombstones come last, because they are encoded with a higher field tag (kAddedWithMore).
 void SortAdded(VersionEdit& edit);

@@ -54,6 +54,17 @@ std::string UpperBound(const IteratorOptions& options) {
   return end;
 }
 
+ExplainedRun ExplainRun(int level, std::uint64_t files, const ScanCost& cost) {
+  return {.level = level,
+          .active = false,
+          .files = files,
+          .files_opened = cost.tables,
+          .blocks_cached = cost.blocks_cached,
+          .blocks_read = cost.blocks_read,
+          .reads = cost.reads,
+          .bytes_read = cost.bytes_read};
+}
+
 ScanKind ScanKindOf(const IteratorOptions& options, bool memory_only) {
   if (memory_only) return options.fill_cache ? ScanKind::kReadInMemory : ScanKind::kNoFillInMemory;
   return options.fill_cache ? ScanKind::kRead : ScanKind::kNoFill;
@@ -70,7 +81,8 @@ DbIterator::DbIterator(EngineContext& context, ReadStateRef state, Seqno snapsho
       upper_(UpperBound(options)),
       nothing_(!upper_.empty() && lower_ >= upper_),
       deleted_(DeletedRanges::Open(*state_, snapshot_, DeletedRanges::Of::kEverything)),
-      merge_(OpenRuns(ScanKindOf(options, memory_only))) {
+      merge_(OpenRuns(ScanKindOf(options, memory_only))),
+      scan_kind_(ScanKindOf(options, memory_only)) {
   if (memory_only && deleted_ != nullptr) deleted_->StayInMemory();
   if (context_.expiry.in_use()) now_ = context_.expiry.Now();
   context_.counters.iterators.Add(1);
@@ -82,6 +94,7 @@ DbIterator::~DbIterator() {
   // memtables and tables that state_ keeps alive.
   merge_ = MergingIterator<RunIterator>({});
   deleted_.reset();
+  values_.reset();
   state_.reset();
   context_.counters.iterators.Subtract(1);
 }
@@ -138,13 +151,33 @@ bool DbIterator::BeginSeek() {
 }
 
 bool DbIterator::Shows(std::uint64_t trailer, std::string_view stored, std::string_view* value) {
-  if (!IsExpiring(TrailerKind(trailer))) return false;
-  if (HasTtl(TrailerKind(trailer), stored)) {
+  const Kind kind = TrailerKind(trailer);
+  if (!IsExpiring(kind) && kind != kReference) return false;
+  if (HasTtl(kind, stored)) {
     if (!now_) now_ = context_.expiry.Now();
-    if (!EndOf(TrailerKind(trailer), stored).IsAfter(*now_)) return false;
+    if (!EndOf(kind, stored).IsAfter(*now_)) return false;
   }
-  *value = ValueBehindExpiry(stored);
+  if (IsReference(kind)) {
+    reference_ = ReferenceIn(kind, stored);
+    reference_seqno_ = TrailerSeqno(trailer);
+    *value = {};
+  } else {
+    *value = ValueBehindExpiry(stored);
+  }
   return true;
+}
+
+void DbIterator::FollowReference() {
+  if (skips_values_) return;
+  valid_ = false;
+  if (values_ == nullptr) values_ = std::make_unique<ValueCursor>(*state_, scan_kind_);
+  const Result<std::string_view> value = values_->Read(key_, reference_seqno_, reference_);
+  if (!value.ok()) {
+    status_ = value.error();
+    return;
+  }
+  value_ = *value;
+  valid_ = true;
 }
 
 Moment DbIterator::expires_at() const {
@@ -154,7 +187,7 @@ Moment DbIterator::expires_at() const {
 }
 
 bool DbIterator::marked() const {
-  if (direction_ == Direction::kReverse) return marked_;
+  if (direction_ == Direction::kReverse) return kind_ == Kind::kPutMarked;
   return TrailerKind(merge_.trailer()) == Kind::kPutMarked;
 }
 
@@ -183,19 +216,17 @@ ScanExplanation DbIterator::Explain() const {
   for (const RunIterator& source : merge_.sources()) {
     ExplainedRun run;
     if (const LevelIterator<LevelRun>* disk = source.disk()) {
-      const ScanCost cost = disk->cost();
-      run.level = static_cast<int>(&disk->run().level() - state_->levels.data());
-      run.files = disk->run().size();
-      run.files_opened = cost.tables;
-      run.blocks_cached = cost.blocks_cached;
-      run.blocks_read = cost.blocks_read;
-      run.reads = cost.reads;
-      run.bytes_read = cost.bytes_read;
+      run = ExplainRun(static_cast<int>(&disk->run().level() - state_->levels.data()),
+                       disk->run().size(), disk->cost());
       explanation.files_outside -= run.files;
     } else {
       run.active = std::exchange(active, false);
     }
     explanation.runs.push_back(run);
+  }
+  if (values_ != nullptr) {
+    explanation.runs.push_back(
+        ExplainRun(kExplainedValueTables, state_->values.size(), values_->cost()));
   }
   explanation.tombstones = dead_.tombstones;
   explanation.older_versions = dead_.older;
@@ -258,13 +289,15 @@ void DbIterator::FindForward(bool skip_key) {
       continue;
     }
     if (TrailerKind(trailer) == Kind::kPut) [[likely]] {
+      key_ = key;
       value_ = merge_.value();
       valid_ = true;
-    } else {
-      valid_ = Shows(trailer, merge_.value(), &value_);
+      return;
     }
-    if (valid_) {
+    if (Shows(trailer, merge_.value(), &value_)) {
       key_ = key;
+      valid_ = true;
+      if (IsReference(TrailerKind(trailer))) FollowReference();
       return;
     }
     ++(TrailerKind(trailer) == Kind::kDelete ? dead_.tombstones : dead_.expired);
@@ -386,7 +419,7 @@ void DbIterator::CountDead(int seen, int hidden, bool shown) {
 // live value.
 bool DbIterator::NoteVersion() {
   const std::uint64_t trailer = merge_.trailer();
-  if (deleted_ != nullptr || IsExpiring(TrailerKind(trailer))) [[unlikely]] {
+  if (deleted_ != nullptr || TrailerKind(trailer) > Kind::kPut) [[unlikely]] {
     return NoteRareVersion(trailer);
   }
   if (TrailerKind(trailer) != Kind::kPut) {
@@ -394,7 +427,7 @@ bool DbIterator::NoteVersion() {
     return false;
   }
   ends_ = {};
-  marked_ = false;
+  kind_ = Kind::kPut;
   if (merge_.current().PrevKeepsValue()) [[likely]] {
     value_ = merge_.value();
   } else {
@@ -409,7 +442,7 @@ bool DbIterator::NoteRareVersion(std::uint64_t trailer) {
   fate_ = Fate::kExpired;
   const bool ends = IsExpiring(TrailerKind(trailer));
   ends_ = ends ? EndOf(TrailerKind(trailer), merge_.value()) : Moment();
-  marked_ = TrailerKind(trailer) == Kind::kPutMarked;
+  kind_ = TrailerKind(trailer);
   std::string_view value = merge_.value();
   if (TrailerKind(trailer) != Kind::kPut && !Shows(trailer, value, &value)) return false;
   CopyValue(value);
@@ -486,6 +519,8 @@ void DbIterator::FindReverse() {
     if (shown) {
       key_ = done_key_.view();
       valid_ = true;
+      if (IsReference(kind_)) [[unlikely]]
+        FollowReference();
       return;
     }
   }

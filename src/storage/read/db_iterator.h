@@ -42,6 +42,7 @@
 #include "kv/merging_iterator.h"
 #include "read/deleted_ranges.h"
 #include "read/run_iterator.h"
+#include "read/value_cursor.h"
 #include "tree/engine_context.h"
 #include "tree/read_state.h"
 
@@ -71,6 +72,9 @@ class DbIterator {
     valid_ = false;
     status_ = context_.home.Refusal("the iterator");
   }
+
+  // Makes value() empty for values in value tables, which are then not read.
+  void SkipValues() { skips_values_ = true; }
 
   bool Valid() const { return valid_; }
   std::string_view key() const { return key_; }
@@ -107,10 +111,15 @@ class DbIterator {
   std::vector<RunIterator> OpenRuns(ScanKind kind);
   // Resets the iterator before a seek. Returns false if the bounds contain no keys.
   bool BeginSeek();
-  // Returns true if the entry with this trailer (seqno and kind) is a put that has not expired. In
-  // that case, `*value` is set to the user's value, which is `stored` with the expiry time removed.
-  // Do not call this function for a plain put (Kind::kPut).
+  // Returns true if the entry with this trailer (seqno and kind) is a put or a reference that has
+  // not expired. In that case, `*value` is set to the user's value, which is `stored` with the
+  // expiry time removed. For a reference, reference_ is set instead, and the caller must call
+  // FollowReference if it stays on the entry. Do not call this function for a plain put
+  // (Kind::kPut).
   bool Shows(std::uint64_t trailer, std::string_view stored, std::string_view* value);
+  // Sets value_ to the value of reference_, which belongs to key_. After an error, the iterator is
+  // invalid.
+  [[gnu::cold]] void FollowReference();
   bool IsRangeDeleted(std::string_view key, std::uint64_t trailer) {
     return deleted_ != nullptr && deleted_->At(key) > TrailerSeqno(trailer);
   }
@@ -193,7 +202,13 @@ class DbIterator {
   // would invalidate the original.
   std::string value_copy_;
   Moment ends_;  // In a reverse scan, the expiry time of the current value, or 0 if it has no TTL.
-  bool marked_ = false;  // In a reverse scan, true if the current value is that of a marked put.
+  Kind kind_ = Kind::kPut;  // In a reverse scan, the kind of the current entry.
+  const ScanKind scan_kind_;
+  bool skips_values_ = false;
+  // The reference that Shows accepted last, and its seqno.
+  Reference reference_;
+  Seqno reference_seqno_ = 0;
+  std::unique_ptr<ValueCursor> values_;  // created when the first reference is followed
   Status status_;
 };
 

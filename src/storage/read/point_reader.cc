@@ -9,6 +9,7 @@
 #include "base/rare_branch.h"
 #include "base/try.h"
 #include "kv/expiry.h"
+#include "read/value_cursor.h"
 
 namespace beachdb {
 namespace {
@@ -19,6 +20,18 @@ const Error& NotInMemory() {
   static const Error kError(Code::kBusy,
                             "the key is not in memory: look it up without memory_only");
   return kError;
+}
+
+// Makes `value`, an entry of a value table, the result of the lookup whose reference led to it.
+void TakeValue(TableHit value, PointHit* hit) {
+  value.trailer = hit->table.trailer;
+  hit->table = std::move(value);
+  hit->value = hit->table.value;
+  hit->found = true;
+}
+
+Reference ReferenceOf(const PointHit& hit) {
+  return ReferenceIn(TrailerKind(hit.table.trailer), hit.value);
 }
 
 struct CopiedAnswers {
@@ -42,10 +55,8 @@ struct PinnedAnswers {
   void Found(std::size_t i, PointHit& hit) {
     if (!lookups[i].status.ok()) return;
     lookups[i].value = Pin(hit, state, pins);
-    if (const Kind kind = TrailerKind(hit.table.trailer); IsExpiring(kind)) {
-      lookups[i].expires_at_ms = EndOf(kind, {hit.value.data() - kExpirySize, kExpirySize}).Ms();
-      if (kind == Kind::kPutMarked) PinnedValues::Mark(*lookups[i].value);
-    }
+    lookups[i].expires_at_ms = hit.expires_at_ms;
+    if (TrailerKind(hit.table.trailer) == Kind::kPutMarked) PinnedValues::Mark(*lookups[i].value);
     ++found;
   }
   Status Failed(std::size_t i, Status why) const {
@@ -82,16 +93,20 @@ void PointReader::FindCandidates(std::string_view key, Candidates& candidates) c
   }
 }
 
-void PointReader::DecideByClock(std::string_view stored, PointHit* hit) {
-  hit->value = ValueBehindExpiry(stored);
-  hit->found = !HasTtl(TrailerKind(hit->table.trailer), stored);
+void PointReader::DecideRareKind(std::string_view stored, PointHit* hit) {
+  const Kind kind = TrailerKind(hit->table.trailer);
+  hit->found = kind == kReference;
+  if (!IsExpiring(kind)) return;
+  if (!IsReference(kind)) hit->value = ValueBehindExpiry(stored);
+  hit->expires_at_ms = EndOf(kind, stored).Ms();
+  hit->found = !HasTtl(kind, stored);
   if (hit->found) return;
   if (!now_ && context_.expiry.is_callers()) {
     if (hit->table.block != nullptr && !hit->table.pin) hit->table.pin = BlockRef(hit->table.block);
     now_ = Unguarded([this] { return context_.expiry.Now(); });
   }
   if (!now_) now_ = context_.expiry.Now();
-  hit->found = EndOf(TrailerKind(hit->table.trailer), stored).IsAfter(*now_);
+  hit->found = EndOf(kind, stored).IsAfter(*now_);
 }
 
 void PointReader::DecideByRange(Seqno seqno, PointHit* hit) {
@@ -131,6 +146,56 @@ bool PointReader::SearchMemTables(const Candidates& candidates, PointHit* hit, N
 }
 
 template <typename Notes>
+Result<bool> PointReader::SearchBlock(TableSlot& slot, Table& table, std::shared_ptr<Table>& held,
+                                      std::string_view key, Seqno seqno, TableHit* hit,
+                                      Notes& notes) {
+  context_.counters.blocks_touched.Add(1);
+  std::uint32_t number = 0;
+  const Table::Answer answer = table.GetCached(key, seqno, hit, &number, notes.Block());
+  if (answer != Table::Answer::kNotCached) [[likely]]
+    return answer == Table::Answer::kFound;
+  if (memory_only_) held = table.shared_from_this();
+  return Unguarded([&]() -> Result<bool> {
+    if (memory_only_) {
+      const Table::Answer paged =
+          held->GetFromPageCache(number, key, seqno, fill_cache_, hit, limit_);
+      if (paged == Table::Answer::kNotCached) return NotInMemory();
+      return paged == Table::Answer::kFound;
+    }
+    if (held == nullptr) {
+      ASSIGN_OR_RETURN(held, slot.Open());
+    }
+    return held->GetFromFile(number, key, seqno, fill_cache_, hit, notes.Block(), limit_);
+  });
+}
+
+template <typename Notes>
+Status PointReader::FollowReference(std::string_view key, const Reference& reference, PointHit* hit,
+                                    Notes& notes) {
+  const Seqno seqno = TrailerSeqno(hit->table.trailer);
+  hit->found = false;
+  TableSlot* const slot = state_.ValueTableOf(reference.origin);
+  if (slot == nullptr) return LostValue(slot, key, seqno, reference);
+  Table* table = slot->Pinned();
+  notes.ValueTable(*slot, table, state_.values.size());
+  std::shared_ptr<Table> held;
+  if (table == nullptr) {
+    if (memory_only_) return NotInMemory();
+    ASSIGN_OR_RETURN(held, Unguarded([&] { return slot->Open(); }));
+    table = held.get();
+  }
+  TableHit value;
+  ASSIGN_OR_RETURN(const bool found, SearchBlock(*slot, *table, held, key, seqno, &value, notes));
+  if (!found || !IsValueOf(reference, seqno, value.trailer, value.value)) {
+    return LostValue(slot, key, seqno, reference);
+  }
+  if (held != nullptr && !value.pin) value.pin = BlockRef(value.block);
+  TakeValue(std::move(value), hit);
+  notes.Outcome(Finding::kValue, seqno);
+  return OkStatus();
+}
+
+template <typename Notes>
 Result<bool> PointReader::SearchTable(TableSlot& slot, const Candidates& candidates, PointHit* hit,
                                       Notes& notes) {
   Table* table = slot.Pinned();
@@ -150,28 +215,8 @@ Result<bool> PointReader::SearchTable(TableSlot& slot, const Candidates& candida
     context_.counters.filter_negatives.Add(1);
     return IsRangeDeleted(Finding::kFilter, covering, hit, notes);
   }
-  context_.counters.blocks_touched.Add(1);
-  std::uint32_t number = 0;
-  const Table::Answer answer =
-      table->GetCached(candidates.key, snapshot_, &hit->table, &number, notes.Block());
-  bool found = answer == Table::Answer::kFound;
-  if (answer == Table::Answer::kNotCached) [[unlikely]] {
-    if (memory_only_) held = table->shared_from_this();
-    const auto read = [&]() -> Result<bool> {
-      if (memory_only_) {
-        const Table::Answer paged = held->GetFromPageCache(number, candidates.key, snapshot_,
-                                                           fill_cache_, &hit->table, limit_);
-        if (paged == Table::Answer::kNotCached) return NotInMemory();
-        return paged == Table::Answer::kFound;
-      }
-      if (held == nullptr) {
-        ASSIGN_OR_RETURN(held, slot.Open());
-      }
-      return held->GetFromFile(number, candidates.key, snapshot_, fill_cache_, &hit->table,
-                               notes.Block(), limit_);
-    };
-    ASSIGN_OR_RETURN(found, Unguarded(read));
-  }
+  ASSIGN_OR_RETURN(const bool found,
+                   SearchBlock(slot, *table, held, candidates.key, snapshot_, &hit->table, notes));
   if (!found) return IsRangeDeleted(CountAbsent(hit->table), covering, hit, notes);
   if (covering != 0 && TrailerSeqno(hit->table.trailer) <= covering) [[unlikely]] {
     return IsRangeDeleted(Finding::kAbsent, covering, hit, notes);
@@ -241,6 +286,9 @@ Status PointReader::Get(std::string_view key, PointHit* hit, Notes&& notes) {
   FindCandidates(key, candidates);
   if (!SearchMemTables(candidates, hit, notes)) {
     RETURN_IF_ERROR(SearchTables(candidates, 0, hit, notes));
+    if (NeedsValue(*hit) && !skips_values_) [[unlikely]] {
+      RETURN_IF_ERROR(FollowReference(key, ReferenceOf(*hit), hit, notes));
+    }
   }
   Count(1, hit->found ? 1 : 0);
   return OkStatus();
@@ -354,8 +402,16 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
   // Copy or pin all values found so far before searching more tables. Only the EpochGuard keeps the
   // memory of those values from being freed, and a further search may release the EpochGuard
   // temporarily to do I/O.
+  bool has_references = false;
+  const auto answer = [&](std::size_t i) {
+    Lookup& lookup = lookups[i];
+    if (!NeedsValue(lookup.hit)) [[likely]]
+      return answers.Found(base + i, lookup.hit);
+    lookup.reference = ReferenceOf(lookup.hit);
+    has_references = true;
+  };
   for (std::size_t i = 0; i < lookups.size(); ++i) {
-    if (lookups[i].hit.found) answers.Found(base + i, lookups[i].hit);
+    if (lookups[i].hit.found) answer(i);
   }
   for (std::size_t i = 0; i < lookups.size(); ++i) {
     Lookup& lookup = lookups[i];
@@ -364,7 +420,56 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
     if (!searched.ok()) {
       RETURN_IF_ERROR(answers.Failed(base + i, std::move(searched)));
     } else if (lookup.hit.found) {
+      answer(i);
+    }
+  }
+  return has_references ? FollowReferences(lookups, base, answers) : OkStatus();
+}
+
+// The values that are not cached are read in one batch. All others take the path of a single get.
+template <typename Answers>
+Status PointReader::FollowReferences(std::span<Lookup> lookups, std::size_t base,
+                                     Answers& answers) {
+  BlockBatch batch(context_.fs, fill_cache_, limit_);
+  std::array<std::shared_ptr<Table>, kStride> batched;
+  for (std::size_t i = 0; i < lookups.size() && !memory_only_; ++i) {
+    Lookup& lookup = lookups[i];
+    TableSlot* const slot =
+        lookup.reference ? state_.ValueTableOf(lookup.reference->origin) : nullptr;
+    Table* const table = slot != nullptr ? slot->Pinned() : nullptr;
+    if (table == nullptr) continue;
+    const Seqno seqno = TrailerSeqno(lookup.hit.table.trailer);
+    if (!lookup.probe.Aim(*table, lookup.candidates.key, lookup.candidates.hash, seqno)) continue;
+    if (lookup.probe.AskForBlock()) continue;
+    batched[i] = lookup.probe.Pin();
+    lookup.probe.Miss(batch);
+  }
+  if (!memory_only_) Unguarded([&] { batch.Read(); });
+  const auto take = [&](Lookup& lookup, const Reference& reference) -> Status {
+    RETURN_IF_ERROR(lookup.probe.Take(batch));
+    context_.counters.blocks_touched.Add(1);
+    lookup.probe.AskForEntry();
+    const Seqno seqno = TrailerSeqno(lookup.hit.table.trailer);
+    TableHit value;
+    if (!lookup.probe.Finish(&value) || !IsValueOf(reference, seqno, value.trailer, value.value)) {
+      return LostValue(state_.ValueTableOf(reference.origin), lookup.candidates.key, seqno,
+                       reference);
+    }
+    TakeValue(std::move(value), &lookup.hit);
+    return OkStatus();
+  };
+  NoReadNotes notes;
+  for (std::size_t i = 0; i < lookups.size(); ++i) {
+    Lookup& lookup = lookups[i];
+    const std::optional<Reference> reference = std::exchange(lookup.reference, std::nullopt);
+    if (!reference) continue;
+    Status read = batched[i] != nullptr
+                      ? take(lookup, *reference)
+                      : FollowReference(lookup.candidates.key, *reference, &lookup.hit, notes);
+    if (read.ok()) {
       answers.Found(base + i, lookup.hit);
+    } else {
+      RETURN_IF_ERROR(answers.Failed(base + i, std::move(read)));
     }
   }
   return OkStatus();

@@ -4,6 +4,7 @@
 //   memtables, newest first   needs no I/O and no lock; the filter rules out most memtables
 //   level 0, newest first     reads one filter cache line and at most one block per table
 //   deeper levels             finds one table per level by key range, then reads filter and block
+//   a value table             only if the version is a reference; reads the block of its value
 //
 // The filter cache lines of all candidate tables are prefetched before the memtables are searched,
 // so that their cache misses overlap with each other and with that search.
@@ -50,6 +51,7 @@ struct PointHit {
   bool found = false;        // true if the key has a live value
   bool in_memtable = false;  // true if `value` points into a memtable, false for a table block
   std::string_view value;
+  std::uint64_t expires_at_ms = 0;  // 0 if the value has no TTL
   // Details of the entry or range tombstone that the lookup found. table.trailer holds its seqno
   // and kind even if it came from a memtable, and is 0 if nothing was found. The other fields of
   // `table` are set only for an entry from a table block.
@@ -95,6 +97,8 @@ class PointReader {
   // Makes a lookup return kBusy if loading its block would exceed `limit`. The limit must outlive
   // the reader.
   void LimitLoads(LoadLimit& limit) { limit_ = &limit; }
+  // Makes Get leave values in value tables unread. PointHit::value is then meaningless.
+  void SkipValues() { skips_values_ = true; }
   // Makes lookups compare expiry times with `now` instead of the database's clock.
   void SetTime(Moment now) { now_ = now; }
 
@@ -123,6 +127,7 @@ class PointReader {
     bool decided = false;
     bool aimed = false;  // true while `probe` is searching a table
     PointHit hit;
+    std::optional<Reference> reference;  // set if the value must still be read from a value table
   };
 
   // Runs `work`, which may block, with the epoch guard paused. Returns the result of `work`.
@@ -172,10 +177,29 @@ class PointReader {
     hit->table.trailer = trailer;
     hit->value = stored;
     hit->found = TrailerKind(trailer) == Kind::kPut;
-    if (IsExpiring(TrailerKind(trailer))) [[unlikely]]
-      DecideByClock(stored, hit);
+    if (TrailerKind(trailer) > Kind::kPut) [[unlikely]]
+      DecideRareKind(stored, hit);
   }
-  void DecideByClock(std::string_view stored, PointHit* hit);
+  // For a reference, this function leaves the encoded reference in hit->value.
+  void DecideRareKind(std::string_view stored, PointHit* hit);
+  static bool NeedsValue(const PointHit& hit) {
+    return IsReference(TrailerKind(hit.table.trailer)) && hit.found;
+  }
+  // Replaces the reference in `*hit` with its value. hit->table.trailer stays unchanged.
+  template <typename Notes>
+  Status FollowReference(std::string_view key, const Reference& reference, PointHit* hit,
+                         Notes& notes);
+  // Searches the table in `slot` for the newest version of `key` up to `seqno`, without consulting
+  // its filter. `table` is the open table. `held` is a reference to it, or nullptr if only the
+  // EpochGuard keeps it alive. Returns true if it has such a version.
+  template <typename Notes>
+  [[gnu::always_inline]] inline Result<bool> SearchBlock(TableSlot& slot, Table& table,
+                                                         std::shared_ptr<Table>& held,
+                                                         std::string_view key, Seqno seqno,
+                                                         TableHit* hit, Notes& notes);
+  // Follows the references that `lookups` have found, and passes the values to `answers`.
+  template <typename Answers>
+  Status FollowReferences(std::span<Lookup> lookups, std::size_t base, Answers& answers);
   static void DecideByRange(Seqno seqno, PointHit* hit);
   // Updates the filter statistics after a table did not have the key although MayContain was true.
   // Returns the outcome for Db::Explain.
@@ -192,6 +216,7 @@ class PointReader {
   const Seqno snapshot_;
   const bool fill_cache_;
   bool memory_only_ = false;
+  bool skips_values_ = false;
   LoadLimit* limit_ = nullptr;
 };
 

@@ -38,6 +38,16 @@ void ReadNotes::Table(const TableSlot& slot, const beachdb::Table* open) {
   table_->opened = open == nullptr;
 }
 
+void ReadNotes::ValueTable(const TableSlot& slot, const beachdb::Table* open, std::size_t count) {
+  ExplainedTable table;
+  table.number = slot.file().number;
+  table.smallest_key = slot.file().smallest;
+  table.largest_key = slot.file().largest;
+  explanation_.levels.push_back(
+      {.level = kExplainedValueTables, .files = count, .tables = {std::move(table)}});
+  Table(slot, open);
+}
+
 void ReadNotes::Outcome(Finding finding, Seqno seqno) {
   table_->finding = finding;
   table_->nanos = Lap();

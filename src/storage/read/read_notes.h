@@ -7,6 +7,7 @@
 //   MemTable    after each memtable is searched, newest first
 //   Table       before each table is searched
 //   Outcome     after that table is searched
+//   ValueTable  before a value table is searched, which ends with Outcome too
 //
 // Thread safety: these classes are not thread-safe.
 #pragma once
@@ -33,6 +34,8 @@ inline Finding FindingOf(std::uint64_t trailer, bool found) {
 struct NoReadNotes {
   void MemTable(Finding /*finding*/, Seqno /*seqno*/ = 0) const {}
   void Table(const TableSlot& /*slot*/, const beachdb::Table* /*open*/) const {}
+  void ValueTable(const TableSlot& /*slot*/, const beachdb::Table* /*open*/,
+                  std::size_t /*count*/) const {}
   static NoBlockNotes Block() { return {}; }
   void Outcome(Finding /*finding*/, Seqno /*seqno*/ = 0) const {}
 };
@@ -48,6 +51,8 @@ class ReadNotes {
   // `seqno` is the sequence number of the version that was found, if any.
   void MemTable(Finding finding, Seqno seqno = 0);
   void Table(const TableSlot& slot, const beachdb::Table* open);
+  // `count` is the number of all value tables.
+  void ValueTable(const TableSlot& slot, const beachdb::Table* open, std::size_t count);
   BlockNotes Block() { return BlockNotes(&block_); }
   void Outcome(Finding finding, Seqno seqno = 0);
 

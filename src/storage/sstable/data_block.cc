@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "beachdb/options.h"
 #include "kv/expiry.h"
+#include "kv/reference.h"
 
 namespace beachdb {
 namespace {
@@ -72,6 +73,10 @@ const char* EntryFault(std::string_view entry, std::uint32_t head, std::uint32_t
   if (remainder < 4 && (head << (8 * remainder)) != 0) return "has a head beyond its key";
   const Kind kind = TrailerKind(LoadFixed64(entry.data() + tail));
   if (kind == Kind::kPut || kind == Kind::kDelete) return nullptr;
+  if (kind == kSeparatedValue) return nullptr;
+  if (IsReference(kind)) {
+    return DecodeReference(kind, entry.substr(tail + 8)) ? nullptr : "has a malformed reference";
+  }
   if (!IsExpiring(kind)) return "has a kind that this build cannot read";
   if (entry.size() - tail - 8 < kExpirySize) return "is too short to hold its expiry time";
   return nullptr;

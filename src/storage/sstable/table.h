@@ -159,6 +159,7 @@ class Table : public std::enable_shared_from_this<Table> {
     std::uint64_t bytes = 0, blocks = 0, entries = 0;
     std::uint32_t file_checksum = 0;  // CRC-32C of the whole file, to compare with the manifest's
     Endings endings;                  // summary of the expiry times that were found in the entries
+    ValueCount references;            // the separated values that the entries refer to
     std::vector<std::string> problems;
   };
   VerifyResult Verify();

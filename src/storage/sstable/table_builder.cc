@@ -55,8 +55,10 @@ bool IsWithinLimits(const EntryView& entry) {
 
 bool HasTableKind(const EntryView& entry) {
   const Kind kind = TrailerKind(entry.trailer);
-  return kind == Kind::kPut || kind == Kind::kDelete ||
-         (IsExpiring(kind) && entry.value.size() >= kExpirySize);
+  if (kind == Kind::kPut || kind == Kind::kDelete) [[likely]]
+    return true;
+  if (IsReference(kind)) return DecodeReference(kind, entry.value).has_value();
+  return kind == kSeparatedValue || (IsExpiring(kind) && entry.value.size() >= kExpirySize);
 }
 
 }  // namespace
@@ -154,15 +156,21 @@ void TableBuilder::Count(const EntryView& entry, bool is_new_key) {
   }
   properties_.entries += 1;
   properties_.tombstones += TrailerKind(entry.trailer) == Kind::kDelete ? 1 : 0;
-  if (const Kind kind = TrailerKind(entry.trailer); IsExpiring(kind)) [[unlikely]] {
-    if (HasTtl(kind, entry.value)) ends_.push_back(EndSecond(entry.trailer, entry.value));
-    if (kind == Kind::kPutExpiringMs) features_ |= kFeatureMillisecondTtl;
-    if (kind == Kind::kPutMarked) features_ |= kFeatureMarkedPut;
-  }
+  if (TrailerKind(entry.trailer) > Kind::kPut) [[unlikely]]
+    CountRareKind(entry);
   properties_.raw_key_bytes += entry.user_key.size();
   properties_.raw_value_bytes += entry.value.size();
   properties_.smallest_seqno = std::min(properties_.smallest_seqno, seqno);
   properties_.largest_seqno = std::max(properties_.largest_seqno, seqno);
+}
+
+void TableBuilder::CountRareKind(const EntryView& entry) {
+  const Kind kind = TrailerKind(entry.trailer);
+  if (HasTtl(kind, entry.value)) ends_.push_back(EndSecond(entry.trailer, entry.value));
+  if (kind == Kind::kPutExpiringMs) features_ |= kFeatureMillisecondTtl;
+  if (kind == Kind::kPutMarked) features_ |= kFeatureMarkedPut;
+  if (IsReference(kind) || kind == kSeparatedValue) features_ |= kFeatureValueTables;
+  if (IsReference(kind)) references_ += ValueCount::Of(ReferenceIn(kind, entry.value));
 }
 
 Status TableBuilder::FlushBlock() {
@@ -252,6 +260,7 @@ Result<TableSummary> TableBuilder::Finish(std::span<const RangeTombstone> ranges
   if (features_ != 0) RETURN_IF_ERROR(writer_.AddFeature(features_));
   TableSummary summary;
   summary.properties = std::move(properties_);
+  summary.references = references_;
   summary.file_size = writer_.offset();
   summary.file_checksum = writer_.checksum();
   RETURN_IF_ERROR(writer_.Finish());

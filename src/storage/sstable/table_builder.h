@@ -97,6 +97,7 @@ class TableBuilder {
   Error WhyNot(const EntryView& entry) const;
   Status AddToNextBlock(const EntryView& entry, bool warm);
   void Count(const EntryView& entry, bool is_new_key);
+  void CountRareKind(const EntryView& entry);
   Status FlushBlock();
   Status WriteDataBlock(std::span<const EntryView> entries);
   Result<BlockHandle> WriteMetaBlock(std::string_view contents, BlockType type);
@@ -127,6 +128,7 @@ class TableBuilder {
   // of other entries. If this balance is positive when the block is finished, the builder keeps a
   // copy of the block for the block cache.
   int warm_balance_ = 0;
+  ValueCount references_;
   std::uint32_t features_ = 0;  // the incompatible feature bits that the entries need
   Status status_;
 };

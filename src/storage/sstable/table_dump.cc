@@ -420,10 +420,12 @@ class TableDumper {
       const Kind kind = TrailerKind(entry.trailer);
       DumpLine line = DumpLine::PartOf(KindName(kind));
       line.Number("block", i).Number("seqno", TrailerSeqno(entry.trailer)).Bytes("key", key);
-      if (kind == Kind::kPut) line.Bytes("value", entry.value);
-      if (IsExpiring(kind)) {
-        line.Number(ExpiryName(kind), ExpiresAt(entry.value))
-            .Bytes("value", ValueBehindExpiry(entry.value));
+      if (IsExpiring(kind)) line.Number(ExpiryName(kind), ExpiresAt(entry.value));
+      if (IsReference(kind)) {
+        const Reference reference = ReferenceIn(kind, entry.value);
+        line.Number("origin", reference.origin).Number("value_bytes", reference.size);
+      } else if (kind != Kind::kDelete) {
+        line.Bytes("value", IsExpiring(kind) ? ValueBehindExpiry(entry.value) : entry.value);
       }
       out_.Tell(line);
     }

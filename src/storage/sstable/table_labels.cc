@@ -27,7 +27,16 @@ void LabelEntry(ByteLabels& bytes, std::uint32_t i, const DataBlock::Entry& entr
   bytes.TakeVarint(name + ": bytes of the key behind the prefix:");
   if (entry.tail_size() > 0) bytes.TakeText(entry.tail_size(), name + ": those behind the head");
   bytes.Take(8, fmt::format("{}: {}", name, TrailerMeaning(entry.trailer)));
-  if (!entry.value.empty()) bytes.TakeText(entry.value.size(), name + ": value");
+  if (const Kind kind = TrailerKind(entry.trailer); IsReference(kind)) {
+    if (IsExpiring(kind)) {
+      bytes.Take(kExpirySize,
+                 fmt::format("{}: {} {}", name, ExpiryName(kind), ExpiresAt(entry.value)));
+    }
+    bytes.TakeVarint(name + ": origin of the value");
+    bytes.TakeVarint(name + ": bytes of the value");
+  } else if (!entry.value.empty()) {
+    bytes.TakeText(entry.value.size(), name + ": value");
+  }
 }
 
 // Prints a data block as a hex dump, with a description of each field. If the block is invalid, all

@@ -38,8 +38,9 @@ enum class Tag : std::uint32_t {
   kFirstEnd = 23,
   kMiddleEnd = 24,
   kLastEnd = 25,
+  kValueTable = 26,
 };
-constexpr auto kLastTag = static_cast<std::uint32_t>(Tag::kLastEnd);
+constexpr auto kLastTag = static_cast<std::uint32_t>(Tag::kValueTable);
 // The largest value that the decoder accepts for a property of type int or enum, such as the output
 // level or the Bloom filter's bits per key.
 constexpr std::uint64_t kMaxSmallNumber = 1u << 20;
@@ -114,6 +115,9 @@ Status SetSmallNumber(TableProperties& p, Tag tag, std::uint64_t value) {
     case Tag::kJobOutputLevel:
       p.job.output_level = static_cast<int>(value);
       return OkStatus();
+    case Tag::kValueTable:
+      p.job.is_value_table = value != 0;
+      return OkStatus();
     case Tag::kCompression:
       p.compression = static_cast<Compression>(value);
       if (value <= static_cast<std::uint64_t>(Compression::kZstd)) return OkStatus();
@@ -121,7 +125,7 @@ Status SetSmallNumber(TableProperties& p, Tag tag, std::uint64_t value) {
     default:  // kJobOrigin
       p.job.origin = static_cast<TableOrigin>(value);
       if (value >= static_cast<std::uint64_t>(TableOrigin::kFlush) &&
-          value <= static_cast<std::uint64_t>(TableOrigin::kIngest)) {
+          value <= static_cast<std::uint64_t>(TableOrigin::kCollection)) {
         return OkStatus();
       }
   }
@@ -163,6 +167,8 @@ std::string_view TableOriginName(TableOrigin origin) {
       return "compaction";
     case TableOrigin::kIngest:
       return "ingest";
+    case TableOrigin::kCollection:
+      return "collection";
   }
   return "unknown";
 }
@@ -176,7 +182,7 @@ std::string_view TablePropertyName(std::uint32_t tag) {
       "largest key",      "smallest seqno", "largest seqno",    "filter bits per key",
       "compression",      "block size",     "job origin",       "job id",
       "job output level", "job inputs",     "expiring entries", "first end",
-      "middle end",       "last end"};
+      "middle end",       "last end",       "value table"};
   static_assert(std::size(kNames) == kLastTag + 1);
   return kNames[tag <= kLastTag ? tag : 0];
 }
@@ -184,7 +190,7 @@ std::string_view TablePropertyName(std::uint32_t tag) {
 std::string EncodeTableProperties(const TableProperties& properties) {
   TableProperties p = properties;
   std::string out;
-  for (std::uint32_t t = 1; t <= kLastTag; ++t) {
+  for (std::uint32_t t = 1; t <= static_cast<std::uint32_t>(Tag::kLastEnd); ++t) {
     const auto tag = static_cast<Tag>(t);
     if (tag >= Tag::kExpiring && p.endings.count == 0) break;
     if (const std::uint64_t* number = NumberOf(p, tag)) {
@@ -217,6 +223,7 @@ std::string EncodeTableProperties(const TableProperties& properties) {
       }
     }
   }
+  if (p.job.is_value_table) PutNumber(out, Tag::kValueTable, 1);
   return out;
 }
 

@@ -18,17 +18,19 @@
 #include "beachdb/result.h"
 #include "kv/expiry.h"
 #include "kv/internal_key.h"
+#include "kv/reference.h"
 
 namespace beachdb {
 
-enum class TableOrigin : std::uint8_t { kFlush = 1, kCompaction = 2, kIngest = 3 };
+enum class TableOrigin : std::uint8_t { kFlush = 1, kCompaction = 2, kIngest = 3, kCollection = 4 };
 
 // Describes the job that wrote the table.
 struct TableJob {
   TableOrigin origin = TableOrigin::kFlush;
   std::uint64_t id = 0;  // the job's number, which is unique only until the database is reopened
   int output_level = 0;
-  std::vector<std::uint64_t> inputs;  // table numbers for a compaction, WAL numbers for a flush
+  std::vector<std::uint64_t> inputs;  // WAL numbers for a flush, otherwise table numbers
+  bool is_value_table = false;  // true if this output holds separated values and is in no level
 };
 
 struct TableProperties {
@@ -57,7 +59,7 @@ struct TableProperties {
   Endings endings;
 };
 
-// Returns "flush", "compaction" or "ingest".
+// Returns "flush", "compaction", "ingest" or "collection".
 std::string_view TableOriginName(TableOrigin origin);
 
 // Returns the name of the table property that `tag` identifies, such as "entries". Returns
@@ -83,6 +85,7 @@ struct TableSummary {
   TableProperties properties;
   std::uint64_t file_size = 0;
   std::uint32_t file_checksum = 0;  // CRC-32C of the whole file
+  ValueCount references = {};       // the separated values that the table refers to
 };
 
 }  // namespace beachdb

@@ -141,6 +141,14 @@ class TableVerifier {
       return Error(Code::kCorruption,
                    fmt::format("the filter wrongly excludes {}", EscapeBytes(key)));
     }
+    const Kind kind = TrailerKind(entry.trailer);
+    if (const bool wanted = table_.properties_.job.is_value_table;
+        wanted != (kind == kSeparatedValue)) {
+      return Error(Code::kCorruption,
+                   fmt::format("{} has the kind {} in a {}", EscapeBytes(key), KindName(kind),
+                               wanted ? "value table" : "table of a level"));
+    }
+    if (IsReference(kind)) result_.references += ValueCount::Of(ReferenceIn(kind, entry.value));
     Count(key, entry);
     key_ = std::move(key);
     trailer_ = entry.trailer;

@@ -71,6 +71,11 @@ struct EngineCounters {
     std::atomic<std::uint64_t> compactions{0}, trivial_moves{0}, entries_dropped{0};
   };
   std::array<Level, kLevels> levels;
+  // The work done on value tables. Flushes and compactions separate values, and collections copy
+  // them.
+  struct Values {
+    std::atomic<std::uint64_t> bytes_separated{0}, collections{0}, bytes_read{0}, bytes_copied{0};
+  } values;
 };
 
 struct EngineContext {

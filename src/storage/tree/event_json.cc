@@ -10,9 +10,9 @@
 namespace beachdb {
 namespace {
 
-constexpr std::array<std::string_view, 13> kEventNames = {
-    "create", "open",  "recovery", "flush",  "compaction", "move", "ingest",
-    "log",    "stall", "failure",  "repair", "read_only",  "close"};
+constexpr std::array<std::string_view, 14> kEventNames = {
+    "create", "open",  "recovery", "flush",  "compaction", "move",  "ingest",
+    "log",    "stall", "failure",  "repair", "read_only",  "close", "collection"};
 
 // Returns the time in UTC, in the form "2026-11-30T10:34:00.000123Z".
 std::string TimeText(std::uint64_t wall_micros) {
@@ -48,8 +48,8 @@ std::string Event::ToJson() const {
   number("shadowed", shadowed);
   number("tombstones_dropped", tombstones_dropped);
   number("micros", micros);
-  const bool has_reason =
-      kind == EventKind::kFlush || kind == EventKind::kCompaction || kind == EventKind::kMove;
+  const bool has_reason = kind == EventKind::kFlush || kind == EventKind::kCompaction ||
+                          kind == EventKind::kMove || kind == EventKind::kCollection;
   if (!detail.empty()) json.Add(has_reason ? "reason" : "detail", detail);
   return json.Text();
 }

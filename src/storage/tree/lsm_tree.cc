@@ -89,10 +89,11 @@ std::vector<std::uint64_t> LsmTree::LogNumbers() const {
   return {numbers.begin(), numbers.end()};
 }
 
-Status LsmTree::InstallFlush(std::vector<FileMetadata> tables) {
+Status LsmTree::InstallFlush(std::vector<FileMetadata> tables, std::vector<ValueTable> values) {
   MutexLock manifest_lock(manifest_mu_);
   VersionEdit edit;
   for (FileMetadata& table : tables) edit.added.push_back({0, std::move(table)});
+  edit.added_values = std::move(values);
   {
     MutexLock lock(mu_);
     const MemTableRun& flushed = waiting_.front();
@@ -119,6 +120,28 @@ Status LsmTree::InstallFlush(std::vector<FileMetadata> tables) {
 
 Status LsmTree::InstallEdit(VersionEdit edit) {
   MutexLock manifest_lock(manifest_mu_);
+  return InstallEditLocked(std::move(edit));
+}
+
+Status LsmTree::InstallCollection(const std::vector<FileRef>& inputs,
+                                  std::vector<ValueTable> output) {
+  MutexLock manifest_lock(manifest_mu_);
+  VersionEdit edit;
+  ValueCount live;
+  for (const ValueTable& table : manifest_->state().version->ValueTablesOf(inputs)) {
+    edit.removed_values.push_back(table.file->number);
+    live += table.live();
+  }
+  for (ValueTable& table : output) {
+    CHECK(table.total.Covers(live));  // a dead value never becomes live again
+    table.dead = table.total;
+    table.dead -= live;
+  }
+  edit.added_values = std::move(output);
+  return InstallEditLocked(std::move(edit));
+}
+
+Status LsmTree::InstallEditLocked(VersionEdit edit) {
   const VersionRef before = manifest_->state().version;
   RETURN_IF_ERROR(manifest_->Apply(std::move(edit)));
   const VersionRef after = manifest_->state().version;
@@ -139,13 +162,9 @@ Status LsmTree::InstallEdit(VersionEdit edit) {
 
 void LsmTree::MarkObsolete(const Version& before, const Version& after) {
   std::set<std::uint64_t> live;
-  for (const auto& level : after.levels) {
-    for (const FileRef& file : level) live.insert(file->number);
-  }
-  for (const auto& level : before.levels) {
-    for (const FileRef& file : level) {
-      if (!live.contains(file->number)) tables_.SlotOf(file)->MarkObsolete();
-    }
+  for (const FileRef& file : after.AllFiles()) live.insert(file->number);
+  for (const FileRef& file : before.AllFiles()) {
+    if (!live.contains(file->number)) tables_.SlotOf(file)->MarkObsolete();
   }
 }
 

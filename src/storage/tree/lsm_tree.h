@@ -14,11 +14,12 @@
 //      adds, and before the tables that it removes may be deleted.
 //   4. Memtables and tables stay alive while a reader refers to them (ReadState, TableSlot).
 //
-//   Change                       Function       Caller
-//   a memtable gets a WAL file   GiveLog        the commit leader, before the first write
-//   active -> waiting            Switch         the commit leader
-//   waiting -> level 0           InstallFlush   the flush thread
-//   level n -> level n + 1       InstallEdit    a compaction
+//   Change                       Function            Caller
+//   a memtable gets a WAL file   GiveLog             the commit leader, before the first write
+//   active -> waiting            Switch              the commit leader
+//   waiting -> level 0           InstallFlush        the flush thread
+//   level n -> level n + 1       InstallEdit         a compaction
+//   value tables are replaced    InstallCollection   a collection
 //
 // Lock order: manifest_mu_ is taken before mu_. mu_ is never held during I/O.
 // Thread safety: thread-safe, but only one thread at a time may call GiveLog and Switch.
@@ -118,10 +119,13 @@ class LsmTree {
 
   // Replaces the oldest waiting memtable with the tables that its flush wrote. Returns an error if
   // the manifest edit fails.
-  Status InstallFlush(std::vector<FileMetadata> tables);
+  Status InstallFlush(std::vector<FileMetadata> tables, std::vector<ValueTable> values);
   // Writes the edit of a compaction, an ingestion or a recovery to the manifest, and publishes the
   // new version.
   Status InstallEdit(VersionEdit edit);
+  // Replaces the value tables `inputs` with the output of their collection, which is one table or
+  // none. Values that died during the collection are counted as dead in the output.
+  Status InstallCollection(const std::vector<FileRef>& inputs, std::vector<ValueTable> output);
 
   VersionRef version() const;
   ManifestState manifest_state() const;
@@ -151,6 +155,7 @@ class LsmTree {
   // until no reader under an EpochGuard can still be using that state. The call may free memory and
   // delete files, so mu_ must not be held.
   static void RetireState(ReadState* state);
+  Status InstallEditLocked(VersionEdit edit) REQUIRES(manifest_mu_);
   void MarkObsolete(const Version& before, const Version& after);
 
   TableCache& tables_;

@@ -71,6 +71,8 @@ ReadState::ReadState(MemTableRef active_table, std::vector<MemTableRef> waiting_
     has_ranges = has_ranges || !with_ranges[index].empty();
     levels[index] = LevelView(std::move(slots));
   }
+  values.reserve(version->values.size());
+  for (const ValueTable& table : version->values) values.push_back(tables.SlotOf(table.file));
   pins_.store(1, std::memory_order_relaxed);
 }
 

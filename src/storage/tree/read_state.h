@@ -86,12 +86,19 @@ struct ReadState {
   std::array<LevelView, kLevels> levels;
   // For each level, the tables that have range tombstones, in the same order as in `levels`.
   std::array<std::vector<TableRef>, kLevels> with_ranges;
-  bool has_ranges = false;  // true if any table has range tombstones
+  bool has_ranges = false;       // true if any table has range tombstones
+  std::vector<TableRef> values;  // the value tables, in the same order as in `version`
 
   ReadState(MemTableRef active_table, std::vector<MemTableRef> waiting_tables,
             VersionRef live_version, TableCache& tables);
   ReadState(const ReadState&) = delete;
   ReadState& operator=(const ReadState&) = delete;
+
+  // Returns the value table that serves `origin`, or nullptr if there is none.
+  TableSlot* ValueTableOf(std::uint64_t origin) const {
+    const std::size_t i = version->FindOrigin(origin);
+    return i < values.size() ? values[i].get() : nullptr;
+  }
 
   // Returns a reference that keeps this state alive after the caller's EpochGuard is released.
   // Scans, integrity checks and backups need such a reference.

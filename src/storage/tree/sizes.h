@@ -45,6 +45,18 @@ inline std::uint64_t ReserveKept(const Options& options) {
   return std::max(LogCapacity(options), 3 * FlushBytes(options, MemTableBytes(options) / 8 * 9));
 }
 
+// Returns the size in bytes from which a value is moved to a value table. Two values of half a
+// block never share a block anyway.
+inline std::size_t LargeValueBytes(const Options& options) {
+  return std::max<std::size_t>(options.block_size / 2, 2u << 10);
+}
+
+// Returns how many bytes of large values a job leaves in the tree, so that it does not create a
+// tiny value table.
+inline std::uint64_t InlineLargeBytes(const Options& options) {
+  return std::min<std::uint64_t>(options.table_size / 32, 1u << 20);
+}
+
 inline CompactionLimits CompactionLimitsOf(const Options& options) {
   CompactionLimits limits;
   limits.table_size = options.table_size;

@@ -75,6 +75,7 @@ Status GuardCheck::CheckGuard(std::string_view key, const Guard& guard) const {
   PointReader reader(context_, epoch, *tree_.Current(), last_seqno_, true);
   PointHit hit;
   if (!FindIncluded(key, &state)) {
+    if (guard.condition != Guard::Condition::kEqual) reader.SkipValues();
     RETURN_IF_ERROR(reader.Get(key, &hit));
     state.exists = hit.found;
     state.value = hit.value;

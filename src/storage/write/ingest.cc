@@ -41,6 +41,11 @@ Result<Candidate> Examine(EngineContext& context, FileSystem& outside, const std
   }
   Table::VerifyResult found = table->Verify();
   if (!found.problems.empty()) return Error(Code::kCorruption, found.problems.front());
+  if (properties.job.is_value_table || found.references.values > 0) {
+    return Error(
+        Code::kInvalidArgument,
+        path + ": it belongs to the value tables of a database: export and load that database");
+  }
   ASSIGN_OR_RETURN(const std::uint64_t size, outside.FileSize(path));
   Candidate candidate{
       .path = path,

@@ -14,7 +14,7 @@ namespace {
 // Returns the names of all event kinds.
 std::vector<std::string> EventKinds() {
   std::vector<std::string> kinds;
-  for (int kind = 0; kind <= static_cast<int>(EventKind::kClose); ++kind) {
+  for (int kind = 0; kind <= static_cast<int>(EventKind::kCollection); ++kind) {
     kinds.emplace_back(EventKindName(static_cast<EventKind>(kind)));
   }
   return kinds;

@@ -1,0 +1,163 @@
+#include "compaction/collection_picker.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <vector>
+
+namespace beachdb {
+namespace {
+
+// No table is rewritten until at least this many value bytes are dead.
+constexpr std::uint64_t kDeadValueBytesMin = 256u << 10;
+// A table is tiny if its live values fill less than 1/kTinyShare of table_size.
+constexpr std::uint64_t kTinyShare = 16;
+constexpr std::size_t kTinyRowMin = 8;
+// A collection holds a read buffer and a value for each input, so their number is limited.
+constexpr std::size_t kCollectionInputsMax = 32;
+// The debt of collections slows writes down to about the rate of the collector, but it must never
+// stop them. It is therefore capped well below WriteLimits::debt_stop.
+constexpr std::uint64_t kCollectionDebtMax = std::uint64_t{4} << 30;
+
+CompactionPlan CollectionOf(const char* reason, double score) {
+  CompactionPlan plan;
+  plan.input_level = plan.output_level = kNoLevel;
+  plan.work = PlanWork::kCollect;
+  plan.reason = reason;
+  plan.score = score;
+  return plan;
+}
+
+double DeadShare(const ValueCount& dead, std::uint64_t total_bytes) {
+  return static_cast<double>(dead.bytes) /
+         static_cast<double>(std::max<std::uint64_t>(total_bytes, 1));
+}
+
+class CollectionChoice {
+ public:
+  using Plan = std::optional<CompactionPlan>;
+
+  CollectionChoice(const Version& version, const std::set<std::uint64_t>& busy,
+                   const CollectionRules& rules)
+      : tables_(version.values), busy_(busy), rules_(rules) {}
+
+  Plan OfDeadTables() const {
+    CompactionPlan plan = CollectionOf("no live values", kNoLiveValuesScore);
+    for (std::size_t i = 0; i < tables_.size(); ++i) {
+      if (IsFree(i) && tables_[i].live().values == 0) plan.inputs.push_back(tables_[i].file);
+    }
+    return plan.inputs.empty() ? Plan() : plan;
+  }
+
+  Plan OfDeadValues() const {
+    const ValueTotals totals = ValueTotals::Of(tables_);
+    const double share = DeadShare(totals.dead, totals.dead.bytes + totals.live.bytes);
+    const double tolerated = rules_.tolerance == Tolerance::kThird ? 1.0 / 3 : 1.0 / 16;
+    if (share <= tolerated ||
+        totals.dead.bytes < std::min(kDeadValueBytesMin, rules_.table_size / 2)) {
+      return std::nullopt;
+    }
+    std::optional<std::size_t> best;
+    for (std::size_t i = 0; i < tables_.size(); ++i) {
+      if (IsFree(i) && DeadShareOf(i) > tolerated && (!best || IsBetter(i, *best))) best = i;
+    }
+    if (!best) return std::nullopt;
+    Row row{*best, *best + 1, tables_[*best].live().bytes};
+    if (rules_.tolerance != Tolerance::kLacksSpace) {
+      const auto is_cheap = [this](std::size_t i) { return IsTiny(i) || DeadShareOf(i) >= 0.5; };
+      while (row.end < tables_.size() && is_cheap(row.end) && Extend(row, row.end)) ++row.end;
+      while (row.begin > 0 && is_cheap(row.begin - 1) && Extend(row, row.begin - 1)) --row.begin;
+    }
+    return PlanOf(row, "dead values", 3 * share);
+  }
+
+  Plan OfTinyTables() const {
+    if (rules_.tolerance == Tolerance::kLacksSpace) return std::nullopt;
+    for (std::size_t begin = 0; begin < tables_.size();) {
+      Row row{begin, begin, 0};
+      while (row.end < tables_.size() && IsTiny(row.end) && Extend(row, row.end)) ++row.end;
+      if (row.end - row.begin >= kTinyRowMin) return PlanOf(row, "tiny value tables", 1);
+      begin = std::max(row.end, begin + 1);
+    }
+    return std::nullopt;
+  }
+
+ private:
+  // The neighbouring tables [begin, end).
+  struct Row {
+    std::size_t begin = 0;
+    std::size_t end = 0;
+    std::uint64_t live_bytes = 0;
+  };
+
+  bool IsFree(std::size_t i) const { return !busy_.contains(tables_[i].file->number); }
+  bool IsTiny(std::size_t i) const {
+    return tables_[i].live().bytes < rules_.table_size / kTinyShare;
+  }
+  double DeadShareOf(std::size_t i) const {
+    return DeadShare(tables_[i].dead, tables_[i].total.bytes);
+  }
+  bool IsBetter(std::size_t i, std::size_t than) const {
+    if (rules_.tolerance != Tolerance::kLacksSpace) return DeadShareOf(i) > DeadShareOf(than);
+    return tables_[i].live().bytes < tables_[than].live().bytes;
+  }
+
+  // Returns true and counts the live bytes of table i if that neighbour of `row` may join it.
+  bool Extend(Row& row, std::size_t i) const {
+    const std::size_t last = i == row.end ? i : row.end - 1;
+    const std::uint64_t bytes = row.live_bytes + tables_[i].live().bytes;
+    if (!IsFree(i) || tables_[last].last_origin > rules_.settled_origin ||
+        bytes > rules_.table_size || row.end - row.begin == kCollectionInputsMax) {
+      return false;
+    }
+    row.live_bytes = bytes;
+    return true;
+  }
+
+  CompactionPlan PlanOf(const Row& row, const char* reason, double score) const {
+    CompactionPlan plan = CollectionOf(reason, score);
+    for (std::size_t i = row.begin; i < row.end; ++i) plan.inputs.push_back(tables_[i].file);
+    return plan;
+  }
+
+  const std::vector<ValueTable>& tables_;
+  const std::set<std::uint64_t>& busy_;
+  const CollectionRules& rules_;
+};
+
+}  // namespace
+
+std::optional<CompactionPlan> PickCollection(const Version& version,
+                                             const std::set<std::uint64_t>& busy,
+                                             const CollectionRules& rules) {
+  const CollectionChoice choice(version, busy, rules);
+  if (auto plan = choice.OfDeadTables()) return plan;
+  if (auto plan = choice.OfDeadValues()) return plan;
+  return choice.OfTinyTables();
+}
+
+RangeStep PickCollectionInRange(const Version& version, const std::set<std::uint64_t>& busy,
+                                const ValuesToCollect& range) {
+  for (const ValueTable& table : version.values) {
+    const FileMetadata& file = *table.file;
+    if (table.last_origin < range.first_origin || table.first_origin > range.last_origin) continue;
+    if (range.from != nullptr && file.largest < *range.from) continue;
+    if (range.to != nullptr && file.smallest > *range.to) continue;
+    if (table.dead.values == 0 && table.compression == range.compression) continue;
+    CompactionPlan plan = CollectionOf("manual", 0);
+    plan.inputs = {table.file};
+    plan.value_compression = range.compression;
+    return {.plan = std::move(plan), .busy = busy.contains(file.number)};
+  }
+  return {};
+}
+
+// A third of the bytes is dead when there are half as many dead bytes as live ones. The estimate
+// assumes that the collector writes one live byte for each dead byte that it removes.
+std::uint64_t CollectionDebt(const Version& version) {
+  const ValueTotals totals = ValueTotals::Of(version.values);
+  const std::uint64_t excess =
+      totals.dead.bytes - std::min(totals.dead.bytes, totals.live.bytes / 2);
+  return std::min({excess, totals.live.bytes, kCollectionDebtMax});
+}
+
+}  // namespace beachdb

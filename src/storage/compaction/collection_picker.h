@@ -1,0 +1,66 @@
+// Decides which value tables to collect next. Like the compaction picker, it does no I/O.
+//
+// It tries the following, in order:
+//   1. Remove the tables in which all values are dead. This needs no reads and no disk space.
+//   2. If too many of all value bytes are dead, collect the table with the largest dead share. Its
+//      neighbours are included while they are half dead or tiny, up to table_size of live bytes.
+//   3. Join a row of tiny tables, so that the number of files stays proportional to the data.
+//
+// All functions here are pure and cannot fail.
+#pragma once
+
+#include <cstdint>
+#include <limits>
+#include <optional>
+#include <set>
+#include <string_view>
+
+#include "beachdb/options.h"
+#include "compaction/compaction_picker.h"
+#include "manifest/version.h"
+
+namespace beachdb {
+
+// Says how many dead value bytes the database tolerates.
+enum class Tolerance : std::uint8_t {
+  kThird,      // the normal case, which keeps write amplification low
+  kSixteenth,  // for a database that receives no writes
+  // For a full disk. A sixteenth is tolerated, and the collection that writes least comes first.
+  kLacksSpace,
+};
+
+struct CollectionRules {
+  std::uint64_t table_size = 0;
+  Tolerance tolerance = Tolerance::kThird;
+  // A running job may add a value table with any origin above this number. Tables above it are not
+  // joined, because the joined interval of origins could include the new one.
+  std::uint64_t settled_origin = UINT64_MAX;
+};
+
+// The score of a plan that only removes tables without live values.
+inline constexpr double kNoLiveValuesScore = std::numeric_limits<double>::max();
+
+// Returns a plan with PlanWork::kCollect, or nullopt if nothing is due. The plan includes no file
+// of `busy`. Its score is comparable to that of a level.
+std::optional<CompactionPlan> PickCollection(const Version& version,
+                                             const std::set<std::uint64_t>& busy,
+                                             const CollectionRules& rules);
+
+// Selects the value tables for a manual compaction.
+struct ValuesToCollect {
+  const std::string_view* from = nullptr;  // both bounds are inclusive; nullptr means no bound
+  const std::string_view* to = nullptr;
+  std::uint64_t first_origin = 0;
+  std::uint64_t last_origin = UINT64_MAX;
+  Compression compression = Compression::kNone;
+};
+// Returns the step that collects the first selected table that has dead values or another
+// compression.
+RangeStep PickCollectionInRange(const Version& version, const std::set<std::uint64_t>& busy,
+                                const ValuesToCollect& range);
+
+// Returns an estimate of the bytes that collections must write until only a third of the value
+// bytes are dead.
+std::uint64_t CollectionDebt(const Version& version);
+
+}  // namespace beachdb
