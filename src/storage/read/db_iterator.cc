@@ -19,7 +19,8 @@ constexpr int kStepsBeforeSeek = 8;
 // tree/empty_ranges.h). A seek reports such a range once it has passed kNoteNew tombstones. If the
 // seek started inside a known range, kNoteMore tombstones are enough to extend that range. After
 // every kAskEvery tombstones, a scan checks whether it is inside a known range that it can skip.
-constexpr std::uint64_t kNoteNew = 128;
+// Right after a jump it checks sooner, because a put may have split the range in two.
+constexpr std::uint64_t kNoteNew = 32;
 constexpr std::uint64_t kNoteMore = 4;
 constexpr std::uint64_t kAskEvery = 32;
 
@@ -304,16 +305,27 @@ void DbIterator::FindForward(bool skip_key) {
     done_key_.Assign(key);
     skip_key = true;
     steps = 0;
-    if (dead_.tombstones % kAskEvery != 0 || !LeftEmptyRange()) merge_.Next();
+    if (dead_.tombstones < ask_at_ || !LeftEmptyRange()) merge_.Next();
   }
   EndOfMerge();
+}
+
+void DbIterator::NoteJump() {
+  ++dead_.jumps;
+  ++empty_jumps_;
+  ask_after_ = 2;
+  ask_at_ = dead_.tombstones + ask_after_;
 }
 
 bool DbIterator::LeftEmptyRange() {
   const EmptyRanges& empty = context_.empty_ranges;
   std::string end;
-  if (!empty.any() || !empty.EndOf(done_key_.view(), snapshot_, end)) return false;
-  ++dead_.jumps;
+  if (!empty.any() || !empty.EndOf(done_key_.view(), snapshot_, end)) {
+    ask_after_ = std::min(2 * ask_after_, kAskEvery);
+    ask_at_ = dead_.tombstones + ask_after_;
+    return false;
+  }
+  NoteJump();
   merge_.Seek(end, kFirstTrailer);
   return true;
 }
@@ -324,7 +336,7 @@ void DbIterator::SeekForward(std::string_view target) {
   EmptyRanges& empty = context_.empty_ranges;
   const bool jumps = empty.any() && empty.EndOf(target, snapshot_, target_);
   if (jumps) {
-    ++dead_.jumps;
+    NoteJump();
     target = target_;
   }
   if (target.empty()) {
@@ -334,9 +346,12 @@ void DbIterator::SeekForward(std::string_view target) {
   }
   const std::uint64_t noteworthy = dead_.tombstones + (jumps ? kNoteMore : kNoteNew);
   const std::uint64_t expired = dead_.expired;
+  const std::uint64_t empty_jumps = empty_jumps_;
   FindForward(false);
-  if (dead_.tombstones < noteworthy || dead_.expired != expired || !status_.ok()) return;
-  // The seek passed many tombstones, so record the keys that it crossed as an empty range that
+  // A seek that jumped again has found the gap that a deleted put left between two ranges.
+  const bool worthwhile = dead_.tombstones >= noteworthy || empty_jumps_ != empty_jumps;
+  if (!worthwhile || dead_.expired != expired || !status_.ok()) return;
+  // Record the keys that the seek crossed as an empty range that
   // later scans can skip. End the range just after the last tombstone, not at the next live key. If
   // the keys form a queue, new keys are inserted right after the last tombstone, and would split a
   // range that extended further.

@@ -140,6 +140,8 @@ class DbIterator {
   // Returns true if done_key_ is in a key range that is known to hold only deleted keys
   // (tree/empty_ranges.h). In that case, merge_ is moved past the range.
   bool LeftEmptyRange();
+  // Counts a jump over an empty range, and makes the scan look for the next range soon.
+  void NoteJump();
   // Sets up the fast path of Next, which reads directly from one table block without merging. The
   // function counts how many of the block's next entries sort before the next key of every other
   // input. It stores that count in lead_.
@@ -179,6 +181,11 @@ class DbIterator {
   // In a reverse scan, the number of range-deleted entries passed since the last live key.
   int range_deleted_in_a_row_ = 0;
   Dead dead_;
+  std::uint64_t empty_jumps_ = 0;  // the number of jumps over empty ranges
+  // The scan looks for an empty range once dead_.tombstones reaches ask_at_, which is ask_after_
+  // tombstones after the previous attempt.
+  std::uint64_t ask_after_ = 8;
+  std::uint64_t ask_at_ = 8;
   std::uint64_t level0_runs_ = 0;  // the number of level 0 tables that this iterator reads
   std::uint64_t steps_ = 0;        // calls of Next and Prev since the last call of PayDebts
   std::uint64_t dead_paid_ = 0;    // the value of dead_.Droppable() at the last call of PayDebts

@@ -18,29 +18,23 @@
 //
 // Thread safety: any thread may call any(), Note and EndOf. The other functions require the commit
 // lock.
-// Limits: the newest 128 ranges are kept, and their bounds are at most 1 KiB long.
+// Limits: at most 8,192 ranges are kept, and their bounds are at most 1 KiB long.
 #pragma once
 
-#include <memory>
+#include <atomic>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/mutex.h"
-#include "base/shared_atomic.h"
 #include "kv/internal_key.h"
 #include "memtable/memtable.h"
+#include "tree/empty_range_list.h"
 
 namespace beachdb {
 
 class EmptyRanges {
  public:
-  EmptyRanges() = default;
-  ~EmptyRanges() { delete ranges_.load(); }
-  EmptyRanges(const EmptyRanges&) = delete;
-  EmptyRanges& operator=(const EmptyRanges&) = delete;
-
   // Returns true if any empty range is stored, or has been reported with Note and is waiting to be
   // stored. This check is cheap, so callers use it to avoid calling the other functions.
   bool any() const { return any_.load(std::memory_order_relaxed); }
@@ -50,7 +44,9 @@ class EmptyRanges {
   void Note(std::string_view begin, std::string_view end, Seqno snapshot);
   // Returns true if `key` is in a key range that is known to hold no live keys at `snapshot`. In
   // that case, the end of the range is stored in `end`. `key` may be a view of the string `end`.
-  bool EndOf(std::string_view key, Seqno snapshot, std::string& end) const;
+  bool EndOf(std::string_view key, Seqno snapshot, std::string& end) const {
+    return ranges_.EndOf(key, snapshot, end);
+  }
 
   // Stores the range that was last reported with Note, so that iterators can skip it. The range is
   // cut off at the first key that has been put since the report. To find that key, `active` must
@@ -65,28 +61,14 @@ class EmptyRanges {
   void ForgetUpTo(Seqno seqno);
 
  private:
-  struct Range {
-    std::string begin;
-    std::string end;
-    Seqno since = 0;
-    int splits = 0;  // how often puts have split this range
-  };
-  using Ranges = std::vector<std::shared_ptr<const Range>>;  // in key order, disjoint
-
-  static Ranges::const_iterator FirstEndingAfter(const Ranges& ranges, std::string_view key);
-  void EndAtFirstPut(Range& note, const MemTable& active) const;
-  void Insert(Range range);
-  void TakeOut(std::string_view key);
-  void Publish(Ranges ranges);
+  void EndAtFirstPut(EmptyRange& note, const MemTable& active) const;
 
   std::atomic<bool> any_{false};  // written under mu_
-  // The current list of ranges, which readers access without a lock. Each change publishes a new
-  // list, and the old one is freed by epoch-based reclamation.
-  SharedAtomic<const Ranges*> ranges_{new Ranges};
+  EmptyRangeList ranges_;
   Mutex mu_;
   // The key range that an iterator reported as empty by calling Note(), until Adopt() processes the
   // report. The range's `since` field holds the seqno of the iterator's snapshot.
-  std::optional<Range> note_ GUARDED_BY(mu_);
+  std::optional<EmptyRange> note_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb

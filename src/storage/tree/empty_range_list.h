@@ -1,0 +1,78 @@
+// Stores the key ranges of EmptyRanges (empty_ranges.h), for readers that take no lock.
+//
+// The key space is divided into parts, and each part has a short immutable list of its ranges. A
+// change copies only the list of one part, so it costs the same with ten queues as with thousands.
+// A range that crosses the boundary between two parts is stored as two ranges. Replaced lists are
+// freed by epoch-based reclamation.
+//
+// Thread safety: any thread may call EndOf. Only one thread at a time may call the other functions.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/shared_atomic.h"
+#include "kv/internal_key.h"
+
+namespace beachdb {
+
+// The keys in [begin, end) have no visible put for any snapshot at or after `since`.
+struct EmptyRange {
+  std::string begin;
+  std::string end;
+  Seqno since = 0;
+  int splits = 0;  // how often puts have split this range
+};
+
+class EmptyRangeList {
+ public:
+  static constexpr std::size_t kBoundMax = 1024;  // the longest bound of a range, in bytes
+
+  // A part holds up to `part_ranges_max` ranges, and is then divided. Once there are `parts_max`
+  // parts, a full part forgets its oldest range instead.
+  explicit EmptyRangeList(std::size_t part_ranges_max = 32, std::size_t parts_max = 256);
+  ~EmptyRangeList() { delete parts_.load(); }
+  EmptyRangeList(const EmptyRangeList&) = delete;
+  EmptyRangeList& operator=(const EmptyRangeList&) = delete;
+
+  std::size_t size() const { return size_; }
+
+  // These two functions work like those of EmptyRanges.
+  bool EndOf(std::string_view key, Seqno snapshot, std::string& end) const;
+  void ForgetUpTo(Seqno seqno);
+
+  void Insert(EmptyRange range);
+  // Removes `key` from the range that contains it.
+  void TakeOut(std::string_view key);
+
+ private:
+  using Ranges = std::vector<std::shared_ptr<const EmptyRange>>;  // in key order, disjoint
+  struct Part {
+    Part(std::string first_key, Ranges list)
+        : begin(std::move(first_key)), ranges(new Ranges(std::move(list))) {}
+    ~Part() { delete ranges.load(); }
+    Part(const Part&) = delete;
+    Part& operator=(const Part&) = delete;
+
+    const std::string begin;  // the part ends where the next one begins
+    SharedAtomic<const Ranges*> ranges;
+  };
+  using Parts = std::vector<std::shared_ptr<Part>>;  // in key order; the first begins with ""
+
+  static std::size_t PartOf(const Parts& parts, std::string_view key);
+  static Ranges::const_iterator FirstEndingAfter(const Ranges& ranges, std::string_view key);
+  void InsertInto(std::size_t part, EmptyRange range);
+  void PublishRanges(std::size_t part, Ranges ranges);
+  void PublishParts(Parts parts);
+
+  const std::size_t part_ranges_max_;
+  const std::size_t parts_max_;
+  SharedAtomic<const Parts*> parts_;
+  std::size_t size_ = 0;
+};
+
+}  // namespace beachdb
