@@ -14,6 +14,7 @@
 #include "format/identity.h"
 #include "io/environment.h"
 #include "kv/batch_format.h"
+#include "kv/expiry.h"
 #include "manifest/manifest.h"
 #include "record/record_writer.h"
 #include "tests/tools/program.h"
@@ -27,6 +28,12 @@ void WriteBytes(const std::string& path, const std::string& bytes) {
 }
 
 }  // namespace
+
+HandEntry ReferenceTo(const HandEntry& put, std::uint64_t origin) {
+  std::string stored = put.value.substr(0, IsExpiring(put.kind) ? kExpirySize : 0);
+  AppendReference(stored, {origin, put.value.size() - stored.size()});
+  return {put.key, put.seqno, stored, *ReferenceKindOf(put.kind)};
+}
 
 HandmadeDatabase::HandmadeDatabase(std::string directory)
     : directory_(std::move(directory)), id_(MakeDatabaseId(1, 2)) {
@@ -46,10 +53,30 @@ void HandmadeDatabase::AddTable(int level, std::uint64_t number,
   for (const HandEntry& entry : entries) {
     const Status added = builder.Add(entry.key, PackTrailer(entry.seqno, entry.kind), entry.value);
     ASSERT_TRUE(added.ok()) << added.ToString();
+    if (IsReference(entry.kind)) CountReference(entry.kind, entry.value, references_);
   }
   auto summary = builder.Finish(ranges);
   ASSERT_TRUE(summary.ok()) << summary.error().ToString();
   tables_.emplace_back(level, MetadataOf(number, *std::move(summary)));
+}
+
+void HandmadeDatabase::AddValueTable(std::uint64_t number, const std::vector<HandEntry>& entries) {
+  auto file = PosixFileSystem().Open(Path(number), OpenMode::kReplace);
+  ASSERT_TRUE(file.ok()) << file.error().ToString();
+  TableBuilder builder(*std::move(file), {id_, number}, {.block_size = 1, .filter_bits_per_key = 0},
+                       {.is_value_table = true}, 1);
+  ValueTable table{.first_origin = number, .last_origin = number};
+  for (const HandEntry& entry : entries) {
+    const std::string value = entry.value.substr(IsExpiring(entry.kind) ? kExpirySize : 0);
+    ASSERT_TRUE(builder.Add(entry.key, PackTrailer(entry.seqno, kSeparatedValue), value).ok());
+    table.total += {1, value.size()};
+  }
+  auto summary = builder.Finish();
+  ASSERT_TRUE(summary.ok()) << summary.error().ToString();
+  table.file = std::make_shared<const FileMetadata>(MetadataOf(number, *std::move(summary)));
+  table.dead = table.total;
+  table.dead -= references_[number];
+  values_.push_back(std::move(table));
 }
 
 FileMetadata& HandmadeDatabase::Metadata(std::uint64_t number) {
@@ -112,6 +139,11 @@ void HandmadeDatabase::Finish() {
         std::make_shared<const FileMetadata>(file));
     state.last_seqno = std::max(state.last_seqno, file.largest_seqno);
     last_number = std::max(last_number, file.number);
+  }
+  version->values = values_;
+  for (const ValueTable& table : values_) {
+    state.last_seqno = std::max(state.last_seqno, table.file->largest_seqno);
+    last_number = std::max(last_number, table.file->number);
   }
   for (std::size_t level = 0; level < version->levels.size(); ++level) {
     std::sort(version->levels[level].begin(), version->levels[level].end(),

@@ -12,7 +12,9 @@
 #include "format/file_header.h"
 #include "kv/internal_key.h"
 #include "kv/range_tombstones.h"
+#include "kv/reference.h"
 #include "manifest/file_metadata.h"
+#include "manifest/value_table.h"
 #include "sstable/table_builder.h"
 #include "sstable/table_format.h"
 
@@ -25,6 +27,9 @@ struct HandEntry {
   Kind kind = Kind::kPut;
 };
 
+// Returns the entry that stands for `put` in a level when the value table `origin` holds its value.
+HandEntry ReferenceTo(const HandEntry& put, std::uint64_t origin);
+
 class HandmadeDatabase {
  public:
   explicit HandmadeDatabase(std::string directory);
@@ -32,6 +37,9 @@ class HandmadeDatabase {
   // Writes a table. Entries must be in internal key order, and ranges in their stored order.
   void AddTable(int level, std::uint64_t number, const std::vector<HandEntry>& entries,
                 const TableOptions& options = {}, std::span<const RangeTombstone> ranges = {});
+  // Writes a value table that serves its own number as the origin. The entries are the original
+  // puts. A value counts as dead unless a table that was added before refers to it.
+  void AddValueTable(std::uint64_t number, const std::vector<HandEntry>& entries);
   // Returns the metadata that the MANIFEST will record for the table.
   FileMetadata& Metadata(std::uint64_t number);
   // Modifies a block, and updates its checksum and the file checksum in the metadata. `change` must
@@ -51,6 +59,8 @@ class HandmadeDatabase {
   std::string directory_;
   DatabaseId id_{};
   std::vector<std::pair<int, FileMetadata>> tables_;
+  ReferenceCounts references_;
+  std::vector<ValueTable> values_;
   std::uint64_t log_number_ = 0;
 };
 

@@ -51,7 +51,9 @@ std::string ReportAsJson(const SalvageReport& report) {
 std::string ToLine(const Loss& loss) {
   std::string line = fmt::format("lost: {}: bytes {} to {}", loss.file, loss.begin, loss.end);
   if (loss.entries) line += ", " + Counted(*loss.entries, "entry");
-  if (loss.from || loss.to) {
+  if (loss.from && loss.from == loss.to) {
+    line += ", key " + Readable(*loss.from);
+  } else if (loss.from || loss.to) {
     line += fmt::format(", keys from {} to {}", loss.from ? Readable(*loss.from) : "the first",
                         loss.to ? Readable(*loss.to) : "the last");
   }

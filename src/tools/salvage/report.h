@@ -9,7 +9,8 @@
 
 namespace beachdb::tools {
 
-// A byte range of a source file that could not be read.
+// A byte range of a source file that could not be read, or a large value that is lost. For a value,
+// `from` and `to` are both its key, and the byte range is empty if it is unknown.
 struct Loss {
   std::string file;         // the file name without its directory
   std::uint64_t begin = 0;  // the lost bytes are at the offsets [begin, end)
@@ -34,7 +35,7 @@ struct SalvageReport {
   std::uint64_t tables = 0;  // number of table files that were read, completely or in part
   std::uint64_t logs = 0;
   std::uint64_t blocks = 0;
-  std::uint64_t entries = 0;  // entries read, including old versions and tombstones
+  std::uint64_t entries = 0;  // entries read, including old versions, tombstones and large values
   std::uint64_t keys = 0;     // keys written to the new database
 
   bool complete() const { return losses.empty(); }

@@ -15,140 +15,17 @@
 #include "engine/find_database.h"
 #include "format/file_names.h"
 #include "io/file_system.h"
-#include "kv/expiry.h"
-#include "kv/internal_key.h"
 #include "kv/range_cover.h"
 #include "tools/inspect/closed_database.h"
 #include "tools/salvage/log_entries.h"
+#include "tools/salvage/lost_values.h"
+#include "tools/salvage/merge.h"
 #include "tools/salvage/source.h"
 #include "tools/salvage/table_blocks.h"
 #include "tools/salvage/table_cursor.h"
 
 namespace beachdb::tools {
 namespace {
-
-// A sorted stream of entries, either from all WAL files or from one table.
-class Input {
- public:
-  explicit Input(const std::vector<LogEntry>& entries) : entries_(&entries) {}
-  explicit Input(TableCursor cursor) : cursor_(std::move(cursor)) {}
-
-  Result<bool> Next() {
-    if (cursor_) return cursor_->Next();
-    return next_++ < entries_->size();
-  }
-  const std::string& key() const { return cursor_ ? cursor_->key() : entry().key; }
-  std::uint64_t trailer() const { return cursor_ ? cursor_->trailer() : entry().trailer; }
-  std::string_view value() const { return cursor_ ? cursor_->value() : entry().value; }
-
- private:
-  const LogEntry& entry() const { return (*entries_)[next_ - 1]; }
-
-  const std::vector<LogEntry>* entries_ = nullptr;
-  std::size_t next_ = 0;
-  std::optional<TableCursor> cursor_;
-};
-
-// Writes records to the new database in batches. The batches are not synced, because an interrupted
-// salvage leaves no usable database anyway.
-class Destination {
- public:
-  explicit Destination(Db& db) : db_(db) {}
-
-  // Adds a record. If IsExpiring(kind), `stored` holds the expiry time followed by the value.
-  Status Put(std::string_view key, Kind kind, std::string_view stored) {
-    constexpr std::size_t kBytesAtOnce = 1u << 20;
-    const std::uint64_t end = IsExpiring(kind) ? ExpiresAt(stored) : 0;
-    const std::string_view value = IsExpiring(kind) ? ValueBehindExpiry(stored) : stored;
-    if (kind == Kind::kPutMarked) {
-      RETURN_IF_ERROR(batch_.PutMarked(key, value, end));
-    } else if (kind == Kind::kPutExpiringMs) {
-      RETURN_IF_ERROR(batch_.PutExpiringMs(key, value, end));
-    } else {
-      RETURN_IF_ERROR(batch_.PutExpiring(key, value, end));
-    }
-    ++keys_;
-    return batch_.bytes().size() < kBytesAtOnce ? OkStatus() : Commit();
-  }
-  Status Commit() {
-    RETURN_IF_ERROR(db_.Write(batch_, {.durability = Durability::kBuffered}));
-    batch_.Clear();
-    return OkStatus();
-  }
-  std::uint64_t keys() const { return keys_; }
-
- private:
-  Db& db_;
-  WriteBatch batch_;
-  std::uint64_t keys_ = 0;
-};
-
-// Merges the sorted inputs. If two entries have the same key and sequence number, the entry from
-// the input that comes first in the list is used.
-class Merge {
- public:
-  // `deleted` maps each key to the sequence number of the newest range tombstone that covers the
-  // key.
-  Merge(std::vector<Input> inputs, RangeCover deleted)
-      : inputs_(std::move(inputs)), deleted_(std::move(deleted)) {}
-
-  Status Run(const SalvageOptions& options, std::uint64_t whole, Destination& out) {
-    for (std::size_t i = 0; i < inputs_.size(); ++i) RETURN_IF_ERROR(Advance(i));
-    std::optional<std::string> key;  // the last key that was processed
-    for (std::uint64_t done = 0; !heap_.empty(); ++done) {
-      std::pop_heap(heap_.begin(), heap_.end(), later_);
-      const std::size_t i = heap_.back();
-      heap_.pop_back();
-      const Input& input = inputs_[i];
-      if (!key || *key != input.key()) {
-        key = input.key();
-        RETURN_IF_ERROR(Decide(input, out));
-      }
-      RETURN_IF_ERROR(Advance(i));
-      constexpr std::uint64_t kOften = 1024;
-      if (done % kOften == 0 && options.progress) options.progress(done, whole);
-    }
-    return out.Commit();
-  }
-
- private:
-  // Writes the newest version of a key, unless the key is deleted.
-  Status Decide(const Input& input, Destination& out) {
-    const Kind kind = TrailerKind(input.trailer());
-    const Seqno deleted = deleted_.At(input.key());
-    if (kind == Kind::kDelete || (deleted != 0 && deleted >= TrailerSeqno(input.trailer()))) {
-      return OkStatus();
-    }
-    // Skip a value whose stored expiry time is 0, because the value expired long ago. Copying it
-    // would be wrong, because PutExpiring interprets 0 as "never expires".
-    if (HasTtl(kind, input.value()) && ExpiresAt(input.value()) == 0) return OkStatus();
-    return out.Put(input.key(), kind, input.value());
-  }
-  Status Advance(std::size_t i) {
-    ASSIGN_OR_RETURN(const bool more, inputs_[i].Next());
-    if (!more) return OkStatus();
-    heap_.push_back(i);
-    std::push_heap(heap_.begin(), heap_.end(), later_);
-    return OkStatus();
-  }
-
-  struct Later {
-    const std::vector<Input>* inputs;
-    bool operator()(std::size_t a, std::size_t b) const {
-      const Input& x = (*inputs)[a];
-      const Input& y = (*inputs)[b];
-      if (const int order = x.key().compare(y.key()); order != 0) return order > 0;
-      const Seqno x_seqno = TrailerSeqno(x.trailer());
-      const Seqno y_seqno = TrailerSeqno(y.trailer());
-      return x_seqno != y_seqno ? x_seqno < y_seqno : a > b;
-    }
-  };
-
-  std::vector<Input> inputs_;
-  RangeCover deleted_;
-  const Later later_{&inputs_};
-  std::vector<std::size_t> heap_;
-};
 
 std::string WithoutSlash(std::string path) {
   while (path.size() > 1 && path.ends_with('/')) path.pop_back();
@@ -168,22 +45,50 @@ Status CheckAbsent(FileSystem& fs, const std::string& path, const char* remedy) 
                fmt::format("{} already exists and is not overwritten: {}", path, remedy));
 }
 
-// Creates a database in `directory` from the merged inputs.
+// Creates a database in `directory` from the merged sources.
 Status WriteDatabase(const SalvageOptions& options, const std::string& directory,
-                     std::vector<Input> inputs, RangeCover deleted, SalvageReport& report) {
+                     MergeSources sources, LostValues& lost, SalvageReport& report) {
   Options with;
   with.error_if_exists = true;
   with.log = [](LogLevel, std::string_view) {};
   ASSIGN_OR_RETURN(Db db, Db::Open(directory, with));
-  Destination out(db);
-  RETURN_IF_ERROR(Merge(std::move(inputs), std::move(deleted)).Run(options, report.entries, out));
-  report.keys = out.keys();
+  const auto progress = [&](std::uint64_t done) {
+    if (options.progress) options.progress(done, report.entries);
+  };
+  ASSIGN_OR_RETURN(const MergeCounts counts, MergeInto(db, std::move(sources), lost, progress));
+  report.keys = counts.keys;
+  if (counts.unreferenced_values > 0) {
+    report.may_reappear.push_back(fmt::format(
+        "large values were copied for {} of the keys in lost parts: such a key may have been "
+        "deleted or overwritten since, and it has lost its TTL",
+        counts.unreferenced_values));
+  }
   RETURN_IF_ERROR(db.SyncWal());
   RETURN_IF_ERROR(db.Flush());
   return db.Close();
 }
 
-std::vector<TableBlocks> ReadTables(FileSystem& fs, const SalvageSource& source,
+// Reports the unreadable parts of a table of a level, and notes the references that they may have
+// held.
+void AddLosses(SalvageSource& source, const SalvageSource::Table& table, TableBlocks& found,
+               SalvageReport& report) {
+  if (found.lost_entries && found.losses.size() > 1) {
+    report.notes.push_back(fmt::format("{}: {} entries are lost in {} places",
+                                       found.losses.front().file, *found.lost_entries,
+                                       found.losses.size()));
+  }
+  // The tables that a MANIFEST lists account for all references up to its last seqno.
+  if (found.lost_seqnos && source.has_manifest && table.recorded == nullptr) {
+    found.lost_seqnos->smallest = std::max(found.lost_seqnos->smallest, source.last_seqno + 1);
+  }
+  for (Loss& loss : found.losses) {
+    if (found.lost_seqnos)
+      source.lost_references.push_back({loss.from, loss.to, *found.lost_seqnos});
+    report.losses.push_back(std::move(loss));
+  }
+}
+
+std::vector<TableBlocks> ReadTables(FileSystem& fs, SalvageSource& source, LostValues& lost,
                                     SalvageReport& report) {
   std::vector<TableBlocks> tables;
   for (const SalvageSource::Table& table : source.tables) {
@@ -199,12 +104,11 @@ std::vector<TableBlocks> ReadTables(FileSystem& fs, const SalvageSource& source,
     }
     report.blocks += found.blocks.size();
     report.entries += found.entries;
-    if (found.lost_entries && found.losses.size() > 1) {
-      report.notes.push_back(fmt::format("{}: {} entries are lost in {} places",
-                                         found.losses.front().file, *found.lost_entries,
-                                         found.losses.size()));
+    if (table.holds_values || found.holds_values) {
+      for (Loss& damage : found.losses) lost.AddDamage(std::move(damage));
+    } else {
+      AddLosses(source, table, found, report);
     }
-    std::move(found.losses.begin(), found.losses.end(), std::back_inserter(report.losses));
   }
   return tables;
 }
@@ -241,29 +145,28 @@ Result<SalvageReport> Salvage(const SalvageOptions& options) {
         "the source belongs to a cluster member: writes that are only in its Raft log are not "
         "copied, and beach cluster rejoin fetches intact data from the other members");
   }
-  ASSIGN_OR_RETURN(const SalvageSource source, SalvageSource::Look(fs, path, report));
-  const std::vector<TableBlocks> tables = ReadTables(fs, source, report);
+  ASSIGN_OR_RETURN(SalvageSource source, SalvageSource::Look(fs, path, report));
+  LostValues lost(source, report);
+  const std::vector<TableBlocks> tables = ReadTables(fs, source, lost, report);
   const LogContents logs = ReadLogs(fs, source, report);
-  std::stable_sort(report.losses.begin(), report.losses.end(), [](const Loss& a, const Loss& b) {
-    return std::tie(a.file, a.begin) < std::tie(b.file, b.begin);
-  });
   if (!report.losses.empty()) {
     report.may_reappear.emplace_back(
         "where a lost part held the newest version or the deletion of a key, an older version "
         "shows");
   }
 
-  std::vector<Input> inputs;
-  inputs.emplace_back(logs.entries);
+  MergeSources sources{logs.entries, {}, CoverOf(tables, logs), std::move(source.lost_references)};
   // Add the tables from newest to oldest. If two entries have the same key and sequence number, the
   // merge keeps the entry from the input that was added first. The entry in the newer table is the
   // right one to keep, because a compaction wrote it to replace the older entry.
   for (auto table = tables.rbegin(); table != tables.rend(); ++table) {
-    inputs.emplace_back(TableCursor(fs, *table));
+    sources.tables.emplace_back(fs, *table);
   }
-  RETURN_IF_ERROR(
-      WriteDatabase(options, unfinished, std::move(inputs), CoverOf(tables, logs), report)
-          .WithContext("writing " + unfinished + ": "));
+  RETURN_IF_ERROR(WriteDatabase(options, unfinished, std::move(sources), lost, report)
+                      .WithContext("writing " + unfinished + ": "));
+  std::stable_sort(report.losses.begin(), report.losses.end(), [](const Loss& a, const Loss& b) {
+    return std::tie(a.file, a.begin) < std::tie(b.file, b.begin);
+  });
   RETURN_IF_ERROR(fs.Rename(unfinished, destination));
   RETURN_IF_ERROR(fs.SyncDirectory(ParentOf(destination)));
   return report;

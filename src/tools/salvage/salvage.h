@@ -1,6 +1,7 @@
 // Copies the readable data of a corrupt database (SRC) into a new database (DST).
 //
 // For each key, the readable version with the highest seqno is copied, unless it is a tombstone.
+// A key is left out if that version refers to a large value that cannot be read.
 // The new database is built as DST.unfinished and renamed to DST when it is complete.
 #pragma once
 

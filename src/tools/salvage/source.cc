@@ -17,6 +17,7 @@
 #include "format/identity.h"
 #include "manifest/manifest_reader.h"
 #include "tools/inspect/closed_database.h"
+#include "tools/salvage/table_blocks.h"
 
 namespace beachdb::tools {
 namespace {
@@ -133,13 +134,21 @@ class Looker {
     source_.has_manifest = true;
     source_.last_seqno = loaded->state.last_seqno;
     std::map<std::uint64_t, FileRef> live;
-    for (const auto& level : loaded->state.version->levels) {
-      for (const FileRef& file : level) live.emplace(file->number, file);
+    source_.version = loaded->state.version;
+    for (const FileRef& file : source_.version->AllFiles()) live.emplace(file->number, file);
+    std::map<std::uint64_t, ValueCount> live_values;
+    for (const ValueTable& table : source_.version->values) {
+      live_values.emplace(table.file->number, table.live());
     }
     if (!loaded->torn.empty()) AddUnnamed(*number, *loaded, live);
     for (const auto& [table, recorded] : live) {
+      const auto values = live_values.find(table);
+      const bool holds_values = values != live_values.end();
+      if (holds_values && values->second.values == 0) continue;
       if (tables_.contains(table)) {
-        source_.tables.push_back({table, recorded});
+        source_.tables.push_back({table, recorded, holds_values});
+      } else if (holds_values) {
+        source_.missing_value_tables.push_back(MissingFile(*recorded));
       } else {
         LoseTable(*recorded);
       }
@@ -179,14 +188,21 @@ class Looker {
                               .entries = {}});
   }
 
+  static Loss MissingFile(const FileMetadata& recorded) {
+    return {.file = TableName(recorded.number),
+            .begin = 0,
+            .end = recorded.size,
+            .reason = "the file is missing, but the MANIFEST names it",
+            .from = recorded.smallest,
+            .to = recorded.largest,
+            .entries = recorded.entries};
+  }
+
   void LoseTable(const FileMetadata& recorded) {
-    report_.losses.push_back({.file = TableName(recorded.number),
-                              .begin = 0,
-                              .end = recorded.size,
-                              .reason = "the file is missing, but the MANIFEST names it",
-                              .from = recorded.smallest,
-                              .to = recorded.largest,
-                              .entries = recorded.entries});
+    report_.losses.push_back(MissingFile(recorded));
+    if (const auto seqnos = ReferenceSeqnos(&recorded)) {
+      source_.lost_references.push_back({recorded.smallest, recorded.largest, *seqnos});
+    }
   }
 
   void TakeEverything() {

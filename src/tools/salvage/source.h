@@ -15,6 +15,8 @@
 #include "format/file_header.h"
 #include "io/file_system.h"
 #include "manifest/file_metadata.h"
+#include "manifest/version.h"
+#include "tools/salvage/lost_references.h"
 #include "tools/salvage/report.h"
 
 namespace beachdb::tools {
@@ -22,7 +24,8 @@ namespace beachdb::tools {
 struct SalvageSource {
   struct Table {
     std::uint64_t number = 0;
-    FileRef recorded;  // the table's entry in the MANIFEST, or nullptr
+    FileRef recorded;           // the table's entry in the MANIFEST, or nullptr
+    bool holds_values = false;  // true if the MANIFEST lists it as a value table
   };
 
   std::string directory;
@@ -31,6 +34,10 @@ struct SalvageSource {
   Seqno last_seqno = 0;             // the highest seqno in tables, according to the MANIFEST
   std::vector<Table> tables;        // the table files that exist, sorted by number
   std::vector<std::uint64_t> logs;  // the WAL files that exist, sorted by number
+  VersionRef version;               // the tables according to the MANIFEST, or nullptr
+  // The files that the MANIFEST lists but that do not exist, as far as they concern large values.
+  std::vector<LostReferences> lost_references;
+  std::vector<Loss> missing_value_tables;
 
   // Inspects the directory, and adds missing or unreadable files to the report. Fails with
   // kInvalidArgument if the path is not a directory with database files. Fails with kBusy if a

@@ -81,8 +81,11 @@ class Finder {
          const FileMetadata* recorded)
       : file_(file), size_(size), recorded_(recorded), name_(TableName(number)) {
     found_.path = file.path();
-    found_.seed = IdentityChecksum(recorded != nullptr ? recorded->IdentityIn(database)
-                                                       : ClaimedIdentity({database, number}));
+    if (recorded == nullptr) ReadHeader();
+    // An ingested table keeps the database ID and file number that it was created with.
+    const FileIdentity claimed = header_ ? header_->identity : FileIdentity{database, number};
+    found_.seed = IdentityChecksum(recorded != nullptr ? recorded->IdentityIn(database) : claimed);
+    found_.lost_seqnos = ReferenceSeqnos(recorded);
     if (recorded != nullptr) {
       found_.base_seqno = recorded->base_seqno();
       from_ = recorded->smallest;
@@ -109,6 +112,10 @@ class Finder {
            fmt::format("the file has {} bytes, the MANIFEST says {}", size_, recorded_->size));
     }
     CountLost();
+    // A table that a crash left unfinished lacks the feature too. Its inputs still exist.
+    if (header_ && (header_->incompatible_features & kFeatureValueTables) == 0) {
+      found_.lost_seqnos.reset();
+    }
     return std::move(found_);
   }
 
@@ -130,15 +137,11 @@ class Finder {
                               footer.filter.size != 0 ? footer.filter.offset : footer.index.offset);
   }
 
-  // Returns the database ID and file number that are stored in the table's header. If the header is
-  // corrupt, returns `own`, which holds this database's ID and the file's current number. The
-  // header differs from `own` for an ingested table, which keeps the ID and number that it was
-  // created with.
-  FileIdentity ClaimedIdentity(const FileIdentity& own) const {
+  void ReadHeader() {
     std::string bytes(kFileHeaderSize, '\0');
-    if (!ReadExactly(file_, 0, bytes).ok()) return own;
+    if (!ReadExactly(file_, 0, bytes).ok()) return;
     const auto header = DecodeFileHeader(bytes, kTableMagic);
-    return header.ok() ? header->identity : own;
+    if (header.ok()) header_ = *header;
   }
 
   void ReadRanges(const BlockHandle& handle) {
@@ -165,6 +168,9 @@ class Finder {
     largest_ = properties->largest_key;
     promised_ = properties->entries;
     found_.baseless = properties->job.origin == TableOrigin::kIngest;
+    found_.holds_values = properties->job.is_value_table;
+    found_.lost_seqnos = SeqnoInterval{properties->smallest_seqno, properties->largest_seqno};
+    if (found_.baseless) found_.lost_seqnos.reset();
   }
 
   // Adds a data block to the list of readable blocks. If the block cannot be read, records its byte
@@ -173,6 +179,7 @@ class Finder {
     const auto raw = ReadDataBlock(file_, found_.seed, handle, buffer_);
     if (!raw.ok()) return Lose(handle.offset, handle.end(), raw.error().message());
     const DataBlock block(raw->data());
+    if (TrailerKind(block.At(0).trailer) == kSeparatedValue) found_.holds_values = true;
     std::string key;
     block.CopyKey(0, &key);
     for (; closed_ < found_.losses.size(); ++closed_) found_.losses[closed_].to = key;
@@ -241,6 +248,7 @@ class Finder {
     // the list of losses. Keep them in the list if some range tombstones are missing, because the
     // unreadable bytes may have held those.
     if (lost == 0) {
+      found_.lost_seqnos.reset();
       const bool ranges_lost =
           recorded_ != nullptr && recorded_->range_tombstones != found_.ranges.size();
       if (!ranges_lost) found_.losses.clear();
@@ -256,6 +264,7 @@ class Finder {
   const FileMetadata* recorded_;
   const std::string name_;
   TableBlocks found_;
+  std::optional<FileHeader> header_;  // set if it is intact and no MANIFEST lists the table
   std::string buffer_;
   // Keys that are used to report the key range of the next unreadable part of the table. `from_` is
   // the last key that was read, or the table's smallest key if none has been read yet. `largest_`
@@ -271,6 +280,12 @@ class Finder {
 };
 
 }  // namespace
+
+std::optional<SeqnoInterval> ReferenceSeqnos(const FileMetadata* recorded) {
+  if (recorded == nullptr) return SeqnoInterval();
+  if (recorded->references.values == 0) return std::nullopt;
+  return SeqnoInterval{recorded->smallest_seqno, recorded->largest_seqno};
+}
 
 Result<std::string_view> ReadDataBlock(File& file, std::uint32_t seed, const BlockHandle& handle,
                                        std::string& buffer) {
@@ -300,6 +315,7 @@ TableBlocks FindBlocks(FileSystem& fs, const std::string& directory, const Datab
   if (file.ok()) return Finder(*file->first, file->second, database, number, recorded).Find();
   TableBlocks nothing;
   nothing.path = path;
+  nothing.lost_seqnos = ReferenceSeqnos(recorded);
   Loss loss{.file = TableName(number),
             .begin = 0,
             .end = 0,

@@ -20,6 +20,7 @@
 #include "kv/internal_key.h"
 #include "manifest/file_metadata.h"
 #include "sstable/table_format.h"
+#include "tools/salvage/lost_references.h"
 #include "tools/salvage/report.h"
 
 namespace beachdb::tools {
@@ -39,6 +40,10 @@ struct TableBlocks {
   // number (base_seqno) that the ingestion assigned. It is then unknown whether the table's entries
   // are older or newer than other data.
   bool baseless = false;
+  bool holds_values = false;  // true if the entries or the properties show that it is a value table
+  // The sequence numbers that references in the unreadable parts may have had. This field is
+  // nullopt if no reference can have been lost.
+  std::optional<SeqnoInterval> lost_seqnos;
   std::vector<SalvagedRange> ranges;
   std::vector<BlockHandle> blocks;  // the intact blocks, in file order, which is also key order
   std::uint64_t entries = 0;        // the number of entries in `blocks`
@@ -46,6 +51,10 @@ struct TableBlocks {
   // The total number of entries in all unreadable parts, or nullopt if it is unknown.
   std::optional<std::uint64_t> lost_entries;
 };
+
+// Returns the sequence numbers that the references of a table may have, or nullopt if it has no
+// references. `recorded` is nullptr if the MANIFEST does not list the table.
+std::optional<SeqnoInterval> ReferenceSeqnos(const FileMetadata* recorded);
 
 // Reads, verifies and decompresses a data block. The returned view points into `buffer`.
 Result<std::string_view> ReadDataBlock(File& file, std::uint32_t seed, const BlockHandle& handle,
