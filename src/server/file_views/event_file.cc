@@ -69,6 +69,14 @@ std::string Story(const Json& event, const std::string& kind) {
                        EventNumber(event, "output_level"), Names(event, "inputs", TableName),
                        Names(event, "outputs", TableName), Work(event));
   }
+  if (kind == "collection") {
+    const std::uint64_t values = EventNumber(event, "entries");
+    return fmt::format("{} -> {}: {}, {} dropped as dead, read {}, wrote {}",
+                       Names(event, "inputs", TableName), Names(event, "outputs", TableName),
+                       Counted(values, "value"), Grouped(EventNumber(event, "shadowed")),
+                       FormatBytes(EventNumber(event, "bytes_read")),
+                       FormatBytes(EventNumber(event, "bytes_written")));
+  }
   if (kind == "move") {
     return fmt::format("L{} -> L{}: {}", EventNumber(event, "input_level"),
                        EventNumber(event, "output_level"), Names(event, "outputs", TableName));

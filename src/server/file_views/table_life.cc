@@ -24,12 +24,12 @@ Result<TableLife> LifeOfTable(FileSystem& fs, const std::string& directory, std:
   TableLife life;
   const auto add = [&](const nlohmann::json& event, std::string_view line) {
     const std::string kind = EventWord(event, "event");
-    const bool reads_tables = kind == "compaction" || kind == "move";
+    const bool reads_tables = kind == "compaction" || kind == "move" || kind == "collection";
     const bool consumed = reads_tables && ListsFile(event, "inputs", number);
     const bool made = kind != "log" && ListsFile(event, "outputs", number);
     if (!consumed && !made) return;
     life.events.push_back({std::string(line), event});
-    life.used_up = life.used_up || (kind == "compaction" && consumed);
+    life.used_up = life.used_up || (kind != "move" && consumed);
   };
   RETURN_IF_ERROR(EventFile(fs, directory).Read(add, std::to_string(number)));
   return life;
@@ -44,6 +44,8 @@ std::string OriginText(std::string_view origin, std::uint64_t job, int level,
     if (!names.empty()) names += ' ';
     names += origin == TableOriginName(TableOrigin::kFlush) ? LogName(input) : TableName(input);
   }
+  if (level < 0)
+    return fmt::format("written by {} {} as a value table, from {}", origin, job, names);
   return fmt::format("written by {} {} into level {}, from {}", origin, job, level, names);
 }
 

@@ -152,6 +152,7 @@ class SummaryBuilder {
     if (value.name == "job_origin") origin_ = value.text;
     if (value.name == "job_id") job_ = value.number;
     if (value.name == "job_output_level") level_ = static_cast<int>(value.number);
+    if (value.name == "value_table") level_ = -1;
     AddField(properties_, value);
   }
 

@@ -108,12 +108,17 @@ Result<DatabaseUse::TableSizes> DatabaseUse::Tables() {
   if (remote_ == nullptr) {
     for (const TableStats& table : local().GetStats().tables)
       sizes = {sizes.files + 1, sizes.bytes + table.bytes};
-    return sizes;
+    const ValueStats values = local().GetValueStats();
+    return TableSizes{sizes.files + values.tables.size(), sizes.bytes + values.bytes};
   }
   ASSIGN_OR_RETURN(const std::string text, remote_->AskText({"BEACH.STATS", "JSON"}));
   ASSIGN_OR_RETURN(nlohmann::json stats, ParseReport(text));
   for (const nlohmann::json& table : stats["tables"])
     sizes = {sizes.files + 1, sizes.bytes + EventNumber(table, "bytes")};
+  // The report of an older server has no field "values".
+  const nlohmann::json& values = stats["values"];
+  if (values.contains("tables")) sizes.files += values["tables"].size();
+  sizes.bytes += EventNumber(values, "bytes");
   return sizes;
 }
 

@@ -34,6 +34,7 @@ void AddKeys(const Db& db, std::string_view prefix, std::vector<std::string>& ca
   IteratorOptions options;
   options.prefix = prefix;
   Iterator it = db.NewIterator(options);
+  it.SkipValues();
   for (it.SeekToFirst(); it.Valid() && candidates.size() < kKeysShown; it.Next()) {
     if (IsPlain(it.key())) candidates.emplace_back(it.key());
   }

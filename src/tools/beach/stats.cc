@@ -7,6 +7,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "cluster/stats_report.h"
 #include "text/numbers.h"
 #include "tools/beach/database.h"
 #include "tools/inspect/running_writer.h"
@@ -14,9 +15,12 @@
 namespace beachdb::tools {
 namespace {
 
-// Copies the flush and compaction counters from `work` into `stats`. `work` describes another
+// Copies the counters of background jobs from `work`. `work` describes another
 // process that has the database open for writing, and was reconstructed from the event log.
-void AddWork(const WriterWork& work, Stats& stats) {
+void AddWork(const WriterWork& work, Stats& stats, ValueStats& values) {
+  values.collections = work.collections;
+  values.bytes_read = work.value_bytes_read;
+  values.bytes_copied = work.value_bytes_copied;
   stats.flushes = work.flushes;
   for (LevelStats& level : stats.levels) {
     const LevelWork& done = work.levels[static_cast<std::size_t>(level.level)];
@@ -31,7 +35,7 @@ void AddWork(const WriterWork& work, Stats& stats) {
 // Returns the statistics as JSON when another process has the database open for writing. That
 // process's in-memory counters are not accessible. The JSON therefore includes only values that can
 // be derived from the database files and the event log.
-std::string JsonBeside(const RunningWriter& writer, const Stats& stats) {
+std::string JsonBeside(const RunningWriter& writer, const Stats& stats, const ValueStats& values) {
   using Json = nlohmann::ordered_json;
   constexpr std::array<std::string_view, 8> kOfTheFiles = {"levels",
                                                            "tables",
@@ -45,11 +49,15 @@ std::string JsonBeside(const RunningWriter& writer, const Stats& stats) {
   Json json = {{"writer", writer.who}};
   for (const std::string_view name : kOfTheFiles) json[std::string(name)] = all[std::string(name)];
   for (Json& level : json["levels"]) level.erase("write_amplification");
+  json["values"] = Json::parse(values.ToJson());
+  json["values"].erase("bytes_separated");
   if (writer.work) {
     json["long_stalls"] = writer.work->long_stalls;
     json["stall_reason"] = writer.work->stall_reason;
   } else {
     json.erase("flushes");
+    for (const char* work : {"collections", "bytes_read", "bytes_copied"})
+      json["values"].erase(work);
     for (Json& level : json["levels"]) {
       for (const char* work :
            {"bytes_read", "bytes_written", "compactions", "trivial_moves", "entries_dropped"}) {
@@ -81,8 +89,20 @@ std::string LevelsBeside(const RunningWriter& writer, const Stats& stats) {
   return text;
 }
 
-std::string TextBeside(const RunningWriter& writer, const Stats& stats) {
-  std::string text = LevelsBeside(writer, stats);
+std::string ValuesBeside(const RunningWriter& writer, const ValueStats& values) {
+  if (values.tables.empty() && values.collections == 0) return "";
+  std::string text = fmt::format("value tables: {} of {}; values {} live, {} dead",
+                                 values.tables.size(), FormatBytes(values.bytes),
+                                 FormatBytes(values.live_bytes), FormatBytes(values.dead_bytes));
+  if (writer.work) {
+    text += fmt::format("; {} copied by {}", FormatBytes(values.bytes_copied),
+                        Counted(values.collections, "collection"));
+  }
+  return text + "\n";
+}
+
+std::string TextBeside(const RunningWriter& writer, const Stats& stats, const ValueStats& values) {
+  std::string text = LevelsBeside(writer, stats) + ValuesBeside(writer, values);
   text += fmt::format("amplification: space {:.2f}\n", stats.space_amplification);
   if (writer.work) {
     text += "delays: " + Counted(writer.work->long_stalls, "delay") + " of 10 ms or more";
@@ -114,6 +134,7 @@ Outcome PrintStats(const Common& common, Console& console) {
   }
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
   Stats stats = db.local().GetStats();
+  ValueStats values = db.local().GetValueStats();
   RETURN_IF_ERROR(db.Close());
   // Look for another writing process only if this repl session does not have the database open for
   // writing itself. If the session is the writer, `stats` is already complete.
@@ -124,10 +145,10 @@ Outcome PrintStats(const Common& common, Console& console) {
   }
   std::string text;
   if (writer) {
-    if (writer->work) AddWork(*writer->work, stats);
-    text = common.json ? JsonBeside(*writer, stats) : TextBeside(*writer, stats);
+    if (writer->work) AddWork(*writer->work, stats, values);
+    text = common.json ? JsonBeside(*writer, stats, values) : TextBeside(*writer, stats, values);
   } else {
-    text = common.json ? stats.ToJson() : stats.ToString();
+    text = common.json ? cluster::StatsJson(stats, values) : cluster::StatsText(stats, values);
   }
   while (text.ends_with('\n')) text.pop_back();
   console.WriteLine(text);

@@ -17,14 +17,16 @@ namespace {
 
 constexpr std::size_t kJobsShown = 5;
 
-// Returns a text that lists the most recent flushes, compactions, moves of tables between levels
-// and ingestions, oldest first.
+// Returns a text that lists the most recent flushes, compactions, moves of tables between levels,
+// collections and ingestions, oldest first.
 Result<std::string> LatestJobs(const Common& common, const PictureOptions& options) {
   EventFile file(FilesOf(common), common.directory);
   std::deque<std::string> lines;
   RETURN_IF_ERROR(file.Read([&](const nlohmann::json& event, std::string_view) {
     const std::string kind = EventWord(event, "event");
-    if (kind != "flush" && kind != "compaction" && kind != "move" && kind != "ingest") return;
+    if (kind != "flush" && kind != "compaction" && kind != "move" && kind != "ingest" &&
+        kind != "collection")
+      return;
     const std::string line = EventText(event);
     lines.emplace_back(options.long_lines == LongLines::kCut ? FirstColumns(line, options.width)
                                                              : line);
@@ -39,12 +41,13 @@ Result<std::string> Picture(const Common& common, const PictureOptions& options)
   ASSIGN_OR_RETURN(const ClosedDatabase database,
                    ClosedDatabase::Read(FilesOf(common), common.directory));
   Stats stats = database.ToStats();
-  if (common.json) return TreeJson(stats) + "\n";
+  const TreeValues values = TreeValues::Of(*database.state.version);
+  if (common.json) return TreeJson(stats, values) + "\n";
   ASSIGN_OR_RETURN(const auto writer, common.remote != nullptr
                                           ? std::optional<RunningWriter>()
                                           : RunningWriter::Of(common.directory));
   if (writer) stats.background_error = writer->background_error.value_or("");
-  std::string picture = TreePicture(stats, options);
+  std::string picture = TreePicture(stats, options, values);
   if (database.logs > 0) {
     picture += "\n" + Counted(database.logs, "log") + " for writes that are not in tables yet\n";
   }

@@ -21,27 +21,54 @@
 namespace beachdb::tools {
 namespace {
 
-// Returns the level of the table, or nullopt if the MANIFEST does not list it.
-std::optional<int> LevelOf(const ClosedDatabase& database, std::uint64_t number) {
+// What the MANIFEST says about a table. It lists the table in a level, as a value table, or not at
+// all.
+struct Listing {
+  std::optional<int> level;
+  ValueCount references;
+  const ValueTable* values = nullptr;
+};
+
+Listing ListingOf(const Version& version, std::uint64_t number) {
   for (int level = 0; level < kLevels; ++level) {
-    for (const FileRef& file : database.state.version->levels[static_cast<std::size_t>(level)]) {
-      if (file->number == number) return level;
+    for (const FileRef& file : version.levels[static_cast<std::size_t>(level)]) {
+      if (file->number == number) return {level, file->references, nullptr};
     }
   }
-  return std::nullopt;
+  for (const ValueTable& table : version.values) {
+    if (table.file->number == number) return {std::nullopt, {}, &table};
+  }
+  return {};
 }
 
-void PrintText(std::uint64_t number, std::optional<int> level,
+std::string ValuesText(const ValueCount& count) {
+  return Counted(count.values, "value") + " of " + FormatBytes(count.bytes);
+}
+
+std::string StateOf(const Listing& listing, const TableLife& life) {
+  if (listing.values != nullptr) {
+    return fmt::format("alive as a value table; live: {}; dead: {}",
+                       ValuesText(listing.values->live()), ValuesText(listing.values->dead));
+  }
+  if (listing.level) {
+    return fmt::format("alive in level {}", *listing.level) +
+           (listing.references.values > 0 ? "; refers to " + ValuesText(listing.references) : "");
+  }
+  if (!life.used_up) return "not part of the database";
+  return EventWord(life.events.back().event, "event") == "collection"
+             ? "a value table that a collection has removed"
+             : "compacted into other table files";
+}
+
+void PrintText(std::uint64_t number, const Listing& listing,
                const std::optional<TableProperties>& properties, const TableLife& life,
                Console& console) {
-  console.WriteLine(fmt::format("{}: {}", TableName(number),
-                                level          ? fmt::format("alive in level {}", *level)
-                                : life.used_up ? "compacted into other table files"
-                                               : "not part of the database"));
+  console.WriteLine(fmt::format("{}: {}", TableName(number), StateOf(listing, life)));
   if (properties) {
     const TableProperties& p = *properties;
-    console.WriteLine("  " + OriginText(TableOriginName(p.job.origin), p.job.id, p.job.output_level,
-                                        p.job.inputs));
+    const int level = p.job.is_value_table ? kNoLevel : p.job.output_level;
+    console.WriteLine("  " +
+                      OriginText(TableOriginName(p.job.origin), p.job.id, level, p.job.inputs));
     console.WriteLine(fmt::format(
         "  {}, {}, {} of keys and values in {}; seqnos {} to {}", Counted(p.entries, "entry"),
         Counted(p.tombstones, "tombstone"), FormatBytes(p.raw_key_bytes + p.raw_value_bytes),
@@ -55,7 +82,7 @@ void PrintText(std::uint64_t number, std::optional<int> level,
   }
 }
 
-std::string StoryAsJson(std::uint64_t number, std::optional<int> level,
+std::string StoryAsJson(std::uint64_t number, const Listing& listing,
                         const std::optional<TableProperties>& properties, const TableLife& life) {
   std::string events = "[";
   for (const LoggedEvent& logged : life.events) {
@@ -63,8 +90,18 @@ std::string StoryAsJson(std::uint64_t number, std::optional<int> level,
     events += logged.line;
   }
   JsonObject json;
-  json.Bytes("file", TableName(number)).Add("alive", level.has_value());
-  if (level) json.Add("level", static_cast<std::uint64_t>(*level));
+  json.Bytes("file", TableName(number)).Add("alive", listing.level || listing.values != nullptr);
+  if (listing.level) {
+    json.Add("level", static_cast<std::uint64_t>(*listing.level))
+        .Add("references", listing.references.values)
+        .Add("referenced_bytes", listing.references.bytes);
+  }
+  if (listing.values != nullptr) {
+    json.Add("live_values", listing.values->live().values)
+        .Add("live_bytes", listing.values->live().bytes)
+        .Add("dead_values", listing.values->dead.values)
+        .Add("dead_bytes", listing.values->dead.bytes);
+  }
   if (properties) {
     const TableProperties& p = *properties;
     std::string inputs = "[";
@@ -73,6 +110,7 @@ std::string StoryAsJson(std::uint64_t number, std::optional<int> level,
       inputs += std::to_string(input);
     }
     json.Bytes("origin", TableOriginName(p.job.origin))
+        .Add("value_table", p.job.is_value_table)
         .Add("job", p.job.id)
         .Raw("inputs", inputs + "]")
         .Add("entries", p.entries)
@@ -111,11 +149,11 @@ Outcome Why(const Common& common, const WhyArguments& arguments, Console& consol
     Say("beach", fmt::format("there is no {}, and EVENTS.log does not know it", name));
     return kExitNotFound;
   }
-  const auto level = LevelOf(database, parsed->number);
+  const Listing listing = ListingOf(*database.state.version, parsed->number);
   if (common.json) {
-    console.WriteLine(StoryAsJson(parsed->number, level, properties, life));
+    console.WriteLine(StoryAsJson(parsed->number, listing, properties, life));
   } else {
-    PrintText(parsed->number, level, properties, life, console);
+    PrintText(parsed->number, listing, properties, life, console);
   }
   return kExitDone;
 }

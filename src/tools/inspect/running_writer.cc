@@ -57,6 +57,10 @@ class Account {
       complete_ = true;
     } else if (kind == "flush" || kind == "compaction" || kind == "move") {
       AddJob(event, kind);
+    } else if (kind == "collection") {
+      ++work_.collections;
+      work_.value_bytes_read += EventNumber(event, "bytes_read");
+      work_.value_bytes_copied += EventNumber(event, "bytes_written");
     } else if (kind == "stall") {
       ++work_.long_stalls;
       work_.stall_micros_max = std::max(work_.stall_micros_max, EventNumber(event, "micros"));

@@ -18,6 +18,7 @@ namespace beachdb::tools {
 
 struct LevelWork {
   std::uint64_t bytes_read = 0;
+  // Unlike LevelStats::bytes_written, this includes the value tables that the same jobs wrote.
   std::uint64_t bytes_written = 0;
   std::uint64_t compactions = 0;
   std::uint64_t trivial_moves = 0;
@@ -29,6 +30,10 @@ struct LevelWork {
 struct WriterWork {
   std::array<LevelWork, kLevels> levels{};
   std::uint64_t flushes = 0;
+  // The collections of value tables, and the bytes that they read and wrote.
+  std::uint64_t collections = 0;
+  std::uint64_t value_bytes_read = 0;
+  std::uint64_t value_bytes_copied = 0;
   // The number of write stalls of 10 ms or more. Shorter stalls are not logged.
   std::uint64_t long_stalls = 0;
   std::uint64_t stall_micros_max = 0;

@@ -8,6 +8,7 @@
 
 #include "base/json_object.h"
 #include "base/strings.h"
+#include "engine/tree_stats.h"
 #include "format/file_names.h"
 #include "text/encodings.h"
 #include "text/numbers.h"
@@ -32,8 +33,9 @@ std::vector<const TableStats*> FilesOf(const Stats& stats, int level) {
 
 class Painter {
  public:
-  Painter(const Stats& stats, const PictureOptions& options)
+  Painter(const Stats& stats, const TreeValues& values, const PictureOptions& options)
       : stats_(stats),
+        values_(values),
         options_(options),
         width_(std::max(options.width, kNarrowest)),
         line_max_(options.long_lines == LongLines::kCut ? width_ : std::string::npos) {
@@ -54,14 +56,9 @@ class Painter {
       // Draw the files' key ranges side by side on one line. Skip level 0, because its files
       // overlap.
       if (level.level > 0 && files.size() > 1) Strip(files);
-      for (std::size_t i = 0; i < files.size(); ++i) {
-        if (i + 1 == kFilesDrawn && files.size() > kFilesDrawn) {
-          Line(fmt::format("{}... {} more", kIndent, Counted(files.size() - i, "file")));
-          break;
-        }
-        FileLine(*files[i]);
-      }
+      FileLines(files.size(), [&](std::size_t i) { FileLine(*files[i]); });
     }
+    if (!values_.stats.tables.empty()) ValueLines();
     return std::move(out_);
   }
 
@@ -71,8 +68,18 @@ class Painter {
     out_ += '\n';
   }
 
+  template <typename Draw>
+  void FileLines(std::size_t files, Draw draw) {
+    for (std::size_t i = 0; i < files; ++i) {
+      if (i + 1 == kFilesDrawn && files > kFilesDrawn) {
+        return Line(fmt::format("{}... {} more", kIndent, Counted(files - i, "file")));
+      }
+      draw(i);
+    }
+  }
+
   void Summary() {
-    std::uint64_t bytes = 0;
+    std::uint64_t bytes = values_.stats.bytes;
     std::uint64_t entries = 0;
     std::uint64_t levels = 0;
     for (const LevelStats& level : stats_.levels) {
@@ -80,8 +87,11 @@ class Painter {
       entries += level.entries;
       levels += level.files > 0 ? 1 : 0;
     }
-    Line(fmt::format("{} in {}, {} on disk, {}", Counted(stats_.tables.size(), "file"),
-                     Counted(levels, "level"), FormatBytes(bytes), Counted(entries, "entry")));
+    const std::size_t value_tables = values_.stats.tables.size();
+    Line(fmt::format("{} in {}{}, {} on disk, {}", Counted(stats_.tables.size(), "file"),
+                     Counted(levels, "level"),
+                     value_tables > 0 ? " and " + Counted(value_tables, "value table") : "",
+                     FormatBytes(bytes), Counted(entries, "entry")));
     if (stats_.pending_compaction_bytes > 0) {
       Line("compactions still have to write about " + FormatBytes(stats_.pending_compaction_bytes));
     }
@@ -94,27 +104,36 @@ class Painter {
     if (!stats_.background_error.empty()) Line("error: " + stats_.background_error);
   }
 
+  std::uint64_t ReferencedBytes(const LevelStats& level) const {
+    return values_.referenced_bytes[static_cast<std::size_t>(level.level)];
+  }
+
   // Returns a bar that shows the level's size as a fraction of its target size. If the level has no
   // target size, the bar shows its share of the total size of all levels.
   std::string Bar(const LevelStats& level) const {
     std::uint64_t whole = level.target_bytes;
     if (whole == 0) {
-      for (const LevelStats& l : stats_.levels) whole += l.bytes;
+      for (const LevelStats& l : stats_.levels) whole += l.bytes + ReferencedBytes(l);
     }
-    const double fraction =
-        whole == 0 ? 0 : static_cast<double>(level.bytes) / static_cast<double>(whole);
+    return Bar(level.bytes + ReferencedBytes(level), whole, level.score);
+  }
+
+  std::string Bar(std::uint64_t part, std::uint64_t whole, double score) const {
+    const double fraction = whole == 0 ? 0 : static_cast<double>(part) / static_cast<double>(whole);
     auto filled = static_cast<std::size_t>(std::min(fraction, 1.0) * kBarCells);
-    if (filled == 0 && level.bytes > 0) filled = 1;
+    if (filled == 0 && part > 0) filled = 1;
     if (options_.ink == Ink::kPlain) {
       return "[" + std::string(filled, '#') + std::string(kBarCells - filled, '.') + "]";
     }
-    std::string bar = level.score > 1 ? "\x1b[33m" : "\x1b[32m";
+    std::string bar = score > 1 ? "\x1b[33m" : "\x1b[32m";
     for (std::size_t i = 0; i < kBarCells; ++i) bar += i < filled ? "█" : "░";
     return bar + "\x1b[0m";
   }
 
   void LevelLine(const LevelStats& level, std::size_t files) {
     std::string text = FormatBytes(level.bytes);
+    if (ReferencedBytes(level) > 0)
+      text += " + " + FormatBytes(ReferencedBytes(level)) + " in values";
     if (level.target_bytes != 0) text += " of " + FormatBytes(level.target_bytes);
     text += ", " + Counted(files, "file");
     text += ", " + Counted(level.entries, "entry");
@@ -122,13 +141,31 @@ class Painter {
     if (level.range_tombstones > 0) {
       text += ", " + Counted(level.range_tombstones, "range tombstone");
     }
+    BarLine(fmt::format("L{}", level.level), Bar(level), text);
+  }
+
+  void BarLine(std::string_view label, std::string_view bar, std::string_view text) {
     out_ += '\n';
     // Truncate only the text beside the bar, not the whole line. The bar contains colour codes,
     // which add bytes but take up no columns, so the length of the whole line would be miscounted.
     const std::size_t beside = kIndent.size() + kBarCells + 4;
     const std::size_t room = line_max_ == std::string::npos ? line_max_ : line_max_ - beside;
-    out_ += fmt::format("{:<4}{}  {}\n", fmt::format("L{}", level.level), Bar(level),
-                        FirstColumns(text, room));
+    out_ += fmt::format("{:<4}{}  {}\n", label, bar, FirstColumns(text, room));
+  }
+
+  void ValueLines() {
+    const ValueStats& values = values_.stats;
+    BarLine("V", Bar(values.live_bytes, values.live_bytes + values.dead_bytes, 0),
+            fmt::format("{}, {}, values {} live, {} dead", FormatBytes(values.bytes),
+                        Counted(values.tables.size(), "value table"),
+                        FormatBytes(values.live_bytes), FormatBytes(values.dead_bytes)));
+    FileLines(values.tables.size(), [&](std::size_t i) {
+      const ValueTableStats& table = values.tables[i];
+      Line(fmt::format("{}{:<12} {:>10} {:>16}  {} dead", kIndent, TableName(table.number),
+                       FormatBytes(table.bytes),
+                       Counted(table.live_values + table.dead_values, "value"),
+                       Grouped(table.dead_values)));
+    });
   }
 
   std::size_t ColumnOf(const std::string& key, std::size_t cells) const {
@@ -163,6 +200,7 @@ class Painter {
   }
 
   const Stats& stats_;
+  const TreeValues& values_;
   const PictureOptions options_;
   const std::size_t width_;
   const std::size_t line_max_;
@@ -184,13 +222,37 @@ std::string FileJson(const TableStats& file) {
       .Text();
 }
 
-}  // namespace
-
-std::string TreePicture(const Stats& stats, const PictureOptions& options) {
-  return Painter(stats, options).Paint();
+std::string ValueTableJson(const ValueTableStats& table) {
+  return JsonObject()
+      .Add("number", table.number)
+      .Bytes("name", TableName(table.number))
+      .Add("bytes", table.bytes)
+      .Add("live_values", table.live_values)
+      .Add("live_bytes", table.live_bytes)
+      .Add("dead_values", table.dead_values)
+      .Add("dead_bytes", table.dead_bytes)
+      .Bytes("smallest_key", table.smallest_key)
+      .Bytes("largest_key", table.largest_key)
+      .Text();
 }
 
-std::string TreeJson(const Stats& stats) {
+}  // namespace
+
+TreeValues TreeValues::Of(const Version& version) {
+  TreeValues values{.stats = ValueStatsOf(version)};
+  for (std::size_t level = 0; level < version.levels.size(); ++level) {
+    values.referenced_bytes[level] =
+        WeightOf(version.levels[level]) - SizeOf(version.levels[level]);
+  }
+  return values;
+}
+
+std::string TreePicture(const Stats& stats, const PictureOptions& options,
+                        const TreeValues& values) {
+  return Painter(stats, values, options).Paint();
+}
+
+std::string TreeJson(const Stats& stats, const TreeValues& values) {
   std::string levels = "[";
   for (const LevelStats& level : stats.levels) {
     std::string files = "[";
@@ -199,17 +261,26 @@ std::string TreeJson(const Stats& stats) {
       files += FileJson(*file);
     }
     if (levels.size() > 1) levels += ",";
-    levels += JsonObject()
-                  .Add("level", static_cast<std::uint64_t>(level.level))
-                  .Add("bytes", level.bytes)
-                  .Add("target_bytes", level.target_bytes)
-                  .Add("entries", level.entries)
-                  .Add("tombstones", level.tombstones)
-                  .Add("range_tombstones", level.range_tombstones)
-                  .Raw("files", files + "]")
-                  .Text();
+    levels +=
+        JsonObject()
+            .Add("level", static_cast<std::uint64_t>(level.level))
+            .Add("bytes", level.bytes)
+            .Add("referenced_bytes", values.referenced_bytes[static_cast<std::size_t>(level.level)])
+            .Add("target_bytes", level.target_bytes)
+            .Add("entries", level.entries)
+            .Add("tombstones", level.tombstones)
+            .Add("range_tombstones", level.range_tombstones)
+            .Raw("files", files + "]")
+            .Text();
   }
-  return JsonObject().Raw("levels", levels + "]").Text();
+  std::vector<std::string> value_tables;
+  value_tables.reserve(values.stats.tables.size());
+  for (const ValueTableStats& table : values.stats.tables)
+    value_tables.push_back(ValueTableJson(table));
+  return JsonObject()
+      .Raw("levels", levels + "]")
+      .Raw("value_tables", JsonArray(value_tables))
+      .Text();
 }
 
 }  // namespace beachdb::tools

@@ -4,13 +4,17 @@
 //   L1  [######..............]  24.1 MiB of 80.0 MiB, 3 files, 210,000 entries
 //       |=======-----------========                |
 //       000012.sst     8.0 MiB      70,000 entries  0041 .. 1F600
+//
+// The value tables follow the levels, with the live share of their values as the bar.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 
 #include "beachdb/stats.h"
+#include "manifest/version.h"
 
 namespace beachdb::tools {
 
@@ -30,9 +34,19 @@ struct PictureOptions {
   LongLines long_lines = LongLines::kCut;
 };
 
-std::string TreePicture(const Stats& stats, const PictureOptions& options);
+// The large values of a database, which Stats does not describe.
+struct TreeValues {
+  static TreeValues Of(const Version& version);
 
-// Returns the levels and their files as one JSON object.
-std::string TreeJson(const Stats& stats);
+  ValueStats stats;
+  // The size of the values that each level refers to. It counts towards the level's target size.
+  std::array<std::uint64_t, kLevels> referenced_bytes{};
+};
+
+std::string TreePicture(const Stats& stats, const PictureOptions& options,
+                        const TreeValues& values = {});
+
+// Returns the levels, their files and the value tables as one JSON object.
+std::string TreeJson(const Stats& stats, const TreeValues& values = {});
 
 }  // namespace beachdb::tools
