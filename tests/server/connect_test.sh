@@ -58,6 +58,10 @@ check "--resume stops" "*2,000 records before it committed*<exit 2>" remote --se
 check "skips nothing elsewhere" "loaded 3,000 records*" remote --select 4 load records.tsv --resume
 check "goes on" "loaded 1,000 records*resuming after 2,000*" remote --select 3 load records.tsv --resume
 check "and leaves no file" "" find . -name 'LOAD.position*'
+head -c 2000000 /dev/zero | redis-cli -p "$port" -x SET large > /dev/null
+check "value tables count as files" "*-> 2 files*" remote compact
+check "and are in the statistics" "*value tables: 1 of*" remote stats
+check "and in the tree" "*and 1 value table*" remote tree
 check "--read-only holds" "*<exit 2>" remote --read-only put a b
 check "one of the two" "*--connect excludes --db*<exit 2>" remote --db local get conch
 stop_beachd

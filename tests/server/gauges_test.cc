@@ -52,9 +52,15 @@ SIM_TEST(GaugesTest, EachMetricShowsItsOwnSource) {
   stats.block_cache_misses = 18;
   stats.write_amplification = 1.5;
   for (const std::uint64_t bytes : {400, 50}) stats.levels.emplace_back().bytes = bytes;
+  const ValueStats large{.tables = {{}, {}},
+                         .bytes = 7000,
+                         .live_bytes = 19,
+                         .dead_bytes = 20,
+                         .collections = 21,
+                         .bytes_copied = 22};
   const auto nonzero = [&] {
     std::map<std::string, double> values;
-    for (const service::ExportedMetric& metric : service::CollectMetrics(service(), stats)) {
+    for (const service::ExportedMetric& metric : service::CollectMetrics(service(), stats, large)) {
       if (metric.value != 0) values[metric.prometheus_name] = metric.value;
     }
     return values;
@@ -65,10 +71,12 @@ SIM_TEST(GaugesTest, EachMetricShowsItsOwnSource) {
       {"memory_bytes", 1'000'123}, {"memory_peak_bytes", 1'000'123}, {"engine_memory_bytes", 123},
       {"engine_memory_max_bytes", 11}, {"client_memory_bytes", 1'000'000},
       {"client_memory_max_bytes", 5'000'000}, {"cpu_user_seconds_total", 3.5},
-      {"cpu_system_seconds_total", 4.25}, {"table_bytes", 450}, {"compaction_debt_bytes", 12},
+      {"cpu_system_seconds_total", 4.25}, {"table_bytes", 7450}, {"compaction_debt_bytes", 12},
       {"write_stalls_total", 13}, {"write_stall_seconds_total", 14}, {"wal_syncs_total", 15},
       {"wal_sync_p99_seconds", 16}, {"block_cache_hits_total", 17},
-      {"block_cache_misses_total", 18}, {"write_amplification", 1.5}};
+      {"block_cache_misses_total", 18}, {"write_amplification", 1.5}, {"value_table_files", 2},
+      {"value_table_bytes", 7000}, {"value_live_bytes", 19}, {"value_dead_bytes", 20},
+      {"value_collections_total", 21}, {"value_copied_bytes_total", 22}};
   // clang-format on
   EXPECT_EQ(nonzero(), expected);
   clients.Set(1000);
@@ -85,7 +93,7 @@ SIM_TEST(GaugesTest, AllThreeFormatsAgreeAndResetstatKeepsTheGauges) {
   const std::string status = service::StatusJson(service());
   const std::string json = status.substr(status.find("\"figures\":"));
   for (const service::ExportedMetric& metric :
-       service::CollectMetrics(service(), db().GetStats())) {
+       service::CollectMetrics(service(), db().GetStats(), db().GetValueStats())) {
     EXPECT_EQ(After(text, std::string("\nbeachd_") + metric.prometheus_name + " "), metric.value)
         << metric.name;
     EXPECT_EQ(After(json, std::string("\"") + metric.name + "\":"), metric.value) << metric.name;

@@ -283,7 +283,8 @@ FAKE_CLUSTER_TEST(ReferenceTest, TheMetricsPageIsCurrent) {
   Ask("SET a x\nINCR a");
   ASSERT_TRUE(db().Flush().ok());
   std::map<std::string, std::string> info_fields;
-  for (const service::ExportedMetric& metric : service::CollectMetrics(service(), Stats())) {
+  for (const service::ExportedMetric& metric :
+       service::CollectMetrics(service(), Stats(), ValueStats())) {
     info_fields[fmt::format("beachd_{}", metric.prometheus_name)] =
         fmt::format("`{}` ({})", metric.name, metric.section);
   }

@@ -10,6 +10,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "beachdb/backup.h"
+#include "cluster/stats_report.h"
 #include "commands/ranges.h"
 #include "commands/table.h"
 #include "service/call.h"
@@ -98,7 +99,8 @@ Status History(Call& call) {
 
 Status EngineStats(Call& call) {
   if (call.args.size() > (call.Is(1, "json") ? 2 : 1)) return SyntaxError();
-  return ReplyReport(call, call.db()->GetStats());
+  const auto format = call.Is(1, "json") ? cluster::StatsJson : cluster::StatsText;
+  return Call::Replied(call.reply.Text(format(call.db()->GetStats(), call.db()->GetValueStats())));
 }
 
 Status FlushMemTable(Call& call) {

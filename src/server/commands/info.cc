@@ -156,7 +156,8 @@ Status Info(Call& call) {
                        [&](std::string_view arg) { return protocol::Is(arg, word); });
   };
   const Stats stats = call.db()->GetStats();
-  const std::vector<ExportedMetric> metrics = CollectMetrics(call.service, stats);
+  const std::vector<ExportedMetric> metrics =
+      CollectMetrics(call.service, stats, call.db()->GetValueStats());
   std::string text;
   for (const std::string_view section :
        {"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Engine",

@@ -13,7 +13,7 @@ std::string_view TypeNameOf(const types::Record& record) {
   return type ? types::NameOf(*type) : "unknown";
 }
 
-Status ScanInTurn(Call& call, const KeyRange& range, ScanOrder order,
+Status ScanInTurn(Call& call, const KeyRange& range, ScanOrder order, types::ScanValues values,
                   const types::RecordVisitor& visit) {
   std::vector<KeyRange> parts = StoredRanges(call.command.database, range);
   if (order == ScanOrder::kReverse) std::reverse(parts.begin(), parts.end());
@@ -24,7 +24,10 @@ Status ScanInTurn(Call& call, const KeyRange& range, ScanOrder order,
     return wants_more;
   };
   for (const KeyRange& part : parts) {
-    if (wants_more) RETURN_IF_ERROR(call.records().Scan(part.from, part.to, order, visit_stored));
+    if (!wants_more) break;
+    RETURN_IF_ERROR(values == types::ScanValues::kSkip
+                        ? call.records().ScanKeys(part.from, part.to, order, visit_stored)
+                        : call.records().Scan(part.from, part.to, order, visit_stored));
   }
   return OkStatus();
 }
@@ -33,7 +36,7 @@ Result<bool> KeyScan::Run(Call& call) {
   if (call.in_turn()) return RunInTurn(call);
   for (; next_range_ < ranges_.size(); ++next_range_) {
     KeyRange& rest = ranges_[next_range_];
-    KeyIterator keys(db(), snapshot(), database_, rest, order_, call.work());
+    KeyIterator keys(db(), snapshot(), database_, rest, order_, values_, call.work());
     // Visit at least one key before yielding to other connections. Otherwise the scan would never
     // advance if the initial seek always used up its time slice.
     for (bool first = true; keys.Valid() && !call.reply_unwanted(); keys.Next(), first = false) {
@@ -66,7 +69,7 @@ Result<bool> KeyScan::RunInTurn(Call& call) {
     return !next && !call.reply.overflowed();
   };
   for (const KeyRange& range : ranges_) {
-    if (!next) RETURN_IF_ERROR(ScanInTurn(call, range, order_, visit));
+    if (!next) RETURN_IF_ERROR(ScanInTurn(call, range, order_, values_, visit));
   }
   return End(call, next);
 }

@@ -21,7 +21,7 @@ std::string_view TypeNameOf(const types::Record& record);
 
 // Visits a range of client keys in the command's database, including the writes of the current
 // turn. The visitor gets each key without its database prefix. REQUIRES: call.in_turn().
-Status ScanInTurn(Call& call, const KeyRange& range, ScanOrder order,
+Status ScanInTurn(Call& call, const KeyRange& range, ScanOrder order, types::ScanValues values,
                   const types::RecordVisitor& visit);
 
 class KeyScan : public Task {
@@ -39,12 +39,13 @@ class KeyScan : public Task {
   // outlive the scan.
   // REQUIRES: the ranges are disjoint and sorted in the order of the scan.
   KeyScan(std::shared_ptr<Db> db, int database, std::vector<KeyRange> ranges, ScanOrder order,
-          const Snapshot* shared_snapshot = nullptr)
+          types::ScanValues values, const Snapshot* shared_snapshot = nullptr)
       : db_(std::move(db)),
         shared_snapshot_(shared_snapshot),
         database_(database),
         ranges_(std::move(ranges)),
-        order_(order) {
+        order_(order),
+        values_(values) {
     if (shared_snapshot == nullptr) own_snapshot_ = db_->GetSnapshot();
   }
 
@@ -70,6 +71,7 @@ class KeyScan : public Task {
   const int database_;
   std::vector<KeyRange> ranges_;
   const ScanOrder order_;
+  const types::ScanValues values_;
   std::size_t next_range_ = 0;
 };
 

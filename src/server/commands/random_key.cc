@@ -34,11 +34,12 @@ class TurnKeyIterator {
  private:
   void ReadFirst(ScanOrder order) {
     valid_ = false;
-    status_ = ScanInTurn(call_, rest_, order, [this](const types::Record& record) -> Result<bool> {
+    const types::RecordVisitor take_first = [this](const types::Record& record) -> Result<bool> {
       key_ = record.key;
       valid_ = true;
       return false;
-    });
+    };
+    status_ = ScanInTurn(call_, rest_, order, types::ScanValues::kSkip, take_first);
   }
 
   Call& call_;
@@ -100,7 +101,8 @@ Status RandomKey(Call& call) {
   }
   const Snapshot state = call.db()->GetSnapshot();
   return ReplyRandomKey(call, [&](const KeyRange& range, ScanOrder order) {
-    return KeyIterator(*call.db(), state, call.command.database, range, order, call.work());
+    return KeyIterator(*call.db(), state, call.command.database, range, order,
+                       types::ScanValues::kSkip, call.work());
   });
 }
 

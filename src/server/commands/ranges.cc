@@ -34,7 +34,8 @@ class ReadRange final : public KeyScan {
  public:
   enum class Answer : std::uint8_t { kRecords, kCount };
   ReadRange(Call& call, const RangeQuery& query, Answer answer)
-      : KeyScan(call.db(), call.command.database, {query.range}, query.order),
+      : KeyScan(call.db(), call.command.database, {query.range}, query.order,
+                answer == Answer::kCount ? types::ScanValues::kSkip : types::ScanValues::kRead),
         range_(query.range),
         limit_(query.limit),
         answer_(answer),
@@ -99,7 +100,8 @@ class ReadPage final : public KeyScan {
  public:
   ReadPage(Call& call, std::int64_t number, std::unique_ptr<OpenScans::Scan> scan,
            std::int64_t limit)
-      : KeyScan(scan->db, scan->database, {scan->rest}, scan->order, &scan->state),
+      : KeyScan(scan->db, scan->database, {scan->rest}, scan->order, types::ScanValues::kRead,
+                &scan->state),
         scans_(call.pipeline.scans),
         number_(number),
         scan_(std::move(scan)),

@@ -68,7 +68,7 @@ class MatchKeys final : public KeyScan {
   MatchKeys(Call& call, const KeyRange& range, const KeyFilter& filter,
             std::optional<std::int64_t> count)
       : KeyScan(call.db(), call.command.database, ReadableParts(call.user(), range),
-                ScanOrder::kForward),
+                ScanOrder::kForward, types::ScanValues::kSkip),
         filter_(filter),
         glob_(filter.pattern),
         left_(count),
@@ -176,7 +176,8 @@ Status Scan(Call& call) {
 class CountKeys final : public KeyScan {
  public:
   explicit CountKeys(Call& call)
-      : KeyScan(call.db(), call.command.database, {KeyRange()}, ScanOrder::kForward),
+      : KeyScan(call.db(), call.command.database, {KeyRange()}, ScanOrder::kForward,
+                types::ScanValues::kSkip),
         work_end_(call.in_turn() ? call.work() + LongCommandWork(call.service.settings) / 4
                                  : UINT64_MAX) {}
 

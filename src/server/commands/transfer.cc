@@ -58,6 +58,7 @@ Status ReplyWhetherScriptsAreStored(Call& call) {
   const KeyRange texts = KeyRange::OfPrefix("\xff\xffst");
   Iterator at =
       call.db()->NewIterator({.fill_cache = false, .lower = texts.from, .upper = texts.to});
+  at.SkipValues();
   at.SeekToFirst();
   RETURN_IF_ERROR(at.status());
   return call.ReplyInteger(at.Valid() ? 1 : 0);

@@ -100,6 +100,7 @@ Status Sweeper::FindExpiredKeys(const Db& db, Commands& commands) {
   const std::string to = service::ExpiryIndexKey(now_ms + 1);
   expired_from_ms_ = now_ms - std::min(now_ms, kMarginMs);
   Iterator due = db.NewIterator(ScanOptions{.lower = from, .upper = to});
+  due.SkipValues();
   std::uint64_t seen = 0;
   for (due.SeekToFirst(); due.Valid() && seen < kSweepsPerRound * service::kKeysPerSweep;
        due.Next()) {
@@ -120,6 +121,7 @@ Status Sweeper::FindUnindexedKeys(const Db& db, Commands& commands) {
 
   const std::string from = std::exchange(next_unindexed_key_, {});
   Iterator at = db.NewIterator(ScanOptions{.fill_cache = false, .lower = from});
+  at.SkipValues();
   std::vector<std::string> index = {"index"};
   std::size_t bytes = 0;
   for (at.SeekToFirst(); at.Valid() && at.key() < types::kBodyPrefix; at.Next()) {

@@ -43,6 +43,7 @@ Status BecomeMember(FileSystem& fs, const std::string& directory, Db& db,
 
 Result<bool> HasUserKeys(const Db& db) {
   Iterator keys = db.NewIterator();
+  keys.SkipValues();
   keys.SeekToFirst();
   while (keys.Valid() && keys.key().starts_with(kStatePrefix)) keys.Next();
   RETURN_IF_ERROR(keys.status());

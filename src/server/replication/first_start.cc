@@ -63,6 +63,7 @@ Result<bool> MustAwaitPeers(const NodeContext& context, const AppliedState& appl
     return false;
   const std::shared_ptr<Db> db = context.service.db.Current();
   Iterator keys = db->NewIterator();
+  keys.SkipValues();
   keys.SeekToFirst();
   while (keys.Valid() && keys.key().starts_with(kStatePrefix)) keys.Next();
   RETURN_IF_ERROR(keys.status());

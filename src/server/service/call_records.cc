@@ -54,14 +54,15 @@ Result<bool> CallRecords::Get(std::string_view key, std::string& value) {
   return true;
 }
 
-Status CallRecords::Scan(std::string_view from, std::string_view to, ScanOrder order,
-                         const types::RecordVisitor& visit) {
+Status CallRecords::ScanWith(types::ScanValues values, std::string_view from, std::string_view to,
+                             ScanOrder order, const types::RecordVisitor& visit) {
   if (from >= to) return OkStatus();
   RETURN_IF_ERROR(Spend(kSeekWork));
   const ElapsedWork elapsed(call_, evaluator_.AvoidsDisk());
   const ScanOptions options{.snapshot = evaluator_.snapshot(), .lower = from, .upper = to};
   Iterator stored = evaluator_.AvoidsDisk() ? call_.db()->NewMemoryOnlyIterator(options)
                                             : call_.db()->NewIterator(options);
+  if (values == types::ScanValues::kSkip) stored.SkipValues();
   std::uint64_t steps = 0;
   Status status;
   if (!call_.in_turn() && from.starts_with(types::kBodyPrefix) &&
@@ -81,7 +82,7 @@ Status CallRecords::Scan(std::string_view from, std::string_view to, ScanOrder o
   }
   if (status.ok() || status.error().code() != Code::kBusy || !evaluator_.AvoidsDisk())
     return status;
-  return evaluator_.NoteMiss({std::string(from), std::string(to), order, steps + 1});
+  return evaluator_.NoteMiss({std::string(from), std::string(to), order, steps + 1, values});
 }
 
 Status CallRecords::ScanStored(Iterator& at, ScanOrder order, const types::RecordVisitor& visit,

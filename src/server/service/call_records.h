@@ -26,7 +26,13 @@ class CallRecords final : public types::Records {
   Result<bool> Get(std::string_view key, std::string& value) override;
   // The range may also hold the keys of clients. The scan omits those that have expired.
   Status Scan(std::string_view from, std::string_view to, ScanOrder order,
-              const types::RecordVisitor& visit) override;
+              const types::RecordVisitor& visit) override {
+    return ScanWith(types::ScanValues::kRead, from, to, order, visit);
+  }
+  Status ScanKeys(std::string_view from, std::string_view to, ScanOrder order,
+                  const types::RecordVisitor& visit) override {
+    return ScanWith(types::ScanValues::kSkip, from, to, order, visit);
+  }
   Status Put(const types::Record& record) override;
   Status Delete(std::string_view key) override;
   Status DeleteRange(std::string_view from, std::string_view to) override;
@@ -38,6 +44,8 @@ class CallRecords final : public types::Records {
   types::BodyCache* body_cache() override;
 
  private:
+  Status ScanWith(types::ScanValues values, std::string_view from, std::string_view to,
+                  ScanOrder order, const types::RecordVisitor& visit);
   // Scans a part of a body when there are no pending writes. Its records have no TTL and no mark.
   Status ScanStored(Iterator& at, ScanOrder order, const types::RecordVisitor& visit,
                     std::uint64_t& steps);

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "beachdb/db.h"
+#include "types/records.h"
 
 namespace beachdb::service {
 
@@ -21,6 +22,7 @@ struct ColdRead {
   std::string to = {};  // empty for the lookup of the key `from`
   ScanOrder order = ScanOrder::kForward;
   std::uint64_t records = 1;  // the number of records that the scan is known to need
+  types::ScanValues values = types::ScanValues::kRead;
 
   // Reads the records. Errors are ignored, because the command meets and reports them.
   void Fetch(const Db& db) const {
@@ -29,6 +31,7 @@ struct ColdRead {
       return db.LookupMany({&lookup, 1});
     }
     Iterator iterator = db.NewIterator(ScanOptions{.lower = from, .upper = to});
+    if (values == types::ScanValues::kSkip) iterator.SkipValues();
     const bool forward = order == ScanOrder::kForward;
     forward ? iterator.SeekToFirst() : iterator.SeekToLast();
     // Each try reads further ahead, so a long scan needs few tries.

@@ -21,7 +21,8 @@ Result<KeyCount> CountWithin(const Db& db, int database, std::uint64_t work_max,
                              std::uint64_t now_ms, std::uint64_t& work) {
   const std::uint64_t work_end = work + work_max;
   KeyCount count;
-  KeyIterator keys(db, db.GetSnapshot(), database, {}, ScanOrder::kForward, work);
+  KeyIterator keys(db, db.GetSnapshot(), database, {}, ScanOrder::kForward,
+                   types::ScanValues::kSkip, work);
   for (; keys.Valid() && (count.keys == 0 || work < work_end); keys.Next())
     count.Add(keys.at(), now_ms);
   RETURN_IF_ERROR(keys.status());
@@ -34,6 +35,7 @@ Result<KeyCount> CountBodyRecords(const Db& db) {
   const KeyRange bodies = KeyRange::OfPrefix(types::kBodyPrefix);
   Iterator records =
       db.NewIterator({.fill_cache = false, .lower = bodies.from, .upper = bodies.to});
+  records.SkipValues();
   KeyCount count;
   std::uint64_t work = 0;
   for (records.SeekToFirst(); records.Valid() && work < kQuickCountWork; records.Next()) {
@@ -45,12 +47,38 @@ Result<KeyCount> CountBodyRecords(const Db& db) {
   return count;
 }
 
+// Returns how many records of `bounds` a sample may read, up to `limit`. Db::ExplainScan reads
+// large values too, so each of them counts as `value_bytes` against the work of a quick count.
+Result<std::uint64_t> SampleSize(const Db& db, const ScanOptions& bounds, std::uint64_t limit,
+                                 std::uint64_t value_bytes) {
+  if (value_bytes == 0) return limit;
+  Iterator at = db.NewIterator(bounds);
+  at.SkipValues();
+  std::uint64_t records = 0;
+  std::uint64_t work = 0;
+  for (at.SeekToFirst(); at.Valid() && records < limit && work < kQuickCountWork; at.Next()) {
+    ++records;
+    if (at.value().empty()) work += value_bytes;
+  }
+  RETURN_IF_ERROR(at.status());
+  return std::max<std::uint64_t>(records, 1);
+}
+
+// Returns the highest average size of the live values of a value table, or 0 if there are none.
+std::uint64_t LargeValueSize(const Db& db) {
+  std::uint64_t bytes = 0;
+  for (const ValueTableStats& table : db.GetValueStats().tables)
+    bytes = std::max(bytes, table.live_bytes / std::max<std::uint64_t>(table.live_values, 1));
+  return bytes;
+}
+
 // Estimates the fraction of stored values that are still live, rather than overwritten, expired or
 // covered by a range delete. It samples the first entries of a few SSTables. Values hidden by
 // tombstones are left out of the estimate, because the caller subtracts those itself.
 Result<double> LiveFraction(const Db& db, const KeyRange& stored,
                             const std::vector<const TableStats*>& tables) {
   constexpr std::size_t kSamplesMax = 8;
+  const std::uint64_t value_bytes = LargeValueSize(db);
   std::vector<double> fractions;
   for (std::size_t i = 0; i < tables.size(); i += tables.size() / kSamplesMax + 1) {
     const TableStats& table = *tables[i];
@@ -59,8 +87,10 @@ Result<double> LiveFraction(const Db& db, const KeyRange& stored,
     const ScanOptions bounds{.fill_cache = false,
                              .lower = std::max(stored.from, table.smallest_key),
                              .upper = stored.to};
-    ASSIGN_OR_RETURN(const ScanExplanation seen, db.ExplainScan(bounds, ScanOrder::kForward,
-                                                                kQuickCountWork / entry_bytes + 1));
+    ASSIGN_OR_RETURN(const std::uint64_t limit,
+                     SampleSize(db, bounds, kQuickCountWork / entry_bytes + 1, value_bytes));
+    ASSIGN_OR_RETURN(const ScanExplanation seen,
+                     db.ExplainScan(bounds, ScanOrder::kForward, limit));
     const std::uint64_t dead = seen.older_versions -
                                std::min(seen.older_versions, seen.tombstones) + seen.range_deleted +
                                seen.expired;

@@ -72,11 +72,12 @@ std::vector<KeyRange> StoredRanges(int database, const KeyRange& range) {
 }
 
 KeyIterator::KeyIterator(const Db& db, const Snapshot& state, int database, const KeyRange& range,
-                         ScanOrder order, std::uint64_t& work)
+                         ScanOrder order, types::ScanValues values, std::uint64_t& work)
     : database_(database), order_(order), work_(work) {
   work_ += kSeekWork;
   for (const KeyRange& part : StoredRanges(database, range)) {
     parts_.push_back(db.NewIterator({.snapshot = &state, .lower = part.from, .upper = part.to}));
+    if (values == types::ScanValues::kSkip) parts_.back().SkipValues();
     order == ScanOrder::kForward ? parts_.back().SeekToFirst() : parts_.back().SeekToLast();
   }
   if (order == ScanOrder::kForward) std::reverse(parts_.begin(), parts_.end());

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "beachdb/db.h"
+#include "types/records.h"
 
 namespace beachdb::service {
 
@@ -66,11 +67,13 @@ struct KeyRange {
 std::vector<KeyRange> StoredRanges(int database, const KeyRange& range);
 
 // Iterates over a range of client keys in one database at a snapshot, and adds the cost of each
-// move to `work`. Lifetime: the rules of Iterator apply, and `work` must outlive this object.
+// move to `work`. A value that is skipped costs nothing, but one that is stored beside its key is
+// loaded and charged in any case. Lifetime: the rules of Iterator apply, and `work` must outlive
+// this object.
 class KeyIterator {
  public:
   KeyIterator(const Db& db, const Snapshot& state, int database, const KeyRange& range,
-              ScanOrder order, std::uint64_t& work);
+              ScanOrder order, types::ScanValues values, std::uint64_t& work);
 
   bool Valid() const { return !parts_.empty() && parts_.back().Valid(); }
   void Next();

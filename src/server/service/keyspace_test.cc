@@ -120,7 +120,7 @@ class KeyIteratorTest : public testing::Test {
 
   Keys Scan(int database, const KeyRange& range, ScanOrder order) {
     Keys keys;
-    KeyIterator it(*db, db->GetSnapshot(), database, range, order, work);
+    KeyIterator it(*db, db->GetSnapshot(), database, range, order, types::ScanValues::kRead, work);
     for (; it.Valid(); it.Next()) {
       EXPECT_EQ(it.at().value(), std::to_string(database));
       keys.emplace_back(it.key());
@@ -157,7 +157,8 @@ TEST_F(KeyIteratorTest, VisitsExactlyTheKeysOfItsRangeAndDatabaseInBothOrders) {
 
 TEST_F(KeyIteratorTest, SeeksForwardFromTheEmptyKeyAndCountsItsWork) {
   for (const int database : kTestedDatabases) {
-    KeyIterator it(*db, db->GetSnapshot(), database, {"", "c"}, ScanOrder::kForward, work);
+    KeyIterator it(*db, db->GetSnapshot(), database, {"", "c"}, ScanOrder::kForward,
+                   types::ScanValues::kRead, work);
     ASSERT_TRUE(it.Valid());
     EXPECT_EQ(it.key(), "");
     const std::uint64_t work_before = work;

@@ -1,6 +1,7 @@
 #include "service/metric_export.h"
 
 #include <iterator>
+#include <memory>
 #include <string_view>
 #include <utility>
 
@@ -106,12 +107,13 @@ CommandCounts AdjustedCommandCounts(const Metrics& metrics, const CommandSpec& s
 
 }  // namespace
 
-std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats) {
+std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
+                                           const ValueStats& values) {
   const Metrics& m = service.metrics;
   const ProcessUsage process = service.host.Usage();
   std::uint64_t commands = 0;
   for (const CommandMetrics& spec : m.commands) commands += spec.calls;
-  std::uint64_t table_bytes = 0;
+  std::uint64_t table_bytes = values.bytes;
   for (const LevelStats& level : stats.levels) table_bytes += level.bytes;
   const std::uint64_t engine_memory =
       stats.memtable_bytes + stats.table_memory_bytes + stats.block_cache_bytes;
@@ -224,7 +226,20 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats)
       "Total system CPU time of the process, in seconds.");
   section = "Engine";
   add("table_bytes", "table_bytes", table_bytes,
-      "Total size of the table files (SSTables) on disk, in bytes.");
+      "Total size of the table files (SSTables) on disk, including value tables, in bytes.");
+  add("value_table_files", "value_table_files", values.tables.size(),
+      "Number of value tables, which hold large values outside the levels of the LSM tree.");
+  add("value_table_bytes", "value_table_bytes", values.bytes,
+      "Total size of the value tables on disk, in bytes.");
+  add("value_live_bytes", "value_live_bytes", values.live_bytes,
+      "Size of the values in value tables that the levels refer to, in bytes before compression.");
+  add("value_dead_bytes", "value_dead_bytes", values.dead_bytes,
+      "Size of the values in value tables that wait for garbage collection, in bytes before "
+      "compression.");
+  add("value_collections", "value_collections_total", values.collections,
+      "Number of garbage collections of value tables.");
+  add("value_copied_bytes", "value_copied_bytes_total", values.bytes_copied,
+      "Bytes that garbage collections of value tables have written.");
   add("compaction_debt_bytes", "compaction_debt_bytes", stats.pending_compaction_bytes,
       "Estimated amount of data that is waiting for compaction, in bytes.");
   add("write_stalls", "write_stalls_total", stats.stalls,
@@ -277,9 +292,9 @@ CommandCounts CommandCountsSinceReset(const Metrics& metrics, const CommandSpec&
 
 void ResetInfoCounters(Service& service) {
   StatsBaseline::Counters counters;
-  // Pass an empty Stats object instead of the engine's statistics. CONFIG RESETSTAT resets none of
+  // Pass empty objects instead of the engine's statistics. CONFIG RESETSTAT resets none of
   // the engine's metrics, and collecting them would block the event loop for too long.
-  for (const ExportedMetric& metric : CollectMetrics(service, Stats())) {
+  for (const ExportedMetric& metric : CollectMetrics(service, Stats(), ValueStats())) {
     if (metric.is_reset_by_resetstat())
       counters[metric.name] = static_cast<std::uint64_t>(metric.value);
   }
@@ -292,9 +307,10 @@ void ResetInfoCounters(Service& service) {
 }
 
 std::string MetricsText(Service& service) {
-  const Stats stats = service.db.Current()->GetStats();
+  const std::shared_ptr<Db> db = service.db.Current();
+  const Stats stats = db->GetStats();
   Exposition out;
-  for (const ExportedMetric& metric : CollectMetrics(service, stats)) {
+  for (const ExportedMetric& metric : CollectMetrics(service, stats, db->GetValueStats())) {
     out.Begin(metric.prometheus_name, metric.help);
     out.Add("", metric.value);
   }
@@ -328,12 +344,13 @@ std::string MetricsText(Service& service) {
 }
 
 std::string StatusJson(Service& service) {
-  const Stats stats = service.db.Current()->GetStats();
+  const std::shared_ptr<Db> db = service.db.Current();
+  const Stats stats = db->GetStats();
   std::vector<std::string> messages = MessagesOf(service, stats);
   if (messages.empty()) messages.emplace_back("all is well");
   for (std::string& message : messages) message = JsonText(message);
   JsonObject metrics;
-  for (const ExportedMetric& metric : CollectMetrics(service, stats))
+  for (const ExportedMetric& metric : CollectMetrics(service, stats, db->GetValueStats()))
     metrics.Raw(metric.name, fmt::format("{}", metric.value));
   JsonObject status;
   status.Add("ready", service.health.ready())

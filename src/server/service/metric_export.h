@@ -31,9 +31,10 @@ struct ExportedMetric {
   }
 };
 
-// Returns the current value of every metric that has no labels. `stats` supplies the metrics of the
-// storage engine. The call also updates the recorded peak of memory usage.
-std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats);
+// Returns the current value of every metric that has no labels. `stats` and `values` supply the
+// metrics of the storage engine. The call also updates the recorded peak of memory usage.
+std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
+                                           const ValueStats& values);
 // Returns one message for each problem of the server or the engine that an operator should know
 // about. The result is empty if the server is healthy.
 std::vector<std::string> MessagesOf(const Service& service, const Stats& stats);

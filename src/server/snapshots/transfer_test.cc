@@ -47,6 +47,20 @@ TEST(TransferTest, CopiesTheDatabaseWithinTheRateLimitAndThenReleasesEverything)
   });
 }
 
+TEST(TransferTest, CarriesValueTables) {
+  RunTransfer([](TransferRig& rig) {
+    const std::string large(1100u << 10, 'v');  // more than a flush leaves in the tree
+    ASSERT_TRUE(rig.source.Current()->Put("large", large, {.applied_index = 4}).ok());
+    const Result<FetchedSnapshot> fetched = rig.Fetch(4);
+    ASSERT_TRUE(fetched.ok()) << fetched.error().message();
+    const Result<Db> db = Db::OpenReadOnly("/b/" + fetched->folder, MemberOptions(rig.target));
+    ASSERT_TRUE(db.ok()) << db.error().message();
+    EXPECT_EQ(db->GetValueStats().live_bytes, large.size());
+    const auto value = db->Get("large");
+    EXPECT_TRUE(value.ok() && *value == large);
+  });
+}
+
 TEST(TransferTest, ResumesAfterInterruptionsAtRandomPoints) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     const auto test = [seed](TransferRig& rig) {

@@ -25,8 +25,8 @@ class DatabaseCheck {
     ASSIGN_OR_RETURN(const bool has_last, records_.Get(kLastIdKey, last));
     if (last.size() == sizeof last_id_) last_id_ = ReadBigEndian(last);
     if (has_last && last_id_ == 0) Note("the counter of collection IDs is malformed");
-    RETURN_IF_ERROR(records_.Scan(std::string_view("\0", 1), kBodyPrefix, ScanOrder::kForward,
-                                  [this](const Record& record) { return CheckHead(record); }));
+    RETURN_IF_ERROR(records_.ScanKeys(std::string_view("\0", 1), kBodyPrefix, ScanOrder::kForward,
+                                      [this](const Record& record) { return CheckHead(record); }));
     RETURN_IF_ERROR(CheckOwners());
     RETURN_IF_ERROR(CheckBodiesHaveOwners());
     return report_;
@@ -79,11 +79,11 @@ class DatabaseCheck {
   Status CheckBodiesHaveOwners() {
     for (std::uint64_t next = 0;;) {
       std::optional<std::uint64_t> id;
-      RETURN_IF_ERROR(records_.Scan(BodyKey(next), BodyKey(UINT64_MAX), ScanOrder::kForward,
-                                    [&](const Record& record) -> Result<bool> {
-                                      id = IdOf(record.key);
-                                      return false;
-                                    }));
+      RETURN_IF_ERROR(records_.ScanKeys(BodyKey(next), BodyKey(UINT64_MAX), ScanOrder::kForward,
+                                        [&](const Record& record) -> Result<bool> {
+                                          id = IdOf(record.key);
+                                          return false;
+                                        }));
       if (!id) return OkStatus();
       std::string owner;
       ASSIGN_OR_RETURN(const bool has_owner, records_.Get(OwnerKey(*id), owner));

@@ -65,11 +65,11 @@ Status DeleteWholeBody(Records& records, std::uint64_t id) {
 Status Collection::DeleteBody() {
   if (head.records_written >= kFewRecords) return DeleteWholeBody(*records_, head.id);
   RETURN_IF_ERROR(records_->Delete(OwnerKey(head.id)));
-  return records_->Scan(BodyKey(head.id), BodyKey(head.id + 1), ScanOrder::kForward,
-                        [this](const Record& record) -> Result<bool> {
-                          RETURN_IF_ERROR(records_->Delete(record.key));
-                          return true;
-                        });
+  return records_->ScanKeys(BodyKey(head.id), BodyKey(head.id + 1), ScanOrder::kForward,
+                            [this](const Record& record) -> Result<bool> {
+                              RETURN_IF_ERROR(records_->Delete(record.key));
+                              return true;
+                            });
 }
 
 Status Collection::Remove() {

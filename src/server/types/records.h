@@ -32,6 +32,9 @@ struct Record {
 // are valid only during the call.
 using RecordVisitor = std::function<Result<bool>(const Record&)>;
 
+// Says whether a scan needs the values of records that are not heads.
+enum class ScanValues : std::uint8_t { kRead, kSkip };
+
 // A hash, list, set or sorted set is packed into its head while it is within both limits.
 struct InlineLimits {
   std::uint64_t elements = 128;
@@ -54,6 +57,12 @@ class Records {
   // yet compacted, so keep the bounds tight. REQUIRES: neither bound is empty.
   virtual Status Scan(std::string_view from, std::string_view to, ScanOrder order,
                       const RecordVisitor& visit) = 0;
+  // Works like Scan for a visitor that needs only keys and heads. The value of any other record may
+  // be empty, so that large values need not be read.
+  virtual Status ScanKeys(std::string_view from, std::string_view to, ScanOrder order,
+                          const RecordVisitor& visit) {
+    return Scan(from, to, order, visit);
+  }
 
   // The writes copy their arguments. Put returns kInvalidArgument if the key or value is too long.
   virtual Status Put(const Record& record) = 0;

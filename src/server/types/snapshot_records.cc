@@ -28,11 +28,12 @@ Result<bool> SnapshotRecords::Get(std::string_view key, std::string& value) {
   return lookup.value.has_value();
 }
 
-Status SnapshotRecords::Scan(std::string_view from, std::string_view to, ScanOrder order,
-                             const RecordVisitor& visit) {
+Status SnapshotRecords::ScanWith(ScanValues values, std::string_view from, std::string_view to,
+                                 ScanOrder order, const RecordVisitor& visit) const {
   if (from >= to) return OkStatus();
   const bool forward = order == ScanOrder::kForward;
   Iterator at = db_.NewIterator(ScanOptions{&snapshot_, /*fill_cache=*/false, from, to});
+  if (values == ScanValues::kSkip) at.SkipValues();
   for (forward ? at.SeekToFirst() : at.SeekToLast(); at.Valid(); forward ? at.Next() : at.Prev()) {
     ASSIGN_OR_RETURN(const bool wants_more,
                      visit({at.key(), at.value(), at.expires_at_ms(), at.marked()}));

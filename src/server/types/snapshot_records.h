@@ -24,7 +24,13 @@ class SnapshotRecords final : public Records {
 
   Result<bool> Get(std::string_view key, std::string& value) override;
   Status Scan(std::string_view from, std::string_view to, ScanOrder order,
-              const RecordVisitor& visit) override;
+              const RecordVisitor& visit) override {
+    return ScanWith(ScanValues::kRead, from, to, order, visit);
+  }
+  Status ScanKeys(std::string_view from, std::string_view to, ScanOrder order,
+                  const RecordVisitor& visit) override {
+    return ScanWith(ScanValues::kSkip, from, to, order, visit);
+  }
   Status Put(const Record& /*record*/) override { return ReadOnly(); }
   Status Delete(std::string_view /*key*/) override { return ReadOnly(); }
   Status DeleteRange(std::string_view /*from*/, std::string_view /*to*/) override {
@@ -38,6 +44,8 @@ class SnapshotRecords final : public Records {
  private:
   static Error ReadOnly() { return {Code::kNotSupported, "a snapshot cannot be written"}; }
   KeyLookup LookUp(std::string_view key) const;
+  Status ScanWith(ScanValues values, std::string_view from, std::string_view to, ScanOrder order,
+                  const RecordVisitor& visit) const;
 
   const Db& db_;
   const Snapshot snapshot_;
