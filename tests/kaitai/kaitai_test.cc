@@ -78,7 +78,8 @@ class KaitaiTest : public testing::Test {
     arguments.insert(arguments.end(), {"--json", file});
     const ProgramResult result = RunProgram(program, arguments);
     EXPECT_EQ(result.exit_code, 0) << result.err;
-    const std::set<std::string> derived = {"file", "end", "total", "version", "level", "live"};
+    const std::set<std::string> derived = {"file",  "end",  "total",      "version",
+                                           "level", "live", "live_values"};
     std::vector<std::string> lines;
     for (const std::string& line : LinesOf(result.out)) {
       if (!derived.contains(nlohmann::json::parse(line)["line"])) lines.push_back(line);
@@ -118,7 +119,11 @@ TEST_F(KaitaiTest, ATableIsReadAsTheDumpReadsIt) {
   const struct {
     const char* name;
     std::size_t lines_min;
-  } tables[] = {{kSampleTable, 80}, {kSampleWideTable, 20}, {kSampleRangesTable, 20}};
+  } tables[] = {{kSampleTable, 80},
+                {kSampleWideTable, 20},
+                {kSampleRangesTable, 20},
+                {kSampleValueTable, 30},
+                {kSampleReferencesTable, 30}};
   for (const auto& [name, lines_min] : tables) {
     SCOPED_TRACE(name);
     const std::string file = File(name);
@@ -144,8 +149,10 @@ TEST_F(KaitaiTest, APartDirectoryIsReadAsTheDumpReadsIt) {
 }
 
 TEST_F(KaitaiTest, AManifestIsReadAsTheDumpReadsIt) {
-  const std::string manifest = File(kSampleManifest);
-  ExpectSame(Dump("manifest_dump", {}, manifest), Read("manifest", manifest), 12);
+  for (const char* name : {kSampleManifest, kSampleValuesManifest}) {
+    SCOPED_TRACE(name);
+    ExpectSame(Dump("manifest_dump", {}, File(name)), Read("manifest", File(name)), 12);
+  }
 }
 
 TEST_F(KaitaiTest, CurrentAndIdentityAreRead) {

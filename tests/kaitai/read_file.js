@@ -35,7 +35,8 @@ function headerLine(header) {
 }
 
 const kKinds = {1: 'delete', 2: 'put', 3: 'delete_range', 4: 'guard', 5: 'put_expiring',
-  6: 'put_expiring_ms', 7: 'put_marked'};
+  6: 'put_expiring_ms', 7: 'put_marked', 8: 'reference_expiring', 9: 'reference_expiring_ms',
+  10: 'reference', 11: 'separated_value'};
 
 const uint64 = (bytes) => Number(Buffer.from(bytes).readBigUInt64LE());
 
@@ -52,7 +53,8 @@ function guardFields(value) {
 function valueFields(kind, value) {
   switch (kind) {
     case 1: return {};
-    case 2: return bytesField('value', value);
+    case 2:
+    case 11: return bytesField('value', value);
     case 3: return bytesField('end', value);
     case 4: return guardFields(value);
     case 5: return {expires_at: uint64(value.subarray(0, 8)), ...bytesField('value', value.subarray(8))};
@@ -64,6 +66,17 @@ function valueFields(kind, value) {
 
 function operationLine(kind, fields, key, value) {
   return {line: kKinds[kind], ...fields, ...bytesField('key', key), ...valueFields(kind, value)};
+}
+
+function referenceLine(kind, fields, key, reference) {
+  return {
+    line: kKinds[kind],
+    ...fields,
+    ...bytesField('key', key),
+    ...(kind === 10 ? {} : {[kind === 8 ? 'expires_at' : 'expires_at_ms']: reference.expiryTime}),
+    origin: reference.origin.value,
+    value_bytes: reference.size.value,
+  };
 }
 
 function* walLines(wal) {
@@ -128,7 +141,9 @@ function* payloadLines(fields) {
     if (first(Number(tag))) set[name] = first(Number(tag)).contents.value;
   }
   if (Object.keys(set).length > 0) yield {line: 'set', ...set};
-  const notes = fields.filter((field) => field.tag.value === 23).map((field) => field.contents);
+  const all = (tag) => fields.filter((field) => field.tag.value === tag).map((field) => field.contents);
+  const notes = all(23);
+  const references = all(22);
   let added = 0;
   for (const field of fields) {
     const more = field.tag.value === 20 ? field.contents : undefined;
@@ -136,25 +151,59 @@ function* payloadLines(fields) {
     if (field.tag.value === 16) {
       yield {line: 'remove', level: table.level.value, table: table.number.value};
     } else if (field.tag.value === 18 || more) {
+      const file = table.file;
       yield {
         line: 'add',
         level: table.level.value,
-        table: table.number.value,
-        bytes: table.size.value,
-        entries: table.entries.value,
-        tombstones: table.tombstones.value,
-        distinct_keys: table.distinctKeys.value,
-        smallest_seqno: table.smallestSeqno.value,
-        largest_seqno: table.largestSeqno.value,
-        ...bytesField('smallest', table.smallest.bytes),
-        ...bytesField('largest', table.largest.bytes),
-        table_checksum: hex8(table.checksum),
+        table: file.number.value,
+        bytes: file.size.value,
+        entries: file.entries.value,
+        tombstones: file.tombstones.value,
+        distinct_keys: file.distinctKeys.value,
+        smallest_seqno: file.smallestSeqno.value,
+        largest_seqno: file.largestSeqno.value,
+        ...bytesField('smallest', file.smallest.bytes),
+        ...bytesField('largest', file.largest.bytes),
+        table_checksum: hex8(file.checksum),
         ...(more ? moreFields(more) : {}),
+        ...referenceFields(references.find((counted) => counted.addedTable.value === added)),
         ...noteFields(notes.find((note) => note.addedTable.value === added)),
       };
       ++added;
     }
   }
+  for (const number of all(24)) yield {line: 'remove_values', table: number.value};
+  for (const table of all(26)) yield valueTableLine(table);
+  for (const {origin, dropped} of all(28)) {
+    yield {
+      line: 'drop_references',
+      origin: origin.value,
+      values: dropped.values.value,
+      value_bytes: dropped.bytes.value,
+    };
+  }
+}
+
+function referenceFields(counted) {
+  if (!counted) return {};
+  return {references: counted.referenced.values.value, referenced_bytes: counted.referenced.bytes.value};
+}
+
+function valueTableLine(table) {
+  return {
+    line: 'add_values',
+    table: table.file.number.value,
+    bytes: table.file.size.value,
+    first_origin: table.firstOrigin.value,
+    last_origin: table.lastOrigin.value,
+    values: table.total.values.value,
+    value_bytes: table.total.bytes.value,
+    dead_values: table.dead.values.value,
+    dead_value_bytes: table.dead.bytes.value,
+    ...bytesField('smallest', table.file.smallest.bytes),
+    ...bytesField('largest', table.file.largest.bytes),
+    table_checksum: hex8(table.file.checksum),
+  };
 }
 
 function moreFields(more) {
@@ -188,10 +237,10 @@ const kProperties = [
   'raw_value_bytes', 'data_blocks', 'data_bytes', 'index_bytes', 'filter_bytes', 'smallest_key',
   'largest_key', 'smallest_seqno', 'largest_seqno', 'filter_bits_per_key', 'compression',
   'block_size', 'job_origin', 'job_id', 'job_output_level', 'job_input', 'expiring_entries',
-  'first_end', 'middle_end', 'last_end',
+  'first_end', 'middle_end', 'last_end', 'value_table',
 ];
 const kCompressions = ['none', 'lz4', 'zstd'];
-const kOrigins = ['', 'flush', 'compaction', 'ingest'];
+const kOrigins = ['', 'flush', 'compaction', 'ingest', 'collection'];
 
 function* propertyLines(properties) {
   for (const property of properties) {
@@ -297,7 +346,9 @@ function* entryLines(block, data) {
     head.writeUInt32BE(data.heads[i]);
     const key = Buffer.concat(
         [data.prefix, head.subarray(0, Math.min(4, entry.remainder.value)), entry.tail]);
-    yield operationLine(entry.trailer.kind, {block, seqno: entry.trailer.seqno}, key, entry.value);
+    const {kind, seqno} = entry.trailer;
+    yield entry.isReference ? referenceLine(kind, {block, seqno}, key, entry.reference) :
+                              operationLine(kind, {block, seqno}, key, entry.value);
   }
 }
 

@@ -17,6 +17,7 @@
 #include "io/file_system.h"
 #include "kv/batch_format.h"
 #include "kv/expiry.h"
+#include "kv/reference.h"
 #include "manifest/manifest.h"
 #include "sstable/table_builder.h"
 #include "wal/log_writer.h"
@@ -73,6 +74,35 @@ void WriteManifest(FileSystem& fs, const std::string& folder) {
   from_outside.endings = Endings{};
   apply({.last_seqno = 501, .added = {{0, ranged}, {6, from_outside}}});
   Succeed(fs.WriteFileSynced(JoinPath(folder, kIdentityName), EncodeIdentity(kSampleId)));
+}
+
+ValueTable ValueTableOf(std::uint64_t number, std::uint64_t origin, std::uint64_t values) {
+  FileMetadata file = TableOf(number, "apple", "plum", 101, 300);
+  file.entries = file.distinct_keys = values;
+  file.tombstones = 0;
+  return {.file = std::make_shared<const FileMetadata>(std::move(file)),
+          .first_origin = origin,
+          .last_origin = origin,
+          .compression = Compression::kLz4,
+          .total = {values, values * 4096}};
+}
+
+// Records a flush that separates three values, a compaction that drops one reference, and a
+// collection.
+void WriteValuesManifest(FileSystem& fs, const std::string& folder) {
+  StillClock clock;
+  Succeed(fs.CreateDirectory(folder));
+  auto manifest = Manifest::Create(fs, clock, folder, kSampleId);
+  ASSERT_TRUE(manifest.ok()) << manifest.error().ToString();
+  const auto apply = [&](VersionEdit edit) { Succeed((*manifest)->Apply(std::move(edit))); };
+  (*manifest)->SkipFileNumber(20);
+  FileMetadata flushed = TableOf(7, "apple", "plum", 101, 300);
+  flushed.references = {3, 3 * 4096};
+  apply({.last_seqno = 300, .added = {{0, flushed}}, .added_values = {ValueTableOf(8, 8, 3)}});
+  FileMetadata compacted = TableOf(9, "apple", "plum", 101, 300);
+  compacted.references = {2, 2 * 4096};
+  apply({.added = {{6, compacted}}, .removed = {{0, 7}}, .dropped_references = {{8, {1, 4096}}}});
+  apply({.removed_values = {8}, .added_values = {ValueTableOf(10, 8, 2)}});
 }
 
 // Appends batches to a WAL with consecutive sequence numbers starting at `next`, as the engine
@@ -172,6 +202,23 @@ void AddExpiringEntries(TableBuilder& table) {
   Succeed(table.Add("tide", PackTrailer(2, Kind::kPut), "low"));
 }
 
+void AddSeparatedValues(TableBuilder& table) {
+  Succeed(table.Add("moon", PackTrailer(3, kSeparatedValue), "new"));
+  Succeed(table.Add("tide", PackTrailer(2, kSeparatedValue), "low"));
+  Succeed(table.Add("wave", PackTrailer(4, kSeparatedValue), std::string(200, 'w')));
+}
+
+void AddReferences(TableBuilder& table) {
+  const auto add = [&](std::string_view key, Seqno seqno, Kind kind, std::string stored,
+                       std::uint64_t size) {
+    AppendReference(stored, {.origin = 14, .size = size});
+    Succeed(table.Add(key, PackTrailer(seqno, kind), stored));
+  };
+  add("moon", 3, kReferenceExpiring, WithExpiry(1'800'000'000, ""), 3);
+  add("tide", 2, kReference, "", 3);
+  add("wave", 4, kReferenceExpiringMs, WithExpiry(1'800'000'000'123, ""), 200);
+}
+
 void WriteTable(FileSystem& fs, const std::string& folder, const char* name,
                 const TableOptions& options, const TableJob& job,
                 void (*add_entries)(TableBuilder&) = AddEntries,
@@ -203,6 +250,13 @@ void WriteSampleFiles(const std::string& folder) {
   WriteTable(fs, folder, kSampleRangesTable, {},
              {.origin = TableOrigin::kFlush, .id = 4, .output_level = 0, .inputs = {8}},
              AddExpiringEntries, ranges);
+  WriteTable(fs, folder, kSampleValueTable, {.block_size = 1, .filter_bits_per_key = 0},
+             {.origin = TableOrigin::kCollection, .id = 5, .inputs = {9}, .is_value_table = true},
+             AddSeparatedValues);
+  WriteTable(fs, folder, kSampleReferencesTable, {},
+             {.origin = TableOrigin::kFlush, .id = 6, .output_level = 0, .inputs = {10}},
+             AddReferences);
+  WriteValuesManifest(fs, JoinPath(folder, "values"));
 }
 
 }  // namespace beachdb

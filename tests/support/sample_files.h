@@ -17,6 +17,10 @@ inline constexpr char kSampleLz4Table[] = "000011.sst";     // the same entries,
 inline constexpr char kSampleWideTable[] = "000012.sst";  // has a block over 64 KiB, and no filter
 // has range tombstones and a put with a TTL
 inline constexpr char kSampleRangesTable[] = "000013.sst";
+inline constexpr char kSampleValueTable[] = "000014.sst";
+inline constexpr char kSampleReferencesTable[] = "000015.sst";  // refers to kSampleValueTable
+// belongs to a second database, whose edits add, collect and remove value tables
+inline constexpr char kSampleValuesManifest[] = "values/MANIFEST-000021";
 
 // Writes the sample files into the empty directory `folder`. Any error fails the running test.
 void WriteSampleFiles(const std::string& folder);

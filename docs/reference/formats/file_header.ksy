@@ -19,10 +19,10 @@ seq:
   - id: incompatible_features
     type: u4
     valid:
-      any-of: [0, 1, 2, 3]
+      any-of: [0, 1, 2, 3, 8, 9, 10, 11]
     doc: |
       Bit 0 means that the file, or the database of a manifest, may hold TTLs in milliseconds.
-      Bit 1 means the same for marked puts.
+      Bit 1 means the same for marked puts, and bit 3 for value tables and references.
   - id: compatible_features
     type: u4
   - id: zero

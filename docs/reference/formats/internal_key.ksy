@@ -34,3 +34,7 @@ enums:
     5: put_expiring
     6: put_expiring_ms
     7: put_marked
+    8: reference_expiring
+    9: reference_expiring_ms
+    10: reference
+    11: separated_value

@@ -34,7 +34,11 @@ types:
             16: removed_table
             18: added_table
             20: added_table_with_more
+            22: references
             23: dead_note
+            24: varint  # removed value table
+            26: added_value_table
+            28: dropped_references
         doc: 2 is the name of the comparator.
   removed_table:
     seq:
@@ -46,6 +50,10 @@ types:
     seq:
       - id: level
         type: varint
+      - id: file
+        type: table_file
+  table_file:
+    seq:
       - id: number
         type: varint
       - id: size
@@ -82,6 +90,41 @@ types:
       - id: origin_number
         type: varint
         if: base_seqno.value != 0
+  value_count:
+    seq:
+      - id: values
+        type: varint
+      - id: bytes
+        type: varint
+        doc: The size of the values before compression.
+  references:
+    doc: The separated values that a table of this record refers to.
+    seq:
+      - id: added_table
+        type: varint
+        doc: The index of the table among those that the record adds to levels, from 0.
+      - id: referenced
+        type: value_count
+  added_value_table:
+    seq:
+      - id: file
+        type: table_file
+      - id: first_origin
+        type: varint
+      - id: last_origin
+        type: varint
+      - id: compression
+        type: u1
+      - id: total
+        type: value_count
+      - id: dead
+        type: value_count
+  dropped_references:
+    seq:
+      - id: origin
+        type: varint
+      - id: dropped
+        type: value_count
   dead_note:
     doc: What nobody can see any more of a table that this record adds.
     seq:

@@ -165,8 +165,29 @@ types:
         size: 'remainder.value > 4 ? remainder.value - 4 : 0'
       - id: trailer
         type: internal_key::trailer
+      - id: reference
+        type: reference(trailer.kind.to_i)
+        if: is_reference
       - id: value
         size-eos: true
+        if: not is_reference
+    instances:
+      is_reference:
+        value: trailer.kind.to_i >= 8 and trailer.kind.to_i <= 10
+  reference:
+    doc: Stands for a put whose value is in a value table (value_tables.md).
+    params:
+      - id: kind
+        type: u1
+    seq:
+      - id: expiry_time
+        type: u8
+        if: kind != 10
+        doc: In seconds for kind 8, and in milliseconds for kind 9.
+      - id: origin
+        type: varint
+      - id: size
+        type: varint
   index:
     seq:
       - id: num_blocks

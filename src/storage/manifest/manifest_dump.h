@@ -10,9 +10,12 @@
 //     set     any of log_number, next_file_number, last_seqno and durable_index that it sets
 //     remove  level, table
 //     add     level, table, bytes, entries, ..., smallest, largest, table_checksum
+//     remove_values, add_values   a value table, with its origins and its total and dead values
+//     drop_references             origin, values, value_bytes
 //   version   the same four numbers after applying the records up to `index`
 //     level   level, tables, bytes; one line for each level that is not empty
 //     live    one live table, with the same values as "add"
+//     live_values   one live value table, with the same values as "add_values"
 //   problem   the corrupt part, its offset, and the expected and actual values
 //   next      the offset of the next valid record after a problem, and the number of bytes lost
 //   end       the number of bytes after the last record

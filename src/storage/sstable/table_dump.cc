@@ -306,6 +306,7 @@ class TableDumper {
       tell("middle_end", p.endings.middle);
       tell("last_end", p.endings.last);
     }
+    if (p.job.is_value_table) tell("value_table", 1);
   }
 
   void DumpRanges(const BlockHandle& handle) {

@@ -16,6 +16,7 @@
 //   separator  block, offset, stored_bytes, key, and seqno if the key continues across blocks
 //   block      index, offset, stored_bytes, raw_bytes, compression, checksum, entries, prefix
 //     put, delete   block, seqno, key, value
+//     reference     block, seqno, key, origin, value_bytes; a value table has separated_value lines
 //   skipped    block, offset and stored_bytes of a block above `block_bytes_max`
 //   hex        the annotated bytes of one part
 //   problem    the corrupt part, its offset, and the expected and actual values
