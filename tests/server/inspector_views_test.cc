@@ -123,6 +123,20 @@ SIM_TEST(InspectorViewsTest, TheTreeIsSentOnlyWhenItHasChangedAndEventsOnlyOnce)
   EXPECT_EQ(JsonField(get(end), "reset"), "true");
 }
 
+SIM_TEST(InspectorViewsTest, AValueTableIsListedAndEndsThePathOfItsRead) {
+  ASSERT_TRUE(db().Put("large", std::string(1'100'000, 'v')).ok());
+  ASSERT_TRUE(db().Flush().ok());
+  InspectorClient get(*this);
+  const std::string number = std::to_string(db().GetValueStats().tables.at(0).number);
+  EXPECT_THAT(get("tree"), testing::ContainsRegex(number + R"(,-1,[0-9]+,1,0,"large","large","values")"));
+  EXPECT_EQ(JsonField(get("table?number=" + number), "alive"), "true");
+  EXPECT_THAT(get("explain?key=large"), HasSubstr(R"("level":-1,"table":)" + number));
+  const std::string keys = std::to_string(db().GetStats().tables.at(0).number);
+  const std::string entries = get("entries?block=0&number=" + keys);
+  EXPECT_EQ(JsonField(entries, "kind"), "reference");
+  EXPECT_EQ(JsonField(entries, "value_bytes"), "1100000");
+}
+
 SIM_TEST(InspectorViewsTest, AJobIsListedWhileItWritesItsTable) {
   const std::string first = FlushRecords(db(), 2), second = FlushRecords(db(), 2);
   InspectorClient get(*this);

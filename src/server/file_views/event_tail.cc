@@ -45,6 +45,9 @@ constexpr std::pair<std::string_view, std::string_view> kReasons[] = {
     {"no live data",
      "The tables held only tombstones and expired values, so they were dropped without being "
      "read."},
+    {"no live values", "No key referred to any value in these value tables any more."},
+    {"dead values", "Too many values in the value tables had been overwritten or deleted."},
+    {"tiny value tables", "Many neighbouring value tables were tiny, so they were joined."},
 };
 
 // Returns the event's line with the fields "summary" and "explanation" added.

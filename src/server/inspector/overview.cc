@@ -106,12 +106,12 @@ void AddVerdict(const std::vector<Problem>& problems, JsonObject& json) {
       .Raw("problems", JsonArray(all));
 }
 
-std::string EngineJson(const Stats& stats, const std::vector<MemTableStats>& memtables) {
+std::string EngineJson(const Stats& stats, const ValueStats& values, const std::vector<MemTableStats>& memtables) {
   std::uint64_t entries = 0;
   for (const LevelStats& level : stats.levels) entries += level.entries;
   for (const MemTableStats& memtable : memtables) entries += memtable.entries;
   return JsonObject()
-      .Add("tables", stats.tables.size())
+      .Add("tables", stats.tables.size() + values.tables.size())
       .Add("entries", entries)
       .Add("last_seqno", stats.last_seqno)
       .Add("compaction_debt_bytes", stats.pending_compaction_bytes)
@@ -174,7 +174,8 @@ std::string MemoryJson(const service::Service& running, const Stats& stats) {
 Reply OverviewView(const Call& call) {
   const Subject& subject = call.subject();
   const Stats stats = subject.db.ok() ? call.db().GetStats() : Stats();
-  std::uint64_t table_bytes = 0;
+  const ValueStats values = subject.db.ok() ? call.db().GetValueStats() : ValueStats();
+  std::uint64_t table_bytes = values.bytes;
   for (const TableStats& table : stats.tables) table_bytes += table.bytes;
   // The overview must answer even if the disk does not, so an error counts as unknown free space.
   const Result<std::uint64_t> measured = subject.fs.FreeSpace(subject.directory);
@@ -189,7 +190,7 @@ Reply OverviewView(const Call& call) {
   AddVerdict(FindProblems(subject, stats, free_bytes, table_bytes), json);
   service::Service* const running = subject.service;
   json.Raw("disk", disk.Text())
-      .Raw("engine", subject.db.ok() ? EngineJson(stats, call.db().MemTables()) : "null")
+      .Raw("engine", subject.db.ok() ? EngineJson(stats, values, call.db().MemTables()) : "null")
       .Raw("writer", JsonTextOrNull(subject.writer))
       .Raw("counters", running != nullptr ? CountersJson(*running, stats) : "null")
       .Add("stall_reason", stats.stall_reason)

@@ -56,7 +56,7 @@ std::string SearchedBlockJson(const ExplainedBlock& block) {
 std::string TableStepJson(int level, const ExplainedTable& table) {
   return JsonObject()
       .Add("place", "table")
-      .Add("level", level)
+      .Add("level", level == kExplainedValueTables ? -1 : level)
       .Add("table", table.number)
       .Add("smallest_key", CutBytes(table.smallest_key, kBoundBytesShown))
       .Add("largest_key", CutBytes(table.largest_key, kBoundBytesShown))

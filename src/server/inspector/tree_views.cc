@@ -26,6 +26,29 @@ std::string TreeKeyJson(std::string_view key) {
   return key.empty() ? "null" : JsonText(CutBytes(key, kKeyBytesShown));
 }
 
+// The level that the routes report for a value table.
+constexpr int kValueTableLevel = -1;
+
+// Appends the value tables to stats.tables, newest first.
+Stats StatsWithValueTables(const Db& db) {
+  Stats stats = db.GetStats();
+  ValueStats values = db.GetValueStats();
+  for (auto table = values.tables.rbegin(); table != values.tables.rend(); ++table) {
+    stats.tables.push_back({.number = table->number,
+                            .level = kValueTableLevel,
+                            .bytes = table->bytes,
+                            .entries = table->live_values + table->dead_values,
+                            .smallest_key = std::move(table->smallest_key),
+                            .largest_key = std::move(table->largest_key)});
+  }
+  return stats;
+}
+
+std::string_view TableKindOf(const TableStats& table) {
+  if (table.level == kValueTableLevel) return "values";
+  return table.ingested ? "ingested" : "table";
+}
+
 std::string TreeVersion(const std::vector<TableStats>& tables) {
   std::string all;
   for (const TableStats& table : tables) {
@@ -39,7 +62,7 @@ std::string TreeVersion(const std::vector<TableStats>& tables) {
 std::string ItemJson(const TableStats& table) {
   return fmt::format(R"([{},{},{},{},{},{},{},"{}"])", table.number, table.level, table.bytes,
                      table.entries, table.tombstones, TreeKeyJson(table.smallest_key),
-                     TreeKeyJson(table.largest_key), table.ingested ? "ingested" : "table");
+                     TreeKeyJson(table.largest_key), TableKindOf(table));
 }
 
 std::string ItemJson(const MemTableStats& memtable) {
@@ -96,7 +119,7 @@ struct LiveTable {
 Result<std::optional<LiveTable>> OpenLiveTable(const Call& call, std::uint64_t number) {
   FileSystem& fs = call.subject().fs;
   const std::string path = JoinPath(call.subject().directory, TableName(number));
-  Stats stats = call.db().GetStats();
+  Stats stats = StatsWithValueTables(call.db());
   for (TableStats& table : stats.tables) {
     if (table.number != number) continue;
     Result<std::unique_ptr<File>> file = fs.Open(path, OpenMode::kRead);
@@ -129,7 +152,7 @@ Reply TablePageReply(const Call& call, std::uint64_t limit, std::uint64_t limit_
 }  // namespace
 
 Reply TreeView(const Call& call) {
-  const Stats stats = call.db().GetStats();
+  const Stats stats = StatsWithValueTables(call.db());
   const std::string version = TreeVersion(stats.tables);
   return JsonReply(
       JsonObject()
