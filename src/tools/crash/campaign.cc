@@ -134,8 +134,14 @@ class Planner {
     // These failpoints are reachable only with particular settings.
     if (scenario.point == "sst_truncate") cycle.settings.direct_writes = true;
     if (scenario.point == "wal_prewrite") cycle.settings.write_buffer = 2u << 20;
-    const WorkloadShape shape{.threads = scenario.threads,
-                              .ops = options_.ops != 0 ? options_.ops : 200};
+    WorkloadShape shape{.threads = scenario.threads, .ops = options_.ops != 0 ? options_.ops : 200};
+    // A collection needs value tables in which some values are dead.
+    const bool collects = scenario.point.starts_with("collection_");
+    if (collects) {
+      shape.keys = 20;
+      shape.large_one_in = 5;
+      shape.large_value = 3000;
+    }
     cycle.ops = MakeOps(shape, next_op_, random_);
     // Some failpoints need an operation that the random workload rarely or never includes, such as
     // a checkpoint or a backup. Add that operation to the cycle.
@@ -143,6 +149,7 @@ class Planner {
       cycle.ops.back().kind = kind;
       cycle.ops.back().changes.clear();
     };
+    if (collects) end_with(OpKind::kCompact);
     if (scenario.point.starts_with("checkpoint_")) end_with(OpKind::kCheckpoint);
     if (scenario.point.starts_with("backup_") || scenario.point.starts_with("restore_")) {
       end_with(OpKind::kBackup);
