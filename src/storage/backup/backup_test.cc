@@ -14,6 +14,7 @@
 #include <gtest/gtest.h>
 
 #include "backup/repository.h"
+#include "base/random.h"
 #include "sim/fault_environment.h"
 #include "tests/support/scratch.h"
 
@@ -21,6 +22,14 @@ namespace beachdb::backup_test {
 namespace {
 
 namespace fs = std::filesystem;
+
+// Returns incompressible bytes, so that a value table takes the full size of its value.
+std::string Noise(std::size_t size) {
+  Random random(1);
+  std::string bytes(size, '\0');
+  for (char& byte : bytes) byte = static_cast<char>(random.Next());
+  return bytes;
+}
 
 class BackupTest : public testing::Test {
  protected:
@@ -434,7 +443,7 @@ TEST_F(BackupTest, ADifferentTableOfTheSameShapeIsNeverTakenForTheStoredOne) {
 
 TEST_F(BackupTest, AFullDiskIsToldBeforeAnythingIsCopied) {
   Db db = Open(Path("db"));
-  Put(db, "conch", std::string(50'000, 'x'));
+  Put(db, "conch", Noise(50'000));
   FaultEnvironment world;
   world.faults().LimitSpace(10'000);
   ExpectError(StatusOf(CreateBackup(db, Path("backups"), {.progress = {}, .environment = &world})),
@@ -462,7 +471,7 @@ TEST_F(BackupTest, OneAtATimeMayChangeARepositoryAndOthersLook) {
 
 TEST_F(BackupTest, ProgressEndsWithAllOfIt) {
   Db db = Open(Path("db"));
-  Put(db, "conch", std::string(3u << 20, 'x'));
+  Put(db, "conch", Noise(3u << 20));
   BackupProgress last;
   BackupOptions options;
   std::uint64_t calls = 0;
@@ -480,11 +489,11 @@ TEST_F(BackupTest, ProgressEndsWithAllOfIt) {
     calls = 0;
   };
   ASSERT_TRUE(CreateBackup(db, Path("backups"), options).ok());
-  expect_all(2);
+  expect_all(3);
   ASSERT_TRUE(VerifyBackups(Path("backups"), 0, options).ok());
-  expect_all(2);
+  expect_all(3);
   ASSERT_TRUE(RestoreBackup(Path("backups"), 0, Path("target"), options).ok());
-  expect_all(2);
+  expect_all(3);
 }
 
 TEST_F(BackupTest, ReportsAreJson) {

@@ -71,12 +71,13 @@ struct ModelledDb {
   }
   bool IsLive(const Value& value) const { return value.expires_at == 0 || value.expires_at > now; }
   std::uint64_t TableBytes() const {
-    std::uint64_t bytes = 0;
+    std::uint64_t bytes = db->GetValueStats().bytes;
     for (const TableStats& table : db->GetStats().tables) bytes += table.bytes;
     return bytes;
   }
   std::uint64_t BytesWritten() const {
-    std::uint64_t bytes = 0;
+    const ValueStats values = db->GetValueStats();
+    std::uint64_t bytes = values.bytes_separated + values.bytes_copied;
     for (const LevelStats& level : db->GetStats().levels) bytes += level.bytes_written;
     return bytes;
   }

@@ -77,7 +77,7 @@ TEST_F(EventLogTest, TheFormatIsThatOfItsPage) {
               .detail = "memtable full"};
   EXPECT_EQ(event.ToJson(), page.substr(begin, page.find('\n', begin) - begin));
   // The page must mention every kind of event.
-  for (int kind = 0; kind <= static_cast<int>(EventKind::kClose); ++kind) {
+  for (int kind = 0; kind <= static_cast<int>(EventKind::kCollection); ++kind) {
     const std::string name(EventKindName(static_cast<EventKind>(kind)));
     EXPECT_NE(page.find("`" + name + "`"), std::string::npos) << name;
   }

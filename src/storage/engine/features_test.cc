@@ -78,13 +78,16 @@ TEST_P(FeaturesTest, EveryWayToWriteSuchAnEntrySetsTheBitInTheManifestAndTheLog)
 }
 
 TEST_P(FeaturesTest, TablesCheckpointsAndLaterLogsHaveTheBit) {
-  // With the larger value, the table's header is written to disk before the builder sees it.
-  for (const std::size_t size : {10u, 3u << 20}) {
+  // With many values, the table's header is written to disk before the builder sees the entry.
+  for (const int values : {1, 1600}) {
     std::filesystem::remove_all(directory_);
     {
       Db db = Open();
       ASSERT_TRUE(db.Write(batch_).ok());
-      ASSERT_TRUE(db.Put("rock", std::string(size, 'x')).ok());
+      BatchBuilder rocks;
+      for (int i = 0; i < values; ++i)
+        rocks.Put("rock" + std::to_string(i), std::string(2000, 'x'));
+      ASSERT_TRUE(rocks.WriteTo(db).ok());
       ASSERT_TRUE(db.Checkpoint(directory_ + "/copy").ok());
       EXPECT_EQ(Flagged(directory_ + "/copy"), Magics({"BEACHMAN", "BEACHSST"}));
       EXPECT_TRUE(db.Verify()->problems.empty());
@@ -110,7 +113,8 @@ TEST_P(FeaturesTest, TheWriteFailsUntilTheManifestHasTheBit) {
 }
 
 TEST_P(FeaturesTest, TheSecondBitIsAddedToTheFirst) {
-  const WriteBatch other = BatchThatNeeds(kKnownIncompatible & ~GetParam());
+  constexpr std::uint32_t kBoth = kFeatureMillisecondTtl | kFeatureMarkedPut;
+  const WriteBatch other = BatchThatNeeds(kBoth & ~GetParam());
   for (const bool in_one_batch : {false, true}) {
     std::filesystem::remove_all(directory_);
     Db db = Open();
@@ -118,7 +122,7 @@ TEST_P(FeaturesTest, TheSecondBitIsAddedToTheFirst) {
     BatchBuilder second;
     if (in_one_batch) second.Append(batch_);
     ASSERT_TRUE(second.Append(other).WriteTo(db).ok());
-    EXPECT_EQ(Flagged(directory_, kKnownIncompatible), Magics({"BEACHMAN", "BEACHWAL"}));
+    EXPECT_EQ(Flagged(directory_, kBoth), Magics({"BEACHMAN", "BEACHWAL"}));
   }
 }
 

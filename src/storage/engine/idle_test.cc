@@ -33,17 +33,19 @@ class IdleTest : public testing::Test {
                                   .log = [](LogLevel, std::string_view) {},
                                   .environment = &world_}));
   }
+  // A marked put keeps its large value in the levels, so that a few keys make a large table.
+  void PutLarge(const std::string& key, std::size_t size) {
+    ASSERT_TRUE(BatchBuilder().PutMarked(key, std::string(size, 'v'), 0).WriteTo(*db_).ok());
+  }
   // Writes `count` level 0 tables of 32 KB each, which all span the whole key range.
   void WriteRuns(int count) {
     for (; count > 0; --count) {
-      for (const char* key : {"a", "z"}) {
-        ASSERT_TRUE(db_->Put(key + std::to_string(++keys_), std::string(16'000, 'v')).ok());
-      }
+      for (const char* key : {"a", "z"}) PutLarge(key + std::to_string(++keys_), 16'000);
       ASSERT_TRUE(db_->Flush().ok());
     }
   }
   void WriteLargeLevelBelow() {
-    ASSERT_TRUE(db_->Put("middle", std::string(600'000, 'v')).ok());
+    PutLarge("middle", 600'000);
     ASSERT_TRUE(db_->CompactRange().ok());
   }
   std::uint64_t RunsAfter(std::uint64_t milliseconds) {
@@ -74,7 +76,7 @@ TEST_F(IdleTest, ReadersGetALargeRunMergedAsSoonAsTheRunsThatItWas) {
   Run([&] {
     for (int version = 0; version < 2; ++version) {
       ASSERT_TRUE(db_->CompactRange().ok());
-      ASSERT_TRUE(db_->Put("below", std::string(3u << 20, 'v')).ok());
+      PutLarge("below", 3u << 20);
     }
     ASSERT_TRUE(db_->Flush().ok());
     EXPECT_EQ(RunsAfter(200), 1u);

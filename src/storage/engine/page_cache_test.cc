@@ -36,11 +36,12 @@ class PageCacheTest : public test::DbTest {
   }
 
   static std::string Key(char table, int i) { return table + std::to_string(1000 + i); }
-  // Writes a 5 MB table, regardless of the write buffer's size, and returns its path.
+  // Writes a 5 MB table, regardless of the write buffer's size, and returns its path. Marked puts
+  // keep their values in that table.
   std::string WriteTable(char name) {
     WriteBatch batch;
     for (int i = 0; i < 1250; ++i) {
-      EXPECT_TRUE(batch.Put(Key(name, i), std::string(4000, 'v')).ok());
+      EXPECT_TRUE(batch.PutMarked(Key(name, i), std::string(4000, 'v'), 0).ok());
     }
     EXPECT_TRUE(db_->Write(batch).ok());
     EXPECT_TRUE(db_->Flush().ok());
@@ -96,6 +97,19 @@ TEST_F(PageCacheTest, APauseFetchesUntilTheKernelDropsWhatWasFetched) {
   EXPECT_FALSE(IsCached(first_));
   EXPECT_FALSE(IsCached(second));
   EXPECT_FALSE(IsCached(WriteTable('c')));
+}
+
+TEST_F(PageCacheTest, AValueTableIsWrittenPastItAndFetchedInAPause) {
+  Options options = Quiet();
+  options.compression = Compression::kNone;
+  Reopen(options);
+  ASSERT_TRUE(db_->Put("large", std::string(5'000'000, 'v')).ok());
+  ASSERT_TRUE(db_->Flush().ok());
+  const std::string path =
+      JoinPath(directory_, TableName(db_->GetValueStats().tables.at(0).number));
+  EXPECT_FALSE(IsCached(path));
+  world_.Pause();
+  EXPECT_TRUE(IsCached(path));
 }
 
 TEST_F(PageCacheTest, WithDirectReadsNothingComesIntoIt) {

@@ -216,8 +216,8 @@ TEST_F(ReadsPayTest, AMergeIsDueLaterWhereItHasManyEntriesOrCompresses) {
   };
   // The test's 60,000 seeks cost 30 milliseconds. Each case names the cost of its compaction.
   const Case cases[] = {
-      {"few and large: 20 ms", Compression::kNone, 1000, 5000, 0},
-      {"the same, compressed: 50 ms", Compression::kLz4, 1000, 5000, 2},
+      {"few and large: 20 ms", Compression::kNone, 2500, 2000, 0},
+      {"the same, compressed: 50 ms", Compression::kLz4, 2500, 2000, 2},
       {"many and small: more than 38 ms", Compression::kNone, 100'000, 10, 2},
   };
   Random random(7);

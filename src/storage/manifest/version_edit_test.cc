@@ -157,11 +157,10 @@ TEST(VersionEditTest, UnknownEvenFieldsAreRefusedAndOddOnesSkipped) {
   ASSERT_TRUE(odd.ok()) << odd.error().ToString();
   EXPECT_EQ(*odd, edit);
 
-  const auto even =
-      DecodeVersionEdit(EncodeVersionEdit(edit) + Field(edit_tag::kAddedWithMore + 2, "must"));
+  const auto even = DecodeVersionEdit(EncodeVersionEdit(edit) + Field(126, "must"));
   ASSERT_FALSE(even.ok());
   EXPECT_EQ(even.error().code(), Code::kNotSupported);
-  EXPECT_NE(even.error().message().find("tag 22"), std::string::npos);
+  EXPECT_NE(even.error().message().find("tag 126"), std::string::npos);
 }
 
 }  // namespace
