@@ -1,0 +1,217 @@
+// Tests that collections free the space of dead values, and never that of a live one.
+#include <cstdint>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "beachdb/db.h"
+#include "tests/support/value_db.h"
+
+namespace beachdb::collection_test {
+namespace {
+
+class CollectionTest : public testing::Test, protected ValueDb {
+ protected:
+  static constexpr int kKeys = 200;
+
+  // Writes kKeys values, of which all but every fourth expire at `expires_at`.
+  void FillAndSettle(std::uint64_t expires_at = 0) {
+    for (int i = 0; i < kKeys; ++i) Put(i, kLarge, i % 4 == 0 ? 0 : expires_at);
+    Succeed(db->CompactRange());
+    ASSERT_GT(values().tables.size(), 8u);
+  }
+  // Checks the size of all tables after a short pause and after a long one, without any read.
+  void ExpectSpaceToComeBack() {
+    std::uint64_t live = 0;
+    for (const auto& [key, value] : model) live += value.size();
+    const auto table_bytes = [this] {
+      std::uint64_t bytes = values().bytes;
+      for (const TableStats& table : db->GetStats().tables) bytes += table.bytes;
+      return bytes;
+    };
+    Wait(4);
+    EXPECT_LE(table_bytes(), live * 16 / 10);
+    Wait(15);
+    EXPECT_LE(table_bytes(), live * 13 / 10);
+    const std::uint64_t collections = values().collections;
+    Wait(30);
+    EXPECT_EQ(values().collections, collections) << "collections must come to an end";
+    ExpectIntact();
+  }
+  void DeleteThreeQuarters(int keys = kKeys) {
+    for (int i = 0; i < keys; ++i) {
+      if (i % 4 != 0) Delete(i);
+    }
+  }
+};
+
+TEST_F(CollectionTest, SpaceComesBackAfterDeletes) {
+  FillAndSettle();
+  DeleteThreeQuarters();
+  ExpectSpaceToComeBack();
+}
+
+TEST_F(CollectionTest, SpaceComesBackAfterOverwrites) {
+  FillAndSettle();
+  for (int i = 0; i < kKeys; ++i) {
+    if (i % 4 != 0) Put(i);
+  }
+  ExpectSpaceToComeBack();
+}
+
+TEST_F(CollectionTest, SpaceComesBackAfterRangeDeletes) {
+  FillAndSettle();
+  for (int i = 0; i < kKeys; i += 4) DeleteRange(i + 1, i + 4);
+  ExpectSpaceToComeBack();
+}
+
+TEST_F(CollectionTest, SpaceComesBackAfterExpiry) {
+  FillAndSettle(/*expires_at=*/200);
+  Wait(2);
+  now = 200;
+  for (int i = 0; i < kKeys; ++i) {
+    if (i % 4 != 0) model.erase(Key(i));
+  }
+  ExpectSpaceToComeBack();
+}
+
+TEST_F(CollectionTest, SpaceComesBackOnAFullDisk) {
+  FillAndSettle();
+  Wait(2);
+  fs.LimitSpace(0);
+  DeleteThreeQuarters();
+  Wait(4);
+  ExpectSpaceToComeBack();
+  Put(1);
+  Succeed(db->Flush());
+}
+
+TEST_F(CollectionTest, ATableWithoutLiveValuesIsRemovedUnread) {
+  FillAndSettle();
+  DeleteRange(0, kKeys);
+  world.RunTasks();
+  EXPECT_TRUE(values().tables.empty());
+  EXPECT_EQ(values().bytes_read, 0u);
+  ExpectIntact();
+}
+
+TEST_F(CollectionTest, CompactRangeLeavesNoDeadValueInItsRange) {
+  Fill(0, 10);
+  Fill(10, 20);
+  for (const int i : {3, 13}) Delete(i);
+  Succeed(db->CompactRange(Key(0), Key(5)));
+  ASSERT_EQ(values().tables.size(), 2u);
+  EXPECT_EQ(values().tables[0].live_values, 9u);
+  EXPECT_EQ(values().tables[0].dead_values, 0u);
+  EXPECT_EQ(values().collections, 1u) << "the second table is outside the range";
+  Succeed(db->CompactRange());
+  EXPECT_EQ(values().live_bytes, 18 * kLarge);
+  EXPECT_EQ(values().dead_bytes, 0u);
+  ExpectIntact();
+}
+
+TEST_F(CollectionTest, CompactRangeAppliesTheBottomCompressionOnce) {
+  options.bottom_compression = Compression::kZstd;
+  Open();
+  Fill(0, 10);
+  for (int round = 0; round < 2; ++round) Succeed(db->CompactRange());
+  EXPECT_EQ(values().collections, 1u);
+  EXPECT_LT(values().bytes, kLarge);
+  ExpectIntact();
+}
+
+TEST_F(CollectionTest, SnapshotsAndIteratorsKeepTheirValues) {
+  Fill(0, 10);
+  const KeyValues before = model;
+  {
+    Iterator it = db->NewIterator();
+    Delete(0);
+    const Snapshot snapshot = db->GetSnapshot();
+    const KeyValues at_snapshot = model;
+    Fill(0, 10);
+    Succeed(db->CompactRange());
+    EXPECT_EQ(values().collections, 1u);
+    EXPECT_TRUE(ScanAll(*db, &snapshot) == at_snapshot);
+    it.SeekToFirst();
+    ASSERT_TRUE(it.Valid()) << it.status().ToString();
+    EXPECT_TRUE(it.value() == before.at(Key(0)));
+  }
+  Succeed(db->CompactRange());
+  EXPECT_EQ(values().live_bytes, 10 * kLarge);
+  ExpectIntact();
+}
+
+TEST_F(CollectionTest, AValueThatDiesDuringItsCollectionIsCountedAsDead) {
+  Fill(0, 20);
+  Delete(0);
+  WhenRead(values().tables[0].number, [this] {
+    DeleteRange(0, 17);
+    Wait(3);
+    EXPECT_EQ(values().dead_bytes, 17 * kLarge);
+  });
+  Succeed(db->CompactRange());
+  EXPECT_EQ(values().collections, 1u);
+  EXPECT_EQ(values().dead_bytes, 16 * kLarge);
+  EXPECT_EQ(FirstProblem(*db), "");
+  Open();
+  ExpectIntact();
+}
+
+// The compaction has taken a file number for a value table when it reads its second input. Tiny
+// tables with lower and higher numbers must not be joined before it has installed that table.
+TEST_F(CollectionTest, TablesAreNotJoinedAcrossTheOriginOfARunningJob) {
+  for (int i = 100; i < 104; ++i) Fill(i, i + 1);
+  Succeed(db->CompactRange());
+  Load(0, 2);
+  Load(2, 4);
+  std::uint64_t second_input = 0;
+  for (const TableStats& table : db->GetStats().tables) {
+    if (table.smallest_key == Key(2)) second_input = table.number;
+  }
+  for (const int i : {1, 2}) Put(i, 10);
+  Succeed(db->Flush());
+  WhenRead(second_input, [this] {
+    for (int i = 104; i < 108; ++i) Fill(i, i + 1);
+    world.RunTasks();
+    EXPECT_EQ(values().tables.size(), 8u);
+  });
+  Succeed(db->CompactRange(Key(0), Key(3)));
+  EXPECT_EQ(values().live_bytes, 10 * kLarge);
+  ExpectIntact();
+}
+
+TEST_F(CollectionTest, TinyTablesAreJoined) {
+  for (int i = 0; i < 8; ++i) Fill(i, i + 1);
+  world.RunTasks();
+  EXPECT_EQ(values().tables.size(), 1u);
+  ExpectIntact();
+}
+
+TEST_F(CollectionTest, ACorruptValueTableDoesNotStarveOtherJobs) {
+  FillAndSettle();
+  const ValueTableStats corrupt = values().tables[0];
+  const auto file = disk.Open(JoinPath(kDirectory, TableName(corrupt.number)), OpenMode::kReadWrite,
+                              IoMode::kBuffered);
+  Succeed((*file)->WriteAt(1000, "corrupt"));
+  DeleteThreeQuarters();
+  Delete(4);  // makes the corrupt table the first choice
+  Wait(15);
+  EXPECT_NE(db->GetStats().background_error.find(TableName(corrupt.number)), std::string::npos);
+  EXPECT_LT(values().dead_bytes, corrupt.live_bytes + 16 * kLarge);
+  for (int run = 0; run < 40; ++run) {
+    Put(kKeys, 10);
+    Succeed(db->Flush());
+    Wait(run % 8 == 0 ? 1 : 0);
+  }
+  world.RunTasks();
+  EXPECT_LT(db->GetStats().levels[0].files, 16u);
+
+  // The table is removed unread once all of its values are dead, and the error then ends.
+  for (int i = 0; i < kKeys / 2; ++i) Delete(i);
+  Wait(15);
+  EXPECT_EQ(db->GetStats().background_error, "");
+  ExpectIntact();
+}
+
+}  // namespace
+}  // namespace beachdb::collection_test
