@@ -19,7 +19,7 @@
 namespace beachdb {
 namespace {
 
-// Holds a database with two levels and a WAL, in the state that a process crash left.
+// Holds a database with two levels, value tables and a WAL, in the state that a process crash left.
 struct Specimen {
   DiskImage image;
   std::vector<std::string> files;              // the files that the input's first byte can select
@@ -47,7 +47,8 @@ Specimen MakeSpecimen() {
     for (int round = 0; round < 3; ++round) {
       for (int i = 0; i < 20; ++i) {
         const std::string key = "key" + std::to_string(i * 7 % 20);
-        const std::string value = std::to_string(round) + std::string(10 + i, 'v');
+        const int size = i < 2 ? 2100 : 10 + i;  // two values of each round move to a value table
+        const std::string value = std::to_string(round) + std::string(size, 'v');
         specimen.written[key + '|' + value] = value;
         CHECK(db->Put(key, value).ok());
       }
@@ -72,7 +73,7 @@ Specimen MakeSpecimen() {
 }
 
 void Use(Db& db, const Specimen& specimen) {
-  static_cast<void>(db.Verify());
+  static_cast<void>(db.Verify({.depth = VerifyDepth::kTree}));
   Iterator it = db.NewIterator();
   for (it.SeekToFirst(); it.Valid(); it.Next()) {
     CHECK(specimen.written.contains(std::string(it.key()) + '|' + std::string(it.value())));

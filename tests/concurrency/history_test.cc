@@ -27,6 +27,7 @@
 #include "tests/concurrency/recorder.h"
 #include "tests/support/campaign_seeds.h"
 #include "tests/support/scratch.h"
+#include "tests/support/value_work.h"
 
 namespace beachdb::concurrency::history_test {
 namespace {
@@ -34,6 +35,7 @@ namespace {
 struct Totals {
   std::uint64_t histories = 0, lives = 0, commits = 0, refused = 0, reads = 0, scans = 0,
                 unknown = 0;
+  ValueWork values;
   void Add(const Recorder& recorder, std::uint64_t lives_of_it) {
     const Recorder::Counts counts = recorder.counts();
     ++histories;
@@ -73,7 +75,7 @@ Options SmallOptions(Random& random, Environment& world) {
 // Opens the database on `disk`, runs the workers, and crashes at a random point. On return, `disk`
 // holds the state that the crash left.
 void SimulateLife(std::optional<SimDisk>& disk, Recorder& recorder, std::uint32_t threads,
-                  std::uint64_t seed, bool power) {
+                  std::uint64_t seed, bool power, ValueWork& values) {
   Random random(seed);
   std::uint64_t crash_event = 0;
   std::uint64_t crash_moment = 0;
@@ -98,6 +100,7 @@ void SimulateLife(std::optional<SimDisk>& disk, Recorder& recorder, std::uint32_
         crash_moment = recorder.Tick();
       }));
       for (const auto worker : workers) world.scheduler().Join(worker);
+      values.Add(ValueWork::Of(*db));
       EXPECT_TRUE(db->Close().ok());
     });
   }
@@ -123,7 +126,7 @@ void SimulateHistory(std::uint64_t seed, Totals& totals) {
   std::optional<SimDisk> disk(std::in_place);
   constexpr std::uint64_t kLives = 3;
   for (std::uint64_t life = 0; life < kLives && !testing::Test::HasFailure(); ++life) {
-    SimulateLife(disk, recorder, threads, seed * 10 + life, power);
+    SimulateLife(disk, recorder, threads, seed * 10 + life, power, totals.values);
   }
   // Check the state that the last crash left.
   SimWorld world(*disk, seed, SimWorld::Threads::kInline);
@@ -163,6 +166,7 @@ void RealHistory(std::uint64_t seed, Totals& totals) {
       threads.emplace_back([&, t] { recorder.Work(t, now, 150); });
     }
     for (std::thread& thread : threads) thread.join();
+    totals.values.Add(ValueWork::Of(*db));
     world.faults().Freeze();
     static_cast<void>(db->Close());  // fails harmlessly, as all writes are blocked
     world.faults().Heal();
@@ -185,6 +189,9 @@ void Campaign(const char* name, std::uint64_t quick, Try try_one) {
   }
   EXPECT_GT(totals.commits, 0u);
   EXPECT_GT(totals.scans, 0u);
+  if (totals.histories >= quick) {
+    EXPECT_GT(totals.values.collections, 0u) << "no history has reached a collection";
+  }
   std::cout << "PROOF " << name << " histories=" << totals.histories << " lives=" << totals.lives
             << " commits=" << totals.commits << " refused=" << totals.refused
             << " reads=" << totals.reads << " scans=" << totals.scans

@@ -49,9 +49,7 @@ Anatomy::Anatomy(const Sample& sample) : sample_(sample) {
   const auto loaded = LoadManifest(fs, "db", *manifest, *database);
   CHECK(loaded.ok());
   std::set<std::uint64_t> tables;
-  for (const auto& level : loaded->state.version->levels) {
-    for (const FileRef& file : level) tables.insert(file->number);
-  }
+  for (const FileRef& file : loaded->state.version->AllFiles()) tables.insert(file->number);
   for (const auto& [name, bytes] : sample.image) {
     FilePlan& plan = files_[name];
     const auto parsed = ParseFileName(name);

@@ -271,6 +271,28 @@ Sample CrashedInRotation(std::uint64_t seed) {
   return scribe.CrashBefore("remove MANIFEST", [&] { scribe.Reopen(); });
 }
 
+// Returns a sample with value tables that flushes and a collection have written. The values
+// compress well, which keeps the files small.
+Sample WithValueTables(std::uint64_t seed) {
+  Options options = SmallOptions();
+  options.compression = options.bottom_compression = Compression::kLz4;
+  Scribe scribe("closed, with value tables", options, seed);
+  const auto put = [&](char name, char filler) {
+    scribe.Put(std::string("large/") + name, std::string(2100, filler) + name);
+  };
+  for (const char name : {'a', 'b', 'c'}) put(name, '1');
+  scribe.Flush();
+  put('b', '2');
+  scribe.Put("small", "value");
+  scribe.Compact();
+  for (const char name : {'d', 'x'}) put(name, '3');
+  scribe.Flush();
+  scribe.Put("large/x", "replaced");
+  scribe.Flush();
+  CHECK(scribe.db().GetValueStats().bytes_copied > 0);
+  return scribe.CloseAndTake();
+}
+
 }  // namespace
 
 std::string Sample::Bytes(const std::string& file) const {
@@ -299,6 +321,7 @@ std::vector<Sample> MakeSamples(std::uint64_t seed) {
   samples.push_back(CrashedInRecycledLog(seed, Durability::kBuffered));
   samples.push_back(CrashedAfterCompaction(seed));
   samples.push_back(CrashedInRotation(seed));
+  samples.push_back(WithValueTables(seed));
   return samples;
 }
 

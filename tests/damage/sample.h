@@ -34,8 +34,9 @@ struct Sample {
 };
 
 // Returns one sample of each kind: with data in WAL files, in tables of several levels, or in both;
-// compressed or not; with old versions and tombstones; and with each kind of file that a crash can
-// leave behind. `seed` determines the database identity and the contents, but not the file names.
+// compressed or not; with old versions and tombstones; with value tables; and with each kind of
+// file that a crash can leave behind. `seed` determines the database identity and the contents, but
+// not the file names.
 std::vector<Sample> MakeSamples(std::uint64_t seed = 1);
 // Returns a database of a few hundred KB, whose tables have many blocks and share a level.
 Sample MakeLargeSample(std::uint64_t seed = 1);

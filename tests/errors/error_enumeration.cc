@@ -139,6 +139,7 @@ class FaultRun {
   bool reported() const { return errors_ > 0; }
   bool was_read_only() const { return was_read_only_; }
   std::uint64_t reopened() const { return reopened_; }
+  const ValueWork& values() const { return values_; }
 
  private:
   static constexpr std::size_t kStepsFailing = 6;
@@ -310,6 +311,8 @@ class FaultRun {
     }
   }
 
+  std::string Padding() const { return std::string(config_.large_values ? 2048 : 0, 'p'); }
+
   void Write(bool sync) {
     const std::size_t number = batches_.size();
     Batch content;
@@ -327,7 +330,7 @@ class FaultRun {
         content.puts.erase(key);
         if (!batch.Delete(key).ok()) Fail("a batch is refused");
       } else {
-        put(key, std::to_string(number) + std::string(random_.Uniform(300), 'v'));
+        put(key, std::to_string(number) + std::string(random_.Uniform(300), 'v') + Padding());
       }
     }
     const Status written =
@@ -345,7 +348,8 @@ class FaultRun {
     Batch content;
     content.puts[PresenceKey(number)] = "";
     for (std::uint64_t i = random_.Uniform(6); i > 0; --i) {
-      content.puts["key/" + std::to_string(random_.Uniform(8))] = std::to_string(number) + "loaded";
+      content.puts["key/" + std::to_string(random_.Uniform(8))] =
+          std::to_string(number) + "loaded" + Padding();
     }
     const auto load = [&]() -> Status {
       auto tables = db_->NewBulkLoad();
@@ -372,6 +376,7 @@ class FaultRun {
   // Closes the database. If a fault prevents the final flush, the data remains in the WAL and is
   // only as durable as its writes requested.
   void Close() {
+    values_.Add(ValueWork::Of(*db_));
     const Status closed = db_->Close();
     Note(closed, "close");
     if (closed.ok() && errors_ == errors_at_open_ && !Failing()) AllDurable();
@@ -470,9 +475,7 @@ class FaultRun {
       if (!db.ok()) return Fail("the last opening: " + db.error().ToString());
       const std::string problem = DecideFrom(*db, batches, opening == 0 ? lost : Lost::kNothing);
       if (!problem.empty()) return Fail("at the end: " + problem);
-      const auto report = db->Verify();
-      if (!report.ok()) return Fail("verify: " + report.error().ToString());
-      if (!report->problems.empty()) return Fail("verify: " + report->problems.front());
+      if (const std::string found = FirstProblem(*db); !found.empty()) return Fail(found);
       if (const Status closed = db->Close(); !closed.ok()) Fail("close: " + closed.ToString());
     }
   }
@@ -496,6 +499,7 @@ class FaultRun {
   std::size_t errors_at_open_ = 0;
   std::uint64_t cut_at_ = 0;
   std::uint64_t reopened_ = 0;
+  ValueWork values_;
   std::vector<std::string> trail_;
   std::string failure_;
 };
@@ -541,6 +545,7 @@ ErrorReport EnumerateErrors(const ErrorConfig& config) {
   FaultRun plain(config, std::nullopt, nullptr);
   const std::vector<FileCall> calls = plain.RecordCalls();
   report.calls = calls.size();
+  report.values = plain.values();
   if (!plain.ok()) {
     report.failures.push_back("the workload itself failed: " + plain.failure());
     return report;
@@ -592,6 +597,7 @@ void ErrorReport::Add(const ErrorReport& other) {
   reported += other.reported;
   read_only += other.read_only;
   reopened += other.reopened;
+  values.Add(other.values);
   failures.insert(failures.end(), other.failures.begin(), other.failures.end());
 }
 

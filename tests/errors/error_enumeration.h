@@ -15,6 +15,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/value_work.h"
+
 namespace beachdb {
 
 enum class ErrorKind : std::uint8_t {
@@ -45,6 +47,7 @@ struct InjectedError {
 struct ErrorConfig {
   std::uint64_t seed = 1;
   std::size_t steps = 40;
+  bool large_values = false;  // if true, the values are large enough for value tables
   // if the workload makes more calls, only this many are sampled
   std::uint64_t calls_max = UINT64_MAX;
   std::size_t failures_max = 5;
@@ -57,6 +60,7 @@ struct ErrorReport {
   std::uint64_t reported = 0;   // runs in which a database operation returned an error
   std::uint64_t read_only = 0;  // runs in which the database became read-only
   std::uint64_t reopened = 0;   // times that the database was reopened and checked
+  ValueWork values;             // the work of the runs without a fault
   std::vector<std::string> failures;
 
   void Add(const ErrorReport& other);

@@ -19,12 +19,16 @@ TEST(ErrorsTest, EveryErrorIsReportedAndLosesNothingAcknowledged) {
   for (auto seed = seeds.Next(); seed && total.failures.empty(); seed = seeds.Next()) {
     ErrorConfig config;
     config.seed = *seed;
+    config.large_values = *seed % 3 == 0;
     if (!CampaignSeeds::IsCampaign()) config.calls_max = 30;
     ReadReplay(config);
     total.Add(EnumerateErrors(config));
   }
   std::printf("PROOF errors seeds=%llu %s\n", static_cast<unsigned long long>(seeds.given()),
               total.Line().c_str());
+  if (seeds.given() >= 3) {
+    EXPECT_TRUE(total.values.IncludesCopies()) << "no workload has reached a collection";
+  }
   for (const std::string& failure : total.failures) {
     ADD_FAILURE() << failure << " tests_errors";
   }

@@ -75,6 +75,25 @@ void Comparison::All(Walk walk, Way way) {
   }
 }
 
+void Comparison::AllKeys(Walk walk, Way way) {
+  const bool reverse = way == Way::kReverse;
+  Iterator& it = walk.iterator;
+  it.SkipValues();
+  reverse ? it.SeekToLast() : it.SeekToFirst();
+  for (walk.at = reverse ? walk.size() - 1 : 0; walk.Valid(); walk.at += reverse ? -1 : 1) {
+    const auto& [key, value] = walk.want[static_cast<std::size_t>(walk.at)];
+    if (!it.Valid() || it.key() != key) return Fail("a scan of keys misses " + Show(key));
+    Mark(key, it.marked(), value);
+    if (it.value() != value && (it.marked() || !it.value().empty())) {
+      return Fail("a scan of keys gave " + Show(it.value()) + " for " + Show(key));
+    }
+    reverse ? it.Prev() : it.Next();
+  }
+  if (Ok(it.status(), "a scan of keys") && it.Valid()) {
+    Fail("a scan of keys shows " + Show(it.key()) + ", want the end");
+  }
+}
+
 void Comparison::AllInMemory(Walk walk, Way way) {
   const bool reverse = way == Way::kReverse;
   Iterator& it = walk.iterator;

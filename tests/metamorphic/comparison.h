@@ -53,6 +53,9 @@ class Comparison {
   // Works like All for a memory-only iterator, which may stop early with kBusy. Where it stops
   // depends on the configuration, so the results are not added to the digest.
   void AllInMemory(Walk walk, Way way);
+  // Works like All after Iterator::SkipValues, which allows any unmarked value to be empty. The
+  // results are not added to the digest.
+  void AllKeys(Walk walk, Way way);
   // Checks that `marked` is true exactly if `value` is the value of a marked put.
   void Mark(std::string_view key, bool marked, std::string_view value);
 

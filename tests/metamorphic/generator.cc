@@ -18,10 +18,12 @@ constexpr std::uint64_t kWalkers = 3;  // few iterator slots, so that each itera
 // Generates a history with one of two kinds of keys. "Words" are unusual keys: they are prefixes of
 // each other and contain extreme byte values. "Rows" are plain consecutive keys with larger values.
 // Rows fill many small tables, which tests how deletions, snapshots and partial compactions
-// interact at table boundaries.
+// interact at table boundaries. Rows would move to value tables, and their references fit into a
+// single table. Half of the histories of rows therefore use marked puts, which stay in the levels.
 class Generator {
  public:
-  explicit Generator(std::uint64_t seed) : random_(seed), rows_(random_.OneIn(2)) {
+  explicit Generator(std::uint64_t seed)
+      : random_(seed), rows_(random_.OneIn(2)), all_marked_(rows_ && seed % 2 == 0) {
     constexpr std::array<std::uint64_t, 5> kPools{4, 12, 60, 300, 1500};
     keys_max_ = kPools[random_.Uniform(kPools.size())];
     hot_in_ = 1 + random_.Uniform(4);
@@ -97,6 +99,9 @@ class Generator {
     }
   }
 
+  // The tag also decides whether a put is marked (see operation.h).
+  std::uint32_t NextTag() { return all_marked_ ? 4 * next_tag_++ + 3 : next_tag_++; }
+
   OpKind DrawKind() {
     std::uint64_t at = random_.Uniform(total_);
     for (const auto& [kind, weight] : weights_) {
@@ -171,7 +176,7 @@ class Generator {
     const bool put = !deletes || !random_.OneIn(lasting ? 2 * deletes_in_ : 2);
     for (row += row % 2 == (lasting ? 0 : 1) ? 0 : 1; row <= last; row += 2) {
       Write write{.key = pool_[row], .value = {}};
-      if (put) write.value = ValueSpec{next_tag_++, RowSize()};
+      if (put) write.value = ValueSpec{NextTag(), RowSize()};
       op.writes.push_back(std::move(write));
     }
   }
@@ -191,7 +196,7 @@ class Generator {
     const bool put = random_.OneIn(4);
     for (std::size_t row = first; row < std::min(first + 3, pool_.size()); ++row) {
       Write write{.key = pool_[row], .value = {}};
-      if (put) write.value = ValueSpec{next_tag_++, RowSize()};
+      if (put) write.value = ValueSpec{NextTag(), RowSize()};
       few.writes.push_back(std::move(write));
       if (random_.OneIn(2)) break;
     }
@@ -211,7 +216,7 @@ class Generator {
     history.push_back({.kind = OpKind::kSnapshot, .slot = commit.slot});
     for (std::uint64_t others = random_.Uniform(3); others > 0; --others) {
       Write write{.key = commit.keys.front(), .value = {}};
-      if (random_.OneIn(2)) write.value = ValueSpec{next_tag_++, ValueSize()};
+      if (random_.OneIn(2)) write.value = ValueSpec{NextTag(), ValueSize()};
       history.push_back({.kind = OpKind::kWrite, .writes = {std::move(write)}});
     }
     if (random_.OneIn(4)) history.push_back({.kind = OpKind::kCompact});
@@ -234,7 +239,7 @@ class Generator {
   Write OneWrite() {
     Write write{.key = Key(), .value = {}};
     if (!random_.OneIn(deletes_in_)) {
-      write.value = ValueSpec{next_tag_++, ValueSize()};
+      write.value = ValueSpec{NextTag(), ValueSize()};
       if (random_.OneIn(ends_in_)) {
         write.ends_at = static_cast<std::uint32_t>(random_.Uniform(kSecondsMax));
       }
@@ -262,7 +267,7 @@ class Generator {
       Write write{.key = Key(), .value = {}};
       if (write.key.size() > 1000) continue;  // thousands of maximum-size keys would take 300 MiB
       if (!random_.OneIn(3)) {
-        write.value = ValueSpec{next_tag_++, static_cast<std::uint32_t>(random_.Uniform(60))};
+        write.value = ValueSpec{NextTag(), static_cast<std::uint32_t>(random_.Uniform(60))};
       }
       op.writes.push_back(std::move(write));
     }
@@ -351,6 +356,7 @@ class Generator {
 
   Random random_;
   const bool rows_;
+  const bool all_marked_;
   std::uint64_t row_bytes_ = 0;
   std::uint64_t keys_max_ = 0;
   std::uint64_t hot_in_ = 1;

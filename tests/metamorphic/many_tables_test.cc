@@ -48,7 +48,8 @@ class ManyTables {
         keys_(500 + random_.Uniform(6000)),
         value_size_(200 + random_.Uniform(1500)),
         wide_in_(1 + random_.Uniform(8)),
-        ends_in_(random_.OneIn(2) ? 2 : 1000) {}
+        ends_in_(random_.OneIn(2) ? 2 : 1000),
+        has_large_values_(seed % 2 == 0) {}
 
   void Run(int steps) {
     world_.Run([&] {
@@ -97,7 +98,8 @@ class ManyTables {
     return key;
   }
   std::string Value(std::uint32_t tag) const {
-    return fmt::format("{:08x}", tag) + std::string(tag * 7919 % value_size_, 'v');
+    const std::uint64_t padding = has_large_values_ && tag % 8 == 0 ? 2048 : 0;
+    return fmt::format("{:08x}", tag) + std::string(padding + tag * 7919 % value_size_, 'v');
   }
 
   void Put(WriteBatch& batch, const std::string& key) {
@@ -320,6 +322,7 @@ class ManyTables {
     const auto there = std::count_if(model_.begin(), model_.end(),
                                      [&](const auto& pair) { return IsThere(pair.second); });
     EXPECT_EQ(entries, static_cast<std::uint64_t>(there));
+    EXPECT_EQ(db_->GetValueStats().dead_bytes, 0u);
     Expect(db_->Close());
   }
 
@@ -331,6 +334,7 @@ class ManyTables {
   const std::uint64_t value_size_;
   const std::uint64_t wide_in_;  // one in this many range deletes may span all keys
   const std::uint64_t ends_in_;  // one in this many values has a TTL
+  const bool has_large_values_;  // if true, one in eight values moves to a value table
   std::uint64_t now_ = 1000;
   std::uint32_t tags_ = 0;
   std::optional<Db> db_;

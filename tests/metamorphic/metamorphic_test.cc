@@ -44,6 +44,7 @@ constexpr std::size_t kShrinkTries = 3000;
 
 struct Totals {
   std::uint64_t histories = 0, runs = 0, steps = 0, answers = 0;
+  ValueWork values;
 };
 
 std::string Directory() {
@@ -120,6 +121,7 @@ void TryHistory(std::uint64_t seed, Totals& totals) {
     ++totals.runs;
     totals.steps += history.size();
     totals.answers += outcome.answers;
+    totals.values.Add(outcome.values);
     if (fault) return Report({config, history}, *fault, replay);
     if (digest == 0) digest = outcome.digest;
     ASSERT_EQ(outcome.digest, digest) << "the answers differ under\n" << ToText(config);
@@ -134,9 +136,13 @@ TEST(MetamorphicTest, EveryConfigurationGivesTheSameAnswers) {
     TryHistory(*seed, totals);
     if (HasFailure()) break;
   }
+  if (totals.histories >= kQuick && std::getenv("BEACHDB_ISOLATE") == nullptr) {
+    EXPECT_TRUE(totals.values.IncludesCopies()) << "no history has reached a collection";
+  }
   std::cout << "PROOF metamorphic histories=" << totals.histories << " runs=" << totals.runs
             << " steps=" << totals.steps << " answers=" << totals.answers
-            << " first_seed=" << seeds.first() << " failures=" << (HasFailure() ? 1 : 0) << '\n';
+            << " collections=" << totals.values.collections << " first_seed=" << seeds.first()
+            << " failures=" << (HasFailure() ? 1 : 0) << '\n';
 }
 
 // ---- saved histories ----------------------------------------------------------------------------

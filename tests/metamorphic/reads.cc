@@ -92,11 +92,21 @@ void Reads::DoMultiGet(const Operation& op) {
   if (keys.size() % 2 == 1) {
     std::vector<KeyLookup> lookups;
     for (const std::string_view key : keys) lookups.push_back({key});
-    for (const bool memory_only : {true, false}) {
-      db_->LookupMany(lookups, {ReadOf(held).snapshot, ReadOf(held).fill_cache, memory_only});
+    enum class Limit : std::uint8_t { kMemory, kBytes, kNone };
+    for (const Limit limit : {Limit::kMemory, Limit::kBytes, Limit::kNone}) {
+      const LookupOptions options{ReadOf(held).snapshot, ReadOf(held).fill_cache,
+                                  limit == Limit::kMemory};
+      if (limit == Limit::kBytes) {
+        const std::uint64_t most = 1000 * keys.size();
+        const std::uint64_t loaded = db_->LookupBounded(lookups, options, most, 0);
+        if (loaded > most) return is_.Fail("a bounded lookup exceeds its limit");
+      } else {
+        db_->LookupMany(lookups, options);
+      }
       for (const KeyLookup& lookup : lookups) {
         const std::string key(lookup.key);
-        if (memory_only && !lookup.status.ok() && lookup.status.error().code() == Code::kBusy)
+        if (limit != Limit::kNone && !lookup.status.ok() &&
+            lookup.status.error().code() == Code::kBusy)
           continue;
         if (!is_.Ok(lookup.status, "lookup")) return;
         std::optional<std::string> copy;
@@ -153,6 +163,7 @@ void Reads::DoScan(const Operation& op) {
   const Comparison::Way way = op.reverse ? Comparison::Way::kReverse : Comparison::Way::kForward;
   Walk walk = WalkOf(op);
   is_.AllInMemory({db_->NewMemoryOnlyIterator(BoundsOf(op)), walk.want}, way);
+  if (step_ % 2 == 0) is_.AllKeys({db_->NewIterator(BoundsOf(op)), walk.want}, way);
   is_.All(std::move(walk), way);
 }
 

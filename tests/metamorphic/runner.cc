@@ -43,7 +43,10 @@ class Runner {
     is_.BeginStep(step_);
     reads_.BeginStep(step_);
     if (!is_.failed()) Finish();
-    return is_.outcome();
+    if (db_.has_value()) CountValueWork();
+    RunOutcome outcome = is_.outcome();
+    outcome.values = values_;
+    return outcome;
   }
 
  private:
@@ -117,6 +120,7 @@ class Runner {
     if (db_->DurableIndex() > last_index_) is_.Fail("DurableIndex is beyond the last write");
   }
 
+  void CountValueWork() { values_.Add(ValueWork::Of(*db_)); }
   void DropHandles() { reads_.Drop(); }
 
   void EndFollower() {
@@ -129,6 +133,7 @@ class Runner {
     DropHandles();
     if (config_.reopen == Reopen::kNever) return;
     EndFollower();
+    CountValueWork();
     if (config_.reopen == Reopen::kClean) {
       if (!is_.Ok(db_->Close(), "close")) return;
       db_.reset();
@@ -177,6 +182,7 @@ class Runner {
         return;
       case OpKind::kCompact:
         is_.Ok(db_->CompactRange(op.lower, op.upper), "compact");
+        if (step_ % 8 == 0 && !db_->GetValueStats().tables.empty()) Verify();
         return;
       case OpKind::kReopen:
         return Reopen();
@@ -392,7 +398,9 @@ class Runner {
   }
 
   void Verify() {
-    const VerifyDepth depth = step_ % 2 == 0 ? VerifyDepth::kTree : VerifyDepth::kFiles;
+    // Only a deep check recounts the references to value tables.
+    const bool deep = step_ % 2 == 0 || !db_->GetValueStats().tables.empty();
+    const VerifyDepth depth = deep ? VerifyDepth::kTree : VerifyDepth::kFiles;
     const auto report = db_->Verify({.depth = depth, .progress = {}});
     if (!report.ok()) return is_.Fail("verify failed: " + report.error().ToString());
     if (!report->problems.empty()) is_.Fail("verify found: " + report->problems.front());
@@ -410,6 +418,7 @@ class Runner {
     if (is_.failed()) return;
     Verify();
     DropHandles();
+    CountValueWork();
     if (!is_.Ok(db_->Close(), "close")) return;
     db_.reset();
     Open();
@@ -454,6 +463,7 @@ class Runner {
     }
     is_.Equal(entries, model_.Scan(model_.seqno(), {}, {}, {}).size(),
               "the number of entries in tables after the last compaction");
+    is_.Equal(db_->GetValueStats().dead_bytes, 0, "the size of dead values after it");
   }
 
   const History& history_;
@@ -471,6 +481,7 @@ class Runner {
   std::uint64_t last_index_ = 0;
   std::deque<Applied> log_;  // the entries that may need to be replayed after a crash
   std::size_t step_ = 0;
+  ValueWork values_;
 };
 
 }  // namespace

@@ -13,6 +13,7 @@
 
 #include "tests/metamorphic/operation.h"
 #include "tests/metamorphic/setup.h"
+#include "tests/support/value_work.h"
 
 namespace beachdb::metamorphic {
 
@@ -35,6 +36,7 @@ struct RunOutcome {
   std::optional<Mismatch> mismatch;
   std::uint64_t answers = 0;  // number of results that were compared
   std::uint64_t digest = 0;   // hash of all results; equal under every configuration
+  ValueWork values = {};
 };
 
 // Runs `history` and returns the outcome. For Where::kReal, `directory` is emptied first and

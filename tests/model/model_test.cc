@@ -17,6 +17,7 @@
 #include "beachdb/db.h"
 #include "sstable/part_rules.h"
 #include "tests/support/test_world.h"
+#include "tests/support/value_work.h"
 
 namespace beachdb::model_test {
 namespace {
@@ -24,7 +25,10 @@ namespace {
 class History {
  public:
   History(std::uint64_t seed, std::string directory)
-      : random_(seed), directory_(std::move(directory)), opens_(seed) {
+      : random_(seed),
+        large_one_in_(seed % 4 == 3 ? 10 : 100),
+        directory_(std::move(directory)),
+        opens_(seed) {
     std::filesystem::remove_all(directory_);
     Reopen();
   }
@@ -42,6 +46,8 @@ class History {
     if (testing::Test::HasFailure()) return;
     Reopen();
     CompareScan(nullptr, model_.seqno());
+    Verify();
+    EXPECT_GT(values_.bytes_separated, 0u) << "the history has written no value table";
   }
 
  private:
@@ -96,7 +102,8 @@ class History {
     return key;
   }
   std::string RandomValue() {
-    const std::uint64_t length = random_.OneIn(100) ? random_.Uniform(20'000) : random_.Uniform(60);
+    const std::uint64_t length =
+        random_.OneIn(large_one_in_) ? random_.Uniform(20'000) : random_.Uniform(60);
     return std::string(length, static_cast<char>(random_.Uniform(256)));
   }
   WriteOptions RandomWriteOptions() {
@@ -296,6 +303,7 @@ class History {
   void Reopen() {
     snapshots_.clear();
     if (db_) {
+      values_.Add(ValueWork::Of(*db_));
       const Status closed = db_->Close();
       ASSERT_TRUE(closed.ok()) << closed.ToString();
       db_.reset();
@@ -357,11 +365,13 @@ class History {
   }
 
   Random random_;
+  const std::uint64_t large_one_in_;  // one in this many values may be separated
   const std::string directory_;
   std::uint64_t opens_;  // counts from the seed, so that histories start with either form
   std::optional<ScopedTinyParts> tiny_parts_;
   std::optional<Db> db_;
   Model model_;
+  ValueWork values_;
   std::vector<std::unique_ptr<Held>> snapshots_;
 };
 

@@ -19,7 +19,8 @@ namespace {
 
 bool LongMode() { return CampaignSeeds::IsCampaign(); }
 
-void ExpectNoCutBreaksTheContract(const char* name, CutConfig config) {
+// Returns the work that the workloads have done on value tables.
+ValueWork ExpectNoCutBreaksTheContract(const char* name, CutConfig config) {
   CampaignSeeds seeds(1);
   CutReport total;
   for (auto seed = seeds.Next(); seed && total.failures.empty(); seed = seeds.Next()) {
@@ -34,6 +35,7 @@ void ExpectNoCutBreaksTheContract(const char* name, CutConfig config) {
     ADD_FAILURE() << failure << (LongMode() ? " BEACHDB_SECONDS=0" : "")
                   << " tests_power_cut --gtest_filter=PowerCutTest." << test->name();
   }
+  return total.values;
 }
 
 // Returns a workload that fills many memtables, with two almost always waiting to be flushed.
@@ -88,7 +90,23 @@ TEST(PowerCutTest, EveryCutWithALogOfTheCallersKeepsTheContract) {
   } else {
     config.cuts_max = 52;
   }
-  ExpectNoCutBreaksTheContract("power_cut_caller", config);
+  EXPECT_GT(ExpectNoCutBreaksTheContract("power_cut_caller", config).bytes_separated, 0u);
+}
+
+// Flushes, compactions and collections run beside each other. value_tables_test.cc cuts each of
+// these jobs alone.
+TEST(PowerCutTest, CutsOfWritersOfLargeValuesKeepTheContract) {
+  CutConfig config;
+  config.shape.threads = SimWorld::Threads::kInterleaved;
+  config.shape.writers = 2;
+  config.shape.phases = LongMode() ? 2 : 1;
+  config.shape.batches = 30;
+  config.shape.keeper_calls = 12;
+  config.shape.batch.keys = 6;
+  config.shape.batch.value_max = 8000;
+  config.cuts_max = LongMode() ? 400 : 6;
+  if (LongMode()) config.nested = 1;
+  EXPECT_TRUE(ExpectNoCutBreaksTheContract("power_cut_values", config).IncludesCopies());
 }
 
 TEST(PowerCutTest, EverySecondCutDuringRecoveryKeepsTheContract) {

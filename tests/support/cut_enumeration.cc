@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "format/file_names.h"
 #include "tests/support/scan.h"
+#include "tests/support/value_work.h"
 
 namespace beachdb {
 namespace {
@@ -98,10 +99,7 @@ class Aftermath {
       return Require("last seqno is " + std::to_string(stats.last_seqno) + ", expected " +
                      std::to_string(seqno));
     }
-    const auto report = db.Verify();
-    if (!report.ok()) return Require("verify: " + report.error().ToString());
-    if (!report->problems.empty()) return Require("verify: " + report->problems.front());
-    return CompareFiles(stats);
+    return Require(FirstProblem(db)) && CompareFiles(LiveTables(db));
   }
 
   bool CompareNow(const Db& db) {
@@ -125,9 +123,7 @@ class Aftermath {
   // Checks that the directory holds exactly the tables listed in the MANIFEST, and no temporary
   // files. Extra files are allowed after a cut that left random bytes, because recovery does not
   // delete a file that it cannot identify as its own.
-  bool CompareFiles(const Stats& stats) {
-    std::set<std::uint64_t> live;
-    for (const TableStats& table : stats.tables) live.insert(table.number);
+  bool CompareFiles(std::set<std::uint64_t> live) {
     const auto names = disk_.List(kSimDirectory);
     if (!names.ok()) return Require("list: " + names.error().ToString());
     for (const std::string& name : *names) {
@@ -189,6 +185,7 @@ class Enumeration {
     Recording recording = RunWorkload(config_.shape);
     ForgetSyncs(recording.journal);
     report_.runs = 1;
+    report_.values = recording.values;
     report_.events = recording.journal.events.size();
     for (const WriterLog& writer : recording.oracle.writers) {
       report_.batches += writer.batches.size();
@@ -345,6 +342,7 @@ void CutReport::Add(const CutReport& other) {
   states += other.states;
   nested += other.nested;
   batches += other.batches;
+  values.Add(other.values);
   failures.insert(failures.end(), other.failures.begin(), other.failures.end());
 }
 

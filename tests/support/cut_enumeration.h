@@ -80,6 +80,7 @@ struct CutReport {
   std::uint64_t states = 0;  // disk images opened after a first cut
   std::uint64_t nested = 0;  // disk images opened after a second cut
   std::uint64_t batches = 0;
+  ValueWork values;                   // the work of the recorded workloads
   std::vector<std::string> failures;  // each includes the settings that replay it
 
   void Add(const CutReport& other);

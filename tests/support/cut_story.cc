@@ -4,6 +4,7 @@
 
 #include "format/file_names.h"
 #include "tests/support/cut_enumeration.h"
+#include "tests/support/value_work.h"
 
 namespace beachdb {
 namespace {
@@ -64,8 +65,7 @@ namespace {
 // delete a file that it cannot identify as its own.
 std::string FindOrphan(SimDisk& disk, const Db& db, const CutPolicy& policy) {
   if (policy.data == DataFate::kTornNoise) return {};
-  std::set<std::uint64_t> live;
-  for (const TableStats& table : db.GetStats().tables) live.insert(table.number);
+  const std::set<std::uint64_t> live = LiveTables(db);
   const auto names = disk.List(kSimDirectory);
   if (!names.ok()) return "list: " + names.error().ToString();
   for (const std::string& name : *names) {

@@ -87,6 +87,7 @@ class Run {
       RunInline(*db, actors);
     }
     DropSnapshots(*db);
+    recording_.values.Add(ValueWork::Of(*db));
     Durable(*db, "close", [](Db& open) { return open.Close(); });
   }
 

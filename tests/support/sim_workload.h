@@ -19,6 +19,7 @@
 #include "sim/sim_disk.h"
 #include "sim/sim_world.h"
 #include "tests/support/cut_oracle.h"
+#include "tests/support/value_work.h"
 
 namespace beachdb {
 
@@ -52,6 +53,7 @@ struct Recording {
   // compactions in those pauses.
   std::vector<std::uint64_t> in_pauses;
   std::set<int> idle_merges_into;
+  ValueWork values;
   std::string failure;  // empty if every call succeeded
 };
 
