@@ -87,7 +87,8 @@ bool IsToldOtherwise(const Member& member) {
       "BatchWrite", "KeyLookup", "LookupOptions",
       // C receives these reports as JSON, and progress as callback arguments.
       "BackupInfo", "BackupList", "BackupVerifyReport", "PruneReport", "BackupProgress"};
-  const bool is_figure = member.scope == "Stats" && member.kind == MemberKind::kField;
+  const bool is_figure = (member.scope == "Stats" || member.scope == "ValueStats") &&
+                         member.kind == MemberKind::kField;
   return is_figure || kScopes.contains(member.scope) || kTold.contains(member.QualifiedName());
 }
 

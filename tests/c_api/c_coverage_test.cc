@@ -35,11 +35,14 @@ TEST(CCoverageTest, EveryFigureOfTheStatsIsNamedInTheJson) {
   stats.levels.emplace_back();
   stats.tables.emplace_back();
   const std::string json = stats.ToJson();
+  const std::string value_json = ValueStats{.tables = {ValueTableStats()}}.ToJson();
   int figures = 0;
   for (const Member& member : PublicMembers(header)) {
     if (member.kind != MemberKind::kField) continue;
     ++figures;
-    EXPECT_THAT(json, HasSubstr("\"" + member.name + "\":")) << member.QualifiedName();
+    EXPECT_THAT(member.scope.starts_with("Value") ? value_json : json,
+                HasSubstr("\"" + member.name + "\":"))
+        << member.QualifiedName();
   }
   EXPECT_GE(figures, 50);
 }
