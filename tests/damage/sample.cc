@@ -290,7 +290,10 @@ Sample WithValueTables(std::uint64_t seed) {
   scribe.Put("large/x", "replaced");
   scribe.Flush();
   CHECK(scribe.db().GetValueStats().bytes_copied > 0);
-  return scribe.CloseAndTake();
+  Sample sample = scribe.CloseAndTake();
+  // The other samples cover the event log, which would double the time that this sample takes.
+  CHECK(sample.image.erase("EVENTS.log") == 1);
+  return sample;
 }
 
 }  // namespace
