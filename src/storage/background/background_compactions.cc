@@ -146,9 +146,11 @@ Status Background::RunPlan(const CompactionPlan& plan) {
     case PlanWork::kExamine:
       RETURN_IF_ERROR(ExamineFile(plan));
       break;
-    case PlanWork::kCollect:
-      RETURN_IF_ERROR(reserve_.RetryUsingReserve([&] { return Collect(plan); }));
+    case PlanWork::kCollect: {
+      const auto collect = [&] { return Collect(plan); };
+      RETURN_IF_ERROR(plan.frees_values ? reserve_.RetryUsingReserve(collect) : collect());
       break;
+    }
   }
   if (plan.output_level == 0) {
     const std::size_t gone = plan.inputs.size() - (plan.work == PlanWork::kDrop ? 0 : 1);

@@ -42,6 +42,7 @@ class CollectionChoice {
 
   Plan OfDeadTables() const {
     CompactionPlan plan = CollectionOf("no live values", kNoLiveValuesScore);
+    plan.frees_values = true;
     for (std::size_t i = 0; i < tables_.size(); ++i) {
       if (IsFree(i) && tables_[i].live().values == 0) plan.inputs.push_back(tables_[i].file);
     }
@@ -67,7 +68,9 @@ class CollectionChoice {
       while (row.end < tables_.size() && is_cheap(row.end) && Extend(row, row.end)) ++row.end;
       while (row.begin > 0 && is_cheap(row.begin - 1) && Extend(row, row.begin - 1)) --row.begin;
     }
-    return PlanOf(row, "dead values", 3 * share);
+    CompactionPlan plan = PlanOf(row, "dead values", 3 * share);
+    plan.frees_values = true;
+    return plan;
   }
 
   Plan OfTinyTables() const {

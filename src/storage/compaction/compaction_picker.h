@@ -76,6 +76,7 @@ struct CompactionPlan {
   bool drop_obsolete = false;
   // The compression of a collection's output, if it is not Options::compression.
   std::optional<Compression> value_compression;
+  bool frees_values = false;  // true if the purpose of a collection is to free disk space
   double score = 0;
   bool EmptiesLevel0() const { return input_level == 0 && output_level > 0; }
   // Why the plan was chosen. docs/reference/formats/events.md lists the reasons.
