@@ -53,6 +53,9 @@ struct MemTableStats {
   // The range of the memtable's keys, without range deletes. Both are empty if it has no entries.
   std::string smallest_key = {};
   std::string largest_key = {};
+
+  // Returns one JSON object with the field names above.
+  std::string ToJson() const;
 };
 
 // Describes a flush or compaction that is running, as returned by Db::RunningJobs.
@@ -66,6 +69,9 @@ struct JobStats {
   std::uint64_t input_bytes = 0;
   double progress = 0;       // the fraction of the input entries that the job has read, from 0 to 1
   std::uint64_t micros = 0;  // the time since the job started, in microseconds
+
+  // Returns one JSON object with the field names above.
+  std::string ToJson() const;
 };
 
 // Describes one value table. Value tables hold large values, and belong to no level.

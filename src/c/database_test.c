@@ -197,6 +197,15 @@ static void StatsAndVerifyTellWhatIsThere(void) {
   CHECK_THAT(text[0] == '{' && strstr(text, "\"last_seqno\":1,") != NULL);
   CHECK_THAT(strstr(text, "\"flushes\":1,") != NULL);
   beachdb_bytes_free(text);
+  CHECK_OK(beachdb_value_stats_to_json(db, &text));
+  CHECK_THAT(strstr(text, "\"tables\":[],") != NULL);
+  beachdb_bytes_free(text);
+  CHECK_OK(beachdb_mem_tables(db, &text));
+  CHECK_THAT(strstr(text, "[{\"active\":true,\"entries\":0,") == text);
+  beachdb_bytes_free(text);
+  CHECK_OK(beachdb_running_jobs(db, &text));
+  CHECK_THAT(text[0] == '[');
+  beachdb_bytes_free(text);
   CHECK_OK(beachdb_verify(db, &report));
   CHECK_THAT(beachdb_verify_report_files(report) > 0);
   CHECK_THAT(beachdb_verify_report_bytes(report) > 0);

@@ -15,6 +15,17 @@ using beachdb::View;
 
 namespace {
 
+// Returns a JSON array of `items` as a string that the caller of the C API owns.
+template <typename Items>
+char* CopyJsonArray(const Items& items) {
+  std::string text = "[";
+  for (const auto& item : items) {
+    if (text.size() > 1) text += ",";
+    text += item.ToJson();
+  }
+  return CopyText(text + "]");
+}
+
 // Stores `explanation` as text in `*text` and as JSON in `*json`. Either pointer may be nullptr to
 // skip that format. If an allocation fails, the function throws and the caller receives neither
 // string.
@@ -72,12 +83,7 @@ beachdb_error_t* beachdb_history(const beachdb_t* db, const char* key, size_t ke
   *json = nullptr;
   return Guarded([&]() -> Status {
     ASSIGN_OR_RETURN(const auto versions, db->db.History(View(key, key_size)));
-    std::string text = "[";
-    for (const beachdb::KeyVersion& version : versions) {
-      if (text.size() > 1) text += ",";
-      text += version.ToJson();
-    }
-    *json = CopyText(text + "]");
+    *json = CopyJsonArray(versions);
     return OkStatus();
   });
 }
@@ -96,12 +102,23 @@ beachdb_error_t* beachdb_set_event_listener(beachdb_t* db, beachdb_event_functio
 beachdb_error_t* beachdb_recent_events(const beachdb_t* db, char** json) {
   *json = nullptr;
   return Guarded([&]() -> Status {
-    std::string text = "[";
-    for (const Event& event : db->db.RecentEvents()) {
-      if (text.size() > 1) text += ",";
-      text += event.ToJson();
-    }
-    *json = CopyText(text + "]");
+    *json = CopyJsonArray(db->db.RecentEvents());
+    return OkStatus();
+  });
+}
+
+beachdb_error_t* beachdb_mem_tables(const beachdb_t* db, char** json) {
+  *json = nullptr;
+  return Guarded([&]() -> Status {
+    *json = CopyJsonArray(db->db.MemTables());
+    return OkStatus();
+  });
+}
+
+beachdb_error_t* beachdb_running_jobs(const beachdb_t* db, char** json) {
+  *json = nullptr;
+  return Guarded([&]() -> Status {
+    *json = CopyJsonArray(db->db.RunningJobs());
     return OkStatus();
   });
 }

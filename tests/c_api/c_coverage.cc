@@ -78,9 +78,9 @@ bool IsToldOtherwise(const Member& member) {
   // explanations and events as JSON. A separate test checks that the JSON names every statistic.
   static const std::set<std::string_view> kScopes = {
       "Result", "VerifyOptions", "VerifyDepth", "LevelStats", "TableStats", "ValueTableStats",
-      "Event", "EventKind", "Finding", "VersionKind", "KeyVersion", "GetExplanation",
-      "ScanExplanation", "ExplainedTable", "ExplainedRun", "ExplainedMemTable", "ExplainedLevel",
-      "ExplainedBlock",
+      "MemTableStats", "JobStats", "Event", "EventKind", "Finding", "VersionKind", "KeyVersion",
+      "GetExplanation", "ScanExplanation", "ExplainedTable", "ExplainedRun", "ExplainedMemTable",
+      "ExplainedLevel", "ExplainedBlock",
       "BatchBuilder",            // only chains calls, which C makes one by one
       "KeyWriter", "KeyReader",  // not needed, like EncodeKey
       // C uses plain arguments and beachdb_lookups_t instead of these structs.

@@ -128,7 +128,8 @@ SIM_TEST(InspectorViewsTest, AValueTableIsListedAndEndsThePathOfItsRead) {
   ASSERT_TRUE(db().Flush().ok());
   InspectorClient get(*this);
   const std::string number = std::to_string(db().GetValueStats().tables.at(0).number);
-  EXPECT_THAT(get("tree"), testing::ContainsRegex(number + R"(,-1,[0-9]+,1,0,"large","large","values")"));
+  EXPECT_THAT(get("tree"),
+              testing::ContainsRegex(number + R"(,-1,[0-9]+,1,0,"large","large","values")"));
   EXPECT_EQ(JsonField(get("table?number=" + number), "alive"), "true");
   EXPECT_THAT(get("explain?key=large"), HasSubstr(R"("level":-1,"table":)" + number));
   const std::string keys = std::to_string(db().GetStats().tables.at(0).number);

@@ -251,7 +251,8 @@ std::string EntryJson(const DumpLine& line) {
       .Add("key", TextOf(line, is_range ? "begin" : "key"))
       .Raw("value", value != nullptr ? JsonText(CutBytes(value->bytes, kValueBytesShown)) : "null");
   // A reference has no value, but states the size of the one that it stands for.
-  if (FieldOf(line, "value_bytes") == nullptr) json.Add("value_bytes", value != nullptr ? value->bytes.size() : 0);
+  if (FieldOf(line, "value_bytes") == nullptr)
+    json.Add("value_bytes", value != nullptr ? value->bytes.size() : 0);
   for (const DumpLine::Value& field : line.values()) {
     if (field.kind == DumpLine::Kind::kInteger && field.name != "block") AddField(json, field);
   }

@@ -106,7 +106,8 @@ void AddVerdict(const std::vector<Problem>& problems, JsonObject& json) {
       .Raw("problems", JsonArray(all));
 }
 
-std::string EngineJson(const Stats& stats, const ValueStats& values, const std::vector<MemTableStats>& memtables) {
+std::string EngineJson(const Stats& stats, const ValueStats& values,
+                       const std::vector<MemTableStats>& memtables) {
   std::uint64_t entries = 0;
   for (const LevelStats& level : stats.levels) entries += level.entries;
   for (const MemTableStats& memtable : memtables) entries += memtable.entries;

@@ -65,6 +65,31 @@ std::string ToJsonArray(const Items& items) {
 
 }  // namespace
 
+std::string MemTableStats::ToJson() const {
+  return JsonObject()
+      .Add("active", active)
+      .Add("entries", entries)
+      .Add("bytes", bytes)
+      .Add("bytes_max", bytes_max)
+      .Add("smallest_key", smallest_key)
+      .Add("largest_key", largest_key)
+      .Text();
+}
+
+std::string JobStats::ToJson() const {
+  return JsonObject()
+      .Add("kind", EventKindName(kind))
+      .Add("job", job)
+      .Add("reason", reason)
+      .Add("input_level", input_level)
+      .Add("output_level", output_level)
+      .Add("inputs", inputs)
+      .Add("input_bytes", input_bytes)
+      .Add("progress", progress)
+      .Add("micros", micros)
+      .Text();
+}
+
 std::string ValueStats::ToJson() const {
   return JsonObject()
       .Raw("tables", ToJsonArray(tables))
