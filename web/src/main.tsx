@@ -1,4 +1,5 @@
 import { render } from "preact";
-import "./styles/base.css";
+import { App } from "./shell/app";
+import "./styles/index.css";
 
-render(<h1>BeachDB inspector</h1>, document.body);
+render(<App />, document.body);

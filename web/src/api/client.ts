@@ -1,0 +1,97 @@
+// Sends all requests of the page, and tracks the login and the state of the connection.
+import { Store } from "../lib/store";
+import type { Replies } from "./types";
+
+const TIMEOUT_MS = 20_000;
+// A reverse proxy answers with these status codes when it cannot reach the server.
+const GATEWAY_ERRORS = [502, 504];
+
+export type Parameters = Record<string, string | number | undefined>;
+
+/** Describes a failed request. `status` is 0 if the server could not be reached. */
+export class ApiError extends Error {
+  constructor(
+    readonly status: number,
+    message: string,
+  ) {
+    super(message);
+  }
+
+  get temporary(): boolean {
+    return this.status === 0 || this.status === 503;
+  }
+}
+
+/** Holds the time at which the server became unreachable, or null while it answers. */
+export const lostSince = new Store<number | null>(null);
+
+/** Counts the replies with status 401. */
+export const rejections = new Store(0);
+
+// The credentials stay in memory only, because browsers write their storage to disk.
+let authorization: string | undefined;
+
+export function setCredentials(user: string, password: string): void {
+  const bytes = new TextEncoder().encode(`${user}:${password}`);
+  authorization = `Basic ${btoa(String.fromCharCode(...bytes))}`;
+}
+
+export function clearCredentials(): void {
+  authorization = undefined;
+}
+
+export function hasCredentials(): boolean {
+  return authorization !== undefined;
+}
+
+function urlOf(route: string, parameters: Parameters): string {
+  const query = new URLSearchParams();
+  for (const [name, value] of Object.entries(parameters)) {
+    if (value !== undefined && value !== "") query.set(name, String(value));
+  }
+  const text = query.toString();
+  return text ? `api/${route}?${text}` : `api/${route}`;
+}
+
+function errorOf(response: Response, body: string): ApiError {
+  const isJson = response.headers.get("Content-Type")?.includes("json") === true && body !== "";
+  const message = isJson ? (JSON.parse(body) as { error?: string }).error : undefined;
+  return new ApiError(response.status, message ?? `The server sent status ${response.status}.`);
+}
+
+function unreachable(): ApiError {
+  lostSince.set(lostSince.get() ?? Date.now());
+  return new ApiError(0, "The server does not answer.");
+}
+
+/** Requests a route and returns its reply. Throws ApiError if the request fails. */
+export async function get<Route extends keyof Replies>(
+  route: Route,
+  parameters: Parameters = {},
+): Promise<Replies[Route]> {
+  const sent = authorization;
+  let response: Response;
+  let body: string;
+  try {
+    response = await fetch(urlOf(route, parameters), {
+      headers: sent === undefined ? {} : { Authorization: sent },
+      cache: "no-store",
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+    });
+    body = await response.text();
+  } catch {
+    throw unreachable();
+  }
+  if (GATEWAY_ERRORS.includes(response.status)) throw unreachable();
+  lostSince.set(null);
+  if (response.ok) return JSON.parse(body) as Replies[Route];
+  // A late reply to a request with older credentials must not end the new login.
+  if (response.status === 401 && sent === authorization) rejections.set(rejections.get() + 1);
+  throw errorOf(response, body);
+}
+
+/** Converts anything that a request may throw into an ApiError. */
+export function toApiError(error: unknown): ApiError {
+  if (error instanceof ApiError) return error;
+  return new ApiError(500, `The page could not read the server's reply: ${String(error)}`);
+}

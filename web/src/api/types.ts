@@ -1,0 +1,293 @@
+// Declares the replies of the routes in docs/reference/http-inspector.md. Every field that names a
+// kind, a type or a reason is a plain string, because a newer server may add values.
+
+export interface Session {
+  mode: string;
+  version: string;
+  directory: string | null;
+  login: boolean;
+  user: string | null;
+  admin: boolean;
+  reads_all: boolean;
+  read_prefixes: string[];
+  databases: string[];
+}
+
+export interface Verdict {
+  level: string;
+  summary: string;
+  remedy: string | null;
+}
+
+export interface Counters {
+  commands: number;
+  reads: number;
+  writes: number;
+  bytes_received: number;
+  bytes_sent: number;
+  stalls: number;
+  stall_micros: number;
+  cache_hits: number;
+  cache_misses: number;
+  slow_requests: number;
+}
+
+export interface Overview {
+  now_ms: number;
+  uptime_ms: number;
+  verdict: Verdict;
+  problems: Verdict[];
+  disk: { free_bytes: number | null; table_bytes: number };
+  engine: {
+    tables: number;
+    entries: number;
+    last_seqno: number;
+    compaction_debt_bytes: number;
+    memtables_waiting: number;
+  } | null;
+  writer: string | null;
+  counters: Counters | null;
+  stall_reason?: string | null;
+  connections?: number | null;
+  latency: { bounds_micros: number[]; counts: Record<string, number[]> } | null;
+  memory: {
+    budget_bytes: number;
+    memtable_bytes: number;
+    index_bytes: number;
+    cache_bytes: number;
+    client_bytes: number;
+    client_budget_bytes: number;
+    resident_bytes: number;
+  } | null;
+}
+
+export interface SlowRequest {
+  id: number;
+  time_ms: number;
+  micros: number;
+  args: string[];
+  client: string;
+  client_name: string;
+  explanation: string;
+}
+
+export interface Memtable {
+  active: boolean;
+  entries: number;
+  bytes: number;
+  bytes_max: number;
+  smallest_key: string | null;
+  largest_key: string | null;
+}
+
+export interface Level {
+  level: number;
+  tables: number;
+  bytes: number;
+  target_bytes: number;
+  score: number;
+}
+
+export type TableRow = [
+  number: number,
+  level: number,
+  bytes: number,
+  entries: number,
+  tombstones: number,
+  smallestKey: string | null,
+  largestKey: string | null,
+  kind: string,
+];
+
+export interface Job {
+  id: number;
+  kind: string;
+  reason: string;
+  explanation: string;
+  input_level: number;
+  output_level: number;
+  inputs?: number[];
+  input_bytes: number;
+  progress: number;
+  micros: number;
+}
+
+export interface Tree {
+  version: string;
+  memtables: Memtable[];
+  levels: Level[];
+  tables: TableRow[] | null;
+  jobs: Job[];
+}
+
+export interface EngineEvent {
+  time: string;
+  event: string;
+  summary: string;
+  reason?: string;
+  explanation?: string;
+  input_level?: number;
+  output_level?: number;
+  inputs?: number[];
+  outputs?: number[];
+  bytes_written?: number;
+  micros?: number;
+}
+
+export interface Table {
+  number: number;
+  file: string;
+  alive: boolean;
+  level: number | null;
+  bytes: number | null;
+  origin: string | null;
+  events: EngineEvent[];
+  properties: Record<string, number | string> | null;
+  parts: { part: string; offset: number; bytes: number }[];
+  problems: { where: string; offset: number; message: string }[];
+}
+
+export interface Block {
+  index: number;
+  offset: number;
+  stored_bytes: number;
+  separator: string;
+  state: string;
+  problem?: string;
+  raw_bytes?: number;
+  compression?: string;
+  checksum?: string;
+  entries?: number;
+  prefix?: string;
+}
+
+export interface Entry {
+  kind: string;
+  seqno: number;
+  key: string;
+  value: string | null;
+  value_bytes: number;
+}
+
+export interface ByteLine {
+  section: string;
+  offset: number;
+  hex: string;
+  repeat: number;
+  meaning: string;
+}
+
+export interface KeySummary {
+  key: string;
+  type: string;
+  size: number;
+  preview: string | null;
+  expires_at_ms: number | null;
+}
+
+export interface Value {
+  key: string;
+  type: string;
+  size: number;
+  expires_at_ms: number | null;
+  value?: string;
+  rows?: string[][];
+  cut?: [row: number, column: number, size: number][];
+  next: string | null;
+}
+
+export interface Step {
+  place: string;
+  finding: string;
+  nanos: number;
+  active?: boolean;
+  entries?: number;
+  level?: number;
+  tables?: number;
+  table?: number;
+  smallest_key?: string;
+  largest_key?: string;
+  opened?: boolean;
+  block?: {
+    index: number;
+    blocks: number;
+    bytes: number;
+    cached: boolean;
+    entries: number;
+    compared: number;
+  } | null;
+}
+
+export interface Explanation {
+  snapshot: number;
+  answer: string;
+  seqno: number;
+  nanos: number;
+  text: string;
+  steps: Step[];
+}
+
+export interface Version {
+  seqno: number;
+  kind: string;
+  value_bytes: number;
+  expires_at_ms: number | null;
+  level: number | null;
+  table: number | null;
+}
+
+export interface Member {
+  id: string;
+  voter: boolean;
+  live: boolean;
+  leader: boolean;
+  peer_address: string;
+  client_address: string;
+  applied_index: number;
+  lag: number;
+  state: string;
+  silent_ms: number;
+  link_error: string;
+  report: { snapshot_bytes_done: number; snapshot_bytes: number } | null;
+}
+
+export interface Election {
+  time_ms: number;
+  term: number;
+  leader: string | null;
+}
+
+export interface Cluster {
+  now_ms: number;
+  elections: Election[];
+  status: {
+    node: string;
+    role: string;
+    term: number;
+    leader: string | null;
+    healthy: boolean;
+    problems: string[];
+    commit_index: number;
+    log_bytes: number;
+    counters: { snapshots_sent: number; snapshots_installed: number };
+    members: Member[];
+  };
+}
+
+/** Maps the name of each route to its reply. */
+export interface Replies {
+  session: Session;
+  overview: Overview;
+  slowlog: { threshold_micros: number; entries: SlowRequest[] };
+  tree: Tree;
+  table: Table;
+  blocks: { total: number | null; next: string | null; blocks: Block[] };
+  entries: { problem: string | null; next: string | null; entries: Entry[] };
+  bytes: { problem: string | null; next: string | null; lines: ByteLine[] };
+  keys: { next: string | null; items: (KeySummary | { prefix: string })[] };
+  value: Value;
+  explain: Explanation;
+  history: { total: number; versions: Version[] };
+  cluster: Cluster;
+  events: { reset: boolean; next: string; events: EngineEvent[] };
+}

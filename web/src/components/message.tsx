@@ -1,0 +1,6 @@
+/** Shows a message of the server, in which backticks enclose a command. */
+export function Message({ text }: { text: string }) {
+  return (
+    <>{text.split(/`([^`]+)`/).map((part, index) => (index % 2 ? <code>{part}</code> : part))}</>
+  );
+}

@@ -1,0 +1,39 @@
+import { useState } from "preact/hooks";
+import type { Parameters } from "../api/client";
+import type { Replies } from "../api/types";
+import type { Paging } from "../components/pager";
+import { type Query, useReply } from "./use-query";
+
+type PagedRoute = "keys" | "value" | "entries" | "bytes";
+
+/** Requests one page of a route at a time, so that the size of the data does not matter. */
+export function usePages<Route extends PagedRoute>(
+  route: Route,
+  parameters: Parameters,
+): Query<Replies[Route]> & { paging: Paging } {
+  const key = JSON.stringify(parameters);
+  const [state, setState] = useState({ key, cursors: [] as string[] });
+  const cursors = state.key === key ? state.cursors : [];
+  const query = useReply(route, { ...parameters, cursor: cursors.at(-1) });
+  const next = query.data?.next ?? null;
+  const paging: Paging = {
+    label: `Page ${cursors.length + 1}`,
+    previous: cursors.length > 0 ? () => setState({ key, cursors: cursors.slice(0, -1) }) : null,
+    next: next === null ? null : () => setState({ key, cursors: [...cursors, next] }),
+    loading: query.data === undefined && query.error === undefined,
+  };
+  return { ...query, paging };
+}
+
+/** Splits a list that is already in memory into pages. A new `key` returns to the first page. */
+export function useSlice<T>(items: readonly T[], size: number, key = ""): [T[], Paging] {
+  const [state, setState] = useState({ key, page: 0 });
+  const last = Math.max(0, Math.ceil(items.length / size) - 1);
+  const page = state.key === key ? Math.min(state.page, last) : 0;
+  const paging: Paging = {
+    label: `Page ${page + 1} of ${last + 1}`,
+    previous: page > 0 ? () => setState({ key, page: page - 1 }) : null,
+    next: page < last ? () => setState({ key, page: page + 1 }) : null,
+  };
+  return [items.slice(page * size, (page + 1) * size), paging];
+}

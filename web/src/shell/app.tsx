@@ -1,0 +1,37 @@
+import { useLayoutEffect, useState } from "preact/hooks";
+import { clearCredentials, get, hasCredentials, rejections } from "../api/client";
+import { ErrorNotice, Spinner } from "../components/states";
+import { useQuery } from "../hooks/use-query";
+import { Frame } from "./frame";
+import { Login } from "./login";
+
+/** Shows the login form until the server accepts the user, and then the views. */
+export function App() {
+  // Each login and logout increments `epoch`, which discards all data of the previous user.
+  const [state, setState] = useState({ epoch: 0, needsLogin: false, expired: false });
+
+  if (state.needsLogin) {
+    const onLogin = () => setState({ epoch: state.epoch + 1, needsLogin: false, expired: false });
+    return <Login expired={state.expired} onLogin={onLogin} />;
+  }
+  const endSession = (expired: boolean) => {
+    clearCredentials();
+    setState({ epoch: state.epoch + 1, needsLogin: true, expired });
+  };
+  return <SessionGate key={state.epoch} endSession={endSession} />;
+}
+
+function SessionGate({ endSession }: { endSession: (expired: boolean) => void }) {
+  const session = useQuery("session", () => get("session"));
+  useLayoutEffect(() => rejections.subscribe(() => endSession(hasCredentials())), [endSession]);
+
+  if (session.data) {
+    const logOut = hasCredentials() ? () => endSession(false) : null;
+    return <Frame session={session.data} logOut={logOut} />;
+  }
+  return (
+    <main class="centered">
+      {session.error ? <ErrorNotice error={session.error} retry={session.refresh} /> : <Spinner />}
+    </main>
+  );
+}

@@ -1,0 +1,137 @@
+import type { ComponentChildren } from "preact";
+import { useEffect, useErrorBoundary, useLayoutEffect, useRef } from "preact/hooks";
+import { get, lostSince } from "../api/client";
+import type { Session } from "../api/types";
+import { Empty, Notice } from "../components/states";
+import { type Query, useQuery } from "../hooks/use-query";
+import { useStore } from "../hooks/use-store";
+import { clock } from "../lib/format";
+import { href, type Route } from "../lib/route";
+import { ClusterView } from "../views/cluster/cluster-view";
+import { EventsView } from "../views/events/events-view";
+import { KeysView } from "../views/keys/keys-view";
+import { OverviewView } from "../views/overview/overview-view";
+import { extend, type Timeline } from "../views/overview/timeline";
+import { TableView } from "../views/table/table-view";
+import { TreeView } from "../views/tree/tree-view";
+import { navigate, route } from "./browser";
+import { SessionContext } from "./session";
+import { SECTIONS, Sidebar } from "./sidebar";
+
+const OVERVIEW_MS = 2000;
+// The other views need the overview only for the health indicator and to keep the charts filled.
+const BACKGROUND_MS = 5000;
+
+/** Surrounds the current view with the navigation and the state of the connection. */
+export function Frame({ session, logOut }: { session: Session; logOut: (() => void) | null }) {
+  const current = useStore(route);
+  const lost = useStore(lostSince);
+  const main = useRef<HTMLElement>(null);
+  const section = current.view === "table" ? "tree" : current.view;
+  const timeline = useQuery<Timeline>(
+    "overview",
+    async (previous) => extend(previous, await get("overview")),
+    ({ samples }) => {
+      if (section !== "overview") return BACKGROUND_MS;
+      // Rates need two samples, so the second one follows sooner.
+      return samples.length < 2 ? OVERVIEW_MS / 4 : OVERVIEW_MS;
+    },
+  );
+
+  const page = `${current.view} ${current.parameters.number ?? ""}`;
+  const shownPage = useRef(page);
+  useLayoutEffect(() => {
+    const title = SECTIONS.find(({ view }) => view === section)?.title ?? "Inspector";
+    document.title = `${title} · BeachDB`;
+    if (shownPage.current === page) return;
+    shownPage.current = page;
+    main.current?.focus({ preventScroll: true });
+    scrollTo(0, 0);
+    if (section === "overview") timeline.refresh();
+  }, [page]);
+
+  useLayoutEffect(() => {
+    addEventListener("keydown", onShortcut);
+    return () => removeEventListener("keydown", onShortcut);
+  }, []);
+
+  return (
+    <SessionContext.Provider value={session}>
+      <button class="button skip" onClick={() => main.current?.focus()}>
+        Skip to the content
+      </button>
+      <Sidebar
+        section={section}
+        verdict={timeline.data?.latest.verdict}
+        lost={lost !== null}
+        logOut={logOut}
+      />
+      <main class="content" ref={main} tabIndex={-1}>
+        {lost !== null && (
+          <div class="lost">
+            <Notice tone="error" title="Connection lost" retry={timeline.refresh}>
+              The server has not answered since {clock(lost)}. The page shows the last data that it
+              received, and reconnects by itself.
+            </Notice>
+          </div>
+        )}
+        <div class={lost === null ? "view" : "view stale"}>
+          <Boundary route={current}>
+            <View route={current} timeline={timeline} />
+          </Boundary>
+        </div>
+      </main>
+    </SessionContext.Provider>
+  );
+}
+
+function onShortcut(event: KeyboardEvent): void {
+  const typing = event.target instanceof Element && event.target.matches("input, select");
+  if (typing || event.ctrlKey || event.metaKey || event.altKey) return;
+  const section = SECTIONS[Number(event.key) - 1];
+  const search = document.querySelector<HTMLElement>("input[type=search]");
+  if (section) {
+    navigate(href(section.view));
+  } else if (event.key === "/" && search) {
+    event.preventDefault();
+    search.focus();
+  }
+}
+
+function View({ route, timeline }: { route: Route; timeline: Query<Timeline> }) {
+  switch (route.view) {
+    case "overview":
+      return <OverviewView timeline={timeline} />;
+    case "tree":
+      return <TreeView parameters={route.parameters} />;
+    case "table":
+      return <TableView parameters={route.parameters} />;
+    case "keys":
+      return <KeysView parameters={route.parameters} />;
+    case "cluster":
+      return <ClusterView />;
+    case "events":
+      return <EventsView parameters={route.parameters} />;
+    default:
+      return (
+        <Empty icon="search" title="This view does not exist">
+          Check the address, or go to the <a href={href("overview")}>overview</a>.
+        </Empty>
+      );
+  }
+}
+
+/** Keeps the navigation usable if a view throws an exception. */
+function Boundary({ route, children }: { route: Route; children: ComponentChildren }) {
+  const [error, reset] = useErrorBoundary((thrown) => console.error(thrown)) as [
+    Error | undefined,
+    () => void,
+  ];
+  useEffect(reset, [route]);
+  if (!error) return <>{children}</>;
+  return (
+    <Notice tone="error" title="The inspector could not show this view" retry={reset}>
+      {error.message}
+    </Notice>
+  );
+}

@@ -1,0 +1,57 @@
+import { useLayoutEffect, useRef } from "preact/hooks";
+import { Tabs } from "../../components/controls";
+import { EscapedText } from "../../components/escaped-text";
+import { Icon } from "../../components/icon";
+import { NeedsRight } from "../../components/states";
+import { href } from "../../lib/route";
+import { useSession } from "../../shell/session";
+import { linkTo, type Place } from "./place";
+import { ReadPath } from "./read-path";
+import { ValueView } from "./value-view";
+import { Versions } from "./versions";
+
+export function KeyDetails({ place, name }: { place: Place; name: string }) {
+  const { reads_all } = useSession();
+  const { db } = place;
+  const show = place.show === "path" || place.show === "versions" ? place.show : "value";
+  // The engine stores the keys of the other databases, and the empty key, behind a prefix.
+  const storedUnchanged = (db === "0" || db === "raw") && name !== "";
+  const back = useRef<HTMLAnchorElement>(null);
+  // On a small screen, the details replace the list. The link is hidden on larger screens, and
+  // focusing it then has no effect.
+  useLayoutEffect(() => back.current?.focus(), [name]);
+  return (
+    <section class="card key-details" aria-label="Key details">
+      <a ref={back} class="back" href={linkTo(place, { key: undefined })}>
+        <Icon name="left" />
+        Key list
+      </a>
+      <div class="card-header">
+        <h2>
+          <EscapedText text={name} />
+        </h2>
+        {reads_all && storedUnchanged && (
+          <a href={href("tree", { key: name })}>Locate in the tree</a>
+        )}
+      </div>
+      <Tabs
+        label="Details"
+        current={show}
+        link={(id) => linkTo(place, { show: id })}
+        tabs={[
+          ["value", "Value"],
+          ["path", "Read path"],
+          ["versions", "Versions"],
+        ]}
+      />
+      {show === "value" && <ValueView db={db} name={name} />}
+      {show === "versions" && <Versions db={db} name={name} />}
+      {show === "path" &&
+        (reads_all ? (
+          <ReadPath db={db} name={name} />
+        ) : (
+          <NeedsRight right="reads_all" subject="the path of a read" />
+        ))}
+    </section>
+  );
+}

@@ -1,0 +1,50 @@
+import { Badge } from "../../components/layout";
+import { bytes, count } from "../../lib/format";
+
+interface ValueType {
+  title: string;
+  tone: string;
+  /** The singular and the plural of one element. A string has no elements. */
+  element?: [string, string];
+  columns: string[];
+}
+
+const TYPES: Record<string, ValueType> = {
+  string: { title: "string", tone: "neutral", columns: [] },
+  hash: { title: "hash", tone: "info", element: ["field", "fields"], columns: ["Field", "Value"] },
+  list: {
+    title: "list",
+    tone: "ok",
+    element: ["element", "elements"],
+    columns: ["Index", "Element"],
+  },
+  set: { title: "set", tone: "violet", element: ["member", "members"], columns: ["Member"] },
+  zset: {
+    title: "sorted set",
+    tone: "sand",
+    element: ["member", "members"],
+    columns: ["Member", "Score"],
+  },
+  stream: {
+    title: "stream",
+    tone: "error",
+    element: ["entry", "entries"],
+    columns: ["ID", "Fields"],
+  },
+};
+
+export function valueType(type: string): ValueType {
+  return (
+    TYPES[type] ?? { title: type, tone: "neutral", element: ["element", "elements"], columns: [] }
+  );
+}
+
+export function valueSize(type: string, size: number): string {
+  const { element } = valueType(type);
+  return element ? count(size, ...element) : bytes(size);
+}
+
+export function TypeBadge({ type }: { type: string }) {
+  const { title, tone } = valueType(type);
+  return <Badge tone={tone}>{title}</Badge>;
+}

@@ -1,0 +1,130 @@
+import { useState } from "preact/hooks";
+import type { Value } from "../../api/types";
+import { Choice } from "../../components/controls";
+import { EscapedText } from "../../components/escaped-text";
+import { DataTable } from "../../components/layout";
+import { Pager } from "../../components/pager";
+import { Empty, Loaded } from "../../components/states";
+import { usePages } from "../../hooks/use-pages";
+import { useStore } from "../../hooks/use-store";
+import { hexDump, toBytes, toText } from "../../lib/escaped";
+import { bytes, moment } from "../../lib/format";
+import { indentJson } from "../../lib/json";
+import { narrow } from "../../shell/browser";
+import { TypeBadge, valueSize, valueType } from "./value-type";
+
+function StringValue({ escaped }: { escaped: string }) {
+  const [choice, setChoice] = useState("");
+  const columns = useStore(narrow) ? 8 : 16;
+  const text = toText(escaped);
+  const json = text === null ? null : indentJson(text);
+  const formats = [json !== null && "JSON", text !== null && "Text", "Hex", "Escaped"].filter(
+    (format) => typeof format === "string",
+  );
+  const format = formats.includes(choice) ? choice : (formats[0] ?? "");
+  return (
+    <>
+      <Choice
+        label="Format"
+        current={format}
+        choose={setChoice}
+        options={formats.map((id) => [id, id])}
+      />
+      <pre
+        class={format === "Hex" ? "value unwrapped" : "value"}
+        role="group"
+        aria-label="Value"
+        tabIndex={0}
+      >
+        {format === "JSON" && json}
+        {format === "Text" && text}
+        {format === "Hex" && hexDump(toBytes(escaped), columns)}
+        {format === "Escaped" && <EscapedText text={escaped} />}
+      </pre>
+    </>
+  );
+}
+
+function Collection({ value }: { value: Value }) {
+  const { type, rows = [], cut = [] } = value;
+  const cell = (row: number, column: number) => {
+    const size = cut.find(([r, c]) => r === row && c === column)?.[2];
+    return (
+      <>
+        <EscapedText text={rows[row]?.[column] ?? ""} />
+        {size !== undefined && <span class="muted"> … ({bytes(size)} in total)</span>}
+      </>
+    );
+  };
+  const pairs = (row: number, length: number) =>
+    Array.from({ length: (length - 1) >> 1 }, (_, pair) => (
+      <div>
+        <strong>{cell(row, 2 * pair + 1)}</strong> {cell(row, 2 * pair + 2)}
+      </div>
+    ));
+  return (
+    <DataTable label="Elements">
+      <thead>
+        <tr>
+          {valueType(type).columns.map((title) => (
+            <th key={title}>{title}</th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map((cells, row) => (
+          <tr>
+            {type === "stream" ? (
+              <>
+                <td class="tight">{cell(row, 0)}</td>
+                <td class="text">{pairs(row, cells.length)}</td>
+              </>
+            ) : (
+              cells.map((_, column) => (
+                <td class={type === "list" && column === 0 ? "tight" : "text"}>
+                  {cell(row, column)}
+                </td>
+              ))
+            )}
+          </tr>
+        ))}
+      </tbody>
+    </DataTable>
+  );
+}
+
+export function ValueView({ db, name }: { db: string; name: string }) {
+  const query = usePages("value", { db, key: name });
+  if (query.error?.status === 404) {
+    return (
+      <Empty icon="search" title="This key does not exist">
+        If it was deleted or has expired, the tab Versions may still show its old versions.
+      </Empty>
+    );
+  }
+  return (
+    <>
+      <Loaded query={query}>
+        {(value) => (
+          <>
+            <p class="actions">
+              <TypeBadge type={value.type} />
+              <span>{valueSize(value.type, value.size)}</span>
+              <span class="muted">
+                {value.expires_at_ms === null
+                  ? "No TTL"
+                  : `Expires at ${moment(value.expires_at_ms)}`}
+              </span>
+            </p>
+            {value.value === undefined ? (
+              <Collection value={value} />
+            ) : (
+              <StringValue escaped={value.value} />
+            )}
+          </>
+        )}
+      </Loaded>
+      <Pager paging={query.paging} />
+    </>
+  );
+}
