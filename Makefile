@@ -68,6 +68,7 @@ test: ## all tests under the address and undefined-behaviour sanitizers
 	@scripts/install-packages test
 	@scripts/install-rust
 	@scripts/install-npm-packages
+	@scripts/install-web-packages --tools
 	@scripts/install-conda-packages clients redis-py redis-server
 	@scripts/install-promtool
 	@scripts/build-go-program tests/cluster_processes
@@ -79,7 +80,7 @@ check: check-code lint-alone check-instructions tsan ## check-code, each file al
 	@echo "make check: all passed"
 
 .PHONY: check-code
-check-code: ## format, shell, Python and Rust code, lint
+check-code: ## format, shell, Python, Rust and web code, lint
 	@scripts/install-packages check
 	@scripts/install-rust check
 	@scripts/install-ruff
@@ -87,6 +88,7 @@ check-code: ## format, shell, Python and Rust code, lint
 	@scripts/check-scripts
 	@scripts/check-python
 	@scripts/check-rust
+	@scripts/check-web
 	@scripts/check-the-checks
 	@scripts/check-mutants --apply-only
 	@$(MAKE) lint
@@ -253,6 +255,7 @@ format: ## rewrite the sources in the house format
 	@scripts/install-rust check
 	@scripts/check-format --fix
 	@scripts/check-rust --fix
+	@scripts/check-web --fix
 
 .PHONY: reference
 reference: ## regenerate the pages of commands, options and metrics in docs/reference
