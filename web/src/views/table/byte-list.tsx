@@ -89,7 +89,7 @@ export function ByteList({ number, part }: { number: number; part: string }) {
         {({ problem, lines }) => (
           <>
             {problem !== null && (
-              <Notice tone="error" title="This part of the file cannot be decoded">
+              <Notice tone="error" title="The server could not verify this part">
                 {sentence(problem)}
               </Notice>
             )}
