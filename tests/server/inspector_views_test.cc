@@ -136,6 +136,20 @@ SIM_TEST(InspectorViewsTest, AValueTableIsListedAndEndsThePathOfItsRead) {
   const std::string entries = get("entries?block=0&number=" + keys);
   EXPECT_EQ(JsonField(entries, "kind"), "reference");
   EXPECT_EQ(JsonField(entries, "value_bytes"), "1100000");
+  EXPECT_THAT(get("keys"), HasSubstr(R"("size":1100000,"preview":")" + std::string(64, 'v') + '"'));
+}
+
+SIM_TEST(InspectorViewsTest, TheKeyListReadsOnlyTheLargeValuesThatItShows) {
+  ASSERT_TRUE(db().Put("a", "").ok());
+  ASSERT_TRUE(db().Put("video:1", std::string(1'100'000, 'v')).ok());
+  ASSERT_TRUE(db().Flush().ok());
+  InspectorClient get(*this);
+  const std::string number = std::to_string(db().GetValueStats().tables.at(0).number);
+  // The damage makes every request fail that reads the value.
+  Overwrite(*this, JsonField(get("table?number=" + number), "file"), 100, "damage");
+  EXPECT_THAT(get("keys?delimiter=:"), HasSubstr(R"({"prefix":"video:"})"));
+  EXPECT_EQ(JsonField(get("keys?limit=1"), "next"), "video:1");
+  EXPECT_THAT(get("keys"), StartsWith("500 "));
 }
 
 SIM_TEST(InspectorViewsTest, AJobIsListedWhileItWritesItsTable) {

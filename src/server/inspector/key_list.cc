@@ -24,17 +24,17 @@ constexpr std::size_t kPreviewBytes = 64;
 // A page ends after this time, so that a slow disk or large values do not delay other requests.
 constexpr std::uint64_t kListNanosMax = 500 * service::kMillisecond;
 
-std::string KeyItemJson(std::string_view key, const Iterator& at) {
+std::string KeyItemJson(std::string_view key, std::string_view value, const Iterator& at) {
   JsonObject json;
   json.Add("key", key);
   // A program that embeds the library may mark any value, so one that does not decode is a string.
-  const Result<types::Head> head = types::DecodeHead(at.marked() ? at.value() : "");
+  const Result<types::Head> head = types::DecodeHead(at.marked() ? value : "");
   if (head.ok()) {
     json.Add("type", types::NameOf(head->type)).Add("size", head->count).Raw("preview", "null");
   } else {
     json.Add("type", "string")
-        .Add("size", at.value().size())
-        .Add("preview", CutBytes(at.value(), kPreviewBytes));
+        .Add("size", value.size())
+        .Add("preview", CutBytes(value, kPreviewBytes));
   }
   return json.Raw("expires_at_ms", ExpiryJson(at.expires_at_ms())).Text();
 }
@@ -76,25 +76,37 @@ class KeyLister {
     if (done_) return OkStatus();
     Iterator at = db_.NewIterator(
         {.snapshot = &snapshot_, .fill_cache = false, .lower = stored.from, .upper = stored.to});
-    for (at.SeekToFirst(); !done_ && at.Valid();) Take(at);
+    at.SkipValues();  // A prefix item and the first key of the next page need no value.
+    for (at.SeekToFirst(); !done_ && at.Valid();) RETURN_IF_ERROR(Take(at));
     return at.status();
   }
 
+  // Adds the item for the current key, and reads its value if the iterator may have skipped it.
+  Status AddKey(std::string_view key, const Iterator& at) {
+    KeyLookup lookup{at.key()};
+    if (at.value().empty())
+      db_.LookupMany({&lookup, 1}, {.snapshot = &snapshot_, .fill_cache = false});
+    RETURN_IF_ERROR(lookup.status);
+    page_.Add(KeyItemJson(key, lookup.value ? lookup.value->view() : at.value(), at));
+    return OkStatus();
+  }
+
   // Adds the item that the current key belongs to, and moves past that item.
-  void Take(Iterator& at) {
+  Status Take(Iterator& at) {
     const std::string_view key = query_.database ? service::ClientKey(at.key()) : at.key();
     if (page_.full() || (page_.size() > 0 && clock_.MonotonicNanos() >= deadline_)) {
       next_ = key;
       done_ = true;
-      return;
+      return OkStatus();
     }
     const std::size_t found = query_.delimiter.empty()
                                   ? std::string_view::npos
                                   : key.find(query_.delimiter, query_.prefix.size());
     if (found == std::string_view::npos) {
-      page_.Add(KeyItemJson(key, at));
+      RETURN_IF_ERROR(AddKey(key, at));
       query_.from = std::string(key) + '\0';
-      return at.Next();
+      at.Next();
+      return OkStatus();
     }
     const std::string_view shared = key.substr(0, found + query_.delimiter.size());
     page_.Add(JsonObject().Add("prefix", shared).Text());
@@ -102,6 +114,7 @@ class KeyLister {
     done_ = query_.from.empty();
     if (!done_)
       at.Seek(query_.database ? service::StoredKey(*query_.database, query_.from) : query_.from);
+    return OkStatus();
   }
 
   const Db& db_;
