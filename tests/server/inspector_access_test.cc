@@ -87,6 +87,7 @@ SIM_TEST(InspectorAccessTest, AUserBrowsesOnlyItsPrefixes) {
   EXPECT_THAT(pages, Not(testing::ContainsRegex("prize|secret|shops")));
   for (const char* route : {"keys?prefix=secret", "keys?db=1", "keys?cursor=shops"})
     EXPECT_THAT(get(route, "shop:pw"), HasSubstr(R"({"next":null,"items":[]})")) << route;
+  EXPECT_EQ(JsonField(get("keys?cursor=prize", "shop:pw"), "key"), "shop:a");
   EXPECT_THAT(get("value?key=price:a", "shop:pw"), StartsWith("200 "));
   EXPECT_THAT(get("value?key=absent", "shop:pw"), StartsWith("403 "));
   EXPECT_THAT(get("keys?db=raw", "reader:pw"), StartsWith("403 "));

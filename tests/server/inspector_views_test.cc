@@ -1,6 +1,7 @@
 // The contents of the inspector's replies: keys, values, the tree, tables, events and health.
 #include <string>
 
+#include "file_views/json_page.h"
 #include "tests/server/inspector_client.h"
 
 namespace beachdb::server_test::inspector_views_test {
@@ -77,7 +78,29 @@ SIM_TEST(InspectorViewsTest, EveryTypeIsPagedCompletely) {
               HasSubstr(R"([["2-1","c","d"]],"cut":[],"next":null)"));
   EXPECT_EQ(JsonField(get("value?key=string"), "next"), "65536");
   EXPECT_THAT(get("value?key=string&cursor=70000"), HasSubstr(R"("value":"!","next":null)"));
-  EXPECT_THAT(get("value?key=long"), HasSubstr(R"("cut":[[0,1,5000]])"));
+  EXPECT_THAT(get("value?key=long"),
+              HasSubstr('"' + std::string(4096, 'x') + R"("]],"cut":[[0,1,5000]])"));
+}
+
+TEST(InspectorPageTest, APageIsFullAtOneMebibyte) {
+  JsonPage page(1000);
+  page.Add(std::string((1u << 20) - 2, '1'));
+  EXPECT_FALSE(page.full());
+  page.Add("2");
+  EXPECT_TRUE(page.full());
+}
+
+SIM_TEST(InspectorViewsTest, AReplyCoversOnlyTheEndOfTheEventLog) {
+  InspectorClient get(*this);
+  const std::string start = JsonField(get("events"), "next");
+  Overwrite(*this, "EVENTS.log", std::stoul(start),
+            "{\"event\":\"older\"}\n" + std::string(130u << 10, '#') + "\n{\"event\":\"newer\"}\n");
+  const std::string behind = get("events?cursor=" + start);
+  EXPECT_EQ(JsonField(behind, "reset"), "true");
+  for (const std::string& reply : {behind, get("events")}) {
+    EXPECT_THAT(reply, HasSubstr("newer"));
+    EXPECT_THAT(reply, Not(HasSubstr("older")));
+  }
 }
 
 SIM_TEST(InspectorViewsTest, AReadIsExplainedWithAllItsVersions) {
