@@ -158,6 +158,15 @@ TEST_F(ValueTablesTest, ExplainListsTheValueTableLastAndHistoryReportsTheValuesS
   EXPECT_EQ(versions[0].expires_at, 200u);
 }
 
+TEST_F(ValueTablesTest, AScanReadsAheadEvenIfItSkipsTheFirstValueOfATable) {
+  Fill(0, 12);
+  const std::string second = Key(1);
+  const ExplainedRun run =
+      db->ExplainScan({.fill_cache = false, .lower = second}, ScanOrder::kForward)->runs.back();
+  EXPECT_EQ(run.blocks_read, 11u);
+  EXPECT_LT(run.reads, run.blocks_read);
+}
+
 TEST_F(ValueTablesTest, TablesThatBelongToValueTablesCannotBeIngested) {
   Fill(0, 2);
   for (const std::uint64_t number : LiveTables(*db)) {

@@ -47,7 +47,8 @@ Result<std::string_view> ValueCursor::Read(std::string_view key, Seqno seqno,
   const std::uint64_t trailer = SeekTrailer(seqno);
   ASSIGN_OR_RETURN(const std::uint32_t number, place.scanner.Find(key, trailer));
   const ScanStep step = StepBetween(std::exchange(place.block, number), number);
-  place.value_bytes = reference.size;
+  // After a backward step, the scanner also holds the previous value.
+  place.value_bytes = std::max(reference.size, step == ScanStep::kBackward ? place.value_bytes : 0);
   ASSIGN_OR_RETURN(const DataBlock block, place.scanner.Fetch(number, step));
   DataBlock::Entry entry{};
   if (!block.Find(block.Aim(key), key, trailer, &entry) ||

@@ -51,8 +51,8 @@ class ValueCursor {
     const TableSlot* slot;
     std::shared_ptr<Table> table;
     BlockScanner scanner;
-    std::uint32_t block = 0;  // the block that was fetched last
-    std::uint64_t value_bytes = 0;
+    std::uint32_t block = UINT32_MAX;  // the block that was fetched last; the first fetch is a seek
+    std::uint64_t value_bytes = 0;     // the size of the largest value that the scanner may hold
   };
 
   // Moves the place of `slot` to the front of places_, and creates it if necessary.
