@@ -181,7 +181,7 @@ TEST_F(EventLogTest, ADatabaseTellsItsLife) {
     ASSERT_TRUE(db.CompactRange().ok());
     for (const Event& event : db.RecentEvents()) {
       if (event.kind != EventKind::kFlush) continue;
-      EXPECT_EQ(event.detail, "manual");
+      EXPECT_EQ(event.detail, "");
       EXPECT_EQ(event.entries, 2u);
       EXPECT_EQ(event.shadowed, 1u);
       EXPECT_EQ(event.inputs.size(), 1u);

@@ -17,6 +17,16 @@ constexpr std::string_view kFirstBytes = R"({"time":")";
 
 constinit thread_local bool in_listener = false;  // true inside the listener of any database
 
+// Returns the event as the application receives it. Programs written against the releases expect no
+// `detail` for these jobs, so their reason appears only in the file.
+Event ForApplication(Event event) {
+  if (event.kind == EventKind::kFlush || event.kind == EventKind::kCompaction ||
+      event.kind == EventKind::kMove) {
+    event.detail.clear();
+  }
+  return event;
+}
+
 }  // namespace
 
 // ---- the file -----------------------------------------------------------------------------------
@@ -115,7 +125,7 @@ void EventLog::Write(const Event& event) noexcept {
 void EventLog::Call(const Listener& listener, const Event& event) const noexcept {
   const bool nested = std::exchange(in_listener, true);
   try {
-    listener(event);
+    listener(ForApplication(event));
   } catch (const std::bad_alloc&) {
     // The listener ran out of memory. Ignore the exception, and do not deliver the event again.
   } catch (const std::exception& thrown) {
@@ -217,7 +227,7 @@ std::vector<Event> EventLog::Recent() const {
   const std::size_t count = std::min(events_.size(), kRecentMax);
   recent.reserve(count);
   for (auto it = events_.end() - static_cast<std::ptrdiff_t>(count); it != events_.end(); ++it) {
-    recent.push_back(**it);
+    recent.push_back(ForApplication(**it));
   }
   return recent;
 }
