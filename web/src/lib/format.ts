@@ -83,5 +83,5 @@ export function fileNumber(value: number): string {
 }
 
 export function levelName(level: number): string {
-  return level < 0 ? "Outside the levels" : `Level ${level}`;
+  return level < 0 ? "Value tables" : `Level ${level}`;
 }

@@ -90,7 +90,7 @@ export async function treeTests(scenario: Scenario): Promise<void> {
     assert((await tab.page.locator("*").count()) < 1000, "the document grows with the tables");
 
     await diagram(tab).press("ArrowDown");
-    await tab.sees(/Table 009999 · Outside the levels · future/, status(tab));
+    await tab.sees(/Table 009999 · Value tables · future/, status(tab));
     for (let lane = 0; lane < 7; lane++) await diagram(tab).press("ArrowDown");
     await diagram(tab).press("End");
     await tab.sees("Table 005000", status(tab));

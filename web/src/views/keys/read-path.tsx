@@ -7,6 +7,7 @@ import { bytes, count, duration, entries, integer, label, levelName } from "../.
 import { groupNeighbours } from "../../lib/groups";
 import { href } from "../../lib/route";
 import { useSession } from "../../shell/session";
+import { VALUE_TABLES } from "../tree/model";
 
 const FINDINGS: Record<string, [title: string, tone: string, meaning: string]> = {
   not_searched: ["Not searched", "neutral", "Newer data had already decided the result."],
@@ -14,6 +15,8 @@ const FINDINGS: Record<string, [title: string, tone: string, meaning: string]> =
   filtered: ["Filtered", "info", "The Bloom filter showed that the key is not here."],
   absent: ["Absent", "warning", "The search found no version of the key."],
   value: ["Found", "ok", "The newest version of the key is here."],
+  reference: ["Found", "ok", "The newest version is here, and refers to a value table."],
+  separated_value: ["Read", "ok", "The large value itself is here."],
   tombstone: ["Deleted", "error", "The newest version of the key is a tombstone."],
   range_deleted: ["Range deleted", "error", "A range delete covers the key."],
   expired: ["Expired", "error", "The newest version of the key has expired."],
@@ -32,6 +35,12 @@ function skippedAlike(a: Step, b: Step): boolean {
   const skipped = a.finding === "out_of_range" || a.finding === "not_searched";
   const alike = a.place === b.place && a.level === b.level && a.finding === b.finding;
   return skipped && alike && a.place === "table";
+}
+
+/** Tells the reference to a large value apart from the value, which are both reported as found. */
+function findingOf(step: Step, steps: Step[]): string {
+  if (step.finding !== "value" || steps.at(-1)?.level !== VALUE_TABLES) return step.finding;
+  return step.level === VALUE_TABLES ? "separated_value" : "reference";
 }
 
 function StepName({ step, tables }: { step: Step; tables: number }) {
@@ -76,7 +85,7 @@ function Steps({ explanation }: { explanation: Explanation }) {
         {groupNeighbours(steps, skippedAlike).map((group) => {
           const [step] = group;
           const stepNanos = group.reduce((sum, member) => sum + member.nanos, 0);
-          const [title, tone, meaning] = FINDINGS[step.finding] ?? [
+          const [title, tone, meaning] = FINDINGS[findingOf(step, steps)] ?? [
             label(step.finding),
             "neutral",
             "",

@@ -12,7 +12,7 @@ import type { Timeline } from "./timeline";
 function figures({ engine, disk, counters, connections, uptime_ms }: Overview): Fact[] {
   const shared: Fact[] = [
     ["Stored entries", engine ? compact(engine.entries) : "–"],
-    ["Size on disk", bytes(disk.table_bytes)],
+    ["Size of the tables", bytes(disk.table_bytes)],
     ["Tables", engine ? integer(engine.tables) : "–"],
   ];
   if (!counters) return [...shared, ["Sequence number", engine ? integer(engine.last_seqno) : "–"]];

@@ -167,7 +167,7 @@ export function Diagram({ tree, wanted }: { tree: LiveTree; wanted: string }) {
         <ul class="key-legend" aria-label="Colours">
           <li class="memtable">In memory</li>
           <li class="table">Table</li>
-          <li class="other">Ingested or other</li>
+          <li class="other">Ingested or value table</li>
           <li class="tombstones">Share of tombstones</li>
         </ul>
       </div>

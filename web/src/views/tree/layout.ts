@@ -1,7 +1,7 @@
 // Places the memtables and tables in the diagram. Horizontal positions run from 0 to 1, and
 // vertical positions are in CSS pixels.
 import { KeyScale } from "./key-scale";
-import { MEMTABLES, type Run } from "./model";
+import { MEMTABLES, VALUE_TABLES, type Run } from "./model";
 
 /** The height of the label above each row. */
 export const LABEL_HEIGHT = 34;
@@ -53,6 +53,11 @@ function stack(newestFirst: Box[]): Box[][] {
   return lanes.reverse().map((lane) => lane.sort((a, b) => a.left - b.left));
 }
 
+/** Orders the rows as a read visits them, which puts the value tables last. */
+function rank(level: number): number {
+  return level === VALUE_TABLES ? Number.MAX_SAFE_INTEGER : level;
+}
+
 /** Lays out the runs. `levels` names further levels that get a row even if they are empty. */
 export function layOut(memtables: Run[], tables: Run[], levels: number[]): Layout {
   // A memtable counts as one average table. Its real size would shift the scale at every poll.
@@ -77,7 +82,7 @@ export function layOut(memtables: Run[], tables: Run[], levels: number[]): Layou
     layout.labels.set(run.from, run.smallest).set(run.to, run.largest);
   }
 
-  for (const [level, boxes] of [...byLevel].sort(([a], [b]) => a - b)) {
+  for (const [level, boxes] of [...byLevel].sort(([a], [b]) => rank(a) - rank(b))) {
     const height = level === 0 ? LEVEL_0_HEIGHT : ROW_HEIGHT;
     const row = { level, top: layout.height + LABEL_HEIGHT, height };
     const lanes = stack(boxes);

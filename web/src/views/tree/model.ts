@@ -3,8 +3,10 @@ import type { Memtable, TableRow } from "../../api/types";
 import { toBytes } from "../../lib/escaped";
 import { fileNumber } from "../../lib/format";
 
-/** The level of the memtables. The server uses -1 for tables that belong to no level. */
+/** The level of the memtables. */
 export const MEMTABLES = -2;
+/** The level that the server reports for value tables, which belong to no level. */
+export const VALUE_TABLES = -1;
 
 // The server cuts longer keys to this many bytes.
 const KEY_BYTES_MAX = 256;
