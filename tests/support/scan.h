@@ -26,10 +26,10 @@ inline KeyValues ScanAll(const Db& db, const Snapshot* snapshot = nullptr) {
 // Compares the database with `expected` using a forward scan, a backward scan and point lookups.
 // Returns a description of the first difference, or an empty string if there is none.
 inline std::string CompareAll(const Db& db, const KeyValues& expected) {
-  using Entry = std::pair<std::string, std::string>;
-  const std::vector<Entry> wanted(expected.begin(), expected.end());
+  using KeyAndValue = std::pair<std::string, std::string>;
+  const std::vector<KeyAndValue> wanted(expected.begin(), expected.end());
   Iterator it = db.NewIterator();
-  std::vector<Entry> forwards;
+  std::vector<KeyAndValue> forwards;
   for (it.SeekToFirst(); it.Valid(); it.Next()) forwards.emplace_back(it.key(), it.value());
   if (!it.status().ok()) return "scan: " + it.status().ToString();
   if (forwards != wanted) {
@@ -39,7 +39,7 @@ inline std::string CompareAll(const Db& db, const KeyValues& expected) {
            (should == wanted.end() ? "the end" : should->first + "=" + should->second) +
            ", found " + (is == forwards.end() ? "the end" : is->first + "=" + is->second);
   }
-  std::vector<Entry> backwards;
+  std::vector<KeyAndValue> backwards;
   for (it.SeekToLast(); it.Valid(); it.Prev()) backwards.emplace_back(it.key(), it.value());
   if (!it.status().ok()) return "scan backwards: " + it.status().ToString();
   std::reverse(backwards.begin(), backwards.end());
