@@ -34,6 +34,7 @@ ENVIRONMENT = """environment (the defaults are the programs that `make job-queue
   BULLMQ_MODULES   a node_modules folder with bullmq and ioredis
   CELERY_PYTHON    a Python interpreter with celery and redis-py
   DIR              the folder for the data and the logs, which are kept if the run fails (build)"""
+LEAD_JOBS = 20  # Each producer adds this many jobs after the first fifth of a share, before the leader is killed.
 # Celery looks for unacknowledged jobs ten seconds after it connects, so a shorter wait would count them as lost.
 QUIET_SECONDS = 15
 
@@ -101,9 +102,12 @@ def run(arguments: argparse.Namespace, cluster: SentinelCluster, directory: Path
         start = time.monotonic()
         for kill in range(arguments.kills):
             first, end = (max(1, arguments.jobs * share // arguments.kills) for share in (kill, kill + 1))
-            for queue in queues:
-                queue.allow(end)
-            await_jobs(cluster, queues, first + (end - first) // 5)
+            # The producers wait for each other first. A fast one would otherwise finish its share before the kill.
+            fifth = first + (end - first) // 5
+            for allowed, awaited in [(fifth, fifth), (end, min(fifth + LEAD_JOBS, end))]:
+                for queue in queues:
+                    queue.allow(allowed)
+                await_jobs(cluster, queues, awaited)
             kills_under_load.update(queue.name for queue in queues if len(queue.acknowledged) < end)
             cluster.fail_over()
             await_jobs(cluster, queues, end)
