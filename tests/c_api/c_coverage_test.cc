@@ -34,14 +34,16 @@ TEST(CCoverageTest, EveryFigureOfTheStatsIsNamedInTheJson) {
   Stats stats;
   stats.levels.emplace_back();
   stats.tables.emplace_back();
-  const std::string json = stats.ToJson();
-  const std::string value_json = ValueStats{.tables = {ValueTableStats()}}.ToJson();
+  const auto json_of = [&](const std::string& scope) {
+    if (scope.starts_with("Value")) return ValueStats{.tables = {ValueTableStats()}}.ToJson();
+    if (scope == "MemTableStats") return MemTableStats().ToJson();
+    return scope == "JobStats" ? JobStats().ToJson() : stats.ToJson();
+  };
   int figures = 0;
   for (const Member& member : PublicMembers(header)) {
     if (member.kind != MemberKind::kField) continue;
     ++figures;
-    EXPECT_THAT(member.scope.starts_with("Value") ? value_json : json,
-                HasSubstr("\"" + member.name + "\":"))
+    EXPECT_THAT(json_of(member.scope), HasSubstr("\"" + member.name + "\":"))
         << member.QualifiedName();
   }
   EXPECT_GE(figures, 50);

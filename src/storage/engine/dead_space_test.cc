@@ -85,8 +85,11 @@ struct ModelledDb {
     std::uint64_t live = 0;
     for (const auto& [key, value] : model) live += IsLive(value) ? value.bytes.size() + 30 : 0;
     constexpr std::uint64_t kNotWorthwhile = 64u << 10;
-    EXPECT_LE(TableBytes(),
-              live + std::max(live / 10, kNotWorthwhile) + 600 * db->GetStats().tables.size());
+    // Each file has a header and a footer, and each separated value has a reference and a block.
+    std::uint64_t framing = 600 * db->GetStats().tables.size();
+    for (const ValueTableStats& table : db->GetValueStats().tables)
+      framing += 600 + 64 * table.live_values;
+    EXPECT_LE(TableBytes(), live + std::max(live / 10, kNotWorthwhile) + framing);
   }
   void ExpectContents(const Model& expected, const Snapshot* snapshot = nullptr) {
     Iterator it = db->NewIterator({.snapshot = snapshot});

@@ -92,14 +92,13 @@ TEST_F(EmptyRangesTest, WhatHasExpiredComesBackWithTheClock) {
   EXPECT_EQ(First(), Job(500));
 }
 
-TEST_F(EmptyRangesTest, OfManyQueuesTheLatestAreKnown) {
+TEST_F(EmptyRangesTest, EachOfManyQueuesIsKnown) {
   for (int queue = 0; queue < 140; ++queue) {
     Delete(0, 128, queue);
     EXPECT_EQ(Passed(queue), 128u);
     Put(Job(128, queue));
   }
-  EXPECT_EQ(Passed(0), 128u);
-  EXPECT_EQ(Passed(139), 0u);
+  for (int queue = 0; queue < 140; ++queue) EXPECT_EQ(Passed(queue), 0u) << queue;
 }
 
 }  // namespace
