@@ -89,11 +89,11 @@ export async function treeTests(scenario: Scenario): Promise<void> {
     await tab.sees(/Scrub.*It is a new kind of job.*40%/, tab.region("Activity"));
     assert((await tab.page.locator("*").count()) < 1000, "the document grows with the tables");
 
-    await diagram(tab).press("ArrowDown");
-    await tab.sees(/Table 009999 · Value tables · future/, status(tab));
     for (let lane = 0; lane < 7; lane++) await diagram(tab).press("ArrowDown");
     await diagram(tab).press("End");
     await tab.sees("Table 005000", status(tab));
+    await diagram(tab).press("ArrowDown");
+    await tab.sees(/Table 009999 · Value tables · future/, status(tab));
     await tab.page.getByRole("searchbox").fill(`${LONG_PREFIX}50010000`);
     await tab.sees("7 tables may hold the key", tab.region("Tables"));
 
