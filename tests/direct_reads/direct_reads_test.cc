@@ -206,8 +206,10 @@ TEST_P(DirectReadsTest, DamageIsToldWithTheSameWordsAsThroughThePageCache) {
   }
   const auto names = fs_.List(directory_);
   ASSERT_TRUE(names.ok());
-  const auto table = std::find_if(names->begin(), names->end(),
-                                  [](const std::string& name) { return name.ends_with(".sst"); });
+  // The value tables are too small to have the byte that is flipped below.
+  const auto table = std::find_if(names->begin(), names->end(), [&](const std::string& name) {
+    return name.ends_with(".sst") && *fs_.FileSize(directory_ + "/" + name) > 100'000;
+  });
   ASSERT_NE(table, names->end());
   const std::string path = directory_ + "/" + *table;
   {

@@ -50,7 +50,8 @@ check "a writer that has come and gone" "" eventually "value?key=whelk" '.value 
 
 head -c 17M /dev/zero | beach --db shells put huge --from-file -
 check "a huge value" "" eventually "value?key=huge" '.next == "65536"'
-check "its block is not read" '*"too large"*' api "blocks?number=$(api tree '.tables | max[0]')" '.blocks[].state'
+values=$(api tree '.tables[] | select(.[7] == "values")[0]')
+check "its block is not read" '*"too large"*' api "blocks?number=$values" '.blocks[].state'
 
 start_beachd log --dir served
 inspect served

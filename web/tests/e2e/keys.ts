@@ -53,9 +53,9 @@ export async function keyTests(scenario: Scenario): Promise<void> {
     await tab.page.keyboard.press("ArrowDown");
     await tab.page.keyboard.press("Enter");
     await tab.sees("user:0001", tab.region("Key details"));
-    await tab.button("Next").click();
+    await list.getByRole("button", { name: "Next" }).click();
     await tab.sees(/value-of-50.*value-of-99.*Page 2/, list);
-    await tab.button("Previous").click();
+    await list.getByRole("button", { name: "Previous" }).click();
     await tab.sees(/value-of-49.*Page 1/, list);
     await tab.page.getByRole("searchbox").fill("nothing");
     await tab.page.keyboard.press("Enter");
