@@ -5,7 +5,7 @@ import { type Run, tableRuns } from "./model";
 
 const POLL_MS = 1000;
 // The server's work grows with the number of tables that it sends, and so does the next pause.
-const PAUSE_MS_PER_TABLE = 1;
+const PAUSE_MS_PER_TABLE = 2;
 
 export type LiveTree = Omit<Tree, "tables"> & { tables: Run[]; tablesSent: number };
 
