@@ -62,8 +62,8 @@ struct Event {
   // The number of entries that the job dropped because newer writes hide them from every reader.
   std::uint64_t shadowed = 0;
   std::uint64_t tombstones_dropped = 0;  // tombstones dropped because they no longer hide anything
-  // For a flush, a compaction, a move or a collection, this is the reason why it ran, such as
-  // "level size". ToJson then names the field "reason".
+  // For a collection, this is the reason why it ran, and ToJson names the field "reason". The
+  // reasons of flushes, compactions and moves appear only in EVENTS.log.
   std::string detail;
 
   // Returns the event as a JSON object on a single line.
