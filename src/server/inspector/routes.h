@@ -12,7 +12,8 @@
 
 namespace beachdb::inspector {
 
-// Returns the response to a request of `user`, who has logged in. It may wait for the disk.
+// Returns the response to a request of `user`, who has logged in. The function may wait for the
+// disk.
 // REQUIRES: the path starts with kApiPath.
 server::HttpResponse Respond(const Subject& subject, const service::User& user,
                              const server::HttpRequest& request);

@@ -21,8 +21,7 @@
 namespace beachdb::tools {
 namespace {
 
-// What the MANIFEST says about a table. It lists the table in a level, as a value table, or not at
-// all.
+// Describes how the MANIFEST lists a table: in a level, as a value table, or not at all.
 struct Listing {
   std::optional<int> level;
   ValueCount references;
