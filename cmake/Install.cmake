@@ -149,7 +149,10 @@ install(FILES "${PROJECT_BINARY_DIR}/beachdbConfig.cmake"
               "${PROJECT_BINARY_DIR}/beachdbConfigVersion.cmake"
   DESTINATION ${package_folder} COMPONENT dev)
 
-# Generate the .pc files at install time, because they contain the installation prefix.
+# Generate the .pc files at install time, because they contain the installation prefix. They are
+# generated in the build folder, so simultaneous installations from that folder take turns.
+file(TOUCH "${PROJECT_BINARY_DIR}/install.lock")
+install(CODE "file(LOCK \"${PROJECT_BINARY_DIR}/install.lock\")" COMPONENT dev)
 foreach(name IN LISTS pkg_configs)
   install(CODE "
     set(BEACHDB_PREFIX \"\${CMAKE_INSTALL_PREFIX}\")
