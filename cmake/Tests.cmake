@@ -97,7 +97,7 @@ endif()
 # time, in the simulation, or in separate processes.
 set(tested_layers ${BEACHDB_LAYERS})
 if(BEACHDB_SANITIZE STREQUAL "thread")
-  list(REMOVE_ITEM tested_layers format kv record manifest compaction text stream protocol
+  list(REMOVE_ITEM tested_layers format kv record manifest compaction text stream protocol rdb
        consensus tools)
   # These layers start no threads, so a test that does not mention threads is single-threaded.
   foreach(layer base memtable wal sstable)

@@ -1,0 +1,119 @@
+#include "rdb/foreign_data.h"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+
+namespace beachdb::rdb {
+namespace {
+
+// The ID of a module's type has nine characters of six bits each, and then a version of ten bits.
+Result<std::string> ReadModuleName(Input& input) {
+  constexpr std::string_view kAlphabet =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+  ASSIGN_OR_RETURN(const std::uint64_t id, input.Length());
+  std::string name;
+  for (int shift = 58; shift >= 10; shift -= 6) name += kAlphabet[id >> shift & 63];
+  return name;
+}
+
+// A module saves a sequence of fields. Each starts with a tag that gives its type.
+Status SkipModuleFields(Input& input) {
+  enum Tag : std::uint8_t { kEnd, kSigned, kUnsigned, kFloat, kDouble, kString };
+  while (true) {
+    ASSIGN_OR_RETURN(const std::uint64_t tag, input.Length());
+    if (tag == kEnd) return OkStatus();
+    if (tag == kSigned || tag == kUnsigned) {
+      RETURN_IF_ERROR(input.Length());
+    } else if (tag == kFloat || tag == kDouble) {
+      RETURN_IF_ERROR(input.Fixed(tag == kFloat ? 4 : 8));
+    } else if (tag == kString) {
+      RETURN_IF_ERROR(input.SkipString());
+    } else {
+      return input.Damaged(fmt::format("a field of a module has the unknown tag {}", tag));
+    }
+  }
+}
+
+// array = count, (0 | 1, the insert position), (index, tag, a string or a number of 8 bytes)*
+Status SkipArray(Input& input) {
+  enum Tag : std::uint8_t { kString, kInteger, kDouble, kShortString };
+  ASSIGN_OR_RETURN(std::uint64_t count, input.Length());
+  ASSIGN_OR_RETURN(const std::uint64_t has_position, input.Length());
+  if (has_position != 0) RETURN_IF_ERROR(input.Length());
+  for (; count > 0; --count) {
+    RETURN_IF_ERROR(input.Length());
+    ASSIGN_OR_RETURN(const std::uint64_t tag, input.Length());
+    if (tag == kString || tag == kShortString) {
+      RETURN_IF_ERROR(input.SkipString());
+    } else if (tag == kInteger || tag == kDouble) {
+      RETURN_IF_ERROR(input.Fixed(8));
+    } else {
+      return input.Damaged(fmt::format("an element of an array has the unknown tag {}", tag));
+    }
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+Status SkipForeignValue(Input& input, Encoding encoding) {
+  if (encoding == Encoding::kModule || encoding == Encoding::kPrereleaseModule) {
+    ASSIGN_OR_RETURN(const std::string name, ReadModuleName(input));
+    const std::string what = "a value of the module type " + name;
+    if (encoding == Encoding::kPrereleaseModule) return input.Unreadable(what);
+    RETURN_IF_ERROR(input.Report(Unsupported::Kind::kValue, what));
+    return SkipModuleFields(input);
+  }
+  if (encoding != Encoding::kArray || input.is_valkey())
+    return input.Unreadable(fmt::format("a value of type {}", static_cast<int>(encoding)));
+  RETURN_IF_ERROR(input.Report(Unsupported::Kind::kValue, "a value of the type array"));
+  return SkipArray(input);
+}
+
+Status SkipModuleData(Input& input) {
+  ASSIGN_OR_RETURN(const std::string name, ReadModuleName(input));
+  RETURN_IF_ERROR(
+      input.Report(Unsupported::Kind::kServerData, "global data of the module type " + name));
+  return SkipModuleFields(input);
+}
+
+// The source code of a library starts with a line such as "#!lua name=mylib".
+Status SkipFunction(Input& input) {
+  constexpr std::string_view kLabel = "name=";
+  std::string code;
+  RETURN_IF_ERROR(input.AppendString(code));
+  std::string_view name = std::string_view(code).substr(0, code.find('\n'));
+  if (const std::size_t at = name.find(kLabel); at != std::string_view::npos) {
+    name.remove_prefix(at + kLabel.size());
+    name = name.substr(0, name.find_first_of(" \t\r"));
+  }
+  return input.Report(Unsupported::Kind::kFunction,
+                      fmt::format("the function library '{}'", EscapeBytes(name)));
+}
+
+// slot import = string (the name of the job), count, (first slot, last slot)*
+Status SkipSlotImport(Input& input) {
+  RETURN_IF_ERROR(input.Report(Unsupported::Kind::kServerData, "an unfinished import of slots"));
+  RETURN_IF_ERROR(input.SkipString());
+  ASSIGN_OR_RETURN(std::uint64_t ranges, input.Length());
+  for (; ranges > 0; --ranges) RETURN_IF_ERROR(input.SkipLengths(2));
+  return OkStatus();
+}
+
+// key metadata = count, (class of 4 bytes, the fields of a module)*
+Status SkipKeyMetadata(Input& input) {
+  ASSIGN_OR_RETURN(std::uint64_t classes, input.Length());
+  for (; classes > 0; --classes) {
+    RETURN_IF_ERROR(input.Fixed(4));
+    RETURN_IF_ERROR(SkipModuleFields(input));
+  }
+  return OkStatus();
+}
+
+}  // namespace beachdb::rdb

@@ -1,0 +1,91 @@
+// The structure of an RDB file. See docs/reference/formats/rdb.md.
+//
+//   file   = ("REDIS" 4 digits | "VALKEY" 3 digits), item*, 0xff, checksum
+//   item   = opcode, operands | encoding, string (the key), value
+//   length = 00xxxxxx | 01xxxxxx, 1 byte | 0x80, 4 bytes | 0x81, 8 bytes        (big-endian)
+//   string = length, bytes | 0xc0, int8 | 0xc1, int16 | 0xc2, int32
+//          | 0xc3, length (compressed), length (original), LZF data
+//
+// Fixed-size numbers are little-endian. The checksum is the CRC-64 of all preceding bytes.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <string_view>
+
+namespace beachdb::rdb {
+
+// Redis and Valkey assign different meanings to the encodings and opcodes that were added after
+// version 11. Valkey numbers its own versions from 80.
+inline constexpr std::uint32_t kFirstValkeyVersion = 80;
+inline constexpr std::uint32_t kFirstVersionWithChecksum = 5;
+// The writer uses the version of Redis 7.0, which every later Redis and every Valkey loads.
+inline constexpr std::uint16_t kWrittenVersion = 10;
+
+enum class ValueType : std::uint8_t { kString, kHash, kList, kSet, kSortedSet, kStream };
+
+// The byte that precedes a key, and says how its value is stored.
+enum class Encoding : std::uint8_t {
+  kString = 0,
+  kList = 1,
+  kSet = 2,
+  kSortedSetWithTextScores = 3,
+  kHash = 4,
+  kSortedSet = 5,
+  kPrereleaseModule = 6,
+  kModule = 7,
+  kHashZipmap = 9,
+  kListZiplist = 10,
+  kSetIntset = 11,
+  kSortedSetZiplist = 12,
+  kHashZiplist = 13,
+  kListOfZiplists = 14,
+  kStream1 = 15,
+  kHashListpack = 16,
+  kSortedSetListpack = 17,
+  kListOfListpacks = 18,
+  kStream2 = 19,
+  kSetListpack = 20,
+  kStream3 = 21,
+  kValkeyHashWithTtls = 22,
+  // The following encodings exist only in Redis.
+  kPrereleaseHashWithTtls = 22,
+  kPrereleaseHashListpackWithTtls = 23,
+  kHashWithTtls = 24,
+  kHashListpackWithTtls = 25,
+  kStream4 = 26,
+  kStream5 = 27,
+  kArray = 28,
+};
+
+enum class Opcode : std::uint8_t {
+  kKeyMetadata = 243,  // only in Redis
+  kSlotImport = 243,   // only in Valkey
+  kSlotSizes = 244,
+  kFunction = 245,
+  kModuleData = 247,
+  kIdleTime = 248,
+  kFrequency = 249,
+  kAuxField = 250,
+  kDatabaseSizes = 251,
+  kExpiryMs = 252,
+  kExpirySeconds = 253,
+  kSelectDatabase = 254,
+  kEnd = 255,
+};
+
+struct StreamId {
+  std::uint64_t ms = 0;
+  std::uint64_t sequence = 0;
+
+  auto operator<=>(const StreamId&) const = default;
+};
+// The flags of an entry in a node of a stream.
+inline constexpr std::int64_t kEntryIsDeleted = 1;
+inline constexpr std::int64_t kEntryHasNodeFields = 2;
+
+// Returns the checksum of the bytes that `checksum` covers, followed by `bytes`. The checksum of no
+// bytes is 0.
+std::uint64_t ExtendChecksum(std::uint64_t checksum, std::string_view bytes);
+
+}  // namespace beachdb::rdb

@@ -1,0 +1,307 @@
+#include "rdb/stream_reader.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/coding.h"
+#include "base/try.h"
+#include "rdb/packed.h"
+
+namespace beachdb::rdb {
+namespace {
+
+// This is far above the number of arguments of a command, and bounds the memory of a row.
+constexpr std::int64_t kEntryFieldsMax = 1'000'000;
+
+std::string IdText(StreamId id) { return fmt::format("{}-{}", id.ms, id.sequence); }
+// Redis stores -1 for a time or count that is unknown.
+std::string TextIfKnown(std::uint64_t number) {
+  return number > INT64_MAX ? "" : std::to_string(number);
+}
+std::string TextOrZero(std::uint64_t number) {
+  return number > INT64_MAX ? "0" : std::to_string(number);
+}
+
+class StreamReader final : public ValueReader {
+ public:
+  StreamReader(Input& input, Encoding encoding, std::uint64_t nodes)
+      : ValueReader(ValueType::kStream), input_(input), encoding_(encoding), nodes_left_(nodes) {}
+
+ private:
+  struct Pending {
+    StreamId id;
+    std::uint64_t delivered_at_ms = 0;
+    std::uint64_t deliveries = 0;
+    bool has_owner = false;
+  };
+
+  // Each step reads the innermost part that is unfinished. Some steps produce no row.
+  Status Read(RowBuilder& row) override {
+    while (row.bytes() == 0 && !is_finished_) RETURN_IF_ERROR(Step(row));
+    return OkStatus();
+  }
+
+  Status Step(RowBuilder& row) {
+    if (!node_.empty()) return ReadEntry(row);
+    if (nodes_left_ > 0) return ReadNodeHeader();
+    if (!has_read_counters_) return ReadCounters(row);
+    if (owned_left_ > 0) return ReadOwnedEntry(row);
+    if (consumers_left_ > 0) return ReadConsumer(row);
+    if (may_have_released_) return ReadReleased(row);
+    if (unowned_ > 0) return input_.Damaged("a pending entry has no consumer");
+    if (groups_left_ > 0) return ReadGroup(row);
+    is_finished_ = true;
+    return encoding_ >= Encoding::kStream4 ? SkipProducers() : OkStatus();
+  }
+
+  Result<StreamId> ReadId() {
+    StreamId id;
+    ASSIGN_OR_RETURN(id.ms, input_.Length());
+    ASSIGN_OR_RETURN(id.sequence, input_.Length());
+    return id;
+  }
+
+  Result<StreamId> ReadRawId() {
+    ASSIGN_OR_RETURN(const std::uint64_t ms, input_.Fixed(8));
+    ASSIGN_OR_RETURN(const std::uint64_t sequence, input_.Fixed(8));
+    return StreamId{__builtin_bswap64(ms), __builtin_bswap64(sequence)};
+  }
+
+  Result<std::size_t> ReadFieldCount() {
+    ASSIGN_OR_RETURN(const std::int64_t count, node_.NextInteger());
+    if (count < 1 || count > kEntryFieldsMax)
+      return input_.Damaged(fmt::format("an entry of a stream claims {} fields", count));
+    return static_cast<std::size_t>(count);
+  }
+
+  Status ReadNodeHeader() {
+    --nodes_left_;
+    std::string id;
+    RETURN_IF_ERROR(input_.AppendString(id));
+    if (id.size() != 16) return input_.Damaged("the ID of a node of a stream is not 16 bytes long");
+    node_id_ = {KeyHead64(id), KeyHead64(std::string_view(id).substr(8))};
+    RETURN_IF_ERROR(node_.Load(Packing::kListpack));
+    RETURN_IF_ERROR(node_.NextInteger());  // the number of live entries
+    RETURN_IF_ERROR(node_.NextInteger());  // the number of deleted entries
+    ASSIGN_OR_RETURN(const std::size_t fields, ReadFieldCount());
+    node_fields_.clear();
+    while (node_fields_.size() < fields) {
+      ASSIGN_OR_RETURN(const PackedElement field, node_.Next());
+      node_fields_.push_back(field);
+    }
+    RETURN_IF_ERROR(node_.NextInteger());  // the terminator of the header
+    return OkStatus();
+  }
+
+  Status ReadEntry(RowBuilder& row) {
+    ASSIGN_OR_RETURN(const std::int64_t flags, node_.NextInteger());
+    ASSIGN_OR_RETURN(const std::int64_t ms, node_.NextInteger());
+    ASSIGN_OR_RETURN(const std::int64_t sequence, node_.NextInteger());
+    const StreamId id{node_id_.ms + static_cast<std::uint64_t>(ms),
+                      node_id_.sequence + static_cast<std::uint64_t>(sequence)};
+    const bool is_live = (flags & kEntryIsDeleted) == 0;
+    const bool has_node_fields = (flags & kEntryHasNodeFields) != 0;
+    if (is_live) {
+      if (id <= newest_id_) return input_.Damaged("the IDs of a stream do not increase");
+      newest_id_ = id;
+      ++entries_;
+      row.Add("entry");
+      row.Add(IdText(id));
+    }
+    std::size_t fields = node_fields_.size();
+    if (!has_node_fields) {
+      ASSIGN_OR_RETURN(fields, ReadFieldCount());
+    }
+    for (std::size_t i = 0; i < fields; ++i) {
+      ASSIGN_OR_RETURN(const PackedElement field,
+                       has_node_fields ? Result<PackedElement>(node_fields_[i]) : node_.Next());
+      ASSIGN_OR_RETURN(const PackedElement value, node_.Next());
+      if (!is_live) continue;
+      field.AppendTo(row.Start());
+      value.AppendTo(row.Start());
+    }
+    RETURN_IF_ERROR(node_.NextInteger());  // the number of elements of this entry
+    return OkStatus();
+  }
+
+  Status ReadCounters(RowBuilder& row) {
+    has_read_counters_ = true;
+    ASSIGN_OR_RETURN(const std::uint64_t size, input_.Length());
+    ASSIGN_OR_RETURN(const StreamId last_id, ReadId());
+    StreamId max_deleted_id;
+    std::uint64_t entries_added = size;
+    if (encoding_ >= Encoding::kStream2) {
+      RETURN_IF_ERROR(ReadId());  // the first ID, which the entries imply
+      ASSIGN_OR_RETURN(max_deleted_id, ReadId());
+      ASSIGN_OR_RETURN(entries_added, input_.Length());
+    }
+    if (size != entries_ || last_id < newest_id_ || entries_added > INT64_MAX)
+      return input_.Damaged("the counters of a stream contradict its entries");
+    row.Add("counters");
+    row.Add(IdText(last_id));
+    row.Add(IdText(max_deleted_id));
+    row.Add(std::to_string(entries_added));
+    ASSIGN_OR_RETURN(groups_left_, input_.Length());
+    return OkStatus();
+  }
+
+  Status ReadGroup(RowBuilder& row) {
+    --groups_left_;
+    group_.clear();
+    RETURN_IF_ERROR(input_.AppendString(group_));
+    ASSIGN_OR_RETURN(const StreamId last_delivered, ReadId());
+    std::uint64_t entries_read = UINT64_MAX;
+    if (encoding_ >= Encoding::kStream2) {
+      ASSIGN_OR_RETURN(entries_read, input_.Length());
+    }
+    RETURN_IF_ERROR(ReadPendingEntries());
+    ASSIGN_OR_RETURN(consumers_left_, input_.Length());
+    may_have_released_ = encoding_ >= Encoding::kStream5;
+    has_unnamed_consumer_ = false;
+    row.Add("group");
+    row.Add(group_);
+    row.Add(IdText(last_delivered));
+    row.Add(TextIfKnown(entries_read));
+    return OkStatus();
+  }
+
+  // The consumers follow the pending entries, so these must be kept until their owners are known.
+  Status ReadPendingEntries() {
+    ASSIGN_OR_RETURN(unowned_, input_.Length());
+    pending_.clear();
+    while (pending_.size() < unowned_) {
+      if (const std::size_t bytes = pending_.size() * sizeof(Pending);
+          bytes > input_.options().bytes_max) {
+        return input_.TooLarge("a list of pending entries", bytes);
+      }
+      Pending entry;
+      ASSIGN_OR_RETURN(entry.id, ReadRawId());
+      ASSIGN_OR_RETURN(entry.delivered_at_ms, input_.Fixed(8));
+      ASSIGN_OR_RETURN(entry.deliveries, input_.Length());
+      if (!pending_.empty() && entry.id <= pending_.back().id)
+        return input_.Damaged("the IDs of the pending entries do not increase");
+      pending_.push_back(entry);
+    }
+    return OkStatus();
+  }
+
+  Status ReadConsumer(RowBuilder& row) {
+    --consumers_left_;
+    consumer_.clear();
+    RETURN_IF_ERROR(input_.AppendString(consumer_));
+    if (consumer_.empty()) has_unnamed_consumer_ = true;
+    ASSIGN_OR_RETURN(const std::uint64_t seen_at_ms, input_.Fixed(8));
+    std::uint64_t active_at_ms = seen_at_ms;
+    if (encoding_ >= Encoding::kStream3) {
+      ASSIGN_OR_RETURN(active_at_ms, input_.Fixed(8));
+    }
+    ASSIGN_OR_RETURN(owned_left_, input_.Length());
+    AddConsumerRow(seen_at_ms, active_at_ms, row);
+    return OkStatus();
+  }
+
+  void AddConsumerRow(std::uint64_t seen_at_ms, std::uint64_t active_at_ms, RowBuilder& row) const {
+    row.Add("consumer");
+    row.Add(group_);
+    row.Add(consumer_);
+    row.Add(TextOrZero(seen_at_ms));
+    row.Add(TextIfKnown(active_at_ms));
+  }
+
+  // In BeachDB, each pending entry has a consumer. Released entries get one with an empty name, so
+  // that they stay pending and other consumers can claim them.
+  Status ReadReleased(RowBuilder& row) {
+    may_have_released_ = false;
+    ASSIGN_OR_RETURN(owned_left_, input_.Length());
+    if (owned_left_ == 0) return OkStatus();
+    if (!has_reported_released_) {
+      RETURN_IF_ERROR(
+          input_.Report(Unsupported::Kind::kDetail, "pending entries that XNACK has released"));
+    }
+    has_reported_released_ = true;
+    consumer_.clear();
+    if (!has_unnamed_consumer_) AddConsumerRow(0, UINT64_MAX, row);
+    return OkStatus();
+  }
+
+  Status ReadOwnedEntry(RowBuilder& row) {
+    --owned_left_;
+    ASSIGN_OR_RETURN(const StreamId id, ReadRawId());
+    const auto entry = std::partition_point(pending_.begin(), pending_.end(),
+                                            [&](const Pending& other) { return other.id < id; });
+    if (entry == pending_.end() || entry->id != id || entry->has_owner)
+      return input_.Damaged("a consumer has an entry that is not pending, or has another owner");
+    entry->has_owner = true;
+    --unowned_;
+    row.Add("pending");
+    row.Add(group_);
+    row.Add(IdText(id));
+    row.Add(consumer_);
+    row.Add(TextOrZero(entry->delivered_at_ms));
+    row.Add(TextOrZero(entry->deliveries));
+    return OkStatus();
+  }
+
+  // Steps over the message IDs that XADD IDMP remembers. Every stream has the two settings before
+  // them and the two statistics after them, so those alone are not reported.
+  Status SkipProducers() {
+    RETURN_IF_ERROR(input_.SkipLengths(2));
+    ASSIGN_OR_RETURN(std::uint64_t producers, input_.Length());
+    if (producers > 0) {
+      RETURN_IF_ERROR(
+          input_.Report(Unsupported::Kind::kDetail, "the message IDs of idempotent producers"));
+    }
+    for (; producers > 0; --producers) {
+      RETURN_IF_ERROR(input_.SkipString());
+      ASSIGN_OR_RETURN(std::uint64_t messages, input_.Length());
+      for (; messages > 0; --messages) {
+        RETURN_IF_ERROR(input_.SkipString());
+        RETURN_IF_ERROR(ReadId());
+      }
+    }
+    return input_.SkipLengths(2);
+  }
+
+  Input& input_;
+  const Encoding encoding_;  // Later versions have higher numbers.
+  std::uint64_t nodes_left_;
+  PackedElements node_{input_};
+  StreamId node_id_;
+  std::vector<PackedElement> node_fields_;
+  StreamId newest_id_;
+  std::uint64_t entries_ = 0;
+  bool has_read_counters_ = false;
+  std::uint64_t groups_left_ = 0;
+  bool has_reported_released_ = false;
+  bool is_finished_ = false;
+
+  // These describe the current group and its current consumer.
+  std::string group_;
+  std::deque<Pending> pending_;
+  std::uint64_t unowned_ = 0;
+  std::uint64_t consumers_left_ = 0;
+  bool has_unnamed_consumer_ = false;
+  bool may_have_released_ = false;
+  std::string consumer_;
+  std::uint64_t owned_left_ = 0;
+};
+
+}  // namespace
+
+bool IsStream(Encoding encoding, const Input& input) {
+  if (encoding == Encoding::kStream4 || encoding == Encoding::kStream5) return !input.is_valkey();
+  return encoding == Encoding::kStream1 || encoding == Encoding::kStream2 ||
+         encoding == Encoding::kStream3;
+}
+
+Result<std::unique_ptr<ValueReader>> OpenStream(Input& input, Encoding encoding) {
+  ASSIGN_OR_RETURN(const std::uint64_t nodes, input.Length());
+  return std::unique_ptr<ValueReader>(std::make_unique<StreamReader>(input, encoding, nodes));
+}
+
+}  // namespace beachdb::rdb

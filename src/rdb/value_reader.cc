@@ -1,0 +1,244 @@
+#include "rdb/value_reader.h"
+
+#include <bit>
+#include <charconv>
+#include <cmath>
+#include <optional>
+#include <system_error>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "rdb/foreign_data.h"
+#include "rdb/packed.h"
+#include "rdb/stream_reader.h"
+
+namespace beachdb::rdb {
+namespace {
+
+// Says what the value consists of.
+enum class Shape : std::uint8_t {
+  kOneItem,      // one string, or one packed group of elements
+  kCountedItems  // a count, followed by that many elements or packed groups
+};
+
+// Says where a hash stores the expiry time of each field. Zero or -1 means that there is none.
+enum class FieldExpiry : std::uint8_t {
+  kNone,
+  kLengthBefore,  // The time is a length before the field.
+  kOffsetBefore,  // The length is 1 plus the distance from the earliest time of the hash.
+  kAfter,         // The time follows the value.
+};
+
+struct Layout {
+  ValueType type;
+  Shape shape;
+  std::optional<Packing> packing = std::nullopt;
+  FieldExpiry expiry = FieldExpiry::kNone;
+};
+
+std::optional<Layout> LayoutOf(Encoding encoding, const Input& input) {
+  using enum ValueType;
+  using enum Shape;
+  if (input.is_valkey() && encoding >= Encoding::kValkeyHashWithTtls) {
+    if (encoding != Encoding::kValkeyHashWithTtls) return std::nullopt;
+    return Layout{kHash, kCountedItems, std::nullopt, FieldExpiry::kAfter};
+  }
+  switch (encoding) {
+    case Encoding::kString:
+      return Layout{kString, kOneItem};
+    case Encoding::kList:
+      return Layout{kList, kCountedItems};
+    case Encoding::kListZiplist:
+      return Layout{kList, kOneItem, Packing::kZiplist};
+    case Encoding::kListOfZiplists:
+      return Layout{kList, kCountedItems, Packing::kZiplist};
+    case Encoding::kListOfListpacks:
+      return Layout{kList, kCountedItems, Packing::kListpack};
+    case Encoding::kSet:
+      return Layout{kSet, kCountedItems};
+    case Encoding::kSetIntset:
+      return Layout{kSet, kOneItem, Packing::kIntset};
+    case Encoding::kSetListpack:
+      return Layout{kSet, kOneItem, Packing::kListpack};
+    case Encoding::kSortedSet:
+    case Encoding::kSortedSetWithTextScores:
+      return Layout{kSortedSet, kCountedItems};
+    case Encoding::kSortedSetZiplist:
+      return Layout{kSortedSet, kOneItem, Packing::kZiplist};
+    case Encoding::kSortedSetListpack:
+      return Layout{kSortedSet, kOneItem, Packing::kListpack};
+    case Encoding::kHash:
+      return Layout{kHash, kCountedItems};
+    case Encoding::kHashZipmap:
+      return Layout{kHash, kOneItem, Packing::kZipmap};
+    case Encoding::kHashZiplist:
+      return Layout{kHash, kOneItem, Packing::kZiplist};
+    case Encoding::kHashListpack:
+      return Layout{kHash, kOneItem, Packing::kListpack};
+    case Encoding::kPrereleaseHashWithTtls:
+      return Layout{kHash, kCountedItems, std::nullopt, FieldExpiry::kLengthBefore};
+    case Encoding::kHashWithTtls:
+      return Layout{kHash, kCountedItems, std::nullopt, FieldExpiry::kOffsetBefore};
+    case Encoding::kPrereleaseHashListpackWithTtls:
+    case Encoding::kHashListpackWithTtls:
+      return Layout{kHash, kOneItem, Packing::kListpack, FieldExpiry::kAfter};
+    default:
+      return std::nullopt;
+  }
+}
+
+// Reads every type except streams.
+class ElementReader final : public ValueReader {
+ public:
+  ElementReader(Input& input, Encoding encoding, Layout layout)
+      : ValueReader(layout.type), input_(input), encoding_(encoding), layout_(layout) {}
+
+  Status ReadHeader() {
+    if (encoding_ == Encoding::kHashWithTtls || encoding_ == Encoding::kHashListpackWithTtls) {
+      ASSIGN_OR_RETURN(earliest_expiry_ms_, input_.Fixed(8));
+    }
+    if (layout_.shape == Shape::kCountedItems) {
+      ASSIGN_OR_RETURN(items_left_, input_.Length());
+    }
+    return OkStatus();
+  }
+
+ private:
+  Status Read(RowBuilder& row) override {
+    while (!packed_.empty() || items_left_ > 0) {
+      if (packed_.empty()) {
+        --items_left_;
+        ASSIGN_OR_RETURN(is_packed_, ItemIsPacked());
+        if (is_packed_) RETURN_IF_ERROR(packed_.Load(*layout_.packing));
+        if (is_packed_ && packed_.empty()) continue;
+      }
+      if (type() != ValueType::kHash) return ReadElement(row);
+      ASSIGN_OR_RETURN(const bool is_live, ReadField(row));
+      if (is_live) break;
+      row.Clear();
+    }
+    return OkStatus();
+  }
+
+  // A list of listpacks stores a very large element as a plain string between them.
+  Result<bool> ItemIsPacked() {
+    constexpr std::uint64_t kPlain = 1, kPacked = 2;
+    if (encoding_ != Encoding::kListOfListpacks) return layout_.packing.has_value();
+    ASSIGN_OR_RETURN(const std::uint64_t kind, input_.Length());
+    if (kind != kPlain && kind != kPacked)
+      return input_.Damaged("a node of a list is neither plain nor packed");
+    return kind == kPacked;
+  }
+
+  Status AppendString(std::string& out) {
+    if (!is_packed_) return input_.AppendString(out);
+    ASSIGN_OR_RETURN(const PackedElement element, packed_.Next());
+    element.AppendTo(out);
+    return OkStatus();
+  }
+
+  Status ReadElement(RowBuilder& row) {
+    RETURN_IF_ERROR(AppendString(row.Start()));
+    if (type() != ValueType::kSortedSet) return OkStatus();
+    ASSIGN_OR_RETURN(const double score, ReadScore());
+    if (std::isnan(score)) return input_.Damaged("the score of a member is not a number");
+    row.Add(fmt::format("{}", score));
+    return OkStatus();
+  }
+
+  // Returns NaN if the text of the score is not a number.
+  Result<double> ReadScore() {
+    if (encoding_ == Encoding::kSortedSet) {
+      ASSIGN_OR_RETURN(const std::uint64_t bits, input_.Fixed(8));
+      return std::bit_cast<double>(bits);
+    }
+    std::string text;
+    if (is_packed_) {
+      RETURN_IF_ERROR(AppendString(text));
+    } else {
+      // The three highest sizes stand for NaN, infinity and negative infinity.
+      ASSIGN_OR_RETURN(const std::uint8_t size, input_.Byte());
+      if (size > 253) return size == 254 ? HUGE_VAL : -HUGE_VAL;
+      if (size < 253) RETURN_IF_ERROR(input_.AppendBytes(size, text));
+    }
+    double score = 0;
+    const char* const end = text.data() + text.size();
+    const std::from_chars_result parsed = std::from_chars(text.data(), end, score);
+    return parsed.ec == std::errc() && parsed.ptr == end ? score : std::nan("");
+  }
+
+  // Returns false if the field has expired.
+  Result<bool> ReadField(RowBuilder& row) {
+    std::uint64_t expires_at_ms = 0;
+    if (layout_.expiry != FieldExpiry::kNone && layout_.expiry != FieldExpiry::kAfter) {
+      ASSIGN_OR_RETURN(expires_at_ms, input_.Length());
+      if (expires_at_ms != 0 && layout_.expiry == FieldExpiry::kOffsetBefore)
+        expires_at_ms += earliest_expiry_ms_ - 1;
+    }
+    RETURN_IF_ERROR(AppendString(row.Start()));
+    RETURN_IF_ERROR(AppendString(row.Start()));
+    if (layout_.expiry == FieldExpiry::kAfter && is_packed_) {
+      ASSIGN_OR_RETURN(const std::int64_t time, packed_.NextInteger());
+      expires_at_ms = static_cast<std::uint64_t>(time);
+    } else if (layout_.expiry == FieldExpiry::kAfter) {
+      ASSIGN_OR_RETURN(expires_at_ms, input_.Fixed(8));
+    }
+    if (expires_at_ms == 0 || expires_at_ms == UINT64_MAX) return true;
+    if (expires_at_ms < input_.options().now_ms) return false;
+    if (!has_reported_ttls_)
+      RETURN_IF_ERROR(input_.Report(Unsupported::Kind::kDetail, "TTLs of hash fields"));
+    has_reported_ttls_ = true;
+    return true;
+  }
+
+  Input& input_;
+  const Encoding encoding_;
+  const Layout layout_;
+  PackedElements packed_{input_};
+  std::uint64_t items_left_ = 1;
+  bool is_packed_ = false;  // describes the current item
+  std::uint64_t earliest_expiry_ms_ = 0;
+  bool has_reported_ttls_ = false;
+};
+
+}  // namespace
+
+void RowBuilder::Clear() {
+  bytes_.clear();
+  starts_.clear();
+}
+
+std::string& RowBuilder::Start() {
+  starts_.push_back(bytes_.size());
+  return bytes_;
+}
+
+Row RowBuilder::Finish() {
+  row_.clear();
+  for (std::size_t i = 0; i < starts_.size(); ++i) {
+    const std::size_t end = i + 1 < starts_.size() ? starts_[i + 1] : bytes_.size();
+    row_.emplace_back(bytes_.data() + starts_[i], end - starts_[i]);
+  }
+  return row_;
+}
+
+Result<std::unique_ptr<ValueReader>> ValueReader::Open(Input& input, Encoding encoding) {
+  if (const std::optional<Layout> layout = LayoutOf(encoding, input)) {
+    auto reader = std::make_unique<ElementReader>(input, encoding, *layout);
+    RETURN_IF_ERROR(reader->ReadHeader());
+    return std::unique_ptr<ValueReader>(std::move(reader));
+  }
+  if (IsStream(encoding, input)) return OpenStream(input, encoding);
+  RETURN_IF_ERROR(SkipForeignValue(input, encoding));
+  return std::unique_ptr<ValueReader>();
+}
+
+Result<Row> ValueReader::NextRow() {
+  row_.Clear();
+  RETURN_IF_ERROR(Read(row_));
+  return row_.Finish();
+}
+
+}  // namespace beachdb::rdb

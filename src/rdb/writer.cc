@@ -1,0 +1,112 @@
+#include "rdb/writer.h"
+
+#include <array>
+#include <bit>
+#include <cstddef>
+
+#include <fmt/format.h>
+
+#include "base/coding.h"
+
+namespace beachdb::rdb {
+namespace {
+
+char EncodingByte(ValueType type) {
+  // The order is that of ValueType.
+  constexpr std::array kEncodings = {Encoding::kString, Encoding::kHash,      Encoding::kList,
+                                     Encoding::kSet,    Encoding::kSortedSet, Encoding::kStream2};
+  return static_cast<char>(kEncodings.at(static_cast<std::size_t>(type)));
+}
+
+}  // namespace
+
+void Writer::StartFile() { buffer_ += fmt::format("REDIS{:04}", kWrittenVersion); }
+
+void Writer::AuxField(std::string_view name, std::string_view value) {
+  buffer_ += static_cast<char>(Opcode::kAuxField);
+  String(name);
+  String(value);
+}
+
+void Writer::SelectDatabase(std::uint64_t database) {
+  buffer_ += static_cast<char>(Opcode::kSelectDatabase);
+  Length(database);
+}
+
+void Writer::StartKey(std::string_view name, ValueType type,
+                      std::optional<std::uint64_t> expires_at_ms) {
+  if (expires_at_ms) {
+    buffer_ += static_cast<char>(Opcode::kExpiryMs);
+    Time(*expires_at_ms);
+  }
+  buffer_ += EncodingByte(type);
+  String(name);
+}
+
+Status Writer::FinishFile() {
+  buffer_ += static_cast<char>(Opcode::kEnd);
+  return FinishWithChecksum();
+}
+
+void Writer::StartPayload(ValueType type) { buffer_ += EncodingByte(type); }
+
+Status Writer::FinishPayload() {
+  PutFixed16(buffer_, kWrittenVersion);
+  return FinishWithChecksum();
+}
+
+void Writer::Length(std::uint64_t length) {
+  if (length < 1u << 6) {
+    buffer_ += static_cast<char>(length);
+  } else if (length < 1u << 14) {
+    PutFixed16(buffer_, __builtin_bswap16(static_cast<std::uint16_t>(0x4000 | length)));
+  } else if (length <= UINT32_MAX) {
+    PutFixed32(buffer_ += '\x80', __builtin_bswap32(static_cast<std::uint32_t>(length)));
+  } else {
+    PutFixed64(buffer_ += '\x81', __builtin_bswap64(length));
+  }
+}
+
+void Writer::String(std::string_view text) {
+  Length(text.size());
+  buffer_ += text;
+}
+
+void Writer::Score(double score) { PutFixed64(buffer_, std::bit_cast<std::uint64_t>(score)); }
+
+// Redis reads a time as a signed number.
+void Writer::Time(std::uint64_t unix_ms) {
+  PutFixed64(buffer_, unix_ms > INT64_MAX ? INT64_MAX : unix_ms);
+}
+
+void Writer::Id(StreamId id) {
+  Length(id.ms);
+  Length(id.sequence);
+}
+
+void Writer::RawId(StreamId id) {
+  PutFixed64(buffer_, __builtin_bswap64(id.ms));
+  PutFixed64(buffer_, __builtin_bswap64(id.sequence));
+}
+
+void Writer::Node(StreamNode& node) {
+  Length(2 * sizeof(std::uint64_t));
+  RawId(node.id());
+  String(node.Finish());
+}
+
+Status Writer::FlushIfFull() {
+  constexpr std::size_t kBufferBytes = 64u << 10;
+  if (buffer_.size() < kBufferBytes) return OkStatus();
+  checksum_ = ExtendChecksum(checksum_, buffer_);
+  Status status = sink_(buffer_);
+  buffer_.clear();
+  return status;
+}
+
+Status Writer::FinishWithChecksum() {
+  PutFixed64(buffer_, ExtendChecksum(checksum_, buffer_));
+  return sink_(buffer_);
+}
+
+}  // namespace beachdb::rdb

@@ -1,0 +1,51 @@
+#include "rdb_keys/write_keyspace.h"
+
+#include <optional>
+#include <utility>
+
+#include "base/try.h"
+#include "rdb_keys/write_value.h"
+#include "service/keyspace.h"
+#include "types/collection.h"
+
+namespace beachdb::rdb_keys {
+
+Status WriteKey(types::Records& records, const types::Record& stored, std::string_view name,
+                rdb::Writer& writer) {
+  std::optional<std::uint64_t> expires_at_ms;
+  if (stored.expires_at_ms != 0) expires_at_ms = stored.expires_at_ms;
+  if (!stored.is_head) {
+    writer.StartKey(name, rdb::ValueType::kString, expires_at_ms);
+    writer.String(stored.value);
+    return writer.FlushIfFull();
+  }
+  ASSIGN_OR_RETURN(const types::Collection collection, types::Collection::Open(records, stored));
+  writer.StartKey(name, ValueTypeOf(collection.head.type), expires_at_ms);
+  RETURN_IF_ERROR(WriteCollection(collection, writer));
+  return writer.FlushIfFull();
+}
+
+Result<std::uint64_t> WriteKeyspace(types::Records& records, rdb::ByteSink sink,
+                                    const std::function<Status(std::uint64_t)>& on_key) {
+  rdb::Writer writer(std::move(sink));
+  writer.StartFile();
+  std::uint64_t keys = 0;
+  for (int database = 0; database < service::kDatabases; ++database) {
+    const std::uint64_t keys_before = keys;
+    const auto write = [&](const types::Record& stored) -> Result<bool> {
+      // Redis refuses a file that selects a database beyond its `databases` setting, so an empty
+      // database is not selected.
+      if (keys == keys_before) writer.SelectDatabase(static_cast<std::uint64_t>(database));
+      RETURN_IF_ERROR(WriteKey(records, stored, service::ClientKey(stored.key), writer));
+      ++keys;
+      if (on_key) RETURN_IF_ERROR(on_key(keys));
+      return true;
+    };
+    for (const service::KeyRange& range : service::StoredRanges(database, {}))
+      RETURN_IF_ERROR(records.Scan(range.from, range.to, ScanOrder::kForward, write));
+  }
+  RETURN_IF_ERROR(writer.FinishFile());
+  return keys;
+}
+
+}  // namespace beachdb::rdb_keys

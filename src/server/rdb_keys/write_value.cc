@@ -1,0 +1,165 @@
+#include "rdb_keys/write_value.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <string_view>
+
+#include "base/try.h"
+#include "rdb/stream_node.h"
+#include "types/sorted_set/sorted_set.h"
+#include "types/stream/stream.h"
+#include "types/stream/stream_group.h"
+#include "types/transfer/chunk.h"
+
+namespace beachdb::rdb_keys {
+namespace {
+
+rdb::StreamId RdbId(types::StreamId id) { return {id.ms, id.sequence}; }
+
+// Writes a count, and checks that as many items follow. Otherwise a damaged collection would make
+// the rest of the file unreadable.
+class CountedItems {
+ public:
+  CountedItems(const types::Collection& collection, std::uint64_t count, rdb::Writer& writer)
+      : collection_(collection), left_(count), writer_(writer) {
+    writer.Length(count);
+  }
+
+  // Returns true on success, so that a visitor can return the result.
+  Result<bool> EndItem() {
+    --left_;
+    RETURN_IF_ERROR(writer_.FlushIfFull());
+    return true;
+  }
+  Status Finish() const {
+    if (left_ == 0) return OkStatus();
+    return collection_.Damaged("a stored count differs from the number of elements");
+  }
+
+ private:
+  const types::Collection& collection_;
+  std::uint64_t left_;
+  rdb::Writer& writer_;
+};
+
+// Packs the entries into nodes. `take` must call Finish on each node.
+Status VisitNodes(const types::Stream& stream,
+                  const std::function<Result<bool>(rdb::StreamNode&)>& take) {
+  rdb::StreamNode node;
+  RETURN_IF_ERROR(stream.Visit({}, ScanOrder::kForward, [&](const types::StreamEntry& entry) {
+    node.Add(RdbId(entry.id), entry.fields);
+    return node.is_full() ? take(node) : Result<bool>(true);
+  }));
+  if (!node.empty()) RETURN_IF_ERROR(take(node));
+  return OkStatus();
+}
+
+// The number of nodes precedes them and depends on the sizes of the entries, so the entries are
+// read twice.
+Status WriteEntries(const types::Stream& stream, rdb::Writer& writer) {
+  std::uint64_t count = 0;
+  RETURN_IF_ERROR(VisitNodes(stream, [&](rdb::StreamNode& node) -> Result<bool> {
+    node.Finish();
+    ++count;
+    return true;
+  }));
+  CountedItems nodes(stream.collection(), count, writer);
+  RETURN_IF_ERROR(VisitNodes(stream, [&](rdb::StreamNode& node) {
+    writer.Node(node);
+    return nodes.EndItem();
+  }));
+  return nodes.Finish();
+}
+
+Status WriteConsumer(const types::Stream& stream, const types::StreamGroup& group,
+                     const types::StreamConsumer& consumer, rdb::Writer& writer) {
+  writer.String(consumer.name);
+  writer.Time(consumer.seen_at_ms);
+  CountedItems owned(stream.collection(), consumer.pending.count, writer);
+  RETURN_IF_ERROR(group.VisitPendingOf(consumer, {}, [&](const types::PendingEntry& entry) {
+    writer.RawId(RdbId(entry.id));
+    return owned.EndItem();
+  }));
+  return owned.Finish();
+}
+
+Status WriteGroup(const types::Stream& stream, const types::StreamGroup& group,
+                  rdb::Writer& writer) {
+  writer.String(group.name());
+  writer.Id(RdbId(group.last_delivered));
+  // XGROUP SETID can set any number, but newer servers reject one above the entries ever added.
+  writer.Length(group.entries_read ? std::min(*group.entries_read, stream.counters().entries_added)
+                                   : UINT64_MAX);
+  CountedItems pending(stream.collection(), group.pending_count(), writer);
+  RETURN_IF_ERROR(
+      group.VisitPending({}, ScanOrder::kForward, [&](const types::PendingEntry& entry) {
+        writer.RawId(RdbId(entry.id));
+        writer.Time(entry.delivered_at_ms);
+        writer.Length(entry.deliveries);
+        return pending.EndItem();
+      }));
+  RETURN_IF_ERROR(pending.Finish());
+  CountedItems consumers(stream.collection(), group.consumer_count(), writer);
+  RETURN_IF_ERROR(group.VisitConsumers([&](const types::StreamConsumer& consumer) -> Result<bool> {
+    RETURN_IF_ERROR(WriteConsumer(stream, group, consumer, writer));
+    return consumers.EndItem();
+  }));
+  return consumers.Finish();
+}
+
+Status WriteStream(const types::Collection& collection, rdb::Writer& writer) {
+  ASSIGN_OR_RETURN(types::Stream stream, types::Stream::Open(collection));
+  RETURN_IF_ERROR(WriteEntries(stream, writer));
+  writer.Length(stream.size());
+  writer.Id(RdbId(stream.last_id()));
+  writer.Id(RdbId(stream.first_id()));
+  writer.Id(RdbId(stream.counters().max_deleted_id));
+  writer.Length(stream.counters().entries_added);
+  CountedItems groups(collection, stream.group_count(), writer);
+  RETURN_IF_ERROR(
+      types::StreamGroup::VisitAll(stream, [&](const types::StreamGroup& group) -> Result<bool> {
+        RETURN_IF_ERROR(WriteGroup(stream, group, writer));
+        return groups.EndItem();
+      }));
+  return groups.Finish();
+}
+
+}  // namespace
+
+rdb::ValueType ValueTypeOf(types::Type type) {
+  switch (type) {
+    case types::Type::kHash:
+      return rdb::ValueType::kHash;
+    case types::Type::kList:
+      return rdb::ValueType::kList;
+    case types::Type::kSet:
+      return rdb::ValueType::kSet;
+    case types::Type::kSortedSet:
+      return rdb::ValueType::kSortedSet;
+    case types::Type::kStream:
+      break;
+  }
+  return rdb::ValueType::kStream;
+}
+
+Status WriteCollection(const types::Collection& collection, rdb::Writer& writer) {
+  if (collection.head.type == types::Type::kStream) return WriteStream(collection, writer);
+  CountedItems elements(collection, collection.head.count, writer);
+  if (collection.head.type == types::Type::kSortedSet) {
+    types::Collection copy = collection;
+    RETURN_IF_ERROR(types::SortedSet(copy).Visit([&](std::string_view member, double score) {
+      writer.String(member);
+      writer.Score(score);
+      return elements.EndItem();
+    }));
+  } else {
+    RETURN_IF_ERROR(types::VisitContents(collection, [&](types::Row row) {
+      for (const std::string_view text : row) writer.String(text);
+      return elements.EndItem();
+    }));
+  }
+  return elements.Finish();
+}
+
+}  // namespace beachdb::rdb_keys
