@@ -26,7 +26,7 @@ const std::map<Cost, std::string> kRows = {
     {Cost::kLong,
      "GET big|MGET big big|SET big v GET|SETNX big v|SETEX a 1 <big>|PSETEX a 1 <big>|GETSET big v|"
      "GETDEL big|GETEX big|MSET a <big>|MSETNX big v|MSETEX 1 big v NX|DELEX big IFEQ v|"
-     "BEACH.IMPORT a 0 <big>|DELIFEQ big v|"
+     "BEACH.IMPORT a 0 <big>|BEACH.FOLLOW APPLY a b c <big>|DELIFEQ big v|"
      "INCR big|DECR big|INCRBY big 1|DECRBY big 1|INCRBYFLOAT big 1|STRLEN big|APPEND big v|"
      "GETRANGE big 0 0|SUBSTR big 0 0|SETRANGE a 3000000 v|GETBIT big 0|SETBIT a 24000000 1|"
      "BITCOUNT big|DEL big|UNLINK big|EXISTS big|TOUCH big|TYPE big|RENAME big a|RENAMENX big a|"

@@ -69,6 +69,7 @@ Family ServerFamily() {
       {"BEACH.FILES", kPattern, R"(\[.*"CURRENT".*\])"},
       {"BEACH.FLUSH", kPattern, kOk},
       {"BEACH.SWEEP BODIES 0", kPattern, kOk},
+      {"BEACH.FOLLOW END a", kPattern, kOk},
       // Redis has no equivalent of these two, so the model only sends forms that must fail.
       {"BEACH.STORED 999999 <key>", kPattern, "-ERR"},
       {"BEACH.IMPORT <key> x x", kPattern, "-ERR"},
@@ -178,6 +179,7 @@ Family ServerFamily() {
       {"BEACH.FILES", Need::kAdmin},
       {"BEACH.FLUSH", Need::kAdmin},
       {"BEACH.SWEEP BODIES 0", Need::kAdmin},
+      {"BEACH.FOLLOW END a", Need::kAdmin},
       {"BEACH.STORED 1 w:key"},
       {"BEACH.IMPORT <w> x x"},
       {"BEACH.COMPACT", Need::kAdmin},

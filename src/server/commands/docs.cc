@@ -121,6 +121,7 @@ static constexpr CommandDoc kDocs[] = {
     {"beach.close", "beach", kDocFast, "Closes an open scan.", {}, {}, kConstant},
     {"beach.stored", "beach", kDocReads, "Returns the stored records of a collection at the snapshot of an open scan.", {}, {}, "O(b) for b bytes in the records that it reads"},
     {"beach.import", "beach", kDocWrites, "Stores one chunk of an exported collection.", kReplacesValue, {}, "O(n log m) for n elements in the chunk and m in the collection"},
+    {"beach.follow", "beach", kDocWrites | kDocDangerous, "Applies the replication stream of a Redis server. The program beach uses it to follow that server.", {}, {}, "O(c) for c applied commands, plus their own costs"},
     {"beach.write", "beach", kDocWrites, "Applies a batch if its preconditions hold.", {}, {}, "O(b) for a batch of b bytes"},
     {"beach.durability", "beach", kDocFast, "Reads or sets whether this connection's writes wait for a sync. In a cluster, BUFFERED behaves like SYNC.", {}, {}, kConstant},
     {"beach.deadline", "beach", kDocFast, "Sets the timeout of this connection's requests.", {}, {}, kConstant},

@@ -12,7 +12,8 @@ const CommandTable& BuiltinCommands() {
           ScanCommands,          RangeCommands,        TransactionCommands, ChannelCommands,
           ConnectionCommands,    ClientCommands,       ServerCommands,      InfoCommands,
           IntrospectionCommands, SlowLogCommands,      EngineCommands,      SweepCommands,
-          ClusterAdminCommands,  RedisClusterCommands, ScriptCommands,      BitCommands}) {
+          ClusterAdminCommands,  RedisClusterCommands, ScriptCommands,      BitCommands,
+          FollowCommands}) {
       for (const CommandSpec& spec : part()) all.push_back(spec);
     }
     for (const auto part :

@@ -32,6 +32,7 @@ std::span<const CommandSpec> IntrospectionCommands();
 std::span<const CommandSpec> SlowLogCommands();
 std::span<const CommandSpec> EngineCommands();
 std::span<const CommandSpec> SweepCommands();
+std::span<const CommandSpec> FollowCommands();
 std::span<const CommandSpec> ClusterAdminCommands();
 std::span<const CommandSpec> RedisClusterCommands();
 std::span<const CommandDoc> BasicDocs();

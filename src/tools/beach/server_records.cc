@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "types/body_keys.h"
+#include "types/transfer/follow_state.h"
 
 namespace beachdb::tools {
 
@@ -25,6 +26,8 @@ Result<std::vector<ServerRange>> FindServerRanges(types::Records& records) {
     add_prefix(types::kBodyPrefix);
     add_prefix(types::kOwnerPrefix);
   }
+  ASSIGN_OR_RETURN(const bool is_followed, records.Get(types::kFollowKey, value));
+  if (is_followed) add_key(types::kFollowKey);
   ASSIGN_OR_RETURN(const bool has_index, records.Get(kIndexStateKey, value));
   if (has_index && (value.empty() || value == "1")) {
     add_key(kIndexStateKey);
