@@ -92,7 +92,7 @@ struct LoadArguments {
   bool resume = false;  // continue an interrupted load
 };
 
-enum class ExportFormat : std::uint8_t { kTsv, kJsonl, kCsv, kBatches };
+enum class ExportFormat : std::uint8_t { kTsv, kJsonl, kCsv, kBatches, kRdb };
 
 struct ExportArguments {
   std::string file = "-";  // the output file; "-" is standard output

@@ -1,8 +1,3 @@
-#include <fcntl.h>
-#include <unistd.h>
-
-#include <cerrno>
-#include <cstring>
 #include <vector>
 
 #include <fmt/format.h>
@@ -19,7 +14,8 @@
 #include "text/record_text.h"
 #include "tools/beach/collection_text.h"
 #include "tools/beach/database.h"
-#include "tools/cli/descriptor.h"
+#include "tools/beach/export_output.h"
+#include "tools/beach/export_rdb.h"
 #include "tools/cli/progress.h"
 #include "tools/import/chunk_json.h"
 #include "tools/import/load_input.h"
@@ -28,77 +24,6 @@
 
 namespace beachdb::tools {
 namespace {
-
-// Writes the export to a newly created file, or to the console.
-class Output {
- public:
-  explicit Output(Console& console) : console_(console) {}
-  ~Output() {
-    if (fd_ >= 0) ::close(fd_);
-  }
-  Output(const Output&) = delete;
-  Output& operator=(const Output&) = delete;
-
-  Status Open(const std::string& path) {
-    if (path == "-") return OkStatus();
-    path_ = path;
-    fd_ = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
-    if (fd_ >= 0) return OkStatus();
-    if (errno == EEXIST) {
-      return Error(Code::kInvalidArgument,
-                   path + " already exists and is not overwritten: name another file");
-    }
-    return Error(Code::kInvalidArgument,
-                 fmt::format("cannot create {}: {}", path, std::strerror(errno)));
-  }
-
-  Status Write(std::string_view bytes) {
-    bytes_ += bytes.size();
-    if (path_.empty()) {
-      console_.WriteBytes(bytes);
-      return OkStatus();
-    }
-    constexpr std::size_t kBuffer = 1u << 20;
-    buffer_ += bytes;
-    return buffer_.size() < kBuffer ? OkStatus() : Flush();
-  }
-
-  // Flushes the output. If the output is a file, also syncs the file and its directory.
-  Status Finish() {
-    if (path_.empty()) return console_.Flush();
-    RETURN_IF_ERROR(Flush());
-    if (::fsync(fd_) != 0) return Failed("syncing");
-    const std::size_t slash = path_.rfind('/');
-    const std::string parent = slash == std::string::npos ? "." : path_.substr(0, slash + 1);
-    return PosixFileSystem().SyncDirectory(parent);
-  }
-
-  // Removes the output file of a failed export. A partial file could be mistaken for a complete
-  // export, and would make the next export to the same path fail.
-  Status Discard() { return path_.empty() ? OkStatus() : PosixFileSystem().RemoveFile(path_); }
-
-  bool to_file() const { return !path_.empty(); }
-  bool closed() const { return path_.empty() && console_.closed(); }
-  std::uint64_t bytes() const { return bytes_; }
-
- private:
-  Status Flush() {
-    if (!WriteAll(fd_, buffer_)) return Failed("writing");
-    buffer_.clear();
-    return OkStatus();
-  }
-  Error Failed(const char* doing) const {
-    return {errno == ENOSPC ? Code::kNoSpace : Code::kIoError,
-            fmt::format("{} {}: {}; the file is incomplete, and its last record may be cut short",
-                        doing, path_, std::strerror(errno))};
-  }
-
-  Console& console_;
-  std::string path_;  // empty when writing to the console
-  int fd_ = -1;
-  std::string buffer_;
-  std::uint64_t bytes_ = 0;
-};
 
 Result<DatabaseId> IdentityOf(const Common& common) {
   constexpr std::uint64_t kLineMax = 4096;
@@ -115,7 +40,7 @@ struct Exported {
 // Writes the current record, which is a collection. Returns false if it has expired before any of
 // it was written.
 Result<bool> WriteCollection(const Records& at, ExportFormat format, ExportWriter& stream,
-                             Output& out) {
+                             ExportOutput& out) {
   ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
   if (format == ExportFormat::kTsv || format == ExportFormat::kCsv) {
     const Error refusal =
@@ -139,7 +64,7 @@ Result<bool> WriteCollection(const Records& at, ExportFormat format, ExportWrite
 
 // Writes all records of the iterator in the given format, and returns their counts.
 Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId& database,
-                              Output& out, Progress& progress) {
+                              ExportOutput& out, Progress& progress) {
   ExportWriter stream(database, [&](std::string_view bytes) { return out.Write(bytes); });
   Exported exported;
   if (format == ExportFormat::kCsv) RETURN_IF_ERROR(out.Write(std::string(kCsvHeader) + "\n"));
@@ -180,6 +105,7 @@ Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId
             "\n"));
         break;
       case ExportFormat::kBatches:
+      case ExportFormat::kRdb:  // ExportAllDatabases writes this format.
         RETURN_IF_ERROR(stream.Put(it.key().empty() ? kStoredEmptyKey : it.key(), it.value(),
                                    it.expires_at(), MillisecondEnd(it.expires_at_ms())));
         break;
@@ -233,22 +159,66 @@ Status NoteScripts(const Common& common) {
   return OkStatus();
 }
 
+void PrintExported(const Common& common, const std::string& file, std::uint64_t records,
+                   const ExportOutput& out, Console& console) {
+  if (!out.to_file()) return;
+  if (common.json) {
+    console.WriteLine(JsonObject().Add("exported", records).Add("bytes", out.bytes()).Text());
+  } else {
+    console.WriteLine(fmt::format("exported {} ({}) to {}", Counted(records, "record"),
+                                  FormatBytes(out.bytes()), file));
+  }
+}
+
+Outcome ExportAllDatabases(const Common& common, const ExportArguments& arguments,
+                           Console& console) {
+  if (common.client.database != 0 || !(arguments.from + arguments.to + arguments.prefix).empty()) {
+    return Error(Code::kInvalidArgument,
+                 "an RDB file holds all keys of all databases: remove --select, --from, --to and "
+                 "--prefix");
+  }
+  ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
+  ExportOutput out(console);
+  RETURN_IF_ERROR(out.OpenTemporary(arguments.file));
+  const auto write = [&]() -> Result<std::uint64_t> {
+    Progress progress(console, "exporting", "records");
+    const auto sink = [&out](std::string_view bytes) {
+      return out.closed() ? Error(Code::kIoError, "the pipe is closed") : out.Write(bytes);
+    };
+    ASSIGN_OR_RETURN(const std::uint64_t keys, ExportRdb(common, db, sink, progress));
+    RETURN_IF_ERROR(out.Finish());
+    return keys;
+  };
+  const Result<std::uint64_t> keys = write();
+  if (out.closed()) return kExitDone;
+  if (!keys.ok()) {
+    RETURN_IF_ERROR(out.Discard());
+    return keys.error();
+  }
+  RETURN_IF_ERROR(db.Close());
+  PrintExported(common, arguments.file, *keys, out, console);
+  return kExitDone;
+}
+
 }  // namespace
 
 Outcome Export(const Common& common, const ExportArguments& arguments, Console& console) {
-  if (arguments.format == ExportFormat::kBatches && arguments.file == "-" &&
+  const bool is_rdb = arguments.format == ExportFormat::kRdb;
+  if ((is_rdb || arguments.format == ExportFormat::kBatches) && arguments.file == "-" &&
       console.out_is_terminal()) {
     return Error(Code::kInvalidArgument,
-                 "the batches format is binary and is not written to a terminal: name a file, or "
-                 "use a pipe");
+                 fmt::format("the {} format is binary and is not written to a terminal: name a "
+                             "file, or use a pipe",
+                             is_rdb ? "rdb" : "batches"));
   }
+  if (is_rdb) return ExportAllDatabases(common, arguments, console);
   ASSIGN_OR_RETURN(const std::string from, ArgumentBytes(common, arguments.from));
   ASSIGN_OR_RETURN(const std::string to, ArgumentBytes(common, arguments.to));
   ASSIGN_OR_RETURN(const std::string prefix, ArgumentBytes(common, arguments.prefix));
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
   ASSIGN_OR_RETURN(const DatabaseId database,
                    arguments.format == ExportFormat::kBatches ? IdentityOf(common) : DatabaseId());
-  Output out(console);
+  ExportOutput out(console);
   RETURN_IF_ERROR(out.Open(arguments.file));
   IteratorOptions options;
   options.fill_cache = false;
@@ -279,14 +249,7 @@ Outcome Export(const Common& common, const ExportArguments& arguments, Console& 
                              Counted(exported.ends_lost, "record"),
                              arguments.format == ExportFormat::kTsv ? "TSV" : "CSV"));
   }
-  if (!out.to_file()) return kExitDone;
-  if (common.json) {
-    console.WriteLine(
-        JsonObject().Add("exported", exported.records).Add("bytes", out.bytes()).Text());
-  } else {
-    console.WriteLine(fmt::format("exported {} ({}) to {}", Counted(exported.records, "record"),
-                                  FormatBytes(out.bytes()), arguments.file));
-  }
+  PrintExported(common, arguments.file, exported.records, out, console);
   return kExitDone;
 }
 

@@ -159,8 +159,13 @@ class Loader {
 
   Status Commit() {
     if (batch_.empty()) return {};
-    RETURN_IF_ERROR(server_ != nullptr ? WriteToServer(*server_, batch_)
-                                       : WriteToDirectory(db_.local(), batch_));
+    const bool is_rdb = input_.format() == LoadFormat::kRdb;
+    if (server_ == nullptr) {
+      RETURN_IF_ERROR(WriteToDirectory(db_.local(), batch_));
+    } else {
+      RETURN_IF_ERROR(is_rdb ? WriteToAllDatabases(*server_, batch_)
+                             : WriteToServer(*server_, batch_));
+    }
     const Moment now{static_cast<std::uint64_t>(std::time(nullptr))};
     BatchReader reader(batch_.bytes());
     for (BatchOp op; reader.Next(op);) {
@@ -170,7 +175,7 @@ class Loader {
         if (chunk.more) continue;
       }
       ++committed_;
-      keys_.Add(op.key);
+      if (!is_rdb) keys_.Add(op.key);  // Redis writes each key once.
       if (HasTtl(op.kind, op.value) && !EndOf(op.kind, op.value).IsAfter(now)) ++expired_;
     }
     batch_.Clear();
@@ -278,6 +283,12 @@ Status LoadOn(Loader& loader, LoadPositionFile& position, LoadPosition& resumed_
 }  // namespace
 
 Outcome Load(const Common& common, const LoadArguments& arguments, Console& console) {
+  if (arguments.source.format == LoadFormat::kRdb) {
+    if (arguments.sorted)
+      return Error(Code::kInvalidArgument, "an RDB file is not sorted: remove --sorted");
+    if (common.client.database != 0)
+      return Error(Code::kInvalidArgument, "an RDB file names its databases: remove --select");
+  }
   if (arguments.sorted) return LoadSorted(common, arguments, console);
   ASSIGN_OR_RETURN(LoadInput input, LoadInput::Open(arguments.source));
   RETURN_IF_ERROR(CheckBefore(input, arguments, console));

@@ -2,15 +2,18 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <random>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "base/strings.h"
 #include "base/try.h"
 #include "kv/batch_format.h"
 #include "kv/expiry.h"
+#include "service/keyspace.h"
 #include "tools/beach/batch_records.h"
 #include "tools/beach/records.h"
 #include "tools/beach/server_records.h"
@@ -114,7 +117,51 @@ class ServerWriter {
   std::deque<std::string> numbers_;
 };
 
+// Sends puts of one database as one pipeline, so that they share their syncs.
+Status WriteToDatabase(Client& client, int database, const std::vector<BatchOp>& puts) {
+  const std::string number = std::to_string(database);
+  std::vector<Client::Words> commands = {{"SELECT", number}, {"SELECT", "0"}};
+  // If the pipeline's SELECT were refused, its other commands would write to the wrong database.
+  if (database != 0) RETURN_IF_ERROR(client.Pipeline(commands).front().status);
+  commands.pop_back();
+  std::deque<std::string> times;
+  for (const BatchOp& op : puts) {
+    const std::string_view key = service::ClientKey(op.key);
+    if (op.kind == Kind::kPut) {
+      commands.push_back({"SET", key, op.value});
+      continue;
+    }
+    const std::string_view bytes = ValueBehindExpiry(op.value);
+    const std::string_view time = times.emplace_back(std::to_string(ExpiresAt(op.value)));
+    if (op.kind != Kind::kPutMarked) {
+      commands.push_back({"SET", key, bytes, "PXAT", time});
+      continue;
+    }
+    ASSIGN_OR_RETURN(const types::Chunk chunk, types::Chunk::Decode(bytes));
+    commands.push_back({"BEACH.IMPORT", key, chunk.more ? "0" : time, bytes});
+  }
+  commands.push_back({"SELECT", "0"});
+  const std::vector<Answer> answers = client.Pipeline(commands);
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    const Status& status = answers[i].status;
+    if (status.ok()) continue;
+    if (commands[i][0] == "SELECT") return status;
+    return status.error().WithContext("the key '" + EscapeBytes(commands[i][1]) + "' in database " +
+                                      number + ": ");
+  }
+  return OkStatus();
+}
+
 }  // namespace
+
+Status WriteToAllDatabases(Remote& server, const WriteBatch& batch) {
+  std::map<int, std::vector<BatchOp>> puts;
+  BatchReader reader(batch.bytes());
+  for (BatchOp op; reader.Next(op);) puts[service::DatabaseOf(op.key)].push_back(op);
+  for (const auto& [database, its_puts] : puts)
+    RETURN_IF_ERROR(WriteToDatabase(server.client(), database, its_puts));
+  return OkStatus();
+}
 
 Status WriteToDirectory(Db& db, const WriteBatch& batch) {
   if (!HasOperation(batch, [](const BatchOp& op) { return op.kind == Kind::kPutMarked; }))

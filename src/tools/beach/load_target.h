@@ -16,5 +16,8 @@ Status WriteToDirectory(Db& db, const WriteBatch& batch);
 // Writes the batch in order. It takes several requests if the batch has collections, scripts or the
 // empty key.
 Status WriteToServer(Remote& server, const WriteBatch& batch);
+// Writes a batch of puts whose keys have the prefixes of their databases (see service/keyspace.h).
+// REQUIRES: the connection uses database 0.
+Status WriteToAllDatabases(Remote& server, const WriteBatch& batch);
 
 }  // namespace beachdb::tools

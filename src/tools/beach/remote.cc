@@ -8,6 +8,7 @@
 
 #include "base/try.h"
 #include "io/read_only_file.h"
+#include "service/keyspace.h"
 
 namespace beachdb::tools {
 namespace {
@@ -128,6 +129,21 @@ Result<std::string> Remote::AskText(const Client::Words& words) {
 
 FileSystem& FilesOf(const Common& common) {
   return common.remote != nullptr ? common.remote->files() : PosixFileSystem();
+}
+
+Result<std::vector<int>> DatabasesWithKeys(Remote& server) {
+  std::vector<int> databases;
+  for (int database = 0; database < service::kDatabases; ++database) {
+    const std::string number = std::to_string(database);
+    const Client::Words requests[] = {
+        {"SELECT", number}, {"BEACH.COUNT", "", "", "LIMIT", "1"}, {"SELECT", "0"}};
+    const std::vector<Answer> answers = server.client().Pipeline(requests);
+    RETURN_IF_ERROR(answers[1].status);
+    RETURN_IF_ERROR(answers[2].status);
+    // With redis-cluster-mode, the server refuses to select any database but 0.
+    if (answers[0].status.ok() && answers[1].integer > 0) databases.push_back(database);
+  }
+  return databases;
 }
 
 Result<nlohmann::json> ParseReport(const std::string& text) {

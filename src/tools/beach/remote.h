@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <nlohmann/json_fwd.hpp>
 
@@ -39,6 +40,9 @@ class Remote {
 
 // Returns the file system that holds the database: the server's, or the local one.
 FileSystem& FilesOf(const Common& common);
+// Returns the numbers of the logical databases that hold keys.
+// REQUIRES: the connection uses database 0.
+Result<std::vector<int>> DatabasesWithKeys(Remote& server);
 // Parses a JSON object that a server sent. Fails with kIoError if the text is not a JSON object.
 Result<nlohmann::json> ParseReport(const std::string& text);
 

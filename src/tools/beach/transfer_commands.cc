@@ -26,7 +26,7 @@ NamedContent ContentByName(std::string_view name) {
     if (path.ends_with(end)) path.remove_suffix(end.size());
   }
   NamedContent content{.compressed = path.size() < name.size()};
-  for (const std::string_view format : {"tsv", "jsonl", "csv", "batches"}) {
+  for (const std::string_view format : {"tsv", "jsonl", "csv", "batches", "rdb"}) {
     if (path.ends_with("." + std::string(format))) content.format = format;
   }
   if (path.ends_with(".ndjson") || path.ends_with(".json")) content.format = "jsonl";
@@ -38,7 +38,8 @@ Choices<ExportFormat> ExportFormats() {
   return {{"tsv", ExportFormat::kTsv},
           {"jsonl", ExportFormat::kJsonl},
           {"csv", ExportFormat::kCsv},
-          {"batches", ExportFormat::kBatches}};
+          {"batches", ExportFormat::kBatches},
+          {"rdb", ExportFormat::kRdb}};
 }
 
 struct InputFormat {
@@ -46,11 +47,9 @@ struct InputFormat {
   bool hex = false;
 };
 Choices<InputFormat> LoadFormats() {
-  return {{"tsv", {LoadFormat::kTsv}},
-          {"jsonl", {LoadFormat::kJsonl}},
-          {"csv", {LoadFormat::kCsv}},
-          {"hex", {LoadFormat::kTsv, true}},
-          {"batches", {LoadFormat::kBatches}}};
+  return {{"tsv", {LoadFormat::kTsv}},         {"jsonl", {LoadFormat::kJsonl}},
+          {"csv", {LoadFormat::kCsv}},         {"hex", {LoadFormat::kTsv, true}},
+          {"batches", {LoadFormat::kBatches}}, {"rdb", {LoadFormat::kRdb}}};
 }
 
 // Returns the format that the file's extension indicates. Throws if the extension is unknown.
@@ -60,7 +59,7 @@ Format ByName(const Choices<Format>& formats, std::string_view path) {
   for (const auto& [word, format] : formats) {
     if (word == named) return format;
   }
-  throw CLI::ValidationError("--format is required: tsv, jsonl, csv or batches");
+  throw CLI::ValidationError("--format is required: tsv, jsonl, csv, batches or rdb");
 }
 
 void AddExport(CLI::App& app, CommandLine& line) {
@@ -70,17 +69,21 @@ void AddExport(CLI::App& app, CommandLine& line) {
       "  beach --db shells export --format batches | ssh host beach --db copy load - --format "
       "batches\n"
       "  beach --db shells export --format jsonl --prefix user/ | jq .key\n"
+      "  beach --connect localhost:6379 export dump.rdb\n"
       "  beach --db shells export rest.tsv --from conch\n\n"
       "The export is a consistent snapshot in key order. tsv, jsonl and csv are text formats.\n"
       "batches is a binary format with checksums and an end marker, so load detects truncation.\n"
-      "Only jsonl and batches keep TTLs. FILE must not exist, and is durable when beach reports\n"
-      "success. To continue an interrupted export, give its last complete key to --from.");
+      "tsv and csv do not keep TTLs. FILE must not exist, and is durable when beach reports\n"
+      "success. To continue an interrupted export, give its last complete key to --from.\n\n"
+      "rdb is the snapshot format of Redis 7 and Valkey. It holds all databases of a server, with\n"
+      "their types and TTLs. FILE appears only when it is complete.");
   command->add_option("FILE", line.export_.file,
                       "the output file; default: '-', which is standard output");
-  const CLI::Option* format = AddChoice(*command, "--format", ExportFormats(),
-                                        "tsv, jsonl, csv (for spreadsheets), or batches (compact, "
-                                        "checksummed); default: from the extension of FILE",
-                                        line.export_.format);
+  const CLI::Option* format =
+      AddChoice(*command, "--format", ExportFormats(),
+                "tsv, jsonl, csv (for spreadsheets), batches (compact, "
+                "checksummed), or rdb (for Redis); default: from the extension of FILE",
+                line.export_.format);
   AddBounds(*command, line.export_.from, line.export_.to, line.export_.prefix);
   command->callback([&line, format] {
     if (format->count() == 0 && ContentByName(line.export_.file).compressed) {
@@ -118,6 +121,7 @@ void AddLoad(CLI::App& app, CommandLine& line) {
       app, "load", "import records from a file",
       "  beach --db shells load records.tsv\n"
       "  beach --db shells load shells.csv --key name --value shape\n"
+      "  beach --db shells load dump.rdb\n"
       "  seq 1000 | sed 's/$/\\tx/' | beach --db shells load - --format tsv\n"
       "  beach --db shells scan --format jsonl | beach --db copy load - --format jsonl\n\n"
       "Text may be UTF-8, or UTF-16 with a byte order mark. It may have the line endings of any\n"
@@ -125,6 +129,7 @@ void AddLoad(CLI::App& app, CommandLine& line) {
       "A file is checked completely first, so nothing is stored if any line is invalid. With a\n"
       "pipe, the records before an invalid line are committed, and the error gives their "
       "number.\n\n"
+      "An RDB file of Redis or Valkey is loaded with all its databases, types and TTLs.\n\n"
       "With --resume, the load saves its position in LOAD.position in the database directory. Run\n"
       "the same command again after a crash or an error to continue there. The input up to that\n"
       "position must be unchanged. It is read again, but not stored again.\n\n"
@@ -143,9 +148,12 @@ void AddLoad(CLI::App& app, CommandLine& line) {
       *command, "--format", std::move(words),
       "tsv: KEY<tab>VALUE; jsonl: {\"key\":..,\"value\":..} with an optional \"expires_at\" in "
       "Unix seconds; csv: a table with a header; hex: the output of scan --format hex; batches: "
-      "the binary format of export; default: from the extension or the first line of FILE",
+      "the binary format of export; rdb: a snapshot of Redis; default: from the extension or "
+      "the contents of FILE",
       [take, formats](std::size_t i) { take(formats[i].second); });
   AddColumns(*command, source);
+  command->add_flag("--skip-unsupported", source.skip_unsupported,
+                    "list and omit the data of an RDB file that BeachDB cannot store");
   command->add_flag("--resume", line.load.resume,
                     "save the position, and continue an interrupted load --resume");
   command->add_flag("--sorted", line.load.sorted,

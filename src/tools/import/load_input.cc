@@ -9,7 +9,9 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "base/utf8.h"
+#include "io/clock.h"
 #include "kv/batch_format.h"
+#include "service/keyspace.h"
 #include "text/encodings.h"
 #include "text/numbers.h"
 #include "text/record_text.h"
@@ -33,6 +35,8 @@ Status CheckTogether(const LoadSource& source) {
   }
   if (!source.separator.empty() && !is_csv) return refuse("--separator is for --format csv");
   if (source.separator.size() > 1) return refuse("--separator must be one ASCII character");
+  if (source.skip_unsupported && source.format != LoadFormat::kRdb)
+    return refuse("--skip-unsupported is for --format rdb");
   const bool has_names = is_csv || source.format == LoadFormat::kJsonl;
   if (!has_names && !(source.key.empty() && source.value.empty())) {
     return refuse("--key and --value are for --format csv and jsonl");
@@ -98,14 +102,18 @@ Result<LoadFormat> GuessFormat(const std::string& path) {
   const auto unknown = [](std::string_view why) {
     return Error(
         Code::kInvalidArgument,
-        fmt::format("{}: give --format tsv, jsonl, csv, hex or batches; see beach load --help",
+        fmt::format("{}: give --format tsv, jsonl, csv, hex, batches or rdb; see beach load --help",
                     why));
   };
   ASSIGN_OR_RETURN(ExpandedFile file, ExpandedFile::Open(path));
   if (path == "-" || !file.is_file()) return unknown("the format of a stream is not guessed");
-  std::string magic(kExportMagic.size(), '\0');
+  std::string magic(std::max(kExportMagic.size(), rdb::kHeaderSize + 1), '\0');
   RETURN_IF_ERROR(file.Read(magic));
-  if (magic == kExportMagic) return LoadFormat::kBatches;
+  if (magic.starts_with(kExportMagic)) return LoadFormat::kBatches;
+  // An opcode follows the header of an RDB file. That distinguishes it from a line of text.
+  const auto after_header = static_cast<std::uint8_t>(magic[rdb::kHeaderSize]);
+  if (rdb::VersionOfHeader(magic) && rdb::Opcode{after_header} >= rdb::Opcode::kKeyMetadata)
+    return LoadFormat::kRdb;
   ASSIGN_OR_RETURN(LineReader lines, LineReader::Open(path));
   for (;;) {
     ASSIGN_OR_RETURN(const auto line, lines.Next());
@@ -129,12 +137,18 @@ Result<LoadFormat> GuessFormat(const std::string& path) {
 Result<LoadInput> LoadInput::Open(const LoadSource& source) {
   RETURN_IF_ERROR(CheckTogether(source));
   LoadInput input(source);
-  if (source.format == LoadFormat::kBatches) {
+  if (source.format == LoadFormat::kBatches || source.format == LoadFormat::kRdb) {
     ASSIGN_OR_RETURN(ExpandedFile file, ExpandedFile::Open(source.path));
     input.file_ = std::make_unique<ExpandedFile>(std::move(file));
-    input.batches_.emplace(input.file_->name(), [from = input.file_.get()](std::span<char> out) {
-      return from->Read(out);
-    });
+    const auto read = [from = input.file_.get()](std::span<char> out) { return from->Read(out); };
+    if (source.format == LoadFormat::kBatches) {
+      input.batches_.emplace(input.file_->name(), read);
+    } else {
+      input.rdb_ = std::make_unique<RdbInput>(
+          input.file_->name(), read,
+          source.skip_unsupported ? IfUnsupported::kSkip : IfUnsupported::kRefuse,
+          SystemClock().WallMicros() / 1000);
+    }
     return input;
   }
   LineLimits limits{.bytes = kRecordLineMax};
@@ -154,16 +168,34 @@ Status LoadInput::Rewind() {
   notes_.clear();
   stays_ = false;
   if (lines_) return lines_->Rewind();
-  batches_->Restart();
+  rdb_ ? rdb_->Restart() : batches_->Restart();
   return file_->Rewind();
 }
 
 Result<bool> LoadInput::Next() {
   if (std::exchange(stays_, false)) return true;
+  if (rdb_) return NextRdbPiece();
   if (!batches_) return source_.format == LoadFormat::kCsv ? NextRow() : NextLine();
   ASSIGN_OR_RETURN(const bool more, batches_->Next());
   if (more) size_ = batches_->bytes().size();
   return more;
+}
+
+Result<bool> LoadInput::NextRdbPiece() {
+  ASSIGN_OR_RETURN(const bool more, rdb_->Next());
+  if (!more) return false;
+  const RdbPiece& piece = rdb_->piece();
+  const std::string key = service::StoredKey(piece.database, piece.key);
+  rdb_piece_.Clear();
+  if (piece.is_chunk) {
+    RETURN_IF_ERROR(rdb_piece_.PutMarked(key, piece.bytes, piece.expires_at_ms));
+  } else if (piece.expires_at_ms != 0) {
+    RETURN_IF_ERROR(rdb_piece_.PutExpiringMs(key, piece.bytes, piece.expires_at_ms));
+  } else {
+    RETURN_IF_ERROR(rdb_piece_.Put(key, piece.bytes));
+  }
+  size_ = rdb_piece_.bytes().size();
+  return true;
 }
 
 Result<bool> LoadInput::NextLine() {
@@ -258,6 +290,7 @@ Status LoadInput::FindColumns() {
 }
 
 Status LoadInput::AddTo(WriteBatch& batch) {
+  if (rdb_) return batch.Append(rdb_piece_);
   if (batches_) {
     ASSIGN_OR_RETURN(const WriteBatch whole, WriteBatch::FromBytes(std::string(batches_->batch())));
     return batch.Append(whole);
@@ -337,6 +370,7 @@ void LoadInput::Note(std::string_view text) {
 }
 
 std::vector<std::string> LoadInput::Notes() const {
+  if (rdb_) return rdb_->Notes();
   std::vector<std::string> notes;
   notes.reserve(notes_.size());
   for (const auto& [text, seen] : notes_) {
@@ -450,6 +484,7 @@ Status LoadInput::AddLineTo(WriteBatch& batch) {
 }
 
 std::uint32_t LoadInput::Extend(std::uint32_t checksum) const {
+  if (rdb_) return crc32c::Extend(checksum, rdb_piece_.bytes());
   if (batches_) return crc32c::Extend(checksum, batches_->bytes());
   if (source_.format == LoadFormat::kCsv) return crc32c::Extend(checksum, row_text_);
   checksum = crc32c::Extend(checksum, line_.text);
@@ -457,12 +492,14 @@ std::uint32_t LoadInput::Extend(std::uint32_t checksum) const {
 }
 
 std::uint32_t LoadInput::records() const {
+  if (rdb_) return rdb_->piece().more ? 0 : 1;
   if (batches_) return BatchCount(batches_->batch());
   return blank_ ? 0 : 1;
 }
 
 std::string LoadInput::Where() const {
   if (lines_) return fmt::format("{}:{}: ", lines_->name(), first_line_);
+  if (rdb_) return fmt::format("{}: at offset {}: ", file_->name(), rdb_->piece().offset);
   return fmt::format("{}: offset {}: ", file_->name(),
                      batches_->offset() - batches_->bytes().size());
 }

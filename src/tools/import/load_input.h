@@ -1,5 +1,5 @@
 // Reads the input of `beach load` one unit at a time. A unit is a line of TSV or JSON, a row of
-// CSV, or a batch of an export stream.
+// CSV, a batch of an export stream, or a piece of an RDB file.
 //
 // This class is not thread-safe. It holds only one unit in memory. For invalid input, it returns
 // kInvalidArgument with a message that gives the position, what was expected and what was found.
@@ -21,10 +21,11 @@
 #include "text/record_text.h"
 #include "tools/import/expanded_file.h"
 #include "tools/import/line_reader.h"
+#include "tools/import/rdb_input.h"
 
 namespace beachdb::tools {
 
-enum class LoadFormat : std::uint8_t { kTsv, kJsonl, kCsv, kBatches };
+enum class LoadFormat : std::uint8_t { kTsv, kJsonl, kCsv, kBatches, kRdb };
 
 // The bytes that represent the empty key in a WriteBatch. A server allows the empty key, but a
 // WriteBatch cannot hold an empty key. The server uses the same bytes to store the empty key in its
@@ -49,6 +50,7 @@ struct LoadSource {
   bool no_header = false;  // if true, the first CSV or TSV line is a record, not a header
   std::string separator;   // the CSV separator; if empty, it is detected from the first line
   bool skip_empty_keys = false;
+  bool skip_unsupported = false;  // applies only to RDB files
   bool into_server = false;
 };
 
@@ -64,8 +66,8 @@ class LoadInput {
   // previous call of Next must have returned true.
   void Stay() { stays_ = true; }
   // Appends the records of the current line, row or batch of the input to `batch`. A blank line or
-  // a header adds nothing. A chunk of a collection becomes a marked put. On an error, `batch` is
-  // unchanged.
+  // a header adds nothing. A chunk of a collection becomes a marked put. A key of an RDB file gets
+  // the prefix of its database (see service/keyspace.h). On an error, `batch` is unchanged.
   Status AddTo(WriteBatch& batch);
   // Returns warnings about parts of the input that may not have been loaded as the user expects,
   // such as skipped rows. There is one warning for each kind of problem.
@@ -83,6 +85,7 @@ class LoadInput {
   // Returns the position as a message prefix, such as "a.tsv:12: " or "a.batches: offset 64: ".
   std::string Where() const;
 
+  LoadFormat format() const { return source_.format; }
   const std::string& name() const { return lines_ ? lines_->name() : file_->name(); }
   bool is_file() const { return lines_ ? lines_->is_file() : file_->is_file(); }
   std::uint64_t bytes_read() const { return lines_ ? lines_->bytes_read() : file_->bytes_read(); }
@@ -95,6 +98,7 @@ class LoadInput {
 
   Result<bool> NextLine();
   Result<bool> NextRow();
+  Result<bool> NextRdbPiece();
   Status FindColumns();
   // Treats the first line of a TSV file as a header if the line contains the column names "key" and
   // "value".
@@ -126,9 +130,11 @@ class LoadInput {
 
   LoadSource source_;
   std::optional<LineReader> lines_;  // set for the text formats
-  // the input file if the format is `batches` (a binary export)
+  // the input file if the format is binary
   std::unique_ptr<ExpandedFile> file_;
   std::optional<ExportReader> batches_;  // reads from file_
+  std::unique_ptr<RdbInput> rdb_;        // reads from file_
+  WriteBatch rdb_piece_;
   std::uint64_t size_ = 0;
   bool blank_ = false;  // true if the current line or row holds no record
   bool stays_ = false;

@@ -1,0 +1,174 @@
+#include "tools/import/rdb_input.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "protocol/words.h"
+#include "service/keyspace.h"
+#include "text/numbers.h"
+#include "tools/cli/exit_code.h"
+#include "types/transfer/chunk.h"
+
+namespace beachdb::tools {
+namespace {
+
+// REQUIRES: the type is not kString.
+types::Type CollectionTypeOf(rdb::ValueType type) {
+  if (type == rdb::ValueType::kHash) return types::Type::kHash;
+  if (type == rdb::ValueType::kList) return types::Type::kList;
+  if (type == rdb::ValueType::kSet) return types::Type::kSet;
+  return type == rdb::ValueType::kSortedSet ? types::Type::kSortedSet : types::Type::kStream;
+}
+
+// Returns the reason why a server cannot have this key, or an empty string if it can.
+std::string FaultOfRdbKey(const rdb::Key& key) {
+  if (key.database >= service::kDatabases) return "a database number above 15";
+  const int database = static_cast<int>(key.database);
+  if (service::CheckKey(database, key.name).ok()) return "";
+  if (database == 0 && key.name.starts_with(service::kReservedPrefix))
+    return R"(a name with the reserved prefix \xff\xff)";
+  return "a name of " + Counted(key.name.size(), "byte");
+}
+
+}  // namespace
+
+RdbInput::RdbInput(std::string name, Read read, IfUnsupported if_unsupported, std::uint64_t now_ms)
+    : name_(std::move(name)),
+      read_(std::move(read)),
+      if_unsupported_(if_unsupported),
+      now_ms_(now_ms),
+      buffer_(64u << 10, '\0') {
+  Restart();
+}
+
+void RdbInput::Restart() {
+  piece_.more = false;
+  skipped_ = scripts_ = 0;
+  rdb::ReadOptions options;
+  options.now_ms = now_ms_;
+  options.on_unsupported = [this](const rdb::Unsupported& data) { return Skip(data); };
+  options.on_aux_field = [this](std::string_view name, std::string_view value) {
+    if (name == "lua") ++scripts_;
+    if (name != "repl-stream-db") return;
+    stream_database_ = static_cast<std::uint64_t>(
+        std::max<std::int64_t>(protocol::ParseInteger(value).value_or(0), 0));
+  };
+  const auto source = [this]() -> Result<std::string_view> {
+    ASSIGN_OR_RETURN(const std::size_t got, read_(buffer_));
+    return std::string_view(buffer_).substr(0, got);
+  };
+  reader_.emplace(source, std::move(options));
+}
+
+Status RdbInput::Skip(const rdb::Unsupported& data) {
+  if (if_unsupported_ == IfUnsupported::kRefuse) {
+    return Error(Code::kInvalidArgument,
+                 fmt::format("at offset {}: {}; remove it from Redis, or use --skip-unsupported to "
+                             "list and omit such data",
+                             data.offset, data.ToString()));
+  }
+  if (++skipped_ <= printed_) return OkStatus();
+  ++printed_;
+  const bool keeps_key = data.kind == rdb::Unsupported::Kind::kDetail;
+  Say("beach", "skipped: " + data.ToString() + (keeps_key ? "; the rest of the key is kept" : ""));
+  return OkStatus();
+}
+
+Result<bool> RdbInput::Next() {
+  Result<bool> more = ReadPiece();
+  if (more.ok() || more.error().code() == Code::kIoError) return more;
+  // The errors of a decompressor already name the file.
+  const std::string& message = more.error().message();
+  return Error(Code::kInvalidArgument,
+               message.starts_with(name_) ? message : name_ + ": " + message);
+}
+
+Result<bool> RdbInput::ReadPiece() {
+  if (piece_.more) {
+    RETURN_IF_ERROR(FillChunk());
+    return true;
+  }
+  for (;;) {
+    ASSIGN_OR_RETURN(const rdb::Key* const key, reader_->NextKey());
+    if (key == nullptr) break;
+    ASSIGN_OR_RETURN(const bool is_stored, StartKey(*key));
+    if (is_stored) return true;
+  }
+  RETURN_IF_ERROR(CheckEnd());
+  return false;
+}
+
+Result<bool> RdbInput::StartKey(const rdb::Key& key) {
+  if (std::string fault = FaultOfRdbKey(key); !fault.empty()) {
+    RETURN_IF_ERROR(Skip({rdb::Unsupported::Kind::kValue, std::move(fault), std::string(key.name),
+                          key.database, key.offset}));
+    return false;
+  }
+  piece_.database = static_cast<int>(key.database);
+  piece_.key = key.name;
+  piece_.offset = key.offset;
+  piece_.expires_at_ms = key.expires_at_ms ? std::max<std::uint64_t>(*key.expires_at_ms, 1) : 0;
+  piece_.is_chunk = key.type != rdb::ValueType::kString;
+  type_ = key.type;
+  part_ = 0;
+  ASSIGN_OR_RETURN(row_, reader_->NextRow());
+  if (row_.empty()) return false;
+  if (piece_.is_chunk) {
+    RETURN_IF_ERROR(FillChunk());
+  } else {
+    piece_.bytes = row_[0];
+  }
+  return true;
+}
+
+Status RdbInput::FillChunk() {
+  // A server adds a chunk in one command, so these limits keep that command short.
+  constexpr std::size_t kRowsMax = 256;
+  constexpr std::size_t kBytesMax = 64u << 10;
+  std::string rows;
+  for (std::size_t count = 0; !row_.empty() && count < kRowsMax && rows.size() < kBytesMax;
+       ++count) {
+    types::AppendRow(rows, row_);
+    ASSIGN_OR_RETURN(row_, reader_->NextRow());
+  }
+  piece_.more = !row_.empty();
+  piece_.bytes = types::Chunk{CollectionTypeOf(type_), part_++, piece_.more, rows}.Encode();
+  return OkStatus();
+}
+
+Status RdbInput::CheckEnd() {
+  // If `redis-cli --rdb` writes to a pipe, it cannot remove the mark that ends a transfer.
+  constexpr std::size_t kMarkSize = 40;
+  std::string rest(reader_->unread());
+  while (rest.size() <= kMarkSize) {
+    ASSIGN_OR_RETURN(const std::size_t got, read_(buffer_));
+    if (got == 0) break;
+    rest.append(buffer_, 0, got);
+  }
+  const bool is_mark =
+      rest.size() == kMarkSize && rest.find_first_not_of("0123456789abcdef") == std::string::npos;
+  if (rest.empty() || is_mark) return OkStatus();
+  return Error(Code::kInvalidArgument,
+               fmt::format("at offset {}: '{}' follows the end of the RDB data{}; use a file that "
+                           "SAVE or redis-cli --rdb wrote",
+                           reader_->offset(), EscapeBytes(rest, 24),
+                           rest[0] == '*' ? ", as in an append-only file" : ""));
+}
+
+std::vector<std::string> RdbInput::Notes() const {
+  std::vector<std::string> notes;
+  if (skipped_ > 0)
+    notes.push_back("note: skipped " + Counted(skipped_, "unsupported item") + ", listed above");
+  if (scripts_ > 0) {
+    notes.push_back(fmt::format(
+        "note: the script cache ({}) was not copied; clients send a script again after NOSCRIPT",
+        Counted(scripts_, "script")));
+  }
+  return notes;
+}
+
+}  // namespace beachdb::tools

@@ -1,0 +1,80 @@
+// Reads an RDB file as the pieces that BeachDB stores: strings, and chunks of collections (see
+// types/transfer/chunk.h). It holds only one piece in memory.
+//
+// This class is not thread-safe. It returns the errors of its source, and kInvalidArgument for
+// input that is damaged or that BeachDB cannot store.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "beachdb/result.h"
+#include "rdb/reader.h"
+
+namespace beachdb::tools {
+
+// Selects what happens to data that BeachDB cannot store. Each skipped item is printed on stderr.
+enum class IfUnsupported : std::uint8_t { kRefuse, kSkip };
+
+struct RdbPiece {
+  int database = 0;
+  std::string key;
+  std::uint64_t offset = 0;         // the position of the key in the input
+  std::uint64_t expires_at_ms = 0;  // 0 if the key has no TTL
+  bool is_chunk = false;
+  bool more = false;  // true if another chunk of the same key follows
+  std::string bytes;  // the value of a string, or an encoded chunk
+};
+
+class RdbInput {
+ public:
+  // Fills the front of its argument, and returns the number of bytes, or 0 at the end.
+  using Read = std::function<Result<std::size_t>(std::span<char>)>;
+
+  // `name` starts each message. Hash fields that have expired at `now_ms` are omitted.
+  RdbInput(std::string name, Read read, IfUnsupported if_unsupported, std::uint64_t now_ms);
+  RdbInput(const RdbInput&) = delete;
+  RdbInput& operator=(const RdbInput&) = delete;
+
+  // Moves to the next piece. Returns false at the end, after it has verified the checksum.
+  Result<bool> Next();
+  const RdbPiece& piece() const { return piece_; }
+  // Starts again, after the caller has rewound the source. Skipped items are not printed twice.
+  void Restart();
+
+  // Returns warnings about the parts of the input that were not delivered.
+  std::vector<std::string> Notes() const;
+  // Returns the database that a replication stream continues with after this snapshot.
+  std::uint64_t stream_database() const { return stream_database_; }
+
+ private:
+  Result<bool> ReadPiece();
+  // Returns false if the key is skipped or empty.
+  Result<bool> StartKey(const rdb::Key& key);
+  Status FillChunk();
+  Status Skip(const rdb::Unsupported& data);
+  Status CheckEnd();
+
+  const std::string name_;
+  const Read read_;
+  const IfUnsupported if_unsupported_;
+  const std::uint64_t now_ms_;
+  std::string buffer_;
+  std::optional<rdb::Reader> reader_;
+  RdbPiece piece_;
+  rdb::ValueType type_ = rdb::ValueType::kString;
+  rdb::Row row_;  // the first row of the next chunk
+  std::uint64_t part_ = 0;
+  std::uint64_t skipped_ = 0;
+  std::uint64_t printed_ = 0;
+  std::uint64_t scripts_ = 0;
+  std::uint64_t stream_database_ = 0;
+};
+
+}  // namespace beachdb::tools
