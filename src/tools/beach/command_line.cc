@@ -40,10 +40,10 @@ another process writes to it.
 prints JSON. Bytes that are not UTF-8 are printed as base64, in a field whose name ends in
 "_base64".
 
-Exit codes: 0 success; 1 key not found, condition not met, diff found a difference, verify found
-corruption, salvage lost data, or a cluster is unhealthy; 2 invalid command line or input, or no
-database in the directory; 3 corruption; 4 I/O error or disk full; 5 another process has the
-database open; 6 the files were written by a newer version.)";
+Exit codes: 0 success; 1 key not found, condition not met, diff or compare found a difference,
+verify found corruption, salvage lost data, or a cluster is unhealthy; 2 invalid command line or
+input, or no database in the directory; 3 corruption; 4 I/O error or disk full; 5 another process
+has the database open; 6 the files were written by a newer version.)";
 
 void AddCompletion(CLI::App& app, CommandLine& line) {
   CLI::App* command =
@@ -131,6 +131,7 @@ void Declare(CLI::App& app, CommandLine& line, const char* version) {
             line.common.wait);
   AddRecordCommands(app, line);
   AddTransferCommands(app, line);
+  AddMigrationCommands(app, line);
   AddInsideCommands(app, line);
   AddFileCommands(app, line);
   AddClusterCommands(app, line);
@@ -164,6 +165,7 @@ std::string_view NearestCommand(std::string_view word, const std::vector<std::st
   if (word == "del") return "delete";
   if (word == "keys") return "scan";
   if (word == "import") return "load";
+  if (word == "migrate" || word == "replicaof") return "follow";
   return NearestWord(word, commands);
 }
 

@@ -7,6 +7,7 @@
 
 #include "tools/beach/cluster.h"
 #include "tools/beach/commands.h"
+#include "tools/migrate/migrate.h"
 
 namespace CLI {  // NOLINT(readability-identifier-naming): theirs
 class App;
@@ -27,6 +28,8 @@ struct CommandLine {
   DiffArguments diff;
   LoadArguments load;
   ExportArguments export_;
+  FollowArguments follow;
+  RedisSource compare;
   ExplainGetArguments explain_get;
   ScanArguments explain_scan;
   HistoryArguments history;
@@ -61,6 +64,8 @@ void AddRange(CLI::App& command, ScanArguments& scan);
 void AddRecordCommands(CLI::App& app, CommandLine& line);
 // Adds the commands export and load.
 void AddTransferCommands(CLI::App& app, CommandLine& line);
+// Adds the commands follow and compare.
+void AddMigrationCommands(CLI::App& app, CommandLine& line);
 // Adds the commands explain, history, stats, tree, events, why, inspect and dump.
 void AddInsideCommands(CLI::App& app, CommandLine& line);
 // Adds the commands compact, flush, checkpoint, backup, verify and salvage.

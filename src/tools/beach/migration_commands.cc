@@ -1,0 +1,74 @@
+// Declares the commands follow and compare.
+#include <CLI/CLI.hpp>
+
+#include "tools/beach/declarations.h"
+
+namespace beachdb::tools {
+namespace {
+
+// Adds the argument REDIS and its options, and returns the argument.
+CLI::Option* AddRedisSource(CLI::App& command, RedisSource& source) {
+  command
+      .add_option("--source-user", source.user,
+                  "the user on Redis; the password is read from BEACH_SOURCE_PASSWORD")
+      ->option_text("NAME");
+  command.add_flag("--source-tls", source.tls, "connect to Redis with TLS");
+  command.add_option("--source-tls-ca", source.tls_ca, "the CA certificate that verifies Redis")
+      ->option_text("FILE");
+  command.add_option("--source-tls-cert", source.tls_cert, "the client certificate for Redis")
+      ->option_text("FILE");
+  command.add_option("--source-tls-key", source.tls_key, "the private key of that certificate")
+      ->option_text("FILE");
+  return command.add_option("REDIS", source.address,
+                            "the Redis or Valkey server: HOST:PORT or a Unix socket path");
+}
+
+void AddFollow(CLI::App& app, CommandLine& line) {
+  CLI::App* command = AddCommand(
+      app, "follow", "copy a running Redis to a beachd, and keep the copy up to date",
+      "  beach --connect localhost:6380 follow localhost:6379\n"
+      "  beach --connect localhost:6380 follow localhost:6379 --finish\n\n"
+      "beach acts as a replica of Redis. It copies a snapshot of all databases, and then applies\n"
+      "each write. It reconnects to both servers by itself, and a new run continues where the\n"
+      "last one stopped. Nothing else may write to beachd in the meantime.\n\n"
+      "Keys in BeachDB do not expire until the migration ends. To end it, stop the applications\n"
+      "that write to Redis, and run the command with --finish. It takes over from a running\n"
+      "follower, applies the last writes, starts the TTLs, and prints \"safe to switch\".");
+  FollowArguments& follow = line.follow;
+  const CLI::Option* source = AddRedisSource(*command, follow.source);
+  CLI::Option* finish = command->add_flag(
+      "--finish", follow.finish, "end the migration once Redis has received no write for a second");
+  command
+      ->add_flag("--detach", follow.detach,
+                 "end the migration now, without contacting Redis; later writes are not copied")
+      ->excludes(finish);
+  command->add_flag("--replace", follow.replace, "allow deleting all keys that beachd already has");
+  command->add_flag("--skip-unsupported", follow.skip_unsupported,
+                    "list and omit data and commands that BeachDB lacks, instead of stopping");
+  command->callback([&line, source] {
+    if (source->count() == 0 && !line.follow.detach) throw CLI::RequiredError("REDIS");
+    line.run = [&line](Console& c) { return Follow(line.common, line.follow, c); };
+  });
+}
+
+void AddCompare(CLI::App& app, CommandLine& line) {
+  CLI::App* command = AddCommand(
+      app, "compare", "list the keys in which a running Redis and a beachd differ",
+      "  beach --connect localhost:6380 compare localhost:6379\n\n"
+      "It compares the types, values and TTLs of all keys in all databases, and the groups and\n"
+      "pending entries of streams. The exit code is 1 if a key differs. A key that is written\n"
+      "during the comparison may be reported, so stop the applications first.");
+  AddRedisSource(*command, line.compare)->required();
+  command->callback([&line] {
+    line.run = [&line](Console& c) { return Compare(line.common, line.compare, c); };
+  });
+}
+
+}  // namespace
+
+void AddMigrationCommands(CLI::App& app, CommandLine& line) {
+  AddFollow(app, line);
+  AddCompare(app, line);
+}
+
+}  // namespace beachdb::tools

@@ -1,0 +1,162 @@
+#include "tools/migrate/command_rewriter.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "protocol/words.h"
+#include "types/transfer/follow_state.h"
+
+namespace beachdb::tools {
+namespace {
+
+// Returns the option of SET that has the time format of a command, or an empty string.
+std::string_view TimeFormatOf(std::string_view command) {
+  constexpr std::pair<std::string_view, std::string_view> kFormats[] = {
+      {"expire", "ex"},      {"pexpire", "px"}, {"expireat", "exat"},
+      {"pexpireat", "pxat"}, {"setex", "ex"},   {"psetex", "px"}};
+  for (const auto& [name, format] : kFormats) {
+    if (name == command) return format;
+  }
+  return {};
+}
+
+bool IsTimeOption(std::string_view lower) {
+  return lower == "ex" || lower == "px" || lower == "exat" || lower == "pxat";
+}
+
+}  // namespace
+
+Status CommandRewriter::AddExpiry(std::string_view option, std::string_view number) {
+  const std::optional<std::int64_t> parsed = protocol::ParseInteger(number);
+  std::int64_t ms = parsed.value_or(0);
+  if (!parsed || __builtin_mul_overflow(ms, option.starts_with('p') ? 1 : 1000, &ms) ||
+      __builtin_add_overflow(ms, option.ends_with("at") ? 0 : now_ms_, &ms)) {
+    return Error(Code::kInvalidArgument, "'" + EscapeBytes(number) + "' is not an expiry time");
+  }
+  expiry_ =
+      std::to_string(types::HoldExpiry(static_cast<std::uint64_t>(std::max<std::int64_t>(ms, 1))));
+  words_.emplace_back(expiry_);
+  return OkStatus();
+}
+
+Status CommandRewriter::AddTtlOption(protocol::Arguments options) {
+  for (std::size_t i = 0; i < options.size(); ++i) {
+    const std::string option = protocol::Lower(options[i]);
+    if (IsTimeOption(option) && i + 1 < options.size()) {
+      words_.emplace_back("PXAT");
+      RETURN_IF_ERROR(AddExpiry(option, options[++i]));
+    } else if (option == "ifeq" || option == "ifne" || option == "ifdeq" || option == "ifdne") {
+      ++i;
+    } else if (option != "nx" && option != "xx" && option != "get") {
+      words_.push_back(options[i]);
+    }
+  }
+  return OkStatus();
+}
+
+// RESTORE key ttl payload [options]
+Status CommandRewriter::RewriteRestore(protocol::Arguments command) {
+  const bool is_absolute = std::any_of(command.begin() + 4, command.end(),
+                                       [](auto option) { return protocol::Is(option, "absttl"); });
+  words_ = {"RESTORE", command[1]};
+  if (command[2] == "0") {
+    words_.emplace_back("0");
+  } else {
+    RETURN_IF_ERROR(AddExpiry(is_absolute ? "pxat" : "px", command[2]));
+  }
+  words_.insert(words_.end(), {command[3], "REPLACE", "ABSTTL"});
+  return OkStatus();
+}
+
+// Redis 8 replicates HINCRBYFLOAT as HSETEX key KEEPTTL FIELDS count field value.
+Status CommandRewriter::RewriteHashSet(protocol::Arguments command) {
+  std::size_t i = 2;
+  for (; i < command.size() && !protocol::Is(command[i], "fields"); ++i) {
+    if (IsTimeOption(protocol::Lower(command[i])))
+      return Error(Code::kNotSupported, "BeachDB has no TTLs of hash fields");
+  }
+  words_ = {"HSET", command[1]};
+  const protocol::Arguments rest = command.subspan(std::min(i + 2, command.size()));
+  const std::int64_t count = rest.empty() ? 0 : protocol::ParseInteger(command[i + 1]).value_or(0);
+  if (count < 1 || static_cast<std::uint64_t>(count) > rest.size() / 2)
+    return Error(Code::kInvalidArgument, "the number of fields is invalid");
+  const protocol::Arguments pairs = rest.first(2 * static_cast<std::size_t>(count));
+  for (const std::string_view option : rest.subspan(pairs.size())) {
+    if (IsTimeOption(protocol::Lower(option)))
+      return Error(Code::kNotSupported, "BeachDB has no TTLs of hash fields");
+  }
+  words_.insert(words_.end(), pairs.begin(), pairs.end());
+  return OkStatus();
+}
+
+// Redis replicates an approximate trim of XADD or XTRIM as an exact one, but keeps its LIMIT, which
+// a replica ignores. KEEPREF names the default behaviour.
+void CommandRewriter::RewriteStreamTrim(protocol::Arguments command) {
+  words_ = {command[0], command[1]};
+  std::size_t i = 2;
+  while (i < command.size()) {
+    const std::string option = protocol::Lower(command[i]);
+    const bool has_value = i + 1 < command.size();
+    if (option == "keepref") {
+      ++i;
+    } else if (option == "limit" && has_value) {
+      i += 2;
+    } else if (option == "nomkstream") {
+      words_.push_back(command[i++]);
+    } else if ((option == "maxlen" || option == "minid") && has_value) {
+      words_.push_back(command[i++]);
+      if (command[i] == "=" && i + 1 < command.size()) ++i;
+      words_.push_back(command[i++]);
+    } else {
+      break;
+    }
+  }
+  words_.insert(words_.end(), command.begin() + static_cast<std::ptrdiff_t>(i), command.end());
+}
+
+Result<protocol::Arguments> CommandRewriter::Rewrite(protocol::Arguments command,
+                                                     std::uint64_t now_ms) {
+  now_ms_ = now_ms;
+  const std::string name = protocol::Lower(command[0]);
+  const std::size_t size = command.size();
+  const std::string_view time_format = TimeFormatOf(name);
+  // The script cache is not data. Clients send a script again when the server replies NOSCRIPT.
+  if (name == "ping" || name == "replconf" || name == "script") return protocol::Arguments();
+  if (name == "function" && size > 1 && protocol::Is(command[1], "flush"))
+    return protocol::Arguments();
+  if (name == "function") return Error(Code::kNotSupported, "BeachDB has no Redis functions");
+  if (name == "eval" || name == "evalsha") {
+    return Error(Code::kNotSupported,
+                 "Redis replicates this script instead of its effects, because its option "
+                 "lua-replicate-commands is off");
+  }
+  if (name == "set" && size > 3) {
+    words_.assign(command.begin(), command.begin() + 3);
+    RETURN_IF_ERROR(AddTtlOption(command.subspan(3)));
+  } else if (name == "msetex" && size > 2) {
+    const auto keys = static_cast<std::size_t>(protocol::ParseInteger(command[1]).value_or(0));
+    const protocol::Arguments pairs = command.first(2 + 2 * std::min(keys, size / 2 - 1));
+    words_.assign(pairs.begin(), pairs.end());
+    RETURN_IF_ERROR(AddTtlOption(command.subspan(pairs.size())));
+  } else if (name.ends_with("setex") && !time_format.empty() && size == 4) {
+    words_ = {"SET", command[1], command[3], "PXAT"};
+    RETURN_IF_ERROR(AddExpiry(time_format, command[2]));
+  } else if (!time_format.empty() && size >= 3) {
+    words_ = {"PEXPIREAT", command[1]};
+    RETURN_IF_ERROR(AddExpiry(time_format, command[2]));
+  } else if ((name == "restore" || name == "restore-asking") && size >= 4) {
+    RETURN_IF_ERROR(RewriteRestore(command));
+  } else if (name == "hsetex" && size > 2) {
+    RETURN_IF_ERROR(RewriteHashSet(command));
+  } else if ((name == "xadd" || name == "xtrim") && size > 2) {
+    RewriteStreamTrim(command);
+  } else {
+    return command;
+  }
+  return protocol::Arguments(words_);
+}
+
+}  // namespace beachdb::tools

@@ -1,0 +1,59 @@
+#include "tools/migrate/command_rewriter.h"
+
+#include <iterator>
+#include <sstream>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+namespace beachdb::tools {
+namespace {
+
+// Returns the rewritten words, or the error. It abbreviates the start of a held time as "held:".
+std::string Rewritten(const std::string& command) {
+  std::istringstream in(command);
+  const std::vector<std::string> words{std::istream_iterator<std::string>(in), {}};
+  const std::vector<std::string_view> views(words.begin(), words.end());
+  CommandRewriter rewriter;
+  const Result<protocol::Arguments> result = rewriter.Rewrite(views, /*now_ms=*/1000);
+  if (!result.ok()) return result.error().message();
+  std::string text;
+  for (const std::string_view word : *result) {
+    text += text.empty() ? "" : " ";
+    text += word.starts_with("400000000000000") ? "held:" + std::string(word.substr(15)) : word;
+  }
+  return text;
+}
+
+TEST(CommandRewriterTest, TheFormsOfAllVersionsBecomeCommandsOfBeachd) {
+  const char* const kCases[][2] = {
+      {"SET ex px", "SET ex px"},
+      {"set k v nx ex 2 get", "set k v PXAT held:3000"},
+      {"SET k v IFEQ ex PXAT 5000", "SET k v PXAT held:5000"},
+      {"SET k v KEEPTTL", "SET k v KEEPTTL"},
+      {"SETEX k 2 v", "SET k v PXAT held:3000"},
+      {"PSETEX k 2 v", "SET k v PXAT held:1002"},
+      {"MSETEX 2 a 1 ex 2 XX EXAT 7", "MSETEX 2 a 1 ex 2 PXAT held:7000"},
+      {"EXPIRE k 2", "PEXPIREAT k held:3000"},
+      {"PEXPIREAT k 5000 GT", "PEXPIREAT k held:5000"},
+      {"PEXPIREAT k 9223372036854775807", "PEXPIREAT k 9223372036854775807"},
+      {"EXPIRE k 9223372036854775807", "'9223372036854775807' is not an expiry time"},
+      {"RESTORE k 0 bytes", "RESTORE k 0 bytes REPLACE ABSTTL"},
+      {"RESTORE k 20 bytes", "RESTORE k held:1020 bytes REPLACE ABSTTL"},
+      {"RESTORE k 5000 bytes FREQ 1 ABSTTL", "RESTORE k held:5000 bytes REPLACE ABSTTL"},
+      {"HSETEX k KEEPTTL FIELDS 1 ex 1.5", "HSET k ex 1.5"},
+      {"HSETEX k PXAT 5000 FIELDS 1 f v", "BeachDB has no TTLs of hash fields"},
+      {"HSETEX k FIELDS 1 f v PXAT 5000", "BeachDB has no TTLs of hash fields"},
+      {"HSETEX k FIELDS 2 f v", "the number of fields is invalid"},
+      {"XADD k KEEPREF MAXLEN = 5 LIMIT 9 1-0 limit 3", "XADD k MAXLEN 5 1-0 limit 3"},
+      {"XTRIM k MINID = 1-0 LIMIT 9", "XTRIM k MINID 1-0"},
+      {"SCRIPT LOAD text", ""},
+      {"FUNCTION LOAD text", "BeachDB has no Redis functions"},
+  };
+  for (const auto& [command, expected] : kCases) EXPECT_EQ(Rewritten(command), expected) << command;
+}
+
+}  // namespace
+}  // namespace beachdb::tools

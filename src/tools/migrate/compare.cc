@@ -1,0 +1,234 @@
+// Implements `beach compare`. It scans the keys of Redis and compares each with beachd, and then
+// scans the keys of beachd for those that Redis lacks. It uses ordinary commands and not the RDB
+// reader, so that it can detect an error of `beach load` or `beach follow`.
+#include <cstdint>
+#include <iterator>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/json_object.h"
+#include "base/strings.h"
+#include "base/try.h"
+#include "io/clock.h"
+#include "protocol/words.h"
+#include "service/keyspace.h"
+#include "text/numbers.h"
+#include "tools/beach/remote.h"
+#include "tools/cli/progress.h"
+#include "tools/migrate/key_probe.h"
+#include "tools/migrate/migrate.h"
+#include "tools/migrate/redis_connection.h"
+
+namespace beachdb::tools {
+namespace {
+
+class Comparison {
+ public:
+  Comparison(const Common& common, RedisConnection& redis, Client& beachd, KeyProber::Ttls ttls,
+             Console& console)
+      : common_(common),
+        redis_(redis),
+        beachd_(beachd),
+        prober_(ttls),
+        console_(console),
+        progress_(console, "comparing", "keys") {}
+
+  Status CompareDatabase(std::int64_t database) {
+    database_ = std::to_string(database);
+    has_database_ = database < service::kDatabases;
+    RETURN_IF_ERROR(redis_.Ask({"SELECT", database_}));
+    RETURN_IF_ERROR(Scan(Side::kRedis));
+    return has_database_ ? Scan(Side::kBeachd) : OkStatus();
+  }
+
+  std::uint64_t keys() const { return keys_; }
+  std::uint64_t differences() const { return differences_; }
+  std::uint64_t differences_in_detail() const { return differences_in_detail_; }
+
+ private:
+  enum class Side : std::uint8_t { kRedis, kBeachd };
+  using Requests = std::vector<KeyProber::Request>;
+  struct Findings {
+    std::map<std::string, std::string> differences;  // the first difference of each key
+    std::set<std::string> in_detail;
+  };
+
+  Result<std::vector<Answer>> Ask(Side side, const Requests& requests) {
+    std::vector<Client::Words> words;
+    // The client selects database 0 whenever it reconnects.
+    if (side == Side::kBeachd) words.push_back({"SELECT", database_});
+    for (const KeyProber::Request& request : requests)
+      words.emplace_back(request.begin(), request.end());
+    if (side == Side::kRedis) return redis_.Pipeline(words);
+    std::vector<Answer> answers = beachd_.Pipeline(words);
+    RETURN_IF_ERROR(answers.front().status);
+    answers.erase(answers.begin());
+    return answers;
+  }
+
+  Status Scan(Side side) {
+    std::string cursor = "0";
+    do {
+      ASSIGN_OR_RETURN(std::vector<Answer> answers, Ask(side, {{"SCAN", cursor, "COUNT", "256"}}));
+      RETURN_IF_ERROR(answers[0].status);
+      if (answers[0].items.size() != 2)
+        return Error(Code::kIoError, "the reply to SCAN is not a cursor and a list of keys");
+      cursor = answers[0].items[0].bytes.value_or("0");
+      std::vector<std::string> keys;
+      for (Answer& key : answers[0].items[1].items) keys.push_back(key.bytes.value_or(""));
+      if (side == Side::kRedis) {
+        keys_ += keys.size();
+      } else {
+        ASSIGN_OR_RETURN(keys, AbsentFromRedis(std::move(keys)));
+      }
+      RETURN_IF_ERROR(CompareKeys(keys));
+      progress_.Show(keys_, 0, 0);
+    } while (cursor != "0" && !console_.closed());
+    return OkStatus();
+  }
+
+  Result<std::vector<std::string>> AbsentFromRedis(std::vector<std::string> keys) {
+    Requests requests;
+    for (const std::string& key : keys) requests.push_back({"EXISTS", key});
+    ASSIGN_OR_RETURN(const std::vector<Answer> answers, Ask(Side::kRedis, requests));
+    std::vector<std::string> absent;
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      RETURN_IF_ERROR(answers[i].status);
+      if (answers[i].integer == 0) absent.push_back(std::move(keys[i]));
+    }
+    return absent;
+  }
+
+  Status CompareKeys(const std::vector<std::string>& keys) {
+    ASSIGN_OR_RETURN(const Findings first, Probe(keys));
+    differences_in_detail_ += first.in_detail.size();
+    // A key may have expired or changed between the two answers, so it gets a second check.
+    std::vector<std::string> suspects;
+    for (const auto& [key, difference] : first.differences) suspects.push_back(key);
+    ASSIGN_OR_RETURN(const Findings second, Probe(suspects));
+    for (const auto& [key, difference] : second.differences) {
+      ++differences_;
+      console_.WriteLine(common_.json ? JsonObject()
+                                            .Raw("database", database_)
+                                            .Bytes("key", key)
+                                            .Add("difference", difference)
+                                            .Text()
+                                      : fmt::format("database {}, key '{}': {}", database_,
+                                                    EscapeBytes(key), difference));
+    }
+    return OkStatus();
+  }
+
+  Result<Findings> Probe(const std::vector<std::string>& keys) {
+    Findings findings;
+    std::vector<KeyProbe> probes;
+    for (const std::string& key : keys) {
+      if (has_database_) {
+        probes.push_back({.key = key});
+      } else {
+        findings.differences[key] = "BeachDB has only the databases 0 to 15";
+      }
+    }
+    while (!probes.empty()) {
+      ASSIGN_OR_RETURN(probes, RunProbes(probes, findings));
+      std::erase_if(
+          probes, [&](const KeyProbe& probe) { return findings.differences.contains(probe.key); });
+    }
+    return findings;
+  }
+
+  // Runs the probes in one pipeline for each server, and returns the probes that follow from them.
+  Result<std::vector<KeyProbe>> RunProbes(const std::vector<KeyProbe>& probes, Findings& findings) {
+    Requests requests;
+    for (const KeyProbe& probe : probes) requests.push_back(prober_.ForRedis(probe));
+    ASSIGN_OR_RETURN(const std::vector<Answer> redis, Ask(Side::kRedis, requests));
+    const auto now_ms = static_cast<std::int64_t>(SystemClock().WallMicros() / 1000);
+    for (std::size_t i = 0; i < probes.size(); ++i)
+      requests[i] = prober_.ForBeachd(probes[i], redis[i]);
+    ASSIGN_OR_RETURN(const std::vector<Answer> beachd, Ask(Side::kBeachd, requests));
+    std::vector<KeyProbe> next;
+    for (std::size_t i = 0; i < probes.size(); ++i) {
+      const std::string& key = probes[i].key;
+      const Status& failed = redis[i].status.ok() ? beachd[i].status : redis[i].status;
+      if (!failed.ok()) {
+        if (failed.error().code() != Code::kInvalidArgument) return failed.error();
+        findings.differences.emplace(key, "it cannot be compared: " + failed.error().message());
+        continue;
+      }
+      ProbeResult result = prober_.Judge(probes[i], redis[i], beachd[i], now_ms);
+      if (!result.difference.empty()) findings.differences.emplace(key, result.difference);
+      if (result.differs_in_detail) findings.in_detail.insert(key);
+      std::move(result.next.begin(), result.next.end(), std::back_inserter(next));
+    }
+    return next;
+  }
+
+  const Common& common_;
+  RedisConnection& redis_;
+  Client& beachd_;
+  const KeyProber prober_;
+  Console& console_;
+  Progress progress_;
+  std::string database_;
+  bool has_database_ = true;  // false if beachd cannot have the database
+  std::uint64_t keys_ = 0;
+  std::uint64_t differences_ = 0;
+  std::uint64_t differences_in_detail_ = 0;
+};
+
+// Returns the databases that hold keys on either side.
+Result<std::set<std::int64_t>> DatabasesToCompare(RedisConnection& redis, Remote& beachd) {
+  ASSIGN_OR_RETURN(const std::vector<int> ours, DatabasesWithKeys(beachd));
+  std::set<std::int64_t> databases(ours.begin(), ours.end());
+  ASSIGN_OR_RETURN(const std::string info, redis.Info());
+  // The section Keyspace has lines such as "db3:keys=1,expires=0,avg_ttl=0".
+  for (std::size_t at = info.find("\ndb"); at != std::string::npos; at = info.find("\ndb", at)) {
+    at += 3;
+    if (const auto number = protocol::ParseInteger(info.substr(at, info.find(':', at) - at)))
+      databases.insert(*number);
+  }
+  return databases;
+}
+
+}  // namespace
+
+Outcome Compare(const Common& common, const RedisSource& source, Console& console) {
+  RETURN_IF_ERROR(CheckWholeServer(common, "compare"));
+  // A connection of its own leaves the selected database of a repl session unchanged.
+  ASSIGN_OR_RETURN(const std::unique_ptr<Remote> beachd, Remote::Connect(common));
+  ASSIGN_OR_RETURN(RedisConnection redis, RedisConnection::Connect(source));
+  ASSIGN_OR_RETURN(const auto databases, DatabasesToCompare(redis, *beachd));
+  const bool has_absolute_ttls = redis.Ask({"PEXPIRETIME", ""}).ok();
+  std::uint64_t keys = 0, differences = 0, in_detail = 0;
+  {
+    Comparison comparison(
+        common, redis, beachd->client(),
+        has_absolute_ttls ? KeyProber::Ttls::kAbsolute : KeyProber::Ttls::kRelative, console);
+    for (const std::int64_t database : databases)
+      RETURN_IF_ERROR(comparison.CompareDatabase(database));
+    keys = comparison.keys();
+    differences = comparison.differences();
+    in_detail = comparison.differences_in_detail();
+  }
+  if (in_detail > 0) {
+    Say("beach", fmt::format("note: in {}, the delivery counts or the consumers without pending "
+                             "entries differ; Redis does not replicate all changes to them",
+                             Counted(in_detail, "stream")));
+  }
+  if (common.json) {
+    console.WriteLine(JsonObject().Add("compared", keys).Add("different", differences).Text());
+  } else {
+    console.WriteLine(
+        fmt::format("compared {} of Redis: {}", Counted(keys, "key"),
+                    differences == 0 ? "no differences" : Counted(differences, "difference")));
+  }
+  return differences == 0 ? kExitDone : kExitNotFound;
+}
+
+}  // namespace beachdb::tools

@@ -1,0 +1,142 @@
+#include "tools/migrate/follow_target.h"
+
+#include <algorithm>
+#include <iterator>
+#include <random>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/coding.h"
+#include "base/strings.h"
+#include "base/try.h"
+#include "io/clock.h"
+#include "protocol/words.h"
+#include "service/settings.h"
+#include "service/time_units.h"
+
+namespace beachdb::tools {
+namespace {
+
+constexpr std::string_view kFollowPhaseNames[] = {"none", "copying", "following", "finishing"};
+
+std::string EncodeFollowPosition(const FollowPosition& position) {
+  return fmt::format("{} {} {} {} {}", kFollowPhaseNames[static_cast<int>(position.phase)],
+                     position.id, position.offset, position.database, position.source);
+}
+
+Result<FollowPosition> DecodeFollowPosition(const Answer& answer) {
+  if (!answer.bytes || answer.bytes->empty()) return FollowPosition();
+  std::string_view rest = *answer.bytes;
+  const auto take = [&rest] {
+    const std::string_view word = rest.substr(0, rest.find(' '));
+    rest.remove_prefix(std::min(word.size() + 1, rest.size()));
+    return word;
+  };
+  const auto* const phase = std::ranges::find(kFollowPhaseNames, take());
+  const std::string_view id = take();
+  const std::int64_t offset = protocol::ParseInteger(take()).value_or(-1);
+  const std::int64_t database = protocol::ParseInteger(take()).value_or(-1);
+  if (phase == std::end(kFollowPhaseNames) || offset < 0 || database < 0) {
+    return Error(
+        Code::kNotSupported,
+        fmt::format("the stored position '{}' is of another version of beach; use that one",
+                    EscapeBytes(*answer.bytes)));
+  }
+  return FollowPosition{static_cast<FollowPosition::Phase>(phase - kFollowPhaseNames),
+                        std::string(id), static_cast<std::uint64_t>(offset),
+                        static_cast<std::uint64_t>(database), std::string(rest)};
+}
+
+}  // namespace
+
+Result<FollowTarget> FollowTarget::Connect(const Common& common) {
+  // The timeout lets the client leave a node that hangs.
+  constexpr std::uint32_t kTimeoutMs = 60'000;
+  constexpr std::uint64_t kRequestOverhead = 8u << 10;
+  FollowTarget target;
+  ASSIGN_OR_RETURN(target.remote_, Remote::Connect(common, kTimeoutMs));
+  ASSIGN_OR_RETURN(const bool can_follow, target.HasCommand("beach.follow"));
+  if (!can_follow)
+    return Error(Code::kNotSupported, "this beachd is too old to follow Redis: upgrade it");
+  RETURN_IF_ERROR(target.ReadPosition());  // This fails unless the user is an admin.
+  ASSIGN_OR_RETURN(const Answer limit, target.Ask({"CONFIG", "GET", "max-request-size"}));
+  const std::string bytes = limit.items.size() == 2 ? limit.items[1].bytes.value_or("") : "";
+  ASSIGN_OR_RETURN(const service::Setting* const option, service::FindSetting("max-request-size"));
+  service::Settings settings;
+  RETURN_IF_ERROR(option->Set(settings, bytes));
+  target.bytes_max_ = settings.max_request_size - kRequestOverhead;
+  std::random_device random;
+  target.name_ = (std::uint64_t{random()} << 32) | random();
+  return target;
+}
+
+Result<Answer> FollowTarget::Ask(const Client::Words& words) {
+  for (bool has_waited = false;; has_waited = true) {
+    Answer answer = std::move(remote_->client().Pipeline({&words, 1}).front());
+    if (answer.status.ok()) {
+      if (has_waited) Say("beach", "beachd answers again");
+      return answer;
+    }
+    const Error& error = answer.status.error();
+    if (error.code() == Code::kConflict)
+      return Error(Code::kBusy, "another `beach follow` has taken over, so this one has stopped");
+    if (error.code() != Code::kBusy && error.code() != Code::kIoError) return error;
+    if (!has_waited) Say("beach", "waiting for beachd: " + error.message());
+    SystemClock().SleepNanos(100 * service::kMillisecond);
+  }
+}
+
+std::string FollowTarget::NewToken() { return fmt::format("{:016x}-{}", name_, ++tokens_made_); }
+
+Result<FollowPosition> FollowTarget::ReadPosition() {
+  ASSIGN_OR_RETURN(const Answer answer, Ask({"BEACH.FOLLOW", "POSITION"}));
+  return DecodeFollowPosition(answer);
+}
+
+Result<FollowPosition> FollowTarget::Claim() {
+  token_ = NewToken();
+  ASSIGN_OR_RETURN(const Answer answer, Ask({"BEACH.FOLLOW", "CLAIM", token_}));
+  return DecodeFollowPosition(answer);
+}
+
+Status FollowTarget::Apply(std::string_view commands, const FollowPosition& position) {
+  if (commands.size() > bytes_max_) {
+    return Error(Code::kInvalidArgument,
+                 fmt::format("a write of {} is too large for beachd: raise its max-request-size",
+                             FormatBytes(commands.size())));
+  }
+  std::string next = NewToken();
+  RETURN_IF_ERROR(
+      Ask({"BEACH.FOLLOW", "APPLY", token_, next, EncodeFollowPosition(position), commands}));
+  token_ = std::move(next);
+  return OkStatus();
+}
+
+Status FollowTarget::Finish(const std::function<void()>& on_step) {
+  RETURN_IF_ERROR(Apply("", {.phase = FollowPosition::Phase::kFinishing}));
+  for (std::optional<std::string> from = ""; from;) {
+    ASSIGN_OR_RETURN(Answer answer, Ask({"BEACH.FOLLOW", "RELEASE", token_, *from}));
+    from = std::move(answer.bytes);
+    on_step();
+  }
+  RETURN_IF_ERROR(Ask({"BEACH.FOLLOW", "END", token_}));
+  return OkStatus();
+}
+
+Result<bool> FollowTarget::HasCommand(std::string_view name) {
+  const auto known = known_commands_.find(name);
+  if (known != known_commands_.end()) return known->second;
+  ASSIGN_OR_RETURN(const Answer info, Ask({"COMMAND", "INFO", name}));
+  return known_commands_[std::string(name)] = !info.items.empty() && !info.items[0].items.empty();
+}
+
+void AppendFollowedCommand(std::string& commands, std::uint64_t database,
+                           protocol::Arguments words) {
+  // This is a row of types/transfer/chunk.h.
+  PutVarint64(commands, words.size() + 1);
+  PutLengthPrefixed(commands, std::to_string(database));
+  for (const std::string_view word : words) PutLengthPrefixed(commands, word);
+}
+
+}  // namespace beachdb::tools

@@ -1,0 +1,74 @@
+// The beachd that `beach follow` writes to, through the command BEACH.FOLLOW.
+//
+// Each request is safe to repeat, so the functions retry until the server answers. They return
+// kBusy if another follower has taken over, and never kIoError. This class is not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "beachdb/client.h"
+#include "beachdb/result.h"
+#include "protocol/request.h"
+#include "tools/beach/remote.h"
+
+namespace beachdb::tools {
+
+// The progress of a migration. The server stores it in the same write as the data.
+struct FollowPosition {
+  enum class Phase : std::uint8_t {
+    kNone,       // No migration has started.
+    kCopying,    // The server holds a part of a snapshot.
+    kFollowing,  // The server holds the state of Redis at `offset`.
+    kFinishing,  // Some expiry times may be released, so no further command may be applied.
+  };
+  Phase phase = Phase::kNone;
+  std::string id = {};  // the replication ID of Redis
+  std::uint64_t offset = 0;
+  std::uint64_t database = 0;  // the database that the replication stream has selected
+  std::string source = {};     // the address of Redis
+};
+
+class FollowTarget {
+ public:
+  static Result<FollowTarget> Connect(const Common& common);
+
+  Result<FollowPosition> ReadPosition();
+  // Makes this process the only follower that can write, and returns the stored position.
+  Result<FollowPosition> Claim();
+  // Runs the commands that AppendFollowedCommand has encoded, and stores the position, atomically
+  // and durably. An error means that nothing was changed. REQUIRES: Claim has succeeded.
+  Status Apply(std::string_view commands, const FollowPosition& position);
+  // Gives all keys their real expiry times, and removes the position. Calls `on_step` regularly.
+  // REQUIRES: Claim has succeeded.
+  Status Finish(const std::function<void()>& on_step);
+
+  Result<bool> HasCommand(std::string_view name);
+  Remote& server() { return *remote_; }
+  // Returns the largest size of the commands of one Apply.
+  std::uint64_t bytes_max() const { return bytes_max_; }
+
+ private:
+  FollowTarget() = default;
+
+  Result<Answer> Ask(const Client::Words& words);
+  std::string NewToken();
+
+  std::unique_ptr<Remote> remote_;
+  std::uint64_t bytes_max_ = 0;
+  std::uint64_t name_ = 0;  // a random number that distinguishes the tokens of this process
+  std::uint64_t tokens_made_ = 0;
+  std::string token_;  // the token that the server has stored
+  std::map<std::string, bool, std::less<>> known_commands_;
+};
+
+// Appends a command and its database to the argument of FollowTarget::Apply.
+void AppendFollowedCommand(std::string& commands, std::uint64_t database,
+                           protocol::Arguments words);
+
+}  // namespace beachdb::tools

@@ -1,0 +1,339 @@
+#include "tools/migrate/key_probe.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <initializer_list>
+#include <string_view>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "protocol/words.h"
+#include "types/transfer/follow_state.h"
+#include "types/transfer/row_numbers.h"
+
+namespace beachdb::tools {
+namespace {
+
+constexpr std::size_t kProbeElements = 128;
+constexpr std::size_t kProbeBytes = 64u << 10;
+
+std::string TextOf(const Answer& answer) {
+  return answer.integer ? std::to_string(*answer.integer) : answer.bytes.value_or("");
+}
+
+// Returns an element of a list, or a null if the list is too short.
+const Answer& ItemOf(const Answer& list, std::size_t i) {
+  static const Answer kNull;
+  return i < list.items.size() ? list.items[i] : kNull;
+}
+
+// Returns the value of a field in a reply of XINFO, or a null if there is no such field.
+const Answer& FieldOf(const Answer& map, std::string_view name) {
+  std::size_t i = 0;
+  while (i < map.items.size() && map.items[i].bytes != name) i += 2;
+  return ItemOf(map, i + 1);
+}
+
+bool AreEqual(const Answer& a, const Answer& b) {
+  return a.integer == b.integer && a.bytes == b.bytes &&
+         std::equal(a.items.begin(), a.items.end(), b.items.begin(), b.items.end(), AreEqual);
+}
+
+std::string Differs(std::string_view what, std::string_view redis, std::string_view beachd) {
+  return fmt::format("{} is {} in Redis and {} in BeachDB", what, EscapeBytes(redis),
+                     EscapeBytes(beachd));
+}
+
+// Compares those of the named fields that Redis reports.
+std::string JudgeFields(const Answer& redis, const Answer& beachd,
+                        std::initializer_list<std::string_view> names) {
+  for (const std::string_view name : names) {
+    const std::string expected = TextOf(FieldOf(redis, name));
+    const std::string found = TextOf(FieldOf(beachd, name));
+    if (!expected.empty() && expected != found) return Differs(name, expected, found);
+  }
+  return "";
+}
+
+std::size_t IndexOf(const KeyProbe& probe) {
+  return static_cast<std::size_t>(protocol::ParseInteger(probe.cursor).value_or(0));
+}
+
+void AddProbe(ProbeResult& result, KeyProbe probe, KeyProbe::Subject subject, std::string cursor) {
+  probe.subject = subject;
+  probe.cursor = std::move(cursor);
+  result.next.push_back(std::move(probe));
+}
+
+// Adds the probe for the page after a full page of entries that start with stream IDs.
+void AddProbeAfterId(ProbeResult& result, const KeyProbe& probe, const Answer& page) {
+  if (page.items.size() < kProbeElements) return;
+  const auto last = types::ParseRowId(TextOf(ItemOf(page.items.back(), 0)));
+  if (last && *last != types::kMaxStreamId)
+    AddProbe(result, probe, probe.subject, types::RowText(last->Next()));
+}
+
+KeyProber::Request ContentsRequest(const KeyProbe& probe) {
+  const std::string count = std::to_string(kProbeElements);
+  if (probe.type == "hash") return {"HSCAN", probe.key, probe.cursor, "COUNT", count};
+  if (probe.type == "set") return {"SSCAN", probe.key, probe.cursor, "COUNT", count};
+  if (probe.type == "stream") return {"XRANGE", probe.key, probe.cursor, "+", "COUNT", count};
+  const bool is_string = probe.type == "string";
+  const std::string last =
+      std::to_string(IndexOf(probe) + (is_string ? kProbeBytes : kProbeElements) - 1);
+  if (probe.type == "zset") return {"ZRANGE", probe.key, probe.cursor, last, "WITHSCORES"};
+  return {is_string ? "GETRANGE" : "LRANGE", probe.key, probe.cursor, last};
+}
+
+const char* LengthCommand(std::string_view type) {
+  if (type == "string") return "STRLEN";
+  if (type == "hash") return "HLEN";
+  if (type == "list") return "LLEN";
+  if (type == "set") return "SCARD";
+  return type == "zset" ? "ZCARD" : "XLEN";
+}
+
+void JudgeType(KeyProbe probe, const std::string& found, ProbeResult& result) {
+  using enum KeyProbe::Subject;
+  if (probe.type == "none") {
+    if (found != "none") AddProbe(result, probe, kAbsence, "");
+  } else if (probe.type != found) {
+    result.difference =
+        found == "none" ? "it is missing in BeachDB" : Differs("the type", probe.type, found);
+  } else {
+    for (const auto subject : {kLength, kExpiry, kContents}) AddProbe(result, probe, subject, "0");
+    if (found != "stream") return;
+    for (const auto subject : {kStreamCounters, kGroups}) AddProbe(result, probe, subject, "0");
+  }
+}
+
+void JudgeString(const KeyProbe& probe, const std::string& redis, const std::string& beachd,
+                 ProbeResult& result) {
+  const std::size_t first = IndexOf(probe);
+  if (redis == beachd) {
+    if (redis.size() == kProbeBytes)
+      AddProbe(result, probe, probe.subject, std::to_string(first + kProbeBytes));
+  } else if (first == 0 && redis.starts_with("HYLL") && beachd.starts_with("HYLL")) {
+    AddProbe(result, probe, KeyProbe::Subject::kCardinality, "");
+  } else {
+    const auto at = std::mismatch(redis.begin(), redis.end(), beachd.begin(), beachd.end()).first;
+    result.difference = fmt::format("the values differ at byte {}",
+                                    first + static_cast<std::size_t>(at - redis.begin()));
+  }
+}
+
+// Checks that beachd has each member of a page of HSCAN or SSCAN. The lengths are compared too, so
+// it can have no others.
+void JudgeMembers(const KeyProbe& probe, const Answer& redis, const Answer& beachd,
+                  ProbeResult& result) {
+  const std::vector<Answer>& page = ItemOf(redis, 1).items;
+  const std::size_t step = probe.type == "hash" ? 2 : 1;
+  for (std::size_t i = 0; i + step <= page.size(); i += step) {
+    const Answer& found = ItemOf(beachd, i / step);
+    if (step == 2 ? found.bytes == page[i + 1].bytes : found.integer == 1) continue;
+    result.difference =
+        fmt::format("the {} '{}' {}", step == 2 ? "field" : "member", EscapeBytes(TextOf(page[i])),
+                    found.bytes ? "has another value" : "is missing in BeachDB");
+    return;
+  }
+  const std::string cursor = TextOf(ItemOf(redis, 0));
+  if (cursor != "0") AddProbe(result, probe, probe.subject, cursor);
+}
+
+// Returns the members and scores of a reply of ZRANGE, which may or may not nest each pair.
+std::vector<Answer> ScoredMembersOf(const Answer& page) {
+  std::vector<Answer> pairs;
+  for (std::size_t i = 0; i < page.items.size(); ++i) {
+    const bool is_nested = !page.items[i].items.empty();
+    const Answer& member = is_nested ? page.items[i].items[0] : page.items[i];
+    const Answer& score = is_nested ? ItemOf(page.items[i], 1) : ItemOf(page, ++i);
+    // The servers may print one number differently. The addition turns -0 into 0.
+    const double number = std::strtod(TextOf(score).c_str(), nullptr) + 0.0;
+    pairs.emplace_back().bytes = fmt::format("{} {}", number, TextOf(member));
+  }
+  return pairs;
+}
+
+void JudgeSequence(const KeyProbe& probe, const std::vector<Answer>& redis,
+                   const std::vector<Answer>& beachd, ProbeResult& result) {
+  const auto [at, other] =
+      std::mismatch(redis.begin(), redis.end(), beachd.begin(), beachd.end(), AreEqual);
+  if (at == redis.end() && other == beachd.end()) {
+    if (probe.type != "stream" && redis.size() == kProbeElements)
+      AddProbe(result, probe, probe.subject, std::to_string(IndexOf(probe) + kProbeElements));
+  } else if (probe.type == "stream") {
+    result.difference =
+        "the entries differ at " + TextOf(ItemOf(at == redis.end() ? *other : *at, 0));
+  } else {
+    result.difference = fmt::format("the elements differ at index {}",
+                                    IndexOf(probe) + static_cast<std::size_t>(at - redis.begin()));
+  }
+}
+
+void JudgeContents(const KeyProbe& probe, const Answer& redis, const Answer& beachd,
+                   ProbeResult& result) {
+  if (probe.type == "string") {
+    JudgeString(probe, TextOf(redis), TextOf(beachd), result);
+  } else if (probe.type == "hash" || probe.type == "set") {
+    JudgeMembers(probe, redis, beachd, result);
+  } else if (probe.type == "zset") {
+    JudgeSequence(probe, ScoredMembersOf(redis), ScoredMembersOf(beachd), result);
+  } else {
+    JudgeSequence(probe, redis.items, beachd.items, result);
+    if (probe.type == "stream") AddProbeAfterId(result, probe, redis);
+  }
+}
+
+const Answer* FindByName(const Answer& list, const std::string& name) {
+  for (const Answer& item : list.items) {
+    if (TextOf(FieldOf(item, "name")) == name) return &item;
+  }
+  return nullptr;
+}
+
+void JudgeGroups(KeyProbe probe, const Answer& redis, const Answer& beachd, ProbeResult& result) {
+  for (const Answer& group : redis.items) {
+    probe.group = TextOf(FieldOf(group, "name"));
+    const Answer* const found = FindByName(beachd, probe.group);
+    const std::string fault = found == nullptr
+                                  ? "it is missing in BeachDB"
+                                  : JudgeFields(group, *found, {"last-delivered-id", "pending"});
+    if (!fault.empty()) {
+      result.difference = fmt::format("group '{}': {}", EscapeBytes(probe.group), fault);
+      return;
+    }
+    AddProbe(result, probe, KeyProbe::Subject::kConsumers, "");
+    AddProbe(result, probe, KeyProbe::Subject::kPending, "-");
+  }
+  if (redis.items.size() == beachd.items.size()) return;
+  result.difference = Differs("the number of groups", std::to_string(redis.items.size()),
+                              std::to_string(beachd.items.size()));
+}
+
+// A pending entry is its ID, its consumer, its idle time and its number of deliveries.
+void JudgePending(const KeyProbe& probe, const Answer& redis, const Answer& beachd,
+                  ProbeResult& result) {
+  for (std::size_t i = 0; i < redis.items.size(); ++i) {
+    const auto agree = [&](std::size_t field) {
+      return AreEqual(ItemOf(redis.items[i], field), ItemOf(ItemOf(beachd, i), field));
+    };
+    if (!agree(0) || !agree(1)) {
+      result.difference = fmt::format("group '{}': the pending entries differ at {}",
+                                      EscapeBytes(probe.group), TextOf(ItemOf(redis.items[i], 0)));
+      return;
+    }
+    result.differs_in_detail = result.differs_in_detail || !agree(3);
+  }
+  AddProbeAfterId(result, probe, redis);
+}
+
+// Returns the real expiry time in a reply of PEXPIRETIME, or its negative number.
+std::int64_t RealExpiryOf(const Answer& answer) {
+  const std::int64_t ms = answer.integer.value_or(-2);
+  return ms < 0 ? ms
+                : static_cast<std::int64_t>(types::ReleaseExpiry(static_cast<std::uint64_t>(ms)));
+}
+
+}  // namespace
+
+KeyProber::Request KeyProber::ForRedis(const KeyProbe& probe) const {
+  using enum KeyProbe::Subject;
+  switch (probe.subject) {
+    case kType:
+    case kAbsence:
+      return {"TYPE", probe.key};
+    case kExpiry:
+      return {ttls_ == Ttls::kAbsolute ? "PEXPIRETIME" : "PTTL", probe.key};
+    case kLength:
+      return {LengthCommand(probe.type), probe.key};
+    case kContents:
+      return ContentsRequest(probe);
+    case kCardinality:
+      return {"PFCOUNT", probe.key};
+    case kStreamCounters:
+      return {"XINFO", "STREAM", probe.key};
+    case kGroups:
+      return {"XINFO", "GROUPS", probe.key};
+    case kConsumers:
+      return {"XINFO", "CONSUMERS", probe.key, probe.group};
+    case kPending:
+      break;
+  }
+  return {"XPENDING", probe.key, probe.group, probe.cursor, "+", std::to_string(kProbeElements)};
+}
+
+KeyProber::Request KeyProber::ForBeachd(const KeyProbe& probe, const Answer& redis) const {
+  using enum KeyProbe::Subject;
+  if (probe.subject == kExpiry || probe.subject == kAbsence) return {"PEXPIRETIME", probe.key};
+  const bool is_hash = probe.type == "hash";
+  if (probe.subject != kContents || (!is_hash && probe.type != "set")) return ForRedis(probe);
+  const std::vector<Answer>& page = ItemOf(redis, 1).items;
+  if (page.empty()) return {"PING"};
+  Request request = {is_hash ? "HMGET" : "SMISMEMBER", probe.key};
+  for (std::size_t i = 0; i < page.size(); i += is_hash ? 2 : 1) request.push_back(TextOf(page[i]));
+  return request;
+}
+
+std::string KeyProber::JudgeExpiry(const Answer& redis, const Answer& beachd,
+                                   std::int64_t now_ms) const {
+  // A relative TTL starts later on a replica, by the lag at that time.
+  const std::int64_t tolerance_ms = ttls_ == Ttls::kAbsolute ? 0 : 5000;
+  std::int64_t expected = redis.integer.value_or(-2);
+  if (expected >= 0 && ttls_ == Ttls::kRelative)
+    expected = std::min(expected, INT64_MAX - now_ms) + now_ms;
+  const std::int64_t found = RealExpiryOf(beachd);
+  if (expected == found ||
+      (expected > 0 && found > 0 && std::abs(expected - found) <= tolerance_ms))
+    return "";
+  const auto text = [](std::int64_t ms) { return ms < 0 ? "unset" : std::to_string(ms); };
+  return Differs("the expiry time", text(expected), text(found));
+}
+
+ProbeResult KeyProber::Judge(const KeyProbe& probe, const Answer& redis, const Answer& beachd,
+                             std::int64_t now_ms) const {
+  using enum KeyProbe::Subject;
+  ProbeResult result;
+  switch (probe.subject) {
+    case kType:
+      JudgeType({kType, probe.key, TextOf(redis)}, TextOf(beachd), result);
+      break;
+    case kAbsence:
+      if (beachd.integer == -1 || RealExpiryOf(beachd) > now_ms)
+        result.difference = "it exists only in BeachDB";
+      break;
+    case kExpiry:
+      result.difference = JudgeExpiry(redis, beachd, now_ms);
+      break;
+    case kLength:
+    case kCardinality:
+      if (redis.integer == beachd.integer) break;
+      result.difference = Differs(probe.subject == kLength ? "the length" : "the cardinality",
+                                  TextOf(redis), TextOf(beachd));
+      break;
+    case kContents:
+      JudgeContents(probe, redis, beachd, result);
+      break;
+    case kStreamCounters:
+      result.difference = JudgeFields(
+          redis, beachd, {"last-generated-id", "max-deleted-entry-id", "entries-added"});
+      break;
+    case kGroups:
+      JudgeGroups(probe, redis, beachd, result);
+      break;
+    case kConsumers:
+      result.differs_in_detail =
+          redis.items.size() != beachd.items.size() ||
+          std::any_of(redis.items.begin(), redis.items.end(), [&](const Answer& consumer) {
+            return FindByName(beachd, TextOf(FieldOf(consumer, "name"))) == nullptr;
+          });
+      break;
+    case kPending:
+      JudgePending(probe, redis, beachd, result);
+      break;
+  }
+  return result;
+}
+
+}  // namespace beachdb::tools

@@ -1,0 +1,63 @@
+// Compares one key of Redis with the same key of beachd, through ordinary commands.
+//
+// A probe asks each server one question of bounded size, and may lead to further probes. The caller
+// can therefore send the probes of many keys in one pipeline. It asks Redis first, because the
+// request to beachd can depend on the answer.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "beachdb/client.h"
+
+namespace beachdb::tools {
+
+struct KeyProbe {
+  enum class Subject : std::uint8_t {
+    kType,
+    kAbsence,  // Redis lacks the key, so beachd may have it only with a held TTL that has passed.
+    kExpiry,
+    kLength,
+    kContents,
+    kCardinality,  // Two HyperLogLogs may be encoded differently, and still count the same.
+    kStreamCounters,
+    kGroups,
+    kConsumers,
+    kPending,
+  };
+  Subject subject = Subject::kType;
+  std::string key = {};
+  std::string type = {};
+  std::string group = {};
+  std::string cursor = "0";  // the start of the page: an index, a cursor of HSCAN, or a stream ID
+};
+
+struct ProbeResult {
+  std::string difference;  // empty if the answers agree
+  // True if the answers differ in a detail that Redis does not send to its replicas.
+  bool differs_in_detail = false;
+  std::vector<KeyProbe> next;
+};
+
+class KeyProber {
+ public:
+  using Request = std::vector<std::string>;
+  // Redis 6 and older report only the remaining time of a TTL.
+  enum class Ttls : std::uint8_t { kAbsolute, kRelative };
+
+  explicit KeyProber(Ttls ttls) : ttls_(ttls) {}
+
+  Request ForRedis(const KeyProbe& probe) const;
+  Request ForBeachd(const KeyProbe& probe, const Answer& redis) const;
+  // `now_ms` is the Unix time at which Redis answered.
+  ProbeResult Judge(const KeyProbe& probe, const Answer& redis, const Answer& beachd,
+                    std::int64_t now_ms) const;
+
+ private:
+  std::string JudgeExpiry(const Answer& redis, const Answer& beachd, std::int64_t now_ms) const;
+
+  const Ttls ttls_;
+};
+
+}  // namespace beachdb::tools

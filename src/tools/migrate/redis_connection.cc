@@ -1,0 +1,192 @@
+#include "tools/migrate/redis_connection.h"
+
+#include <cstdlib>
+#include <iterator>
+#include <optional>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "io/clock.h"
+#include "protocol/words.h"
+#include "service/time_units.h"
+
+namespace beachdb::tools {
+
+Result<RedisConnection> RedisConnection::Connect(const RedisSource& source) {
+  constexpr std::uint16_t kDefaultPort = 6379;
+  std::string_view text = source.address;
+  const bool is_tls_url = text.starts_with("rediss://");
+  if (is_tls_url || text.starts_with("redis://")) {
+    text.remove_prefix(text.find("//") + 2);
+    if (text.ends_with('/')) text.remove_suffix(1);
+    if (text.find_first_of("@/?") != std::string_view::npos) {
+      return Error(Code::kInvalidArgument,
+                   "the URL of Redis may hold only the host and the port: use --source-user and "
+                   "BEACH_SOURCE_PASSWORD for the login");
+    }
+  }
+  ASSIGN_OR_RETURN(const net::Address address, net::Address::Parse(text, kDefaultPort));
+  std::optional<net::TlsContext> tls;
+  if (is_tls_url || source.tls || !source.tls_ca.empty() || !source.tls_cert.empty()) {
+    ASSIGN_OR_RETURN(tls,
+                     net::TlsContext::ForClient({source.tls_cert, source.tls_key, source.tls_ca}));
+  }
+  auto stream = net::BlockingStream::Connect(net::PosixNetwork(), address, tls ? &*tls : nullptr,
+                                             10 * service::kSecond);
+  if (!stream.ok()) return Error(Code::kIoError, "cannot reach Redis: " + stream.error().message());
+  RedisConnection connection("Redis at " + address.ToString(), *std::move(stream));
+
+  const char* const password = std::getenv("BEACH_SOURCE_PASSWORD");
+  Client::Words login = {"AUTH"};
+  if (!source.user.empty()) login.emplace_back(source.user);
+  login.emplace_back(password != nullptr ? password : "");
+  const bool has_login = login.size() > 2 || !login.back().empty();
+  const Result<Answer> greeted = connection.Ask(has_login ? login : Client::Words{"PING"});
+  if (greeted.ok()) return connection;
+  if (tls || greeted.error().code() != Code::kIoError) return greeted.error();
+  return Error(Code::kIoError, greeted.error().message() + " (if it needs TLS, use --source-tls)");
+}
+
+Error RedisConnection::Lost(const Error& cause) const {
+  return {Code::kIoError, fmt::format("lost the connection to {}: {}", name_, cause.message())};
+}
+
+Error RedisConnection::Refusal(std::string_view command, std::string_view text) const {
+  const std::string_view word = text.substr(0, text.find(' '));
+  const bool is_temporary =
+      word == "LOADING" || word == "BUSY" || word == "NOMASTERLINK" || word == "MASTERDOWN";
+  std::string_view remedy;
+  if (word == "NOAUTH" || word == "WRONGPASS")
+    remedy = "; set BEACH_SOURCE_PASSWORD, and --source-user for a user of an ACL";
+  return {is_temporary ? Code::kIoError : Code::kInvalidArgument,
+          fmt::format("{} refused {}: {}{}", name_, command, EscapeBytes(text, 200), remedy)};
+}
+
+Error RedisConnection::Unexpected(std::string_view bytes) const {
+  return {
+      Code::kInvalidArgument,
+      fmt::format("{} sent '{}', which is not valid in the protocol of Redis; check the address",
+                  name_, EscapeBytes(bytes))};
+}
+
+Status RedisConnection::Send(std::span<const Client::Words> requests) {
+  std::string bytes;
+  for (const Client::Words& words : requests) {
+    fmt::format_to(std::back_inserter(bytes), "*{}\r\n", words.size());
+    for (const std::string_view word : words)
+      fmt::format_to(std::back_inserter(bytes), "${}\r\n{}\r\n", word.size(), word);
+  }
+  for (std::string_view unsent = bytes; !unsent.empty();) {
+    const Status sent = stream_.Exchange(unsent, received_, kSilenceMsMax * service::kMillisecond);
+    if (!sent.ok()) return Lost(sent.error());
+  }
+  return OkStatus();
+}
+
+Result<bool> RedisConnection::Receive(std::uint64_t ms) {
+  received_.erase(0, std::exchange(consumed_, 0));
+  const std::size_t had = received_.size();
+  const std::uint64_t nanos = ms * service::kMillisecond;
+  Status read = stream_.Poll(received_);
+  if (read.ok() && received_.size() == had && ms > 0) {
+    const std::uint64_t began = SystemClock().MonotonicNanos();
+    std::string_view nothing;
+    read = stream_.Exchange(nothing, received_, nanos);
+    // Exchange reports a timeout as an error. A real error at that moment recurs in the next call.
+    if (SystemClock().MonotonicNanos() - began >= nanos) read = OkStatus();
+  }
+  if (!read.ok()) return Lost(read.error());
+  const std::uint64_t now = SystemClock().MonotonicNanos();
+  if (received_.size() > had) {
+    heard_nanos_ = now;
+    return true;
+  }
+  if (now - heard_nanos_ < kSilenceMsMax * service::kMillisecond) return false;
+  return Lost({Code::kIoError, fmt::format("it was silent for {} s", kSilenceMsMax / 1000)});
+}
+
+Status RedisConnection::ReceiveMore() {
+  heard_nanos_ = SystemClock().MonotonicNanos();
+  for (bool has_more = false; !has_more;) {
+    ASSIGN_OR_RETURN(has_more, Receive(kSilenceMsMax));
+  }
+  return OkStatus();
+}
+
+Result<std::string> RedisConnection::ReadLine() {
+  constexpr std::size_t kLineMax = 64u << 10;
+  for (;;) {
+    const std::size_t end = buffered().find('\n');
+    if (end == std::string_view::npos) {
+      if (buffered().size() > kLineMax) return Unexpected(buffered());
+      RETURN_IF_ERROR(ReceiveMore());
+      continue;
+    }
+    std::string_view line = buffered().substr(0, end);
+    Consume(end + 1);
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    // Redis sends empty lines to a replica that waits for a snapshot.
+    if (!line.empty()) return std::string(line);
+  }
+}
+
+Result<Answer> RedisConnection::ReadAnswer(std::string_view command, int depth) {
+  constexpr int kDepthMax = 16;
+  ASSIGN_OR_RETURN(const std::string line, ReadLine());
+  const std::string_view rest = std::string_view(line).substr(1);
+  const std::optional<std::int64_t> number = protocol::ParseInteger(rest);
+  Answer answer;
+  if (line[0] == '+') {
+    answer.bytes = rest;
+  } else if (line[0] == '-') {
+    answer.status = Refusal(command, rest);
+  } else if (line[0] == ':' && number) {
+    answer.integer = number;
+  } else if (line[0] == '$' && number) {
+    if (*number < 0) return answer;
+    const auto size = static_cast<std::size_t>(*number);
+    while (buffered().size() < size + 2) RETURN_IF_ERROR(ReceiveMore());
+    answer.bytes = buffered().substr(0, size);
+    Consume(size + 2);
+  } else if (line[0] == '*' && number && depth < kDepthMax) {
+    for (std::int64_t i = 0; i < *number; ++i) {
+      ASSIGN_OR_RETURN(Answer item, ReadAnswer(command, depth + 1));
+      answer.items.push_back(std::move(item));
+    }
+  } else {
+    return Unexpected(line);
+  }
+  return answer;
+}
+
+Result<std::vector<Answer>> RedisConnection::Pipeline(std::span<const Client::Words> requests) {
+  RETURN_IF_ERROR(Send(requests));
+  std::vector<Answer> answers;
+  for (const Client::Words& words : requests) {
+    ASSIGN_OR_RETURN(Answer answer, ReadAnswer(words[0], 0));
+    answers.push_back(std::move(answer));
+  }
+  return answers;
+}
+
+Result<Answer> RedisConnection::Ask(const Client::Words& words) {
+  ASSIGN_OR_RETURN(std::vector<Answer> answers, Pipeline({&words, 1}));
+  RETURN_IF_ERROR(answers[0].status);
+  return std::move(answers[0]);
+}
+
+Result<std::string> RedisConnection::Info() {
+  ASSIGN_OR_RETURN(Answer answer, Ask({"INFO"}));
+  return std::move(answer.bytes).value_or("");
+}
+
+std::string_view InfoField(std::string_view info, std::string_view name) {
+  const std::size_t at = info.find(fmt::format("\n{}:", name));
+  if (at == std::string_view::npos) return {};
+  info.remove_prefix(at + name.size() + 2);
+  return info.substr(0, info.find_first_of("\r\n"));
+}
+
+}  // namespace beachdb::tools

@@ -1,0 +1,72 @@
+// A RESP2 connection to a Redis or Valkey server.
+//
+// This class is not thread-safe. It returns kIoError if a new connection may succeed, and
+// kInvalidArgument if the server has refused a request. It never reconnects by itself.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "beachdb/client.h"
+#include "beachdb/result.h"
+#include "net/blocking_stream.h"
+#include "tools/migrate/redis_source.h"
+
+namespace beachdb::tools {
+
+class RedisConnection {
+ public:
+  // The time for which the server may be silent. It is the default of Redis's repl-timeout.
+  static constexpr std::uint64_t kSilenceMsMax = 60'000;
+
+  // Connects, and logs in with the password in the environment variable BEACH_SOURCE_PASSWORD.
+  static Result<RedisConnection> Connect(const RedisSource& source);
+
+  // Returns one answer for each request. An error reply is stored in Answer::status.
+  Result<std::vector<Answer>> Pipeline(std::span<const Client::Words> requests);
+  // Sends one request, and returns an error reply as the error.
+  Result<Answer> Ask(const Client::Words& words);
+  // Returns the text of the default sections of INFO.
+  Result<std::string> Info();
+
+  // The following functions serve the replication protocol, in which requests have no replies.
+  Status Send(std::span<const Client::Words> requests);
+  // Returns the bytes that have arrived and are not consumed. They are valid until the next call of
+  // a function other than Consume.
+  std::string_view buffered() const { return std::string_view(received_).substr(consumed_); }
+  void Consume(std::size_t bytes) { consumed_ += bytes; }
+  // Waits up to `ms` for more bytes, and returns whether any have arrived.
+  Result<bool> Receive(std::uint64_t ms);
+  // Waits for more bytes, and fails if the server stays silent.
+  Status ReceiveMore();
+  // Returns the next line that is not empty, without its ending.
+  Result<std::string> ReadLine();
+
+  // Returns the error for the text of an error reply to `command`.
+  Error Refusal(std::string_view command, std::string_view text) const;
+  // Returns the error for bytes that the protocol does not allow.
+  Error Unexpected(std::string_view bytes) const;
+
+ private:
+  RedisConnection(std::string name, net::BlockingStream stream)
+      : name_(std::move(name)), stream_(std::move(stream)) {}
+
+  Result<Answer> ReadAnswer(std::string_view command, int depth);
+  Error Lost(const Error& cause) const;
+
+  std::string name_;
+  net::BlockingStream stream_;
+  std::string received_;
+  std::size_t consumed_ = 0;
+  std::uint64_t heard_nanos_ = 0;  // the time of the latest request or received byte
+};
+
+// Returns the value of a field in the text of INFO, or an empty string if there is no such field.
+std::string_view InfoField(std::string_view info, std::string_view name);
+
+}  // namespace beachdb::tools

@@ -1,0 +1,17 @@
+// Describes how to reach the Redis or Valkey server that `beach follow` and `beach compare` read.
+#pragma once
+
+#include <string>
+
+namespace beachdb::tools {
+
+struct RedisSource {
+  std::string address;  // HOST:PORT, the path of a Unix socket, or a redis:// or rediss:// URL
+  std::string user;     // empty for the default user
+  bool tls = false;
+  std::string tls_ca;
+  std::string tls_cert;
+  std::string tls_key;
+};
+
+}  // namespace beachdb::tools

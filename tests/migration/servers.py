@@ -1,0 +1,142 @@
+"""Starts Redis, beachd and `beach follow` in a temporary directory, and ends them after the test."""
+
+import json
+import os
+import random
+import subprocess
+import tempfile
+import time
+import unittest
+from collections.abc import Callable
+from pathlib import Path
+
+import redis
+
+BIN = Path(os.environ["BEACHDB_BIN_DIR"])
+SEED = int(os.environ.get("BEACHDB_SEED", random.randrange(1 << 32)))
+print(f"replay: BEACHDB_SEED={SEED}", flush=True)
+
+
+def wait_until(what: str, condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + 120
+    while not condition():
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"timed out while waiting until {what}")
+        time.sleep(0.01)
+
+
+class Server:
+    def __init__(self, socket: Path, command: list[object]) -> None:
+        self.socket = str(socket)
+        self._command = [str(word) for word in command]
+        self._clients: dict[int, redis.Redis] = {}
+        self.start()
+
+    def start(self) -> None:
+        log = Path(self.socket + ".log")
+        with log.open("ab") as file:
+            self._process = subprocess.Popen(self._command, stdout=file, stderr=file)
+
+        def answers() -> bool:
+            assert self._process.poll() is None, log.read_text()
+            try:
+                return self("PING") == b"PONG"
+            except redis.ConnectionError:
+                return False
+
+        wait_until(f"{self.socket} answers", answers)
+
+    def kill(self) -> None:
+        self._process.kill()
+        self._process.wait()
+        for client in self._clients.values():
+            client.connection_pool.disconnect()
+
+    def client(self, database: int = 0) -> redis.Redis:
+        """Returns a client that does not convert the replies."""
+        if database not in self._clients:
+            self._clients[database] = redis.Redis(unix_socket_path=self.socket, db=database)
+            self._clients[database].response_callbacks.clear()
+        return self._clients[database]
+
+    def __call__(self, *words: object, database: int = 0):
+        return self.client(database).execute_command(*words)
+
+    def info(self, field: str) -> str:
+        return dict(line.split(":", 1) for line in self("INFO").decode().splitlines() if ":" in line)[field]
+
+
+class Follower:
+    def __init__(self, log: Path, source: Server, target: Server, options: tuple[str, ...]) -> None:
+        self._log, self._source, self._target = log, source, target
+        command = [BIN / "beach", "--json", "--connect", target.socket, "follow", source.socket, *options]
+        with log.open("wb") as file:
+            self.process = subprocess.Popen(command, stdout=file, stderr=file)
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def output(self) -> str:
+        return self._log.read_text()
+
+    def states(self) -> list[str]:
+        return [json.loads(line)["state"] for line in self.output().splitlines() if line.endswith("}")]
+
+    def catch_up(self) -> None:
+        """Waits until beachd has stored all writes that Redis has made so far."""
+        wanted = int(self._source.info("master_repl_offset"))
+
+        def has_caught_up() -> bool:
+            assert self.process.poll() is None, self.output()
+            position = (self._target("BEACH.FOLLOW", "POSITION") or b"none").split()
+            if not {"copied", "resumed"} & set(self.states()) or position[0] != b"following":
+                return False
+            return int(position[2]) >= wanted
+
+        wait_until("the follower has caught up", has_caught_up)
+
+
+class MigrationTest(unittest.TestCase):
+    maxDiff = 4000
+
+    def setUp(self) -> None:
+        self.work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.random = random.Random(SEED)
+        self._followers = 0
+
+    def redis(self, name: str = "redis", *options: str) -> Server:
+        """Starts a Redis that loads and saves the file NAME.rdb."""
+        socket = self.work / f"{name}.sock"
+        fixed = ["--port", 0, "--unixsocket", socket, "--dir", self.work, "--dbfilename", f"{name}.rdb", "--save", ""]
+        server = Server(socket, [os.environ["REDIS"], *fixed, "--repl-diskless-sync-delay", 0, *options])
+        self.addCleanup(server.kill)
+        return server
+
+    def beachd(self, name: str = "beachd", *options: str) -> Server:
+        socket = self.work / f"{name}.sock"
+        fixed = ["--dir", self.work / name, "--port", "off", "--http-port", "off", "--unix-socket", socket]
+        server = Server(socket, [BIN / "beachd", *fixed, *options])
+        self.addCleanup(server.kill)
+        return server
+
+    def follow(self, source: Server, target: Server, *options: str) -> Follower:
+        self._followers += 1
+        follower = Follower(self.work / f"follower-{self._followers}.log", source, target, options)
+        self.addCleanup(follower.kill)
+        return follower
+
+    def beach(self, *words: object, code: int = 0, stdin: bytes = b"", password: str = "") -> str:
+        """Runs beach, checks its exit code, and returns its output followed by its messages."""
+        done = subprocess.run(
+            [BIN / "beach", *map(str, words)],
+            cwd=self.work,
+            input=stdin,
+            capture_output=True,
+            timeout=120,
+            env={**os.environ, "BEACH_SOURCE_PASSWORD": password},
+            check=False,
+        )
+        text = (done.stdout + done.stderr).decode()
+        self.assertEqual(done.returncode, code, text)
+        return text

@@ -1,0 +1,116 @@
+"""Tests `beach follow`."""
+
+import os
+import time
+
+from servers import MigrationTest, Server, wait_until
+from workload import contents, fill, write_randomly
+
+
+class FollowTest(MigrationTest):
+    def finish(self, source: Server, target: Server) -> None:
+        self.assertIn("safe to switch", self.beach("--connect", target.socket, "follow", source.socket, "--finish"))
+        self.assertEqual(contents(target), contents(source))
+        self.assertIn("no differences", self.beach("--connect", target.socket, "compare", source.socket))
+
+    def test_each_write_is_applied_once_despite_interruptions(self) -> None:
+        source = self.redis("redis", "--repl-diskless-sync", "yes", "--repl-backlog-size", "100mb")
+        target = self.beachd()
+        fill(source, self.random)
+        follower = self.follow(source, target)
+        follower.catch_up()
+        for _ in range(int(os.environ.get("BEACHDB_INTERRUPTIONS", "8"))):
+            for _ in range(self.random.randrange(1, 8)):
+                write_randomly(source, self.random, 20)
+                source.client().pipeline().incr("left").append("log", "x").incr("right").execute()
+                left, right = target("MGET", "left", "right")
+                self.assertEqual(left, right, "a transaction is visible in part")
+            victim = self.random.choice(("follower", "follower", "beachd", "connection"))
+            if victim == "follower":
+                follower.kill()
+                follower = self.follow(source, target)
+            elif victim == "beachd":
+                target.kill()
+                target.start()
+            else:
+                source("CLIENT", "KILL", "TYPE", "slave")
+            follower.catch_up()
+        self.finish(source, target)
+        self.assertEqual(source.info("sync_full"), "1", "a new snapshot would hide a lost or repeated write")
+        self.assertEqual(follower.process.wait(120), 5)
+        self.assertIn("has taken over", follower.output())
+        self.assertIn("--replace", self.beach("--connect", target.socket, "follow", source.socket, code=2))
+
+    def test_a_new_snapshot_replaces_the_copy_when_the_backlog_is_gone(self) -> None:
+        source = self.redis("redis", "--repl-diskless-sync", "no", "--repl-backlog-size", "16kb")
+        target = self.beachd()
+        source("SET", "stale", 1, database=15)
+        follower = self.follow(source, target)
+        follower.catch_up()
+        follower.kill()
+        wait_until("Redis has dropped the replica", lambda: source.info("connected_slaves") == "0")
+        source("DEL", "stale", database=15)
+        fill(source, self.random)
+        other = self.redis("other")
+        self.assertIn("copied from", self.beach("--connect", target.socket, "follow", other.socket, code=2))
+        self.finish(source, target)
+        self.assertEqual(source.info("sync_full"), "2")
+
+    def test_keys_expire_only_when_redis_expires_them(self) -> None:
+        source, target = self.redis(), self.beachd()
+        follower = self.follow(source, target)
+        follower.catch_up()
+        follower.kill()
+        # Each transaction lets a TTL pass before the follower sees the write that extends it.
+        source.client().pipeline().set("lock", "token", px=20).pexpire("lock", 1_000_000).execute()
+        source.client().pipeline().rpush("list", 1).pexpire("list", 20).rpush("list", 2).persist("list").execute()
+        source("SET", "gone", 1, "PX", 30)
+        wait_until("the key has expired", lambda: not source("EXISTS", "gone"))
+        follower = self.follow(source, target)
+        follower.catch_up()
+        self.assertEqual(sorted(target("KEYS", "*")), [b"list", b"lock"])
+        self.assertEqual(target("LLEN", "list"), 2)
+
+        # After the end, beachd expires the keys by itself.
+        source("SET", "brief", 1, "PX", 500)
+        expires_at = time.time() + 0.5
+        follower.catch_up()
+        source.kill()
+        wait_until("the TTL has passed", lambda: time.time() > expires_at)
+        self.beach("--connect", target.socket, "follow", "--detach")
+        self.assertEqual(target("EXISTS", "brief"), 0)
+        self.assertIn(target("TTL", "lock"), range(1, 1001))
+
+    def test_a_write_that_cannot_be_applied_stops_the_follower_before_it(self) -> None:
+        source, target = self.redis(), self.beachd("beachd", "--max-value-size", "64kb")
+        follower = self.follow(source, target)
+        follower.catch_up()
+        follower.kill()
+        source("INCR", "before")
+        source.client().pipeline().incr("with").set("large", "x" * 100_000).execute()
+        source("SWAPDB", 8, 9)
+        source("INCR", "after")
+        follow = ("--connect", target.socket, "follow", source.socket)
+        self.assertRegex(self.beach(*follow, code=2), "SET large: .*max-value-size")
+        self.assertEqual(target("KEYS", "*"), [b"before"])
+        target("CONFIG", "SET", "max-value-size", "1mb")
+        self.assertRegex(self.beach(*follow, code=2), "SWAPDB 8 .*does not have this command")
+        self.assertEqual(target("MGET", "before", "with", "after"), [b"1", b"1", None])
+        follower = self.follow(source, target, "--skip-unsupported")
+        follower.catch_up()
+        self.assertIn("skipped SWAPDB", follower.output())
+        self.assertEqual(contents(target), contents(source))
+
+    def test_a_login_and_replace_copy_over_existing_keys(self) -> None:
+        source, target = self.redis(), self.beachd()
+        if source.info("redis_version").startswith("5."):
+            self.skipTest("Redis 5 has no users")
+        source("ACL", "SETUSER", "copier", "on", ">secret", "+psync", "+replconf", "+info", "+ping")
+        source("SET", "new", 1)
+        target("SET", "old", 1)
+        follow = ("--connect", target.socket, "follow", source.socket, "--source-user", "copier", "--finish")
+        self.assertIn("--replace", self.beach(*follow, password="secret", code=2))
+        self.assertIn("BEACH_SOURCE_PASSWORD", self.beach(*follow, "--replace", password="wrong", code=2))
+        self.assertEqual(target("KEYS", "*"), [b"old"])
+        self.beach(*follow, "--replace", password="secret")
+        self.assertEqual(target("KEYS", "*"), [b"new"])
