@@ -98,7 +98,7 @@ if(BEACHDB_PROGRAMS)
     $<TARGET_OBJECTS:beachdb_net> $<TARGET_OBJECTS:beachdb_protocol> $<TARGET_OBJECTS:beachdb_text>)
   set_target_properties(beachdb_client_archive PROPERTIES
     OUTPUT_NAME beachdb-client EXPORT_NAME client LINKER_LANGUAGE CXX)
-  target_link_libraries(beachdb_client_archive INTERFACE beachdb_archive -lssl -lcrypto -llzf)
+  target_link_libraries(beachdb_client_archive INTERFACE beachdb_archive -lssl -lcrypto)
   install(TARGETS beachdb_client_archive EXPORT beachdb
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
   list(APPEND pkg_configs beachdb-client)

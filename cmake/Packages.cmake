@@ -55,7 +55,6 @@ set(BEACHDB_PACKAGES_io uring)
 set(BEACHDB_PACKAGES_sstable lz4 zstd)
 set(BEACHDB_PACKAGES_text json)
 set(BEACHDB_PACKAGES_net ssl crypto)
-set(BEACHDB_PACKAGES_protocol isal lzf)
 set(BEACHDB_PACKAGES_rdb isal lzf)
 set(BEACHDB_PACKAGES_consensus raft)  # from RaftShim.cmake
 set(BEACHDB_PACKAGES_peers crypto)

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
-#include "protocol/dump_payload.h"
 #include "protocol/words.h"
 
 namespace beachdb::protocol::resp_parser_test {
@@ -54,11 +53,6 @@ TEST(WordsTest, ANumberIsWrittenInOneWay) {
   for (const char* text : {"", "+1", " 1", "01", "-0", "1.0", "9223372036854775808"})
     EXPECT_FALSE(ParseInteger(text)) << text;
   EXPECT_EQ(ParseInteger("-9223372036854775808"), INT64_MIN);
-}
-
-TEST(DumpPayloadTest, RestoresWhatItHasDumped) {
-  for (const std::string& value : {std::string(), std::string(70'000, '\xc3')})
-    EXPECT_EQ(*DecodeDump(EncodeDump(value), 0), value);
 }
 
 }  // namespace

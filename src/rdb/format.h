@@ -19,7 +19,10 @@ namespace beachdb::rdb {
 // version 11. Valkey numbers its own versions from 80.
 inline constexpr std::uint32_t kFirstValkeyVersion = 80;
 inline constexpr std::uint32_t kFirstVersionWithChecksum = 5;
-// The writer uses the version of Redis 7.0, which every later Redis and every Valkey loads.
+inline constexpr std::uint16_t kVersionOfRedis5 = 9;
+inline constexpr std::uint16_t kFirstVersionWithStream2 = 10;
+inline constexpr std::uint16_t kFirstVersionWithStream3 = 11;
+// Files are written in the version of Redis 7.0, which every later Redis and every Valkey loads.
 inline constexpr std::uint16_t kWrittenVersion = 10;
 
 enum class ValueType : std::uint8_t { kString, kHash, kList, kSet, kSortedSet, kStream };
@@ -56,11 +59,16 @@ enum class Encoding : std::uint8_t {
   kStream4 = 26,
   kStream5 = 27,
   kArray = 28,
+  kHashListpackWithOwnTemplate = 29,
+  kHashListpackWithTemplateId = 30,
+  kHashWithOwnTemplate = 31,
+  kHashWithTemplateId = 32,
 };
 
 enum class Opcode : std::uint8_t {
-  kKeyMetadata = 243,  // only in Redis
-  kSlotImport = 243,   // only in Valkey
+  kHashTemplate = 242,  // only in Redis
+  kKeyMetadata = 243,   // only in Redis
+  kSlotImport = 243,    // only in Valkey
   kSlotSizes = 244,
   kFunction = 245,
   kModuleData = 247,

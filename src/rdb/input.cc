@@ -90,7 +90,14 @@ Status Input::SkipLengths(int count) {
   return OkStatus();
 }
 
+Status Input::CountElement() {
+  constexpr std::size_t kInterval = 256;
+  if (++elements_ % kInterval != 0 || !options_.on_progress) return OkStatus();
+  return options_.on_progress(kInterval);
+}
+
 Status Input::AppendString(std::string& out) {
+  RETURN_IF_ERROR(CountElement());
   ASSIGN_OR_RETURN(const std::uint8_t first, Byte());
   if (first == kCompressedString) return AppendCompressed(out);
   if (const std::size_t size = IntegerStringSize(first); size != 0) {
@@ -110,13 +117,16 @@ Status Input::AppendCompressed(std::string& out) {
     return Damaged("a compressed string has an impossible size");
   if (std::max(stored, size) > options_.bytes_max)
     return TooLarge("a compressed string", std::max(stored, size));
+  // The compressed bytes are copied only if they span several pieces.
+  const bool is_in_piece = stored <= unread().size();
+  const char* const in_piece = unread().data();
   compressed_.clear();
-  RETURN_IF_ERROR(Consume(stored, &compressed_));
+  RETURN_IF_ERROR(Consume(stored, is_in_piece ? nullptr : &compressed_));
   if (options_.before_decompression) RETURN_IF_ERROR(options_.before_decompression(size));
   const std::size_t start = out.size();
   out.resize(start + size);
-  if (lzf_decompress(compressed_.data(), static_cast<unsigned>(stored), &out[start],
-                     static_cast<unsigned>(size)) != size) {
+  if (lzf_decompress(is_in_piece ? in_piece : compressed_.data(), static_cast<unsigned>(stored),
+                     &out[start], static_cast<unsigned>(size)) != size) {
     return Damaged("a compressed string cannot be decompressed");
   }
   return OkStatus();

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -39,6 +40,9 @@ class Input {
   // Steps over a string of any size without storing it.
   Status SkipString();
 
+  // Counts a decoded element for ReadOptions::on_progress. AppendString does so itself.
+  Status CountElement();
+
   // Return errors that name the offset, the key, the cause and the remedy.
   Error Damaged(std::string_view cause) const;
   Error Unreadable(std::string_view what) const;
@@ -49,6 +53,9 @@ class Input {
   std::uint32_t version = 0;
   std::uint64_t database = 0;
   std::optional<std::string> key;  // the key whose value is being read
+  // The field names of each template, each with its length before it (see template_hash.h).
+  std::map<std::uint64_t, std::string> hash_templates;
+  std::size_t hash_template_bytes = 0;
 
  private:
   Status Refill();
@@ -65,6 +72,7 @@ class Input {
   std::uint64_t piece_offset_ = 0;
   std::uint64_t checksum_ = 0;  // of the bytes before piece_
   std::string compressed_;
+  std::uint64_t elements_ = 0;
 };
 
 // Returns the value of a two's complement number that has `bits` bits.

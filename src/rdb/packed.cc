@@ -52,6 +52,7 @@ bool PackedElements::TakeHeader() {
 }
 
 Result<PackedElement> PackedElements::Next() {
+  RETURN_IF_ERROR(input_.CountElement());
   PackedElement element;
   switch (packing_) {
     case Packing::kListpack:
@@ -100,7 +101,7 @@ PackedElement PackedElements::TakeFromListpack() {
   const std::size_t before = rest_.size();
   const PackedElement element = TakeListpackData();
   const std::size_t size = before - rest_.size();
-  // Some servers put a zero before the largest size that fits into a given number of bytes.
+  // Older servers put a zero before the largest size that fits into a given number of bytes.
   if (rest_.starts_with('\0')) Take(1);
   std::uint64_t stored_size = 0;
   for (const char byte : Take(ListpackTrailerSize(size)))

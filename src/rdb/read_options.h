@@ -37,8 +37,9 @@ struct Unsupported {
 };
 
 struct ReadOptions {
-  // Limits each string, each packed group of elements, each entry of a stream, and the pending
-  // entries of one consumer group, which take 40 bytes each. The reader holds at most one of each.
+  // Limits each string, each packed group of elements, each entry of a stream, all hash templates,
+  // and the pending entries of one consumer group, which take 40 bytes each. The reader holds at
+  // most one of each.
   std::size_t bytes_max = std::size_t{512} << 20;
   // Hash fields whose TTL has expired at this Unix time are omitted without a report.
   std::uint64_t now_ms = 0;
@@ -49,6 +50,9 @@ struct ReadOptions {
   std::function<void(std::string_view name, std::string_view value)> on_aux_field = nullptr;
   // Is called with the size of a string before it is decompressed, and can refuse it.
   std::function<Status(std::size_t bytes)> before_decompression = nullptr;
+  // Is called after every few hundred decoded elements, with their number. These include elements
+  // that become no row, such as the deleted entries of a stream.
+  std::function<Status(std::size_t elements)> on_progress = nullptr;
 };
 
 }  // namespace beachdb::rdb

@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "rdb/foreign_data.h"
+#include "rdb/template_hash.h"
 
 namespace beachdb::rdb {
 namespace {
@@ -110,6 +111,9 @@ Status Reader::ReadOpcode(Opcode opcode) {
       return SkipModuleData(input_);
     case Opcode::kFunction:
       return SkipFunction(input_);
+    case Opcode::kHashTemplate:
+      if (input_.is_valkey()) break;
+      return ReadHashTemplate(input_);
     case Opcode::kKeyMetadata:
       if (input_.is_valkey()) return SkipSlotImport(input_);
       has_metadata_ = true;

@@ -131,21 +131,22 @@ class StreamReader final : public ValueReader {
 
   Status ReadCounters(RowBuilder& row) {
     has_read_counters_ = true;
-    ASSIGN_OR_RETURN(const std::uint64_t size, input_.Length());
+    // Old servers could miscount when they trimmed, so the stored length is not used.
+    RETURN_IF_ERROR(input_.Length());
     ASSIGN_OR_RETURN(const StreamId last_id, ReadId());
     StreamId max_deleted_id;
-    std::uint64_t entries_added = size;
+    std::uint64_t entries_added = entries_;
     if (encoding_ >= Encoding::kStream2) {
       RETURN_IF_ERROR(ReadId());  // the first ID, which the entries imply
       ASSIGN_OR_RETURN(max_deleted_id, ReadId());
       ASSIGN_OR_RETURN(entries_added, input_.Length());
     }
-    if (size != entries_ || last_id < newest_id_ || entries_added > INT64_MAX)
+    if (last_id < newest_id_ || entries_added > INT64_MAX)
       return input_.Damaged("the counters of a stream contradict its entries");
     row.Add("counters");
     row.Add(IdText(last_id));
-    row.Add(IdText(max_deleted_id));
-    row.Add(std::to_string(entries_added));
+    row.Add(IdText(std::min(max_deleted_id, last_id)));
+    row.Add(std::to_string(std::max(entries_added, entries_)));
     ASSIGN_OR_RETURN(groups_left_, input_.Length());
     return OkStatus();
   }

@@ -13,6 +13,7 @@
 #include "rdb/foreign_data.h"
 #include "rdb/packed.h"
 #include "rdb/stream_reader.h"
+#include "rdb/template_hash.h"
 
 namespace beachdb::rdb {
 namespace {
@@ -231,6 +232,7 @@ Result<std::unique_ptr<ValueReader>> ValueReader::Open(Input& input, Encoding en
     return std::unique_ptr<ValueReader>(std::move(reader));
   }
   if (IsStream(encoding, input)) return OpenStream(input, encoding);
+  if (IsTemplateHash(encoding, input)) return OpenTemplateHash(input, encoding);
   RETURN_IF_ERROR(SkipForeignValue(input, encoding));
   return std::unique_ptr<ValueReader>();
 }

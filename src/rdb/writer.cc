@@ -1,5 +1,6 @@
 #include "rdb/writer.h"
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cstddef>
@@ -9,16 +10,15 @@
 #include "base/coding.h"
 
 namespace beachdb::rdb {
-namespace {
 
-char EncodingByte(ValueType type) {
+void Writer::AppendEncoding(ValueType type) {
   // The order is that of ValueType.
-  constexpr std::array kEncodings = {Encoding::kString, Encoding::kHash,      Encoding::kList,
-                                     Encoding::kSet,    Encoding::kSortedSet, Encoding::kStream2};
-  return static_cast<char>(kEncodings.at(static_cast<std::size_t>(type)));
+  const std::array encodings = {
+      Encoding::kString,    Encoding::kHash,
+      Encoding::kList,      Encoding::kSet,
+      Encoding::kSortedSet, has_active_times() ? Encoding::kStream3 : Encoding::kStream2};
+  buffer_ += static_cast<char>(encodings.at(static_cast<std::size_t>(type)));
 }
-
-}  // namespace
 
 void Writer::StartFile() { buffer_ += fmt::format("REDIS{:04}", kWrittenVersion); }
 
@@ -37,9 +37,9 @@ void Writer::StartKey(std::string_view name, ValueType type,
                       std::optional<std::uint64_t> expires_at_ms) {
   if (expires_at_ms) {
     buffer_ += static_cast<char>(Opcode::kExpiryMs);
-    Time(*expires_at_ms);
+    Time(expires_at_ms);
   }
-  buffer_ += EncodingByte(type);
+  AppendEncoding(type);
   String(name);
 }
 
@@ -48,10 +48,13 @@ Status Writer::FinishFile() {
   return FinishWithChecksum();
 }
 
-void Writer::StartPayload(ValueType type) { buffer_ += EncodingByte(type); }
+void Writer::StartPayload(ValueType type, std::uint16_t version) {
+  version_ = version;
+  AppendEncoding(type);
+}
 
 Status Writer::FinishPayload() {
-  PutFixed16(buffer_, kWrittenVersion);
+  PutFixed16(buffer_, version_);
   return FinishWithChecksum();
 }
 
@@ -74,9 +77,9 @@ void Writer::String(std::string_view text) {
 
 void Writer::Score(double score) { PutFixed64(buffer_, std::bit_cast<std::uint64_t>(score)); }
 
-// Redis reads a time as a signed number.
-void Writer::Time(std::uint64_t unix_ms) {
-  PutFixed64(buffer_, unix_ms > INT64_MAX ? INT64_MAX : unix_ms);
+// Redis reads a time as a signed number, and -1 means that it is unknown.
+void Writer::Time(std::optional<std::uint64_t> unix_ms) {
+  PutFixed64(buffer_, unix_ms ? std::min<std::uint64_t>(*unix_ms, INT64_MAX) : UINT64_MAX);
 }
 
 void Writer::Id(StreamId id) {

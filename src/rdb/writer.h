@@ -1,4 +1,4 @@
-// Writes an RDB file, or the payload of DUMP, in the encodings of kWrittenVersion. It does not
+// Writes an RDB file, or the payload of DUMP, with the simplest encoding of each type. It does not
 // compress. The caller calls StartFile, then SelectDatabase and the keys of each database, and then
 // FinishFile. After StartKey or StartPayload, the caller writes the value:
 //
@@ -6,7 +6,8 @@
 //   list, set    Length, String*
 //   hash         Length, (String, String)*
 //   sorted set   Length, (String, Score)*
-//   stream       the fields of version 2 in stream_reader.h
+//   stream       the fields of version 2 in stream_reader.h, or of version 3 if
+//                has_active_times()
 //
 // These functions only append to a buffer. Call FlushIfFull after each element to bound its size.
 //
@@ -26,7 +27,7 @@
 
 namespace beachdb::rdb {
 
-// Receives the next piece of the output. An error stops the writer's caller.
+// Receives the next piece of the output, which may be empty. An error stops the writer's caller.
 using ByteSink = std::function<Status(std::string_view)>;
 
 class Writer {
@@ -40,14 +41,17 @@ class Writer {
   // Writes the end marker and the checksum, and passes the rest of the file to the sink.
   Status FinishFile();
 
-  void StartPayload(ValueType type);
+  // REQUIRES: `version` has an encoding for the type (see format.h).
+  void StartPayload(ValueType type, std::uint16_t version);
   // Writes the version and the checksum, and passes the rest of the payload to the sink.
   Status FinishPayload();
+
+  bool has_active_times() const { return version_ >= kFirstVersionWithStream3; }
 
   void Length(std::uint64_t length);
   void String(std::string_view text);
   void Score(double score);
-  void Time(std::uint64_t unix_ms);
+  void Time(std::optional<std::uint64_t> unix_ms);  // The time may be unknown.
   void Id(StreamId id);
   void RawId(StreamId id);
   // Writes a node that is not empty, and makes it empty.
@@ -55,11 +59,15 @@ class Writer {
 
   // Passes the buffer to the sink if it holds at least 64 KiB.
   Status FlushIfFull();
+  // Passes an empty piece to the sink, so that it can stop a caller that is not writing yet.
+  Status PollSink() const { return sink_({}); }
 
  private:
+  void AppendEncoding(ValueType type);
   Status FinishWithChecksum();
 
   const ByteSink sink_;
+  std::uint16_t version_ = kWrittenVersion;
   std::string buffer_;
   std::uint64_t checksum_ = 0;  // of the bytes that the sink has received
 };

@@ -36,7 +36,7 @@ inline constexpr const char* kLongCollectionRows =
     "XREADGROUP GROUP g c STREAMS x 0|XADD x * f <big>|XAUTOCLAIM x g other 0 0 COUNT 99999|"
     "XINFO STREAM x FULL COUNT 0|"
     // Any type.
-    "COPY h a|SORT l ALPHA|SORT_RO s ALPHA LIMIT 0 1|"
+    "DUMP h|DUMP l|DUMP s|DUMP z|DUMP x|COPY h a|SORT l ALPHA|SORT_RO s ALPHA LIMIT 0 1|"
     "EVAL return(#redis.call('LRANGE','l',0,-1)) 0|EVAL_RO return(#redis.call('SMEMBERS','s')) 0|"
     "EVAL return(#string.rep('a',3000000)) 0";
 

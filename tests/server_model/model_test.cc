@@ -136,6 +136,7 @@ TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
   if (HasFailure() || seeds.given() == 1) return;
   // These commands always fail on a standalone server, or in the forms of their rows.
   succeeded.insert({"asking", "beach.cluster", "cluster", "beach.stored", "beach.import"});
+  succeeded.insert({"sync", "psync"});
   for (const Row& row : AllRows())
     EXPECT_TRUE(succeeded.contains(row.command())) << row.form << " has never succeeded";
 }

@@ -1,15 +1,13 @@
-// Implements the commands that work on keys regardless of their values, such as DEL, RENAME, COPY,
-// DUMP and RESTORE.
+// Implements the commands that work on keys regardless of their values, such as DEL, RENAME and
+// COPY.
 #include <algorithm>
 #include <string>
 
 #include "base/strings.h"
 #include "base/try.h"
-#include "commands/expiry.h"
 #include "commands/option_parser.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
-#include "protocol/dump_payload.h"
 #include "service/call.h"
 #include "service/errors.h"
 
@@ -116,56 +114,6 @@ Status Move(Call& call) {
   if (!moved) return OkStatus();
   RETURN_IF_ERROR(call.Notify(kGenericEvent, "move_from", call.args[1]));
   return call.Notify(kGenericEvent, "move_to", target);
-}
-
-Status Dump(Call& call) {
-  ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
-  if (!value) return call.ReplyValue({});
-  if (value->is_head)
-    return InvalidArgument(
-        "DUMP supports only strings; use COPY or `beach export` for a collection");
-  ASSIGN_OR_RETURN(std::string* const payload, call.NewBuffer(value->bytes.size()));
-  *payload = protocol::EncodeDump(value->bytes);
-  return call.ReplyValue(Value{*payload});
-}
-
-// Consumes and validates RESTORE's IDLETIME or FREQ option, and returns a syntax error for any
-// other option. Redis uses these values to choose keys to evict. BeachDB never evicts keys, so it
-// ignores them.
-Status TakeEvictionHint(const Call& call, OptionParser& options, OptionParser::Group& group) {
-  const bool is_frequency = options.TakeValue("freq", &group);
-  if (!is_frequency && !options.TakeValue("idletime", &group)) return SyntaxError();
-  ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(options.index()));
-  if (is_frequency && (number < 0 || number > 255))
-    return InvalidArgument("Invalid FREQ value, must be >= 0 and <= 255");
-  return number < 0 ? InvalidArgument("Invalid IDLETIME value, must be >= 0") : OkStatus();
-}
-
-Status Restore(Call& call) {
-  bool replaces = false;
-  TimeForm form = kPx;
-  OptionParser::Group hint;
-  for (OptionParser options(call.args, 4); !options.done();) {
-    if (options.TakeFlag("replace")) {
-      replaces = true;
-    } else if (options.TakeFlag("absttl")) {
-      form = kPxAt;
-    } else {
-      RETURN_IF_ERROR(TakeEvictionHint(call, options, hint));
-    }
-  }
-  ASSIGN_OR_RETURN(const Found existing, replaces ? Found() : call.GetAny(1));
-  if (existing) return InvalidArgument("BUSYKEY Target key name already exists.");
-  ASSIGN_OR_RETURN(const std::int64_t ttl, call.Integer(2));
-  if (ttl < 0) return InvalidArgument("Invalid TTL value, must be >= 0");
-  ASSIGN_OR_RETURN(const std::uint64_t expiry_ms, ttl == 0 ? 0 : ParseExpiry(call, 2, form));
-  const std::size_t bytes_max = call.service.settings.max_value_size;
-  ASSIGN_OR_RETURN(std::string* const value,
-                   call.NewBuffer(std::min(protocol::DumpValueBytesMax(call.args[3]), bytes_max)));
-  ASSIGN_OR_RETURN(*value, protocol::DecodeDump(call.args[3], bytes_max));
-  call.reply.Ok();
-  RETURN_IF_ERROR(call.Put(call.args[1], {*value, expiry_ms}));
-  return call.Notify(kGenericEvent, "restore", call.args[1]);
 }
 
 // The counter of IDs stays, so that no ID is used twice. If it is absent, there has never been a
@@ -286,8 +234,6 @@ std::span<const CommandSpec> KeyCommands() {
       {"renamenx", 3, kWrite, kTwoKeys, Rename, "key newkey"},
       {"copy", -3, kWrite, kTwoKeys, Copy, "source destination [DB db] [REPLACE]", kKeepsSource},
       {"move", 3, kWrite, kOneKey, Move, "key db"},
-      {"dump", 2, kRead, kOneKey, Dump, "key"},
-      {"restore", -4, kWrite, kOneKey, Restore, "key ms payload [REPLACE] [ABSTTL]"},
       {"flushdb", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"},
       {"flushall", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"},
       {"object", -2, kRead, kAfterSubcommand, Object, "subcommand [key]"},

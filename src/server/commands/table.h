@@ -19,6 +19,7 @@ const CommandDoc* FindCommandDoc(std::string_view name);
 std::span<const CommandSpec> StringCommands();
 std::span<const CommandSpec> SubstringCommands();
 std::span<const CommandSpec> KeyCommands();
+std::span<const CommandSpec> RdbCommands();
 std::span<const CommandSpec> ExpiryCommands();
 std::span<const CommandSpec> ScanCommands();
 std::span<const CommandSpec> RangeCommands();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "daemon/rdb_sender.h"
 #include "protocol/frame.h"
 #include "service/client_tracking.h"
 #include "service/errors.h"
@@ -60,6 +61,7 @@ Connection::Connection(service::Service& service, LoopState& loop, std::uint64_t
 }
 
 Connection::~Connection() {
+  if (rdb_) rdb_->Cancel();
   SetPausedUntil(0);
   for (const InFlight& submitted : in_flight_) submitted.pipeline->Abandon();
   EndWaits(service::WaitEnd::kTimeout);
@@ -189,9 +191,13 @@ Connection::Wants Connection::Serve() {
                          ", which tls-client-ca no longer admits: " + trusted.error().message());
     Drop();
   }
+  if (rdb_) {
+    if (phase_ == Phase::kOpen) ContinueRdb();
+    return Wants::kNothing;
+  }
   if (session_.monitors() && phase_ == Phase::kOpen) SendMonitorLines();
   if (tracks() && !SendInvalidations()) return Wants::kAnotherIteration;
-  for (int pipelines = 0; phase_ == Phase::kOpen && !awaits_workers(); ++pipelines) {
+  for (int pipelines = 0; phase_ == Phase::kOpen && !awaits_workers() && !rdb_; ++pipelines) {
     const bool full = unsent() > Budget::kSmall && unsent() >= Window();
     if (full && !paused_) service_.metrics.paused.Add();
     paused_ = full;
@@ -206,6 +212,7 @@ Connection::Wants Connection::Serve() {
     }
     if ((paused_until_ != 0 || service_.pause.IsActive(loop_.now)) && IsPausedByAdmin()) break;
     if (!Dispatch()) return Wants::kBarrier;
+    if (std::exchange(session_.sync.is_requested, false)) StartRdb();
     Account();
   }
   return Wants::kNothing;
@@ -335,7 +342,8 @@ bool Connection::Flush(net::Poller& poller) {
     Drop();
   const bool needs_space = paused_ || (invalidations_need_space_ && tracks());
   return phase_ == Phase::kOpen &&
-         ((needs_space && unsent() < Window()) || (had_peer && peer_lost_));
+         ((needs_space && unsent() < Window()) || (rdb_needs_space_ && HasSpaceForRdb()) ||
+          (had_peer && peer_lost_));
 }
 
 void Connection::Account() {
@@ -375,7 +383,8 @@ bool Connection::Sweep() {
   if (paused_until_ != 0 && phase_ == Phase::kOpen && !IsPausedByAdmin()) return true;
   if (!in_flight_.empty()) return gone();
   const std::uint64_t silence = loop_.now - std::max(received_at_, sent_at_);
-  const bool idle = needs_input_ && unsent() == 0 && (pipeline_ == nullptr || pipeline_->done());
+  const bool idle =
+      needs_input_ && unsent() == 0 && !rdb_ && (pipeline_ == nullptr || pipeline_->done());
   if (phase_ == Phase::kLingering &&
       (silence > kLinger ||
        loop_.now - lingering_since_ >

@@ -38,6 +38,9 @@
 
 namespace beachdb::server {
 
+class RdbSender;
+class RdbTransfer;
+
 // The state that all connections of a reactor share during one event loop iteration.
 struct LoopState {
   std::uint64_t now = 0;
@@ -49,6 +52,7 @@ struct LoopState {
   std::vector<service::PipelineRef> outgoing;
   protocol::Request request;
   std::vector<char> bytes = std::vector<char>(256u << 10);
+  RdbSender* rdb_sender = nullptr;
 };
 
 class Connection {
@@ -144,11 +148,17 @@ class Connection {
   bool SweepTracking();
   void SendMonitorLines();
 
+  // connection_rdb.cc defines the next three functions.
+  void StartRdb();
+  // Queues the next piece of the file if there is space for it.
+  void ContinueRdb();
+  bool HasSpaceForRdb();
+
   std::size_t Window();
   std::size_t unparsed() const { return in_.size() - parsed_; }
   std::size_t unsent() const { return out_.size(); }
   bool awaits_workers() const;
-  bool tracks() const { return session_.tracking != nullptr && phase_ == Phase::kOpen; }
+  bool tracks() const { return session_.tracking != nullptr && phase_ == Phase::kOpen && !rdb_; }
 
   service::Service& service_;
   LoopState& loop_;
@@ -188,6 +198,9 @@ class Connection {
   bool invalidations_need_space_ = false;  // true if they wait for the client to read its replies
   // The time at which invalidations stop waiting for a pipeline that reads no tracked keys.
   std::uint64_t invalidations_due_ = service::kForever;
+
+  std::shared_ptr<RdbTransfer> rdb_;  // set once SYNC has started to send its file
+  bool rdb_needs_space_ = false;
 
   std::optional<std::uint64_t> logged_out_since_;
   std::uint64_t lingering_since_ = 0;

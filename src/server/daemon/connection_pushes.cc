@@ -15,6 +15,7 @@ namespace beachdb::server {
 // A slow subscriber must not block publishers, so it is disconnected when its unsent messages
 // exceed the limit that Window returns.
 bool Connection::AcceptsPush() {
+  if (rdb_) return false;  // A message would become part of the file.
   if (unsent() > Window()) Send();
   if (phase_ == Phase::kOpen && unsent() > Window()) DropSlowSubscriber();
   return phase_ == Phase::kOpen;

@@ -42,6 +42,8 @@ class Reactor {
   // Makes the event loop call `timer` with the time in each iteration, and at the latest at the
   // time that it returns. Call it before Run.
   void SetTimer(std::function<std::uint64_t(std::uint64_t)> timer) { timer_ = std::move(timer); }
+  // Sets the sender that answers SYNC. Call it before Run.
+  void SetRdbSender(RdbSender& sender) { loop_.rdb_sender = &sender; }
   // Runs the event loop. Returns once Stop has been called and all connections of the server are
   // closed.
   void Run();

@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "commands/table.h"
 #include "daemon/cluster_config.h"
+#include "daemon/rdb_sender.h"
 #include "raft_store/member_directory.h"
 #include "replication/cluster_node.h"
 #include "service/key_events.h"
@@ -94,7 +95,9 @@ Status Server::Start(const Access& access) {
   RETURN_IF_ERROR(StartWorkers());
   RETURN_IF_ERROR(StartCommitting());
   RETURN_IF_ERROR(StartSweeper());
+  rdb_sender_ = std::make_unique<RdbSender>(service_, network);
   for (const auto& reactor : reactors_) {
+    reactor->SetRdbSender(*rdb_sender_);
     ASSIGN_OR_RETURN(threads_.emplace_back(),
                      network.Start("beachd-reactor", [&reactor] { reactor->Run(); }));
   }
@@ -190,6 +193,7 @@ void Server::StopThreads() {
     });
   }
   threads_.clear();
+  rdb_sender_.reset();
   sweeper_.reset();
   context_.log.OnProgress([] {});
   // The node's threads wake the workers, and the sequencer's thread uses the node.

@@ -120,6 +120,7 @@ class Server final : private service::Host {
   std::array<std::optional<Workers>, service::kRoutes - 1> workers_;
   std::optional<Workers> unbounded_workers_;
   std::optional<Sweeper> sweeper_;
+  std::unique_ptr<RdbSender> rdb_sender_;
   std::vector<std::unique_ptr<net::Thread>> threads_;  // the threads of the reactors
 };
 

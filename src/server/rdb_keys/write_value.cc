@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <string_view>
+#include <utility>
 
 #include "base/try.h"
 #include "rdb/stream_node.h"
@@ -62,6 +63,7 @@ Status WriteEntries(const types::Stream& stream, rdb::Writer& writer) {
   RETURN_IF_ERROR(VisitNodes(stream, [&](rdb::StreamNode& node) -> Result<bool> {
     node.Finish();
     ++count;
+    RETURN_IF_ERROR(writer.PollSink());
     return true;
   }));
   CountedItems nodes(stream.collection(), count, writer);
@@ -76,6 +78,7 @@ Status WriteConsumer(const types::Stream& stream, const types::StreamGroup& grou
                      const types::StreamConsumer& consumer, rdb::Writer& writer) {
   writer.String(consumer.name);
   writer.Time(consumer.seen_at_ms);
+  if (writer.has_active_times()) writer.Time(consumer.active_at_ms);
   CountedItems owned(stream.collection(), consumer.pending.count, writer);
   RETURN_IF_ERROR(group.VisitPendingOf(consumer, {}, [&](const types::PendingEntry& entry) {
     writer.RawId(RdbId(entry.id));
@@ -160,6 +163,19 @@ Status WriteCollection(const types::Collection& collection, rdb::Writer& writer)
     }));
   }
   return elements.Finish();
+}
+
+Status WritePayload(const types::Collection& collection, rdb::ByteSink sink) {
+  std::uint16_t version = rdb::kVersionOfRedis5;
+  if (collection.head.type == types::Type::kStream) {
+    ASSIGN_OR_RETURN(const types::Stream stream, types::Stream::Open(collection));
+    version =
+        stream.group_count() == 0 ? rdb::kFirstVersionWithStream2 : rdb::kFirstVersionWithStream3;
+  }
+  rdb::Writer writer(std::move(sink));
+  writer.StartPayload(ValueTypeOf(collection.head.type), version);
+  RETURN_IF_ERROR(WriteCollection(collection, writer));
+  return writer.FinishPayload();
 }
 
 }  // namespace beachdb::rdb_keys

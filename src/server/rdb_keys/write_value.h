@@ -10,8 +10,11 @@
 namespace beachdb::rdb_keys {
 
 rdb::ValueType ValueTypeOf(types::Type type);
-// Writes the value that follows Writer::StartKey or Writer::StartPayload. The encoding has no field
-// for the active time of a stream's consumer, so a reader uses the seen time for it.
+// Writes the value that follows Writer::StartKey. A file has no field for the active time of a
+// stream's consumer, so a reader uses the seen time for it.
 Status WriteCollection(const types::Collection& collection, rdb::Writer& writer);
+// Writes the payload of DUMP, in the oldest version that loses nothing, but at least that of
+// Redis 5.
+Status WritePayload(const types::Collection& collection, rdb::ByteSink sink);
 
 }  // namespace beachdb::rdb_keys

@@ -91,7 +91,7 @@ enum CommandFlag : std::uint32_t {
   // works without a quorum. If it is also a kSession command, a cluster refuses it in a
   // transaction.
   kThisNode = 512,
-  kCopiesData = 1024,      // The command is a kMaintenance command that needs a read barrier.
+  kCopiesData = 1024,      // The command copies the database, so it needs a read barrier.
   kWritesFirstKey = 2048,  // The command writes, but needs only read access to its later keys.
   // The command may read the bodies of collections, so it needs a snapshot outside the sequencer.
   kReadsBodies = 4096,

@@ -87,6 +87,7 @@ void Session::Reset() {
   tracking.reset();
   SetMonitoring(false);
   replies = Replies::kOn;
+  sync = {};
   transaction_.Reset();
   authenticator_.LogOut();
   scans_.reset();

@@ -1,0 +1,78 @@
+#include "rdb_keys/read_value.h"
+
+#include <cstddef>
+
+#include "base/check.h"
+#include "base/try.h"
+#include "rdb/payload.h"
+#include "rdb_keys/write_value.h"
+#include "service/work.h"
+#include "types/transfer/chunk.h"
+
+namespace beachdb::rdb_keys {
+namespace {
+
+types::Type CollectionTypeOf(rdb::ValueType value_type) {
+  using enum types::Type;
+  for (const types::Type type : {kHash, kList, kSet, kSortedSet}) {
+    if (ValueTypeOf(type) == value_type) return type;
+  }
+  CHECK(value_type == rdb::ValueType::kStream);
+  return kStream;
+}
+
+// Counts work and memory. It remembers a refusal, because the server must see that error unchanged,
+// whereas all other errors of the reader mean that the payload is invalid.
+class DecodingCosts {
+ public:
+  explicit DecodingCosts(types::Records& records) : records_(records) {}
+
+  Status Count(std::uint64_t work, std::size_t memory) {
+    refusal_ = records_.Spend(work);
+    if (refusal_.ok()) refusal_ = records_.Hold(memory);
+    return refusal_;
+  }
+  const Status& refusal() const { return refusal_; }
+
+ private:
+  types::Records& records_;
+  Status refusal_;
+};
+
+Result<DecodedCollection> ReadRows(rdb::PayloadReader& reader, DecodingCosts& costs) {
+  ASSIGN_OR_RETURN(const rdb::ValueType type, reader.Open());
+  DecodedCollection collection{CollectionTypeOf(type), {}};
+  while (true) {
+    ASSIGN_OR_RETURN(const rdb::Row row, reader.NextRow());
+    if (row.empty()) break;
+    std::size_t bytes = 1;
+    for (const std::string_view text : row) bytes += 1 + text.size();
+    // The buffer of the rows doubles when it grows.
+    RETURN_IF_ERROR(costs.Count(service::kEntryWork + bytes, 2 * bytes));
+    types::AppendRow(collection.rows, row);
+  }
+  if (collection.rows.empty()) return Error(Code::kInvalidArgument, "the collection is empty");
+  return collection;
+}
+
+}  // namespace
+
+Result<DecodedCollection> DecodeCollection(std::string_view payload, std::uint64_t now_ms,
+                                           types::Records& records) {
+  constexpr std::uint64_t kElementWork = 32;
+  DecodingCosts costs(records);
+  // The reader copies one part of the payload at a time.
+  RETURN_IF_ERROR(costs.Count(payload.size(), payload.size()));
+  rdb::PayloadReader reader(
+      payload,
+      {.now_ms = now_ms,
+       .before_decompression = [&](std::size_t bytes) { return costs.Count(bytes, bytes); },
+       .on_progress =
+           [&](std::size_t elements) { return costs.Count(elements * kElementWork, 0); }});
+  Result<DecodedCollection> collection = ReadRows(reader, costs);
+  RETURN_IF_ERROR(costs.refusal());
+  if (collection.ok()) return collection;
+  return Error(Code::kInvalidArgument, "Bad data format: " + collection.error().message());
+}
+
+}  // namespace beachdb::rdb_keys

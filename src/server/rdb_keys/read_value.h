@@ -1,0 +1,27 @@
+// Decodes the collection in a payload of RESTORE.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "beachdb/result.h"
+#include "types/head.h"
+#include "types/records.h"
+
+namespace beachdb::rdb_keys {
+
+// The contents of a collection, as the rows of types::Chunk.
+struct DecodedCollection {
+  types::Type type = types::Type::kHash;
+  std::string rows;
+};
+
+// Decodes a payload, and counts the work and the memory in `records`. Hash fields that have expired
+// at `now_ms` are omitted. Returns kInvalidArgument if the payload is malformed, has no elements,
+// or has any data that BeachDB cannot store.
+// REQUIRES: rdb::HasValidChecksum(payload), and the payload does not hold a string.
+Result<DecodedCollection> DecodeCollection(std::string_view payload, std::uint64_t now_ms,
+                                           types::Records& records);
+
+}  // namespace beachdb::rdb_keys
