@@ -15,7 +15,7 @@
 //
 // Lifetime: only one Db at a time can open a directory for writing. A second Open fails with kBusy
 // and names the process that holds the lock, but OpenReadOnly still works. Destroy all iterators,
-// snapshots, bulk loads and pinned values before you close the database.
+// snapshots, bulk loads, change feeds and pinned values before you close the database.
 //
 // Errors: methods return errors as values (see result.h). After a failed sync, the database is
 // read-only until it is reopened: reads continue to work, and writes return kShutDown with the
@@ -44,6 +44,7 @@
 #include <vector>
 
 #include "beachdb/bulk_load.h"
+#include "beachdb/change_feed.h"
 #include "beachdb/events.h"
 #include "beachdb/explain.h"
 #include "beachdb/iterator.h"
@@ -172,6 +173,13 @@ enum class IngestMode : std::uint8_t {
   kMove,
 };
 
+// The result of Db::EstimateRange.
+struct RangeEstimate {
+  // The space that the range takes in tables and value tables, after compression, and in memtables.
+  std::uint64_t bytes = 0;
+  std::uint64_t keys = 0;  // the number of keys in the range
+};
+
 // A handle to an open database. The class is move-only.
 class Db {
  public:
@@ -201,6 +209,15 @@ class Db {
   // holds no database, and kBusy if a concurrent writer kept replacing the files during every
   // attempt to read them.
   static Result<Db> OpenReadOnly(const std::string& directory, const Options& options = {});
+
+  // Creates an empty database that keeps its files in memory, for use in tests. It runs the same
+  // engine as any other database, and its data is freed when it is closed. Each call creates a
+  // separate database. Options::memory_budget does not limit the size of the data, and the options
+  // create_if_missing and error_if_exists are ignored.
+  //
+  // The database touches no file unless you pass it a path. Checkpoint, Ingest and CreateBackup
+  // take paths in the real file system, and copy the data to or from there.
+  static Result<Db> OpenInMemory(const Options& options = {});
 
   Db(Db&&) noexcept;
   Db& operator=(Db&&) noexcept;
@@ -318,6 +335,39 @@ class Db {
   // Returns a snapshot of the current state. Pass it in ReadOptions or ScanOptions to read that
   // state later. See snapshot.h.
   Snapshot GetSnapshot() const;
+
+  // Estimates the size and the number of keys of the range [begin, end) without scanning it. The
+  // call reads at most ten blocks from each table that holds a bound. An empty bound means that the
+  // range is unbounded on that side. Returns kInvalidArgument if `end` is less than `begin`.
+  //
+  // A value that was overwritten, deleted or has expired may still count until a compaction removes
+  // it. docs/guides/range-estimates.md states the accuracy.
+  Result<RangeEstimate> EstimateRange(std::string_view begin = {}, std::string_view end = {}) const;
+
+  // Turns the change feed on (see change_feed.h), or changes its retention limit. The database then
+  // keeps the newest WAL files after they have been flushed, up to a total of `bytes`. Choose
+  // several times Options::write_buffer, because files are deleted whole. A limit of 0, which is
+  // the default, turns the feed off, deletes the retained files and invalidates all positions.
+  //
+  // The limit is stored durably in the database, but not in its checkpoints and backups. Returns
+  // kInvalidArgument for a limit above 0 with LogOwner::kCaller, which has no WAL.
+  Status SetChangeRetention(std::uint64_t bytes);
+
+  // These functions return the oldest retained position, the position after the last acknowledged
+  // write, and the position after the last write that `snapshot` sees. They sync the WAL if a crash
+  // could still undo the writes before the position. They return kInvalidArgument if the change
+  // feed is off, and ChangePositionOf returns kNotRetained if the snapshot is too old.
+  Result<ChangePosition> OldestChangePosition();
+  Result<ChangePosition> LatestChangePosition();
+  Result<ChangePosition> ChangePositionOf(const Snapshot& snapshot);
+
+  // Returns a feed of the batches after the position `after`. Returns kNotRetained if the database
+  // does not have that position, which includes the case that the change feed is off. Returns
+  // kInvalidArgument on a read-only handle and with LogOwner::kCaller.
+  Result<ChangeFeed> NewChangeFeed(const ChangePosition& after);
+
+  // Returns the statistics of the change feed. They are all zero if the database is closed.
+  ChangeFeedStats GetChangeFeedStats() const;
 
   // Reads `key` like Get, and returns a trace of the lookup (see explain.h). The trace lists every
   // memtable and table that was searched or skipped, the block that was searched, and the time of
@@ -440,8 +490,8 @@ class Db {
   // Flushes the memtables, waits for background work, and releases the lock on the directory. Later
   // calls on this handle return kShutDown. No other thread may use the handle during this call.
   //
-  // Returns kBusy and leaves the database open if any iterator, snapshot, bulk load or pinned value
-  // still exists.
+  // Returns kBusy and leaves the database open if any iterator, snapshot, bulk load, change feed or
+  // pinned value still exists.
   //
   // Close succeeds even if the disk is full or an earlier sync failed, because the next Open
   // recovers the unflushed data from the WAL. With LogOwner::kCaller there is no WAL, so a flush

@@ -27,6 +27,8 @@ enum class Code : unsigned char {
   kConflict,      // A precondition of the write does not hold. Read the data again, then retry.
   kNotSupported,  // The data has a newer format, or needs a feature that this build lacks.
   kShutDown,      // The database is closed, or became read-only after a failed sync. Reopen it.
+  // The change feed cannot continue from this position. Start again from a snapshot.
+  kNotRetained,
 };
 
 // Returns a readable name for `code`, such as "corruption" or "I/O error".

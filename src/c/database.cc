@@ -37,6 +37,16 @@ beachdb_error_t* beachdb_open_read_only(const char* directory, const beachdb_opt
   });
 }
 
+beachdb_error_t* beachdb_open_in_memory(const beachdb_options_t* options, beachdb_t** db) {
+  *db = nullptr;
+  return Guarded([&]() -> Status {
+    ASSIGN_OR_RETURN(const Options opened_with, beachdb::ToOptions(options));
+    ASSIGN_OR_RETURN(Db opened, Db::OpenInMemory(opened_with));
+    *db = new beachdb_t{std::move(opened)};
+    return OkStatus();
+  });
+}
+
 beachdb_error_t* beachdb_close(beachdb_t* db) {
   return Guarded([&] { return db->db.Close(); });
 }
@@ -140,6 +150,19 @@ beachdb_error_t* beachdb_flush(beachdb_t* db) {
 beachdb_error_t* beachdb_compact_range(beachdb_t* db, const char* from, size_t from_size,
                                        const char* to, size_t to_size) {
   return Guarded([&] { return db->db.CompactRange(View(from, from_size), View(to, to_size)); });
+}
+
+beachdb_error_t* beachdb_estimate_range(const beachdb_t* db, const char* begin, size_t begin_size,
+                                        const char* end, size_t end_size, uint64_t* bytes,
+                                        uint64_t* keys) {
+  *bytes = *keys = 0;
+  return Guarded([&]() -> Status {
+    ASSIGN_OR_RETURN(const beachdb::RangeEstimate estimate,
+                     db->db.EstimateRange(View(begin, begin_size), View(end, end_size)));
+    *bytes = estimate.bytes;
+    *keys = estimate.keys;
+    return OkStatus();
+  });
 }
 
 beachdb_error_t* beachdb_checkpoint(beachdb_t* db, const char* directory) {

@@ -46,6 +46,7 @@ static_assert(BEACHDB_BUSY == static_cast<int>(Code::kBusy));
 static_assert(BEACHDB_CONFLICT == static_cast<int>(Code::kConflict));
 static_assert(BEACHDB_NOT_SUPPORTED == static_cast<int>(Code::kNotSupported));
 static_assert(BEACHDB_SHUT_DOWN == static_cast<int>(Code::kShutDown));
+static_assert(BEACHDB_NOT_RETAINED == static_cast<int>(Code::kNotRetained));
 
 }  // namespace
 
@@ -93,7 +94,7 @@ const char* beachdb_code_name(int code) {
   if (code == BEACHDB_OK) return "ok";
   if (code == BEACHDB_OUT_OF_MEMORY) return "out of memory";
   if (code == BEACHDB_INTERNAL) return "internal error";
-  if (code < BEACHDB_INVALID_ARGUMENT || code > BEACHDB_SHUT_DOWN) return "unknown error";
+  if (code < BEACHDB_INVALID_ARGUMENT || code > BEACHDB_NOT_RETAINED) return "unknown error";
   // CodeName returns a view of a string literal, so the pointer is a NUL-terminated C string.
   return CodeName(static_cast<Code>(code)).data();
 }

@@ -8,7 +8,8 @@ static void EveryCodeHasItsName(void) {
   CHECK_THAT(strcmp(beachdb_code_name(BEACHDB_OUT_OF_MEMORY), "out of memory") == 0);
   CHECK_THAT(strcmp(beachdb_code_name(BEACHDB_INTERNAL), "internal error") == 0);
   CHECK_THAT(strcmp(beachdb_code_name(-1), "unknown error") == 0);
-  CHECK_THAT(strcmp(beachdb_code_name(9), "unknown error") == 0);
+  CHECK_THAT(strcmp(beachdb_code_name(BEACHDB_NOT_RETAINED), "not retained") == 0);
+  CHECK_THAT(strcmp(beachdb_code_name(10), "unknown error") == 0);
   CHECK_THAT(strcmp(beachdb_code_name(1000), "unknown error") == 0);
 }
 

@@ -46,6 +46,10 @@ const std::map<std::string, std::vector<std::string>>& Prefixes() {
       {"MemTableKind", {"BEACHDB_MEMTABLE_"}},
       {"ScanOrder", {"BEACHDB_SCAN_"}},
       {"BulkLoad", {"beachdb_bulk_load_"}},
+      {"Change", {"beachdb_change_feed_"}},
+      {"ChangeFeed", {"beachdb_change_feed_"}},
+      {"ChangeFeedStats", {"beachdb_change_feed_stats_"}},
+      {"ChangeKind", {"BEACHDB_CHANGE_"}},
       {"IngestMode", {"BEACHDB_INGEST_"}},
       {"TableFileBuilder", {"beachdb_table_file_"}},
       {"TableFileOptions", {"beachdb_table_file_options_set_"}},
@@ -64,6 +68,8 @@ bool IsToldOtherwise(const Member& member) {
       "OkStatus",            // is NULL in C
       "Db::GetStats",        // C has beachdb_stats_to_string and _to_json
       "Db::GetValueStats",
+      "Db::GetChangeFeedStats",
+      "ChangeFeed::changes",  // C has beachdb_change_feed_count and one function for each field
       "kExplainedValueTables",
       "FindingName",      // appears in the JSON of an explanation
       "EventKindName",    // appears in the JSON of an event
@@ -84,10 +90,12 @@ bool IsToldOtherwise(const Member& member) {
       "BatchBuilder",            // only chains calls, which C makes one by one
       "KeyWriter", "KeyReader",  // not needed, like EncodeKey
       // C uses plain arguments and beachdb_lookups_t instead of these structs.
-      "BatchWrite", "KeyLookup", "LookupOptions",
+      "BatchWrite", "KeyLookup", "LookupOptions", "RangeEstimate",
+      "ChangePosition",  // is a string in C
       // C receives these reports as JSON, and progress as callback arguments.
       "BackupInfo", "BackupList", "BackupVerifyReport", "PruneReport", "BackupProgress"};
-  const bool is_figure = (member.scope == "Stats" || member.scope == "ValueStats") &&
+  const bool is_figure = (member.scope == "Stats" || member.scope == "ValueStats" ||
+                          member.scope == "ChangeFeedStats") &&
                          member.kind == MemberKind::kField;
   return is_figure || kScopes.contains(member.scope) || kTold.contains(member.QualifiedName());
 }

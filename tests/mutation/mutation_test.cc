@@ -18,6 +18,7 @@
 #include "tests/mutation/full_disk.h"
 #include "tests/support/backup_story.h"
 #include "tests/support/cut_enumeration.h"
+#include "tests/support/feed_story.h"
 #include "tests/support/ingest_story.h"
 #include "tests/support/test_world.h"
 
@@ -74,6 +75,7 @@ std::vector<Checker> CheckersFor(std::string_view step) {
       {{"current_recover"}, [](std::uint64_t) { return CutAfterHalfASwitchOnFullDisk(); }},
       {{"ingest", "table_file"}, [](std::uint64_t) { return CutAroundIngest(); }},
       {{}, CutThreeWriters},
+      {{"feed"}, [](std::uint64_t) { return CutAroundChangeFeed(FeedCuts::kQuick); }},
       {{"backup", "restore"}, [](std::uint64_t) { return CutAroundBackups().failure; }},
   };
   std::stable_partition(checkers.begin(), checkers.end(), [&](const Checker& checker) {

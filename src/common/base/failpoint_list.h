@@ -247,6 +247,20 @@ inline constexpr FailpointInfo kFailpoints[] = {
     {"restore_end", FailpointKind::kStep, "storage/backup/restore_backup.cc",
      "the marker file is removed after the restore is complete"},
 
+    // Failpoints in the retention of logs for the change feed.
+    {"feed_log_sync", FailpointKind::kSync, "storage/wal/retained_logs.cc",
+     "a log's records are durable before CHANGE_FEED lists the log"},
+    {"feed_state_sync", FailpointKind::kSync, "storage/wal/retained_logs.cc",
+     "the new CHANGE_FEED is durable before it is renamed into place"},
+    {"feed_state_replace", FailpointKind::kStep, "storage/wal/retained_logs.cc",
+     "CHANGE_FEED is replaced, or is removed because the feed is turned off"},
+    {"feed_state_directory_sync", FailpointKind::kSync, "storage/wal/retained_logs.cc",
+     "the new CHANGE_FEED survives a power cut"},
+    {"feed_log_trim", FailpointKind::kStep, "storage/wal/retained_logs.cc",
+     "the unused end of a retained log is freed"},
+    {"feed_log_remove", FailpointKind::kStep, "storage/wal/retained_logs.cc",
+     "a retained log is removed to stay within the retention limit"},
+
     // Failpoints in the closing of a database.
     {"close_after_flush", FailpointKind::kCrash, "storage/engine/engine.cc",
      "all data is flushed to tables, but the logs are not yet removed"},

@@ -20,6 +20,8 @@ std::string_view CodeName(Code code) {
       return "not supported";
     case Code::kShutDown:
       return "shut down";
+    case Code::kNotRetained:
+      return "not retained";
   }
   return "unknown error";
 }

@@ -16,7 +16,7 @@ Error SomeError() { return Error(Code::kCorruption, "footer: bad magic"); }
 
 TEST(ResultTest, EveryCodeHasAName) {
   std::set<std::string_view> names;
-  for (unsigned char c = 1; c <= static_cast<unsigned char>(Code::kShutDown); ++c) {
+  for (unsigned char c = 1; c <= static_cast<unsigned char>(Code::kNotRetained); ++c) {
     names.insert(CodeName(static_cast<Code>(c)));
   }
   EXPECT_EQ(names.size(), 8u);

@@ -204,6 +204,10 @@ Status Background::FlushOldest(const MemTableRun& run) {
   event.output_level = 0;
   event.inputs = run.logs;
   event.detail = run.reason;
+  if (run.log != nullptr) {
+    using Disk = RetainedLogs::Disk;
+    context_.retained_logs.Seal(*run.log, context_.reserve.held() ? Disk::kHasSpace : Disk::kFull);
+  }
   CrashPoint("flush_after_file_sync");                 // FAILPOINT: flush_after_file_sync
   Status installed = ErrorPoint("sst_publish_error");  // FAILPOINT: sst_publish_error
   if (installed.ok())
@@ -215,7 +219,7 @@ Status Background::FlushOldest(const MemTableRun& run) {
   NoteShape();
   if (job != 0) ReportEvent(std::move(event), started);
   if (run.log != nullptr) {
-    logs_->TakeBack(*run.log);
+    if (!context_.retained_logs.Keep(run.log->number(), run.log.get())) logs_->TakeBack(*run.log);
   } else {
     RemoveReplayedLogs(context_, run.logs, tree_.manifest_state().log_number);
   }

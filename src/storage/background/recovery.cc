@@ -231,6 +231,7 @@ Result<RecoveryReport> ReplayInto(EngineContext& context, const ManifestState& s
                     return replay.Apply(first, applied_index, batch);
                   }));
   RETURN_IF_ERROR(replay.Finish());
+  context.retained_logs.SealRecovered(report.extents);
   return report;
 }
 
@@ -327,7 +328,7 @@ void RemoveReplayedLogs(EngineContext& context, const std::vector<std::uint64_t>
                         std::uint64_t manifest_log_number) {
   const FileOwner owner(context);
   for (const std::uint64_t number : logs) {
-    if (number >= manifest_log_number) continue;
+    if (number >= manifest_log_number || context.retained_logs.Keep(number)) continue;
     const std::string path = PathOf(context, LogName(number));
     const auto ours = owner.IsOurs(LogName(number), {FileType::kLog, number});
     if (!ours.ok() || !*ours) continue;
@@ -392,6 +393,7 @@ Status RemoveOrphans(EngineContext& context, LsmTree& tree) {
                          (file->type == FileType::kManifest && file->number != manifest) ||
                          file->type == FileType::kTemporary;
     if (!unnamed) continue;
+    if (file->type == FileType::kLog && context.retained_logs.Keep(file->number)) continue;
     const auto ours = owner.IsOurs(name, *file);
     if (!ours.ok() || !*ours) {
       context.logger.Info(name + " does not belong to this database: left alone");

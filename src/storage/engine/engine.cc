@@ -12,6 +12,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "engine/checkpoint.h"
+#include "engine/feed_reader.h"
 #include "engine/find_database.h"
 #include "format/file_header.h"
 #include "format/file_names.h"
@@ -147,8 +148,13 @@ Status Engine::Start() {
                                          options.direct_reads ? IoMode::kDirect : IoMode::kBuffered,
                                          context_.logger, *executor_, options);
   tree_ = std::make_unique<LsmTree>(std::move(manifest), *tables_);
+  RETURN_IF_ERROR(context_.retained_logs.Load(tree_->manifest_state().log_number));
   Result<Recovered> recovered = ReplayLogs(context_, *executor_, *tree_);
   if (!recovered.ok()) return WithSuspect(recovered.error(), torn);
+  if (context_.retained_logs.enabled()) {
+    context_.retained_logs.Resume(recovered->last_seqno, tree_->manifest_state().last_seqno,
+                                  context_.environment.Seed());
+  }
   RETURN_IF_ERROR(RemoveOrphans(context_, *tree_));
 
   if (options.log_owner == LogOwner::kDatabase) {
@@ -179,12 +185,16 @@ Status Engine::Start() {
 }
 
 bool Engine::in_use() const {
-  return context_.counters.iterators.Sum() > 0 ||
+  return context_.counters.iterators.Sum() > 0 || context_.counters.feeds.load() > 0 ||
          context_.counters.bulk_loads.load(std::memory_order_acquire) > 0 ||
          context_.snapshots.count() > 0 || context_.pinned_values.count() > 0;
 }
 
 Status Engine::Close() {
+  if (context_.counters.feeds.load() > 0) {
+    return Error(Code::kBusy,
+                 "change feeds are still alive: destroy them before closing the database");
+  }
   if (in_use()) {
     return Error(Code::kBusy,
                  "iterators, pinned values, bulk loads or snapshots are still alive: destroy them "
@@ -236,7 +246,11 @@ Engine::~Engine() {
 }
 
 Result<VerifyReport> Engine::Verify(const VerifyOptions& options) {
-  if (read_only_ == nullptr) return CheckIntegrity(context_, *tree_, options);
+  if (read_only_ == nullptr) {
+    ASSIGN_OR_RETURN(VerifyReport report, CheckIntegrity(context_, *tree_, options));
+    RETURN_IF_ERROR(CheckRetainedLogs(context_, report));
+    return report;
+  }
   // A read-only engine verifies only the tables. The manifest and the WAL files were already read
   // completely during the open, and the process that writes to the database may have deleted them
   // since.
@@ -341,8 +355,10 @@ Status Engine::Ingest(std::span<const std::string> paths, IngestMode mode) {
   if (paths.empty()) return OkStatus();
   ASSIGN_OR_RETURN(const auto outside, context_.outside.Enter(""));
   NewFiles made(context_);
+  // A file cannot be linked into memory, so an in-memory database always copies it.
+  const IngestMode transfer = in_memory_ ? IngestMode::kCopy : mode;
   ASSIGN_OR_RETURN(std::vector<FileMetadata> files,
-                   PrepareIngest(context_, *tree_, *outside, paths, mode, made));
+                   PrepareIngest(context_, *tree_, *outside, paths, transfer, made));
   const Status installed = write_path_->Ingest(std::move(files));
   made.NoteOutcome(installed, background_->poisoned());
   if (!installed.ok() || mode == IngestMode::kCopy) return installed;

@@ -8,9 +8,9 @@
 // Invariants:
 //   1. Components are created from the lowest layer up, and destroyed in the order given in
 //      ~Engine. That order keeps each component alive while others need it for their cleanup.
-//   2. The engine is not closed while an iterator, pinned value, bulk load or snapshot exists.
-//      Close returns kBusy. If the Db is destroyed anyway, it prints an error and leaks the engine,
-//      so that those objects are not left with dangling pointers.
+//   2. The engine is not closed while an iterator, pinned value, bulk load, change feed or
+//      snapshot exists. Close returns kBusy. If the Db is destroyed anyway, it prints an error and
+//      leaks the engine, so that those objects are not left with dangling pointers.
 //   3. A forked child process never calls or destroys the engine. Its threads do not exist in the
 //      child, its mutexes may be locked, and its files belong to the parent (see
 //      base/home_process.h). The public classes enforce this.
@@ -47,6 +47,7 @@ class Engine {
   // Opens an engine without a write path, background work or WAL. See open_read_only.cc.
   static Result<std::unique_ptr<Engine>> OpenReadOnly(const std::string& directory,
                                                       const Options& options);
+  static Result<std::unique_ptr<Engine>> OpenInMemory(Options options);  // see open_in_memory.cc
   ~Engine();
 
   // IsHere returns true in the process that opened the database, and false in a forked child.
@@ -71,6 +72,15 @@ class Engine {
   Result<BulkLoad> NewBulkLoad();
   Status Ingest(std::span<const std::string> paths, IngestMode mode);
   Result<PinnedTables> PinTables();
+
+  // The next four methods are defined in change_feed.cc.
+  Status SetChangeRetention(std::uint64_t bytes);
+  // Makes the visible seqno `seqno` durable, and returns the position after it.
+  Result<ChangePosition> ChangePositionAt(Seqno seqno);
+  Result<ChangeFeed> NewChangeFeed(const ChangePosition& after);
+  ChangeFeedStats GetChangeFeedStats() const;
+  // This method is defined in range_estimate.cc.
+  Result<RangeEstimate> EstimateRange(std::string_view begin, std::string_view end) const;
 
   Result<bool> Get(std::string_view key, std::string* value, const ReadOptions& options);
   Result<std::optional<PinnedValue>> GetPinned(std::string_view key, const ReadOptions& options);
@@ -124,6 +134,8 @@ class Engine {
   static Status CheckOptions(const Options& options);
   // Returns an error if the database was opened read-only.
   Status CheckWritable() const;
+  // Returns an error unless the database writes a WAL.
+  Status CheckHasWal() const;
   void Fill(Writer& writer, std::string_view batch, std::uint32_t count,
             const WriteOptions& options) const;
   static Status CheckKey(std::string_view key);
@@ -156,6 +168,7 @@ class Engine {
   std::unique_ptr<LsmTree> tree_;
   std::unique_ptr<Background> background_;
   std::unique_ptr<WritePath> write_path_;
+  bool in_memory_ = false;  // set once, during open
 };
 
 }  // namespace beachdb

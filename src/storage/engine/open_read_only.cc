@@ -173,6 +173,10 @@ Status Engine::StartReadOnly() {
   tree_->Start(std::move(recovered->unflushed),
                NewMemTable(context_, MemTableBytes(context_.options)), recovered->log_number);
   context_.snapshots.Publish(recovered->last_seqno);
+  // Only the statistics use the state of the change feed, so a read-only view works without it.
+  if (const Status loaded = context_.retained_logs.Load(state.log_number); !loaded.ok()) {
+    context_.logger.Warning("reading the state of the change feed: " + loaded.ToString());
+  }
   return OkStatus();
 }
 

@@ -111,6 +111,7 @@ class MemTable {
 
  private:
   friend class Iterator;
+  friend class RangeSampler;
   using Structure = std::variant<RadixTree, SkipList>;
   static Structure Build(MemTableKind kind, Arena& arena);
   void PrefetchNext(BatchReader reader) const;

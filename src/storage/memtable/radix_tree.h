@@ -59,6 +59,7 @@ class RadixTree {
   class Iterator;
 
  private:
+  friend class RangeSampler;
   using Ref = radix::Ref;
   using Slot = radix::Slot;
 

@@ -42,6 +42,7 @@ class SkipList {
   class Iterator;
 
  private:
+  friend class RangeSampler;
   using Link = std::atomic<Entry*>;
 
   // Returns the pointer from `entry` to the next entry on `level`. These pointers are stored in

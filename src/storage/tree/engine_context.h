@@ -31,6 +31,7 @@
 #include "tree/read_state.h"
 #include "tree/snapshot_list.h"
 #include "tree/space_reserve.h"
+#include "wal/retained_logs.h"
 
 namespace beachdb {
 
@@ -58,6 +59,7 @@ struct EngineCounters {
   Counter gets, gets_found, blocks_touched, filter_negatives, filter_false_positives;
   Counter iterators;                         // number of open iterators
   std::atomic<std::uint64_t> bulk_loads{0};  // number of bulk loads in progress
+  std::atomic<std::uint64_t> feeds{0};       // number of open change feeds
 
   std::atomic<std::uint64_t> operations{0}, batches{0}, commit_groups{0};
   std::atomic<std::uint64_t> user_bytes{0}, wal_bytes{0};
@@ -123,6 +125,7 @@ struct EngineContext {
   ReadDebt deletion_debt;  // extra time that scans have spent on the active memtable's tombstones
   EmptyRanges empty_ranges;
   IdleTimer idle{clock};
+  RetainedLogs retained_logs{fs, clock, logger, directory, database};
 };
 
 // Returns an empty memtable that counts against the memory budget until the memtable is destroyed.

@@ -55,6 +55,14 @@ struct LogRecord {
   Seqno next_seqno() const { return first_seqno + count; }
 };
 
+// Describes the committed batches in one WAL file, which hold the seqnos in (after, last].
+struct LogExtent {
+  std::uint64_t number = 0;  // the number of the file
+  Seqno after = 0;
+  Seqno last = 0;
+  std::uint64_t end = 0;  // the offset after the last of these batches
+};
+
 // Writes the 24-byte header that precedes the batch in a record's payload.
 void StoreLogEntryHeader(char* out, Seqno first_seqno, Seqno durable_seqno,
                          std::uint64_t applied_index);

@@ -285,6 +285,14 @@ Status Recovery::Replay(const LogRecord& record, std::uint64_t number) {
   next_ = record.next_seqno();
   positioned_ = true;
   report_.bytes += RecordSize(kLogEntryHeaderSize + record.batch.size());
+  if (record.count > 0) {
+    std::vector<LogExtent>& extents = report_.extents;
+    if (extents.empty() || extents.back().number != number) {
+      extents.push_back({.number = number, .after = record.first_seqno - 1});
+    }
+    extents.back().last = next_ - 1;
+    extents.back().end = record.offset + RecordSize(kLogEntryHeaderSize + record.batch.size());
+  }
   const Seqno last = record.count == 0 ? record.first_seqno : next_ - 1;
   if (last <= in_tables_) {
     RARE_BRANCH("log_record_in_tables");

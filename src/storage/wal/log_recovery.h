@@ -58,6 +58,7 @@ struct RecoveryReport {
   std::uint64_t bytes = 0;            // total size of the replayed and skipped records
   std::optional<TornTail> torn;
   std::vector<std::string> never_used;  // logs ignored because a crash interrupted their creation
+  std::vector<LogExtent> extents;       // the replayed and skipped batches of each log
 };
 
 using ApplyBatch =

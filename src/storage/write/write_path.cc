@@ -452,6 +452,10 @@ void WritePath::Publish(const Group& group, Status outcome) {
     if (group.sync) durable_seqno_.store(group.last_seqno, std::memory_order_relaxed);
     applied_index_.store(group.applied_index, std::memory_order_release);
     context_.snapshots.Publish(group.last_seqno);
+    if (context_.retained_logs.enabled()) [[unlikely]] {
+      context_.retained_logs.NoteCommit(tree_.active().log.get(), group.operations,
+                                        group.last_seqno, group.sync);
+    }
     context_.idle.NoteWrite();
     EngineCounters& counters = context_.counters;
     counters.operations.fetch_add(group.operations - group.guards, std::memory_order_relaxed);
@@ -464,6 +468,10 @@ void WritePath::Publish(const Group& group, Status outcome) {
       // error, because the next write tries again.
       static_cast<void>(health_.Survive([&] { return FlushDeletions(); }));
     }
+  } else if (context_.retained_logs.enabled()) {
+    // A group without batches may still have synced the WAL or ingested tables.
+    context_.retained_logs.NoteCommit(nullptr, 0, context_.snapshots.visible(),
+                                      outcome.ok() && group.sync);
   }
   if (!outcome.ok()) {
     for (Writer* writer = group.writers; writer != nullptr; writer = writer->next) {

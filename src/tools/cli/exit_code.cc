@@ -23,6 +23,7 @@ ExitCode ExitCodeOf(Code code) {
     case Code::kBusy:
       return kExitBusy;
     case Code::kConflict:
+    case Code::kNotRetained:
       return kExitNotFound;
     case Code::kNotSupported:
       return kExitNotSupported;

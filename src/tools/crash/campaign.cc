@@ -134,6 +134,8 @@ class Planner {
     // These failpoints are reachable only with particular settings.
     if (scenario.point == "sst_truncate") cycle.settings.direct_writes = true;
     if (scenario.point == "wal_prewrite") cycle.settings.write_buffer = 2u << 20;
+    // This limit holds two small WAL files, so the third flush removes one.
+    if (scenario.point.starts_with("feed_")) cycle.settings.change_retention = 160u << 10;
     WorkloadShape shape{.threads = scenario.threads, .ops = options_.ops != 0 ? options_.ops : 200};
     // A collection needs value tables in which some values are dead.
     const bool collects = scenario.point.starts_with("collection_");

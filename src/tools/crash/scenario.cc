@@ -116,11 +116,14 @@ Options ToOptions(const Settings& settings) {
 }
 
 json ToJson(const Settings& settings) {
-  return {
-      {"write_buffer", settings.write_buffer},  {"table_size", settings.table_size},
-      {"block_size", settings.block_size},      {"compaction_threads", settings.compaction_threads},
-      {"radix_tree", settings.radix_tree},      {"compressed", settings.compressed},
-      {"direct_writes", settings.direct_writes}};
+  return {{"write_buffer", settings.write_buffer},
+          {"table_size", settings.table_size},
+          {"block_size", settings.block_size},
+          {"compaction_threads", settings.compaction_threads},
+          {"radix_tree", settings.radix_tree},
+          {"compressed", settings.compressed},
+          {"direct_writes", settings.direct_writes},
+          {"change_retention", settings.change_retention}};
 }
 
 Settings SettingsFromJson(const json& value) {
@@ -130,7 +133,8 @@ Settings SettingsFromJson(const json& value) {
           .compaction_threads = value.at("compaction_threads").get<std::uint64_t>(),
           .radix_tree = value.at("radix_tree").get<bool>(),
           .compressed = value.at("compressed").get<bool>(),
-          .direct_writes = value.at("direct_writes").get<bool>()};
+          .direct_writes = value.at("direct_writes").get<bool>(),
+          .change_retention = value.value("change_retention", std::uint64_t{0})};
 }
 
 json ToJson(const Event& event) {

@@ -28,6 +28,7 @@ struct Settings {
   bool radix_tree = true;
   bool compressed = true;
   bool direct_writes = true;
+  std::uint64_t change_retention = 0;  // the retention limit of the change feed, in bytes
 
   bool operator==(const Settings&) const = default;
 };

@@ -153,7 +153,12 @@ int Write(const Orders& orders) {
   ops.reserve(orders.lines.size());
   for (const json& line : orders.lines) ops.push_back(OpFromJson(line));
   const auto directory = orders.head.at("directory").get<std::string>();
-  auto db = Db::Open(directory, ToOptions(SettingsFromJson(orders.head.at("settings"))));
+  const Settings settings = SettingsFromJson(orders.head.at("settings"));
+  auto db = Db::Open(directory, ToOptions(settings));
+  if (db.ok() && settings.change_retention > 0) {
+    const Status retained = db->SetChangeRetention(settings.change_retention);
+    if (!retained.ok()) db = retained.error();
+  }
   if (!db.ok()) {
     Say(Event{.kind = "open_failed", .op = 0, .message = db.error().ToString(), .hits = Hits()});
     return kExitDone;
