@@ -314,21 +314,24 @@ void PointReader::PrefetchFromMemTable(std::span<const Lookup> lookups) const {
 // newest table whose filter says that the key may be present, because that table nearly always
 // holds the key. Returns false if no filter matches, or if the lookup must use the general code in
 // SearchTables.
-bool PointReader::AimAtTable(Lookup& lookup) {
+bool PointReader::AimAtTable(Lookup& lookup, std::uint64_t& filter_negatives) {
   const Candidates& candidates = lookup.candidates;
-  for (; lookup.next < candidates.count && !candidates.more; ++lookup.next) {
-    Table* table = candidates.slots[lookup.next]->Pinned();
-    if (table == nullptr) return false;
+  if (candidates.more) return false;
+  Table* holder = nullptr;
+  std::size_t next = 0;
+  for (; next < candidates.count; ++next) {
+    Table* table = candidates.slots[next]->Pinned();
+    if (table == nullptr) break;
     // TableProbe ignores range tombstones, so if one covers the key, fall back to SearchTable.
-    if (table->has_ranges() && table->ranges().Covering(candidates.key, snapshot_) != 0) {
-      return false;
-    }
+    if (table->has_ranges() && table->ranges().Covering(candidates.key, snapshot_) != 0) break;
     if (table->MayContain(candidates.hash)) {
-      return lookup.probe.Aim(*table, candidates.key, candidates.hash, snapshot_);
+      holder = table;
+      break;
     }
-    context_.counters.filter_negatives.Add(1);
   }
-  return false;
+  lookup.next = next;
+  filter_negatives += next;
+  return holder != nullptr && lookup.probe.Aim(*holder, candidates.key, candidates.hash, snapshot_);
 }
 
 // Reads the uncached blocks that `lookups` need from disk in one batch, and then searches those
@@ -377,12 +380,13 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
     FindCandidates(answers.Key(base + i), lookups[i].candidates);
   }
   if (!state_.active->empty()) PrefetchFromMemTable(lookups);
+  std::uint64_t filter_negatives = 0;
   for (Lookup& lookup : lookups) {
-    lookup.next = 0;
-    lookup.hit = PointHit();
+    if (base > 0) lookup.hit = PointHit();  // The first group gets new Lookup objects.
     lookup.decided = SearchMemTables(lookup.candidates, &lookup.hit, notes);
-    lookup.aimed = !lookup.decided && AimAtTable(lookup);
+    lookup.aimed = !lookup.decided && AimAtTable(lookup, filter_negatives);
   }
+  context_.counters.filter_negatives.Add(filter_negatives);
   bool missing = false;
   for (Lookup& lookup : lookups) {
     if (!lookup.aimed || lookup.probe.AskForBlock()) continue;

@@ -50,13 +50,18 @@ int FilterProbes(int bits_per_key);
 // returns false as soon as `visit` returns false, and otherwise returns true.
 template <typename Visit>
 inline bool VisitFilterBits(std::uint64_t hash, int probes, Visit visit) {
-  std::uint64_t product = hash * kProbeMultiplier;
-  for (int i = 0; i < probes; ++i) {
-    if (i == 7) product = hash * kProbeMultiplier * kProbeMultiplier;
-    if (!visit(static_cast<unsigned>(product >> 55))) return false;
-    product <<= 9;
-  }
-  return true;
+  constexpr int kProbesPerProduct = 7;  // A probe takes 9 of a product's 64 bits.
+  const auto visit_product = [&visit](std::uint64_t product, int count) {
+    for (; count > 0; --count, product <<= 9) {
+      if (!visit(static_cast<unsigned>(product >> 55))) return false;
+    }
+    return true;
+  };
+  const std::uint64_t product = hash * kProbeMultiplier;
+  if (probes <= kProbesPerProduct) [[likely]]
+    return visit_product(product, probes);
+  return visit_product(product, kProbesPerProduct) &&
+         visit_product(product * kProbeMultiplier, probes - kProbesPerProduct);
 }
 
 // The parameters in the header of a filter block.

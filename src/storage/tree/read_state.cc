@@ -19,20 +19,18 @@ LevelView::LevelView(std::vector<TableRef> tables) : tables_(std::move(tables)) 
     }
   }
   prefix_ = prefix;
-  const auto head = [this](std::string_view key) { return KeyHead64(key.substr(prefix_.size())); };
   smallest_.reserve(tables_.size());
   largest_.reserve(tables_.size());
   for (const TableRef& table : tables_) {
-    smallest_.push_back(head(table->file().smallest));
-    largest_.push_back(head(table->file().largest));
+    smallest_.push_back(HeadOf(table->file().smallest));
+    largest_.push_back(HeadOf(table->file().largest));
   }
 }
 
 std::size_t LevelView::FirstReaching(std::string_view key, std::size_t begin,
                                      std::size_t end) const {
-  const std::string_view shared = key.substr(0, prefix_.size());
-  if (!EqualBytes(shared, prefix_)) return shared < prefix_ ? begin : end;
-  return FirstReaching(key, KeyHead64(key.substr(prefix_.size())), begin, end);
+  if (!HasPrefix(key)) return key < prefix_ ? begin : end;
+  return FirstReaching(key, HeadOf(key), begin, end);
 }
 
 std::size_t LevelView::FirstReaching(std::string_view key, std::uint64_t head, std::size_t begin,
@@ -49,8 +47,8 @@ std::size_t LevelView::FirstReaching(std::string_view key, std::uint64_t head, s
 }
 
 TableSlot* LevelView::Find(std::string_view key) const {
-  if (!EqualBytes(key.substr(0, prefix_.size()), prefix_)) return nullptr;
-  const std::uint64_t head = KeyHead64(key.substr(prefix_.size()));
+  if (!HasPrefix(key)) return nullptr;
+  const std::uint64_t head = HeadOf(key);
   const std::size_t i = FirstReaching(key, head, 0, tables_.size());
   return i < tables_.size() && Begins(i, key, head) ? tables_[i].get() : nullptr;
 }

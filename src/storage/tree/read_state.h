@@ -50,14 +50,25 @@ class LevelView {
   // Calls `visit` for each level 0 table whose key range contains `key`, newest first.
   template <typename Visit>
   void VisitHolders(std::string_view key, Visit visit) const {
-    if (!EqualBytes(key.substr(0, prefix_.size()), prefix_)) return;
-    const std::uint64_t head = KeyHead64(key.substr(prefix_.size()));
+    if (!HasPrefix(key)) return;
+    const std::uint64_t head = HeadOf(key);
     for (std::size_t i = 0; i < tables_.size(); ++i) {
       if (Begins(i, key, head) && Reaches(i, key, head)) visit(*tables_[i]);
     }
   }
 
  private:
+  bool HasPrefix(std::string_view key) const {
+    return key.size() >= prefix_.size() && EqualBytes({key.data(), prefix_.size()}, prefix_);
+  }
+  // Returns the 8 bytes of `key` that follow prefix_. REQUIRES: HasPrefix(key).
+  std::uint64_t HeadOf(std::string_view key) const {
+    const std::size_t rest = key.size() - prefix_.size();
+    if (rest == 0 || rest >= 8 || key.size() < 8)
+      return KeyHead64({key.data() + prefix_.size(), rest});
+    // One load of the key's last 8 bytes is faster than collecting the few bytes one by one.
+    return __builtin_bswap64(LoadFixed64(key.data() + key.size() - 8)) << 8 * (8 - rest);
+  }
   std::size_t FirstReaching(std::string_view key, std::uint64_t head, std::size_t begin,
                             std::size_t end) const;
   // Begins returns true if the smallest key of table i is at most `key`. Reaches returns true if
