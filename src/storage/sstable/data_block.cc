@@ -27,11 +27,6 @@ struct Shape {
   std::uint32_t width = 0;
   std::size_t offsets_at = 0;
   std::size_t entries_at = 0;
-
-  std::uint64_t Offset(std::string_view raw, std::uint32_t i) const {
-    const char* p = raw.data() + offsets_at + std::size_t{width} * i;
-    return width == 4 ? LoadFixed32(p) : LoadFixed16(p);
-  }
 };
 
 Result<Shape> ReadShape(std::string_view raw) {
@@ -82,25 +77,46 @@ const char* EntryFault(std::string_view entry, std::uint32_t head, std::uint32_t
   return nullptr;
 }
 
+// Returns true if the entry is a put or a deletion with a short key, and is well formed. This
+// check is much faster than EntryFault, which must examine all other entries.
+// REQUIRES: prefix_size + 0x7f <= kMaxKeySize.
+bool IsPlainEntry(const char* entry, std::uint64_t size, std::uint32_t head,
+                  std::uint32_t prefix_size) {
+  if (size < 1 + 8 || size > kMaxValueSize) return false;
+  const std::uint32_t remainder = static_cast<unsigned char>(*entry);
+  const std::uint32_t tail = std::max(remainder, 4u) - 4;
+  if (remainder >= 0x80 || prefix_size + remainder < kMinKeySize || size < 1 + tail + 8)
+    return false;
+  const bool head_fits =
+      static_cast<std::uint32_t>(std::uint64_t{head} << 8 * (remainder - tail)) == 0;
+  const Kind kind = TrailerKind(LoadFixed64(entry + 1 + tail));
+  return head_fits && (kind == Kind::kPut || kind == Kind::kDelete);
+}
+
 }  // namespace
 
 Status DataBlock::Validate(std::string_view raw) {
   auto shape = ReadShape(raw);
   if (!shape.ok()) return shape.error();
   const DataBlock block(raw.data());
-  std::uint64_t begin = shape->Offset(raw, 0);
+  std::uint64_t begin = block.Offset(0);
   if (begin != shape->entries_at) {
     return Bad(fmt::format("entries begin at {}, want {}", begin, shape->entries_at));
   }
-  for (std::uint32_t i = 0; i < shape->entries; ++i) {
-    const std::uint64_t end = shape->Offset(raw, i + 1);
+  const std::uint32_t prefix_size = block.prefix_size_;
+  const bool has_short_prefix = prefix_size + 0x7f <= kMaxKeySize;
+  for (std::uint32_t i = 0; i < block.size(); ++i) {
+    const std::uint64_t end = block.Offset(i + 1);
     if (end < begin || end > raw.size()) {
       return Bad(
           fmt::format("entry {} from {} to {} in a block of {} bytes", i, begin, end, raw.size()));
     }
-    const char* fault =
-        EntryFault(raw.substr(begin, end - begin), block.Head(i), shape->prefix_size);
-    if (fault != nullptr) return Bad(fmt::format("entry {} at {} {}", i, begin, fault));
+    const std::uint32_t head = block.Head(i);
+    if (!has_short_prefix || !IsPlainEntry(raw.data() + begin, end - begin, head, prefix_size))
+        [[unlikely]] {
+      if (const char* fault = EntryFault(raw.substr(begin, end - begin), head, prefix_size))
+        return Bad(fmt::format("entry {} at {} {}", i, begin, fault));
+    }
     begin = end;
   }
   if (begin != raw.size()) {
