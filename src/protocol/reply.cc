@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/bytes.h"
 #include "base/coding.h"
 #include "protocol/frame.h"
 
@@ -31,7 +32,8 @@ constexpr std::size_t kShortStringMax = 256;
 
 // The Store functions write at `at`, and return the end of what they have written.
 char* StoreLine(char* at, std::string_view text) {
-  at += text.copy(at, text.size());
+  CopyBytes(at, text);
+  at += text.size();
   *at++ = '\r';
   *at++ = '\n';
   return at;
@@ -40,6 +42,15 @@ char* StoreLine(char* at, std::string_view text) {
 char* StoreNumberLine(char* at, char sign, std::int64_t number) {
   *at = sign;
   return StoreLine(std::to_chars(at + 1, at + kNumberLineMax - 2, number).ptr, "");
+}
+
+// Works like StoreNumberLine for the size of a string, which usually has one or two digits.
+char* StoreSizeLine(char* at, std::size_t size) {
+  if (size >= 100) return StoreNumberLine(at, '$', static_cast<std::int64_t>(size));
+  *at++ = '$';
+  if (size >= 10) *at++ = static_cast<char>('0' + size / 10);
+  *at++ = static_cast<char>('0' + size % 10);
+  return StoreLine(at, "");
 }
 
 }  // namespace
@@ -110,7 +121,7 @@ Reply& Reply::Bytes(std::string_view bytes) {
   if (!Reserve(bytes.size())) return *this;
   if (!native() && bytes.size() <= kShortStringMax) {
     char framed[kNumberLineMax + kShortStringMax + 2];
-    return Raw({framed, StoreLine(StoreNumberLine(framed, '$', std::ssize(bytes)), bytes)});
+    return Raw({framed, StoreLine(StoreSizeLine(framed, bytes.size()), bytes)});
   }
   Head('$', Tag::kBytes, bytes.size()).Raw(bytes);
   return native() ? *this : Raw("\r\n");
