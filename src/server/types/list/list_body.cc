@@ -50,7 +50,12 @@ class RunReader {
   }
 
  private:
-  std::string_view NextKey() { return key_.Of(is_forward_ ? unread_.number : unread_.end() - 1); }
+  std::uint64_t NextNumber() const { return is_forward_ ? unread_.number : unread_.end() - 1; }
+  // REQUIRES: `key` has the prefix of the list's elements.
+  bool IsNextKey(std::string_view key) const {
+    return key.size() == kPartPrefixSize + sizeof(std::uint64_t) &&
+           ReadBigEndian(key.substr(kPartPrefixSize)) == NextNumber();
+  }
 
   // Visits the next element, and returns whether to read another one of this run.
   Result<bool> Deliver(std::string_view element) {
@@ -63,7 +68,7 @@ class RunReader {
   Status LookUp() {
     std::string element;
     for (bool continues = true; continues;) {
-      ASSIGN_OR_RETURN(const bool exists, list_.records().Get(NextKey(), element));
+      ASSIGN_OR_RETURN(const bool exists, list_.records().Get(key_.Of(NextNumber()), element));
       if (!exists) break;
       ASSIGN_OR_RETURN(continues, Deliver(element));
     }
@@ -76,7 +81,7 @@ class RunReader {
     const std::string to(key_.Of(unread_.end()));
     return list_.records().Scan(from, to, is_forward_ ? ScanOrder::kForward : ScanOrder::kReverse,
                                 [this](const Record& record) -> Result<bool> {
-                                  if (record.key != NextKey()) return false;
+                                  if (!IsNextKey(record.key)) return false;
                                   return Deliver(record.value);
                                 });
   }
