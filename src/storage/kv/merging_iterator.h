@@ -94,7 +94,7 @@ class MergingIterator {
   // On input, `*end` is the caller's exclusive upper bound, or empty if there is none. If another
   // source is positioned at a key less than `*end`, Leader lowers `*end` to that key. The caller
   // may advance the returned source directly over keys that are less than `*end`. For the step that
-  // reaches or passes `*end`, the caller must use MergingIterator::Next().
+  // reaches or passes `*end`, the caller must use Next, or call CatchUp afterwards.
   // REQUIRES: Valid(), and the iterator is moving forward.
   Source* Leader(std::string_view* end) {
     if (count_ == 1) return current_;
@@ -105,6 +105,9 @@ class MergingIterator {
     }
     return current_;
   }
+  // Completes a call to Next for a caller that has already advanced the source that Leader
+  // returned.
+  void CatchUp() { AfterMove<Direction::kForward>(); }
   // Moves to the previous entry. REQUIRES: Valid(), and the last seek was SeekForPrev or
   // SeekToLast.
   void Prev() { Step<Direction::kReverse>(); }
@@ -266,6 +269,11 @@ class MergingIterator {
   void Step() {
     INVARIANT(Valid() && direction_ == kDirection);
     Move<kDirection>(*current_);
+    AfterMove<kDirection>();
+  }
+
+  template <Direction kDirection>
+  [[gnu::always_inline]] void AfterMove() {
     if (!current_->Valid()) [[unlikely]] {
       if (!Refill<kDirection>(winner_)) return;
       Replay<kDirection>();

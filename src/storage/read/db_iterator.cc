@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "base/rare_branch.h"
 #include "kv/expiry.h"
@@ -249,6 +250,7 @@ void DbIterator::FindForward(bool skip_key) {
   direction_ = Direction::kForward;
   valid_ = false;
   lead_ = 0;
+  memory_leader_ = nullptr;
   int steps = 0;
   int range_deleted = 0;
   while (merge_.Valid()) {
@@ -383,7 +385,11 @@ void DbIterator::Next() {
     value_ = leader_->value();
     return;
   }
-  if (direction_ == Direction::kReverse) {
+  if (memory_leader_ != nullptr) {
+    if (StepInMemTable()) return;
+    done_key_.Assign(key_);
+    merge_.CatchUp();
+  } else if (direction_ == Direction::kReverse) {
     merge_.Seek(done_key_.view(), kLastTrailer);
   } else {
     done_key_.Assign(key_);
@@ -391,6 +397,20 @@ void DbIterator::Next() {
   }
   FindForward(true);
   if (valid_) FindLead();
+}
+
+bool DbIterator::StepInMemTable() {
+  MemTable::Iterator& at = *memory_leader_;
+  at.Next();
+  if (!at.Valid()) return false;
+  const std::string_view key = at.user_key();
+  if (TrailerKind(at.trailer()) != Kind::kPut || TrailerSeqno(at.trailer()) > snapshot_ ||
+      EqualBytes(key, key_) || (!lead_end_.empty() && key >= lead_end_)) {
+    return false;
+  }
+  key_ = key;
+  value_ = at.value();
+  return true;
 }
 
 void DbIterator::FindLead() {
@@ -404,7 +424,12 @@ void DbIterator::FindLead() {
     if (end.empty() || (!clear.empty() && clear < end)) end = clear;
   }
   RunIterator* run = merge_.Leader(&end);
-  if (run == nullptr || run->disk() == nullptr) return;
+  if (run == nullptr) return;
+  if (run->disk() == nullptr) {
+    memory_leader_ = run->memory();
+    lead_end_ = end;
+    return;
+  }
   leader_ = &run->disk()->table_iterator();
   lead_ = leader_->StepsBefore(end);
 }
@@ -500,6 +525,7 @@ void DbIterator::FindReverse() {
   direction_ = Direction::kReverse;
   valid_ = false;
   lead_ = 0;
+  memory_leader_ = nullptr;
   range_deleted_in_a_row_ = 0;
   while (merge_.Valid()) {
     if (BelowLower(merge_.user_key())) return;

@@ -9,7 +9,7 @@
 //
 // Often the next several entries all come from the same block of one table, usually in the deepest
 // level. The iterator then steps through that block directly, without comparing keys with the other
-// inputs (see lead_).
+// inputs (see lead_). It steps through a memtable in the same way (see memory_leader_).
 //
 // Range tombstones are looked up once per interval of keys, not once per key (see
 // read/deleted_ranges.h). In the common case there are none, and they cost a single branch. If a
@@ -144,8 +144,11 @@ class DbIterator {
   void NoteJump();
   // Sets up the fast path of Next, which reads directly from one table block without merging. The
   // function counts how many of the block's next entries sort before the next key of every other
-  // input. It stores that count in lead_.
+  // input. It stores that count in lead_. For a memtable, it sets memory_leader_ instead.
   void FindLead();
+  // Advances memory_leader_. Returns true and makes its entry the current one if that entry is a
+  // visible plain put of a new key before lead_end_. Otherwise merge_ must catch up.
+  [[gnu::always_inline]] inline bool StepInMemTable();
   // Returns a view of the seek target that stays valid while merge_ moves. If `target` points into
   // the current key() or value(), the target is copied, because moving merge_ would invalidate that
   // memory.
@@ -197,6 +200,10 @@ class DbIterator {
   std::uint32_t lead_ = 0;
   // The iterator of the table that Next reads directly while lead_ is greater than 0.
   TableIterator* leader_ = nullptr;
+  // If this is not null, Next reads this memtable directly while its keys are before lead_end_,
+  // which is empty if there is no such limit.
+  MemTable::Iterator* memory_leader_ = nullptr;
+  std::string_view lead_end_;
   std::string_view key_;
   // A copy of a user key. In a forward scan, it is the key whose older versions are being skipped.
   // In a reverse scan, it is the current key, and key_ points to this copy.

@@ -61,6 +61,8 @@ class RunIterator {
     return std::get_if<LevelIterator<LevelRun>>(&run_);
   }
   LevelIterator<LevelRun>* disk() { return std::get_if<LevelIterator<LevelRun>>(&run_); }
+  // Returns the iterator over the memtable, or nullptr if this run consists of tables.
+  MemTable::Iterator* memory() { return std::get_if<MemTable::Iterator>(&run_); }
   // Returns true if every entry in the current table is older than `seqno`, the seqno of a range
   // tombstone. The caller may then skip the deleted entries with SkipTo or SkipBackTo. SkipTo moves
   // to the first entry at or after `end`, and SkipBackTo moves to the last entry before `begin`.
