@@ -36,6 +36,7 @@
 #include "base/mutex.h"
 #include "cache/cached_block.h"
 #include "cache/clock_ring.h"
+#include "cache/first_misses.h"
 #include "cache/hashed_slots.h"
 
 namespace beachdb {
@@ -43,6 +44,7 @@ namespace beachdb {
 class BlockCache {
  public:
   using Slot = std::atomic<CachedBlock*>;
+  static constexpr std::size_t kSmallBytes = 16u << 20;  // See AdmitsSingle.
 
   explicit BlockCache(std::size_t budget) : budget_(budget) {}
   ~BlockCache();  // REQUIRES: Evict has been called for the slots of every table
@@ -96,6 +98,14 @@ class BlockCache {
     if (HasRoomFor(size)) return true;
     static thread_local unsigned misses = 0;
     return ++misses % kOneIn == 0;
+  }
+  // Works like Admits for a block that was read alone, and whose `id` distinguishes it from other
+  // blocks. Once the cache is no longer small, it grows only for a block's second miss. New memory
+  // can cost more than reading a block again, and random reads of a large database miss most blocks
+  // only once for a long time.
+  bool AdmitsSingle(std::size_t size, std::uint64_t id) {
+    if (block_bytes() < kSmallBytes || !HasRoomFor(size)) return Admits(size);
+    return first_misses_.IsSecond(id);
   }
   // Adds `block` to the cache and returns it, evicting other blocks as needed. `slot` is the
   // pointer that the table keeps for this block, and Insert makes it point to `block`. If another
@@ -172,6 +182,7 @@ class BlockCache {
 
   mutable Counter hits_;
   mutable Counter misses_;
+  FirstMisses first_misses_;
 };
 
 }  // namespace beachdb

@@ -87,8 +87,14 @@ void BlockLoader::CountSingleRead() const {
 // kernel's page cache, from which the block is cheap to read again. A block that was read with
 // direct I/O is always inserted, because reading it again would cost another device read.
 BlockRef BlockLoader::Offer(const BlockPlace& place, BlockRef block, CachePriority priority) {
-  if (file_->alignment() == 1 && !cache_.Admits(place.handle.size)) return block;
+  const std::uint64_t id = std::uint64_t{seed_} << 32 | place.number;
+  if (file_->alignment() == 1 && !cache_.AdmitsSingle(place.handle.size, id)) return block;
   return Insert(place.number, std::move(block), priority);
+}
+
+BlockRef BlockLoader::OfferReadAhead(const BlockPlace& place, BlockRef block) {
+  if (file_->alignment() == 1 && !cache_.Admits(place.handle.size)) return block;
+  return Insert(place.number, std::move(block), CachePriority::kScan);
 }
 
 // The table's blocks are divided into fixed groups of eight, and LackingAround returns only blocks

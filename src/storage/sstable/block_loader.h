@@ -116,6 +116,8 @@ class BlockLoader {
   // Inserts the block, which was just read, into the block cache if the cache's admission policy
   // accepts it. Returns the cached block in that case, and otherwise returns `block` itself.
   BlockRef Offer(const BlockPlace& place, BlockRef block, CachePriority priority);
+  // Works like Offer for a block that a long scan has read together with its neighbours.
+  BlockRef OfferReadAhead(const BlockPlace& place, BlockRef block);
 
   // ---- For callers that read the file themselves -----------------------------------------------
 

@@ -127,7 +127,8 @@ Result<DataBlock> BlockScanner::FetchFromPiece(const BlockPlace& place, ScanStep
   const std::string_view stored(piece_.data() + (handle.offset - piece_begin_), handle.size);
   if (kind_ != ScanKind::kRead) return OpenInPlace(place, stored);
   ASSIGN_OR_RETURN(BlockRef block, blocks_->Make(place, stored));
-  return Hold(place, std::move(block));
+  block_ = blocks_->OfferReadAhead(place, std::move(block));
+  return DataBlock(block_.block()->data());
 }
 
 // Returns the number of the last block to include in a read-ahead request that begins at `place`.

@@ -183,6 +183,21 @@ TEST_F(TableIoTest, AFullCacheTakesWhatThePageCacheHoldsWithoutACall) {
   EXPECT_EQ(file_->reads, 10u) << "what does not check out is read to be sure";
 }
 
+TEST_F(TableIoTest, ALargeCacheGrowsForTheSecondSeekOfABlockButForTheFirstLongWalk) {
+  Open(4 * BlockCache::kSmallBytes);
+  BlockCache::Slot other{nullptr};
+  cache_->Insert(other, BlockCache::Allocate(BlockCache::kSmallBytes), CachePriority::kNormal);
+  for (const std::uint64_t reads : {1, 2, 2}) {
+    TableIterator(*table_, ScanKind::kRead).Seek("k110010", UINT64_MAX);
+    EXPECT_EQ(file_->reads, reads);
+  }
+  Walk(ScanKind::kRead, true);
+  file_->reads = 0;
+  Walk(ScanKind::kRead, true);
+  EXPECT_LE(file_->reads, 3u) << "only the first blocks of the first walk were read alone";
+  cache_->Evict({&other, 1});
+}
+
 TEST_F(TableIoTest, AShortWalkReadsOnlyWhatItNeeds) {
   Open(64u << 20);
   TableIterator it(*table_, ScanKind::kRead);
