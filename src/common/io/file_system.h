@@ -105,6 +105,12 @@ class File {
   // range again with ReadAt before reporting corruption.
   // REQUIRES: the file is complete and is no longer modified.
   virtual bool ReadCached(std::uint64_t /*offset*/, std::span<char> /*out*/) { return false; }
+  // Works like ReadCached, and also extends the CRC-32C in `*crc` by the copied data. It may fail
+  // where ReadCached succeeds.
+  virtual bool ReadCachedWithCrc(std::uint64_t /*offset*/, std::span<char> /*out*/,
+                                 std::uint32_t* /*crc*/) {
+    return false;
+  }
   // Tries to fill `out` from `offset` without waiting for the disk, and returns whether it
   // succeeded. Unlike ReadCached, it may make a system call.
   virtual bool ReadWithoutWaiting(std::uint64_t offset, std::span<char> out) {

@@ -4,8 +4,12 @@
 #include <ucontext.h>
 #include <unistd.h>
 
+#include <array>
 #include <csignal>
 #include <cstdint>
+
+#include "base/crc32c.h"
+#include "base/crc32c_joiner.h"
 
 #if defined(__x86_64__)
 
@@ -16,6 +20,11 @@ namespace beachdb::guarded_copy_internal {
 // instruction, because the routine has no stack frame.
 [[gnu::visibility("hidden")]] bool Copy(char* to, const char* from,
                                         std::size_t size) asm("beachdb_copy");
+// CopyLanes is guarded in the same way. It copies three consecutive lanes of kLane bytes, and
+// extends `states` by them. A state is the complement of a CRC-32C.
+constexpr std::size_t kLane = 4096;
+[[gnu::visibility("hidden")]] bool CopyLanes(char* to, const char* from,
+                                             std::uint32_t* states) asm("beachdb_copy_lanes");
 [[gnu::visibility("hidden")]] extern const char kBegin[] asm("beachdb_copy_begin");
 [[gnu::visibility("hidden")]] extern const char kEnd[] asm("beachdb_copy_end");
 [[gnu::visibility("hidden")]] extern const char kFailed[] asm("beachdb_copy_failed");
@@ -29,6 +38,8 @@ asm(R"(
   .pushsection .text
   .hidden beachdb_copy, beachdb_copy_begin, beachdb_copy_end, beachdb_copy_failed
   .globl beachdb_copy, beachdb_copy_begin, beachdb_copy_end, beachdb_copy_failed
+  .hidden beachdb_copy_lanes
+  .globl beachdb_copy_lanes
   .type beachdb_copy, @function
   .balign 64
 beachdb_copy:
@@ -77,6 +88,39 @@ beachdb_copy_begin:
   movb %al, (%rdi,%rdx)
   jmp 5b
 6:
+  movl $1, %eax
+  ret
+
+  .macro beachdb_lane_step offset, state
+  movups \offset(%rsi), %xmm0
+  crc32q \offset(%rsi), \state
+  crc32q \offset+8(%rsi), \state
+  movups %xmm0, \offset(%rdi)
+  .endm
+beachdb_copy_lanes:
+  endbr64
+  movl (%rdx), %r8d
+  movl 4(%rdx), %r9d
+  movl 8(%rdx), %r10d
+  leaq 4096(%rsi), %rcx
+  .balign 16
+7:
+  prefetcht0 512(%rsi)
+  prefetcht0 4096+512(%rsi)
+  prefetcht0 8192+512(%rsi)
+  .irp step, 0, 16, 32, 48
+  beachdb_lane_step \step, %r8
+  beachdb_lane_step 4096+\step, %r9
+  beachdb_lane_step 8192+\step, %r10
+  .endr
+  addq $64, %rsi
+  addq $64, %rdi
+  cmpq %rcx, %rsi
+  jne 7b
+  .purgem beachdb_lane_step
+  movl %r8d, (%rdx)
+  movl %r9d, 4(%rdx)
+  movl %r10d, 8(%rdx)
   movl $1, %eax
   ret
 beachdb_copy_end:
@@ -168,13 +212,31 @@ struct Look {
 };
 constinit thread_local Look last_look;
 
-}  // namespace
-
-bool GuardedCopy(char* to, const char* from, std::size_t size) {
+bool IsGuarded() {
   const std::uint64_t now = __builtin_ia32_rdtsc();
   if (now - last_look.at > kTicksBetweenLooks) [[unlikely]]
     last_look = {now, IsHeard()};
-  return last_look.heard && guarded_copy_internal::Copy(to, from, size);
+  return last_look.heard;
+}
+
+}  // namespace
+
+bool GuardedCopy(char* to, const char* from, std::size_t size) {
+  return IsGuarded() && guarded_copy_internal::Copy(to, from, size);
+}
+
+bool GuardedCopyWithCrc(char* to, const char* from, std::size_t size, std::uint32_t* crc) {
+  using guarded_copy_internal::kLane;
+  static const crc32c::Joiner kJoiner(kLane);
+  if (!IsGuarded()) return false;
+  for (; size >= 3 * kLane; size -= 3 * kLane, from += 3 * kLane, to += 3 * kLane) {
+    std::array<std::uint32_t, 3> states{~*crc, ~0u, ~0u};
+    if (!guarded_copy_internal::CopyLanes(to, from, states.data())) return false;
+    *crc = kJoiner.Join(kJoiner.Join(~states[0], ~states[1]), ~states[2]);
+  }
+  if (!guarded_copy_internal::Copy(to, from, size)) return false;
+  *crc = crc32c::Extend(*crc, {to, size});
+  return true;
 }
 
 #else
@@ -182,6 +244,12 @@ bool GuardedCopy(char* to, const char* from, std::size_t size) {
 namespace beachdb {
 
 bool GuardedCopy(char* /*to*/, const char* /*from*/, std::size_t /*size*/) { return false; }
+
+bool GuardedCopyWithCrc(char* to, const char* from, std::size_t size, std::uint32_t* crc) {
+  if (!GuardedCopy(to, from, size)) return false;
+  *crc = crc32c::Extend(*crc, {to, size});
+  return true;
+}
 
 #endif
 

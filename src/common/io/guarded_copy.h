@@ -16,11 +16,12 @@
 // microseconds. This leaves a short window: if a thread blocks SIGBUS and accesses a bad page
 // before the next check, the process is killed.
 //
-// Both functions are thread-safe. GuardedCopy is implemented only for x86-64, and always returns
+// All functions are thread-safe. GuardedCopy is implemented only for x86-64, and always returns
 // false on other architectures.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
 namespace beachdb {
 
@@ -29,6 +30,12 @@ namespace beachdb {
 // After a failure, the caller should read or write the file with a system call, which can report
 // the reason.
 [[nodiscard]] bool GuardedCopy(char* to, const char* from, std::size_t size);
+
+// Works like GuardedCopy, and extends the CRC-32C in `*crc` by the copied bytes. For a source that
+// is not in the CPU cache, the checksum costs almost nothing, because the CPU computes it while it
+// waits for memory.
+[[nodiscard]] bool GuardedCopyWithCrc(char* to, const char* from, std::size_t size,
+                                      std::uint32_t* crc);
 
 // Works like GuardedCopy, but uses a system call and so does not depend on signal handling. It is
 // the fallback for a mapping that has no file descriptor to read from.

@@ -11,6 +11,9 @@
 
 #include <gtest/gtest.h>
 
+#include "base/crc32c.h"
+#include "base/random.h"
+
 namespace beachdb::guarded_copy_test {
 namespace {
 
@@ -69,6 +72,34 @@ TEST_F(GuardedCopyTest, CopiesAnySizeFromAndToAnyPlace) {
     std::string back(size, '\0');
     ASSERT_TRUE(CopyByKernel(back.data(), to, size));
     ASSERT_EQ(back, source.substr(from, size));
+  }
+}
+
+TEST_F(GuardedCopyTest, ACopyWithCrcExtendsTheCrcByAllItsBytes) {
+  const MappedFile file;
+  Random random(1);
+  std::generate_n(file.bytes(), kPages * kPage, [&] { return static_cast<char>(random.Next()); });
+  for (std::size_t pages = 0; pages < kPages; ++pages) {
+    for (const std::size_t rest : {0, 1, 63, 4000}) {
+      const std::string_view source(file.bytes() + 5, pages * kPage + rest);
+      std::string copy(source.size() + 1, '#');
+      const auto before = static_cast<std::uint32_t>(random.Next());
+      std::uint32_t crc = before;
+      ASSERT_TRUE(GuardedCopyWithCrc(copy.data(), source.data(), source.size(), &crc));
+      ASSERT_EQ(copy, std::string(source) + '#') << source.size();
+      ASSERT_EQ(crc, crc32c::Extend(before, source)) << source.size();
+    }
+  }
+}
+
+TEST_F(GuardedCopyTest, ACopyWithCrcFailsWhereverAPageIsMissing) {
+  const MappedFile file;
+  std::string memory(kPages * kPage, 'x');
+  for (std::size_t pages = kPages; pages-- > 0;) {
+    file.CutTo(pages);
+    std::uint32_t crc = 0;
+    EXPECT_FALSE(GuardedCopyWithCrc(memory.data(), file.bytes(), memory.size(), &crc)) << pages;
+    EXPECT_TRUE(GuardedCopyWithCrc(memory.data(), file.bytes(), pages * kPage, &crc)) << pages;
   }
 }
 

@@ -79,7 +79,7 @@ bool MappedReader::WasCached(std::uint64_t offset, std::size_t size) const {
   return true;
 }
 
-bool MappedReader::Copy(std::uint64_t offset, std::span<char> out) {
+bool MappedReader::Copy(std::uint64_t offset, std::span<char> out, std::uint32_t* crc) {
   const std::span<const char> file = file_->bytes();
   if (offset > file.size() || out.size() > file.size() - offset) return false;
   if (until_look_.load(std::memory_order_relaxed) <= 0) Look();
@@ -88,6 +88,7 @@ bool MappedReader::Copy(std::uint64_t offset, std::span<char> out) {
                     std::memory_order_relaxed);
   if (!cached) return false;
   const char* from = file.data() + offset;
+  if (crc != nullptr) return GuardedCopyWithCrc(out.data(), from, out.size(), crc);
   // Prefetch the last byte, which is usually in the next page. The TLB miss for that page is then
   // handled while the first page is being copied.
   __builtin_prefetch(from + out.size() - 1);

@@ -32,8 +32,8 @@ class MappedReader {
   static std::unique_ptr<MappedReader> Open(int fd);
 
   // Fills `out` from `offset`. Returns false if the caller must read the range with a system call
-  // instead.
-  bool Copy(std::uint64_t offset, std::span<char> out);
+  // instead. If `crc` is given, the function extends that CRC-32C by the copied bytes.
+  bool Copy(std::uint64_t offset, std::span<char> out, std::uint32_t* crc = nullptr);
   // Asks the kernel which pages of the file are in the page cache, and stores the answer in
   // `cached_`. Returns the fraction of the file that is cached.
   double Look();

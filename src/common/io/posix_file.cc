@@ -335,6 +335,10 @@ bool PosixFile::ReadCached(std::uint64_t offset, std::span<char> out) {
   return Reader() != nullptr && reader_->Copy(offset, out);
 }
 
+bool PosixFile::ReadCachedWithCrc(std::uint64_t offset, std::span<char> out, std::uint32_t* crc) {
+  return Reader() != nullptr && reader_->Copy(offset, out, crc);
+}
+
 bool PosixFile::IsMostlyCached() { return Reader() != nullptr && reader_->Look() >= 0.75; }
 
 bool PosixFile::ReadWithoutWaiting(std::uint64_t offset, std::span<char> out) {

@@ -37,6 +37,7 @@ class PosixFile final : public File {
   std::uint64_t SkipUnwritten(std::uint64_t offset) override;
   bool ReadWithoutWaiting(std::uint64_t offset, std::span<char> out) override;
   bool ReadCached(std::uint64_t offset, std::span<char> out) override;
+  bool ReadCachedWithCrc(std::uint64_t offset, std::span<char> out, std::uint32_t* crc) override;
   void Prefetch(std::uint64_t offset, std::uint64_t size) override;
   void Fetch(std::uint64_t offset, std::uint64_t size) override;
   bool IsMostlyCached() override;

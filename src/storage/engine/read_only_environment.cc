@@ -89,6 +89,9 @@ class ReadOnlyFileSystem::HeldTable final : public ReadOnlyFile {
   bool ReadCached(std::uint64_t offset, std::span<char> out) override {
     return file().ReadCached(offset, out);
   }
+  bool ReadCachedWithCrc(std::uint64_t offset, std::span<char> out, std::uint32_t* crc) override {
+    return file().ReadCachedWithCrc(offset, out, crc);
+  }
   void Prefetch(std::uint64_t offset, std::uint64_t size) override {
     file().Prefetch(offset, size);
   }

@@ -6,6 +6,7 @@
 
 #include "base/epoch.h"
 #include "base/try.h"
+#include "format/file_header.h"
 #include "sstable/block_compression.h"
 #include "sstable/data_block.h"
 
@@ -15,6 +16,10 @@ namespace {
 // A cache miss also loads the neighbouring blocks, but only while the block cache has at least this
 // many bytes free.
 constexpr std::size_t kRoom = 128u << 10;
+// From this size on, it is faster to verify a block while copying it from the page cache.
+constexpr std::size_t kLargeBlock = 12u << 10;
+// Any data that is followed by its own CRC-32C, as a stored block is, has this CRC-32C.
+constexpr std::uint32_t kCrcResidue = 0x48674bc7;
 
 }  // namespace
 
@@ -163,7 +168,29 @@ Result<BlockRef> BlockLoader::Read(const BlockPlace& place, LoadLimit* limit) co
 
 BlockRef BlockLoader::ReadCached(const BlockPlace& place, LoadLimit* limit) const {
   if (file_->alignment() != 1) return {};
+  if (place.handle.size >= kLargeBlock) {
+    if (BlockRef block = ReadLargeCached(place, limit)) return block;
+  }
   return ReadBy(&File::ReadCached, place, limit);
+}
+
+BlockRef BlockLoader::ReadLargeCached(const BlockPlace& place, LoadLimit* limit) const {
+  BlockRef stored = AllocateStored(place);
+  const std::span<char> memory(stored.block()->mutable_data(), place.handle.size);
+  std::uint32_t crc = BoundChecksum(seed_, place.handle.offset, {});
+  if (!file_->ReadCachedWithCrc(place.handle.offset, memory, &crc) || crc != kCrcResidue) return {};
+  const std::string_view bytes(memory.data(), memory.size());
+  const Result<StoredBlock> opened = OpenVerifiedBlock(bytes, BlockType::kData);
+  if (!opened.ok()) return {};
+  if (opened->compression != Compression::kNone) {
+    Result<BlockRef> expanded = Expanded(place, *opened, limit);
+    if (!expanded.ok()) return {};
+    stored = *std::move(expanded);
+  } else if (!Validate(place, opened->contents).ok()) {
+    return {};
+  }
+  CountRead(place.handle.size);
+  return stored;
 }
 
 BlockRef BlockLoader::ReadWithoutWaiting(const BlockPlace& place, LoadLimit* limit) const {
@@ -199,7 +226,7 @@ Result<BlockRef> BlockLoader::Adopt(const BlockPlace& place, BlockRef stored,
   CountRead(place.handle.size);
   const std::string_view bytes(stored.block()->data(), place.handle.size);
   ASSIGN_OR_RETURN(const StoredBlock opened, Open(place, bytes));
-  if (opened.compression != Compression::kNone) return Make(place, bytes, limit);
+  if (opened.compression != Compression::kNone) return Expanded(place, opened, limit);
   RETURN_IF_ERROR(Validate(place, opened.contents));
   return stored;
 }
@@ -217,6 +244,11 @@ Result<BlockRef> BlockLoader::Copy(const BlockPlace& place, const CoveringRange&
 Result<BlockRef> BlockLoader::Make(const BlockPlace& place, std::string_view stored,
                                    LoadLimit* limit) const {
   ASSIGN_OR_RETURN(const StoredBlock opened, Open(place, stored));
+  return Expanded(place, opened, limit);
+}
+
+Result<BlockRef> BlockLoader::Expanded(const BlockPlace& place, const StoredBlock& opened,
+                                       LoadLimit* limit) const {
   RETURN_IF_ERROR(LoadLimit::Take(limit, opened.raw_size));
   BlockRef block = BlockCache::Allocate(opened.raw_size + kBlockSlack);
   char* const raw = block.block()->mutable_data();

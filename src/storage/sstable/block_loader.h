@@ -176,6 +176,11 @@ class BlockLoader {
   BlockRef Insert(std::uint32_t i, BlockRef block, CachePriority priority);
   BlockRef ReadBy(bool (File::*read)(std::uint64_t, std::span<char>), const BlockPlace& place,
                   LoadLimit* limit) const;
+  // Works like ReadCached in one pass over the block. It may fail where ReadCached succeeds.
+  BlockRef ReadLargeCached(const BlockPlace& place, LoadLimit* limit) const;
+  // Returns a new block with the decompressed and validated contents of `opened`.
+  Result<BlockRef> Expanded(const BlockPlace& place, const StoredBlock& opened,
+                            LoadLimit* limit) const;
   // Tries to load block i and its neighbours into the cache with one read. It does so only while
   // the cache has free space, and it ignores errors. REQUIRES: the index is resident.
   void LoadAround(std::uint32_t i, LoadLimit* limit);

@@ -138,6 +138,12 @@ Result<StoredBlock> OpenBlock(std::string_view stored, BlockType want, std::uint
                              "a block of another file or place",
                              expected, found));
   }
+  return OpenVerifiedBlock(stored, want);
+}
+
+Result<StoredBlock> OpenVerifiedBlock(std::string_view stored, BlockType want) {
+  const std::size_t size = stored.size() - kBlockTrailerSize;
+  const char* trailer = stored.data() + size;
   const auto type = static_cast<BlockType>(trailer[0]);
   if (type != want) {
     return Error(Code::kCorruption,

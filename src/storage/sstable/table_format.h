@@ -100,6 +100,9 @@ void SealBlock(char* contents, std::size_t size, BlockType type, Compression com
 // block from another file or offset. Returns kNotSupported for an unknown compression type.
 Result<StoredBlock> OpenBlock(std::string_view stored, BlockType want, std::uint32_t seed,
                               std::uint64_t offset);
+// Works like OpenBlock for a block whose checksum the caller has verified.
+// REQUIRES: stored.size() > kBlockTrailerSize.
+Result<StoredBlock> OpenVerifiedBlock(std::string_view stored, BlockType want);
 
 struct Footer {
   BlockHandle index;

@@ -183,6 +183,34 @@ TEST_F(TableIoTest, AFullCacheTakesWhatThePageCacheHoldsWithoutACall) {
   EXPECT_EQ(file_->reads, 10u) << "what does not check out is read to be sure";
 }
 
+TEST_F(TableIoTest, ALargeBlockIsVerifiedWhileItIsCopiedFromThePageCache) {
+  const std::string value(20'000, 'v');
+  for (const Compression compression : {Compression::kNone, Compression::kLz4}) {
+    Random random(1);
+    std::string noise(16'000, '\0');  // keeps the compressed block large
+    for (char& byte : noise) byte = static_cast<char>(random.Next());
+    auto built = test::BuildTable({{"k", PackTrailer(1, Kind::kPut), noise + value}},
+                                  {.compression = compression});
+    ASSERT_TRUE(built.ok());
+    bytes_ = built->bytes;
+    Open(1u << 20);
+    file_->page_cache = std::make_shared<std::string>(*bytes_);
+    const auto get = [&] {
+      TableHit hit;
+      const auto found = table_->Get("k", kMaxSeqno, false, &hit);
+      return found.ok() && *found && hit.value == noise + value;
+    };
+    EXPECT_TRUE(get());
+    EXPECT_EQ(file_->copies, 1u);
+    EXPECT_EQ(file_->reads, 0u);
+    (*file_->page_cache)[10'000] ^= 1;
+    EXPECT_TRUE(get());
+    EXPECT_EQ(file_->reads, 1u) << "the damaged copy is replaced by a read";
+    (*bytes_)[10'000] ^= 1;
+    EXPECT_FALSE(get());
+  }
+}
+
 TEST_F(TableIoTest, ALargeCacheGrowsForTheSecondSeekOfABlockButForTheFirstLongWalk) {
   Open(4 * BlockCache::kSmallBytes);
   BlockCache::Slot other{nullptr};

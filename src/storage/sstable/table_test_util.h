@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/crc32c.h"
 #include "base/random.h"
 #include "sstable/table.h"
 #include "sstable/table_builder.h"
@@ -49,7 +50,13 @@ class MemoryFile : public File {
   }
   bool ReadCached(std::uint64_t offset, std::span<char> out) override {
     if (page_cache == nullptr) return false;
+    ++copies;
     std::memcpy(out.data(), page_cache->data() + offset, out.size());
+    return true;
+  }
+  bool ReadCachedWithCrc(std::uint64_t offset, std::span<char> out, std::uint32_t* crc) override {
+    if (!ReadCached(offset, out)) return false;
+    *crc = crc32c::Extend(*crc, {out.data(), out.size()});
     return true;
   }
   void Prefetch(std::uint64_t, std::uint64_t) override {}
@@ -57,6 +64,7 @@ class MemoryFile : public File {
 
   std::atomic<std::uint64_t> reads = 0;
   std::atomic<std::uint64_t> bytes_read = 0;
+  std::atomic<std::uint64_t> copies = 0;    // from the page cache
   std::shared_ptr<std::string> page_cache;  // nullptr if the file is not in the page cache
 
  private:
