@@ -69,7 +69,8 @@ bool IsToldOtherwise(const Member& member) {
       "Db::GetStats",        // C has beachdb_stats_to_string and _to_json
       "Db::GetValueStats",
       "Db::GetChangeFeedStats",
-      "ChangeFeed::changes",  // C has beachdb_change_feed_count and one function for each field
+      "ChangeFeed::kForever",  // is BEACHDB_FOREVER
+      "ChangeFeed::changes",   // C has beachdb_change_feed_count and one function for each field
       "kExplainedValueTables",
       "FindingName",      // appears in the JSON of an explanation
       "EventKindName",    // appears in the JSON of an event
