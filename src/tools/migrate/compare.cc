@@ -110,6 +110,7 @@ class Comparison {
     differences_in_detail_ += first.in_detail.size();
     // A key may have expired or changed between the two answers, so it gets a second check.
     std::vector<std::string> suspects;
+    suspects.reserve(first.differences.size());
     for (const auto& [key, difference] : first.differences) suspects.push_back(key);
     ASSIGN_OR_RETURN(const Findings second, Probe(suspects));
     for (const auto& [key, difference] : second.differences) {

@@ -95,7 +95,7 @@ const char* LengthCommand(std::string_view type) {
   return type == "zset" ? "ZCARD" : "XLEN";
 }
 
-void JudgeType(KeyProbe probe, const std::string& found, ProbeResult& result) {
+void JudgeType(const KeyProbe& probe, const std::string& found, ProbeResult& result) {
   using enum KeyProbe::Subject;
   if (probe.type == "none") {
     if (found != "none") AddProbe(result, probe, kAbsence, "");
