@@ -1,10 +1,32 @@
 """Tests `beach follow`."""
 
+import contextlib
 import os
 import time
 
+import redis
 from servers import MigrationTest, Server, wait_until
 from workload import contents, fill, write_randomly
+
+# Redis replicates most of these commands in another form, which depends on its version.
+REWRITTEN = (
+    """
+SET a 1|GETEX a EX 1000|GETEX a PERSIST|MSETEX 2 m1 1 m2 2 EX 1000|SET a 2 IFEQ 1 EX 500|DELEX m1 IFEQ 1|DELIFEQ m2 2
+INCREX cnt EX 1000|INCREX cnt BYFLOAT 1.5|HSET h a 1 b 2 c 3|HGETDEL h FIELDS 1 a|HSETEX h FIELDS 1 d 4
+HINCRBYFLOAT h b 1.1|HSETNX h z 1|RPUSH l 1 2 3 4 5 6 7|LMPOP 1 l LEFT COUNT 2|BLPOP l 1|BLMOVE l l2 LEFT RIGHT 1
+LINSERT l BEFORE 6 x|LSET l 0 y|ZADD z 1 a 2 b 3 c 4 d 5 e|ZMPOP 1 z MIN COUNT 2|BZPOPMAX z 1|ZRANGESTORE z2 z 0 -1
+ZADD z GT CH 9 c|ZDIFFSTORE z3 1 z|ZUNIONSTORE z4 2 z z2 AGGREGATE MAX|SADD s 1 2 3 4 5 6 7|SPOP s 2|SPOP s 4
+COPY z zc DB 1|COPY a ac REPLACE|BITOP XOR bo a ac|BITFIELD bf INCRBY u8 0 5|PFADD p1 a b|PFADD p2 c|PFMERGE p3 p1 p2
+PFCOUNT p1|XADD x 1-0 a 1|XADD x 2-* a 1|XADD x * a 1|XADD x NOMKSTREAM MINID ~ 1 * a 1
+XADD x KEEPREF MAXLEN 100 * a 1|XGROUP CREATE x g 0|XREADGROUP GROUP g c COUNT 3 STREAMS x >
+XREADGROUP GROUP g n NOACK COUNT 1 STREAMS x >|XDEL x 1-0|XAUTOCLAIM x g d 0 0|XCLAIM x g e 0 2-0
+XREADGROUP GROUP g f CLAIM 0 STREAMS x >|XACK x g 2-0|XGROUP CREATECONSUMER x g k|XGROUP SETID x g $
+XTRIM x MAXLEN ~ 0|XSETID x 99999999999999-0|EXPIRE h 1000 NX|EXPIREAT z 99999999999 LT|SET gone 1 EXAT 1|EXPIRE z2 -1
+SCRIPT LOAD return|SCRIPT FLUSH|FUNCTION FLUSH|SPUBLISH c m|RENAMENX a a2|SORT l ALPHA DESC STORE l3
+""".replace("\n", "|")
+    .strip("|")
+    .split("|")
+)
 
 
 class FollowTest(MigrationTest):
@@ -55,6 +77,17 @@ class FollowTest(MigrationTest):
         self.assertIn("copied from", self.beach("--connect", target.socket, "follow", other.socket, code=2))
         self.finish(source, target)
         self.assertEqual(source.info("sync_full"), "2")
+
+    def test_the_replicated_forms_of_commands_have_the_same_effect(self) -> None:
+        source, target = self.redis(), self.beachd()
+        follower = self.follow(source, target)
+        follower.catch_up()
+        for command in REWRITTEN:
+            with contextlib.suppress(redis.ResponseError):  # Each version lacks some of the commands.
+                source(*command.split())
+        source("RESTORE", "restored", 100_000, source("DUMP", "a2"))
+        follower.catch_up()
+        self.assertIn("no differences", self.beach("--connect", target.socket, "compare", source.socket))
 
     def test_keys_expire_only_when_redis_expires_them(self) -> None:
         source, target = self.redis(), self.beachd()
