@@ -12,6 +12,7 @@ FIXED_ADDRESSES := $(shell setarch -R true 2> /dev/null && echo setarch -R)
 
 PROGRAMS := $(patsubst %_main.cc,%,$(notdir $(wildcard src/tools/*/*_main.cc))) beachd \
             $(if $(wildcard bench/*.cc),bench bench_load)
+INSTALLED := beachdb_archive beachdb_shared beachdb_client_archive said
 NEWEST_PEERS := redis-server valkey-server
 
 .PHONY: help
@@ -20,8 +21,13 @@ help: ## list the targets
 
 .PHONY: run
 run: ## build, then run the main job on real data (installs what is missing)
+	@[ -x bin/beachd ] || echo "The first run takes about eight minutes on two processors, plus" \
+	  "downloads. The first result appears after about three."
 	@scripts/install-packages run
 	@scripts/install-rust
+	@scripts/build release recovery_example
+	@scripts/first-result
+	@[ -x bin/beachd ] || printf '\n%s\n' "The tools and the server take about five more minutes to build."
 	@scripts/build release beach beachd
 	@scripts/main-job
 
@@ -53,15 +59,15 @@ build: ## build the programs, optimised, into bin/
 install: ## install the libraries, headers and programs into PREFIX=/usr/local
 	@scripts/install-packages run
 	@scripts/install-rust
-	@scripts/build package beachdb_archive beachdb_shared beachdb_client_archive said
-	@cmake --install build/package --prefix $(or $(PREFIX),/usr/local)
+	@scripts/build release $(INSTALLED)
+	@cmake --install build/release --prefix $(or $(PREFIX),/usr/local)
 
 .PHONY: deb
 deb: ## make the Debian packages, judged by lintian, in build/deb
 	@scripts/install-packages package
 	@scripts/install-rust
-	@scripts/build package
-	@scripts/build-deb build/package build/deb
+	@scripts/build release $(INSTALLED)
+	@scripts/build-deb build/release build/deb
 
 .PHONY: test
 test: ## all tests under the address and undefined-behaviour sanitizers

@@ -45,14 +45,10 @@ endif()
 # Make __FILE__ relative, such as "src/common/base/arena.cc", wherever the source tree is located.
 add_compile_options("-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")
 
-if(PROJECT_IS_TOP_LEVEL)  # a new compiler warning must not break an embedding project
+# A warning must not break an embedding project or a user's build. GCC's optimizer warns about
+# correct code, depending on its version and on what it has inlined, and CI does not compile at -O3.
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE STREQUAL "Release")
   add_compile_options(-Werror)
-  # GCC's optimizer gives these warnings for correct code, depending on what it has inlined. CI does
-  # not compile the server at -O3, so they must not break a user's build.
-  if(CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    add_compile_options(-Wno-error=maybe-uninitialized -Wno-error=array-bounds
-                        -Wno-error=stringop-overflow -Wno-error=stringop-overread)
-  endif()
 endif()
 add_compile_options(
   -Wall -Wextra -Wpedantic
@@ -195,7 +191,19 @@ function(beachdb_compile_by_folder target)
   endforeach()
 endfunction()
 
-# Builds that compile each file separately can precompile the system headers that nearly all files
+# Compiles the given sources of a target as one translation unit at -O1, which is quicker than
+# -O3. Use it in optimised builds, for code whose speed does not matter.
+function(beachdb_compile_cold target)
+  set(unit "${PROJECT_BINARY_DIR}/cold/${target}.cc")
+  list(TRANSFORM ARGN REPLACE ".+" "#include \"\\0\"\n" OUTPUT_VARIABLE includes)
+  string(JOIN "" includes ${includes})
+  file(CONFIGURE OUTPUT "${unit}" CONTENT "${includes}")
+  target_sources(${target} PRIVATE "${unit}")
+  set_source_files_properties(${ARGN} PROPERTIES HEADER_FILE_ONLY ON)
+  set_source_files_properties("${unit}" PROPERTIES COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)
+endfunction()
+
+# Builds with many translation units can precompile the system headers that nearly all files
 # include.
 set(BEACHDB_PARSE_OPTIONS -w -fdelayed-template-parsing)
 if(BEACHDB_PRECOMPILE)
@@ -206,9 +214,15 @@ if(BEACHDB_PRECOMPILE)
                             <optional> <string> <vector> <fmt/format.h>)
   if(BEACHDB_TIDY)
     target_compile_options(beachdb_common_headers PRIVATE ${BEACHDB_PARSE_OPTIONS})
+  endif()
+  if(BEACHDB_TIDY OR BEACHDB_UNITY)
     # Most files include these slow headers through beachdb/result.h and base/mutex.h.
     target_precompile_headers(beachdb_common_headers PRIVATE <chrono> <condition_variable> <mutex>
                               <variant>)
+  endif()
+  if(BEACHDB_UNITY AND NOT BEACHDB_TIDY)
+    target_precompile_headers(beachdb_common_headers PRIVATE <atomic> <charconv> <deque> <list>
+                              <map> <set> <span> <unordered_map>)
   endif()
 endif()
 function(beachdb_precompile target)

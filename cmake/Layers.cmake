@@ -30,6 +30,23 @@ function(beachdb_layer_files layer out_sources out_headers out_tests)
   set(${out_tests} ${tests} PARENT_SCOPE)
 endfunction()
 
+# Lowers the optimisation of the sources of a layer that are not on the path of a request or a record.
+function(beachdb_mark_cold_sources layer)
+  if(layer MATCHES "^(file_views|inspector)$")
+    beachdb_compile_cold(beachdb_${layer} ${ARGN})
+  elseif(layer STREQUAL "tools")
+    set(cold "")
+    foreach(source IN LISTS ARGN)
+      file(STRINGS "${source}" parses_options REGEX "^#include <CLI/")
+      if(parses_options OR source MATCHES "/(crash|inspect)/[^/]*$" OR
+         source MATCHES "/beach/(backup|cluster|stats)\\.cc$")
+        list(APPEND cold "${source}")
+      endif()
+    endforeach()
+    beachdb_compile_cold(beachdb_tools ${cold})
+  endif()
+endfunction()
+
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/src/LAYERS")
 file(STRINGS "${PROJECT_SOURCE_DIR}/src/LAYERS" layer_lines REGEX "^[a-z]")
 set(BEACHDB_LAYERS "")
@@ -70,10 +87,17 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
   beachdb_layer_files(${layer} sources headers BEACHDB_UNIT_TESTS_${layer})
   if(sources)
     add_library(beachdb_${layer} STATIC ${sources})
-    if((BEACHDB_LTO OR CMAKE_BUILD_TYPE STREQUAL "Release") AND
-       BEACHDB_FOLDER_${layer} MATCHES "^(server/|tools$)")
+    if(BEACHDB_UNITY AND (BEACHDB_LTO OR CMAKE_BUILD_TYPE STREQUAL "Release"))
       # The headers of these files take most of the time, and the compiler can inline across them.
       beachdb_compile_together(beachdb_${layer} ALWAYS)
+      beachdb_mark_cold_sources(${layer} ${sources})
+      if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND layer MATCHES
+         "^(cache|memtable|wal|sstable|compaction|tree|read|background|write|engine|protocol)$")
+        # GCC limits the growth of a large unit, and would then not inline even tiny functions.
+        # A precompiled header would silently restore the default limit.
+        target_compile_options(beachdb_${layer} PRIVATE --param=inline-unit-growth=200)
+        set_target_properties(beachdb_${layer} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+      endif()
     else()
       beachdb_compile_together(beachdb_${layer})
     endif()

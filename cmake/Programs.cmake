@@ -30,6 +30,12 @@ endforeach()
 beachdb_program(beachd "${PROJECT_SOURCE_DIR}/src/server/daemon/beachd_main.cc")
 target_link_libraries(beachd PRIVATE beachdb_daemon)
 
+# `make run` shows this example as its first result, because it needs only the library.
+add_executable(recovery_example "${PROJECT_SOURCE_DIR}/examples/recovery.cc")
+beachdb_compile_fast(recovery_example)
+target_link_libraries(recovery_example PRIVATE beachdb::beachdb)
+set_target_properties(recovery_example PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${BEACHDB_BIN_DIR}")
+
 if(BEACHDB_BENCH)
   # Build the workload runner with every other engine that is installed. It is a library so that its
   # tests (bench/*_test.cc) can link it.

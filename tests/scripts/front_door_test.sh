@@ -23,8 +23,11 @@ check "make alone prints the help" "$(make -C "$root" help)" "$(make -C "$root")
 check "every target is in the help" \
   "$(sed -n 's/^\.PHONY: //p' "$root/Makefile" | sort | xargs)" \
   "$(make -C "$root" help | awk '$1 == "make" { print $2 }' | sort | xargs)"
-check "make run installs, builds, runs the main job" \
-  "scripts/install-packages scripts/install-rust scripts/build scripts/main-job" "$(plan run)"
+check "make run shows a first result before it builds the rest and runs the main job" \
+  "scripts/install-packages scripts/install-rust scripts/build scripts/first-result scripts/build scripts/main-job" \
+  "$(plan run | sed 's,bin/beachd ,,g')"
+check "make install uses the build of make run" release \
+  "$(make -C "$root" -n run install | awk '$1 == "scripts/build" { print $2 }' | sort -u | xargs)"
 check "make cluster installs, builds, starts the nodes" \
   "scripts/install-packages scripts/install-rust scripts/build scripts/local-cluster" "$(plan cluster)"
 check "make test installs, builds, tests" \
@@ -32,7 +35,7 @@ check "make test installs, builds, tests" \
   "$(plan test)"
 check "make install installs packages, builds, installs" \
   "scripts/install-packages scripts/install-rust scripts/build" "$(plan install)"
-check "make install says where" "cmake --install build/package --prefix /opt/beach" \
+check "make install says where" "cmake --install build/release --prefix /opt/beach" \
   "$(make --no-print-directory -C "$root" -n install PREFIX=/opt/beach | tail -n 1)"
 check "make deb installs packages, builds, packs" \
   "scripts/install-packages scripts/install-rust scripts/build scripts/build-deb" "$(plan deb)"

@@ -3,6 +3,9 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
+grep -q '100 of 100 writes were recovered' <<< "$(scripts/first-result)" ||
+  { echo "the first result is missing" >&2; exit 1; }
+
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 mkdir "$folder/run"
