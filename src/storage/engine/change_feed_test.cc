@@ -192,6 +192,22 @@ TEST_F(ChangeFeedFaultTest, TheRecordsOfAFailedAppendAreNotDelivered) {
   EXPECT_EQ(NextOf(feed), "put c=3;");
 }
 
+TEST_F(ChangeFeedFaultTest, AFailedSyncOfAFlushedLogLeavesAGapButFailsNoWrite) {
+  Db db = OpenSimulated();
+  const ChangePosition start = TurnOn(db);
+  ASSERT_TRUE(db.Put("a", "1").ok());
+  ASSERT_TRUE(db.Put("b", "2", kUnsynced).ok());
+  Fault fault;
+  fault.ops = {FileOp::kSync};
+  fault.name = ".wal";
+  fault.times = 1;
+  fs_.Inject(fault);
+  ASSERT_EQ(db.Flush().ToString(), "ok");
+  EXPECT_EQ(db.Put("c", "3").ToString(), "ok");
+  EXPECT_EQ(*db.Get("b"), "2");
+  EXPECT_PRED2(Says, FirstAfter(db, start), "not retained");
+}
+
 TEST_F(ChangeFeedFaultTest, RetentionDoesNotKeepDeletionsFromFreeingAFullDisk) {
   Db db = OpenSimulated();
   ASSERT_TRUE(db.SetChangeRetention(1u << 30).ok());

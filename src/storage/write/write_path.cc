@@ -438,7 +438,12 @@ Status WritePath::SyncLog(LogWriter* log) {
 }
 
 Status WritePath::SyncLogs() {
-  for (const auto& log : unsynced_) RETURN_IF_ERROR(SyncLog(log.get()));
+  for (const auto& log : unsynced_) {
+    // The change feed also syncs a log when it is flushed. If that failed, the log still returns
+    // the error, but its records are safe in tables.
+    Status synced = SyncLog(log.get());
+    if (!synced.ok() && log->number() >= tree_.manifest_state().log_number) return synced;
+  }
   unsynced_.clear();
   LogWriter* const active = tree_.active().log.get();
   return active != nullptr ? SyncLog(active) : OkStatus();
