@@ -203,6 +203,26 @@ TEST_F(SalvageTest, WithoutAManifestAllFilesAreUsedAndThatIsSaid) {
   EXPECT_EQ(Salvage().contents, kSmall);
 }
 
+TEST_F(SalvageTest, WithoutAManifestTheLogsThatTheChangeFeedRetainsAreNotRead) {
+  {
+    auto db = Db::Open(src_);
+    ASSERT_TRUE(db.ok());
+    ASSERT_TRUE(db->SetChangeRetention(1u << 20).ok());
+    for (const char* key : {"conch", "whelk"}) {
+      ASSERT_TRUE(db->Put(key, "spiral").ok());
+      ASSERT_TRUE(db->Flush().ok());
+    }
+    ASSERT_EQ(db->GetChangeFeedStats().retained_files, 2u);
+  }
+  for (const auto& entry : fs::directory_iterator(src_)) {
+    if (entry.path().filename().string().starts_with("MANIFEST-")) fs::remove(entry.path());
+  }
+  const Outcome outcome = Salvage();
+  EXPECT_EQ(outcome.contents, (Contents{{"conch", "spiral"}, {"whelk", "spiral"}}));
+  fs::remove(Src("CHANGE_FEED"));
+  EXPECT_EQ(Salvage().report["logs"], outcome.report["logs"].get<int>() + 2);
+}
+
 TEST_F(SalvageTest, AStaleTableBringsDeletedKeysBackOnlyWithoutAManifest) {
   HandmadeDatabase db(src_);
   db.AddTable(1, 5, {{"conch", 3, "spiral"}});

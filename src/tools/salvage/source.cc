@@ -18,6 +18,7 @@
 #include "manifest/manifest_reader.h"
 #include "tools/inspect/closed_database.h"
 #include "tools/salvage/table_blocks.h"
+#include "wal/feed_state.h"
 
 namespace beachdb::tools {
 namespace {
@@ -213,7 +214,26 @@ class Looker {
         "be "
         "told");
     for (const std::uint64_t table : tables_) source_.tables.push_back({table, nullptr});
+    OmitRetainedLogs();
     source_.logs.assign(logs_.begin(), logs_.end());
+  }
+
+  // Omits the flushed WAL files that the change feed retains. They may be far larger than memory,
+  // and may hold the records of failed writes. Without a readable CHANGE_FEED, they look like any
+  // other WAL file.
+  void OmitRetainedLogs() {
+    const auto contents = fs_.ReadFile(PathOf(kFeedStateName), kFeedStateSizeMax);
+    if (!contents.ok()) return;
+    const Result<FeedState> feed = DecodeFeedState(*contents, source_.identity);
+    if (!feed.ok()) return Note(feed.error().message());
+    Seqno flushed = 0;
+    for (const std::uint64_t table : tables_) {
+      const auto properties = ReadTableProperties(fs_, PathOf(TableName(table)));
+      if (properties.ok()) flushed = std::max(flushed, properties->largest_seqno);
+    }
+    for (const LogExtent& log : feed->logs) {
+      if (log.last <= flushed) logs_.erase(log.number);
+    }
   }
 
   FileSystem& fs_;
