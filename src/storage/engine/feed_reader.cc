@@ -83,7 +83,12 @@ Result<bool> FeedReader::Next(std::uint64_t timeout_ms) {
   const Seqno acknowledged = context_.snapshots.visible();
   for (;;) {
     if (cancelled_.load()) return Error(Code::kShutDown, "the change feed was cancelled");
-    ASSIGN_OR_RETURN(const RetainedLogs::Ahead ahead, logs.Locate(position_));
+    const Result<RetainedLogs::Ahead> located = logs.Locate(position_);
+    if (!located.ok()) {
+      cursor_.reset();  // An open file would keep the space of a deleted log allocated.
+      return located.error();
+    }
+    const RetainedLogs::Ahead& ahead = *located;
     if (!ahead.log.has_value()) {
       if (context_.clock.MonotonicNanos() >= deadline) return false;
       logs.AwaitCommit(position_, cancelled_, deadline);
