@@ -131,7 +131,9 @@ void RetainedLogs::WakeReaders() {
 ChangeFeedStats RetainedLogs::Stats(Seqno visible) const {
   MutexLock lock(mu_);
   if (!started()) return {};
-  const Seqno first = state_.logs.empty() ? visible : state_.logs.front().after;
+  // A commit becomes visible before it reports its extent, so `visible` may be past its batches.
+  const Seqno reported = durable_.has_value() ? visible_ : visible;
+  const Seqno first = state_.logs.empty() ? reported : state_.logs.front().after;
   const Seqno oldest = std::max(state_.oldest, first);
   return {.retention_bytes = state_.limit_bytes,
           .retained_bytes = SealedBytes(),
