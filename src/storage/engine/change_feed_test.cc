@@ -155,7 +155,11 @@ TEST_F(ChangeFeedTest, DamageIsReportedAndAffectsOnlyTheFeed) {
 TEST_F(ChangeFeedTest, AForeignFileWithTheSameNameIsLeftAlone) {
   std::filesystem::create_directories(directory_);
   std::ofstream(directory_ + "/CHANGE_FEED") << "notes";
-  Db db = Open();
+  std::string logged;
+  Options options;
+  options.log = [&logged](LogLevel, std::string_view message) { logged += message; };
+  Db db = Open(options);
+  EXPECT_PRED2(Says, logged, "CHANGE_FEED is damaged or is not a database file");
   EXPECT_EQ(CodeOf(db.SetChangeRetention(1u << 20)), Code::kInvalidArgument);
   EXPECT_EQ(db.GetChangeFeedStats().retention_bytes, 0u);
   EXPECT_EQ(std::filesystem::file_size(directory_ + "/CHANGE_FEED"), 5u);

@@ -31,7 +31,15 @@ Status RetainedLogs::Load(std::uint64_t log_number) {
                     "; the change feed is off until its retention limit is set again");
     return OkStatus();
   }
-  if (stored->limit_bytes == 0) return OkStatus();
+  if (stored->limit_bytes == 0) {
+    const std::string path = JoinPath(directory_, kFeedStateName);
+    ASSIGN_OR_RETURN(const NameKind kind, fs_.KindOf(path));
+    if (kind == NameKind::kFile) {
+      logger_.Warning(path + " is damaged or is not a database file, so the change feed is off; " +
+                      "move the file away before you set a retention limit");
+    }
+    return OkStatus();
+  }
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(directory_));
   // Recovery replays the logs that are not obsolete, and may find more records in them.
   std::erase_if(stored->logs, [&](const LogExtent& log) { return log.number >= log_number; });
