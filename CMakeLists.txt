@@ -8,6 +8,7 @@
 #   Layers.cmake     one static library per layer, linked only to its allowed dependencies
 #   WebPage.cmake    the page of the inspector, which is built from web/ and embedded
 #   Programs.cmake   the programs in src/tools/*/*_main.cc, bench/ and examples/
+#   Importer.cmake   the optional program that imports RocksDB, LevelDB and LMDB
 #   Install.cmake    libbeachdb.a, libbeachdb.so and the install rules
 #   Tests.cmake      unit tests, tests/, examples, fuzz corpora and script tests
 cmake_minimum_required(VERSION 3.25)

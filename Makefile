@@ -15,6 +15,14 @@ PROGRAMS := $(patsubst %_main.cc,%,$(notdir $(wildcard src/tools/*/*_main.cc))) 
 INSTALLED := beachdb_archive beachdb_shared beachdb_client_archive said
 NEWEST_PEERS := redis-server valkey-server
 
+# Builds a program with the newest RocksDB and LMDB, or with those in the folder ENGINES.
+define build_with_engines
+	@$(if $(ENGINES),,scripts/install-conda-packages engines rocksdb lmdb)
+	@root=$$(realpath -qe $(or $(ENGINES),build/conda/engines)) || [ -z "$(ENGINES)" ] || \
+	  { echo "make: $(ENGINES) does not exist: set ENGINES to a folder with include/ and lib/" >&2; exit 2; }; \
+	  scripts/build --configure -DBEACHDB_ROCKSDB_ROOT="$$root" -DBEACHDB_LMDB_ROOT="$$root" release $(1)
+endef
+
 .PHONY: help
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -61,6 +69,13 @@ install: ## install the libraries, headers and programs into PREFIX=/usr/local
 	@scripts/install-rust
 	@scripts/build release $(INSTALLED)
 	@cmake --install build/release --prefix $(or $(PREFIX),/usr/local)
+
+.PHONY: import
+import: ## build bin/beach_import; copy RocksDB, LevelDB or LMDB with FROM=dir TO=dir ARGS=options
+	@scripts/install-packages run
+	@scripts/install-packages --only librocksdb-dev libleveldb-dev liblmdb-dev
+	$(call build_with_engines,beach_import)
+	@$(if $(FROM)$(TO),bin/beach_import $(ARGS) -- $(FROM) $(TO),echo "built bin/beach_import")
 
 .PHONY: deb
 deb: ## make the Debian packages, judged by lintian, in build/deb
@@ -125,10 +140,7 @@ tsan: ## the tests under the thread sanitizer
 .PHONY: bench-program
 bench-program: ## build bin/bench with the newest RocksDB and LMDB, or those in ENGINES=folder
 	@scripts/install-packages bench
-	@$(if $(ENGINES),,scripts/install-conda-packages engines rocksdb lmdb)
-	@root=$$(realpath -qe $(or $(ENGINES),build/conda/engines)) || [ -z "$(ENGINES)" ] || \
-	  { echo "make: $(ENGINES) does not exist: set ENGINES to a folder with include/ and lib/" >&2; exit 2; }; \
-	  scripts/build --configure -DBEACHDB_ROCKSDB_ROOT="$$root" -DBEACHDB_LMDB_ROOT="$$root" release bench
+	$(call build_with_engines,bench)
 
 .PHONY: bench
 bench: bench-program ## every workload beside the peers, 15 minutes; report and charts in build/bench

@@ -92,15 +92,17 @@ endfunction()
 
 # LevelDB is the reference for tests/metamorphic, and is also benchmarked. It is not used with the
 # thread sanitizer, because it is not instrumented.
-if((BEACHDB_TESTS OR BEACHDB_BENCH) AND NOT BEACHDB_SANITIZE STREQUAL "thread")
+if(NOT BEACHDB_LIBRARY_ALONE AND NOT BEACHDB_SANITIZE STREQUAL "thread")
   beachdb_peer(leveldb leveldb/db.h)
 endif()
 
-# The other engines and the timing library for bench/ are optional.
-if(BEACHDB_BENCH)
+# The other engines, which bench/ and importer/ use, and the timing library are optional.
+if(BEACHDB_PROGRAMS OR BEACHDB_BENCH)
   beachdb_peer(rocksdb rocksdb/db.h)
-  beachdb_peer(wiredtiger wiredtiger.h)
   beachdb_peer(lmdb lmdb.h)
+endif()
+if(BEACHDB_BENCH)
+  beachdb_peer(wiredtiger wiredtiger.h)
   beachdb_package(benchmark OPTIONAL LIBRARY benchmark HEADER benchmark/benchmark.h
                   DEBIAN libbenchmark-dev)
   # Only the header is needed, for the macros that start and stop callgrind's counting.

@@ -119,6 +119,8 @@ if(BEACHDB_BENCH)
   endif()
 endif()
 
+include(Importer)
+
 # The target lint checks all code except the tests. CMake also defines
 # all_verify_interface_header_sets, which compiles each public header separately.
 get_property(linted GLOBAL PROPERTY BEACHDB_LINTED)

@@ -79,6 +79,7 @@ class Checker {
     presets_ = Matches(Text(root_ / "CMakePresets.json"), kPreset);
     if (fs::exists(root_ / "bench")) programs_ = {"bench", "bench_load", "bench_micro"};
     if (fs::exists(root_ / "src/server")) programs_.insert("beachd");
+    if (fs::exists(root_ / "importer")) programs_.insert("beach_import");
     constexpr std::string_view kMain = "_main.cc";
     for (const std::string& folder : NamesIn("src/tools")) {
       for (const std::string& name : NamesIn("src/tools/" + folder)) {
