@@ -109,7 +109,7 @@ class StreamReader final : public ValueReader {
     if (is_live) {
       if (id <= newest_id_) return input_.Damaged("the IDs of a stream do not increase");
       newest_id_ = id;
-      ++entries_;
+      if (entries_++ == 0) oldest_id_ = id;
       row.Add("entry");
       row.Add(IdText(id));
     }
@@ -133,7 +133,7 @@ class StreamReader final : public ValueReader {
     has_read_counters_ = true;
     // Old servers could miscount when they trimmed, so the stored length is not used.
     RETURN_IF_ERROR(input_.Length());
-    ASSIGN_OR_RETURN(const StreamId last_id, ReadId());
+    ASSIGN_OR_RETURN(last_id_, ReadId());
     StreamId max_deleted_id;
     std::uint64_t entries_added = entries_;
     if (encoding_ >= Encoding::kStream2) {
@@ -141,14 +141,22 @@ class StreamReader final : public ValueReader {
       ASSIGN_OR_RETURN(max_deleted_id, ReadId());
       ASSIGN_OR_RETURN(entries_added, input_.Length());
     }
-    if (last_id < newest_id_ || entries_added > INT64_MAX)
+    if (last_id_ < newest_id_ || entries_added > INT64_MAX)
       return input_.Damaged("the counters of a stream contradict its entries");
     row.Add("counters");
-    row.Add(IdText(last_id));
-    row.Add(IdText(std::min(max_deleted_id, last_id)));
+    row.Add(IdText(last_id_));
+    row.Add(IdText(std::min(max_deleted_id, last_id_)));
     row.Add(std::to_string(std::max(entries_added, entries_)));
     ASSIGN_OR_RETURN(groups_left_, input_.Length());
     return OkStatus();
+  }
+
+  // Version 1 does not store how many entries a group has read. Returns the number of entries up to
+  // `id`, or UINT64_MAX if only a second pass over the entries could tell.
+  std::uint64_t CountUpTo(StreamId id) const {
+    if (entries_ == 0 || id < oldest_id_) return 0;
+    if (id == last_id_) return entries_;
+    return id == oldest_id_ ? 1 : UINT64_MAX;
   }
 
   Status ReadGroup(RowBuilder& row) {
@@ -156,7 +164,7 @@ class StreamReader final : public ValueReader {
     group_.clear();
     RETURN_IF_ERROR(input_.AppendString(group_));
     ASSIGN_OR_RETURN(const StreamId last_delivered, ReadId());
-    std::uint64_t entries_read = UINT64_MAX;
+    std::uint64_t entries_read = CountUpTo(last_delivered);
     if (encoding_ >= Encoding::kStream2) {
       ASSIGN_OR_RETURN(entries_read, input_.Length());
     }
@@ -274,7 +282,9 @@ class StreamReader final : public ValueReader {
   PackedElements node_{input_};
   StreamId node_id_;
   std::vector<PackedElement> node_fields_;
+  StreamId oldest_id_;
   StreamId newest_id_;
+  StreamId last_id_;  // It may belong to a deleted entry.
   std::uint64_t entries_ = 0;
   bool has_read_counters_ = false;
   std::uint64_t groups_left_ = 0;

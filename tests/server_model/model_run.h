@@ -91,7 +91,7 @@ class ModelRun {
   void Subscribe();
   void PassTime();
   void Reset(Pair& client);
-  void ExchangeDump(Pair& client);
+  void ExchangeDump(Pair& client, const std::string& key);
   void ChangeInlineLimits();
   void UseLargeCollection(Pair& client, const Family& family);
   void ServeBlockedClient();

@@ -41,6 +41,15 @@ void ModelRun::PreparePeer() {
     referee_.Ask({"SET", "a", value});
     generator_.dumps.push_back(referee_.Ask({"DUMP", "a"}).bytes);
   }
+  for (const Words& fill : std::vector<Words>{{"RPUSH", "a", "a", "1", "a"},
+                                              {"SADD", "a", "1", "300"},
+                                              {"HSET", "a", "a", "1", "b", std::string(70, 'z')},
+                                              {"ZADD", "a", "1", "a", "-2.5", "b"},
+                                              {"XADD", "a", "1-1", "a", "1"}}) {
+    referee_.Ask({"DEL", "a"});
+    referee_.Ask(fill);
+    generator_.dumps.push_back(referee_.Ask({"DUMP", "a"}).bytes);
+  }
   generator_.dumps.push_back("no payload at all");
   for (const std::string& script : SampleScripts())
     generator_.digests.push_back(referee_.Ask({"SCRIPT", "LOAD", script}).bytes);
@@ -66,7 +75,7 @@ void ModelRun::Step() {
   else if (kind < 363)
     Reset(client);
   else if (kind < 373)
-    ExchangeDump(client);
+    ExchangeDump(client, generator_.Fill("<key>").ours[0]);
   else if (kind < 381)
     ServeBlockedClient();
   else if (kind < 387)
@@ -181,16 +190,22 @@ void ModelRun::Reset(Pair& client) {
                     ForBoth({"EXEC"})});
 }
 
-void ModelRun::ExchangeDump(Pair& client) {
-  const std::string key = generator_.Fill("<key>").ours[0];
+void ModelRun::ExchangeDump(Pair& client, const std::string& key) {
   const Response dump = Ask(client.ours, {"DUMP", key});
   const std::string type = client.peers.Ask({"TYPE", key}).bytes;
   if (type == "none")
     return CompareReply(client, ForBoth({"DUMP", key}), dump, client.peers.Ask({"DUMP", key}));
-  if (type != "string") return Expect(dump.text, "-ERR");  // DUMP supports only strings.
-  Exchange(client,
-           {ForBoth({"GET", key}), ForBoth({"RESTORE", "copy", "0", dump.bytes, "REPLACE"})});
-  Expect(client.peers.Ask({"GET", "copy"}).text, client.peers.Ask({"GET", key}).text);
+  // Redis 7.0 cannot read the payload of a stream with groups.
+  if (type == "stream" && peer_version_ < kRedis72) return;
+  // Each server restores the payload of the other, and the two copies must then be equal.
+  const std::string theirs = client.peers.Ask({"DUMP", key}).bytes;
+  Exchange(client, {{{"RESTORE", "copy", "0", theirs, "REPLACE"},
+                     {"RESTORE", "copy", "0", dump.bytes, "REPLACE"}}});
+  Row contents = {"GET KEY"};
+  for (const Family& family : AllFamilies()) {
+    if (family.type.name == type) contents = family.type.contents;
+  }
+  Exchange(client, {generator_.Draw(contents, "copy")});
 }
 
 void ModelRun::ChangeInlineLimits() {
@@ -217,6 +232,7 @@ void ModelRun::UseLargeCollection(Pair& client, const Family& family) {
     for (int i = 0; i < 10; ++i) commands.push_back(CommandOf(&family, false));
     Exchange(client, commands);
   }
+  ExchangeDump(client, type.key);
   CompareState(Depth::kEverything);
 }
 

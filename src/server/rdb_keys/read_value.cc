@@ -1,6 +1,11 @@
 #include "rdb_keys/read_value.h"
 
+#include <algorithm>
+#include <array>
 #include <cstddef>
+#include <tuple>
+#include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/try.h"
@@ -8,6 +13,7 @@
 #include "rdb_keys/write_value.h"
 #include "service/work.h"
 #include "types/transfer/chunk.h"
+#include "types/transfer/row_numbers.h"
 
 namespace beachdb::rdb_keys {
 namespace {
@@ -39,6 +45,26 @@ class DecodingCosts {
   Status refusal_;
 };
 
+// Redis saves a large sorted set in descending order. Adding in that order splits a bucket every
+// few members, and each split scans the command's pending writes.
+Status SortByScore(DecodedCollection& set, DecodingCosts& costs) {
+  using Member = std::tuple<double, std::string_view, std::string_view>;  // The last is the score.
+  std::vector<Member> members;
+  const types::Chunk unsorted{.type = set.type, .rows = set.rows};
+  RETURN_IF_ERROR(unsorted.VisitRows([&](types::Row row) -> Result<bool> {
+    RETURN_IF_ERROR(costs.Count(2 * service::kEntryWork, 2 * sizeof(Member)));
+    members.emplace_back(types::ParseRowScore(row[1]).value_or(0), row[0], row[1]);
+    return true;
+  }));
+  std::sort(members.begin(), members.end());
+  RETURN_IF_ERROR(costs.Count(set.rows.size(), set.rows.size()));
+  std::string rows;
+  rows.reserve(set.rows.size());
+  for (const auto& [score, name, text] : members) types::AppendRow(rows, std::array{name, text});
+  set.rows = std::move(rows);
+  return OkStatus();
+}
+
 Result<DecodedCollection> ReadRows(rdb::PayloadReader& reader, DecodingCosts& costs) {
   ASSIGN_OR_RETURN(const rdb::ValueType type, reader.Open());
   DecodedCollection collection{CollectionTypeOf(type), {}};
@@ -52,6 +78,7 @@ Result<DecodedCollection> ReadRows(rdb::PayloadReader& reader, DecodingCosts& co
     types::AppendRow(collection.rows, row);
   }
   if (collection.rows.empty()) return Error(Code::kInvalidArgument, "the collection is empty");
+  if (collection.type == types::Type::kSortedSet) RETURN_IF_ERROR(SortByScore(collection, costs));
   return collection;
 }
 
