@@ -1,6 +1,7 @@
 #include "tests/server_model/reply_match.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <set>
 #include <string>
 #include <vector>
@@ -73,10 +74,24 @@ Parts PartsToCompare(const Response& reply, const MatchOptions& options) {
   return Sorted(parts, options.match == Match::kAnyPairOrder ? 2 : 1);
 }
 
+// Redis may choose another last digit for a score that needs all 17 digits (see
+// docs/reference/formats/collections-sorted-set.md).
+bool IsSameLongScore(const Response& ours, const Response& expected) {
+  const std::string &a = ours.bytes, &b = expected.bytes;
+  const auto is_fraction = [](const std::string& text) {
+    return text.find('.') != std::string::npos &&
+           text.find_first_not_of("-.0123456789") == std::string::npos;
+  };
+  return ours.text[0] == expected.text[0] && a.size() > 17 && a.size() == b.size() &&
+         is_fraction(a) && is_fraction(b) &&
+         std::strtod(a.c_str(), nullptr) == std::strtod(b.c_str(), nullptr);
+}
+
 }  // namespace
 
 bool RepliesMatch(const Response& ours, const Response& expected, const MatchOptions& options) {
   if (ours.text == expected.text || expected.text == "+any") return true;
+  if (IsSameLongScore(ours, expected)) return true;
   if (options.native && ours.text == "nil") return expected.text.substr(1) == "nil";
   if (!IsAggregate(ours) || TypeSign(ours, options) != TypeSign(expected, options)) return false;
   const Parts our_parts = PartsToCompare(ours, options), parts = PartsToCompare(expected, options);
