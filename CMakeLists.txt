@@ -7,6 +7,7 @@
 #   RaftShim.cmake   the Rust crate around raft-rs, which only the server links
 #   Layers.cmake     one static library per layer, linked only to its allowed dependencies
 #   WebPage.cmake    the page of the inspector, which is built from web/ and embedded
+#   NodePackage.cmake  the addon of the Node package, for `make lint`
 #   Programs.cmake   the programs in src/tools/*/*_main.cc, bench/ and examples/
 #   Importer.cmake   the optional program that imports RocksDB, LevelDB and LMDB
 #   Install.cmake    libbeachdb.a, libbeachdb.so and the install rules
@@ -48,6 +49,9 @@ endif()
 include(Layers)
 if(NOT BEACHDB_LIBRARY_ALONE)
   include(WebPage)
+endif()
+if(BEACHDB_TIDY)
+  include(NodePackage)
 endif()
 if(BEACHDB_PROGRAMS)
   include(Programs)

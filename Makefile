@@ -123,11 +123,13 @@ check-instructions: ## bench-instructions, after a test of its script
 .PHONY: lint
 lint: ## clang-tidy, clang's thread-safety analysis, every public header alone
 	@scripts/install-packages check
+	@scripts/install-npm-packages bindings/node build/node-package
 	@scripts/build clang lint all_verify_interface_header_sets
 
 .PHONY: lint-alone
 lint-alone: ## parse every source file and header alone, with the compiler of the fuzzers
 	@scripts/install-packages check
+	@scripts/install-npm-packages bindings/node build/node-package
 	@scripts/build clang lint_alone
 
 .PHONY: tsan
@@ -188,6 +190,12 @@ bench-instructions: ## count the instructions of the hot paths; fail beyond 5% o
 	@scripts/build --configure instructions instructions
 	@scripts/bench-instructions
 
+.PHONY: bench-node
+bench-node: ## the Node package beside classic-level: 2 minutes after the build; ARGS=options
+	@scripts/install-packages run
+	@scripts/install-npm-packages bindings/node build/node-package
+	@scripts/bench-node $(ARGS)
+
 .PHONY: crash-check
 crash-check: ## kill processes at every failpoint and at random moments: three minutes
 	@scripts/install-packages run
@@ -228,6 +236,12 @@ valkey-suite: ## Valkey's test suite, with the default inline limit and with 0: 
 	@scripts/build release beach beachd
 	@scripts/check-valkey-suite $(ARGS)
 	@scripts/check-valkey-suite --inline 0 $(ARGS)
+
+.PHONY: node-package
+node-package: ## install the Node package from source in three ways, and test it
+	@scripts/install-packages run
+	@scripts/install-npm-packages bindings/node build/node-package
+	@tests/node/install_from_source.sh
 
 .PHONY: proof-programs
 proof-programs: client-libraries job-queue-libraries ## build what the proof runs

@@ -24,6 +24,8 @@ export default typescript.config(
   js.configs.recommended,
   { rules: { eqeqeq: "error", "no-var": "error", "prefer-const": "error" } },
   { files: ["**/*.{js,cjs,mjs}"], languageOptions: { globals: globals.node } },
+  { files: ["bindings/node/**/*.js"], languageOptions: { sourceType: "commonjs" } },
+  { files: ["bindings/node/**/*.ts"], extends: [typescript.configs.recommended] },
   {
     files: ["web/**/*.{ts,tsx}"],
     extends: [typescript.configs.strictTypeChecked],

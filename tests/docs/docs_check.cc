@@ -113,7 +113,10 @@ class Checker {
     }
     for (const std::string& folder : folders_) {
       for (const auto& entry : fs::recursive_directory_iterator(root_ / folder)) {
-        if (entry.path().extension() == ".md") pages.push_back(fs::relative(entry.path(), root_));
+        if (entry.path().extension() != ".md") continue;
+        const fs::path page = fs::relative(entry.path(), root_);
+        // npm installs other projects' packages next to the Node package if a user links to it.
+        if (page.string().find("/node_modules/") == std::string::npos) pages.push_back(page);
       }
     }
     std::sort(pages.begin(), pages.end());

@@ -1,0 +1,56 @@
+// Loads the addon, and converts the keys and values that it returns.
+"use strict";
+
+const fs = require("node:fs");
+const path = require("node:path");
+
+/** @import { Addon, Bytes, Item } from "./addon.js" */
+
+const file = path.join(__dirname, "../build/beachdb.node");
+if (!fs.existsSync(file)) {
+  throw new Error(
+    `${file} is missing, because the install script of beachdb has not run. ` +
+      "Allow that script in your package manager, and then run `npm rebuild beachdb`.",
+  );
+}
+
+/** @type {Addon} */
+const addon = require(file);
+
+// These numbers match Format in src/js.h, and Wanted in src/lookups.cc.
+const Format = Object.freeze({ none: 0, utf8: 1, pooled: 2, buffer: 3 });
+const Wanted = Object.freeze({ value: 0, expiry: 1 });
+
+/**
+ * Returns the Format for one of abstract-level's formats. A view gets an ArrayBuffer of its own.
+ * @param {string | undefined} name
+ * @returns {number}
+ */
+function formatOf(name) {
+  if (name === "utf8") return Format.utf8;
+  return name === "buffer" ? Format.pooled : Format.buffer;
+}
+
+/**
+ * Converts an item that the addon has returned in `format` to the type that abstract-level expects.
+ * @param {unknown} item
+ * @param {number} format
+ * @returns {Item | undefined}
+ */
+function fromAddon(item, format) {
+  if (format === Format.pooled && typeof item === "string") return Buffer.from(item, "latin1");
+  return /** @type {Item | undefined} */ (item);
+}
+
+/**
+ * Returns the same bytes in a form that later changes to the caller's buffer do not affect.
+ * @template {Bytes | undefined} T
+ * @param {T} bytes
+ * @returns {T | Uint8Array}
+ */
+function copyOf(bytes) {
+  if (!ArrayBuffer.isView(bytes)) return bytes;
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength).slice();
+}
+
+module.exports = { Format, Wanted, addon, copyOf, formatOf, fromAddon };
