@@ -251,7 +251,8 @@ proof-programs: client-libraries job-queue-libraries ## build what the proof run
 	@scripts/build asan-ubsan
 	@scripts/build tsan tests_concurrency
 	@scripts/build fuzz fuzzers
-	@scripts/build release crash
+	@scripts/build release crash beach beachd
+	@scripts/install-packages --only g++-aarch64-linux-gnu qemu-user mmdebstrap
 
 .PHONY: proof
 proof: proof-programs ## every campaign of docs/internals/testing.md at length: MINUTES=30, after the builds

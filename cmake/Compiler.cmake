@@ -40,6 +40,10 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
     set_property(SOURCE "${PROJECT_SOURCE_DIR}/src/common/base/crc32c.cc" PROPERTY
                  SKIP_PRECOMPILE_HEADERS ON)
   endif()
+elseif(CMAKE_SYSTEM_PROCESSOR MATCHES "aarch64|arm64")
+  # Compute the same results as on x86-64, where char is signed and multiplications are not fused
+  # with additions. GCC's notes about the calling conventions of its older versions do not apply.
+  add_compile_options(-fsigned-char -ffp-contract=off $<$<CXX_COMPILER_ID:GNU>:-Wno-psabi>)
 endif()
 
 # Make __FILE__ relative, such as "src/common/base/arena.cc", wherever the source tree is located.
@@ -132,7 +136,8 @@ function(beachdb_without_pointer_checks target)
 endfunction()
 
 # mold links the large sanitized programs many times faster than the default linker.
-if(BEACHDB_QUICK AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT BEACHDB_LTO)
+if(BEACHDB_QUICK AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT BEACHDB_LTO AND
+   NOT CMAKE_CROSSCOMPILING)
   find_program(BEACHDB_MOLD mold)
   if(BEACHDB_MOLD AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 12.1)
     add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-fuse-ld=mold>)

@@ -21,7 +21,8 @@ set(shim_library "${PROJECT_BINARY_DIR}/libbeachdb_raft_shim.a")
 file(GLOB shim_sources CONFIGURE_DEPENDS "${shim_folder}/Cargo.*" "${shim_folder}/src/*.rs")
 add_custom_command(OUTPUT "${shim_library}"
   COMMAND ${CMAKE_COMMAND} -D "CRATE=${shim_folder}" -D "TARGET_DIR=${BEACHDB_CARGO_TARGET_DIR}"
-          -D "OUTPUT=${shim_library}" -P "${PROJECT_SOURCE_DIR}/cmake/RunCargo.cmake"
+          -D "RUST_TARGET=${BEACHDB_RUST_TARGET}" -D "OUTPUT=${shim_library}"
+          -P "${PROJECT_SOURCE_DIR}/cmake/RunCargo.cmake"
   DEPENDS ${shim_sources} "${PROJECT_SOURCE_DIR}/cmake/RunCargo.cmake"
   COMMENT "Building the Rust crate around raft-rs"
   VERBATIM)

@@ -1,6 +1,7 @@
 # Builds the static library of a Rust crate, without using the network.
 #
-#   cmake -D CRATE=folder -D TARGET_DIR=folder -D OUTPUT=libname.a -P RunCargo.cmake
+#   cmake -D CRATE=folder -D TARGET_DIR=folder -D OUTPUT=libname.a [-D RUST_TARGET=triple]
+#         -P RunCargo.cmake
 cmake_minimum_required(VERSION 3.25)
 
 find_program(cargo cargo PATHS "$ENV{HOME}/.cargo/bin")
@@ -23,13 +24,17 @@ file(MAKE_DIRECTORY "${TARGET_DIR}")
 file(REAL_PATH "${TARGET_DIR}" TARGET_DIR)
 file(LOCK "${TARGET_DIR}" DIRECTORY)
 
+set(target_option "")
+if(RUST_TARGET)
+  set(target_option --target "${RUST_TARGET}")
+endif()
 execute_process(
   COMMAND "${cargo}" rustc --quiet --frozen --release --lib --target-dir "${TARGET_DIR}"
-          -- -C "metadata=${digest}"
+          ${target_option} -- -C "metadata=${digest}"
   WORKING_DIRECTORY "${CRATE}" RESULT_VARIABLE result)
 if(NOT result EQUAL 0)
   message(FATAL_ERROR "cargo could not build ${CRATE}. If a crate is missing or cargo is older "
                       "than 1.85, run scripts/install-rust")
 endif()
 cmake_path(GET OUTPUT FILENAME name)
-file(COPY_FILE "${TARGET_DIR}/release/${name}" "${OUTPUT}")
+file(COPY_FILE "${TARGET_DIR}/${RUST_TARGET}/release/${name}" "${OUTPUT}")

@@ -6,13 +6,15 @@
 
 #if defined(__SSE4_2__)
 #include <nmmintrin.h>
+#elif defined(__aarch64__)
+#include <sys/auxv.h>
+#endif
 
 #include "base/coding.h"
-#endif
 
 namespace beachdb::crc32c {
 
-#if defined(__SSE4_2__)
+#if defined(__SSE4_2__) || defined(__aarch64__)
 namespace {
 
 // Inputs of at least this many bytes use the ISA-L library, and shorter ones use a loop over the
@@ -20,19 +22,48 @@ namespace {
 // parallel, but each call has a startup cost of 13 ns.
 constexpr std::size_t kLong = 256;
 
-// Computes the CRC with SSE 4.2 instructions. Standard CRC-32C inverts the bits of the initial and
-// the final value, but this function does not. In that respect it matches ISA-L's crc32_iscsi.
+#if defined(__SSE4_2__)
+constexpr bool kHasInstructions = true;
+
+std::uint64_t AddWord(std::uint64_t crc, std::uint64_t word) { return _mm_crc32_u64(crc, word); }
+std::uint32_t AddHalfWord(std::uint32_t crc, std::uint32_t half) {
+  return _mm_crc32_u32(crc, half);
+}
+std::uint32_t AddByte(std::uint32_t crc, unsigned char byte) { return _mm_crc32_u8(crc, byte); }
+#else
+// The instructions are optional in ARMv8.0. Until this constant is initialized, it is false, and
+// ISA-L handles all inputs. ISA-L makes the same check at run time.
+const bool kHasInstructions = (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+
+// These functions use assembly, because clang 14 offers the intrinsics only if the whole program
+// may use the instructions. `volatile` keeps the compiler from moving them before the check.
+std::uint64_t AddWord(std::uint64_t crc, std::uint64_t word) {
+  asm volatile(".arch_extension crc\n crc32cx %w0, %w0, %x1" : "+r"(crc) : "r"(word));
+  return crc;
+}
+std::uint32_t AddHalfWord(std::uint32_t crc, std::uint32_t half) {
+  asm volatile(".arch_extension crc\n crc32cw %w0, %w0, %w1" : "+r"(crc) : "r"(half));
+  return crc;
+}
+std::uint32_t AddByte(std::uint32_t crc, unsigned char byte) {
+  asm volatile(".arch_extension crc\n crc32cb %w0, %w0, %w1" : "+r"(crc) : "r"(byte));
+  return crc;
+}
+#endif
+
+// Computes the CRC with the CPU's instructions. Standard CRC-32C inverts the bits of the initial
+// and the final value, but this function does not. In that respect it matches ISA-L's crc32_iscsi.
 std::uint32_t ExtendShort(std::uint32_t crc, std::string_view data) {
   const char* p = data.data();
   const char* const end = p + data.size();
   std::uint64_t words = crc;
-  for (; end - p >= 8; p += 8) words = _mm_crc32_u64(words, LoadFixed64(p));
+  for (; end - p >= 8; p += 8) words = AddWord(words, LoadFixed64(p));
   crc = static_cast<std::uint32_t>(words);
   if (end - p >= 4) {
-    crc = _mm_crc32_u32(crc, LoadFixed32(p));
+    crc = AddHalfWord(crc, LoadFixed32(p));
     p += 4;
   }
-  for (; p < end; ++p) crc = _mm_crc32_u8(crc, static_cast<unsigned char>(*p));
+  for (; p < end; ++p) crc = AddByte(crc, static_cast<unsigned char>(*p));
   return crc;
 }
 
@@ -40,8 +71,8 @@ std::uint32_t ExtendShort(std::uint32_t crc, std::string_view data) {
 #endif
 
 std::uint32_t Extend(std::uint32_t crc, std::string_view data) {
-#if defined(__SSE4_2__)
-  if (data.size() < kLong) return ~ExtendShort(~crc, data);
+#if defined(__SSE4_2__) || defined(__aarch64__)
+  if (kHasInstructions && data.size() < kLong) return ~ExtendShort(~crc, data);
 #endif
   // The code below works around three quirks of ISA-L's crc32_iscsi. First, the length parameter is
   // an int, so long inputs are split into pieces. Second, crc32_iscsi does not invert the initial

@@ -22,7 +22,11 @@ void EmptyInChildren() {
   // Ask the kernel to zero `page`, which holds this process's generation number, in every forked
   // child. madvise fails before Linux 4.14, or if the page is not private anonymous memory. As a
   // fallback, the fork handler below also zeroes the number.
-  ::madvise(&page, sizeof page, MADV_WIPEONFORK);
+  //
+  // Some ARM64 kernels have larger pages. The advice would then also zero neighbouring variables.
+  if (static_cast<std::size_t>(::getpagesize()) == sizeof page) {
+    ::madvise(&page, sizeof page, MADV_WIPEONFORK);
+  }
   ForgetInChildren([] { page.running.store(0, std::memory_order_relaxed); });
 }
 

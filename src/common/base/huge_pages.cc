@@ -1,6 +1,7 @@
 #include "base/huge_pages.h"
 
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -9,6 +10,7 @@
 
 #include "base/mutex.h"
 #include "base/per_process.h"
+#include "base/round_up.h"
 
 namespace beachdb {
 namespace {
@@ -91,6 +93,8 @@ char* MapPages(std::size_t size) {
 // mmap does not align its result to a huge page boundary. This function therefore maps `size` bytes
 // plus one extra huge page, and then unmaps the parts before and after the aligned range.
 char* MapHugePages(std::size_t size) {
+  // munmap needs an aligned address, and some ARM64 kernels have pages of 16 or 64 KiB.
+  size = RoundUp(size, static_cast<std::uint64_t>(::getpagesize()));
   char* mapped = MapPages(size + kHugePage);
   if (mapped == nullptr) return nullptr;
   const std::size_t before = -reinterpret_cast<std::uintptr_t>(mapped) & (kHugePage - 1);

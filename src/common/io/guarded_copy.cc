@@ -7,11 +7,12 @@
 #include <array>
 #include <csignal>
 #include <cstdint>
+#include <type_traits>
 
 #include "base/crc32c.h"
 #include "base/crc32c_joiner.h"
 
-#if defined(__x86_64__)
+#if defined(__x86_64__) || defined(__aarch64__)
 
 namespace beachdb::guarded_copy_internal {
 
@@ -20,8 +21,8 @@ namespace beachdb::guarded_copy_internal {
 // instruction, because the routine has no stack frame.
 [[gnu::visibility("hidden")]] bool Copy(char* to, const char* from,
                                         std::size_t size) asm("beachdb_copy");
-// CopyLanes is guarded in the same way. It copies three consecutive lanes of kLane bytes, and
-// extends `states` by them. A state is the complement of a CRC-32C.
+// CopyLanes exists only on x86-64, and is guarded in the same way. It copies three consecutive
+// lanes of kLane bytes, and extends `states` by them. A state is the complement of a CRC-32C.
 constexpr std::size_t kLane = 4096;
 [[gnu::visibility("hidden")]] bool CopyLanes(char* to, const char* from,
                                              std::uint32_t* states) asm("beachdb_copy_lanes");
@@ -34,6 +35,7 @@ constexpr std::size_t kLane = 4096;
 // Copies the data from front to back, in 64-byte chunks and then in 16-byte chunks. The last chunk
 // is positioned to finish exactly at the last byte, so it may overlap bytes that are already
 // copied. Inputs of fewer than 16 bytes are copied byte by byte.
+#if defined(__x86_64__)
 asm(R"(
   .pushsection .text
   .hidden beachdb_copy, beachdb_copy_begin, beachdb_copy_end, beachdb_copy_failed
@@ -131,9 +133,84 @@ beachdb_copy_failed:
   .size beachdb_copy, . - beachdb_copy
   .popsection
 )");
+#else
+asm(R"(
+  .pushsection .text
+  .hidden beachdb_copy, beachdb_copy_begin, beachdb_copy_end, beachdb_copy_failed
+  .globl beachdb_copy, beachdb_copy_begin, beachdb_copy_end, beachdb_copy_failed
+  .type beachdb_copy, %function
+  .balign 64
+beachdb_copy:
+beachdb_copy_begin:
+  .cfi_startproc
+  hint #34  // bti c, in a form that assemblers for ARMv8.0 accept
+  cmp x2, #16
+  b.lo 5f
+  add x3, x1, x2
+  add x4, x0, x2
+  subs x2, x2, #64
+  b.lo 2f
+1:
+  ldp q0, q1, [x1], #32
+  ldp q2, q3, [x1], #32
+  stp q0, q1, [x0], #32
+  stp q2, q3, [x0], #32
+  subs x2, x2, #64
+  b.hs 1b
+2:
+  adds x2, x2, #48
+  b.mi 4f
+3:
+  ldr q0, [x1], #16
+  str q0, [x0], #16
+  subs x2, x2, #16
+  b.pl 3b
+4:
+  ldur q0, [x3, #-16]
+  stur q0, [x4, #-16]
+  b 6f
+5:
+  subs x2, x2, #1
+  b.lo 6f
+  ldrb w3, [x1, x2]
+  strb w3, [x0, x2]
+  b 5b
+6:
+  mov w0, #1
+  ret
+beachdb_copy_end:
+beachdb_copy_failed:
+  mov w0, #0
+  ret
+  .cfi_endproc
+  .size beachdb_copy, . - beachdb_copy
+  .popsection
+)");
+#endif
 
 namespace beachdb {
 namespace {
+
+// ProgramCounter returns the address at which a signal handler resumes. Ticks reads a cheap counter
+// of time. TicksBetweenLooks returns the interval at which each thread calls IsHeard, which is 13
+// to 33 microseconds.
+#if defined(__x86_64__)
+auto& ProgramCounter(ucontext_t& context) { return context.uc_mcontext.gregs[REG_RIP]; }
+std::uint64_t Ticks() { return __builtin_ia32_rdtsc(); }
+constexpr std::uint64_t TicksBetweenLooks() { return 1u << 16; }
+#else
+auto& ProgramCounter(ucontext_t& context) { return context.uc_mcontext.pc; }
+std::uint64_t Ticks() {
+  std::uint64_t ticks = 0;
+  asm volatile("mrs %0, cntvct_el0" : "=r"(ticks));
+  return ticks;
+}
+std::uint64_t TicksBetweenLooks() {
+  std::uint64_t per_second = 0;
+  asm("mrs %0, cntfrq_el0" : "=r"(per_second));
+  return per_second >> 16;
+}
+#endif
 
 struct sigaction before;  // the SIGBUS action that was in place before we installed our handler
 
@@ -167,14 +244,14 @@ void PassOn(int signal, siginfo_t* info, void* context) {
 }
 
 void OnBusError(int signal, siginfo_t* info, void* context) {
-  greg_t& instruction = static_cast<ucontext_t*>(context)->uc_mcontext.gregs[REG_RIP];
+  auto& instruction = ProgramCounter(*static_cast<ucontext_t*>(context));
   const auto within = static_cast<std::uintptr_t>(instruction) -
                       reinterpret_cast<std::uintptr_t>(guarded_copy_internal::kBegin);
   const auto size =
       static_cast<std::uintptr_t>(guarded_copy_internal::kEnd - guarded_copy_internal::kBegin);
   if (IsSent(*info) || within >= size) return PassOn(signal, info, context);
-  instruction =
-      static_cast<greg_t>(reinterpret_cast<std::uintptr_t>(guarded_copy_internal::kFailed));
+  instruction = static_cast<std::remove_reference_t<decltype(instruction)>>(
+      reinterpret_cast<std::uintptr_t>(guarded_copy_internal::kFailed));
 }
 
 bool HandleBusErrors() {
@@ -201,11 +278,6 @@ bool IsHeard() {
          (now.sa_flags & SA_SIGINFO) != 0 && now.sa_sigaction == OnBusError;
 }
 
-// The interval at which each thread calls IsHeard to check that a SIGBUS would still reach our
-// handler. The unit is ticks of the CPU's time stamp counter, and the value corresponds to 13 to 33
-// microseconds.
-constexpr std::uint64_t kTicksBetweenLooks = 1u << 16;
-
 struct Look {
   std::uint64_t at = 0;
   bool heard = false;
@@ -213,8 +285,8 @@ struct Look {
 constinit thread_local Look last_look;
 
 bool IsGuarded() {
-  const std::uint64_t now = __builtin_ia32_rdtsc();
-  if (now - last_look.at > kTicksBetweenLooks) [[unlikely]]
+  const std::uint64_t now = Ticks();
+  if (now - last_look.at > TicksBetweenLooks()) [[unlikely]]
     last_look = {now, IsHeard()};
   return last_look.heard;
 }
@@ -226,14 +298,16 @@ bool GuardedCopy(char* to, const char* from, std::size_t size) {
 }
 
 bool GuardedCopyWithCrc(char* to, const char* from, std::size_t size, std::uint32_t* crc) {
+  if (!IsGuarded()) return false;
+#if defined(__x86_64__)
   using guarded_copy_internal::kLane;
   static const crc32c::Joiner kJoiner(kLane);
-  if (!IsGuarded()) return false;
   for (; size >= 3 * kLane; size -= 3 * kLane, from += 3 * kLane, to += 3 * kLane) {
     std::array<std::uint32_t, 3> states{~*crc, ~0u, ~0u};
     if (!guarded_copy_internal::CopyLanes(to, from, states.data())) return false;
     *crc = kJoiner.Join(kJoiner.Join(~states[0], ~states[1]), ~states[2]);
   }
+#endif
   if (!guarded_copy_internal::Copy(to, from, size)) return false;
   *crc = crc32c::Extend(*crc, {to, size});
   return true;

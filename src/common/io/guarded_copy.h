@@ -16,8 +16,8 @@
 // microseconds. This leaves a short window: if a thread blocks SIGBUS and accesses a bad page
 // before the next check, the process is killed.
 //
-// All functions are thread-safe. GuardedCopy is implemented only for x86-64, and always returns
-// false on other architectures.
+// All functions are thread-safe. GuardedCopy is implemented only for x86-64 and ARM64, and always
+// returns false on other architectures.
 #pragma once
 
 #include <cstddef>

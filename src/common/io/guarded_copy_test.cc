@@ -49,7 +49,7 @@ class MappedFile {
 class GuardedCopyTest : public testing::Test {
  protected:
   void SetUp() override {
-#if !defined(__x86_64__)
+#if !defined(__x86_64__) && !defined(__aarch64__)
     GTEST_SKIP() << "copies are not guarded on this processor";
 #endif
     // Run each death test in a fresh process, in which the SIGBUS handler is not installed yet.

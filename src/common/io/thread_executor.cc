@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/cpu_relax.h"
 #include "base/try.h"
 #include "io/executor.h"
 #include "io/posix_error.h"
@@ -57,12 +58,6 @@ void GiveWay(Lane lane) {
   const int now = ::getpriority(PRIO_PROCESS, 0);  // on Linux, the nice value is per thread
   if (now != -1 || errno == 0)
     static_cast<void>(::setpriority(PRIO_PROCESS, 0, now + NiceOf(lane)));
-}
-
-void CpuRelax() {
-#if defined(__x86_64__)
-  __builtin_ia32_pause();
-#endif
 }
 
 // Returns the maximum number of threads for the task queue `lane`. The function is not used for

@@ -1,6 +1,7 @@
 #include "write/write_queue.h"
 
 #include "base/check.h"
+#include "base/cpu_relax.h"
 
 namespace beachdb {
 namespace {
@@ -28,7 +29,7 @@ void WriteQueue::AwaitFinished(Gate& gate, const Writer& writer, WaitFor wait) {
     if (writer.finished.load(std::memory_order_acquire)) return;
     for (int spin = 0; spin < kSpins; ++spin) {
       if (gate.word.load(std::memory_order_acquire) != word) break;
-      __builtin_ia32_pause();
+      CpuRelax();
     }
     gate.sleepers.fetch_add(1, std::memory_order_seq_cst);
     if (gate.word.load(std::memory_order_seq_cst) == word) {
