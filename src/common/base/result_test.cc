@@ -19,7 +19,7 @@ TEST(ResultTest, EveryCodeHasAName) {
   for (unsigned char c = 1; c <= static_cast<unsigned char>(Code::kNotRetained); ++c) {
     names.insert(CodeName(static_cast<Code>(c)));
   }
-  EXPECT_EQ(names.size(), 8u);
+  EXPECT_EQ(names.size(), 9u);
   EXPECT_FALSE(names.contains("unknown error"));
   EXPECT_EQ(CodeName(static_cast<Code>(200)), "unknown error");
 }
