@@ -69,9 +69,17 @@ TEST_F(GuardedCopyTest, CopiesAnySizeFromAndToAnyPlace) {
     ASSERT_EQ(std::string(to, size), source.substr(from, size)) << size;
     ASSERT_EQ(to[-1], '#') << size;
     ASSERT_EQ(to[size], '#') << size;
+  }
+}
+
+TEST_F(GuardedCopyTest, TheKernelCopiesAnySizeFromAnyPlace) {
+  const MappedFile file;
+  for (std::size_t i = 0; i < 400; ++i) file.bytes()[i] = static_cast<char>(i * 7 + i / 256);
+  for (std::size_t size = 0; size <= 300; ++size) {
+    const char* const from = file.bytes() + size % 17;
     std::string back(size, '\0');
-    ASSERT_TRUE(CopyByKernel(back.data(), to, size));
-    ASSERT_EQ(back, source.substr(from, size));
+    ASSERT_TRUE(CopyByKernel(back.data(), from, size));
+    ASSERT_EQ(back, std::string(from, size));
   }
 }
 
