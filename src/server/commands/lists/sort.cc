@@ -111,12 +111,12 @@ Result<std::vector<SortItem>> ReadItems(types::Collection& source, types::ListRa
   return items;
 }
 
-// As in Redis, the text may be empty or have leading spaces, and it ends at its first zero byte.
+// As in Redis, the text may have leading spaces, and it ends at its first zero byte.
 Result<double> ParseSortScore(const std::string& text) {
   char* end = nullptr;
   errno = 0;
   const double score = std::strtod(text.c_str(), &end);
-  if (*end == '\0' && errno != ERANGE && !std::isnan(score)) return score;
+  if (end != text.c_str() && *end == '\0' && errno != ERANGE && !std::isnan(score)) return score;
   return InvalidArgument("One or more scores can't be converted into double");
 }
 
