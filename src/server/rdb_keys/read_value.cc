@@ -18,15 +18,6 @@
 namespace beachdb::rdb_keys {
 namespace {
 
-types::Type CollectionTypeOf(rdb::ValueType value_type) {
-  using enum types::Type;
-  for (const types::Type type : {kHash, kList, kSet, kSortedSet}) {
-    if (ValueTypeOf(type) == value_type) return type;
-  }
-  CHECK(value_type == rdb::ValueType::kStream);
-  return kStream;
-}
-
 // Counts work and memory. It remembers a refusal, because the server must see that error unchanged,
 // whereas all other errors of the reader mean that the payload is invalid.
 class DecodingCosts {
@@ -83,6 +74,15 @@ Result<DecodedCollection> ReadRows(rdb::PayloadReader& reader, DecodingCosts& co
 }
 
 }  // namespace
+
+types::Type CollectionTypeOf(rdb::ValueType value_type) {
+  using enum types::Type;
+  for (const types::Type type : {kHash, kList, kSet, kSortedSet}) {
+    if (ValueTypeOf(type) == value_type) return type;
+  }
+  CHECK(value_type == rdb::ValueType::kStream);
+  return kStream;
+}
 
 Result<DecodedCollection> DecodeCollection(std::string_view payload, std::uint64_t now_ms,
                                            types::Records& records) {

@@ -6,10 +6,14 @@
 #include <string_view>
 
 #include "beachdb/result.h"
+#include "rdb/format.h"
 #include "types/head.h"
 #include "types/records.h"
 
 namespace beachdb::rdb_keys {
+
+// REQUIRES: the type is not kString.
+types::Type CollectionTypeOf(rdb::ValueType value_type);
 
 // The contents of a collection, as the rows of types::Chunk.
 struct DecodedCollection {

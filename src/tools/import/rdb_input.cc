@@ -8,6 +8,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "protocol/words.h"
+#include "rdb_keys/read_value.h"
 #include "service/keyspace.h"
 #include "text/numbers.h"
 #include "tools/cli/exit_code.h"
@@ -15,14 +16,6 @@
 
 namespace beachdb::tools {
 namespace {
-
-// REQUIRES: the type is not kString.
-types::Type CollectionTypeOf(rdb::ValueType type) {
-  if (type == rdb::ValueType::kHash) return types::Type::kHash;
-  if (type == rdb::ValueType::kList) return types::Type::kList;
-  if (type == rdb::ValueType::kSet) return types::Type::kSet;
-  return type == rdb::ValueType::kSortedSet ? types::Type::kSortedSet : types::Type::kStream;
-}
 
 // Returns the reason why a server cannot have this key, or an empty string if it can.
 std::string FaultOfRdbKey(const rdb::Key& key) {
@@ -136,7 +129,8 @@ Status RdbInput::FillChunk() {
     ASSIGN_OR_RETURN(row_, reader_->NextRow());
   }
   piece_.more = !row_.empty();
-  piece_.bytes = types::Chunk{CollectionTypeOf(type_), part_++, piece_.more, rows}.Encode();
+  piece_.bytes =
+      types::Chunk{rdb_keys::CollectionTypeOf(type_), part_++, piece_.more, rows}.Encode();
   return OkStatus();
 }
 
