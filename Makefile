@@ -91,6 +91,7 @@ test: ## all tests under the address and undefined-behaviour sanitizers
 	@scripts/install-npm-packages
 	@scripts/install-web-packages --tools
 	@scripts/install-conda-packages clients redis-py redis-server
+	@scripts/install-python-tools
 	@scripts/install-promtool
 	@scripts/build-go-program tests/cluster_processes
 	@scripts/build asan-ubsan
@@ -105,9 +106,11 @@ check-code: ## format, shell, Python, Rust and web code, lint
 	@scripts/install-packages check
 	@scripts/install-rust check
 	@scripts/install-ruff
+	@scripts/install-python-tools
 	@scripts/check-format
 	@scripts/check-scripts
 	@scripts/check-python
+	@scripts/check-python-package
 	@scripts/check-rust
 	@scripts/check-web
 	@scripts/check-the-checks
@@ -178,6 +181,13 @@ bench-types: ## collections and BullMQ beside Redis and Kvrocks: 25 minutes; ARG
 	@scripts/build release beachd
 	@scripts/bench-types $(ARGS)
 
+.PHONY: bench-python
+bench-python: ## the Python package beside rocksdict, plyvel, lmdb and sqlite3; ARGS=options
+	@scripts/install-packages test
+	@python3 -m venv build/python-bench
+	@build/python-bench/bin/pip install --quiet . -r bindings/python/bench/requirements.txt
+	@build/python-bench/bin/python -B bindings/python/bench/compare.py --dir build $(ARGS)
+
 .PHONY: bench-micro
 bench-micro: ## the speed of each structure on its hot path: FILTER=regex for some of them
 	@scripts/install-packages bench
@@ -228,6 +238,11 @@ job-queues: job-queue-libraries ## three job queues through ten failovers, besid
 	@$(if $(VALKEY),,scripts/install-conda-packages valkey-server valkey-server)
 	@scripts/build release beachd
 	@scripts/job-queue-failover $(ARGS)
+
+.PHONY: python-package
+python-package: ## install and test the Python package in three ways; leaves a wheel in build/wheels
+	@scripts/install-packages test
+	@tests/python/install_from_source.sh $(ARGS)
 
 .PHONY: valkey-suite
 valkey-suite: ## Valkey's test suite, with the default inline limit and with 0: ARGS=options and units

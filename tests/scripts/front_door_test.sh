@@ -31,7 +31,7 @@ check "make install uses the build of make run" release \
 check "make cluster installs, builds, starts the nodes" \
   "scripts/install-packages scripts/install-rust scripts/build scripts/local-cluster" "$(plan cluster)"
 check "make test installs, builds, tests" \
-  "scripts/install-packages scripts/install-rust scripts/install-npm-packages scripts/install-web-packages scripts/install-conda-packages scripts/install-promtool scripts/build-go-program scripts/build scripts/run-tests" \
+  "scripts/install-packages scripts/install-rust scripts/install-npm-packages scripts/install-web-packages scripts/install-conda-packages scripts/install-python-tools scripts/install-promtool scripts/build-go-program scripts/build scripts/run-tests" \
   "$(plan test)"
 check "make install installs packages, builds, installs" \
   "scripts/install-packages scripts/install-rust scripts/build" "$(plan install)"
@@ -39,7 +39,7 @@ check "make install says where" "cmake --install build/release --prefix /opt/bea
   "$(make --no-print-directory -C "$root" -n install PREFIX=/opt/beach | tail -n 1)"
 check "make deb installs packages, builds, packs" \
   "scripts/install-packages scripts/install-rust scripts/build scripts/build-deb" "$(plan deb)"
-for step in install-ruff check-format check-scripts check-python check-rust check-web check-the-checks \
+for step in install-ruff check-format check-scripts check-python check-python-package check-rust check-web check-the-checks \
   "build clang lint all_verify_interface_header_sets" "build tsan"; do
   check "make check has the step $step" 1 "$(make -C "$root" -n check | grep -c "scripts/$step\$")"
 done

@@ -1,0 +1,55 @@
+"""Defines one exception for each way in which a caller should react. native/errors.cc raises them by name."""
+
+
+class Error(Exception):
+    """The base class of the errors of the database. The message gives the details and the remedy."""
+
+
+class InvalidArgumentError(Error, ValueError):
+    """The call or one of its arguments is invalid, such as an empty key. Fix the calling code."""
+
+
+class CorruptionError(Error):
+    """Stored data is damaged. Restore a backup, or run `beach salvage`."""
+
+
+class StorageError(Error, OSError):
+    """A system call failed. Read the message, then reopen the database."""
+
+
+class NoSpaceError(StorageError):
+    """The disk is full. Free some space and retry. There is no need to reopen the database."""
+
+
+class BusyError(Error):
+    """A resource, such as the lock on the directory, is in use. Retry later."""
+
+
+class ConflictError(Error):
+    """A precondition of a batch does not hold, so nothing was written. Read the data again, then retry."""
+
+
+class NotSupportedError(Error):
+    """The data has a newer format than this version can read. Upgrade the package."""
+
+
+class NotRetainedError(Error):
+    """The change feed cannot continue from this position. Start again from a snapshot."""
+
+
+class ShutDownError(Error):
+    """The database is closed, or became read-only after a failed sync. Reopen it."""
+
+
+class ClosedError(ShutDownError, ValueError):
+    """The database, snapshot or iterator is closed, or was inherited through a fork."""
+
+
+def _use_public_names(error: type[Error]) -> None:
+    """Makes tracebacks show `error` and its subclasses under the names that programs import."""
+    error.__module__ = "beachdb"
+    for subclass in error.__subclasses__():
+        _use_public_names(subclass)
+
+
+_use_public_names(Error)

@@ -1,0 +1,201 @@
+"""Defines the methods that read a database or a snapshot."""
+
+from collections.abc import ItemsView, Iterable, KeysView, Mapping, ValuesView
+from typing import Self, TypeVar, overload
+
+from . import _native
+from ._arguments import UNSIGNED_MAX, BytesLike, unsigned
+from ._native import Scan
+from ._reports import Report
+
+_Default = TypeVar("_Default")
+
+
+class Reader(Mapping[bytes, bytes]):
+    """The base class of Database and Snapshot, which is a read-only mapping in key order. It is thread-safe.
+
+    A range contains the keys from `start` (inclusive) to `stop` (exclusive) that begin with `prefix`. Each of the
+    three may be None. An iterator sees the state at the time of its creation, so you can write while you iterate.
+
+    len() scans all keys. Use bool() to test whether there are any, and Database.estimate for an approximate number.
+    """
+
+    def __init__(self, reader: _native.Reader) -> None:
+        self._reader = reader
+
+    def __getitem__(self, key: BytesLike) -> bytes:
+        value = self._reader.get(key)
+        if value is None:
+            raise KeyError(key)
+        return value
+
+    @overload
+    def get(self, key: BytesLike, default: None = None) -> bytes | None: ...
+    @overload
+    def get(self, key: BytesLike, default: bytes | _Default) -> bytes | _Default: ...
+    def get(self, key: BytesLike, default: object = None) -> object:
+        """Returns the value of `key`, or `default` if the key does not exist."""
+        value = self._reader.get(key)
+        return default if value is None else value
+
+    def get_many(self, keys: Iterable[BytesLike]) -> list[bytes | None]:
+        """Returns the values of `keys` from one consistent state, with None for each missing key.
+
+        This is faster than separate reads, because the cache misses and the disk reads of the keys overlap.
+        """
+        return self._reader.get_many(tuple(keys))
+
+    def __contains__(self, key: object) -> bool:
+        return self._reader.expires_at_ms(key) is not None
+
+    def expires_at(self, key: BytesLike) -> float | None:
+        """Returns the time at which `key` expires, in seconds since 1970, or None if it has no TTL.
+
+        Raises KeyError if the key does not exist.
+        """
+        milliseconds = self._reader.expires_at_ms(key)
+        if milliseconds is None:
+            raise KeyError(key)
+        return milliseconds / 1000 if milliseconds else None
+
+    def scan(
+        self,
+        start: BytesLike | None = None,
+        stop: BytesLike | None = None,
+        *,
+        prefix: BytesLike | None = None,
+        reverse: bool = False,
+        limit: int | None = None,
+    ) -> Scan[tuple[bytes, bytes]]:
+        """Returns an iterator over at most `limit` (key, value) pairs of a range.
+
+        With `reverse`, it returns the same range, starting with the largest key.
+        """
+        return self._reader.items(start, stop, prefix, bool(reverse), _limit(limit))
+
+    def scan_keys(
+        self,
+        start: BytesLike | None = None,
+        stop: BytesLike | None = None,
+        *,
+        prefix: BytesLike | None = None,
+        reverse: bool = False,
+        limit: int | None = None,
+    ) -> Scan[bytes]:
+        """Works like scan, but returns only the keys, and does not read large values."""
+        return self._reader.keys(start, stop, prefix, bool(reverse), _limit(limit))
+
+    def count(
+        self, start: BytesLike | None = None, stop: BytesLike | None = None, *, prefix: BytesLike | None = None
+    ) -> int:
+        """Scans a range, and returns the exact number of its keys."""
+        return self._reader.count(start, stop, prefix)
+
+    def __iter__(self) -> Scan[bytes]:
+        return self.scan_keys()
+
+    def __reversed__(self) -> Scan[bytes]:
+        return self.scan_keys(reverse=True)
+
+    def __len__(self) -> int:
+        return self.count()
+
+    def __bool__(self) -> bool:
+        return next(self.scan_keys(limit=1), None) is not None
+
+    def keys(self) -> "Keys":
+        """Returns a view of all keys."""
+        return Keys(self)
+
+    def values(self) -> "Values":
+        """Returns a view of all values, in the order of their keys."""
+        return Values(self)
+
+    def items(self) -> "Items":
+        """Returns a view of all (key, value) pairs. Use scan for a range."""
+        return Items(self)
+
+    def explain(self, key: BytesLike) -> Report:
+        """Reads `key`, and returns a trace of the memtables, filters and blocks that the read visited."""
+        return Report._parse(self._reader.explain(key))
+
+    def explain_scan(
+        self,
+        start: BytesLike | None = None,
+        stop: BytesLike | None = None,
+        *,
+        prefix: BytesLike | None = None,
+        reverse: bool = False,
+        limit: int | None = None,
+    ) -> Report:
+        """Scans a range, and returns a trace of the files that it read and the entries that it skipped."""
+        records = 0 if limit is None else unsigned("limit", limit, minimum=1)
+        return Report._parse(self._reader.explain_scan(start, stop, prefix, bool(reverse), records))
+
+    def change_position(self) -> str:
+        """Returns the position in the change feed after the last write that this reader sees."""
+        return _native.change_position(self._reader)
+
+
+class Snapshot(Reader):
+    """A read-only mapping of the state at the time of Database.snapshot. Values with a TTL still expire.
+
+    A snapshot keeps old versions on disk until it is closed or garbage collected. It is a context manager.
+    """
+
+    def close(self) -> None:
+        """Releases the snapshot. Its existing iterators keep working."""
+        self._reader.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+
+def _limit(limit: int | None) -> int:
+    return UNSIGNED_MAX if limit is None else unsigned("limit", limit)
+
+
+# The standard views read each value with a separate lookup, which is slower than a scan and fails if another thread
+# deletes the key.
+
+
+class Keys(KeysView[bytes]):
+    """The result of Reader.keys."""
+
+    _mapping: Reader
+
+    def __iter__(self) -> Scan[bytes]:
+        return self._mapping.scan_keys()
+
+    def __reversed__(self) -> Scan[bytes]:
+        return self._mapping.scan_keys(reverse=True)
+
+
+class Values(ValuesView[bytes]):
+    """The result of Reader.values."""
+
+    _mapping: Reader
+
+    def __iter__(self) -> Scan[bytes]:
+        return self._mapping._reader.values(None, None, None, False, UNSIGNED_MAX)
+
+    def __reversed__(self) -> Scan[bytes]:
+        return self._mapping._reader.values(None, None, None, True, UNSIGNED_MAX)
+
+    def __contains__(self, value: object) -> bool:
+        return any(stored == value for stored in self)
+
+
+class Items(ItemsView[bytes, bytes]):
+    """The result of Reader.items."""
+
+    _mapping: Reader
+
+    def __iter__(self) -> Scan[tuple[bytes, bytes]]:
+        return self._mapping.scan()
+
+    def __reversed__(self) -> Scan[tuple[bytes, bytes]]:
+        return self._mapping.scan(reverse=True)

@@ -1,0 +1,18 @@
+// Defines the entry point of the module beachdb._native.
+#include <nanobind/nanobind.h>
+
+#include "bind.h"
+#include "connection.h"
+#include "errors.h"
+
+NB_MODULE(_native, module) {  // NOLINT(performance-unnecessary-value-param)
+  // It is not an error to exit with open handles.
+  nanobind::set_leak_warnings(false);
+  beachdb::python::ImportExceptions();
+  beachdb::python::Connection::DetectForks();
+  beachdb::python::BindReads(module);
+  beachdb::python::BindWrites(module);
+  beachdb::python::BindDatabase(module);
+  beachdb::python::BindChanges(module);
+  beachdb::python::BindBackups(module);
+}

@@ -1,0 +1,57 @@
+// A Reader reads either the latest state of a database or one snapshot. It is thread-safe under the
+// rules in connection.h. All methods require the GIL, and raise Python exceptions.
+#pragma once
+
+#include <memory>
+#include <utility>
+
+#include <nanobind/nanobind.h>
+
+#include "beachdb/db.h"
+#include "connection.h"
+
+namespace beachdb::python {
+
+class Reader : public Dependent {
+ public:
+  explicit Reader(std::shared_ptr<Connection> connection) : Dependent(std::move(connection)) {}
+
+  // Returns a reader of a new snapshot of the database.
+  std::unique_ptr<Reader> NewSnapshot() const;
+
+  // Returns the value of `key` as bytes, or None if the key does not exist.
+  nanobind::object Get(nanobind::handle key) const;
+
+  // Returns a list with the result of Get for each key. All keys are read from the same state.
+  nanobind::list GetMany(const nanobind::tuple& keys) const;
+
+  // Returns None if `key` does not exist, 0 if it has no TTL, and otherwise its expiry time.
+  nanobind::object ExpiresAtMs(nanobind::handle key) const;
+
+  // Returns the snapshot for a read that keeps the GIL, or nullptr for the latest state. Raises
+  // ClosedError if the snapshot or the database is closed.
+  const Snapshot* snapshot() const;
+
+  // Calls `function(Db&, const Snapshot*)` without the GIL, and returns its result.
+  template <typename Function>
+  auto Call(Function function) const {
+    const Snapshot* view = snapshot();
+    // Another thread may close the snapshot during the call.
+    const std::shared_ptr<const Snapshot> kept = snapshot_;
+    return connection()->Call([&](Db& db) { return function(db, view); });
+  }
+
+  void Release() override {
+    released_ = true;
+    snapshot_.reset();
+  }
+
+ private:
+  // Looks up one key. The caller must destroy the pinned value before it runs Python code.
+  void Lookup(KeyLookup& lookup) const;
+
+  std::shared_ptr<const Snapshot> snapshot_;
+  bool released_ = false;
+};
+
+}  // namespace beachdb::python
