@@ -1,8 +1,9 @@
 """Tests `beach load` and `beach export` with RDB files, and `beach compare`."""
 
 import gzip
+import subprocess
 
-from servers import MigrationTest
+from servers import BIN, MigrationTest
 from workload import contents, fill
 
 
@@ -18,12 +19,30 @@ class SnapshotTest(MigrationTest):
         online = self.beachd("online")
         online("RPUSH", "big-list", "replaced", database=1)
         self.beach("--connect", online.socket, "load", "redis.rdb")
-        self.beach("--connect", online.socket, "export", "from-server.rdb")
-        for server in (self.beachd("offline"), online, self.redis("from-directory"), self.redis("from-server")):
-            self.assertEqual(contents(server), expected, server.socket)
+        self.assertEqual(contents(online), expected)
         self.assertIn("no differences", self.beach("--connect", online.socket, "compare", source.socket))
+        # The full pipe pauses the export, and its snapshot must keep the keys that expire meanwhile.
+        command = [BIN / "beach", "--connect", online.socket, "export", "-", "--format", "rdb"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE) as export:
+            start = export.stdout.read(1)
+            for database, key in expected:
+                online("PEXPIRE", key, 1, database=database)
+            (self.work / "from-server.rdb").write_bytes(start + export.stdout.read())
+        self.assertEqual(export.returncode, 0)
+        for server in (self.beachd("offline"), self.redis("from-directory"), self.redis("from-server")):
+            self.assertEqual(contents(server), expected, server.socket)
         self.assertIn("already exists", self.beach("--db", "offline", "export", "from-server.rdb", code=2))
         self.assertEqual(list(self.work.glob("*.partial-*")), [])
+
+    def test_an_export_names_a_stream_that_older_servers_cannot_read(self) -> None:
+        server = self.beachd()
+        server("XADD", "harmless", "1-0", "a", "x" * 16_377)
+        server("XADD", "ambiguous", "1-0", "a", "x" * 16_378, database=3)
+        online = self.beach("--connect", server.socket, "export", "online.rdb")
+        server.kill()
+        for said in (online, self.beach("--db", "beachd", "export", "offline.rdb")):
+            self.assertRegex(said, "(?s)exported 2 records.*'ambiguous' in database 3")
+            self.assertNotIn("harmless", said)
 
     def test_a_damaged_file_stores_nothing(self) -> None:
         source = self.redis()

@@ -1,6 +1,7 @@
 #include "rdb_keys/write_keyspace.h"
 
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include "base/try.h"
@@ -9,7 +10,9 @@
 #include "types/collection.h"
 
 namespace beachdb::rdb_keys {
+namespace {
 
+// Writes one key with its TTL. `stored` is a string, or the head of a collection in `records`.
 Status WriteKey(types::Records& records, const types::Record& stored, std::string_view name,
                 rdb::Writer& writer) {
   std::optional<std::uint64_t> expires_at_ms;
@@ -25,8 +28,10 @@ Status WriteKey(types::Records& records, const types::Record& stored, std::strin
   return writer.FlushIfFull();
 }
 
+}  // namespace
+
 Result<std::uint64_t> WriteKeyspace(types::Records& records, rdb::ByteSink sink,
-                                    const std::function<Status(std::uint64_t)>& on_key) {
+                                    const std::function<Status(const types::Record&)>& on_key) {
   rdb::Writer writer(std::move(sink));
   writer.StartFile();
   std::uint64_t keys = 0;
@@ -38,7 +43,7 @@ Result<std::uint64_t> WriteKeyspace(types::Records& records, rdb::ByteSink sink,
       if (keys == keys_before) writer.SelectDatabase(static_cast<std::uint64_t>(database));
       RETURN_IF_ERROR(WriteKey(records, stored, service::ClientKey(stored.key), writer));
       ++keys;
-      if (on_key) RETURN_IF_ERROR(on_key(keys));
+      if (on_key) RETURN_IF_ERROR(on_key(stored));
       return true;
     };
     for (const service::KeyRange& range : service::StoredRanges(database, {}))

@@ -1,43 +1,111 @@
 #include "tools/beach/export_rdb.h"
 
-#include <memory>
+#include <algorithm>
+#include <cstddef>
+#include <cstdlib>
 #include <string>
-#include <vector>
+#include <string_view>
+#include <utility>
+
+#include <fmt/format.h>
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "rdb/reader.h"
 #include "rdb_keys/write_keyspace.h"
 #include "service/keyspace.h"
-#include "tools/beach/remote.h"
-#include "tools/beach/remote_scan.h"
+#include "tools/migrate/replica_link.h"
 #include "types/snapshot_records.h"
+#include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
 namespace {
 
+// Prints a warning and returns true if this row of a stream has a string whose encoding older
+// servers misread. No encoding suits all servers (see docs/reference/formats/rdb.md).
+bool WarnOfAmbiguousLength(std::uint64_t database, std::string_view key, types::Row row) {
+  if (row[0] != "entry") return false;
+  const auto found = std::ranges::find_if(row, [](std::string_view text) {
+    return text.size() == 16'378 || text.size() == 2'097'146 || text.size() == 268'435'450;
+  });
+  if (found == row.end()) return false;
+  Say("beach",
+      fmt::format("warning: the entry {} of the stream '{}' in database {} has a string of exactly "
+                  "{} bytes, which makes older servers such as Redis 7.0 abort; load the file into "
+                  "Redis 8.8, Valkey 9.1 or later, or delete all such entries and export again",
+                  row[1], EscapeBytes(key), database, found->size()));
+  return true;
+}
+
+// Returns a connection on which the node at `address` has begun to send a snapshot.
+Result<ReplicaLink> RequestNodeSnapshot(const Common& common, std::string_view address) {
+  RedisSource node{.address = std::string(address),
+                   .user = "",
+                   .tls = common.client.tls || common.server.starts_with("rediss://"),
+                   .tls_ca = common.client.tls_ca,
+                   .tls_cert = common.client.tls_cert,
+                   .tls_key = common.client.tls_key,
+                   .product = "beachd",
+                   .password_variable = "BEACH_PASSWORD"};
+  // Like Client, the connection logs in only if it has a password.
+  const char* const password = std::getenv(node.password_variable);
+  if (password != nullptr && *password != '\0') node.user = common.client.user;
+  ASSIGN_OR_RETURN(RedisConnection connection, RedisConnection::Connect(node));
+  ReplicaLink link(std::move(connection));
+  RETURN_IF_ERROR(link.StartSnapshotOnly());
+  RETURN_IF_ERROR(link.AwaitSnapshot());
+  return link;
+}
+
+// Tries each node that --connect names. Any node will do, because SYNC waits for a read barrier.
+Result<ReplicaLink> RequestServerSnapshot(const Common& common) {
+  std::string_view rest = common.server;
+  if (rest.starts_with("redis://") || rest.starts_with("rediss://")) {
+    rest.remove_prefix(rest.find("//") + 2);
+    if (rest.ends_with('/')) rest.remove_suffix(1);
+  }
+  // The path of a Unix socket may contain commas.
+  if (rest.find('/') != std::string_view::npos) return RequestNodeSnapshot(common, rest);
+  for (;;) {
+    const std::size_t comma = rest.find(',');
+    Result<ReplicaLink> link = RequestNodeSnapshot(common, rest.substr(0, comma));
+    if (link.ok() || comma == std::string_view::npos) return link;
+    rest.remove_prefix(comma + 1);
+    while (rest.starts_with(' ')) rest.remove_prefix(1);
+  }
+}
+
+// Copies the server's file to `sink`, and parses it on the way to count and check the keys.
 Result<std::uint64_t> ExportServerAsRdb(const Common& common, const rdb::ByteSink& sink,
                                         Progress& progress) {
-  rdb::Writer writer(sink);
-  writer.StartFile();
-  std::uint64_t keys = 0;
-  ASSIGN_OR_RETURN(const std::vector<int> databases, DatabasesWithKeys(*common.remote));
-  for (const int database : databases) {
-    Common selected = common;
-    selected.client.database = database;
-    ASSIGN_OR_RETURN(const std::unique_ptr<Remote> server, Remote::Connect(selected));
-    writer.SelectDatabase(static_cast<std::uint64_t>(database));
-    RemoteScan scan(server->client(), {});
-    for (; scan.Valid(); scan.Next()) {
-      const RemoteScan::Item& item = scan.item();
-      const Status written = rdb_keys::WriteKey(
-          scan, {item.key, item.value, item.expires_at_ms, item.is_head}, item.key, writer);
-      if (!written.ok()) return written.error().WithContext("'" + EscapeBytes(item.key) + "': ");
-      progress.Show(++keys, 0, 0);
+  ASSIGN_OR_RETURN(ReplicaLink link, RequestServerSnapshot(common));
+  std::string buffer(64u << 10, '\0');
+  const auto source = [&]() -> Result<std::string_view> {
+    ASSIGN_OR_RETURN(const std::size_t got, link.ReadSnapshot(buffer));
+    const std::string_view bytes = std::string_view(buffer).substr(0, got);
+    RETURN_IF_ERROR(sink(bytes));
+    return bytes;
+  };
+  rdb::Reader reader(source, {.bytes_max = SIZE_MAX});
+  for (std::uint64_t keys = 0;; progress.Show(++keys, 0, 0)) {
+    ASSIGN_OR_RETURN(const rdb::Key* const key, reader.NextKey());
+    if (key == nullptr) return keys;
+    while (key->type == rdb::ValueType::kStream) {
+      ASSIGN_OR_RETURN(const rdb::Row row, reader.NextRow());
+      if (row.empty() || WarnOfAmbiguousLength(key->database, key->name, row)) break;
     }
-    RETURN_IF_ERROR(scan.status());
   }
-  RETURN_IF_ERROR(writer.FinishFile());
-  return keys;
+}
+
+// Calls WarnOfAmbiguousLength for the rows of the key if it is a stream.
+Status CheckStoredStream(types::Records& records, const types::Record& stored) {
+  if (!stored.is_head) return OkStatus();
+  ASSIGN_OR_RETURN(const types::Collection collection, types::Collection::Open(records, stored));
+  if (collection.head.type != types::Type::kStream) return OkStatus();
+  const auto database = static_cast<std::uint64_t>(service::DatabaseOf(stored.key));
+  return types::VisitContents(collection, [&](types::Row row) -> Result<bool> {
+    return !WarnOfAmbiguousLength(database, service::ClientKey(stored.key), row);
+  });
 }
 
 // Prints a note if a program that embeds the library has stored a key with the reserved prefix.
@@ -69,9 +137,10 @@ Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, const rdb
   if (common.remote != nullptr) return ExportServerAsRdb(common, sink, progress);
   RETURN_IF_ERROR(NoteReservedKeys(db));
   types::SnapshotRecords records(db.local());
-  return rdb_keys::WriteKeyspace(records, sink, [&](std::uint64_t keys) {
-    progress.Show(keys, 0, 0);
-    return OkStatus();
+  std::uint64_t keys = 0;
+  return rdb_keys::WriteKeyspace(records, sink, [&](const types::Record& stored) {
+    progress.Show(++keys, 0, 0);
+    return CheckStoredStream(records, stored);
   });
 }
 

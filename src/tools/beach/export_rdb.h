@@ -11,8 +11,7 @@
 
 namespace beachdb::tools {
 
-// Returns the number of keys. A directory is read at one snapshot, and a server at one snapshot for
-// each logical database.
+// Writes one snapshot of all databases, and returns the number of keys.
 Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, const rdb::ByteSink& sink,
                                 Progress& progress);
 

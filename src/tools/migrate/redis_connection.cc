@@ -35,10 +35,14 @@ Result<RedisConnection> RedisConnection::Connect(const RedisSource& source) {
   }
   auto stream = net::BlockingStream::Connect(net::PosixNetwork(), address, tls ? &*tls : nullptr,
                                              10 * service::kSecond);
-  if (!stream.ok()) return Error(Code::kIoError, "cannot reach Redis: " + stream.error().message());
-  RedisConnection connection("Redis at " + address.ToString(), *std::move(stream));
+  if (!stream.ok()) {
+    return Error(Code::kIoError,
+                 fmt::format("cannot reach {}: {}", source.product, stream.error().message()));
+  }
+  RedisConnection connection(fmt::format("{} at {}", source.product, address.ToString()),
+                             *std::move(stream));
 
-  const char* const password = std::getenv("BEACH_SOURCE_PASSWORD");
+  const char* const password = std::getenv(source.password_variable);
   Client::Words login = {"AUTH"};
   if (!source.user.empty()) login.emplace_back(source.user);
   login.emplace_back(password != nullptr ? password : "");
@@ -55,8 +59,8 @@ Error RedisConnection::Lost(const Error& cause) const {
 
 Error RedisConnection::Refusal(std::string_view command, std::string_view text) const {
   const std::string_view word = text.substr(0, text.find(' '));
-  const bool is_temporary =
-      word == "LOADING" || word == "BUSY" || word == "NOMASTERLINK" || word == "MASTERDOWN";
+  const bool is_temporary = word == "LOADING" || word == "BUSY" || word == "NOMASTERLINK" ||
+                            word == "MASTERDOWN" || word == "TRYAGAIN";
   std::string_view remedy;
   if (word == "NOAUTH" || word == "WRONGPASS")
     remedy = "; set BEACH_SOURCE_PASSWORD, and --source-user for a user of an ACL";

@@ -24,7 +24,7 @@ class RedisConnection {
   // The time for which the server may be silent. It is the default of Redis's repl-timeout.
   static constexpr std::uint64_t kSilenceMsMax = 60'000;
 
-  // Connects, and logs in with the password in the environment variable BEACH_SOURCE_PASSWORD.
+  // Connects, and logs in with the password in the environment variable that `source` names.
   static Result<RedisConnection> Connect(const RedisSource& source);
 
   // Returns one answer for each request. An error reply is stored in Answer::status.

@@ -1,4 +1,5 @@
-// Describes how to reach the Redis or Valkey server that `beach follow` and `beach compare` read.
+// Describes how to reach the Redis or Valkey server that `beach follow` and `beach compare` read,
+// or the beachd whose snapshot `beach export` fetches.
 #pragma once
 
 #include <string>
@@ -12,6 +13,8 @@ struct RedisSource {
   std::string tls_ca;
   std::string tls_cert;
   std::string tls_key;
+  const char* product = "Redis";  // the name of the server in messages
+  const char* password_variable = "BEACH_SOURCE_PASSWORD";
 };
 
 }  // namespace beachdb::tools

@@ -51,6 +51,12 @@ Result<bool> ReplicaLink::Start(const std::string& id, std::uint64_t offset) {
   return false;
 }
 
+Status ReplicaLink::StartSnapshotOnly() {
+  RETURN_IF_ERROR(connection_.Ask({"REPLCONF", "capa", "eof", "rdb-only", "1"}));
+  const Client::Words request = {"SYNC"};
+  return connection_.Send({&request, 1});
+}
+
 Result<std::uint64_t> ReplicaLink::AwaitSnapshot() {
   constexpr std::string_view kMarked = "$EOF:";
   ASSIGN_OR_RETURN(const std::string line, connection_.ReadLine());

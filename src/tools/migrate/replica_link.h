@@ -32,6 +32,8 @@ class ReplicaLink {
   // Asks for the commands after `offset` of the history `id`, which is empty if the replica has no
   // data. Returns true if they follow, and false if a snapshot comes first.
   Result<bool> Start(const std::string& id, std::uint64_t offset);
+  // Asks for a snapshot that no commands follow, as `redis-cli --rdb` does. It replaces Start.
+  Status StartSnapshotOnly();
 
   // Waits for the start of the snapshot. Returns its size, or 0 if the primary does not know it.
   Result<std::uint64_t> AwaitSnapshot();
