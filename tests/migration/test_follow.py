@@ -73,8 +73,6 @@ class FollowTest(MigrationTest):
         wait_until("Redis has dropped the replica", lambda: source.info("connected_slaves") == "0")
         source("DEL", "stale", database=15)
         fill(source, self.random)
-        other = self.redis("other")
-        self.assertIn("copied from", self.beach("--connect", target.socket, "follow", other.socket, code=2))
         self.finish(source, target)
         self.assertEqual(source.info("sync_full"), "2")
 
@@ -85,7 +83,13 @@ class FollowTest(MigrationTest):
         for command in REWRITTEN:
             with contextlib.suppress(redis.ResponseError):  # Each version lacks some of the commands.
                 source(*command.split())
-        source("RESTORE", "restored", 100_000, source("DUMP", "a2"))
+        source("RPUSH", "kept", 1, 2)
+        for key in ("a2", "kept", "h", "s", "z", "x"):
+            source("RESTORE", f"restored-{key}", 100_000, source("DUMP", key))
+        # A follower that is refused must not stop the running one.
+        other = self.redis("other")
+        self.assertIn("copied from", self.beach("--connect", target.socket, "follow", other.socket, code=2))
+        source("SET", "last", 1)
         follower.catch_up()
         self.assertIn("no differences", self.beach("--connect", target.socket, "compare", source.socket))
 
@@ -124,15 +128,33 @@ class FollowTest(MigrationTest):
         source("SWAPDB", 8, 9)
         source("INCR", "after")
         follow = ("--connect", target.socket, "follow", source.socket)
-        self.assertRegex(self.beach(*follow, code=2), "SET large: .*max-value-size")
+        self.assertRegex(self.beach(*follow, code=2), "SET large: .*max-value-size.*--skip-unsupported.*--detach")
         self.assertEqual(target("KEYS", "*"), [b"before"])
         target("CONFIG", "SET", "max-value-size", "1mb")
         self.assertRegex(self.beach(*follow, code=2), "SWAPDB 8 .*does not have this command")
         self.assertEqual(target("MGET", "before", "with", "after"), [b"1", b"1", None])
+        source.client().pipeline().set("omitted", 1).set(b"\xff\xffx", 1).execute()
+        source("DEL", "omitted")
+        source("INCR", "after")
         follower = self.follow(source, target, "--skip-unsupported")
         follower.catch_up()
-        self.assertIn("skipped SWAPDB", follower.output())
-        self.assertEqual(contents(target), contents(source))
+        self.assertRegex(follower.output(), r"(?s)skipped SWAPDB.*skipped SET omitted .*may now differ")
+        self.assertEqual(target("MGET", "before", "with", "after"), [b"1", b"1", b"2"])
+
+    def test_a_snapshot_batch_above_a_limit_of_beachd_is_divided(self) -> None:
+        source, target = self.redis(), self.beachd("beachd", "--max-request-size", "128kb")
+        # The records of these members are many times larger than the commands that add them.
+        source("ZADD", "z", *(word for i in range(2000) for word in (self.random.randrange(10), i)))
+        self.follow(source, target).catch_up()
+        self.assertEqual(target("ZRANGE", "z", 0, -1), source("ZRANGE", "z", 0, -1))
+        source("SAVE")
+        self.beach("--connect", target.socket, "load", "redis.rdb")
+
+    def test_detach_removes_a_record_without_a_position(self) -> None:
+        target = self.beachd()
+        target("BEACH.FOLLOW", "CLAIM", "token")
+        self.beach("--connect", target.socket, "follow", "--detach")
+        self.assertIsNone(target("BEACH.FOLLOW", "POSITION"))
 
     def test_a_login_and_replace_copy_over_existing_keys(self) -> None:
         source, target = self.redis(), self.beachd()

@@ -10,6 +10,7 @@
 #include "io/clock.h"
 #include "protocol/words.h"
 #include "service/keyspace.h"
+#include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
 
@@ -62,28 +63,45 @@ Status CommandBatch::Add(protocol::Arguments command, std::uint64_t offset) {
   return OkStatus();
 }
 
+Status CommandBatch::SkipStep(std::string_view commands, const FollowPosition& next,
+                              const Error& refusal) {
+  const std::string write = fmt::format("the write that ends at offset {}", next.offset);
+  // Other errors, such as a full disk, are not caused by the step.
+  if (refusal.code() != Code::kInvalidArgument && refusal.code() != Code::kNotSupported)
+    return RefusedWrite(refusal, write, "; the next run starts with this write");
+  if (if_unsupported_ == IfUnsupported::kRefuse) {
+    return RefusedWrite(refusal, write,
+                        "; all earlier writes are applied, and the next run starts with this one: "
+                        "remove the cause, skip the write with --skip-unsupported, or end the "
+                        "migration with --detach");
+  }
+  // The report comes first, so that no step is skipped silently if the process is killed.
+  Say("beach", RefusedWrite(refusal, write, "").message());
+  RETURN_IF_ERROR(types::Chunk{.rows = commands}.VisitRows([](types::Row row) -> Result<bool> {
+    Say("beach",
+        fmt::format("skipped {} {} in database {}; its keys may now differ from Redis",
+                    EscapeBytes(row[1]), row.size() > 2 ? EscapeBytes(row[2]) : "", row[0]));
+    return true;
+  }));
+  return target_.Apply("", next);
+}
+
 Status CommandBatch::ApplySteps(std::size_t first, std::size_t end) {
   const std::size_t begin = first == 0 ? 0 : steps_[first - 1].end;
   const Step& last = steps_[end - 1];
   FollowPosition next = position_;
   next.offset = last.offset;
   next.database = last.database;
-  const Status applied =
-      target_.Apply(std::string_view(commands_).substr(begin, last.end - begin), next);
+  const std::string_view commands = std::string_view(commands_).substr(begin, last.end - begin);
+  Status applied = target_.Apply(commands, next);
+  if (!applied.ok() && applied.error().code() != Code::kBusy && end - first == 1)
+    applied = SkipStep(commands, next, applied.error());
   if (applied.ok()) {
     position_ = std::move(next);
     applied_commands_ = last.added_commands;
     return OkStatus();
   }
-  if (applied.error().code() == Code::kBusy) return applied;
-  if (end - first == 1) {
-    // An exceeded limit has the code kNotSupported, whose exit code would be misleading.
-    const Code code = applied.error().code();
-    return Error(code == Code::kNotSupported ? Code::kInvalidArgument : code,
-                 fmt::format("beachd refused the write that ends at offset {}: {}; all earlier "
-                             "writes are applied, and the next run starts with this one",
-                             last.offset, applied.error().message()));
-  }
+  if (applied.error().code() == Code::kBusy || end - first == 1) return applied;
   // The steps may exceed a limit only together. Otherwise the halving finds the step that fails.
   const std::size_t middle = first + (end - first) / 2;
   RETURN_IF_ERROR(ApplySteps(first, middle));

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "beachdb/result.h"
@@ -29,8 +30,8 @@ class CommandBatch {
 
   // Adds the command that ends at `offset` of the stream.
   Status Add(protocol::Arguments command, std::uint64_t offset);
-  // Applies the complete steps. If a step fails, the steps before it are applied, and the object
-  // must not be used again.
+  // Applies the complete steps. If a step fails and is not skipped, the steps before it are
+  // applied, and the object must not be used again.
   Status Flush();
 
   bool has_steps() const { return !steps_.empty(); }
@@ -49,6 +50,9 @@ class CommandBatch {
   Status AddWrite(protocol::Arguments command);
   // Applies the steps in [first, end).
   Status ApplySteps(std::size_t first, std::size_t end);
+  // Stores `next` without the commands of a refused step, or returns an error if they may not be
+  // skipped.
+  Status SkipStep(std::string_view commands, const FollowPosition& next, const Error& refusal);
 
   FollowTarget& target_;
   FollowPosition& position_;

@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <csignal>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -97,7 +98,7 @@ class Follower {
       if (followed.ok()) break;
       report_.Erase();
       // An address that has never worked is more likely to be wrong than to be down.
-      if (followed.error().code() != Code::kIoError || !has_claimed_) return followed;
+      if (followed.error().code() != Code::kIoError || !has_answered_) return followed;
       if (std::exchange(has_connected_, false) || reported != followed.error().message())
         Say("beach", followed.error().message() + "; trying again");
       reported = followed.error().message();
@@ -134,8 +135,8 @@ class Follower {
                              origin, arguments_.source.address));
   }
 
-  // Returns OK when it is time to finish, and kIoError if the connection is lost.
-  Status FollowOneConnection() {
+  // Connects to Redis, sends PSYNC for position_, and returns the result of ReplicaLink::Start.
+  Result<bool> StartLink(std::optional<ReplicaLink>& link) {
     ASSIGN_OR_RETURN(RedisConnection connection, RedisConnection::Connect(arguments_.source));
     ASSIGN_OR_RETURN(const std::string info, connection.Info());
     if (InfoField(info, "cluster_enabled") == "1") {
@@ -143,32 +144,50 @@ class Follower {
                    "the source is a node of a Redis Cluster, and has only a part of the keys: load "
                    "the RDB file of each primary with `beach load` instead");
     }
+    has_answered_ = true;
     if (!has_claimed_) {
-      ASSIGN_OR_RETURN(position_, target_.Claim());
-      has_claimed_ = true;
+      ASSIGN_OR_RETURN(position_, target_.ReadPosition());
     }
     if (position_.phase == Phase::kFinishing)
       return Error(Code::kBusy, "another `beach follow` was finishing: run the command again");
-    ReplicaLink link(std::move(connection));
+    link.emplace(std::move(connection));
     const bool has_data = position_.phase == Phase::kFollowing;
     ASSIGN_OR_RETURN(const bool resumes,
-                     link.Start(has_data ? position_.id : "", position_.offset));
+                     link->Start(has_data ? position_.id : "", position_.offset));
+    if (!resumes) RETURN_IF_ERROR(CheckMayDelete());
+    return resumes;
+  }
+
+  // Returns OK when it is time to finish, and kIoError if the connection is lost.
+  Status FollowOneConnection() {
+    std::optional<ReplicaLink> link;
+    ASSIGN_OR_RETURN(bool resumes, StartLink(link));
+    // The claim stops a running follower, so it comes after all checks that may refuse this one.
+    if (!has_claimed_) {
+      ASSIGN_OR_RETURN(const FollowPosition claimed, target_.Claim());
+      has_claimed_ = true;
+      if (std::exchange(position_, claimed) != claimed) {
+        // The other follower has advanced since this one has read the position.
+        ASSIGN_OR_RETURN(resumes, StartLink(link));
+      }
+    }
+    const bool has_data = position_.phase == Phase::kFollowing;
     has_connected_ = true;
     if (resumes) {
       FollowPosition resumed = position_;
-      resumed.id = link.id();
+      resumed.id = link->id();
       resumed.source = arguments_.source.address;
       RETURN_IF_ERROR(Store("", resumed));
-      RETURN_IF_ERROR(report_.Event("resumed", fmt::format("resumed at offset {}", link.offset())));
+      RETURN_IF_ERROR(
+          report_.Event("resumed", fmt::format("resumed at offset {}", link->offset())));
     } else {
-      RETURN_IF_ERROR(CheckMayDelete());
       RETURN_IF_ERROR(report_.Event(
           "copying", has_data ? "Redis no longer has the missing writes, so a new snapshot "
                                 "replaces the copy; a larger repl-backlog-size avoids this"
                               : "copying a snapshot of Redis"));
-      RETURN_IF_ERROR(CopySnapshot(link));
+      RETURN_IF_ERROR(CopySnapshot(*link));
     }
-    return ApplyStream(link);
+    return ApplyStream(*link);
   }
 
   Status Store(std::string_view commands, const FollowPosition& position) {
@@ -177,8 +196,25 @@ class Follower {
     return OkStatus();
   }
 
+  // Stores the commands in `commands` that lie between consecutive `bounds`. They may exceed a
+  // limit of the server only together, so a refused batch is halved. Only the last part stores
+  // `position`.
+  Status StoreSnapshotBatch(std::string_view commands, std::span<const std::size_t> bounds,
+                            const FollowPosition& position) {
+    const Status stored =
+        Store(commands.substr(bounds.front(), bounds.back() - bounds.front()), position);
+    if (stored.ok() || stored.error().code() == Code::kBusy) return stored;
+    if (bounds.size() <= 2) return RefusedWrite(stored.error(), "a key of the snapshot", "");
+    const std::size_t middle = bounds.size() / 2;
+    RETURN_IF_ERROR(StoreSnapshotBatch(commands, bounds.first(middle + 1),
+                                       {.phase = Phase::kCopying, .source = position.source}));
+    return StoreSnapshotBatch(commands, bounds.subspan(middle), position);
+  }
+
   Status CopySnapshot(ReplicaLink& link) {
+    // A full chunk has hundreds of rows, so it counts as many pieces. This keeps refusals rare.
     constexpr std::size_t kPiecesMax = 2048;
+    constexpr std::size_t kPiecesOfFullChunk = 64;
     const std::size_t bytes_max = std::min<std::uint64_t>(1u << 20, target_.bytes_max() / 8);
     ASSIGN_OR_RETURN(const std::uint64_t size, link.AwaitSnapshot());
     std::uint64_t received = 0, keys = 0;
@@ -192,23 +228,28 @@ class Follower {
     FollowPosition position{.phase = Phase::kCopying, .source = arguments_.source.address};
     std::string commands;
     AppendFollowedCommand(commands, 0, Client::Words{"FLUSHALL"});
+    std::vector<std::size_t> bounds = {0, commands.size()};
     {
       Progress progress(console_, "copying", "keys");
-      for (std::size_t pieces = 0;; ++pieces) {
+      for (std::size_t pieces = 0;;) {
         ASSIGN_OR_RETURN(const bool more, input.Next());
         if (!more) break;
-        if (pieces == kPiecesMax || commands.size() + input.piece().bytes.size() > bytes_max) {
-          RETURN_IF_ERROR(Store(std::exchange(commands, {}), position));
+        if (pieces >= kPiecesMax || commands.size() + input.piece().bytes.size() > bytes_max) {
+          RETURN_IF_ERROR(StoreSnapshotBatch(commands, bounds, position));
+          commands.clear();
+          bounds = {0};
           progress.Show(keys, received, size);
           pieces = 0;
         }
         AppendSnapshotPiece(commands, input.piece());
+        bounds.push_back(commands.size());
+        pieces += input.piece().more ? kPiecesOfFullChunk : 1;
         keys += input.piece().more ? 0 : 1;
       }
     }
     position = {Phase::kFollowing, link.id(), link.offset(), input.stream_database(),
                 position.source};
-    RETURN_IF_ERROR(Store(commands, position));
+    RETURN_IF_ERROR(StoreSnapshotBatch(commands, bounds, position));
     for (const std::string& note : input.Notes()) Say("beach", note);
     return report_.Event(
         "copied", fmt::format("copied {} ({})", Counted(keys, "key"), FormatBytes(received)));
@@ -267,7 +308,8 @@ class Follower {
   }
 
   Status Detach() {
-    if (position_.phase == Phase::kNone)
+    ASSIGN_OR_RETURN(const bool has_record, target_.HasRecord());
+    if (!has_record)
       return Error(Code::kInvalidArgument, "this beachd is not following a Redis server");
     ASSIGN_OR_RETURN(position_, target_.Claim());
     if (position_.phase == Phase::kCopying)
@@ -284,6 +326,7 @@ class Follower {
   const Console& console_;
   FollowPosition position_;     // the position that the server has stored
   std::uint64_t failures_ = 0;  // the attempts since the latest one that reached the commands
+  bool has_answered_ = false;   // true once Redis has answered INFO
   bool has_claimed_ = false;
   bool has_connected_ = false;  // true if PSYNC has succeeded since the latest reported error
 };

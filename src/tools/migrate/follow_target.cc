@@ -94,6 +94,11 @@ Result<FollowPosition> FollowTarget::ReadPosition() {
   return DecodeFollowPosition(answer);
 }
 
+Result<bool> FollowTarget::HasRecord() {
+  ASSIGN_OR_RETURN(const Answer answer, Ask({"BEACH.FOLLOW", "POSITION"}));
+  return answer.bytes.has_value();
+}
+
 Result<FollowPosition> FollowTarget::Claim() {
   token_ = NewToken();
   ASSIGN_OR_RETURN(const Answer answer, Ask({"BEACH.FOLLOW", "CLAIM", token_}));
@@ -129,6 +134,12 @@ Result<bool> FollowTarget::HasCommand(std::string_view name) {
   if (known != known_commands_.end()) return known->second;
   ASSIGN_OR_RETURN(const Answer info, Ask({"COMMAND", "INFO", name}));
   return known_commands_[std::string(name)] = !info.items.empty() && !info.items[0].items.empty();
+}
+
+Error RefusedWrite(const Error& refusal, std::string_view write, std::string_view advice) {
+  // An exceeded limit has the code kNotSupported, whose exit code would be misleading.
+  return {refusal.code() == Code::kNotSupported ? Code::kInvalidArgument : refusal.code(),
+          fmt::format("beachd refused {}: {}{}", write, refusal.message(), advice)};
 }
 
 void AppendFollowedCommand(std::string& commands, std::uint64_t database,

@@ -32,6 +32,8 @@ struct FollowPosition {
   std::uint64_t offset = 0;
   std::uint64_t database = 0;  // the database that the replication stream has selected
   std::string source = {};     // the address of Redis
+
+  bool operator==(const FollowPosition&) const = default;
 };
 
 class FollowTarget {
@@ -39,6 +41,8 @@ class FollowTarget {
   static Result<FollowTarget> Connect(const Common& common);
 
   Result<FollowPosition> ReadPosition();
+  // Returns true also if a follower has stopped between its Claim and its first Apply.
+  Result<bool> HasRecord();
   // Makes this process the only follower that can write, and returns the stored position.
   Result<FollowPosition> Claim();
   // Runs the commands that AppendFollowedCommand has encoded, and stores the position, atomically
@@ -66,6 +70,9 @@ class FollowTarget {
   std::string token_;  // the token that the server has stored
   std::map<std::string, bool, std::less<>> known_commands_;
 };
+
+// Returns the error for a write that Apply has refused. `advice` is appended to the message.
+Error RefusedWrite(const Error& refusal, std::string_view write, std::string_view advice);
 
 // Appends a command and its database to the argument of FollowTarget::Apply.
 void AppendFollowedCommand(std::string& commands, std::uint64_t database,
