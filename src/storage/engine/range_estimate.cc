@@ -5,7 +5,6 @@
 // are counted exactly, and a sample of the blocks between them gives the keys per block. Value
 // tables are not read, because each reference states the size of its value.
 #include <algorithm>
-#include <cmath>
 #include <cstdint>
 #include <memory>
 #include <string_view>
@@ -135,8 +134,11 @@ Result<RangeEstimate> Engine::EstimateRange(std::string_view begin, std::string_
   if (!end.empty() && end == begin) return RangeEstimate();
   const ReadStateRef state = tree_->TakeCurrent();
   ASSIGN_OR_RETURN(const RangeAmount total, RangeEstimator(*state, begin, end).Total());
-  return RangeEstimate{.bytes = static_cast<std::uint64_t>(std::llround(total.bytes)),
-                       .keys = static_cast<std::uint64_t>(std::llround(total.keys))};
+  // std::llround would need libm, which C programs do not link with the static library.
+  const auto rounded = [](double amount) {
+    return (static_cast<std::uint64_t>(2 * amount) + 1) / 2;
+  };
+  return RangeEstimate{.bytes = rounded(total.bytes), .keys = rounded(total.keys)};
 }
 
 Result<RangeEstimate> Db::EstimateRange(std::string_view begin, std::string_view end) const {
