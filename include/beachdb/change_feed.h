@@ -2,12 +2,13 @@
 // position. Use it to keep an index, a cache or a copy up to date.
 //
 //   Status kept = db.SetChangeRetention(1u << 30);  // needed once; the setting is stored
-//   auto feed = db.NewChangeFeed(saved);            // `saved` is a ChangePosition
+//   if (!kept.ok()) return kept;
+//   auto feed = db.NewChangeFeed(*db.LatestChangePosition());  // or a position that you saved
 //   for (;;) {
 //     Result<bool> found = feed->Next(ChangeFeed::kForever);
 //     if (!found.ok()) return found.error();
-//     for (const Change& change : feed->changes()) Apply(change);
-//     Save(feed->position().ToString());
+//     for (const Change& change : feed->changes()) use(change.key, change.value);
+//     use("position", feed->position().ToString());
 //   }
 //
 // A new consumer takes a snapshot, gets its position with Db::ChangePositionOf, and reads the
@@ -16,9 +17,9 @@
 // The feed returns only durable batches, so a crash never takes one back. It syncs the WAL when it
 // reaches writes with Durability::kBuffered. It never skips a change. If it cannot continue, it
 // returns kNotRetained, and the consumer must start again from a snapshot. That happens if
-//   - the changes after the position were deleted to stay within the retention limit;
-//   - the next change is not in the WAL, as with a bulk load, an ingestion or LogOwner::kCaller; or
-//   - the position belongs to another history, for example because a backup has been restored.
+//  - the changes after the position were deleted to stay within the retention limit;
+//  - the next change is not in the WAL, as with a bulk load, an ingestion or LogOwner::kCaller; or
+//  - the position belongs to another history, for example because a backup has been restored.
 //
 // Thread safety: only one thread at a time may use a ChangeFeed, but any thread may call Cancel. A
 // database may have any number of feeds.
