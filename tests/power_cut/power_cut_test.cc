@@ -19,14 +19,17 @@ namespace {
 
 bool LongMode() { return CampaignSeeds::IsCampaign(); }
 
-// Returns the work that the workloads have done on value tables.
-ValueWork ExpectNoCutBreaksTheContract(const char* name, CutConfig config) {
-  CampaignSeeds seeds(1);
+// Returns the work that the workloads have done on value tables. Outside a campaign, the function
+// tries up to `seeds_max` seeds, and stops as soon as a collection has copied values.
+ValueWork ExpectNoCutBreaksTheContract(const char* name, CutConfig config,
+                                       std::uint64_t seeds_max = 1) {
+  CampaignSeeds seeds(seeds_max);
   CutReport total;
   for (auto seed = seeds.Next(); seed && total.failures.empty(); seed = seeds.Next()) {
     config.shape.seed = *seed;
     ReadReplay(config);
     total.Add(EnumerateCuts(config));
+    if (!LongMode() && total.values.IncludesCopies()) break;
   }
   std::printf("PROOF %s seeds=%llu %s\n", name, static_cast<unsigned long long>(seeds.given()),
               total.Line().c_str());
@@ -106,7 +109,8 @@ TEST(PowerCutTest, CutsOfWritersOfLargeValuesKeepTheContract) {
   config.shape.batch.value_max = 8000;
   config.cuts_max = LongMode() ? 400 : 6;
   if (LongMode()) config.nested = 1;
-  EXPECT_TRUE(ExpectNoCutBreaksTheContract("power_cut_values", config).IncludesCopies());
+  // Whether a workload this short needs a collection depends on the order in which its threads run.
+  EXPECT_TRUE(ExpectNoCutBreaksTheContract("power_cut_values", config, 10).IncludesCopies());
 }
 
 TEST(PowerCutTest, EverySecondCutDuringRecoveryKeepsTheContract) {
