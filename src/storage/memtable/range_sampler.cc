@@ -1,7 +1,6 @@
 #include "memtable/range_sampler.h"
 
 #include <algorithm>
-#include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <utility>
@@ -142,7 +141,9 @@ RangeAmount RangeSampler::Sample(const SkipList& list, std::string_view begin,
       }
     }
   }
-  const double weight = std::pow(static_cast<double>(SkipList::kBranching), level);
+  // std::pow would need libm, which C programs do not link with the static library.
+  double weight = 1;
+  for (int i = 0; i < level; ++i) weight *= SkipList::kBranching;
   RangeAmount amount;
   for (const Entry* entry : sample) {
     if (list.Find(entry->key(), UINT64_MAX) == entry) amount.Add(AmountOf(*entry), weight);
