@@ -314,7 +314,7 @@ void PointReader::PrefetchFromMemTable(std::span<const Lookup> lookups) const {
 // newest table whose filter says that the key may be present, because that table nearly always
 // holds the key. Returns false if no filter matches, or if the lookup must use the general code in
 // SearchTables.
-bool PointReader::AimAtTable(Lookup& lookup, std::uint64_t& filter_negatives) {
+bool PointReader::AimAtTable(Lookup& lookup, std::uint64_t& filter_negatives) const {
   const Candidates& candidates = lookup.candidates;
   if (candidates.more) return false;
   Table* holder = nullptr;

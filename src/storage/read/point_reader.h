@@ -167,7 +167,7 @@ class PointReader {
   template <typename Answers>
   Status GetSome(std::span<Lookup> lookups, std::size_t base, Answers& answers);
   void PrefetchFromMemTable(std::span<const Lookup> lookups) const;
-  bool AimAtTable(Lookup& lookup, std::uint64_t& filter_negatives);
+  bool AimAtTable(Lookup& lookup, std::uint64_t& filter_negatives) const;
   template <typename Answers>
   Status ReadMissing(std::span<Lookup> lookups, std::size_t base, Answers& answers);
   void FinishProbe(Lookup& lookup);
