@@ -120,11 +120,11 @@ Status RedisConnection::ReceiveMore() {
 }
 
 Result<std::string> RedisConnection::ReadLine() {
-  constexpr std::size_t kLineMax = 64u << 10;
+  constexpr std::size_t kReplyLineMax = 64u << 10;
   for (;;) {
     const std::size_t end = buffered().find('\n');
     if (end == std::string_view::npos) {
-      if (buffered().size() > kLineMax) return Unexpected(buffered());
+      if (buffered().size() > kReplyLineMax) return Unexpected(buffered());
       RETURN_IF_ERROR(ReceiveMore());
       continue;
     }
