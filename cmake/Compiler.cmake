@@ -67,7 +67,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # GCC 12 gives false warnings inside std::string's operator+ and assign (GCC bug 105651).
     -Wno-restrict
     # At -O3, GCC 12 wrongly reports that fmt's parser overflows its four-byte fill buffer.
-    $<$<CONFIG:Release>:-Wno-stringop-overflow>)
+    $<$<CONFIG:Release>:-Wno-stringop-overflow>
+    # It also reports the copy of an empty std::optional as a use of uninitialized memory.
+    $<$<CONFIG:Release>:-Wno-maybe-uninitialized>)
   if(BEACHDB_SANITIZE)
     # Sanitizer instrumentation hides the data flow that these warnings need, which causes false
     # positives.
