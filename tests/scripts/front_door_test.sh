@@ -28,6 +28,8 @@ check "make run shows a first result before it builds the rest and runs the main
   "$(plan run | sed 's,bin/beachd ,,g')"
 check "make install uses the build of make run" release \
   "$(make -C "$root" -n run install | awk '$1 == "scripts/build" { print $2 }' | sort -u | xargs)"
+check "the released preset for packagers exists" 2 \
+  "$(cd "$root" && cmake --list-presets=all | grep -c '"package"')"
 check "make cluster installs, builds, starts the nodes" \
   "scripts/install-packages scripts/install-rust scripts/build scripts/local-cluster" "$(plan cluster)"
 check "make test installs, builds, tests" \
