@@ -2,6 +2,7 @@
 #include <exception>
 #include <string_view>
 
+#include "base/exit_safe.h"
 #include "c/guard.h"
 #include "c/handles.h"
 
@@ -11,11 +12,6 @@ namespace {
 // the length of ": " between the code's name and the message
 constexpr std::size_t kSeparatorSize = 2;
 
-// The out-of-memory error is a static object, so returning it needs no allocation.
-constinit beachdb_error_t out_of_memory = {
-    BEACHDB_OUT_OF_MEMORY, "an allocation failed: free memory, then retry",
-    "out of memory: an allocation failed: free memory, then retry", nullptr};
-
 beachdb_error_t* NewError(int code, std::string_view message) noexcept {
   const std::string_view name = beachdb_code_name(code);
   const std::size_t size = name.size() + kSeparatorSize + message.size();
@@ -23,7 +19,7 @@ beachdb_error_t* NewError(int code, std::string_view message) noexcept {
   auto* error = new (std::nothrow) beachdb_error_t{code, nullptr, nullptr, nullptr};
   if (bytes == nullptr || error == nullptr) {
     delete error;
-    return &out_of_memory;
+    return OutOfMemory();
   }
   char* end = bytes.get();
   for (const std::string_view part : {name, std::string_view(": "), message}) {
@@ -50,7 +46,13 @@ static_assert(BEACHDB_NOT_RETAINED == static_cast<int>(Code::kNotRetained));
 
 }  // namespace
 
-beachdb_error_t* OutOfMemory() noexcept { return &out_of_memory; }
+// The out-of-memory error is a static object, so returning it needs no allocation.
+beachdb_error_t* OutOfMemory() noexcept {
+  static NeverDestroyed<beachdb_error_t> error(
+      beachdb_error_t{BEACHDB_OUT_OF_MEMORY, "an allocation failed: free memory, then retry",
+                      "out of memory: an allocation failed: free memory, then retry", nullptr});
+  return &*error;
+}
 
 beachdb_error_t* ToHandle(const Status& status) noexcept {
   if (status.ok()) return nullptr;
@@ -61,7 +63,7 @@ beachdb_error_t* HandleOfException() noexcept {
   try {
     throw;
   } catch (const std::bad_alloc&) {
-    return &out_of_memory;
+    return OutOfMemory();
   } catch (const std::exception& e) {
     return NewError(BEACHDB_INTERNAL, e.what());
   } catch (...) {

@@ -38,6 +38,9 @@ check "every method that the static library has is exported" "" \
     grep -E "^beachdb::($(xargs <<< "$classes" | tr ' ' '|'))::" || true)"
 check "whatever compiled programs may call is still there" "" \
   "$(grep -vxFf <(cut -d ' ' -f 3 "$work/symbols") "$root/tests/install/released_symbols.txt" 2>&1 | c++filt)"
+# The threads of an open database keep running during exit(3), which destroys static objects.
+check "the library has no static object with a destructor (see base/exit_safe.h)" "" \
+  "$(nm --quiet --print-file-name --undefined-only "$build/libbeachdb.a" | grep -w __cxa_atexit || true)"
 
 version=$(cached CMAKE_PROJECT_VERSION)
 check "the soname is major.minor" "libbeachdb.so.${version%.*}" \

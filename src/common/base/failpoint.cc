@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/exit_safe.h"
 #include "base/mutex.h"
 #include "base/try.h"
 
@@ -216,11 +217,11 @@ Status ArmFailpoints(std::string_view specification) {
 }
 
 Status ArmFailpointsFromEnvironment() {
-  static const Status armed = [] {
+  static const NeverDestroyed<const Status> kArmed([] {
     const char* specification = ::secure_getenv("BEACHDB_FAILPOINTS");
     return specification == nullptr ? OkStatus() : ArmFailpoints(specification);
-  }();
-  return armed;
+  }());
+  return *kArmed;
 }
 
 void DisarmFailpoints() {

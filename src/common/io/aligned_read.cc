@@ -6,20 +6,22 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "base/exit_safe.h"
 #include "base/try.h"
 
 namespace beachdb {
 
-thread_local ReadBuffer::Memory ReadBuffer::spare;
-
 // Takes the buffer that the calling thread keeps for reuse. Allocates a new buffer if this is the
 // thread's first read, or if another ReadBuffer is already using the thread's buffer.
-ReadBuffer::ReadBuffer() : memory_(std::move(spare)) {
+ReadBuffer::ReadBuffer() {
+  if (auto* spare = InstanceOfThread<Memory>()) memory_ = std::move(*spare);
   if (memory_ != nullptr) return;
   memory_.reset(static_cast<char*>(::operator new(kReadBufferSize, kAlignment)));
 }
 
-ReadBuffer::~ReadBuffer() { spare = std::move(memory_); }
+ReadBuffer::~ReadBuffer() {
+  if (auto* spare = InstanceOfThread<Memory>()) *spare = std::move(memory_);
+}
 
 Result<std::size_t> ReadUnaligned(File& file, std::uint64_t offset, std::span<char> out) {
   if (file.alignment() == 1) return file.ReadAt(offset, out);

@@ -38,8 +38,6 @@ class ReadBuffer {
   };
   using Memory = std::unique_ptr<char, Free>;
 
-  static thread_local Memory spare;
-
   Memory memory_;
 };
 

@@ -4,6 +4,8 @@
 
 #include <cerrno>
 
+#include "base/exit_safe.h"
+
 namespace beachdb {
 
 namespace {
@@ -33,8 +35,8 @@ class RealClock final : public Clock {
 }  // namespace
 
 Clock& SystemClock() {
-  static RealClock clock;
-  return clock;
+  static NeverDestroyed<RealClock> clock;
+  return *clock;
 }
 
 }  // namespace beachdb

@@ -5,6 +5,7 @@
 #include <cerrno>
 
 #include "base/check.h"
+#include "base/exit_safe.h"
 
 namespace beachdb {
 
@@ -31,8 +32,8 @@ class RealEnvironment final : public Environment {
 }  // namespace
 
 Environment& SystemEnvironment() {
-  static RealEnvironment environment;
-  return environment;
+  static NeverDestroyed<RealEnvironment> environment;
+  return *environment;
 }
 
 }  // namespace beachdb

@@ -15,6 +15,7 @@
 #include <typeinfo>
 #include <utility>
 
+#include "base/exit_safe.h"
 #include "base/try.h"
 #include "io/file_system.h"
 #include "io/posix_error.h"
@@ -265,8 +266,8 @@ class RealFileSystem final : public FileSystem {
 }  // namespace
 
 FileSystem& PosixFileSystem() {
-  static RealFileSystem file_system;
-  return file_system;
+  static NeverDestroyed<RealFileSystem> file_system;
+  return *file_system;
 }
 
 }  // namespace beachdb

@@ -7,6 +7,7 @@
 #include <cerrno>
 
 #include "base/check.h"
+#include "base/exit_safe.h"
 #include "io/stream_guard.h"
 
 namespace beachdb {
@@ -17,7 +18,13 @@ constexpr std::size_t kLargestRead = 1u << 30;  // the kernel limits one read to
 }  // namespace
 
 ReadRing* ReadRing::OfThread() {
-  static thread_local ReadRing ring;
+  struct Kept {
+    Kept() = default;  // only code inside ReadRing may construct a ring
+    ReadRing ring;
+  };
+  Kept* const kept = InstanceOfThread<Kept>();
+  if (kept == nullptr) return nullptr;
+  ReadRing& ring = kept->ring;
   if (!ring.home_.IsHere()) [[unlikely]]
     ring.Open();
   return ring.open_ ? &ring : nullptr;

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "base/exit_safe.h"
 #include "base/failpoint.h"
 #include "base/home_process.h"
 #include "base/try.h"
@@ -33,14 +34,15 @@ Status WriteOne(Engine& engine, const BatchOp& op, const WriteOptions& options) 
     std::string batch;
     bool in_use = false;
   };
-  thread_local Kept kept;
-  std::string own;
-  std::string& batch = kept.in_use ? own : kept.batch;
+  Kept own;
+  Kept* const of_thread = InstanceOfThread<Kept>();
+  Kept& kept = of_thread == nullptr || of_thread->in_use ? own : *of_thread;
+  std::string& batch = kept.batch;
   batch.assign(kBatchHeaderSize, '\0');
   if (Status appended = AppendBatchOp(batch, op); !appended.ok()) return appended;
-  const bool nested = std::exchange(kept.in_use, true);
+  kept.in_use = true;
   Status written = engine.Write(batch, 1, options);
-  kept.in_use = nested;
+  kept.in_use = false;
   constexpr std::size_t kKeepMax = 1u << 20;  // bytes
   if (batch.capacity() > kKeepMax) std::string().swap(batch);
   return written;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/exit_safe.h"
 #include "base/hash.h"
 #include "base/rare_branch.h"
 #include "base/try.h"
@@ -17,9 +18,9 @@ namespace {
 // Returns the error for a memory_only lookup that would need the disk. The object is created only
 // once, because the server gets this error for every key that is not cached.
 const Error& NotInMemory() {
-  static const Error kError(Code::kBusy,
-                            "the key is not in memory: look it up without memory_only");
-  return kError;
+  static const NeverDestroyed<const Error> kError(
+      Code::kBusy, "the key is not in memory: look it up without memory_only");
+  return *kError;
 }
 
 // Makes `value`, an entry of a value table, the result of the lookup whose reference led to it.

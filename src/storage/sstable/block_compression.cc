@@ -9,6 +9,7 @@
 #include <lz4.h>
 
 #include "base/check.h"
+#include "base/exit_safe.h"
 
 namespace beachdb {
 namespace {
@@ -23,17 +24,6 @@ struct FreeDecompressor {
   void operator()(ZSTD_DCtx* context) const { ZSTD_freeDCtx(context); }
 };
 
-// Returns this thread's Zstandard decompression context. Each thread reuses one context, because
-// creating a context costs more than decompressing a block.
-ZSTD_DCtx* ThreadDecompressor() {
-  thread_local std::unique_ptr<ZSTD_DCtx, FreeDecompressor> context;
-  if (context == nullptr) {
-    context.reset(ZSTD_createDCtx());
-    if (context == nullptr) throw std::bad_alloc();
-  }
-  return context.get();
-}
-
 Status UncompressLz4(const StoredBlock& block, char* out) {
   const int got =
       LZ4_decompress_safe(block.contents.data(), out, static_cast<int>(block.contents.size()),
@@ -45,7 +35,14 @@ Status UncompressLz4(const StoredBlock& block, char* out) {
 }
 
 Status UncompressZstd(const StoredBlock& block, char* out) {
-  const std::size_t got = ZSTD_decompressDCtx(ThreadDecompressor(), out, block.raw_size,
+  // Each thread reuses one context, because creating it costs more than decompressing a block.
+  using Decompressor = std::unique_ptr<ZSTD_DCtx, FreeDecompressor>;
+  Decompressor own;
+  auto* const of_thread = InstanceOfThread<Decompressor>();
+  Decompressor& context = of_thread != nullptr ? *of_thread : own;
+  if (context == nullptr) context.reset(ZSTD_createDCtx());
+  if (context == nullptr) throw std::bad_alloc();
+  const std::size_t got = ZSTD_decompressDCtx(context.get(), out, block.raw_size,
                                               block.contents.data(), block.contents.size());
   if (ZSTD_isError(got) == 0 && got == block.raw_size) return OkStatus();
   return Error(Code::kCorruption,

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/epoch.h"
+#include "base/exit_safe.h"
 #include "base/round_up.h"
 #include "base/try.h"
 
@@ -24,9 +25,9 @@ constexpr std::size_t kLargestGap = 64u << 10;
 }  // namespace
 
 const Error& ScanNotInMemory() {
-  static const Error kError(Code::kBusy,
-                            "the range is not in memory: scan it with Db::NewIterator instead");
-  return kError;
+  static const NeverDestroyed<const Error> kError(
+      Code::kBusy, "the range is not in memory: scan it with Db::NewIterator instead");
+  return *kError;
 }
 
 BlockScanner::~BlockScanner() {

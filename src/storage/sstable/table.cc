@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/epoch.h"
+#include "base/exit_safe.h"
 #include "base/hash.h"
 #include "base/rare_branch.h"
 #include "base/try.h"
@@ -15,8 +16,8 @@ namespace beachdb {
 namespace {
 
 const Error& BlockNotInMemory() {
-  static const Error kError(Code::kBusy, "the key's block is not in memory");
-  return kError;
+  static const NeverDestroyed<const Error> kError(Code::kBusy, "the key's block is not in memory");
+  return *kError;
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/epoch.h"
+#include "base/exit_safe.h"
 #include "base/rare_branch.h"
 #include "base/try.h"
 #include "format/file_header.h"
@@ -22,8 +23,9 @@ namespace {
 constexpr std::size_t kFilterPartPadding = kFilterLineSize - sizeof(CachedBlock);
 
 const Error& PartNotInMemory() {
-  static const Error kError(Code::kBusy, "a part of the table's index or filter is not in memory");
-  return kError;
+  static const NeverDestroyed<const Error> kError(
+      Code::kBusy, "a part of the table's index or filter is not in memory");
+  return *kError;
 }
 
 }  // namespace
