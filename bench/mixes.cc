@@ -34,6 +34,9 @@ constexpr Mix kMixes[] = {{"A", "write-heavy", 90, 0, false},
                           {"B", "read-heavy", 5, 0, true},
                           {"C", "miss-heavy", 0, 90, false}};
 constexpr std::size_t kDraws = std::size_t{1} << 20;
+// A mix performs at least this many operations, so that a short run on a slow disk is still
+// representative.
+constexpr std::uint64_t kFewestOperations = 300;
 constexpr auto kLongestRest = std::chrono::minutes(5);
 
 Options OptionsOf(const Settings& settings, int filter_bits) {
@@ -99,7 +102,9 @@ class Client {
 
   Status Run(double seconds) {
     const std::uint64_t deadline = Ticks() + SecondsToTicks(seconds);
-    for (std::uint64_t begin = Ticks(); begin < deadline; begin = Ticks()) {
+    for (std::uint64_t done = 0;; ++done) {
+      const std::uint64_t begin = Ticks();
+      if (begin >= deadline && done >= kFewestOperations) break;
       const std::uint64_t draw = random_.Uniform(100);
       const bool put = draw < mix_.puts;
       RETURN_IF_ERROR(put ? Put() : Get(draw < mix_.puts + mix_.absent));

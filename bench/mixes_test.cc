@@ -17,7 +17,7 @@ TEST(MixesTest, WhatTheEngineCountsExplainsWhatTheCallerSees) {
   std::filesystem::create_directories(folder);
   Settings settings;
   settings.keys = 20'000;
-  settings.seconds = 0.1;
+  settings.seconds = 0;  // so that the number of operations does not depend on the machine
   const auto outcomes = RunMixes(settings, folder);
   ASSERT_TRUE(outcomes.ok()) << outcomes.error().ToString();
   ASSERT_EQ(outcomes->size(), 6u);
