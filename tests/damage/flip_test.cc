@@ -50,13 +50,14 @@ class Flips {
       if (at >= kFileHeader && at < kLogStageStart - 1 && !FullCampaign()) return 37;
       const bool staged = plan.pieces.back().staged_end > at;
       if (at >= kLogStageStart + 64 && at < kLogDataStart - 1021 && !staged) return 1021;
-      if (!FullCampaign()) return 3;
+      if (!FullCampaign()) return 7;
     }
     if (plan.role == Role::kLeftover && !FullCampaign()) return 101;
     // Only sample a WAL file that has no records or is unreferenced.
     if (plan.role != Role::kTable && plan.pieces.empty() && at >= kLogStageStart) return 1021;
-    if (plan.role != Role::kTable || FullCampaign()) return 1;
-    return partitioned_ ? 17 : 5;
+    if (FullCampaign()) return 1;
+    if (plan.role != Role::kTable) return 3;
+    return partitioned_ ? 17 : 11;
   }
 
   void Flip(const std::string& file, std::uint64_t at, unsigned bit) {

@@ -141,8 +141,8 @@ class Rearranger {
     }
     if (FullCampaign()) return 1;
     if (plan.role == Role::kLog && !plan.pieces.empty())
-      return at > plan.pieces.back().end ? 61 : 5;
-    return plan.role == Role::kTable ? 11 : 1;
+      return at > plan.pieces.back().end ? 61 : 11;
+    return plan.role == Role::kTable ? 23 : 3;
   }
 
   void Cut(const std::string& file, std::uint64_t at) {

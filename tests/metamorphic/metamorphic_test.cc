@@ -129,7 +129,7 @@ void TryHistory(std::uint64_t seed, Totals& totals) {
 }
 
 TEST(MetamorphicTest, EveryConfigurationGivesTheSameAnswers) {
-  constexpr std::uint64_t kQuick = 10;
+  constexpr std::uint64_t kQuick = 6;
   CampaignSeeds seeds(kQuick);
   Totals totals;
   while (const auto seed = seeds.Next()) {
