@@ -21,7 +21,7 @@ launcher=()
 passed=0
 run_test_programs() {  # FOLDER EXCLUDED PROGRAM...
   local program count failed=()
-  ninja -C "$1" -j "${BEACHDB_JOBS:-$(nproc)}" --quiet "${@:3}"
+  ninja -C "$1" -k 0 -j "${BEACHDB_JOBS:-$(nproc)}" --quiet "${@:3}"
   for program in "${@:3}"; do
     "${launcher[@]}" "$1/$program" --gtest_brief=1 "--gtest_filter=-$2" 2>&1 |
       tee "$1/$program.log" || failed+=("$program")
