@@ -198,18 +198,6 @@ function(beachdb_compile_by_folder target)
   endforeach()
 endfunction()
 
-# Compiles the given sources of a target as one translation unit at -O1, which is quicker than
-# -O3. Use it in optimised builds, for code whose speed does not matter.
-function(beachdb_compile_cold target)
-  set(unit "${PROJECT_BINARY_DIR}/cold/${target}.cc")
-  list(TRANSFORM ARGN REPLACE ".+" "#include \"\\0\"\n" OUTPUT_VARIABLE includes)
-  string(JOIN "" includes ${includes})
-  file(CONFIGURE OUTPUT "${unit}" CONTENT "${includes}")
-  target_sources(${target} PRIVATE "${unit}")
-  set_source_files_properties(${ARGN} PROPERTIES HEADER_FILE_ONLY ON)
-  set_source_files_properties("${unit}" PROPERTIES COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)
-endfunction()
-
 # Builds with many translation units can precompile the system headers that nearly all files
 # include.
 set(BEACHDB_PARSE_OPTIONS -w -fdelayed-template-parsing)

@@ -2,6 +2,7 @@
 # library beachdb_sstable, which is built from src/storage/sstable/*.cc and linked to exactly those
 # four layers. A layer without a .cc file is an INTERFACE library. With BEACHDB_LIBRARY_ALONE, only
 # the layer c and the layers below it are built.
+include("${CMAKE_CURRENT_LIST_DIR}/Optimization.cmake")
 
 # This target holds the public headers, which every layer may include.
 file(GLOB api_headers CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/include/beachdb/*.h")
@@ -28,23 +29,6 @@ function(beachdb_layer_files layer out_sources out_headers out_tests)
   set(${out_sources} ${sources} PARENT_SCOPE)
   set(${out_headers} ${headers} PARENT_SCOPE)
   set(${out_tests} ${tests} PARENT_SCOPE)
-endfunction()
-
-# Lowers the optimisation of the sources of a layer that are not on the path of a request or a record.
-function(beachdb_mark_cold_sources layer)
-  if(layer MATCHES "^(file_views|inspector)$")
-    beachdb_compile_cold(beachdb_${layer} ${ARGN})
-  elseif(layer STREQUAL "tools")
-    set(cold "")
-    foreach(source IN LISTS ARGN)
-      file(STRINGS "${source}" parses_options REGEX "^#include <CLI/")
-      if(parses_options OR source MATCHES "/(crash|inspect)/[^/]*$" OR
-         source MATCHES "/beach/(backup|cluster|stats)\\.cc$")
-        list(APPEND cold "${source}")
-      endif()
-    endforeach()
-    beachdb_compile_cold(beachdb_tools ${cold})
-  endif()
 endfunction()
 
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/src/LAYERS")
@@ -90,14 +74,7 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
     if(BEACHDB_UNITY AND (BEACHDB_LTO OR CMAKE_BUILD_TYPE STREQUAL "Release"))
       # The headers of these files take most of the time, and the compiler can inline across them.
       beachdb_compile_together(beachdb_${layer} ALWAYS)
-      beachdb_mark_cold_sources(${layer} ${sources})
-      if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND layer MATCHES
-         "^(cache|memtable|wal|sstable|compaction|tree|read|background|write|engine|protocol)$")
-        # GCC limits the growth of a large unit, and would then not inline even tiny functions.
-        # A precompiled header would silently restore the default limit.
-        target_compile_options(beachdb_${layer} PRIVATE --param=inline-unit-growth=200)
-        set_target_properties(beachdb_${layer} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
-      endif()
+      beachdb_optimize_layer(${layer} ${sources})
     else()
       beachdb_compile_together(beachdb_${layer})
     endif()

@@ -30,10 +30,10 @@ endforeach()
 beachdb_program(beachd "${PROJECT_SOURCE_DIR}/src/server/daemon/beachd_main.cc")
 target_link_libraries(beachd PRIVATE beachdb_daemon)
 
-# `make run` shows this example as its first result, because it needs only the library.
+# `make run` shows this example as its first result, because it needs only the engine.
 add_executable(recovery_example "${PROJECT_SOURCE_DIR}/examples/recovery.cc")
 beachdb_compile_fast(recovery_example)
-target_link_libraries(recovery_example PRIVATE beachdb::beachdb)
+target_link_libraries(recovery_example PRIVATE beachdb_engine)
 set_target_properties(recovery_example PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${BEACHDB_BIN_DIR}")
 
 if(BEACHDB_BENCH)
