@@ -49,34 +49,34 @@ endif()
 # Make __FILE__ relative, such as "src/common/base/arena.cc", wherever the source tree is located.
 add_compile_options("-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=")
 
-# A warning must not break an embedding project or a user's build. GCC's optimizer warns about
-# correct code, depending on its version and on what it has inlined, and CI does not compile at -O3.
-if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE STREQUAL "Release")
-  add_compile_options(-Werror)
-endif()
-add_compile_options(
-  -Wall -Wextra -Wpedantic
-  -Wshadow "$<$<COMPILE_LANGUAGE:CXX>:-Wnon-virtual-dtor;-Wdeprecated-copy-dtor;-Woverloaded-virtual;-Wold-style-cast>" -Wcast-qual
-  -Wunused "$<$<COMPILE_LANGUAGE:CXX>:-Wextra-semi>" -Wvla -Wundef
-  "$<$<COMPILE_LANGUAGE:C>:-Wstrict-prototypes;-Wmissing-prototypes>"
-  # Designated initialisers omit fields on purpose, so that those fields keep their defaults.
-  -Wno-missing-field-initializers)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  add_compile_options(
-    -Wlogical-op -Wduplicated-cond
-    # GCC 12 gives false warnings inside std::string's operator+ and assign (GCC bug 105651).
-    -Wno-restrict
-    # At -O3, GCC 12 wrongly reports that fmt's parser overflows its four-byte fill buffer.
-    $<$<CONFIG:Release>:-Wno-stringop-overflow>
-    # It also reports the copy of an empty std::optional as a use of uninitialized memory.
-    $<$<CONFIG:Release>:-Wno-maybe-uninitialized>)
-  if(BEACHDB_SANITIZE)
-    # Sanitizer instrumentation hides the data flow that these warnings need, which causes false
-    # positives.
-    add_compile_options(-Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-array-bounds)
+# A release enables no warnings. Searching for them takes time, a user cannot act on them, and GCC's
+# optimizer warns about correct code. A warning must not break an embedding project either.
+if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
+  if(PROJECT_IS_TOP_LEVEL)
+    add_compile_options(-Werror)
   endif()
-elseif(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-  add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:-Wthread-safety>" -Wimplicit-fallthrough)
+  add_compile_options(
+    -Wall -Wextra -Wpedantic
+    -Wshadow "$<$<COMPILE_LANGUAGE:CXX>:-Wnon-virtual-dtor;-Wdeprecated-copy-dtor;-Woverloaded-virtual;-Wold-style-cast>" -Wcast-qual
+    -Wunused "$<$<COMPILE_LANGUAGE:CXX>:-Wextra-semi>" -Wvla -Wundef
+    "$<$<COMPILE_LANGUAGE:C>:-Wstrict-prototypes;-Wmissing-prototypes>"
+    # Designated initialisers omit fields on purpose, so that those fields keep their defaults.
+    -Wno-missing-field-initializers)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    add_compile_options(
+      -Wlogical-op -Wduplicated-cond
+      # GCC 12 gives false warnings inside std::string's operator+ and assign (GCC bug 105651).
+      -Wno-restrict)
+    if(BEACHDB_SANITIZE)
+      # Sanitizer instrumentation hides the data flow that these warnings need, which causes false
+      # positives.
+      add_compile_options(-Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-array-bounds)
+    endif()
+  elseif(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+    add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:-Wthread-safety>" -Wimplicit-fallthrough)
+  endif()
+else()
+  add_compile_options(-w)
 endif()
 
 if(BEACHDB_INVARIANTS)
@@ -216,6 +216,8 @@ if(BEACHDB_PRECOMPILE)
                               <variant>)
   endif()
   if(BEACHDB_UNITY AND NOT BEACHDB_TIDY)
+    # GCC takes many optimization options from the precompiled header (see Optimization.cmake).
+    target_compile_options(beachdb_common_headers PRIVATE $<$<CONFIG:Release>:-O2>)
     target_precompile_headers(beachdb_common_headers PRIVATE <atomic> <charconv> <deque> <list>
                               <map> <set> <span> <unordered_map>)
   endif()

@@ -1,9 +1,13 @@
 # Chooses how much the compiler optimizes each source file in a release. Together, these choices
 # keep `make run` within eight minutes on two processors.
 #
-#   -O3   the library and the protocols
-#   -O2   the server, and the tools that load and export records
+#   -O3   the layers of the engine that handle each record
+#   -O2   the other layers, including the server
 #   -O1   cold sources, which are not on the path of a request or a record
+#   -Og   the cold sources of the tools. The linker may pick their copy of a template for a whole
+#         program, so the library and the server do not use this level.
+
+set(BEACHDB_HOT_LAYERS base io kv cache memtable wal sstable compaction tree read background write engine protocol)
 
 # These regular expressions match the names of the cold sources of a layer, without `.cc`.
 set(BEACHDB_COLD_background
@@ -16,21 +20,23 @@ endforeach()
 # All tools are cold, except those whose paths match this expression.
 set(BEACHDB_HOT_TOOLS "/(import/[a-z_]+|beach/((load|export)[a-z_]*|(batch_)?records|scan))\\.cc$")
 
-# Compiles the given sources of a target as one translation unit at -O1.
-function(beachdb_compile_cold target)
+# Compiles the given sources of a target as one translation unit, with the option `level`.
+function(beachdb_compile_cold target level)
   set(unit "${PROJECT_BINARY_DIR}/cold/${target}.cc")
   list(TRANSFORM ARGN REPLACE ".+" "#include \"\\0\"\n" OUTPUT_VARIABLE includes)
   string(JOIN "" includes ${includes})
   file(CONFIGURE OUTPUT "${unit}" CONTENT "${includes}")
   target_sources(${target} PRIVATE "${unit}")
   set_source_files_properties(${ARGN} PROPERTIES HEADER_FILE_ONLY ON)
-  set_source_files_properties("${unit}" PROPERTIES COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)
+  set_source_files_properties("${unit}" PROPERTIES COMPILE_OPTIONS ${level} SKIP_PRECOMPILE_HEADERS ON)
 endfunction()
 
 # Sets the optimization of a layer that is compiled as one unit. The other arguments are its sources.
 function(beachdb_optimize_layer layer)
   set(cold "")
+  set(cold_level -O1)
   if(layer STREQUAL "tools")
+    set(cold_level -Og)
     set(cold ${ARGN})
     list(FILTER cold EXCLUDE REGEX "${BEACHDB_HOT_TOOLS}")
   elseif(DEFINED BEACHDB_COLD_${layer})
@@ -38,15 +44,13 @@ function(beachdb_optimize_layer layer)
     list(FILTER cold INCLUDE REGEX "/${layer}/(${BEACHDB_COLD_${layer}})\\.cc$")
   endif()
   if(cold)
-    beachdb_compile_cold(beachdb_${layer} ${cold})
+    beachdb_compile_cold(beachdb_${layer} ${cold_level} ${cold})
   endif()
-  if(BEACHDB_FOLDER_${layer} MATCHES "^(server/|tools$)")
+  if(NOT layer IN_LIST BEACHDB_HOT_LAYERS)
     target_compile_options(beachdb_${layer} PRIVATE -O2)
-  endif()
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND layer MATCHES
-     "^(cache|memtable|wal|sstable|compaction|tree|read|background|write|engine|protocol)$")
+  elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # GCC limits the growth of a large unit, and would then not inline even tiny functions.
-    # A precompiled header would silently restore the default limit.
+    # A precompiled header would silently restore the default limit, and -O2.
     target_compile_options(beachdb_${layer} PRIVATE --param=inline-unit-growth=200)
     set_target_properties(beachdb_${layer} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
   endif()
