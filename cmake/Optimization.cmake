@@ -1,5 +1,5 @@
-# Chooses how much the compiler optimizes each source file in a release. Together, these choices
-# keep `make run` within eight minutes on two processors.
+# Chooses how much the compiler optimizes each source file in a release. Lower levels shorten
+# the first `make run`.
 #
 #   -O3   the layers of the engine that handle each record
 #   -O2   the other layers, including the server
