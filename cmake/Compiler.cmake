@@ -216,8 +216,6 @@ if(BEACHDB_PRECOMPILE)
                               <variant>)
   endif()
   if(BEACHDB_UNITY AND NOT BEACHDB_TIDY)
-    # GCC takes many optimization options from the precompiled header (see Optimization.cmake).
-    target_compile_options(beachdb_common_headers PRIVATE $<$<CONFIG:Release>:-O2>)
     target_precompile_headers(beachdb_common_headers PRIVATE <atomic> <charconv> <deque> <list>
                               <map> <set> <span> <unordered_map>)
   endif()

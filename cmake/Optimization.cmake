@@ -1,13 +1,10 @@
 # Chooses how much the compiler optimizes each source file in a release. Lower levels shorten
 # the first `make run`.
 #
-#   -O3   the layers of the engine that handle each record
-#   -O2   the other layers, including the server
+#   -O3   the default; at -O2, the server was about 3% slower
 #   -O1   cold sources, which are not on the path of a request or a record
 #   -Og   the cold sources of the tools. The linker may pick their copy of a template for a whole
 #         program, so the library and the server do not use this level.
-
-set(BEACHDB_HOT_LAYERS base io kv cache memtable wal sstable compaction tree read background write engine protocol)
 
 # These regular expressions match the names of the cold sources of a layer, without `.cc`.
 set(BEACHDB_COLD_background
@@ -46,11 +43,10 @@ function(beachdb_optimize_layer layer)
   if(cold)
     beachdb_compile_cold(beachdb_${layer} ${cold_level} ${cold})
   endif()
-  if(NOT layer IN_LIST BEACHDB_HOT_LAYERS)
-    target_compile_options(beachdb_${layer} PRIVATE -O2)
-  elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND layer MATCHES
+     "^(cache|memtable|wal|sstable|compaction|tree|read|background|write|engine|protocol)$")
     # GCC limits the growth of a large unit, and would then not inline even tiny functions.
-    # A precompiled header would silently restore the default limit, and -O2.
+    # A precompiled header would silently restore the default limit.
     target_compile_options(beachdb_${layer} PRIVATE --param=inline-unit-growth=200)
     set_target_properties(beachdb_${layer} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
   endif()
