@@ -1,7 +1,7 @@
 # Chooses how much the compiler optimizes each source file in a release. Lower levels shorten
 # the first `make run`.
 #
-#   -O3   the default; at -O2, the server was about 3% slower
+#   -O3   the default
 #   -O1   cold sources, which are not on the path of a request or a record
 #   -Og   the cold sources of the tools. The linker may pick their copy of a template for a whole
 #         program, so the library and the server do not use this level.
