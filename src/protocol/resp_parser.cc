@@ -121,6 +121,7 @@ Result<std::size_t> RespParser::Parse(std::string_view in, std::size_t bytes_max
       return ProtocolError("invalid bulk length: the request size limit is " +
                            FormatBytes(bytes_max));
     }
+    known_size_ = end;
     if (in.size() < end) return std::size_t{0};
     if (in[end - 2] != '\r' || in[end - 1] != '\n')
       return ProtocolError("an argument is not as long as it says");
@@ -155,6 +156,7 @@ std::size_t RespParser::Finish(std::string_view bytes, Request& request) {
   for (const Piece& piece : pieces_)
     request.args.emplace_back(bytes.data() + piece.offset, piece.size);
   pieces_.clear();
+  known_size_ = 0;
   return std::exchange(at_, 0);
 }
 

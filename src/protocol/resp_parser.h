@@ -29,6 +29,8 @@ class RespParser {
   // `request` stay valid until the next call, or until `in` changes. Returns 0 if the request is
   // incomplete; the next call must then pass the same bytes followed by more.
   Result<std::size_t> Parse(std::string_view in, std::size_t bytes_max, Request& request);
+  // After Parse has returned 0, returns a size that the incomplete request is known to reach.
+  std::size_t known_size() const { return known_size_; }
   std::size_t memory_usage() const {
     return pieces_.capacity() * sizeof(Piece) + words_.capacity();
   }
@@ -51,6 +53,7 @@ class RespParser {
 
   std::size_t at_ = 0;        // the offset up to which the request has been parsed
   std::int64_t missing_ = 0;  // the number of arguments that remain to be parsed
+  std::size_t known_size_ = 0;
   std::vector<Piece> pieces_;
   std::string words_;  // the unquoted words of an inline request
 };

@@ -86,6 +86,17 @@ SIM_TEST(MemoryTest, WithoutFreeMemorySmallRequestsAreServedAndSelectHolds) {
   EXPECT_EQ(Ask("SELECT 1\nGET n"), "OK, \"300\"");
 }
 
+SIM_TEST(MemoryTest, ARequestOfUpToAQuarterOfTheMemoryDoesNotCloseItsConnection) {
+  settings.client_memory = 2u << 20;
+  for (std::size_t size = 320u << 10; size <= 512u << 10; size += 16u << 10) {
+    RespClient client = Connect();
+    EXPECT_THAT(client.AskWords({"PUBLISH", "c", std::string(size, 'x')}),
+                testing::AnyOf("0", StartsWith("-TRYAGAIN")));
+    EXPECT_EQ(client.Ask("PING"), "PONG") << "after a message of " << size << " bytes";
+    Pass();
+  }
+}
+
 SIM_TEST(MemoryTest, SubscribersShareALargeMessage) {
   std::vector<RespClient> subscribers;
   for (int i = 0; i < 10; ++i) subscribers.emplace_back(Connect()).Ask("SUBSCRIBE c");

@@ -119,7 +119,12 @@ Result<std::size_t> Connection::Parse() {
 
 Status Connection::GrowInput() {
   if (in_.capacity() - in_.size() >= net::Stream::kReadMin) return OkStatus();
-  const std::size_t capacity = unparsed() + std::max(unparsed() / 2, net::Stream::kReadMin);
+  std::size_t capacity = unparsed() + std::max(unparsed() / 2, net::Stream::kReadMin);
+  // The old and the new buffer are both charged. If the end of a large argument is near, grow
+  // exactly to it, because overshooting it could exceed the connection's share of the memory.
+  const std::size_t end = parser_.known_size();
+  if (end > unparsed() + unparsed() / 4 && end <= 2 * unparsed())
+    capacity = end + net::Stream::kReadMin;
   RETURN_IF_ERROR(charge_.Grow(capacity));
   std::string larger;
   larger.reserve(capacity);
