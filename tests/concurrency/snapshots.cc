@@ -87,8 +87,9 @@ class Checker {
       if (steps.empty() || steps.back()->marks != scan.marks) steps.push_back(&scan);
     }
     for (const auto& [id, commit] : commits_) {
-      const auto first = std::find_if(steps.begin(), steps.end(),
-                                      [&id = id](const Scan* scan) { return Contains(*scan, id); });
+      const auto first = std::find_if(steps.begin(), steps.end(), [&wanted = id](const Scan* scan) {
+        return Contains(*scan, wanted);
+      });
       group_[id] = static_cast<std::size_t>(first - steps.begin());
       if (first != steps.end()) members_[group_[id]].push_back(commit);
     }

@@ -12,11 +12,11 @@ __attribute__((weak)) int __sanitizer_install_malloc_and_free_hooks(
 namespace beachdb {
 namespace {
 
-thread_local std::size_t limit = SIZE_MAX;
+thread_local std::size_t bytes_allowed = SIZE_MAX;
 thread_local std::size_t largest_above = 0;
 
 void OnMalloc(const volatile void* /*memory*/, std::size_t bytes) {
-  if (bytes > limit && bytes > largest_above) largest_above = bytes;
+  if (bytes > bytes_allowed && bytes > largest_above) largest_above = bytes;
 }
 void OnFree(const volatile void* /*memory*/) {}
 
@@ -27,11 +27,11 @@ AllocationLimit::AllocationLimit(std::size_t bytes) {
     return __sanitizer_install_malloc_and_free_hooks != nullptr &&
            __sanitizer_install_malloc_and_free_hooks(OnMalloc, OnFree) != 0;
   }();
-  limit = bytes;
+  bytes_allowed = bytes;
   largest_above = 0;
 }
 
-AllocationLimit::~AllocationLimit() { limit = SIZE_MAX; }
+AllocationLimit::~AllocationLimit() { bytes_allowed = SIZE_MAX; }
 
 std::size_t AllocationLimit::largest() const { return largest_above; }
 

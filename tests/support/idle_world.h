@@ -43,7 +43,7 @@ class IdleWorld final : public Environment {
         world_.Add(-1);
       });
     }
-    void Wait(Mutex& mu, CondVar& cv) override { executor_->Wait(mu, cv); }
+    void Wait(Mutex& mu, CondVar& cv) override REQUIRES(mu) { executor_->Wait(mu, cv); }
     void WaitWhile(std::atomic<std::uint32_t>& word, std::uint32_t value, WaitFor what) override {
       executor_->WaitWhile(word, value, what);
     }

@@ -120,7 +120,7 @@ TEST_F(DeepVerifyTest, WhatTheManifestSaysOfATableIsHeldAgainstItsEntries) {
   for (const auto& [complaint, lie] : kLies) {
     SCOPED_TRACE(complaint);
     std::filesystem::remove_all(folder_.Path("db"));
-    EXPECT_THAT(Problems([&lie = lie](HandmadeDatabase& db) { lie(db.Metadata(6)); }),
+    EXPECT_THAT(Problems([&falsify = lie](HandmadeDatabase& db) { falsify(db.Metadata(6)); }),
                 ElementsAre(AllOf(HasSubstr(Table(6)), HasSubstr(complaint))));
   }
 }
@@ -143,10 +143,10 @@ TEST_F(DeepVerifyTest, PropertiesAreCountedAgain) {
   for (const auto& [complaint, lie] : kLies) {
     SCOPED_TRACE(complaint);
     std::filesystem::remove_all(folder_.Path("db"));
-    const auto change = [&lie = lie](std::string& contents) {
+    const auto change = [&falsify = lie](std::string& contents) {
       auto properties = DecodeTableProperties(contents);
       ASSERT_TRUE(properties.ok());
-      lie(*properties);
+      falsify(*properties);
       contents = EncodeTableProperties(*properties);
     };
     EXPECT_THAT(

@@ -259,10 +259,10 @@ Result<TextRecord> ParseJsonObject(std::string_view line, const JsonFields& fiel
   if (!object.is_object()) {
     return Expected("a JSON object", fmt::format("a JSON {}", object.type_name()));
   }
-  const auto take = [&object = object, line](const std::string& name,
+  const auto take = [&parsed = object, line](const std::string& name,
                                              bool is_value) -> Result<std::string> {
-    const auto field = object.find(name);
-    if (field == object.end()) return Expected(fmt::format("a field \"{}\"", name), "none");
+    const auto field = parsed.find(name);
+    if (field == parsed.end()) return Expected(fmt::format("a field \"{}\"", name), "none");
     if (field->is_string()) return field->get_ref<const std::string&>();
     if (field->is_number_integer()) return field->dump();
     if (is_value) return JsonTextOf(line, name);
