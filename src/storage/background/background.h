@@ -254,7 +254,9 @@ class Background {
   // the size and the destination of that output. If the result is true, the job writes through the
   // page cache instead of using direct I/O, so that later reads find the data in memory.
   bool IsReadSoon(int level, std::uint64_t bytes) const;
-  // Works like IsReadSoon for value tables and other data that no compaction is about to read.
+  // Works like IsReadSoon for new value tables.
+  bool AreValuesReadSoon() const;
+  // Returns true if the database is being read or is idle, and the page cache has room.
   bool HasReaders() const;
   void ScheduleFetchLocked() REQUIRES(mu_);
   void FetchTask(const std::vector<FileRef>& files);

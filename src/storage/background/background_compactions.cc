@@ -234,7 +234,7 @@ Status Background::RunMerge(const CompactionPlan& plan) {
                            .compression = CompressionAt(plan.output_level, *version, options)};
   OutputContext output = OutputOf(context_, tree_, stop_, &context_.blocks);
   if (IsReadSoon(plan.output_level, SizeOf(plan.inputs))) output.io = IoMode::kBuffered;
-  if (HasReaders()) output.separation.io = IoMode::kBuffered;
+  if (AreValuesReadSoon()) output.separation.io = IoMode::kBuffered;
   const NewOrigins::Claim claim(origins_);
   JobProgress progress;
   progress.Begin(InputEntries(plan));

@@ -67,6 +67,15 @@ bool Background::IsReadSoon(int level, std::uint64_t bytes) const {
   return bytes >= TableFetcher::kBytesMin && std::max(top, bytes) <= TopBytes(limits_);
 }
 
+// The collector reads every value table again, at the latest when its values have been overwritten.
+// The page cache saves that read only if it can hold the table for so long, which limits the size.
+bool Background::AreValuesReadSoon() const {
+  constexpr std::uint64_t kValuesPerTop = 4;
+  return HasReaders() ||
+         (tables_.PageCacheHelps() &&
+          ValueTotals::Of(tree_.version()->values).file_bytes <= kValuesPerTop * TopBytes(limits_));
+}
+
 void Background::UseIdleTime() {
   MutexLock lock(mu_);
   idle_compactions_ = true;

@@ -49,6 +49,11 @@ class PageCacheTest : public test::DbTest {
     for (const auto& table : db_->GetStats().tables) newest = std::max(newest, table.number);
     return JoinPath(directory_, TableName(newest));
   }
+  std::string WriteValueTable(const std::string& key) {
+    EXPECT_TRUE(db_->Put(key, std::string(5'000'000, 'v')).ok());
+    EXPECT_TRUE(db_->Flush().ok());
+    return JoinPath(directory_, TableName(db_->GetValueStats().tables.back().number));
+  }
   static std::string Drop(const std::string& path) {
     const int fd = ::open(path.c_str(), O_RDONLY);
     ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
@@ -99,17 +104,24 @@ TEST_F(PageCacheTest, APauseFetchesUntilTheKernelDropsWhatWasFetched) {
   EXPECT_FALSE(IsCached(WriteTable('c')));
 }
 
-TEST_F(PageCacheTest, AValueTableIsWrittenPastItAndFetchedInAPause) {
+TEST_F(PageCacheTest, AValueTableGoesThroughItAndIsFetchedInAPause) {
   Options options = Quiet();
   options.compression = Compression::kNone;
   Reopen(options);
-  ASSERT_TRUE(db_->Put("large", std::string(5'000'000, 'v')).ok());
-  ASSERT_TRUE(db_->Flush().ok());
-  const std::string path =
-      JoinPath(directory_, TableName(db_->GetValueStats().tables.at(0).number));
-  EXPECT_FALSE(IsCached(path));
+  const std::string path = WriteValueTable("large");
+  EXPECT_TRUE(IsCached(path));
+  Drop(path);
   world_.Pause();
   EXPECT_TRUE(IsCached(path));
+}
+
+TEST_F(PageCacheTest, ValueTablesGoPastItOnceTheyAreTooManyToStay) {
+  Options options = Quiet();
+  options.write_buffer = options.table_size = 128u << 10;  // the limit is then 16 MiB
+  options.compression = Compression::kNone;
+  Reopen(options);
+  for (const char* key : {"k", "l", "m", "n"}) EXPECT_TRUE(IsCached(WriteValueTable(key))) << key;
+  EXPECT_FALSE(IsCached(WriteValueTable("o")));
 }
 
 TEST_F(PageCacheTest, WithDirectReadsNothingComesIntoIt) {
