@@ -77,6 +77,8 @@ bool Background::AreValuesReadSoon() const {
 }
 
 void Background::UseIdleTime() {
+  // Overwritten values can take far more space than their references suggest, so look for them now.
+  if (!tree_.version()->values.empty()) context_.idle.RemindIn(0);
   MutexLock lock(mu_);
   idle_compactions_ = true;
   paused_.store(true);

@@ -20,7 +20,9 @@ std::optional<CompactionPlan> Background::PickCollectionLocked(std::set<std::uin
   const NewOrigins::Settled settled = origins_.TakeSettled();
   if (settled.version->values.empty()) return std::nullopt;
   CollectionRules rules{.table_size = limits_.table_size, .settled_origin = settled.origin};
-  if (CurrentActivity() == Activity::kResting) rules.tolerance = Tolerance::kSixteenth;
+  const Activity activity = CurrentActivity();
+  if (activity == Activity::kPaused) rules.tolerance = Tolerance::kQuarter;
+  if (activity == Activity::kResting) rules.tolerance = Tolerance::kSixteenth;
   if (lacks_space) rules.tolerance = Tolerance::kLacksSpace;
   busy.insert(uncollected_.begin(), uncollected_.end());
   return PickCollection(*settled.version, busy, rules);

@@ -32,6 +32,11 @@ double DeadShare(const ValueCount& dead, std::uint64_t total_bytes) {
          static_cast<double>(std::max<std::uint64_t>(total_bytes, 1));
 }
 
+double ShareOf(Tolerance tolerance) {
+  if (tolerance == Tolerance::kThird) return 1.0 / 3;
+  return tolerance == Tolerance::kQuarter ? 1.0 / 4 : 1.0 / 16;
+}
+
 class CollectionChoice {
  public:
   using Plan = std::optional<CompactionPlan>;
@@ -52,7 +57,7 @@ class CollectionChoice {
   Plan OfDeadValues() const {
     const ValueTotals totals = ValueTotals::Of(tables_);
     const double share = DeadShare(totals.dead, totals.dead.bytes + totals.live.bytes);
-    const double tolerated = rules_.tolerance == Tolerance::kThird ? 1.0 / 3 : 1.0 / 16;
+    const double tolerated = ShareOf(rules_.tolerance);
     if (share <= tolerated ||
         totals.dead.bytes < std::min(kDeadValueBytesMin, rules_.table_size / 2)) {
       return std::nullopt;

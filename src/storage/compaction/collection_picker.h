@@ -24,6 +24,7 @@ namespace beachdb {
 // Says how many dead value bytes the database tolerates.
 enum class Tolerance : std::uint8_t {
   kThird,      // the normal case, which keeps write amplification low
+  kQuarter,    // for a pause between writes
   kSixteenth,  // for a database that receives no writes
   // For a full disk. A sixteenth is tolerated, and the collection that writes least comes first.
   kLacksSpace,

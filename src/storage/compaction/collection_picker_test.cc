@@ -71,9 +71,11 @@ TEST(CollectionPickerTest, TablesWithoutLiveValuesGoFirstAndTogether) {
   EXPECT_EQ(Pick(version, kRules, {1, 3}), "dead values: 2");
 }
 
-TEST(CollectionPickerTest, AThirdIsToleratedButOnlyASixteenthAtRest) {
+TEST(CollectionPickerTest, AThirdIsToleratedButAQuarterInAPauseAndASixteenthAtRest) {
   EXPECT_EQ(Pick(VersionOf({{100, 100}, {100, 0}})), "nothing");
   EXPECT_EQ(Pick(VersionOf({{99, 101}, {100, 0}})), "dead values: 1");
+  EXPECT_EQ(Pick(VersionOf({{100, 100}, {200, 0}}), With(Tolerance::kQuarter)), "nothing");
+  EXPECT_EQ(Pick(VersionOf({{100, 100}, {199, 0}}), With(Tolerance::kQuarter)), "dead values: 1");
   EXPECT_EQ(Pick(VersionOf({{100, 100}, {1400, 0}}), With(Tolerance::kSixteenth)), "nothing");
   EXPECT_EQ(Pick(VersionOf({{100, 100}, {1399, 0}}), With(Tolerance::kSixteenth)),
             "dead values: 1");

@@ -59,6 +59,14 @@ TEST_F(CollectionTest, SpaceComesBackAfterOverwrites) {
   ExpectSpaceToComeBack();
 }
 
+TEST_F(CollectionTest, AShortPauseLeavesAtMostAQuarterDead) {
+  FillAndSettle();
+  Fill(0, kKeys * 45 / 100);
+  world.Pause();
+  EXPECT_LE(values().bytes, kKeys * kLarge * 14 / 10);
+  ExpectIntact();
+}
+
 TEST_F(CollectionTest, SpaceComesBackAfterRangeDeletes) {
   FillAndSettle();
   for (int i = 0; i < kKeys; i += 4) DeleteRange(i + 1, i + 4);
