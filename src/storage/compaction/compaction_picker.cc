@@ -21,6 +21,8 @@ constexpr std::uint64_t kLevel0BaseSizes = 4;
 // size must be at most 1/kSmallInMerge of the combined size of level 0 and the level below it.
 constexpr std::uint64_t kSmallInMerge = 8;
 constexpr std::size_t kIdleRunsMin = 4;
+// An idle compaction of level 0 rewrites at most this many bytes of the next level per input byte.
+constexpr std::uint64_t kIdleOverlapMax = 3;
 
 bool IsBusy(const Busy& busy, const std::vector<FileRef>& files) {
   return std::any_of(files.begin(), files.end(),
@@ -289,7 +291,7 @@ std::optional<CompactionPlan> CompactionPicker::Choice::WhenIdle() {
   };
   if (!are_many(version_.levels[0])) return std::nullopt;
   Plan down = OutOfLevel0("idle");
-  if (down && SizeOf(down->overlapping) <= SizeOf(down->inputs)) return down;
+  if (down && SizeOf(down->overlapping) <= kIdleOverlapMax * SizeOf(down->inputs)) return down;
   std::vector<FileRef> runs = NewestRunsAlike(version_.levels[0], limits_.base_size);
   return are_many(runs) ? WithinLevel0(std::move(runs), "idle") : std::nullopt;
 }

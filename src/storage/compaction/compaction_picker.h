@@ -137,9 +137,9 @@ class CompactionPicker {
                                      std::uint64_t now = 0);
 
   // Returns a compaction that an idle database can run to speed up future reads, or nullopt. The
-  // level 0 tables are compacted into the level below if they are at least as large as the data
-  // that they overlap in that level. Otherwise they are merged into one level 0 table, which avoids
-  // rewriting the much larger level below.
+  // level 0 tables are compacted into the level below if they are at least a third as large as the
+  // data that they overlap in that level. Otherwise they are merged into one level 0 table, which
+  // avoids rewriting the much larger level below.
   std::optional<CompactionPlan> PickIdle(const Version& version,
                                          const std::set<std::uint64_t>& busy);
 

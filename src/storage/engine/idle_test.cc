@@ -45,7 +45,7 @@ class IdleTest : public testing::Test {
     }
   }
   void WriteLargeLevelBelow() {
-    PutLarge("middle", 600'000);
+    PutLarge("middle", 1'800'000);
     ASSERT_TRUE(db_->CompactRange().ok());
   }
   std::uint64_t RunsAfter(std::uint64_t milliseconds) {
@@ -69,6 +69,19 @@ TEST_F(IdleTest, Level0BecomesOneRunATenthOfASecondAfterTheLastWrite) {
     }
     EXPECT_EQ(RunsAfter(60), 1u);
     EXPECT_EQ(db_->ExplainScan()->records, keys_ + 1);
+  });
+}
+
+TEST_F(IdleTest, Level0JoinsALevelOfUpToThreeTimesItsSizeWhichIsThenCached) {
+  Run([&] {
+    PutLarge("middle", 1'100'000);
+    ASSERT_TRUE(db_->CompactRange().ok());
+    Reopen();
+    WriteRuns(12);
+    EXPECT_EQ(RunsAfter(200), 0u);
+    const ExplainedRun level = db_->ExplainScan()->runs.back();
+    EXPECT_GT(level.blocks_cached, 0u);
+    EXPECT_EQ(level.blocks_read, 0u);
   });
 }
 
@@ -112,7 +125,7 @@ TEST_F(IdleTest, APauseBehindEveryRunDoesNotRewriteAllOfThemEachTime) {
       WriteRuns(1);
       EXPECT_LE(RunsAfter(200), 6u);
     }
-    EXPECT_LE(db_->GetStats().levels[0].bytes_written, 600'000 + 3u * 16 * 33'000);
+    EXPECT_LE(db_->GetStats().levels[0].bytes_written, 1'800'000 + 3u * 16 * 33'000);
   });
 }
 
