@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <cstring>
 #include <vector>
@@ -27,15 +28,17 @@ class HugePages {
  public:
   char* Take() {
     MutexLock lock(mu_);
-    if (!free_.empty()) {
-      char* const page = free_.back();
-      free_.pop_back();
-      return page;
+    return prepared_count_ > 0 ? prepared_[--prepared_count_] : TakeUntouched();
+  }
+
+  void Prepare() {
+    while (char* const page = TakeToPrepare()) {
+      // Touch every small page, because the kernel may have no huge page to give.
+      for (std::size_t i = 0; i < kHugePage; i += 4096) static_cast<volatile char*>(page)[i] = 0;
+      MutexLock lock(mu_);
+      --preparing_;
+      prepared_[prepared_count_++] = page;
     }
-    if (next_ == end_ && !Reserve()) return nullptr;
-    if (::mprotect(next_, kHugePage, PROT_READ | PROT_WRITE) != 0) return nullptr;
-    next_ += kHugePage;
-    return next_ - kHugePage;
   }
 
   void GiveBack(char* page) {
@@ -49,6 +52,27 @@ class HugePages {
   }
 
  private:
+  char* TakeUntouched() REQUIRES(mu_) {
+    if (!free_.empty()) {
+      char* const page = free_.back();
+      free_.pop_back();
+      return page;
+    }
+    if (next_ == end_ && !Reserve()) return nullptr;
+    if (::mprotect(next_, kHugePage, PROT_READ | PROT_WRITE) != 0) return nullptr;
+    next_ += kHugePage;
+    return next_ - kHugePage;
+  }
+
+  // Returns nullptr if enough pages are prepared, or if there is no page.
+  char* TakeToPrepare() {
+    MutexLock lock(mu_);
+    if (prepared_count_ + preparing_ == prepared_.size()) return nullptr;
+    char* const page = TakeUntouched();
+    if (page != nullptr) ++preparing_;
+    return page;
+  }
+
   // Reserves a new address range for huge pages, and returns true on success. If the address space
   // is limited (ulimit -v) and the reservation fails, the function retries with a smaller range.
   bool Reserve() REQUIRES(mu_) {
@@ -70,7 +94,10 @@ class HugePages {
 
   Mutex mu_;
   std::vector<char*> free_ GUARDED_BY(mu_);
-  char* next_ GUARDED_BY(mu_) = nullptr;  // start of the unused part of the newest range
+  std::array<char*, kPreparedHugePages> prepared_ GUARDED_BY(mu_){};
+  std::size_t prepared_count_ GUARDED_BY(mu_) = 0;
+  std::size_t preparing_ GUARDED_BY(mu_) = 0;  // the number of pages that Prepare is touching
+  char* next_ GUARDED_BY(mu_) = nullptr;       // start of the unused part of the newest range
   char* end_ GUARDED_BY(mu_) = nullptr;
   std::size_t reserved_ GUARDED_BY(mu_) = 0;
 };
@@ -84,6 +111,7 @@ HugePages& HugePagesOfProcess() {
 
 char* TakeHugePage() { return HugePagesOfProcess().Take(); }
 void GiveBackHugePage(char* page) { HugePagesOfProcess().GiveBack(page); }
+void PrepareHugePages() { HugePagesOfProcess().Prepare(); }
 
 char* MapPages(std::size_t size) {
   void* p = ::mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);

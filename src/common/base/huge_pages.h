@@ -20,6 +20,12 @@ inline constexpr std::size_t kHugePage = 2u << 20;
 char* TakeHugePage();
 void GiveBackHugePage(char* page);
 
+// Makes the kernel back the next kPreparedHugePages results of TakeHugePage with memory. The first
+// access to a huge page can take milliseconds in a virtual machine, and the caller of this function
+// pays that time instead of the page's user.
+inline constexpr std::size_t kPreparedHugePages = 4;
+void PrepareHugePages();
+
 // Creates a new memory mapping of `size` zeroed bytes and returns its address. REQUIRES: `size` is
 // a multiple of 4096.
 char* MapPages(std::size_t size);

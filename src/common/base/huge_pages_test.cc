@@ -1,5 +1,6 @@
 #include "base/huge_pages.h"
 
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -12,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 namespace beachdb::huge_pages_test {
@@ -30,6 +32,20 @@ TEST(HugePagesTest, PagesAreZeroedWritableAndOnTheirBoundary) {
 TEST(HugePagesTest, WhatCannotBeMappedIsNull) {
   EXPECT_EQ(MapPages(std::size_t{1} << 60), nullptr);
   EXPECT_EQ(MapHugePages(std::size_t{1} << 60), nullptr);
+}
+
+TEST(HugePagesTest, PreparedPagesAreResidentAndStillZero) {
+  PrepareHugePages();
+  PrepareHugePages();
+  std::vector<char*> pages(kPreparedHugePages + 1);
+  for (char*& page : pages) {
+    page = TakeHugePage();
+    std::vector<unsigned char> resident(kHugePage / static_cast<std::size_t>(::getpagesize()));
+    ASSERT_EQ(::mincore(page, kHugePage, resident.data()), 0);
+    EXPECT_THAT(resident, testing::Each(&page == &pages.back() ? 0 : 1));
+    for (std::size_t i = 0; i < kHugePage; i += 4096) ASSERT_EQ(page[i], 0);
+  }
+  for (char* page : pages) GiveBackHugePage(page);
 }
 
 int Mappings() {

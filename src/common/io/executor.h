@@ -26,7 +26,7 @@ enum class Lane : std::uint8_t {
   kRemove,
   kCompact,  // Runs compactions, on a configurable number of threads.
   kLoad,     // Builds the tables of bulk loads, on kLoadThreads threads.
-  kFetch,    // Reads tables into the page cache, on one thread that mostly waits for I/O.
+  kFetch,    // Prepares for reads, such as by filling the page cache, on one thread.
 };
 inline constexpr std::size_t kLanes = 6;
 // The number of background threads that build tables for a bulk load, in addition to the caller's

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/epoch.h"
+#include "base/huge_pages.h"
 
 namespace beachdb {
 namespace {
@@ -46,15 +47,17 @@ BlockCache::~BlockCache() {
 
 BlockRef BlockCache::Insert(Slot& slot, BlockRef block, CachePriority priority) {
   Victims victims;
+  bool grown = false;
   {
     MutexLock lock(mu_);
     // If another thread has already cached this block, return that thread's copy. Taking a
     // reference to the copy is safe, because no thread can evict it while we hold the mutex.
     if (CachedBlock* winner = slot.load(std::memory_order_relaxed)) return BlockRef(winner);
     if (IsTooLarge(block)) return block;
-    Link(slot, block.block(), priority, victims);
+    grown = Link(slot, block.block(), priority, victims);
   }
   RetireAll(victims);
+  if (grown) on_growth_();
   return block;
 }
 
@@ -70,15 +73,17 @@ std::uint64_t BlockCache::ReserveKeys(std::uint32_t count) {
 
 BlockRef BlockCache::InsertHashed(std::uint64_t key, BlockRef block, CachePriority priority) {
   Victims victims;
+  bool grown = false;
   {
     MutexLock lock(mu_);
     if (CachedBlock* winner = hashed_->Find(key)) return BlockRef(winner);
     if (IsTooLarge(block)) return block;
     HashedSlots::Entry& entry = FreeEntryFor(key, victims);
     entry.key.store(key, std::memory_order_release);
-    Link(entry.slot, block.block(), priority, victims);
+    grown = Link(entry.slot, block.block(), priority, victims);
   }
   RetireAll(victims);
+  if (grown) on_growth_();
   return block;
 }
 
@@ -103,7 +108,8 @@ bool BlockCache::IsTooLarge(const BlockRef& block) const {
 }
 
 // Makes space for `block`, adds it to the cache, and publishes it in the empty slot `slot`.
-void BlockCache::Link(Slot& slot, CachedBlock* block, CachePriority priority, Victims& victims) {
+// Returns whether the callback of OnGrowth is due.
+bool BlockCache::Link(Slot& slot, CachedBlock* block, CachePriority priority, Victims& victims) {
   const std::size_t size = block->Footprint();
   EvictUntilFits(size, victims);
   block->slot_ = &slot;
@@ -112,8 +118,10 @@ void BlockCache::Link(Slot& slot, CachedBlock* block, CachePriority priority, Vi
   // Increment the reference count on behalf of the cache only after Add has succeeded. Add may
   // throw std::bad_alloc, and a reference that was taken before the exception would leak.
   block->Ref();
-  block_bytes_.fetch_add(size);
+  const std::size_t before = block_bytes_.fetch_add(size);
   slot.store(block, std::memory_order_release);
+  return before / kHugePage != (before + size) / kHugePage && before >= kSmallBytes &&
+         HasRoomFor(kPreparedHugePages * kHugePage);
 }
 
 void BlockCache::Evict(std::span<Slot> slots) {

@@ -29,8 +29,10 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
+#include <utility>
 
 #include "base/counter.h"
 #include "base/mutex.h"
@@ -50,6 +52,11 @@ class BlockCache {
   ~BlockCache();  // REQUIRES: Evict has been called for the slots of every table
   BlockCache(const BlockCache&) = delete;
   BlockCache& operator=(const BlockCache&) = delete;
+
+  // Sets a callback that an insert calls, without a lock, each time the cache has grown by a huge
+  // page. It is called only beyond kSmallBytes, and while the budget has room for the pages of
+  // PrepareHugePages. REQUIRES: no other thread uses the cache yet.
+  void OnGrowth(std::function<void()> tell) { on_growth_ = std::move(tell); }
 
   // Returns a new, uninitialized block of `size` bytes for the caller to fill. It is not cached
   // yet.
@@ -151,7 +158,7 @@ class BlockCache {
 
   std::size_t RoomForBlocks() const;
   bool IsTooLarge(const BlockRef& block) const;
-  void Link(Slot& slot, CachedBlock* block, CachePriority priority, Victims& victims) REQUIRES(mu_);
+  bool Link(Slot& slot, CachedBlock* block, CachePriority priority, Victims& victims) REQUIRES(mu_);
   HashedSlots::Entry& FreeEntryFor(std::uint64_t key, Victims& victims) REQUIRES(mu_);
   std::size_t CountBlocks() const REQUIRES(mu_);
   ClockRing& NextRing() REQUIRES(mu_);
@@ -163,6 +170,7 @@ class BlockCache {
   static void RetireAll(const Victims& victims);
 
   const std::size_t budget_;
+  std::function<void()> on_growth_ = [] {};
   std::atomic<std::int64_t> charged_{0};
   std::atomic<std::size_t> block_bytes_{0};  // written only while holding mu_
 

@@ -46,6 +46,17 @@ class Slots {
   std::size_t count_;
 };
 
+TEST(BlockCacheTest, GrowthIsReportedOnlyBetweenASmallAndAnAlmostFullCache) {
+  BlockCache cache(33u << 20);
+  std::vector<std::size_t> mebibytes;
+  cache.OnGrowth([&] { mebibytes.push_back(cache.block_bytes() >> 20); });
+  Slots slots(cache, 1000);
+  for (std::size_t i = 0; i < slots.count(); ++i) {
+    cache.Insert(slots[i], BlockCache::Allocate(50'000), CachePriority::kNormal);
+  }
+  EXPECT_EQ(mebibytes, (std::vector<std::size_t>{18, 20, 22, 24}));
+}
+
 TEST(BlockCacheTest, AnInsertedBlockIsFoundUntilItIsEvicted) {
   BlockCache cache(1 << 20);
   Slots slots(cache, 1);

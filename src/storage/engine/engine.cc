@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/epoch.h"
 #include "base/failpoint.h"
+#include "base/huge_pages.h"
 #include "base/out_of_memory.h"
 #include "base/strings.h"
 #include "base/try.h"
@@ -129,6 +130,15 @@ Status Engine::Start() {
   if (!checked.ok()) return WithSuspect(checked.error(), torn);
 
   ASSIGN_OR_RETURN(executor_, context_.environment.MakeExecutor(options.compaction_threads));
+  context_.blocks.OnGrowth([this] {
+    // The preparation is optional. Without memory, the reader that needs a page reports the error.
+    executor_->Schedule(Lane::kFetch, [] {
+      static_cast<void>(CatchOutOfMemory("the preparation of memory", [] {
+        PrepareHugePages();
+        return OkStatus();
+      }));
+    });
+  });
   const auto remove = [this](const FileMetadata& file) {
     executor_->Schedule(Lane::kRemove, [this, number = file.number] {
       const Status removed = CatchOutOfMemory("the removal of a table", [&] {
