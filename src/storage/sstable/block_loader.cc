@@ -21,6 +21,14 @@ constexpr std::size_t kLargeBlock = 12u << 10;
 // Any data that is followed by its own CRC-32C, as a stored block is, has this CRC-32C.
 constexpr std::uint32_t kCrcResidue = 0x48674bc7;
 
+// Decides whether a full cache is offered a block with a single entry, such as a large value. Such
+// a block serves only one key, and a hit saves only half of the time of reading that value.
+bool OffersSingleEntry() {
+  constexpr unsigned kOneIn = 4;
+  static thread_local unsigned offers = 0;
+  return ++offers % kOneIn == 0;
+}
+
 }  // namespace
 
 BlockLoader::~BlockLoader() {
@@ -93,7 +101,11 @@ void BlockLoader::CountSingleRead() const {
 // direct I/O is always inserted, because reading it again would cost another device read.
 BlockRef BlockLoader::Offer(const BlockPlace& place, BlockRef block, CachePriority priority) {
   const std::uint64_t id = std::uint64_t{seed_} << 32 | place.number;
-  if (file_->alignment() == 1 && !cache_.AdmitsSingle(place.handle.size, id)) return block;
+  if (file_->alignment() == 1) {
+    if (!cache_.AdmitsSingle(place.handle.size, id)) return block;
+    const bool single_entry = DataBlock(block.block()->data()).size() == 1;
+    if (single_entry && !cache_.HasRoomFor(place.handle.size) && !OffersSingleEntry()) return block;
+  }
   return Insert(place.number, std::move(block), priority);
 }
 

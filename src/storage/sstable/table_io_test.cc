@@ -166,6 +166,21 @@ TEST_F(TableIoTest, AFullCacheTakesFewOfTheBlocksThatThePageCacheHoldsAnyway) {
   EXPECT_LE(cache_->block_bytes() + cache_->charged_bytes(), 1u << 20);
 }
 
+TEST_F(TableIoTest, AFullCacheTakesEvenFewerBlocksOfASingleEntry) {
+  entries_.resize(1100);
+  for (auto& entry : entries_) entry.value.assign(5000, 'v');
+  bytes_ = test::BuildTable(entries_).value().bytes;
+  Open(256u << 10);
+  int taken = 0;
+  for (std::size_t i = 0; i < entries_.size(); ++i) {
+    EXPECT_TRUE(Get(entries_[i].key, true));
+    const std::uint64_t before = file_->reads;
+    EXPECT_TRUE(Get(entries_[i].key, false));
+    if (i >= 100 && file_->reads == before) ++taken;
+  }
+  EXPECT_NEAR(taken, 1000 / 32, 2);
+}
+
 TEST_F(TableIoTest, AFullCacheTakesWhatThePageCacheHoldsWithoutACall) {
   const auto get = [&](int i) { return Get(entries_[static_cast<std::size_t>(i)].key, true); };
   Open(64u << 20);
