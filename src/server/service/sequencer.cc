@@ -30,6 +30,7 @@ void Sequencer::Begin(FairQueue& waiting) {
   WriteSet* const below = proposals_.empty() ? nullptr : &proposals_.back().writes;
   Proposal& proposal = proposals_.emplace_back(service_);
   proposal.writes.below = below;
+  std::swap(proposal.batch, spare_batch_);
   proposal.failure = service_.health.halted();
   if (!proposal.failure.ok()) proposal.may_write = MayWrite::kNothing;
 
@@ -79,6 +80,7 @@ void Sequencer::Finish(ProposalResult result, std::vector<PipelineRef>& answered
   if (result.outcome == ProposalOutcome::kCommitted) result = Apply(proposals_.front());
   if (result.outcome == ProposalOutcome::kCommitted) {
     proposals_.front().Commit(answered);
+    KeepBatchMemory(proposals_.front());
     proposals_.pop_front();
     if (!proposals_.empty()) proposals_.front().writes.below = nullptr;
     return;
@@ -96,6 +98,15 @@ void Sequencer::Finish(ProposalResult result, std::vector<PipelineRef>& answered
     return !reproposed;
   });
   service_.waiters.NoteAllChanged();
+}
+
+// A batch that grows anew in each turn copies large values twice and causes page faults. The batch
+// of a proposal that has failed before may hold more memory than its size shows.
+void Sequencer::KeepBatchMemory(Proposal& proposal) {
+  constexpr std::size_t kKeptBytesMax = 1u << 20;
+  if (!proposal.failure.ok() || proposal.batch.bytes().size() > kKeptBytesMax) return;
+  proposal.batch.Clear();
+  std::swap(proposal.batch, spare_batch_);
 }
 
 bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {

@@ -58,6 +58,7 @@ class Sequencer {
   // Writes a committed batch to the database. If that fails, the result tells whether the batch may
   // have been applied.
   ProposalResult Apply(const Proposal& proposal);
+  void KeepBatchMemory(Proposal& proposal);
   // Runs the commands of a failed proposal again, and proposes the new batch. Returns false if no
   // retry is left, in which case every command gets an error reply.
   bool Redo(Proposal& proposal, const ProposalResult& result);
@@ -67,6 +68,7 @@ class Sequencer {
   bool unsynced_ = false;  // True if the database may contain writes that are not durable yet.
   std::uint64_t apply_nanos_ = 0;  // how long the latest batch took to be written and synced
   std::list<Proposal> proposals_;  // the pending proposals, oldest first
+  WriteBatch spare_batch_;         // an empty batch, whose memory the next turn reuses
 };
 
 }  // namespace beachdb::service
