@@ -192,7 +192,8 @@ file(GLOB scripts CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/tests/*/*_test.sh")
 foreach(script IN LISTS scripts)
   get_filename_component(name "${script}" NAME_WE)
   add_test(NAME scripts/${name} COMMAND "${script}")
-  set_tests_properties(scripts/${name} PROPERTIES LABELS scripts TIMEOUT ${BEACHDB_TEST_TIMEOUT_S}
+  # Some scripts take minutes. The cost makes them start first, so that no processor idles at the end.
+  set_tests_properties(scripts/${name} PROPERTIES LABELS scripts TIMEOUT ${BEACHDB_TEST_TIMEOUT_S} COST 100
     ENVIRONMENT "BEACHDB_BIN_DIR=${BEACHDB_BIN_DIR};BEACHDB_BUILD_DIR=${PROJECT_BINARY_DIR}"
     SKIP_REGULAR_EXPRESSION "^skipped: ")
 endforeach()

@@ -76,7 +76,9 @@ std::vector<Checker> CheckersFor(std::string_view step) {
       {{"ingest", "table_file"}, [](std::uint64_t) { return CutAroundIngest(); }},
       {{}, CutThreeWriters},
       {{"feed"}, [](std::uint64_t) { return CutAroundChangeFeed(FeedCuts::kQuick); }},
-      {{"backup", "restore"}, [](std::uint64_t) { return CutAroundBackups().failure; }},
+      {{"backup_prune", "restore"},
+       [](std::uint64_t) { return CutAroundBackups(BackupCuts::kFromPrune).failure; }},
+      {{"backup"}, [](std::uint64_t) { return CutAroundBackups().failure; }},
   };
   std::stable_partition(checkers.begin(), checkers.end(), [&](const Checker& checker) {
     return std::any_of(checker.steps.begin(), checker.steps.end(),

@@ -49,13 +49,14 @@ std::string WrongWith(SimWorld& world, const std::string& directory, const Keys&
 
 class Story {
  public:
-  BackupCutReport Run() {
+  BackupCutReport Run(BackupCuts cuts) {
     Live();
     if (!report_.failure.empty()) return report_;
     const DiskJournal journal = disk_.TakeJournal();
     DiskHistory history(journal);
     report_.events = journal.events.size();
-    for (std::uint64_t event = 0; event <= journal.events.size(); ++event) {
+    const std::uint64_t first = cuts == BackupCuts::kFromPrune ? made_[1].pruned : 0;
+    for (std::uint64_t event = first; event <= journal.events.size(); ++event) {
       history.AdvanceTo(event);
       for (const CutPolicy& policy : kCutPolicies) {
         std::string wrong = Judge(history.Cut(policy, 11 + event), event);
@@ -181,6 +182,6 @@ class Story {
 
 }  // namespace
 
-BackupCutReport CutAroundBackups() { return Story().Run(); }
+BackupCutReport CutAroundBackups(BackupCuts cuts) { return Story().Run(cuts); }
 
 }  // namespace beachdb

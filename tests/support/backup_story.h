@@ -25,6 +25,9 @@ struct BackupCutReport {
   std::string failure;  // the first failure; empty if there was none
 };
 
-BackupCutReport CutAroundBackups();
+// Says at which part of the scenario the power cuts begin.
+enum class BackupCuts : std::uint8_t { kAll, kFromPrune };
+
+BackupCutReport CutAroundBackups(BackupCuts cuts = BackupCuts::kAll);
 
 }  // namespace beachdb
