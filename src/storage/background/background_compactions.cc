@@ -233,8 +233,9 @@ Status Background::RunMerge(const CompactionPlan& plan) {
                            .filter_bits_per_key = options.filter_bits_per_key,
                            .compression = CompressionAt(plan.output_level, *version, options)};
   OutputContext output = OutputOf(context_, tree_, stop_, &context_.blocks);
-  // A pause is the time to fill the block cache, because no writer competes for the CPU.
-  output.cache_all = plan.input_level == 0 && context_.idle.is_idle() &&
+  // A pause is the time to fill the block cache, because no writer competes for the CPU. A
+  // database that has never been read keeps its small memory use.
+  output.cache_all = plan.input_level == 0 && context_.idle.is_idle() && BlockLookups() > 0 &&
                      context_.blocks.HasRoomFor(SizeOf(plan.inputs) + SizeOf(plan.overlapping));
   if (IsReadSoon(plan.output_level, SizeOf(plan.inputs))) output.io = IoMode::kBuffered;
   if (AreValuesReadSoon()) output.separation.io = IoMode::kBuffered;

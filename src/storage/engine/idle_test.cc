@@ -72,16 +72,22 @@ TEST_F(IdleTest, Level0BecomesOneRunATenthOfASecondAfterTheLastWrite) {
   });
 }
 
-TEST_F(IdleTest, Level0JoinsALevelOfUpToThreeTimesItsSizeWhichIsThenCached) {
+TEST_F(IdleTest, Level0JoinsALevelOfUpToThreeTimesItsSizeWhichIsCachedForReaders) {
   Run([&] {
     PutLarge("middle", 1'100'000);
     ASSERT_TRUE(db_->CompactRange().ok());
-    Reopen();
-    WriteRuns(12);
-    EXPECT_EQ(RunsAfter(200), 0u);
-    const ExplainedRun level = db_->ExplainScan()->runs.back();
-    EXPECT_GT(level.blocks_cached, 0u);
-    EXPECT_EQ(level.blocks_read, 0u);
+    for (const bool was_read : {false, true}) {
+      Reopen();
+      if (was_read) {
+        ASSERT_TRUE(db_->Get("a1").ok());
+      }
+      WriteRuns(12);
+      PutLarge("last", 200'000);
+      EXPECT_EQ(RunsAfter(200), 0u);
+      const ExplainedRun level = db_->ExplainScan()->runs.back();
+      EXPECT_EQ(level.blocks_cached > 0, was_read);
+      EXPECT_EQ(level.blocks_read == 0, was_read);
+    }
   });
 }
 
