@@ -43,9 +43,12 @@ echo "ok: a page shows the figures that it names"
 cp -r "$root/README.md" "$root/docs" "$work/tree"
 cp "$root/bench/results.md" "$work/tree/bench"
 "$work/tree/scripts/bench-figures"
+cp "$root/scripts/draw-headline-chart" "$work/tree/scripts"
+rm "$work/tree/docs/headline.svg"
+"$work/tree/scripts/draw-headline-chart"
 diff "$root/README.md" "$work/tree/README.md"
 diff -r "$root/docs" "$work/tree/docs"
-echo "ok: the docs show what bench/results.md says"
+echo "ok: the docs show what bench/results.md says, and the chart shows the README's table"
 
 rm -r "$work/out"
 bench threads-64
