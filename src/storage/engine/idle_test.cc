@@ -84,9 +84,9 @@ TEST_F(IdleTest, Level0JoinsALevelOfUpToThreeTimesItsSizeWhichIsCachedForReaders
       WriteRuns(12);
       PutLarge("last", 200'000);
       EXPECT_EQ(RunsAfter(200), 0u);
-      const ExplainedRun level = db_->ExplainScan()->runs.back();
-      EXPECT_EQ(level.blocks_cached > 0, was_read);
-      EXPECT_EQ(level.blocks_read == 0, was_read);
+      const std::uint64_t misses = db_->GetStats().block_cache_misses;
+      ASSERT_TRUE(db_->Get("middle").ok());
+      EXPECT_EQ(db_->GetStats().block_cache_misses - misses, was_read ? 0u : 1u);
     }
   });
 }
