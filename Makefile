@@ -152,7 +152,7 @@ bench: bench-program ## every workload beside the peers, 15 minutes; report and 
 	@scripts/bench $(if $(OUT),--out $(OUT))
 
 .PHONY: bench-full
-bench-full: bench-program ## all sizes, key shapes and sustained runs, hours, into build/bench-full: PASS=name OUT=folder
+bench-full: bench-program ## the library benchmarks of the manual, 45 minutes, into build/bench-full: PASS=name OUT=folder
 	@scripts/bench --full $(if $(OUT),--out $(OUT)) $(PASS)
 
 .PHONY: bench-server
