@@ -92,9 +92,9 @@ struct Options {
   // the file system supports it. This keeps compactions from evicting pages that readers need from
   // the page cache.
   //
-  // Some tables are still written through the page cache: tables in the upper levels (see
-  // docs/operations/tuning.md), and tables written while readers are active or the database is
-  // idle. Setting `direct_reads` as well removes these exceptions.
+  // Some tables are still written through the page cache: value tables and the upper levels, up to
+  // a limit (see docs/operations/tuning.md), and tables written while readers are active or the
+  // database is idle. Setting `direct_reads` as well removes these exceptions.
   bool direct_writes = true;
 
   // If true, tables are read with direct I/O (O_DIRECT), bypassing the page cache. Use this when
