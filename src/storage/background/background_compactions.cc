@@ -36,8 +36,10 @@ void Background::ScheduleCompactionsLocked() {
     }
     if (!plan || IsAwaitedLocked(*plan)) return;
     MarkBusyLocked(*plan);
+    const bool within_level0 = plan->output_level == 0;
     executor_.Schedule(Lane::kCompact, [this, plan = *std::move(plan)] { CompactTask(plan); });
     ++compactions_running_;
+    if (within_level0 && context_.idle.is_idle()) ScheduleFetchLocked();
   }
 }
 
@@ -232,12 +234,17 @@ Status Background::RunMerge(const CompactionPlan& plan) {
   const TableOptions table{.block_size = options.block_size,
                            .filter_bits_per_key = options.filter_bits_per_key,
                            .compression = CompressionAt(plan.output_level, *version, options)};
-  OutputContext output = OutputOf(context_, tree_, stop_, &context_.blocks);
-  // A pause is the time to fill the block cache, because no writer competes for the CPU. A
-  // database that has never been read keeps its small memory use.
-  output.cache_all = plan.input_level == 0 && context_.idle.is_idle() && BlockLookups() > 0 &&
+  // A pause is the time to fill the block cache, because no writer competes for the CPU. If writes
+  // resume and nothing is ever read, the following compactions give that memory back.
+  const bool idle = context_.idle.is_idle();
+  OutputContext output =
+      OutputOf(context_, tree_, stop_, idle || BlockLookups() > 0 ? &context_.blocks : nullptr);
+  output.cache_all = plan.input_level == 0 && idle &&
                      context_.blocks.HasRoomFor(SizeOf(plan.inputs) + SizeOf(plan.overlapping));
-  if (IsReadSoon(plan.output_level, SizeOf(plan.inputs))) output.io = IoMode::kBuffered;
+  // Readers find a cached level 0 table in memory, so its copy in the page cache can be made later.
+  const bool fetched_later = output.cache_all && plan.output_level == 0;
+  if (!fetched_later && IsReadSoon(plan.output_level, SizeOf(plan.inputs)))
+    output.io = IoMode::kBuffered;
   if (AreValuesReadSoon()) output.separation.io = IoMode::kBuffered;
   const NewOrigins::Claim claim(origins_);
   JobProgress progress;

@@ -6,6 +6,7 @@
 
 #include "background/background.h"
 #include "base/out_of_memory.h"
+#include "sstable/preload.h"
 
 namespace beachdb {
 namespace {
@@ -13,6 +14,21 @@ namespace {
 // Returns how many bytes of the upper levels, which most reads visit, are worth keeping in the page
 // cache. This is four times the size of a full level 0.
 std::uint64_t TopBytes(const CompactionLimits& limits) { return 4 * limits.base_size; }
+
+// Returns the tables that a pause loads into the block cache. After a burst of writes, these are
+// all tables of the levels, if they take at most half of the budget. The other half allows for
+// their compression. Nothing is loaded for a larger database, because only reads show what it
+// needs.
+std::vector<FileRef> TablesToPreload(const Version& version, const EngineContext& context) {
+  constexpr std::uint64_t kFlushesMin = 4;
+  std::vector<FileRef> files;
+  if (context.counters.flushes.load() < kFlushesMin) return files;
+  for (const auto& level : version.levels) {
+    for (const FileRef& file : level) files.push_back(file);
+    if (SizeOf(files) > context.blocks.budget() / 2) return {};
+  }
+  return files;
+}
 
 }  // namespace
 
@@ -91,8 +107,8 @@ bool Background::HasIdleCompaction() {
 }
 
 // Schedules a task that loads the tables of the upper levels, and then the newest value tables,
-// into the page cache. This function is called only while no compaction is running, because
-// compactions replace tables and need the disk bandwidth.
+// into the page cache, and a small database into the block cache. This function is not called while
+// a compaction writes to a deeper level, because that replaces tables and needs the disk bandwidth.
 void Background::ScheduleFetchLocked() {
   const VersionRef version = tree_.version();
   if (fetching_ || version == fetched_.lock()) return;
@@ -106,15 +122,30 @@ void Background::ScheduleFetchLocked() {
   for (const auto& level : version->levels) std::for_each(level.begin(), level.end(), add);
   for (auto newest = version->values.rbegin(); newest != version->values.rend(); ++newest)
     add(newest->file);
-  if (files.empty()) return;
-  executor_.Schedule(Lane::kFetch, [this, files = std::move(files)] { FetchTask(files); });
+  std::vector<FileRef> preloaded = TablesToPreload(*version, context_);
+  const auto is_busy = [&busy = busy_](const FileRef& file) { return busy.contains(file->number); };
+  std::erase_if(files, is_busy);
+  std::erase_if(preloaded, is_busy);
+  if (files.empty() && preloaded.empty()) return;
+  executor_.Schedule(Lane::kFetch,
+                     [this, files = std::move(files), preloaded = std::move(preloaded)] {
+                       FetchTask(files, preloaded);
+                     });
   fetching_ = true;
 }
 
-void Background::FetchTask(const std::vector<FileRef>& files) {
-  // The prefetch is optional, so ignore an out-of-memory error. The page cache would have no memory
-  // for the tables in that case anyway.
+void Background::FetchTask(const std::vector<FileRef>& files,
+                           const std::vector<FileRef>& preloaded) {
+  // The prefetch is optional, so ignore an out-of-memory error. The caches would have no memory for
+  // the tables in that case anyway.
   static_cast<void>(CatchOutOfMemory("the fetch of tables", [&] {
+    const auto continues = [this] { return !stop_.load() && context_.idle.is_idle(); };
+    for (const FileRef& file : preloaded) {
+      if (!continues()) break;
+      // Ignore a table that cannot be read. The first read that needs it will report the error.
+      if (const auto table = tables_.SlotOf(file)->Open(); table.ok())
+        static_cast<void>(PreloadBlocks((*table)->blocks(), continues));
+    }
     for (const FileRef& file : files) {
       if (!stop_.load()) tables_.SlotOf(file)->Fetch();
     }
@@ -122,6 +153,12 @@ void Background::FetchTask(const std::vector<FileRef>& files) {
   }));
   MutexLock lock(mu_);
   fetching_ = false;
+  if (!context_.idle.is_idle()) {
+    fetched_.reset();  // A write may have interrupted the task, so the next pause continues it.
+  } else if (compactions_running_ == 0 && !stop_.load()) {
+    // A compaction may have ended in the meantime, and left tables that this task did not know.
+    SurviveLocked([&]() REQUIRES(mu_) { ScheduleFetchLocked(); });
+  }
   progress_.NotifyAll();
 }
 

@@ -90,6 +90,15 @@ std::vector<FileRef> NewestRunsAlike(const std::vector<FileRef>& runs, std::uint
   return {runs.begin(), end};
 }
 
+// Returns the newest level 0 tables up to the first one that is too large to have come from a
+// flush.
+std::vector<FileRef> FlushedRuns(const std::vector<FileRef>& runs, const CompactionLimits& limits) {
+  const std::uint64_t flush_max =
+      2 * limits.base_size / static_cast<std::uint64_t>(limits.level0_files);
+  return {runs.begin(), std::find_if(runs.begin(), runs.end(),
+                                     [&](const FileRef& run) { return run->size > flush_max; })};
+}
+
 // Finds the files of the next level that each file of a level overlaps, in one pass over both
 // levels.
 class Overlaps {
@@ -291,6 +300,14 @@ std::optional<CompactionPlan> CompactionPicker::Choice::WhenIdle() {
   };
   if (!are_many(version_.levels[0])) return std::nullopt;
   Plan down = OutOfLevel0("idle");
+  // Readers would wait seconds for a large compaction into the next level. Merging only the flushed
+  // tables takes a fraction of that time, and removes nearly as many runs.
+  const bool is_quick =
+      down && (down->overlapping.empty() ||
+               SizeOf(down->inputs) + SizeOf(down->overlapping) <= limits_.base_size / 2);
+  std::vector<FileRef> flushed =
+      NewestRunsAlike(FlushedRuns(version_.levels[0], limits_), limits_.base_size);
+  if (!is_quick && are_many(flushed)) return WithinLevel0(std::move(flushed), "idle");
   if (down && SizeOf(down->overlapping) <= kIdleOverlapMax * SizeOf(down->inputs)) return down;
   std::vector<FileRef> runs = NewestRunsAlike(version_.levels[0], limits_.base_size);
   return are_many(runs) ? WithinLevel0(std::move(runs), "idle") : std::nullopt;

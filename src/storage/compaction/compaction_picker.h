@@ -139,7 +139,8 @@ class CompactionPicker {
   // Returns a compaction that an idle database can run to speed up future reads, or nullopt. The
   // level 0 tables are compacted into the level below if they are at least a third as large as the
   // data that they overlap in that level. Otherwise they are merged into one level 0 table, which
-  // avoids rewriting the much larger level below.
+  // avoids rewriting the much larger level below. If the compaction into that level would be large,
+  // only the tables that came from flushes are merged.
   std::optional<CompactionPlan> PickIdle(const Version& version,
                                          const std::set<std::uint64_t>& busy);
 

@@ -25,9 +25,10 @@ class IdleTest : public testing::Test {
       db_.reset();
     });
   }
-  void Reopen() {
+  void Reopen(std::size_t memory_budget = Options().memory_budget) {
     db_.reset();
-    db_.emplace(*Db::Open("/db", {.write_buffer = 1u << 20,
+    db_.emplace(*Db::Open("/db", {.memory_budget = memory_budget,
+                                  .write_buffer = 1u << 20,
                                   .table_size = 64u << 10,
                                   .bottom_compression = Compression::kNone,
                                   .log = [](LogLevel, std::string_view) {},
@@ -52,6 +53,11 @@ class IdleTest : public testing::Test {
     world_.clock().SleepNanos(milliseconds * 1'000'000);
     return db_->GetStats().levels[0].files;
   }
+  std::uint64_t MissesOfGet(std::string_view key) {
+    const std::uint64_t before = db_->GetStats().block_cache_misses;
+    EXPECT_TRUE(db_->Get(key).ok());
+    return db_->GetStats().block_cache_misses - before;
+  }
 
   SimDisk disk_;
   FaultFileSystem fs_{disk_};
@@ -72,22 +78,57 @@ TEST_F(IdleTest, Level0BecomesOneRunATenthOfASecondAfterTheLastWrite) {
   });
 }
 
-TEST_F(IdleTest, Level0JoinsALevelOfUpToThreeTimesItsSizeWhichIsCachedForReaders) {
+TEST_F(IdleTest, Level0JoinsALevelOfUpToThreeTimesItsSizeWhichIsThenCached) {
   Run([&] {
     PutLarge("middle", 1'100'000);
     ASSERT_TRUE(db_->CompactRange().ok());
-    for (const bool was_read : {false, true}) {
-      Reopen();
-      if (was_read) {
-        ASSERT_TRUE(db_->Get("a1").ok());
-      }
-      WriteRuns(12);
-      PutLarge("last", 200'000);
-      EXPECT_EQ(RunsAfter(200), 0u);
-      const std::uint64_t misses = db_->GetStats().block_cache_misses;
-      ASSERT_TRUE(db_->Get("middle").ok());
-      EXPECT_EQ(db_->GetStats().block_cache_misses - misses, was_read ? 0u : 1u);
-    }
+    WriteRuns(12);
+    PutLarge("last", 200'000);
+    Reopen();
+    EXPECT_EQ(RunsAfter(200), 0u);
+    EXPECT_EQ(MissesOfGet("middle"), 0u);
+  });
+}
+
+TEST_F(IdleTest, OnlyTheFlushedRunsAreMergedIfTheWholeCompactionWouldTakeLong) {
+  Run([&] {
+    PutLarge("middle", 3u << 20);
+    ASSERT_TRUE(db_->CompactRange().ok());
+    PutLarge("large", 2u << 20);
+    ASSERT_TRUE(db_->Flush().ok());
+    WriteRuns(12);
+    EXPECT_EQ(RunsAfter(200), 2u);
+    EXPECT_LT(db_->GetStats().levels[0].bytes_written, 3u << 20) << "the large run was rewritten";
+  });
+}
+
+TEST_F(IdleTest, APauseAfterABurstCachesADatabaseThatFitsWithoutCountingMisses) {
+  Run([&] {
+    WriteLargeLevelBelow();
+    const auto misses_after = [&](int runs, std::size_t memory_budget) {
+      Reopen(memory_budget);
+      WriteRuns(runs);
+      RunsAfter(200);
+      EXPECT_EQ(db_->GetStats().block_cache_misses, 0u);
+      return MissesOfGet("middle");
+    };
+    EXPECT_EQ(misses_after(3, 64u << 20), 1u) << "three flushes are no burst";
+    EXPECT_EQ(misses_after(4, 64u << 20), 0u);
+    for (const char* key : {"m1", "m2", "m3"}) PutLarge(key, 2u << 20);
+    ASSERT_TRUE(db_->CompactRange().ok());
+    EXPECT_EQ(misses_after(4, 14u << 20), 1u) << "the tables take more than half of the budget";
+  });
+}
+
+TEST_F(IdleTest, CompactionsReleaseWhatAPauseHasCachedIfNothingIsRead) {
+  Run([&] {
+    WriteLargeLevelBelow();
+    WriteRuns(4);
+    RunsAfter(200);
+    ASSERT_GT(db_->GetStats().block_cache_bytes, 1'800'000u);
+    WriteRuns(1);
+    ASSERT_TRUE(db_->CompactRange().ok());
+    EXPECT_EQ(MissesOfGet("middle"), 1u);
   });
 }
 
