@@ -247,8 +247,8 @@ class Reporter {
     out += "\nSeconds after the last operation until background work had ended.\n\n";
     out += CostTable([](const Line::Round& round) { return round.outcome->settle_seconds; });
     out +=
-        "\nPeak resident memory, MiB; mapped files count (LMDB: its whole file), except in the "
-        "group huge.\n\n";
+        "\nPeak resident memory until the last operation, MiB; mapped files count (LMDB: its whole "
+        "file), except in the group huge.\n\n";
     out += CostTable([](const Line::Round& round) {
       return static_cast<double>(round.outcome->peak_rss_bytes) / kMiB;
     });

@@ -82,12 +82,12 @@ Status RunHere(const Plan& plan, const Engine& engine, const Workload& workload,
   if (workload.needs >= State::kNatural) RETURN_IF_ERROR(WarmUp(bench, workload));
   const Usage before = workload.prepare != nullptr ? before_open : ReadUsage();
   ASSIGN_OR_RETURN(outcome.rows, workload.run(bench));
+  outcome.peak_rss_bytes = ReadUsage().peak_rss_bytes;
   if (workload.Writes() && !workload.cold) {
     outcome.settle_seconds = Settle(*store, settings.quiet_ms);
   }
   const Usage after = ReadUsage();
   outcome.cpu_micros = (after.cpu_seconds - before.cpu_seconds) * 1e6;
-  outcome.peak_rss_bytes = after.peak_rss_bytes;
   // These workloads check a memory budget, which does not cover the page cache.
   if (workload.shares_load) {
     outcome.peak_rss_bytes -= std::min(ReadMappedRssBytes(), outcome.peak_rss_bytes);
