@@ -192,12 +192,12 @@ namespace beachdb {
 namespace {
 
 // ProgramCounter returns the address at which a signal handler resumes. Ticks reads a cheap counter
-// of time. TicksBetweenLooks returns the interval at which each thread calls IsHeard, which is 13
-// to 33 microseconds.
+// of time. TicksBetweenLooks returns the interval at which each thread calls IsHeard, which is 50
+// to 130 microseconds.
 #if defined(__x86_64__)
 auto& ProgramCounter(ucontext_t& context) { return context.uc_mcontext.gregs[REG_RIP]; }
 std::uint64_t Ticks() { return __builtin_ia32_rdtsc(); }
-constexpr std::uint64_t TicksBetweenLooks() { return 1u << 16; }
+constexpr std::uint64_t TicksBetweenLooks() { return 1u << 18; }
 #else
 auto& ProgramCounter(ucontext_t& context) { return context.uc_mcontext.pc; }
 std::uint64_t Ticks() {
@@ -208,7 +208,7 @@ std::uint64_t Ticks() {
 std::uint64_t TicksBetweenLooks() {
   std::uint64_t per_second = 0;
   asm("mrs %0, cntfrq_el0" : "=r"(per_second));
-  return per_second >> 16;
+  return per_second >> 14;
 }
 #endif
 

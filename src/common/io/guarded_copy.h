@@ -12,8 +12,8 @@
 //
 // Our handler does not run if the thread blocks SIGBUS, or if the application has since installed
 // its own handler. In those cases GuardedCopy copies nothing and returns false. Detecting these
-// cases takes system calls, so each thread checks on its first copy and then at most about every 20
-// microseconds. This leaves a short window: if a thread blocks SIGBUS and accesses a bad page
+// cases takes system calls, so each thread checks on its first copy and then at most about every
+// 100 microseconds. This leaves a short window: if a thread blocks SIGBUS and accesses a bad page
 // before the next check, the process is killed.
 //
 // All functions are thread-safe. GuardedCopy is implemented only for x86-64 and ARM64, and always

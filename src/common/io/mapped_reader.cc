@@ -26,6 +26,8 @@ constexpr std::size_t kLookEveryMin = 1024;
 // of date.
 constexpr std::int64_t kRefusal = 16;
 constexpr std::size_t kPagesInWord = 64;
+constexpr std::size_t kCacheLine = 64;
+constexpr std::size_t kPrefetchMax = 8u << 10;
 
 const int kPageBits = std::countr_zero(static_cast<std::size_t>(::sysconf(_SC_PAGESIZE)));
 
@@ -89,9 +91,12 @@ bool MappedReader::Copy(std::uint64_t offset, std::span<char> out, std::uint32_t
   if (!cached) return false;
   const char* from = file.data() + offset;
   if (crc != nullptr) return GuardedCopyWithCrc(out.data(), from, out.size(), crc);
-  // Prefetch the last byte, which is usually in the next page. The TLB miss for that page is then
-  // handled while the first page is being copied.
-  __builtin_prefetch(from + out.size() - 1);
+  // Prefetch the last byte first, which is usually in the next page, so that the TLB misses
+  // overlap. The source is read only once, so the hint keeps it from evicting other data from the
+  // CPU caches.
+  __builtin_prefetch(from + out.size() - 1, 0, 0);
+  for (std::size_t i = 0; i < std::min(out.size(), kPrefetchMax); i += kCacheLine)
+    __builtin_prefetch(from + i, 0, 0);
   return GuardedCopy(out.data(), from, out.size());
 }
 
