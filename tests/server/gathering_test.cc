@@ -1,7 +1,10 @@
-// Tests when a reactor releases the durable writes that it has held back.
+// Tests when a reactor releases the durable writes that it has held back, and when the server's
+// threads avoid a wake-up.
 #include "daemon/gathering.h"
 
 #include <gtest/gtest.h>
+
+#include "daemon/lone_writer.h"
 
 namespace beachdb::server_test {
 namespace {
@@ -21,6 +24,13 @@ struct GatheringTest : testing::Test {
     loop.outgoing[0]->route = service::Route::kWrite;
     loop.outgoing[0]->Add(command, {});
     return Serve(1);
+  }
+  // Lets this many connections write for a period of 10 ms, and then leaves nothing held.
+  void WriteFromMany(std::uint64_t connections) {
+    loop.now += 10 * service::kMillisecond;
+    for (std::uint64_t id = 1; id <= connections; ++id) Write(id);
+    loop.now += 10 * service::kMillisecond;
+    Write(connections);
   }
 
   service::Settings settings;
@@ -51,6 +61,47 @@ TEST_F(GatheringTest, WithoutALullTimeOrWorkEndsTheWait) {
 TEST_F(GatheringTest, WhoWritesAloneOrWantsNoSyncIsNotKept) {
   EXPECT_EQ(Write(1), 1u);
   EXPECT_EQ(Write(2, {.buffered = true}), 1u);
+}
+
+TEST_F(GatheringTest, HalfOfManyWritersLeaveTogether) {
+  WriteFromMany(40);
+  for (std::uint64_t id = 1; id < 20; ++id) EXPECT_EQ(Write(id), 0u);
+  EXPECT_EQ(Write(20), 20u);
+}
+
+TEST_F(GatheringTest, TheReactorPausesOnlyAfterAWriteAmongManyWritersAndNoReaders) {
+  WriteFromMany(15);
+  EXPECT_EQ(gathering.pause(), 0u);
+  WriteFromMany(16);
+  EXPECT_GT(gathering.pause(), 0u);
+  Serve(0);
+  EXPECT_EQ(gathering.pause(), 0u) << "no write has arrived";
+  Serve(1, 1);
+  Write(1);
+  EXPECT_EQ(gathering.pause(), 0u) << "a client has read";
+  WriteFromMany(16);
+  loop.now += service::kSecond;
+  Write(1);
+  EXPECT_EQ(gathering.pause(), 0u) << "the writers are gone";
+  settings.gather_time = 0;
+  WriteFromMany(16);
+  EXPECT_EQ(gathering.pause(), 0u);
+}
+
+TEST(LoneWriterTest, IsExpectedBrieflyAndOnlyAfterItCameBackQuickly) {
+  constexpr std::uint64_t kPoll = server::LoneWriter::kPollMax;
+  server::LoneWriter writer;
+  std::uint64_t now = service::kSecond;
+  const auto is_expected_after = [&](std::uint64_t absence, std::size_t answered) {
+    writer.NoteAnswered(1, now);
+    writer.NoteArrival(now += absence);
+    writer.NoteAnswered(answered, now += service::kMillisecond);
+    return writer.IsExpected(now);
+  };
+  EXPECT_FALSE(is_expected_after(kPoll, 1));
+  EXPECT_FALSE(is_expected_after(kPoll / 2, 2));
+  EXPECT_TRUE(is_expected_after(kPoll / 2, 1));
+  EXPECT_FALSE(writer.IsExpected(now + kPoll));
 }
 
 }  // namespace

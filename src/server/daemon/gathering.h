@@ -10,10 +10,16 @@
 //   - So much work has been held or done since the last release that a sync is cheap in comparison.
 //   - Two consecutive writes come from the same connection, which suggests that there are no other
 //     writers to wait for.
+//   - Half of many writers are held. The other half then send their next writes during the sync.
+//
+// While many clients write and none reads, the reactor also sleeps briefly between iterations
+// without watching its sockets. A client's request then does not have to wake the reactor, which
+// can take as long as sending the request.
 //
 // Only the thread of the owning reactor may use this class.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -32,8 +38,19 @@ class Gathering {
   void HoldOrRelease(LoopState& loop, std::size_t served);
   // Returns how long the reactor may sleep before it must call HoldOrRelease again, in nanoseconds.
   std::uint64_t timeout() const;
+  // Returns how long the reactor should sleep before it looks at its sockets, in nanoseconds.
+  std::uint64_t pause() const { return pause_; }
 
  private:
+  // What the clients have done within some milliseconds.
+  struct Period {
+    std::uint64_t began = 0;
+    std::bitset<1024> writers;  // indexed by the connection's ID, so the count is an estimate
+    bool has_reads = false;     // includes every request other than a durable write
+  };
+
+  void EndPeriod(std::uint64_t now);
+
   const service::Settings& settings_;
   std::vector<service::PipelineRef> held_;
   std::uint64_t latest_writer_ = 0;  // the ID of the connection that wrote last
@@ -42,6 +59,9 @@ class Gathering {
   // The number of commands held plus the number of connections served since the last release.
   std::size_t work_ = 0;
   bool many_readers_ = false;
+  Period period_;
+  std::size_t writers_ = 0;  // the writers of the previous period, or 0 after a read
+  std::uint64_t pause_ = 0;
 };
 
 }  // namespace beachdb::server

@@ -96,6 +96,8 @@ void Reactor::Run() {
 }
 
 std::span<const net::Poller::Ready> Reactor::Wait() {
+  if (gathering_.pause() > 0 && !has_work_ && broadcasts_.empty())
+    service_.clock.SleepNanos(gathering_.pause());
   const std::uint64_t due = std::min(sweep_at_, timer_at_);
   const std::uint64_t nanos = std::min(
       {gathering_.timeout(), due - std::min(due, loop_.now), service_.tracking->NanosUntilDue()});

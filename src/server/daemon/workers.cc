@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/try.h"
+#include "daemon/lone_writer.h"
 #include "service/evaluator.h"
 #include "service/proposal.h"
 #include "service/session.h"
@@ -85,10 +86,20 @@ bool Workers::Take(service::FairQueue& taken, std::size_t most, IfNone if_none, 
 void Workers::RunSequencer(CondVar& wakeup) {
   service::FairQueue taken;
   std::vector<service::PipelineRef> answered;
-  for (IfNone if_none = IfNone::kWait;
-       Take(taken, service::Proposal::kTurnCommandsMax, if_none, wakeup);) {
+  LoneWriter writer;
+  Clock& clock = network_.clock();
+  for (IfNone if_none = IfNone::kWait;;) {
+    // The sequencer of a cluster mostly waits for other nodes, and must notice them at once.
+    const bool awaits_client = if_none == IfNone::kWait && service_.cluster == nullptr;
+    while (awaits_client && waiting_count_ == 0 && writer.IsExpected(clock.MonotonicNanos())) {
+      if (!network_.Yield()) break;
+    }
+    if (!Take(taken, service::Proposal::kTurnCommandsMax, if_none, wakeup)) return;
+    if (awaits_client) writer.NoteArrival(clock.MonotonicNanos());
     if_none = step_(taken, answered) ? IfNone::kReturn : IfNone::kWait;
-    if (!answered.empty()) complete_(answered);
+    if (answered.empty()) continue;
+    writer.NoteAnswered(answered.size(), clock.MonotonicNanos());
+    complete_(answered);
   }
 }
 
