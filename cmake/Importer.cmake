@@ -13,6 +13,7 @@ beachdb_compile_together(beach_import ALWAYS)
 beachdb_parse_alone(beach_import ${importer_sources})
 target_include_directories(beach_import PRIVATE "${PROJECT_SOURCE_DIR}" "${PROJECT_SOURCE_DIR}/src")
 target_link_libraries(beach_import PRIVATE beachdb_engine ${imported_engines})
+set_target_properties(beach_import PROPERTIES SKIP_BUILD_RPATH ON)
 
 if(BEACHDB_TESTS)
   add_executable(import_samples "${PROJECT_SOURCE_DIR}/tests/importer/samples/main.cc")

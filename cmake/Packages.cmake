@@ -85,8 +85,11 @@ function(beachdb_peer name header)
   beachdb_package(${name} OPTIONAL LIBRARY ${name} HEADER ${header} DEBIAN lib${name}-dev)
   if(${root})
     # A custom build may need a newer C++ library than the linker sees. It finds that library in its
-    # own folder at run time.
-    target_link_options(beachdb_pkg_${name} INTERFACE LINKER:--allow-shlib-undefined)
+    # own folder at run time. Programs set SKIP_BUILD_RPATH and get the search path from here,
+    # because CMake would warn that the folder also holds copies of the system's libraries.
+    cmake_path(GET BEACHDB_${name}_LIBRARY PARENT_PATH folder)
+    target_link_options(beachdb_pkg_${name} INTERFACE LINKER:--allow-shlib-undefined
+                        "LINKER:-rpath,${folder}")
   endif()
 endfunction()
 

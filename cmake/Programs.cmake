@@ -85,6 +85,7 @@ if(BEACHDB_BENCH)
     endforeach()
     beachdb_program(bench "${PROJECT_SOURCE_DIR}/bench/main.cc")
     target_link_libraries(bench PRIVATE beachdb_bench)
+    set_target_properties(bench PROPERTIES SKIP_BUILD_RPATH ON)
   endif()
 
   # bench_load is the load generator for servers.
