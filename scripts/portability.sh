@@ -30,9 +30,3 @@ run_test_programs() {  # FOLDER EXCLUDED PROGRAM...
   done
   [ ${#failed[@]} -eq 0 ] || fail "tests have failed in ${failed[*]}"
 }
-
-# Prints the GoogleTest programs of the layers in FOLDER, and the suites that start no other program.
-portable_test_programs() {  # FOLDER
-  ninja -C "$1" -t targets all | sed -nE 's/^([a-z_]+_test): CXX_EXECUTABLE.*/\1/p' | grep -v '^c_.*_test$'
-  printf 'tests_%s\n' model metamorphic power_cut errors damage concurrency server_model cluster
-}
