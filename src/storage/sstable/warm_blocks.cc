@@ -17,6 +17,8 @@ void WarmBlocks::Keep(std::uint32_t i, std::string_view contents) {
   const std::size_t taken = cache_->block_bytes() + cache_->charged_bytes();
   const bool free = taken + size <= cache_->budget();
   if (!free && bytes_ + size > cache_->budget() / kShareBeyondFree) return;
+  // A job has one such object for each output table, and their shares add up.
+  if (cache_->charged_bytes() + size > cache_->budget()) return;
   BlockRef block = BlockCache::Allocate(size);
   std::memcpy(block.block()->mutable_data(), contents.data(), contents.size());
   cache_->Charge(static_cast<std::int64_t>(size));

@@ -83,6 +83,17 @@ TEST_P(WarmBlocksTest, AFullCacheGivesUpAnEighthAtMost) {
   cache.Charge(-(60 << 10));
 }
 
+TEST_P(WarmBlocksTest, TheTablesOfOneJobStayWithinTheBudgetTogether) {
+  BlockCache cache(64u << 10);
+  std::vector<WarmBlocks> tables;
+  const std::string contents(1000, 'x');
+  for (int table = 0; table < 4; ++table) {
+    tables.emplace_back(&cache);
+    for (std::uint32_t i = 0; i < 100; ++i) tables.back().Keep(i, contents);
+  }
+  EXPECT_LE(cache.charged_bytes(), cache.budget());
+}
+
 INSTANTIATE_TEST_SUITE_P(Compressions, WarmBlocksTest,
                          ::testing::Values(Compression::kNone, Compression::kLz4));
 
