@@ -48,7 +48,7 @@ std::string OptionTable(const RunInfo& run, const std::vector<Line>& lines) {
   return fmt::format(
       "\n## Options\n\nRatios of {0} with one option changed to {0}, per round, then the median. "
       "Rates: above 1 it is faster. Of {1}: bytes sent to the device per byte written, bytes on "
-      "disk, peak memory.\n\n{2}\n{3}\n{4}",
+      "disk, peak memory until the last operation.\n\n{2}\n{3}\n{4}",
       first, kCostly, head, rule, rows);
 }
 

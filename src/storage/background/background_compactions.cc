@@ -39,7 +39,8 @@ void Background::ScheduleCompactionsLocked() {
     const bool within_level0 = plan->output_level == 0;
     executor_.Schedule(Lane::kCompact, [this, plan = *std::move(plan)] { CompactTask(plan); });
     ++compactions_running_;
-    if (within_level0 && context_.idle.is_idle()) ScheduleFetchLocked();
+    if (within_level0 && compactions_running_ == 1 && context_.idle.is_idle())
+      ScheduleFetchLocked();
   }
 }
 

@@ -15,10 +15,9 @@ namespace {
 // cache. This is four times the size of a full level 0.
 std::uint64_t TopBytes(const CompactionLimits& limits) { return 4 * limits.base_size; }
 
-// Returns the tables that a pause loads into the block cache. After a burst of writes, these are
-// all tables of the levels, if they take at most half of the budget. The other half allows for
-// their compression. Nothing is loaded for a larger database, because only reads show what it
-// needs.
+// Returns the tables that a pause loads into the block cache. Once the process has written a few
+// memtables, these are all tables of the levels, if they take at most half of the budget. The other
+// half allows for their compression. Only reads show which blocks a larger database needs.
 std::vector<FileRef> TablesToPreload(const Version& version, const EngineContext& context) {
   constexpr std::uint64_t kFlushesMin = 4;
   std::vector<FileRef> files;
@@ -139,7 +138,11 @@ void Background::FetchTask(const std::vector<FileRef>& files,
   // The prefetch is optional, so ignore an out-of-memory error. The caches would have no memory for
   // the tables in that case anyway.
   static_cast<void>(CatchOutOfMemory("the fetch of tables", [&] {
-    const auto continues = [this] { return !stop_.load() && context_.idle.is_idle(); };
+    // The free space must also hold the read buffers, which would otherwise evict blocks.
+    constexpr std::size_t kRoomMin = 2u << 20;
+    const auto continues = [this] {
+      return !stop_.load() && context_.idle.is_idle() && context_.blocks.HasRoomFor(kRoomMin);
+    };
     for (const FileRef& file : preloaded) {
       if (!continues()) break;
       // Ignore a table that cannot be read. The first read that needs it will report the error.

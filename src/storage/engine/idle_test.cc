@@ -97,8 +97,19 @@ TEST_F(IdleTest, OnlyTheFlushedRunsAreMergedIfTheWholeCompactionWouldTakeLong) {
     PutLarge("large", 2u << 20);
     ASSERT_TRUE(db_->Flush().ok());
     WriteRuns(12);
+    const std::uint64_t flushed = db_->GetStats().levels[0].bytes_written;
     EXPECT_EQ(RunsAfter(200), 2u);
-    EXPECT_LT(db_->GetStats().levels[0].bytes_written, 3u << 20) << "the large run was rewritten";
+    EXPECT_LT(db_->GetStats().levels[0].bytes_written - flushed, 1u << 20);
+  });
+}
+
+TEST_F(IdleTest, ALargeLevel0WithNothingBelowGoesDownAtOnce) {
+  Run([&] {
+    for (int run = 0; run < 8; ++run) {
+      PutLarge("a", 600'000);
+      ASSERT_TRUE(db_->Flush().ok());
+    }
+    EXPECT_EQ(RunsAfter(200), 0u);
   });
 }
 

@@ -8,8 +8,8 @@
 
 namespace beachdb {
 
-// Caches the uncached blocks of a table in order, with a low priority. It stops when the cache has
-// no free space, so it evicts nothing, or when `continues` returns false. The statistics count no
+// Caches the uncached blocks of a table in order, with a low priority. It stops when a block does
+// not fit in the cache's free space, or when `continues` returns false. The statistics count no
 // hits or misses. Returns the error of the first block that cannot be read.
 Status PreloadBlocks(BlockLoader& blocks, const std::function<bool()>& continues);
 
