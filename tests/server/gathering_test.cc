@@ -80,6 +80,13 @@ TEST_F(GatheringTest, TheReactorPausesOnlyAfterAWriteAmongManyWritersAndNoReader
   Write(1);
   EXPECT_EQ(gathering.pause(), 0u) << "a client has read";
   WriteFromMany(16);
+  Write(1, {.buffered = true});
+  for (std::uint64_t id = 1; id <= 16; ++id) Write(id);
+  EXPECT_EQ(gathering.pause(), 0u) << "a request has gone to a worker";
+  loop.now += 10 * service::kMillisecond;
+  Write(1);
+  EXPECT_EQ(gathering.pause(), 0u) << "that request was in the previous period";
+  for (std::uint64_t id = 1; id <= 16; ++id) Write(id);
   loop.now += service::kSecond;
   Write(1);
   EXPECT_EQ(gathering.pause(), 0u) << "the writers are gone";
@@ -102,6 +109,10 @@ TEST(LoneWriterTest, IsExpectedBrieflyAndOnlyAfterItCameBackQuickly) {
   EXPECT_FALSE(is_expected_after(kPoll / 2, 2));
   EXPECT_TRUE(is_expected_after(kPoll / 2, 1));
   EXPECT_FALSE(writer.IsExpected(now + kPoll));
+  writer.NoteYield(3 * service::kMillisecond);
+  EXPECT_FALSE(is_expected_after(kPoll / 2, 1)) << "the processors are busy";
+  for (int i = 0; i < server::LoneWriter::kTurnsAfterSlowYield; ++i) writer.NoteAnswered(1, now);
+  EXPECT_TRUE(is_expected_after(kPoll / 2, 1));
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "daemon/workers.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/try.h"
 #include "daemon/lone_writer.h"
@@ -91,8 +92,10 @@ void Workers::RunSequencer(CondVar& wakeup) {
   for (IfNone if_none = IfNone::kWait;;) {
     // The sequencer of a cluster mostly waits for other nodes, and must notice them at once.
     const bool awaits_client = if_none == IfNone::kWait && service_.cluster == nullptr;
-    while (awaits_client && waiting_count_ == 0 && writer.IsExpected(clock.MonotonicNanos())) {
-      if (!network_.Yield()) break;
+    for (std::uint64_t now = clock.MonotonicNanos();
+         awaits_client && waiting_count_ == 0 && writer.IsExpected(now) && network_.Yield();) {
+      const std::uint64_t before = std::exchange(now, clock.MonotonicNanos());
+      writer.NoteYield(now - before);
     }
     if (!Take(taken, service::Proposal::kTurnCommandsMax, if_none, wakeup)) return;
     if (awaits_client) writer.NoteArrival(clock.MonotonicNanos());
