@@ -29,13 +29,13 @@ help: ## list the targets
 
 .PHONY: run
 run: ## build, then run the main job on real data (installs what is missing)
-	@[ -x bin/beachd ] || echo "The first run takes seven to ten minutes on two processors, plus" \
-	  "downloads. The first result appears after about three."
+	@[ -x bin/beachd ] || echo "The first run takes about six minutes on two processors, plus" \
+	  "downloads. The first result appears after about two. A slow machine needs half as long again."
 	@scripts/install-packages run
 	@scripts/install-rust
 	@scripts/build release recovery_example
 	@scripts/first-result
-	@[ -x bin/beachd ] || printf '\n%s\n' "The tools and the server take five to seven more minutes to build."
+	@[ -x bin/beachd ] || printf '\n%s\n' "The tools and the server take about four more minutes to build."
 	@scripts/build release beach beachd
 	@scripts/main-job
 

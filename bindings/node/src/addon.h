@@ -4,8 +4,7 @@
 //   1. JavaScript names databases and their handles by number, and never holds a pointer. A
 //      number that is no longer valid therefore causes an error instead of a crash.
 //   2. Only the JavaScript thread changes Addon and Store. A job uses Store::db and the objects
-//   that
-//      it has captured.
+//      that it has captured.
 //   3. A database is closed only after its last job has finished (see job.h), and after its
 //      snapshots, iterators and change feeds have been destroyed.
 //   4. The JavaScript thread does not wait for the disk, except in getSync and when it exits.

@@ -4,8 +4,7 @@
 //   any but the last kCopying   CopySnapshot  deletes all keys
 //   kCopying         kFollowing CopySnapshot  stores the last keys of the snapshot
 //   kFollowing       kFollowing ApplyStream   applies the commands up to the new offset
-//   any              kFinishing Finish        (the TTLs are released next, and the position
-//   removed)
+//   any              kFinishing Finish        (next, Finish releases the TTLs)
 //
 // The process keeps no other state, so it may be killed at any moment.
 #include <unistd.h>
