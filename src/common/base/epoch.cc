@@ -117,9 +117,10 @@ struct SlotOwner {
 // EpochGuard is active. The function may miss an EpochGuard that begins during the call, which is
 // safe. That guard's thread sees all writes made before this call, so the thread cannot reach an
 // object that was already unlinked.
-std::uint64_t OldestGuard(const Domain& domain) {
+std::uint64_t OldestGuard(Domain& domain) {
   std::uint64_t oldest = UINT64_MAX;
-  Slot* slot = domain.slots.load(std::memory_order_seq_cst);
+  // With fetch_add(0), a thread that adds its record later sees all of our earlier writes.
+  Slot* slot = domain.slots.fetch_add(0, std::memory_order_seq_cst);
   for (; slot != nullptr; slot = slot->next) {
     // Read the other thread's epoch with fetch_add(0) rather than with a plain load. This orders
     // the read with the atomic exchange that starts an EpochGuard. If the exchange comes first, we
@@ -161,9 +162,11 @@ void CollectOnce(Domain& domain) {
                            domain.waiting.begin() + static_cast<std::ptrdiff_t>(count));
       // If an EpochGuard still prevents the oldest waiting object from being freed, store that
       // object's epoch in `awaited`. Only the guards that began in that epoch or earlier will then
-      // call Collect when they end.
+      // call Collect when they end. Wait for the last batch, because until then the oldest object
+      // may be older than the guard that has set `limit`.
       const bool delayed = !domain.waiting.empty() && domain.waiting.front().tag < now;
-      shared.awaited.store(delayed ? domain.waiting.front().tag : 0, std::memory_order_seq_cst);
+      if (count < unseen.size())
+        shared.awaited.store(delayed ? domain.waiting.front().tag : 0, std::memory_order_seq_cst);
     }
     for (std::size_t i = 0; i < count; ++i) {
       unseen[i].free(unseen[i].object);

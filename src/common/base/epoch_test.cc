@@ -96,6 +96,36 @@ TEST_F(EpochTest, AGuardThatBeganAfterwardsDelaysNothing) {
   late.join();
 }
 
+TEST_F(EpochTest, AGuardThatEndsBetweenTwoBatchesStillFreesItsObject) {
+  enum Step : int { kStart, kFirstBegan, kSecondBegan, kFreeing, kSecondEnded };
+  static std::atomic<int> step;
+  static constexpr auto kAdvance = [](int to) {
+    step = to;
+    step.notify_all();
+    step.wait(to);
+  };
+  step = kStart;
+  std::thread first([] {
+    const EpochGuard guard;
+    kAdvance(kFirstBegan);
+  });
+  step.wait(kStart);
+  std::atomic<bool> early{false};
+  std::atomic<bool> late{false};
+  Retire(&early, [](void* /*object*/) { kAdvance(kFreeing); });
+  for (std::size_t i = 0; i < kRetireGatherObjects; ++i) Retire(&early, SetTrue);
+  {
+    const EpochGuard second;
+    Retire(&late, SetTrue);
+    kAdvance(kSecondBegan);
+  }
+  step = kSecondEnded;
+  step.notify_all();
+  first.join();
+  EXPECT_TRUE(late);
+  DrainRetired();
+}
+
 TEST_F(EpochTest, SmallObjectsAreGatheredUpTo64) {
   static std::atomic<int> freed;
   freed = 0;

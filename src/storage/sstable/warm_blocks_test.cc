@@ -1,5 +1,7 @@
 #include "sstable/warm_blocks.h"
 
+#include <vector>
+
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
