@@ -149,6 +149,8 @@ TEST(RdbReaderTest, UnsupportedDataIsReportedAndFailsWithoutACallback) {
 }
 
 TEST(RdbReaderTest, TheUnsupportedDataOfRealServersIsNamed) {
+  EXPECT_THAT(Read(CorpusFile("redis_7_4")), AllOf(HasSubstr("(ttls: TTLs of hash fields)"),
+                                                   HasSubstr("(large-ttls: TTLs of hash fields)")));
   EXPECT_THAT(Read(CorpusFile("redis_8_8")),
               AllOf(HasSubstr("(array: a value of the type array)"),
                     HasSubstr("(vectors: a value of the module type vectorset)"),
@@ -161,7 +163,8 @@ TEST(RdbReaderTest, TheUnsupportedDataOfRealServersIsNamed) {
 }
 
 TEST(RdbReaderTest, EachServerVersionYieldsTheSameRows) {
-  for (const char* name : {"redis_6_2", "redis_7_0", "redis_8_8", "valkey_9_1"}) {
+  for (const char* name :
+       {"redis_6_2", "redis_7_0", "redis_7_2", "redis_7_4", "redis_8_8", "valkey_9_1"}) {
     const std::string rows = Read(CorpusFile(name));
     for (const char* expected :
          {"number:[-70000]", "list:[a][1][-300][70000][5000000000][tidetide", "hash:[a 1][b c]",
