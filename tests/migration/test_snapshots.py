@@ -1,10 +1,29 @@
 """Tests `beach load` and `beach export` with RDB files, and `beach compare`."""
 
 import gzip
+import os
+import re
+import signal
 import subprocess
+import sys
 
 from servers import BIN, MigrationTest
 from workload import contents, fill
+
+# Runs its arguments, and prints their peak memory in KiB. Linux counts the memory that a process had
+# before exec, so the parent must be smaller than the process that runs the tests.
+PRINT_PEAK_MEMORY = """
+import os, sys
+_, status, usage = os.wait4(os.posix_spawn(sys.argv[1], sys.argv[1:], os.environ), 0)
+print(usage.ru_maxrss)
+sys.exit(os.waitstatus_to_exitcode(status))
+"""
+
+
+def has_address_sanitizer() -> bool:
+    environment = {**os.environ, "ASAN_OPTIONS": "help=1"}
+    done = subprocess.run([BIN / "beach", "--version"], env=environment, capture_output=True, check=False)
+    return b"AddressSanitizer" in done.stderr
 
 
 class SnapshotTest(MigrationTest):
@@ -33,6 +52,94 @@ class SnapshotTest(MigrationTest):
             self.assertEqual(contents(server), expected, server.socket)
         self.assertIn("already exists", self.beach("--db", "offline", "export", "from-server.rdb", code=2))
         self.assertEqual(list(self.work.glob("*.partial-*")), [])
+
+    def peak_mib_of_load(self, mib: int, *target: str) -> float:
+        """Loads a file of `mib` MiB, half of which is strings and half one list, and returns the peak memory."""
+        count = mib * 512
+        value = b"\x44\x00" + self.random.randbytes(1024)  # The first two bytes encode the length.
+        with (self.work / "large.rdb").open("wb") as file:
+            file.write(b"REDIS0009")
+            file.writelines(b"\x00\x08%08d%b" % (i, value) for i in range(count))
+            file.write(b"\x01\x04list\x80" + count.to_bytes(4, "big"))
+            file.writelines(value for _ in range(count))
+            file.write(b"\xff" + bytes(8))  # A checksum of zero is not verified.
+        # AddressSanitizer would otherwise keep freed memory and returned stack frames.
+        options = os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=0:detect_stack_use_after_return=0"
+        said = subprocess.check_output(
+            [sys.executable, "-S", "-c", PRINT_PEAK_MEMORY, BIN / "beach", *target, "load", "large.rdb"],
+            cwd=self.work,
+            env={**os.environ, "ASAN_OPTIONS": options},
+            text=True,
+            timeout=120,
+        )
+        self.assertIn(f"loaded {count + 1:,} records", said)
+        return int(said.split()[-1]) / 1024
+
+    def test_the_memory_of_a_load_into_a_server_is_bounded(self) -> None:
+        server = self.beachd()
+        small, large = (self.peak_mib_of_load(mib, "--connect", server.socket) for mib in (4, 40))
+        self.assertLess(large, small + 9, "the list and the strings have each grown by 18 MiB")
+        self.assertEqual(server("LLEN", "list"), 40 * 512)
+
+    def test_the_memory_of_a_load_into_a_directory_is_bounded(self) -> None:
+        if has_address_sanitizer():
+            print("\nleft out: the memory of a load into a directory, which is too slow with sanitizers", flush=True)
+            return
+        # The smaller file must already fill the write buffer of 32 MiB.
+        small, large = (self.peak_mib_of_load(mib, "--db", f"db-{mib}") for mib in (32, 320))
+        self.assertLess(large, small + 72, "the list and the strings have each grown by 144 MiB")
+
+    def test_a_load_resumes_after_an_error_inside_each_type_of_collection(self) -> None:
+        source, online = self.redis("redis", "--rdbcompression", "no"), self.beachd("online")
+        numbers = range(1, 1001)
+        pipeline = source.client(1).pipeline(transaction=False)
+        # Long elements make Redis divide the list into several nodes, each of which is read as a whole.
+        pipeline.rpush("list", *(f"list-{i:032}" for i in numbers))
+        pipeline.sadd("set", *(f"set-{i}" for i in numbers))
+        pipeline.hset("hash", mapping={f"hash-{i}": i for i in numbers})
+        pipeline.zadd("sorted", {f"sorted-{i}": i for i in numbers})
+        for i in numbers:
+            pipeline.xadd("stream", {"name": f"stream-{i}"}, f"{i}-0")
+        lengths = {"list": "LLEN", "set": "SCARD", "hash": "HLEN", "sorted": "ZCARD", "stream": "XLEN"}
+        for key in lengths:
+            pipeline.expire(key, 100_000)
+        pipeline.execute()
+        source("SET", "before", 1)
+        source("SET", "after", 1, database=15)
+        source("SAVE")
+        data = (self.work / "redis.rdb").read_bytes()
+        targets = (("--db", "offline"), ("--connect", online.socket))
+        # Each input ends at the 900th element of a collection, and is longer than the previous one.
+        ends = {key: list(re.finditer(rf"{key}-\d".encode(), data))[899].start() for key in lengths}
+        for key in sorted(ends, key=ends.get):
+            (self.work / "truncated.rdb").write_bytes(data[: ends[key]])
+            for target in targets:
+                self.assertIn("stored only in part", self.beach(*target, "load", "truncated.rdb", "--resume", code=2))
+            self.assertIn(online(lengths[key], key, database=1), range(1, 1000))
+        for target in targets:
+            self.assertIn("resuming after 5 records", self.beach(*target, "load", "redis.rdb", "--resume"))
+        expected = contents(source)
+        for server in (online, self.beachd("offline")):
+            self.assertEqual(contents(server), expected, server.socket)
+
+    def test_a_load_resumes_after_a_kill_inside_a_list(self) -> None:
+        source = self.redis()
+        source("SET", "before", 1)
+        source("RPUSH", "list", *(self.random.randbytes(4096) for _ in range(1000)), database=1)
+        source("EXPIRE", "list", 100_000, database=1)
+        source("SET", "after", 1, database=15)
+        source("SAVE")
+        load = ("--db", "beachd", "load", "redis.rdb", "--resume")
+        # A batch holds 1 MiB, so the second one ends in the middle of the list.
+        environment = {**os.environ, "BEACHDB_FAILPOINTS": "wal_after_sync=crash:2"}
+        killed = subprocess.run([BIN / "beach", *load], cwd=self.work, env=environment, timeout=120, check=False)
+        self.assertEqual(killed.returncode, -signal.SIGKILL)
+        server = self.beachd()
+        self.assertIn(server("LLEN", "list", database=1), range(1, 1000))
+        server.kill()
+        self.assertIn("resuming after 1 record", self.beach(*load))
+        server.start()
+        self.assertEqual(contents(server), contents(source))
 
     def test_an_export_names_a_stream_that_older_servers_cannot_read(self) -> None:
         server = self.beachd()
