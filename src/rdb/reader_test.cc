@@ -163,8 +163,8 @@ TEST(RdbReaderTest, TheUnsupportedDataOfRealServersIsNamed) {
 }
 
 TEST(RdbReaderTest, EachServerVersionYieldsTheSameRows) {
-  for (const char* name :
-       {"redis_6_2", "redis_7_0", "redis_7_2", "redis_7_4", "redis_8_8", "valkey_9_1"}) {
+  for (const char* name : {"redis_5_0", "redis_6_2", "redis_7_0", "redis_7_2", "redis_7_4",
+                           "redis_8_8", "valkey_9_1"}) {
     const std::string rows = Read(CorpusFile(name));
     for (const char* expected :
          {"number:[-70000]", "list:[a][1][-300][70000][5000000000][tidetide", "hash:[a 1][b c]",
