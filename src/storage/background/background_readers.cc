@@ -1,6 +1,7 @@
 // Implements the background work that speeds up later reads: filling the block cache and the page
 // cache, and compacting level 0 when writes pause.
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -122,7 +123,8 @@ void Background::ScheduleFetchLocked() {
   for (auto newest = version->values.rbegin(); newest != version->values.rend(); ++newest)
     add(newest->file);
   std::vector<FileRef> preloaded = TablesToPreload(*version, context_);
-  const auto is_busy = [&busy = busy_](const FileRef& file) { return busy.contains(file->number); };
+  const std::set<std::uint64_t>& busy = busy_;
+  const auto is_busy = [&busy](const FileRef& file) { return busy.contains(file->number); };
   std::erase_if(files, is_busy);
   std::erase_if(preloaded, is_busy);
   if (files.empty() && preloaded.empty()) return;
