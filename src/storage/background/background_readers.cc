@@ -30,6 +30,10 @@ std::vector<FileRef> TablesToPreload(const Version& version, const EngineContext
   return files;
 }
 
+void RemoveBusy(const std::set<std::uint64_t>& busy, std::vector<FileRef>& files) {
+  std::erase_if(files, [&](const FileRef& file) { return busy.contains(file->number); });
+}
+
 }  // namespace
 
 // WarmUp runs before the new tables are installed, so even their first reader finds the blocks in
@@ -123,10 +127,8 @@ void Background::ScheduleFetchLocked() {
   for (auto newest = version->values.rbegin(); newest != version->values.rend(); ++newest)
     add(newest->file);
   std::vector<FileRef> preloaded = TablesToPreload(*version, context_);
-  const std::set<std::uint64_t>& busy = busy_;
-  const auto is_busy = [&busy](const FileRef& file) { return busy.contains(file->number); };
-  std::erase_if(files, is_busy);
-  std::erase_if(preloaded, is_busy);
+  RemoveBusy(busy_, files);
+  RemoveBusy(busy_, preloaded);
   if (files.empty() && preloaded.empty()) return;
   executor_.Schedule(Lane::kFetch,
                      [this, files = std::move(files), preloaded = std::move(preloaded)] {
