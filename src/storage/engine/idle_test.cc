@@ -131,6 +131,19 @@ TEST_F(IdleTest, APauseAfterABurstCachesADatabaseThatFitsWithoutCountingMisses) 
   });
 }
 
+TEST_F(IdleTest, TheNextPauseContinuesAPreloadThatAWriteHasInterrupted) {
+  Run([&] {
+    WriteRuns(4);
+    WriteLargeLevelBelow();
+    fs_.Inject({.ops = {FileOp::kRead}, .name = ".sst", .times = 1, .then = [&](const FileCall&) {
+                  EXPECT_TRUE(db_->Put("conch", "spiral").ok());
+                }});
+    RunsAfter(500);
+    ASSERT_TRUE(db_->Get("conch")->has_value());
+    EXPECT_EQ(MissesOfGet("middle"), 0u);
+  });
+}
+
 TEST_F(IdleTest, CompactionsReleaseWhatAPauseHasCachedIfNothingIsRead) {
   Run([&] {
     WriteLargeLevelBelow();

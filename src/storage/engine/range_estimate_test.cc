@@ -76,6 +76,14 @@ TEST_F(RangeEstimateTest, MemTablesAreWithinAFifthAndTablesWithinATenth) {
   }
 }
 
+TEST_F(RangeEstimateTest, ARangeIncludesItsStartButNotItsEndAtBothEndsOfATable) {
+  Db db = OpenUncompressed();
+  ASSERT_TRUE(BatchBuilder().Put("b", "1").Put("d", "1").WriteTo(db).ok() && db.Flush().ok());
+  EXPECT_EQ(db.EstimateRange("a", "b")->keys, 0u);
+  EXPECT_EQ(db.EstimateRange("b", "d")->keys, 1u);
+  EXPECT_EQ(db.EstimateRange("d", "e")->keys, 1u);
+}
+
 TEST_F(RangeEstimateTest, ASkipListIsWithinAFifth) {
   Db db = OpenUncompressed(MemTableKind::kSkipList);
   Fill(db, Keys::kSequential, 6000, 60);
