@@ -118,6 +118,13 @@ if(BEACHDB_SANITIZE OR BEACHDB_TIDY)
   set(BEACHDB_QUICK ON)
 endif()
 
+# GCC's garbage collector takes a twentieth of the time of a large unit, so run it less often if the
+# machine has the memory.
+cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+if(BEACHDB_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND memory_mib GREATER 12000)
+  add_compile_options(--param=ggc-min-heapsize=1000000)
+endif()
+
 # Disables optimisation for a target in quick builds. Use it for code that runs briefly but compiles
 # slowly, such as option parsing, JSON and tests. With a sanitizer, it then compiles several times
 # faster.

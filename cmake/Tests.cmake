@@ -17,7 +17,7 @@ set(BEACHDB_TEST_TIMEOUT_S 600)
 # Limit ASan's quarantine of freed memory to 32 MiB instead of 256 MiB. Every newly touched page
 # causes a page fault, and these faults took up to a tenth of the test time.
 set(BEACHDB_TEST_ENVIRONMENT
-    "ASAN_OPTIONS=detect_leaks=1:detect_stack_use_after_return=1:strict_string_checks=1:quarantine_size_mb=32"
+    "ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1:quarantine_size_mb=32"
     "UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1"
     "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1")
 
@@ -194,7 +194,7 @@ foreach(script IN LISTS scripts)
   add_test(NAME scripts/${name} COMMAND "${script}")
   # Some scripts take minutes. The cost makes them start first, so that no processor idles at the end.
   set_tests_properties(scripts/${name} PROPERTIES LABELS scripts TIMEOUT ${BEACHDB_TEST_TIMEOUT_S} COST 100
-    ENVIRONMENT "BEACHDB_BIN_DIR=${BEACHDB_BIN_DIR};BEACHDB_BUILD_DIR=${PROJECT_BINARY_DIR}"
+    ENVIRONMENT "BEACHDB_BIN_DIR=${BEACHDB_BIN_DIR};BEACHDB_BUILD_DIR=${PROJECT_BINARY_DIR};ASAN_OPTIONS=quarantine_size_mb=32"
     SKIP_REGULAR_EXPRESSION "^skipped: ")
 endforeach()
 

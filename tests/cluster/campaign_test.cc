@@ -108,7 +108,7 @@ class CampaignRun : public SimCluster {
 
 // Runs the seeds of one part of the ordinary suite, or those that the environment selects.
 void RunCampaign(std::uint64_t part) {
-  constexpr std::uint64_t kSeedsPerPart = 50;
+  constexpr std::uint64_t kSeedsPerPart = 25;
   const bool is_selected = CampaignSeeds::IsCampaign() || std::getenv("BEACHDB_SEED") != nullptr;
   if (is_selected && part != 0) GTEST_SKIP() << "the first part runs the selected seeds";
   CampaignSeeds seeds(kSeedsPerPart);

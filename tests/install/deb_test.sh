@@ -2,11 +2,11 @@
 # Checks that each Debian package contains exactly the expected files. Nothing is installed.
 # shellcheck source=tests/install/installed_tree.sh
 . "$(dirname "$0")/installed_tree.sh"
-export DPKG_DEB_COMPRESSOR_LEVEL=0  # skips compressing the large sanitized programs
 if [ -n "$sanitizers" ]; then
-  echo "left out: lintian, which takes minutes for sanitized programs; make deb and make proof run it"
-  export BEACHDB_LINTIAN=no
+  echo "skipped: packaging sanitized programs takes minutes; make proof runs this test on the release"
+  exit 0
 fi
+export DPKG_DEB_COMPRESSOR_LEVEL=0
 "$root/scripts/build-deb" "$build" "$work/out" > "$work/said" 2>&1 || { cat "$work/said"; exit 1; }
 version=$(cached CMAKE_PROJECT_VERSION)
 library=libbeachdb${version%.*}

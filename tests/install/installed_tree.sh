@@ -46,7 +46,7 @@ wrap c++ "$CXX" ${sanitizers:+-fsanitize=$sanitizers}
 for name in python3 node; do
   interpreter=$(command -v "$name") || continue
   wrap "$name" env ${sanitizers:+LD_PRELOAD=$("$CXX" -print-file-name=libasan.so)} \
-    ${sanitizers:+ASAN_OPTIONS=detect_leaks=0} "$interpreter"
+    ${sanitizers:+ASAN_OPTIONS=detect_leaks=0:quarantine_size_mb=32:malloc_context_size=0:report_globals=0} "$interpreter"
 done
 export NODE_PATH=$root/build/node/node_modules
 export CC=$work/bin/cc CXX=$work/bin/c++ PATH=$work/bin:$PATH
