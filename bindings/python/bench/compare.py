@@ -49,7 +49,7 @@ def measure(name: str, directory: Path, records: Records, clock: Clock) -> Itera
         store.put_each(records[-10:])  # The first commits create the log files.
         few = records[: len(records) // 200]
         yield "put, synced", rate(len(few), lambda: store.put_each(few))
-        yield "batches of 1,000, synced", rate(10_000, lambda: put_batches(store, batches[:10]))
+        yield "batches of 1,000, synced", rate(len(records), lambda: put_batches(store, batches))
     with closing(STORES[name](directory / "single", False)) as store:
         some = records[: len(records) // 5]
         yield "put", rate(len(some), lambda: store.put_each(some))
