@@ -17,7 +17,9 @@ NEWEST_PEERS := redis-server valkey-server
 
 # Builds a program with the newest RocksDB and LMDB, or with those in the folder ENGINES.
 define build_with_engines
-	@$(if $(ENGINES),,scripts/install-conda-packages engines rocksdb lmdb)
+	@$(if $(ENGINES),,if command -v micromamba > /dev/null || [ -d build/conda/engines ]; then \
+	  scripts/install-conda-packages engines rocksdb lmdb; \
+	  else echo "Using Debian's RocksDB and LMDB. With micromamba, this command uses the newest ones."; fi)
 	@root=$$(realpath -qe $(or $(ENGINES),build/conda/engines)) || [ -z "$(ENGINES)" ] || \
 	  { echo "make: $(ENGINES) does not exist: set ENGINES to a folder with include/ and lib/" >&2; exit 2; }; \
 	  scripts/build --configure -DBEACHDB_ROCKSDB_ROOT="$$root" -DBEACHDB_LMDB_ROOT="$$root" release $(1)
