@@ -64,34 +64,34 @@ TEST_F(GatheringTest, WhoWritesAloneOrWantsNoSyncIsNotKept) {
 }
 
 TEST_F(GatheringTest, HalfOfManyWritersLeaveTogether) {
-  WriteFromMany(40);
-  for (std::uint64_t id = 1; id < 20; ++id) EXPECT_EQ(Write(id), 0u);
-  EXPECT_EQ(Write(20), 20u);
+  WriteFromMany(80);
+  for (std::uint64_t id = 1; id < 40; ++id) EXPECT_EQ(Write(id), 0u);
+  EXPECT_EQ(Write(40), 40u);
 }
 
 TEST_F(GatheringTest, TheReactorPausesOnlyAfterAWriteAmongManyWritersAndNoReaders) {
-  WriteFromMany(15);
+  WriteFromMany(63);
   EXPECT_EQ(gathering.pause(), 0u);
-  WriteFromMany(16);
+  WriteFromMany(64);
   EXPECT_GT(gathering.pause(), 0u);
   Serve(0);
   EXPECT_EQ(gathering.pause(), 0u) << "no write has arrived";
   Serve(1, 1);
   Write(1);
   EXPECT_EQ(gathering.pause(), 0u) << "a client has read";
-  WriteFromMany(16);
+  WriteFromMany(64);
   Write(1, {.buffered = true});
-  for (std::uint64_t id = 1; id <= 16; ++id) Write(id);
+  for (std::uint64_t id = 1; id <= 64; ++id) Write(id);
   EXPECT_EQ(gathering.pause(), 0u) << "a request has gone to a worker";
   loop.now += 10 * service::kMillisecond;
   Write(1);
   EXPECT_EQ(gathering.pause(), 0u) << "that request was in the previous period";
-  for (std::uint64_t id = 1; id <= 16; ++id) Write(id);
+  for (std::uint64_t id = 1; id <= 64; ++id) Write(id);
   loop.now += service::kSecond;
   Write(1);
   EXPECT_EQ(gathering.pause(), 0u) << "the writers are gone";
   settings.gather_time = 0;
-  WriteFromMany(16);
+  WriteFromMany(64);
   EXPECT_EQ(gathering.pause(), 0u);
 }
 

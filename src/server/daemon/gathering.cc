@@ -17,7 +17,8 @@ constexpr std::size_t kEnoughWork = 512;
 constexpr std::size_t kManyReaders = 4;
 constexpr std::uint64_t kIdleWaitAmongReaders = 20'000;  // nanoseconds
 constexpr std::uint64_t kPeriod = 10 * service::kMillisecond;
-constexpr std::size_t kManyWriters = 16;
+// With fewer writers, the clients run out of requests to send while the reactor sleeps.
+constexpr std::size_t kManyWriters = 64;
 constexpr std::uint64_t kPause = 100'000;  // nanoseconds
 // An iteration that receives this many commands shows that the clients outrun the reactor.
 constexpr std::size_t kManyCommands = 16;
