@@ -42,13 +42,14 @@ class Gathering {
   std::uint64_t pause() const { return pause_; }
 
  private:
-  // What the clients have done within some milliseconds.
+  // A Period records which connections wrote during about 10 ms, and whether any client read.
   struct Period {
     std::uint64_t began = 0;
     std::bitset<1024> writers;  // indexed by the connection's ID, so the count is an estimate
     bool has_reads = false;     // includes every request other than a durable write
   };
 
+  // Sets writers_ from the current period, and starts the next one.
   void EndPeriod(std::uint64_t now);
 
   const service::Settings& settings_;
