@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
+#include "base/bytes.h"
 #include "base/epoch.h"
 #include "base/rare_branch.h"
 #include "kv/range_tombstones.h"
@@ -16,13 +18,62 @@ namespace {
 constexpr int kSplitsMax = 8;
 
 template <typename List>
-void RetireList(const List* list) {
+void RetireList(const List* list, std::size_t bytes) {
   Retire(
-      const_cast<List*>(list), [](void* dead) { delete static_cast<List*>(dead); },
-      sizeof(EmptyRange) + list->size() * sizeof(typename List::value_type));
+      const_cast<List*>(list), [](void* dead) { delete static_cast<List*>(dead); }, bytes);
 }
 
 }  // namespace
+
+// An EmptyRange whose keys are stored elsewhere.
+struct EmptyRangeList::Range {
+  std::string_view begin;
+  std::string_view end;
+  Seqno since = 0;
+  int splits = 0;  // how often puts have split this range
+};
+
+// An immutable list of ranges, with its own copy of their keys.
+class EmptyRangeList::StoredRanges {
+ public:
+  explicit StoredRanges(Ranges ranges) : ranges_(std::move(ranges)) {
+    std::size_t size = 0;
+    for (const Range& range : ranges_) size += range.begin.size() + range.end.size();
+    keys_.resize(size);
+    char* next = keys_.data();
+    const auto store = [&next](std::string_view& key) {
+      CopyBytes(next, key);
+      key = {next, key.size()};
+      next += key.size();
+    };
+    for (Range& range : ranges_) {
+      store(range.begin);
+      store(range.end);
+    }
+  }
+  StoredRanges(const StoredRanges&) = delete;
+  StoredRanges& operator=(const StoredRanges&) = delete;
+
+  const Ranges& ranges() const { return ranges_; }
+  std::size_t memory_usage() const { return ranges_.capacity() * sizeof(Range) + keys_.size(); }
+
+ private:
+  Ranges ranges_;
+  std::string keys_;
+};
+
+struct EmptyRangeList::Part {
+  Part(std::string_view first_key, Ranges list)
+      : begin(first_key), stored(new StoredRanges(std::move(list))) {}
+  ~Part() { delete stored.load(); }
+  Part(const Part&) = delete;
+  Part& operator=(const Part&) = delete;
+
+  const Ranges& ranges() const { return stored.load(std::memory_order_acquire)->ranges(); }
+
+  const std::string begin;  // the part ends where the next one begins
+  SharedAtomic<const StoredRanges*> stored;
+};
 
 EmptyRangeList::EmptyRangeList(std::size_t part_ranges_max, std::size_t parts_max)
     : part_ranges_max_(part_ranges_max),
@@ -38,7 +89,7 @@ std::size_t EmptyRangeList::PartOf(const Parts& parts, std::string_view key) {
 EmptyRangeList::Ranges::const_iterator EmptyRangeList::FirstEndingAfter(const Ranges& ranges,
                                                                         std::string_view key) {
   return std::partition_point(ranges.begin(), ranges.end(),
-                              [&](const auto& range) { return range->end <= key; });
+                              [&](const Range& range) { return range.end <= key; });
 }
 
 bool EmptyRangeList::EndOf(std::string_view key, Seqno snapshot, std::string& end) const {
@@ -46,10 +97,10 @@ bool EmptyRangeList::EndOf(std::string_view key, Seqno snapshot, std::string& en
   const Parts& parts = *parts_.load(std::memory_order_acquire);
   bool found = false;
   for (std::size_t i = PartOf(parts, key); i < parts.size() && parts[i]->begin <= key; ++i) {
-    const Ranges& ranges = *parts[i]->ranges.load(std::memory_order_acquire);
+    const Ranges& ranges = parts[i]->ranges();
     for (auto next = FirstEndingAfter(ranges, key);
-         next != ranges.end() && (*next)->begin <= key && (*next)->since <= snapshot; ++next) {
-      key = (*next)->end;
+         next != ranges.end() && next->begin <= key && next->since <= snapshot; ++next) {
+      key = next->end;
       found = true;
     }
   }
@@ -57,16 +108,17 @@ bool EmptyRangeList::EndOf(std::string_view key, Seqno snapshot, std::string& en
   return found;
 }
 
-void EmptyRangeList::Insert(EmptyRange range) {
-  while (range.begin < range.end) {
+void EmptyRangeList::Insert(const EmptyRange& range) {
+  // `begin` is a copy, because an insertion may replace the part whose first key it holds.
+  for (std::string begin = range.begin; begin < range.end;) {
     const Parts& parts = *parts_.load();
-    const std::size_t i = PartOf(parts, range.begin);
+    const std::size_t i = PartOf(parts, begin);
     if (i + 1 == parts.size() || range.end <= parts[i + 1]->begin) {
-      return InsertInto(i, std::move(range));
+      return InsertInto(i, {begin, range.end, range.since});
     }
-    EmptyRange first{std::exchange(range.begin, parts[i + 1]->begin), parts[i + 1]->begin,
-                     range.since};
-    InsertInto(i, std::move(first));
+    std::string end = parts[i + 1]->begin;
+    InsertInto(i, {begin, end, range.since});
+    begin = std::move(end);
   }
 }
 
@@ -74,47 +126,47 @@ void EmptyRangeList::Insert(EmptyRange range) {
 // Adjacent older ranges are then joined, but the newest range is kept separate. A joined range may
 // be used only by snapshots that are new enough for all of its pieces. Including the newest range
 // would therefore make the whole joined range unusable for slightly older iterators.
-void EmptyRangeList::InsertInto(std::size_t part, EmptyRange range) {
-  Ranges ranges = *(*parts_.load())[part]->ranges.load();
-  auto first = FirstEndingAfter(ranges, range.begin);
-  for (; first != ranges.end() && (*first)->begin <= range.begin; ++first) {
-    range.begin = (*first)->end;
-  }
+void EmptyRangeList::InsertInto(std::size_t part, Range range) {
+  const Ranges& before = (*parts_.load())[part]->ranges();
+  auto first = FirstEndingAfter(before, range.begin);
+  for (; first != before.end() && first->begin <= range.begin; ++first) range.begin = first->end;
   if (range.begin >= range.end) return;
   auto last = first;
-  for (; last != ranges.end() && (*last)->begin < range.end; ++last) {
-    range.end = std::max(range.end, (*last)->end);
+  for (; last != before.end() && last->begin < range.end; ++last) {
+    range.end = std::max(range.end, last->end);
   }
-  const auto at =
-      ranges.insert(ranges.erase(first, last), std::make_shared<EmptyRange>(std::move(range)));
-  if (at - ranges.begin() >= 2 && at[-2]->end == at[-1]->begin && at[-1]->end == at[0]->begin) {
-    at[-2] = std::make_shared<EmptyRange>(
-        EmptyRange{at[-2]->begin, at[-1]->end, std::max(at[-2]->since, at[-1]->since)});
-    ranges.erase(at - 1);
+  Ranges ranges;
+  ranges.reserve(before.size() + 1);
+  ranges.assign(before.begin(), first);
+  if (const auto at = ranges.end();
+      ranges.size() >= 2 && at[-2].end == at[-1].begin && at[-1].end == range.begin) {
+    at[-2] = {at[-2].begin, at[-1].end, std::max(at[-2].since, at[-1].since)};
+    ranges.pop_back();
   }
+  ranges.push_back(range);
+  ranges.insert(ranges.end(), last, before.end());
   PublishRanges(part, std::move(ranges));
 }
 
 void EmptyRangeList::TakeOut(std::string_view key) {
   const Parts& parts = *parts_.load();
   const std::size_t part = PartOf(parts, key);
-  const Ranges& before = *parts[part]->ranges.load();
+  const Ranges& before = parts[part]->ranges();
   const auto found = FirstEndingAfter(before, key);
-  if (found == before.end() || key < (*found)->begin) return;
-  const EmptyRange& split = **found;
+  if (found == before.end() || key < found->begin) return;
+  const Range& split = *found;
+  const std::string after_key = KeySuccessor(key);
   Ranges ranges(before.begin(), found);
-  const auto keep = [&](const std::string& begin, const std::string& end) {
-    if (begin >= end) return;
-    ranges.push_back(
-        std::make_shared<EmptyRange>(EmptyRange{begin, end, split.since, split.splits + 1}));
+  const auto keep = [&](std::string_view begin, std::string_view end) {
+    if (begin < end) ranges.push_back({begin, end, split.since, split.splits + 1});
   };
   if (split.splits >= kSplitsMax) {
     RARE_BRANCH("empty_range_split_too_often");
   } else if (key.size() >= kBoundMax) {
     RARE_BRANCH("empty_range_split_by_long_key");
   } else {
-    keep(split.begin, std::string(key));
-    keep(KeySuccessor(key), split.end);
+    keep(split.begin, key);
+    keep(after_key, split.end);
   }
   ranges.insert(ranges.end(), found + 1, before.end());
   PublishRanges(part, std::move(ranges));
@@ -124,17 +176,16 @@ void EmptyRangeList::TakeOut(std::string_view key) {
 void EmptyRangeList::ForgetUpTo(Seqno seqno) {
   Ranges kept;
   for (const auto& part : *parts_.load()) {
-    const Ranges& ranges = *part->ranges.load();
+    const Ranges& ranges = part->ranges();
     std::copy_if(ranges.begin(), ranges.end(), std::back_inserter(kept),
-                 [&](const auto& range) { return range->since > seqno; });
+                 [&](const Range& range) { return range.since > seqno; });
   }
   const auto step = static_cast<std::ptrdiff_t>(
       std::max(part_ranges_max_ / 2, (kept.size() + parts_max_ - 1) / parts_max_));
   Parts parts;
   for (auto first = kept.begin(); first != kept.end() || parts.empty();) {
     const auto end = first + std::min(step, kept.end() - first);
-    parts.push_back(
-        std::make_shared<Part>(parts.empty() ? "" : (*first)->begin, Ranges(first, end)));
+    parts.push_back(std::make_shared<Part>(parts.empty() ? "" : first->begin, Ranges(first, end)));
     first = end;
   }
   PublishParts(std::move(parts));
@@ -143,29 +194,31 @@ void EmptyRangeList::ForgetUpTo(Seqno seqno) {
 
 void EmptyRangeList::PublishRanges(std::size_t part, Ranges ranges) {
   const Parts& parts = *parts_.load();
-  const std::size_t others = size_ - parts[part]->ranges.load()->size();
+  const std::size_t others = size_ - parts[part]->ranges().size();
   if (ranges.size() > part_ranges_max_ && parts.size() == parts_max_) {
     RARE_BRANCH("empty_ranges_too_many");
-    ranges.erase(std::min_element(ranges.begin(), ranges.end(), [](const auto& a, const auto& b) {
-      return a->since < b->since;
+    ranges.erase(std::min_element(ranges.begin(), ranges.end(), [](const Range& a, const Range& b) {
+      return a.since < b.since;
     }));
   }
   const std::size_t count = ranges.size();
   if (count <= part_ranges_max_) {
-    RetireList(parts[part]->ranges.exchange(new Ranges(std::move(ranges))));
+    const StoredRanges* old = parts[part]->stored.exchange(new StoredRanges(std::move(ranges)));
+    RetireList(old, old->memory_usage());
   } else {
     const auto middle = ranges.begin() + static_cast<std::ptrdiff_t>(count / 2);
     Parts divided = parts;
     divided[part] = std::make_shared<Part>(parts[part]->begin, Ranges(ranges.begin(), middle));
     divided.insert(divided.begin() + static_cast<std::ptrdiff_t>(part) + 1,
-                   std::make_shared<Part>((*middle)->begin, Ranges(middle, ranges.end())));
+                   std::make_shared<Part>(middle->begin, Ranges(middle, ranges.end())));
     PublishParts(std::move(divided));
   }
   size_ = others + count;
 }
 
 void EmptyRangeList::PublishParts(Parts parts) {
-  RetireList(parts_.exchange(new Parts(std::move(parts))));
+  const Parts* old = parts_.exchange(new Parts(std::move(parts)));
+  RetireList(old, old->size() * sizeof(Part));
 }
 
 }  // namespace beachdb

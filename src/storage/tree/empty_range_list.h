@@ -2,8 +2,9 @@
 //
 // The key space is divided into parts, and each part has a short immutable list of its ranges. A
 // change copies only the list of one part, so it costs the same with ten queues as with thousands.
-// A range that crosses the boundary between two parts is stored as two ranges. Replaced lists are
-// freed by epoch-based reclamation.
+// A list keeps all its keys in one buffer, so that a search causes few CPU cache misses. A range
+// that crosses the boundary between two parts is stored as two ranges. Replaced lists are freed by
+// epoch-based reclamation.
 //
 // Thread safety: any thread may call EndOf. Only one thread at a time may call the other functions.
 #pragma once
@@ -12,7 +13,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "base/shared_atomic.h"
@@ -25,7 +25,6 @@ struct EmptyRange {
   std::string begin;
   std::string end;
   Seqno since = 0;
-  int splits = 0;  // how often puts have split this range
 };
 
 class EmptyRangeList {
@@ -45,27 +44,20 @@ class EmptyRangeList {
   bool EndOf(std::string_view key, Seqno snapshot, std::string& end) const;
   void ForgetUpTo(Seqno seqno);
 
-  void Insert(EmptyRange range);
+  void Insert(const EmptyRange& range);
   // Removes `key` from the range that contains it.
   void TakeOut(std::string_view key);
 
  private:
-  using Ranges = std::vector<std::shared_ptr<const EmptyRange>>;  // in key order, disjoint
-  struct Part {
-    Part(std::string first_key, Ranges list)
-        : begin(std::move(first_key)), ranges(new Ranges(std::move(list))) {}
-    ~Part() { delete ranges.load(); }
-    Part(const Part&) = delete;
-    Part& operator=(const Part&) = delete;
-
-    const std::string begin;  // the part ends where the next one begins
-    SharedAtomic<const Ranges*> ranges;
-  };
+  struct Range;
+  using Ranges = std::vector<Range>;  // in key order, disjoint
+  class StoredRanges;
+  struct Part;
   using Parts = std::vector<std::shared_ptr<Part>>;  // in key order; the first begins with ""
 
   static std::size_t PartOf(const Parts& parts, std::string_view key);
   static Ranges::const_iterator FirstEndingAfter(const Ranges& ranges, std::string_view key);
-  void InsertInto(std::size_t part, EmptyRange range);
+  void InsertInto(std::size_t part, Range range);
   void PublishRanges(std::size_t part, Ranges ranges);
   void PublishParts(Parts parts);
 

@@ -1,7 +1,6 @@
 #include "tree/empty_ranges.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/rare_branch.h"
 #include "kv/batch_format.h"
@@ -31,7 +30,7 @@ void EmptyRanges::Adopt(const MemTable& active, Seqno sealed, Seqno visible) {
   // a value in the range. That can happen if the value had expired, and a compaction dropped it
   // before the range was reported as empty.
   note->since = visible + 1;
-  ranges_.Insert(*std::move(note));
+  ranges_.Insert(*note);
 }
 
 // Shortens `note`, a key range that an iterator reported as empty. The range is cut off at the
