@@ -4,6 +4,7 @@
 #include <ucontext.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <csignal>
 #include <cstdint>
@@ -22,10 +23,11 @@ namespace beachdb::guarded_copy_internal {
 [[gnu::visibility("hidden")]] bool Copy(char* to, const char* from,
                                         std::size_t size) asm("beachdb_copy");
 // CopyLanes exists only on x86-64, and is guarded in the same way. It copies three consecutive
-// lanes of kLane bytes, and extends `states` by them. A state is the complement of a CRC-32C.
+// lanes of kLane bytes, and extends `states` by them. A state is the complement of a CRC-32C. It
+// prefetches the source `ahead` bytes in advance.
 constexpr std::size_t kLane = 4096;
-[[gnu::visibility("hidden")]] bool CopyLanes(char* to, const char* from,
-                                             std::uint32_t* states) asm("beachdb_copy_lanes");
+[[gnu::visibility("hidden")]] bool CopyLanes(char* to, const char* from, std::uint32_t* states,
+                                             std::size_t ahead) asm("beachdb_copy_lanes");
 [[gnu::visibility("hidden")]] extern const char kBegin[] asm("beachdb_copy_begin");
 [[gnu::visibility("hidden")]] extern const char kEnd[] asm("beachdb_copy_end");
 [[gnu::visibility("hidden")]] extern const char kFailed[] asm("beachdb_copy_failed");
@@ -104,12 +106,13 @@ beachdb_copy_lanes:
   movl (%rdx), %r8d
   movl 4(%rdx), %r9d
   movl 8(%rdx), %r10d
+  movq %rcx, %r11
   leaq 4096(%rsi), %rcx
   .balign 16
 7:
-  prefetcht0 512(%rsi)
-  prefetcht0 4096+512(%rsi)
-  prefetcht0 8192+512(%rsi)
+  prefetcht0 (%rsi,%r11)
+  prefetcht0 4096(%rsi,%r11)
+  prefetcht0 8192(%rsi,%r11)
   .irp step, 0, 16, 32, 48
   beachdb_lane_step \step, %r8
   beachdb_lane_step 4096+\step, %r9
@@ -304,7 +307,10 @@ bool GuardedCopyWithCrc(char* to, const char* from, std::size_t size, std::uint3
   static const crc32c::Joiner kJoiner(kLane);
   for (; size >= 3 * kLane; size -= 3 * kLane, from += 3 * kLane, to += 3 * kLane) {
     std::array<std::uint32_t, 3> states{~*crc, ~0u, ~0u};
-    if (!guarded_copy_internal::CopyLanes(to, from, states.data())) return false;
+    // Prefetch the next three lanes, or as much as is left to copy. The CPU's own prefetching stops
+    // at the end of each page.
+    const std::size_t ahead = std::min(size - 3 * kLane, 3 * kLane);
+    if (!guarded_copy_internal::CopyLanes(to, from, states.data(), ahead)) return false;
     *crc = kJoiner.Join(kJoiner.Join(~states[0], ~states[1]), ~states[2]);
   }
 #endif
