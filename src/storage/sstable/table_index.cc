@@ -101,6 +101,10 @@ std::uint32_t TableIndex::CountLess(std::uint64_t head, const BlockCache::Slot* 
   if (slots != nullptr) {
     __builtin_prefetch(slots + node * kFanout);
     __builtin_prefetch(slots + std::min((node + 1) * kFanout, tail_at_.size()));
+    if (prefetches_offsets_) {
+      __builtin_prefetch(offsets_.data() + node * kFanout);
+      __builtin_prefetch(offsets_.data() + std::min((node + 1) * kFanout, tail_at_.size()));
+    }
   }
   return static_cast<std::uint32_t>(node * kFanout + levels_[0][node].CountLess(head));
 }

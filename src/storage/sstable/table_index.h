@@ -9,7 +9,7 @@
 // A search among 8000 blocks reads five nodes, and the top three are almost always in the CPU
 // cache. The rest of a separator is read only if its head equals that of the search key.
 //
-// Thread safety: immutable after Decode, and therefore thread-safe.
+// Thread safety: the const functions are thread-safe.
 // Limits: accepts any valid index block, and uses at most a small multiple of that block's size in
 // memory.
 #pragma once
@@ -50,6 +50,10 @@ class TableIndex {
   std::uint32_t Find(std::string_view key, std::uint64_t trailer,
                      const BlockCache::Slot* slots = nullptr) const;
 
+  // Makes Find also prefetch the block's file offset, which only a block cache miss needs. Call
+  // this before other threads use the index.
+  void ExpectCacheMisses() { prefetches_offsets_ = true; }
+
   std::size_t memory_usage() const;
 
  private:
@@ -74,6 +78,7 @@ class TableIndex {
 
   // the file offset of each data block, followed by the end offset of the last block
   std::vector<std::uint64_t> offsets_;
+  bool prefetches_offsets_ = false;
   // The common prefix of all separator keys. A separator key is the lower bound of the keys in one
   // data block. The first data block needs no lower bound, so it has no separator in prefix_,
   // levels_, tail_at_ or tails_.

@@ -77,9 +77,10 @@ Status Table::LoadResident(const Footer& footer) {
       MetaBlocks::Read(blocks_.file(), blocks_.seed(), footer.data_end(), footer.properties.end()));
   ASSIGN_OR_RETURN(const IndexAndFilter both, meta.OpenIndexAndFilter(footer));
   ASSIGN_OR_RETURN(TableIndex index, TableIndex::Decode(both.index, footer.data_end()));
-  blocks_.SetIndex(std::move(index));
   ASSIGN_OR_RETURN(const auto properties, meta.Open(footer.properties, BlockType::kProperties));
   ASSIGN_OR_RETURN(properties_, DecodeTableProperties(properties));
+  if (properties_.job.is_value_table) index.ExpectCacheMisses();
+  blocks_.SetIndex(std::move(index));
   if (!both.filter.empty()) {
     ASSIGN_OR_RETURN(filter_, Filter::Decode(both.filter));
   }
