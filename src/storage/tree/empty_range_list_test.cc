@@ -2,12 +2,15 @@
 #include "tree/empty_range_list.h"
 
 #include <algorithm>
+#include <atomic>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "base/epoch.h"
 #include "base/random.h"
 #include "tests/support/campaign_seeds.h"
 
@@ -15,6 +18,7 @@ namespace beachdb::empty_range_list_test {
 namespace {
 
 std::string Key(std::uint64_t i) { return fmt::format("{:05}", i); }
+std::string LongKey(std::uint64_t i) { return std::string(1000, 'x') + Key(i); }
 
 // The parts are tiny, so that they are divided, crossed and overfilled all the time.
 TEST(EmptyRangeListTest, NoKeyIsSkippedUnlessItIsEmptyAtTheSnapshot) {
@@ -68,6 +72,56 @@ TEST(EmptyRangeListTest, AThousandQueuesKeepTheirRanges) {
   }
   list.ForgetUpTo(now);
   EXPECT_EQ(list.size(), 0u);
+}
+
+TEST(EmptyRangeListTest, AQueueNeedsTwoRanges) {
+  EmptyRangeList list;
+  for (std::uint64_t i = 0; i < 100; ++i) list.Insert({Key(i), Key(i + 1), i + 1});
+  EXPECT_EQ(list.size(), 2u);
+  std::string end;
+  ASSERT_TRUE(list.EndOf(Key(0), 99, end));
+  EXPECT_EQ(end, Key(99));
+}
+
+TEST(EmptyRangeListTest, ARangeIsForgottenAtItsNinthSplit) {
+  EmptyRangeList list;
+  list.Insert({Key(0), Key(100), 1});
+  for (std::uint64_t i = 1; i <= 9; ++i) {
+    list.TakeOut(Key(i));
+    std::string end;
+    EXPECT_EQ(list.EndOf(Key(50), 1, end), i < 9) << i;
+  }
+}
+
+// Each replaced list holds about 60 KB of keys, which must count towards kRetireGatherBytes.
+TEST(EmptyRangeListTest, ReplacedListsOfLongKeysAreFreedSoon) {
+  EmptyRangeList list;
+  for (std::uint64_t i = 0; i < 30; ++i) list.Insert({LongKey(2 * i), LongKey(2 * i + 1), 1});
+  DrainRetired();
+  for (std::uint64_t i = 100; i < 130; ++i) {
+    list.Insert({LongKey(i), LongKey(i + 1), i});
+    ASSERT_LE(RetiredCount() * 60'000, kRetireGatherBytes);
+  }
+}
+
+// The keys are long, so that replaced lists are freed after only a few changes.
+TEST(EmptyRangeListTest, AReaderKeepsItsListWhileTheWriterReplacesIt) {
+  constexpr std::uint64_t kRanges = 20;
+  EmptyRangeList list;
+  // The order is descending, so that the ranges are not joined and the reader visits all of them.
+  for (std::uint64_t i = kRanges; i > 0; --i) list.Insert({LongKey(i - 1), LongKey(i), 1});
+  std::atomic<bool> done = false;
+  std::thread reader([&] {
+    const std::string first = LongKey(0);
+    const std::string last = LongKey(kRanges);
+    for (std::string end; !done;) ASSERT_TRUE(list.EndOf(first, 1, end) && end == last);
+  });
+  for (std::uint64_t i = 100; i < 5000; ++i) {
+    list.Insert({Key(i), Key(i + 1), i});
+    if (i % 100 == 0) list.ForgetUpTo(0);
+  }
+  done = true;
+  reader.join();
 }
 
 }  // namespace
