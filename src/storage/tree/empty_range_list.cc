@@ -217,8 +217,8 @@ void EmptyRangeList::PublishRanges(std::size_t part, Ranges ranges) {
 }
 
 void EmptyRangeList::PublishParts(Parts parts) {
-  const Parts* old = parts_.exchange(new Parts(std::move(parts)));
-  RetireList(old, old->size() * sizeof(Part));
+  // The old list may be the last owner of its parts, which can hold megabytes of keys.
+  RetireList(parts_.exchange(new Parts(std::move(parts))), kRetireGatherBytes);
 }
 
 }  // namespace beachdb

@@ -102,6 +102,10 @@ TEST(EmptyRangeListTest, ReplacedListsOfLongKeysAreFreedSoon) {
     list.Insert({LongKey(i), LongKey(i + 1), i});
     ASSERT_LE(RetiredCount() * 60'000, kRetireGatherBytes);
   }
+  for (int i = 0; i < 30; ++i) {
+    list.ForgetUpTo(0);
+    ASSERT_LE(RetiredCount() * 60'000, kRetireGatherBytes);
+  }
 }
 
 // The keys are long, so that replaced lists are freed after only a few changes.
