@@ -20,7 +20,7 @@ inline std::string Grouped(std::uint64_t number) {
 // or "2 losses".
 inline std::string Counted(std::uint64_t number, std::string noun) {
   if (number != 1) {
-    if (noun.ends_with('y') && !noun.ends_with("ey")) {
+    if (noun.ends_with('y') && noun.find_last_of("aeiou") != noun.size() - 2) {
       noun.replace(noun.size() - 1, 1, "ie");
     } else if (noun.ends_with('s')) {
       noun += 'e';

@@ -137,9 +137,10 @@ ValueStats Engine::GetValueStats() const {
 std::string ValueStats::ToString() const {
   return fmt::format(
       "value tables: {} of {}; values {} live, {} dead; {} separated, {} copied by {} "
-      "collections\n",
+      "collection{}\n",
       tables.size(), FormatBytes(bytes), FormatBytes(live_bytes), FormatBytes(dead_bytes),
-      FormatBytes(bytes_separated), FormatBytes(bytes_copied), collections);
+      FormatBytes(bytes_separated), FormatBytes(bytes_copied), collections,
+      collections == 1 ? "" : "s");
 }
 
 std::string Stats::ToString() const {
