@@ -86,6 +86,11 @@ Status ConfigSet(Call& call) {
   for (std::size_t i = 2; i < call.args.size(); i += 2) {
     if (const auto same = fixed.find(protocol::Lower(call.args[i])); same != fixed.end()) {
       if (same->second == call.args[i + 1]) continue;
+      if (same->first.starts_with("maxmemory")) {
+        return InvalidArgument(same->first +
+                               " is an option of Redis; beachd evicts no keys, and its option "
+                               "memory sets the size of its caches");
+      }
       return InvalidArgument(
           same->first +
           " is an option of Redis that cannot be changed in beachd (see beachd --help)");
