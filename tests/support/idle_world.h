@@ -1,5 +1,5 @@
 // Wraps the system Environment and counts background tasks, so that a test can wait until a
-// database has finished its background work.
+// database has finished its background work. A test can also keep compactions from starting.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +17,19 @@ namespace beachdb {
 // The class is thread-safe. It must outlive the databases that use it.
 class IdleWorld final : public Environment {
  public:
+  // No compaction starts while this object exists. Closing a database waits for its scheduled
+  // compactions, so the object must be destroyed first.
+  class CompactionPause {
+   public:
+    explicit CompactionPause(IdleWorld& world) : world_(world) { world_.SetPaused(true); }
+    ~CompactionPause() { world_.SetPaused(false); }
+    CompactionPause(const CompactionPause&) = delete;
+    CompactionPause& operator=(const CompactionPause&) = delete;
+
+   private:
+    IdleWorld& world_;
+  };
+
   FileSystem& file_system() override { return SystemEnvironment().file_system(); }
   Clock& clock() override { return SystemEnvironment().clock(); }
   Result<std::unique_ptr<Executor>> MakeExecutor(int compaction_threads) override {
@@ -38,7 +51,8 @@ class IdleWorld final : public Environment {
         : executor_(std::move(executor)), world_(world) {}
     void Schedule(Lane lane, std::function<void()> task) override {
       world_.Add(1);
-      executor_->Schedule(lane, [this, task = std::move(task)] {
+      executor_->Schedule(lane, [this, lane, task = std::move(task)] {
+        if (lane == Lane::kCompact) world_.AwaitEndOfPause();
         task();
         world_.Add(-1);
       });
@@ -61,8 +75,21 @@ class IdleWorld final : public Environment {
     if (tasks_ == 0) idle_.NotifyAll();
   }
 
+  void SetPaused(bool paused) {
+    MutexLock lock(mu_);
+    paused_ = paused;
+    resumed_.NotifyAll();
+  }
+
+  void AwaitEndOfPause() {
+    MutexLock lock(mu_);
+    while (paused_) resumed_.Wait(mu_);
+  }
+
   Mutex mu_;
   CondVar idle_;
+  CondVar resumed_;
+  bool paused_ GUARDED_BY(mu_) = false;
   int tasks_ GUARDED_BY(mu_) = 0;
 };
 

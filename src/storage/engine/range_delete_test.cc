@@ -88,14 +88,20 @@ TEST_F(RangeDeleteTest, SnapshotsFromBeforeStillSeeEverything) {
 
 TEST_F(RangeDeleteTest, ARangeWithNothingInItMakesATableOfItsOwnThatEndsWithIt) {
   Db db = Open();
-  ASSERT_TRUE(db.DeleteRange("m", "n").ok());
-  ASSERT_TRUE(db.Flush().ok());
-  EXPECT_EQ(db.GetStats().levels[0].files, 1u);
-  EXPECT_EQ(db.GetStats().levels[0].range_tombstones, 1u);
-  EXPECT_TRUE(db.Verify({.depth = VerifyDepth::kTree})->problems.empty());
-  EXPECT_TRUE(Keys(db).empty());
-  ASSERT_TRUE(db.Put("m", "1").ok());
-  EXPECT_EQ(*db.Get("m"), "1");
+  {
+    // The table hides nothing, so a compaction would drop it right after the flush.
+    const IdleWorld::CompactionPause pause(without_timers_);
+    ASSERT_TRUE(db.DeleteRange("m", "n").ok());
+    ASSERT_TRUE(db.Flush().ok());
+    EXPECT_EQ(db.GetStats().levels[0].files, 1u);
+    EXPECT_EQ(db.GetStats().levels[0].range_tombstones, 1u);
+    EXPECT_TRUE(db.Verify({.depth = VerifyDepth::kTree})->problems.empty());
+    EXPECT_TRUE(Keys(db).empty());
+    ASSERT_TRUE(db.Put("m", "1").ok());
+    EXPECT_EQ(*db.Get("m"), "1");
+  }
+  without_timers_.AwaitIdle();
+  EXPECT_EQ(db.GetStats().levels[0].range_tombstones, 0u);
   ASSERT_TRUE(db.Close().ok());
   db = Open();
   EXPECT_EQ(*db.Get("m"), "1");
