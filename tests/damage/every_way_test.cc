@@ -1,6 +1,8 @@
 // A data block can reach a reader along several paths: a read call, a mapping of the page cache, a
 // batched read, read-ahead for a scan, or direct I/O. These tests corrupt a single byte of a value,
 // which only the block checksum can detect, and check that every path verifies that checksum.
+#include <unistd.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
@@ -106,7 +108,10 @@ class EveryWayTest : public testing::Test {
   }
   static void TearDownTestSuite() { fs::remove_all(Directory()); }
 
-  static std::string Directory() { return testing::TempDir() + "beachdb_every_way"; }
+  // CTest runs each test of the suite in its own process, and several of them at a time.
+  static std::string Directory() {
+    return fmt::format("{}beachdb_every_way_{}", testing::TempDir(), getpid());
+  }
   static Options OptionsOf(std::size_t budget, bool direct) {
     Options options;
     options.memory_budget = budget;
