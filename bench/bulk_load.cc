@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "base/aligned_buffer.h"
+#include "base/huge_pages.h"
 #include "base/try.h"
 #include "beachdb/bulk_load.h"
 #include "beachdb/db.h"
@@ -38,7 +39,7 @@ Error Failed(const std::string& path) {
 }
 
 Result<double> WritePlainly(const std::string& path, std::uint64_t bytes, ValueMaker& values) {
-  AlignedBuffer piece(kPiece);
+  AlignedBuffer piece(kHugePage);  // Direct writes are fastest from a huge page.
   const std::string key(kKeyBytes, 'k');
   for (std::size_t at = 0; at < kPiece;) {
     const std::string_view value = values.Make(key, at);

@@ -12,7 +12,7 @@
 // You can build any number of files in parallel, even in other processes or on other machines,
 // because each file gets its own unique identity (see docs/reference/formats/sstable.md).
 //
-// A builder uses about 1.5 MiB of memory, plus 8 bytes per key.
+// A builder uses about 2.5 MiB of memory, plus 8 bytes per key.
 //
 // Thread safety: a TableFileBuilder is not thread-safe.
 #pragma once

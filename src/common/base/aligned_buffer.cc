@@ -8,7 +8,6 @@ namespace beachdb {
 namespace {
 
 constexpr std::size_t kFromSystem = 128u << 10;  // buffers of this size or more use mmap
-constexpr std::size_t kInHugePages = 4u << 20;   // buffers of this size or more use huge pages
 constexpr std::align_val_t kAlign{AlignedBuffer::kAlignment};
 
 }  // namespace
@@ -19,7 +18,7 @@ AlignedBuffer::AlignedBuffer(std::size_t size)
     data_ = static_cast<char*>(::operator new(size_, kAlign));
     return;
   }
-  data_ = size_ < kInHugePages ? MapPages(size_) : MapHugePages(size_);
+  data_ = size_ < kHugePage ? MapPages(size_) : MapHugePages(size_);
   if (data_ == nullptr) throw std::bad_alloc();
 }
 

@@ -6,7 +6,7 @@
 // except for the creation time in the header and the job in the properties.
 //
 // Thread safety: not thread-safe.
-// Memory: about 1.5 MiB, plus 8 bytes for each key and 8 for each value with a TTL. An entry that
+// Memory: about 2.5 MiB, plus 8 bytes for each key and 8 for each value with a TTL. An entry that
 // is larger than a block goes straight to the write buffer.
 // Errors: after the first error, every later call returns that error.
 #pragma once

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/failpoint.h"
+#include "base/huge_pages.h"
 #include "base/round_up.h"
 #include "base/try.h"
 #include "format/file_header.h"
@@ -14,13 +15,14 @@ namespace beachdb {
 namespace {
 
 constexpr std::size_t kPiece = 1u << 20;  // bytes per write
+// The buffer is written to the file once it holds kPiece bytes. Its capacity is 25% larger than
+// kPiece, so that the last block before a write usually fits without a reallocation.
+constexpr std::size_t kCapacity = kPiece + kPiece / 4;
 
 }  // namespace
 
-// The buffer is written to the file once it holds kPiece bytes. Its capacity is 25% larger than
-// kPiece, so that the last block before a write usually fits without a reallocation.
 TableFileWriter::TableFileWriter(std::unique_ptr<File> file)
-    : file_(std::move(file)), buffer_(kPiece + kPiece / 4) {
+    : file_(std::move(file)), buffer_(kCapacity) {
   CHECK(AlignedBuffer::kAlignment % file_->alignment() == 0);
 }
 
@@ -81,8 +83,12 @@ Status TableFileWriter::WriteFront(std::size_t size) {
   written_ += size;
   used_ -= size;
   std::memmove(buffer_.data(), buffer_.data() + size, used_);
-  if (buffer_.size() > 4 * kPiece) {  // shrink the buffer again if a very large block has grown it
-    AlignedBuffer buffer(kPiece + kPiece / 4);
+  // A direct write from a huge page needs one scatter-gather segment instead of 256, which can
+  // double its speed. The buffer moves there only after the first write, so that small files do not
+  // pay for the page. The buffer also shrinks again if a very large block has grown it.
+  const std::size_t capacity = file_->alignment() > 1 ? kHugePage : kCapacity;
+  if (buffer_.size() < capacity || buffer_.size() > 4 * kPiece) {
+    AlignedBuffer buffer(capacity);
     std::memcpy(buffer.data(), buffer_.data(), used_);
     buffer_ = std::move(buffer);
   }

@@ -5,7 +5,7 @@
 // truncated to its real size.
 //
 // Thread safety: not thread-safe.
-// Memory: about 1 MiB, or more while the buffer holds a larger block.
+// Memory: about 1 MiB, or 2 MiB with direct I/O, and more while the buffer holds a larger block.
 #pragma once
 
 #include <cstddef>
