@@ -26,6 +26,7 @@
 // 2001).
 #pragma once
 
+#include <algorithm>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
@@ -100,9 +101,19 @@ class DataBlock {
   // Prefetches the start of the block at `base` into the CPU cache. A search reads that part first,
   // because it holds the header, the 4-byte key prefixes and the entry offsets. `base` need not
   // point to valid memory.
-  static void Prefetch(const char* base) {
-    constexpr int kLines = 4;
-    for (int line = 0; line < kLines; ++line) __builtin_prefetch(base + 64 * line);
+  static void Prefetch(const char* base, std::size_t bytes = 256) {
+    for (std::size_t at = 0; at < bytes; at += 64) __builtin_prefetch(base + at);
+  }
+
+  // Returns how many bytes to prefetch for a search in a block of about `entries` entries. Each
+  // step of the search would otherwise wait for a cache line of its own. The result is 0 if the
+  // heads and offsets fill so few lines that prefetching them gains nothing.
+  static constexpr std::size_t SearchBytes(std::uint64_t entries) {
+    constexpr std::uint64_t kEntriesMin = 64;
+    constexpr std::uint64_t kEntriesMax = 256;
+    constexpr std::size_t kBytesPerEntry = 6;  // a head and a narrow offset
+    if (entries < kEntriesMin) return 0;
+    return kDataBlockHeaderSize + kBytesPerEntry * std::min(entries, kEntriesMax);
   }
 
   // Prefetches entry i and the entries after it into the CPU cache, at the start of a forward scan.

@@ -34,6 +34,7 @@ Table::Answer Table::GetCached(std::string_view key, Seqno snapshot, TableHit* h
     *number = i;
     return Answer::kNotCached;
   }
+  DataBlock::Prefetch(block->data(), search_bytes_);
   notes.Enter(i, blocks_.size(), BlockSource::kCache);
   notes.Search(blocks_.ResidentPlace(i).handle, DataBlock(block->data()), key, trailer);
   return Search(block, key, trailer, hit) ? Answer::kFound : Answer::kAbsent;

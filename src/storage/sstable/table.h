@@ -217,6 +217,7 @@ class Table : public std::enable_shared_from_this<Table> {
   // to share a CPU cache line with the other fields that lookups read.
   bool has_ranges_ = false;
   bool divisible_ = false;
+  std::uint16_t search_bytes_ = 0;  // DataBlock::SearchBytes for an average block
   BlockLoader blocks_;
   Filter filter_;
   std::string range_bytes_;  // the encoded range tombstones, which ranges_ points into

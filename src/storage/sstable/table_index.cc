@@ -13,6 +13,8 @@ namespace beachdb {
 namespace {
 
 constexpr std::size_t kHeadSize = 8;
+// The number of lowest B-tree levels that are too large to stay in the CPU cache.
+constexpr std::size_t kPrefetchedLevels = 2;
 
 std::string_view SeparatorTail(std::string_view rest) {
   return rest.size() > kHeadSize ? rest.substr(kHeadSize) : std::string_view();
@@ -84,6 +86,16 @@ void TableIndex::BuildLevels(const std::vector<std::uint64_t>& heads) {
   }
 }
 
+// Prefetches all children of a node, so that the search does not wait first for the node and then
+// for one of its children. Unless the function is inlined, GCC removes its calls, because it sees
+// no effect in a function that only prefetches.
+[[gnu::always_inline]] inline void TableIndex::PrefetchChildren(std::size_t level,
+                                                                std::size_t node) const {
+  const std::vector<Node>& children = levels_[level - 1];
+  const std::size_t end = std::min((node + 1) * kFanout, children.size());
+  for (std::size_t i = node * kFanout; i < end; ++i) __builtin_prefetch(&children[i]);
+}
+
 // Returns how many separator keys have a head that is less than `head`. A key's head is its first 8
 // bytes after the common prefix. The search descends the B-tree and reads one 64-byte node per
 // level.
@@ -95,13 +107,14 @@ std::uint32_t TableIndex::CountLess(std::uint64_t head, const BlockCache::Slot* 
   static_assert(sizeof(BlockCache::Slot) * kFanout == sizeof(Node));
   std::size_t node = 0;
   for (std::size_t level = levels_.size() - 1; level > 0; --level) {
+    if (expects_misses_ && level <= kPrefetchedLevels) PrefetchChildren(level, node);
     node = node * kFanout + levels_[level][node].CountLess(head);
     if (node >= levels_[level - 1].size()) return static_cast<std::uint32_t>(tail_at_.size());
   }
   if (slots != nullptr) {
     __builtin_prefetch(slots + node * kFanout);
     __builtin_prefetch(slots + std::min((node + 1) * kFanout, tail_at_.size()));
-    if (prefetches_offsets_) {
+    if (expects_misses_) {
       __builtin_prefetch(offsets_.data() + node * kFanout);
       __builtin_prefetch(offsets_.data() + std::min((node + 1) * kFanout, tail_at_.size()));
     }

@@ -50,9 +50,10 @@ class TableIndex {
   std::uint32_t Find(std::string_view key, std::uint64_t trailer,
                      const BlockCache::Slot* slots = nullptr) const;
 
-  // Makes Find also prefetch the block's file offset, which only a block cache miss needs. Call
-  // this before other threads use the index.
-  void ExpectCacheMisses() { prefetches_offsets_ = true; }
+  // Makes Find prefetch more, for a table whose blocks and index nodes are rarely cached. Find then
+  // prefetches the block's file offset, which only a block cache miss needs, and the children of
+  // the lower nodes. Call this before other threads use the index.
+  void ExpectCacheMisses() { expects_misses_ = true; }
 
   std::size_t memory_usage() const;
 
@@ -73,12 +74,13 @@ class TableIndex {
   std::uint64_t Head(std::uint32_t i) const {
     return levels_.front()[i / kFanout].heads[i % kFanout];
   }
+  void PrefetchChildren(std::size_t level, std::size_t node) const;
   std::uint32_t CountLess(std::uint64_t head, const BlockCache::Slot* slots) const;
   bool AtOrBefore(std::uint32_t i, std::string_view rest, std::uint64_t trailer) const;
 
   // the file offset of each data block, followed by the end offset of the last block
   std::vector<std::uint64_t> offsets_;
-  bool prefetches_offsets_ = false;
+  bool expects_misses_ = false;
   // The common prefix of all separator keys. A separator key is the lower bound of the keys in one
   // data block. The first data block needs no lower bound, so it has no separator in prefix_,
   // levels_, tail_at_ or tails_.

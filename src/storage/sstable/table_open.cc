@@ -61,6 +61,8 @@ Status Table::Load(const FileIdentity& identity, std::uint64_t file_size, IndexF
   RETURN_IF_ERROR(divisible_ && form == IndexForm::kPartitioned ? LoadPartitioned(footer)
                                                                 : LoadResident(footer));
   RETURN_IF_ERROR(CheckProperties(footer));
+  search_bytes_ =
+      static_cast<std::uint16_t>(DataBlock::SearchBytes(properties_.entries / blocks_.size()));
 
   memory_usage_ = sizeof(Table) + blocks_.memory_usage() + filter_.memory_usage() +
                   properties_.smallest_key.size() + properties_.largest_key.size() +
