@@ -30,8 +30,8 @@ namespace {
 
 // Returns the amount to add to the nice value of the threads that run the tasks of `lane`.
 //
-// The threads that prepare WAL files or load tables into the page cache keep normal priority,
-// because user operations wait for them. Compaction threads also keep normal priority. Any
+// The threads that prepare WAL files, sync tables or load them into the page cache keep normal
+// priority, because other work waits for them. Compaction threads also keep normal priority. Any
 // compaction may become urgent for read performance, and a thread cannot raise its priority again
 // after lowering it. Flushes can run at a lower priority. If flushes fall behind, the engine delays
 // the writers, and that frees the CPU for the flushes.
@@ -39,6 +39,7 @@ int NiceOf(Lane lane) {
   switch (lane) {
     case Lane::kLog:
     case Lane::kFetch:
+    case Lane::kSync:
     case Lane::kCompact:
       return 0;
     case Lane::kFlush:
@@ -78,6 +79,8 @@ const char* NameOf(Lane lane) {
       return "beach-load-";
     case Lane::kFetch:
       return "beach-fetch";
+    case Lane::kSync:
+      return "beach-sync";
   }
   __builtin_unreachable();
 }

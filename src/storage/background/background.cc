@@ -177,7 +177,7 @@ Status Background::FlushOldest(const MemTableRun& run) {
         ReadsSinceFlush() >= bytes / context_.options.block_size ? &context_.blocks : nullptr);
     lookups_before_flush_ = std::exchange(lookups_at_flush_, BlockLookups());
     if (IsReadSoon(0, bytes)) output.io = IoMode::kBuffered;
-    if (AreValuesReadSoon()) output.separation.io = IoMode::kBuffered;
+    ChooseValueWrites(output.separation);
     // Look for large values in advance only if the entries are large on average, and therefore few.
     if (4 * bytes >= run.table->entries() * output.separation.value_bytes_min &&
         HasManyLargeValues(output.separation, entries)) {

@@ -256,6 +256,8 @@ class Background {
   bool IsReadSoon(int level, std::uint64_t bytes) const;
   // Works like IsReadSoon for new value tables.
   bool AreValuesReadSoon() const;
+  // Sets the fields of `separation` that say how a new job writes its value tables.
+  void ChooseValueWrites(Separation& separation) const;
   // Returns true if the database is being read or is idle, and the page cache has room.
   bool HasReaders() const;
   void ScheduleFetchLocked() REQUIRES(mu_);

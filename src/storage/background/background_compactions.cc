@@ -246,7 +246,7 @@ Status Background::RunMerge(const CompactionPlan& plan) {
   const bool fetched_later = output.cache_all && plan.output_level == 0;
   if (!fetched_later && IsReadSoon(plan.output_level, SizeOf(plan.inputs)))
     output.io = IoMode::kBuffered;
-  if (AreValuesReadSoon()) output.separation.io = IoMode::kBuffered;
+  ChooseValueWrites(output.separation);
   const NewOrigins::Claim claim(origins_);
   JobProgress progress;
   progress.Begin(InputEntries(plan));

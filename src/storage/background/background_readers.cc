@@ -96,6 +96,11 @@ bool Background::AreValuesReadSoon() const {
           ValueTotals::Of(tree_.version()->values).file_bytes <= kValuesPerTop * TopBytes(limits_));
 }
 
+void Background::ChooseValueWrites(Separation& separation) const {
+  if (AreValuesReadSoon()) separation.io = IoMode::kBuffered;
+  separation.sync_executor = &executor_;
+}
+
 void Background::UseIdleTime() {
   // Overwritten values can take far more space than their references suggest, so look for them now.
   if (!tree_.version()->values.empty()) context_.idle.RemindIn(0);

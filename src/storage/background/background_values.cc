@@ -36,7 +36,7 @@ Status Background::Collect(const CompactionPlan& plan) {
   const RunningJobs::Entry listed(jobs_, JobOf(plan, job), progress, started);
   OutputContext output = OutputOf(context_, tree_, stop_, &context_.blocks);
   output.progress = &progress;
-  if (AreValuesReadSoon()) output.separation.io = IoMode::kBuffered;
+  ChooseValueWrites(output.separation);
   output.separation.compression = plan.value_compression.value_or(output.separation.compression);
 
   // References are only ever dropped, so a value that is dead in this state stays dead. Snapshots

@@ -14,16 +14,20 @@
 namespace beachdb {
 namespace {
 
-constexpr std::size_t kPiece = 1u << 20;  // bytes per write
-// The buffer is written to the file once it holds kPiece bytes. Its capacity is 25% larger than
-// kPiece, so that the last block before a write usually fits without a reallocation.
-constexpr std::size_t kCapacity = kPiece + kPiece / 4;
+constexpr std::size_t kPiece = 1u << 20;  // the usual number of bytes per write
+
+// The buffer is written to the file once it holds `piece` bytes. Its capacity is a little larger,
+// so that the last block before a write usually fits without a reallocation.
+constexpr std::size_t CapacityFor(std::size_t piece) { return piece + kPiece / 4; }
 
 }  // namespace
 
-TableFileWriter::TableFileWriter(std::unique_ptr<File> file)
-    : file_(std::move(file)), buffer_(kCapacity) {
+TableFileWriter::TableFileWriter(std::unique_ptr<File> file, const FileWriteOptions& options)
+    : file_(std::move(file)),
+      piece_(options.huge_folios && file_->alignment() == 1 ? kHugePage : kPiece),
+      buffer_(CapacityFor(piece_)) {
   CHECK(AlignedBuffer::kAlignment % file_->alignment() == 0);
+  if (options.sync_executor != nullptr) background_sync_.emplace(*file_, *options.sync_executor);
 }
 
 char* TableFileWriter::Reserve(std::size_t size) {
@@ -40,10 +44,10 @@ char* TableFileWriter::Reserve(std::size_t size) {
 Status TableFileWriter::Commit(std::size_t size) {
   checksum_ = crc32c::Extend(checksum_, {buffer_.data() + used_, size});
   used_ += size;
-  if (used_ < kPiece) return OkStatus();
-  // Write only whole multiples of kPiece (1 MiB), so that the kernel's page cache can hold each MiB
-  // in one large folio (a group of pages that it manages as a unit).
-  return WriteFront(used_ / kPiece * kPiece);
+  if (used_ < piece_) return OkStatus();
+  // Write only whole pieces, so that the kernel's page cache can hold each piece in one large folio
+  // (a group of pages that it manages as a unit).
+  return WriteFront(used_ / piece_ * piece_);
 }
 
 Status TableFileWriter::Append(std::string_view bytes) {
@@ -76,17 +80,18 @@ Status TableFileWriter::WritePiece(std::size_t size) {
 }
 
 // Writes the first `size` bytes of the buffer to the file, and moves the remaining bytes (fewer
-// than kPiece) to the start of the buffer.
+// than a piece) to the start of the buffer.
 Status TableFileWriter::WriteFront(std::size_t size) {
   RETURN_IF_ERROR(WritePiece(size));
   RETURN_IF_ERROR(file_->StartWriteback(written_, size));
+  if (background_sync_.has_value()) RETURN_IF_ERROR(background_sync_->Request());
   written_ += size;
   used_ -= size;
   std::memmove(buffer_.data(), buffer_.data() + size, used_);
   // A direct write from a huge page needs one scatter-gather segment instead of 256, which can
   // double its speed. The buffer moves there only after the first write, so that small files do not
   // pay for the page. The buffer also shrinks again if a very large block has grown it.
-  const std::size_t capacity = file_->alignment() > 1 ? kHugePage : kCapacity;
+  const std::size_t capacity = file_->alignment() > 1 ? kHugePage : CapacityFor(piece_);
   if (buffer_.size() < capacity || buffer_.size() > 4 * kPiece) {
     AlignedBuffer buffer(capacity);
     std::memcpy(buffer.data(), buffer_.data(), used_);
@@ -96,6 +101,8 @@ Status TableFileWriter::WriteFront(std::size_t size) {
 }
 
 Status TableFileWriter::Finish() {
+  // This comes first, because Truncate must not run beside a sync.
+  if (background_sync_.has_value()) RETURN_IF_ERROR(background_sync_->Finish());
   const std::uint64_t size = offset();
   const std::size_t rest = used_;
   if (rest > 0) {

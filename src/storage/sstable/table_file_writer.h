@@ -5,23 +5,36 @@
 // truncated to its real size.
 //
 // Thread safety: not thread-safe.
-// Memory: about 1 MiB, or 2 MiB with direct I/O, and more while the buffer holds a larger block.
+// Memory: about 1 MiB, or 2 MiB with direct I/O or huge folios, and more while the buffer holds a
+// larger block.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "base/aligned_buffer.h"
 #include "beachdb/result.h"
+#include "io/executor.h"
 #include "io/file_system.h"
+#include "sstable/background_sync.h"
 
 namespace beachdb {
 
+// Says how a file is written. These options do not change the bytes of the file.
+struct FileWriteOptions {
+  // If true, each write through the page cache fills whole huge pages. The kernel can then map the
+  // cached file with huge pages, which saves TLB misses in random reads.
+  bool huge_folios = false;
+  // If not nullptr, the file is also synced in the background while it grows (background_sync.h).
+  Executor* sync_executor = nullptr;
+};
+
 class TableFileWriter {
  public:
-  explicit TableFileWriter(std::unique_ptr<File> file);
+  explicit TableFileWriter(std::unique_ptr<File> file, const FileWriteOptions& options = {});
 
   // Returns a buffer in which the caller can build the next `size` bytes of the file. The pointer
   // is valid until the next call to Commit.
@@ -46,6 +59,8 @@ class TableFileWriter {
   Status WritePiece(std::size_t size);
 
   std::unique_ptr<File> file_;
+  std::optional<BackgroundSync> background_sync_;  // declared after file_, which it uses
+  const std::size_t piece_;                        // the number of bytes per write
   AlignedBuffer buffer_;
   std::size_t used_ = 0;
   std::uint64_t written_ = 0;
